@@ -1,5 +1,5 @@
 # Steps that test Squall's Deployment and ReplicaSet controllers: squall explore --own examples/explore.yaml
-# docs/explore.md shows how to test the controllers of Kubernetes instead.
+# docs/reference/explore.md shows how to test the controllers of Kubernetes instead.
 steps:
 - - apiVersion: apps/v1
     kind: Deployment

@@ -1,7 +1,7 @@
 //! A separate thread for heavy writes: writes of large objects, which take many milliseconds of CPU time. The main
 //! thread serves everything else, including Raft and health checks, so a heavy write cannot make a leader lose its
 //! term. Light writes stay on the main thread, because switching threads adds a tenth to their latency
-//! (docs/benchmarks.md).
+//! (docs/reference/benchmarks.md).
 
 use std::thread;
 
@@ -46,14 +46,11 @@ pub const HEAVY_BYTES: usize = 64 << 10;
 /// # Panics
 /// If `work` panics. The panic is raised in the caller, not on the other thread.
 #[expect(clippy::panic, reason = "a handler's panic is propagated to the layer that catches it")]
-pub async fn elsewhere<T: Send + 'static>(
-    handle: &Handle,
-    work: impl Future<Output = T> + Send + 'static,
-) -> Option<T> {
+pub async fn run_on<T: Send + 'static>(handle: &Handle, work: impl Future<Output = T> + Send + 'static) -> Option<T> {
     // A `JoinSet` aborts its tasks on drop.
-    let mut alone = JoinSet::new();
-    alone.spawn_on(Guarded::new(work), handle);
-    match alone.join_next().await?.ok()? {
+    let mut tasks = JoinSet::new();
+    tasks.spawn_on(Guarded::new(work), handle);
+    match tasks.join_next().await?.ok()? {
         Ok(done) => Some(done),
         Err(panic) => panic!("{panic}"),
     }
@@ -66,13 +63,13 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn work_runs_on_the_other_thread_and_ends_with_its_caller() {
+    async fn work_runs_on_heavy_thread_and_is_cancelled_on_drop() {
         let heavy = HeavyThread::start().unwrap();
         let handle = heavy.handle();
-        let name = elsewhere(&handle, async { thread::current().name().map(str::to_owned) }).await;
+        let name = run_on(&handle, async { thread::current().name().map(str::to_owned) }).await;
         assert_eq!(name.unwrap().unwrap(), "heavy");
         let (alive, ended) = oneshot::channel::<()>();
-        let work = elsewhere(&handle, async move {
+        let work = run_on(&handle, async move {
             std::future::pending::<()>().await;
             drop(alive);
         });

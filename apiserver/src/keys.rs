@@ -52,17 +52,17 @@ pub fn check(key: &str, value: Option<&[u8]>) -> Result<(), String> {
     {
         return Ok(());
     }
-    let (plural, rest) = key.split_once('/').ok_or("not a store key")?;
+    let (plural, object_path) = key.split_once('/').ok_or("not a store key")?;
     let (name, group) = plural.split_once('.').unwrap_or((plural, ""));
     let Some(kind) = Kind::find(group, name).filter(|kind| kind.stored() == *kind) else {
-        return check_custom(plural, rest, value);
+        return check_custom(plural, object_path, value);
     };
-    let parts = rest.split('/').filter(|part| !part.is_empty()).count();
-    let wanted = match kind.info().scope {
+    let parts = object_path.split('/').filter(|part| !part.is_empty()).count();
+    let expected = match kind.info().scope {
         Scope::Namespaced => 2,
         Scope::Cluster => 1,
     };
-    if parts != wanted || rest.split('/').count() != wanted {
+    if parts != expected || object_path.split('/').count() != expected {
         return Err("the key does not name exactly one object".to_owned());
     }
     match value.map(|value| Object::decode(kind, value)) {
@@ -75,13 +75,14 @@ pub fn check(key: &str, value: Option<&[u8]>) -> Result<(), String> {
 }
 
 /// Checks the key and metadata of a custom object, without its CRD.
-fn check_custom(plural: &str, rest: &str, value: Option<&[u8]>) -> Result<(), String> {
-    let (plural, group) = plural.split_once('.').filter(|(_, group)| group.contains('.')).ok_or("the key has no valid kind")?;
+fn check_custom(plural: &str, object_path: &str, value: Option<&[u8]>) -> Result<(), String> {
+    let (plural, group) =
+        plural.split_once('.').filter(|(_, group)| group.contains('.')).ok_or("the key has no valid kind")?;
     if !names::dns1035_label(plural).is_empty() || !names::dns1123_subdomain(group).is_empty() {
         return Err("the key has no valid kind".to_owned());
     }
-    let (namespace, name) = rest.split_once('/').unwrap_or(("", rest));
-    if name.is_empty() || name.contains('/') || (namespace.is_empty() && rest.contains('/')) {
+    let (namespace, name) = object_path.split_once('/').unwrap_or(("", object_path));
+    if name.is_empty() || name.contains('/') || (namespace.is_empty() && object_path.contains('/')) {
         return Err("the key does not name exactly one object".to_owned());
     }
     let Some(value) = value else { return Ok(()) };
@@ -97,7 +98,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_prefix_of_namespaces_is_that_of_their_keys() {
+    fn namespace_prefix_matches_collection_key() {
         assert_eq!(collection(Kind::Namespace, ""), NAMESPACES);
     }
 }

@@ -40,18 +40,18 @@ impl Timer {
     }
 
     /// Records one duration.
-    pub fn observe(&self, took: Duration) {
-        self.0.observe(took.as_secs_f64());
+    pub fn observe(&self, duration: Duration) {
+        self.0.observe(duration.as_secs_f64());
     }
 }
 
 /// Values that are read when the metrics are requested.
 #[derive(Debug, Clone, Copy, Default)]
-pub struct Reading {
+pub struct GaugeValues {
     /// Current Raft term.
     pub term: u64,
     /// Whether this member is the leader.
-    pub leads: bool,
+    pub is_leader: bool,
     /// Current revision of the store.
     pub revision: u64,
     /// Number of objects in the store, including bookkeeping such as claims.
@@ -120,7 +120,11 @@ impl Metrics {
             registry.register_with_unit(name, help, Unit::Seconds, timer.0.clone());
         };
         timer("log_fsync_duration", "Duration of Raft log fsyncs", &self.fsync);
-        timer("apply_duration", "Time to apply a batch of committed entries and make it visible to readers", &self.apply);
+        timer(
+            "apply_duration",
+            "Time to apply a batch of committed entries and make it visible to readers",
+            &self.apply,
+        );
         timer("commit_duration", "Time from a proposal made here until it is applied here", &self.commit);
         registry.register("proposals", "Proposals made here, by outcome", self.proposals.clone());
         registry.register("raft_leader_changes", "Leader changes seen by this member", self.leader_changes.clone());
@@ -140,19 +144,19 @@ impl Metrics {
     }
 
     /// Counts a proposal.
-    pub fn proposed(&self, outcome: Outcome) {
+    pub fn record_proposal(&self, outcome: Outcome) {
         self.proposals.get_or_create(&Labels { outcome }).inc();
     }
 
     /// Formats all metrics as text.
-    pub fn text(&self, reading: &Reading) -> Result<String, std::fmt::Error> {
+    pub fn text(&self, values: &GaugeValues) -> Result<String, std::fmt::Error> {
         let number = |value: u64| i64::try_from(value).unwrap_or(i64::MAX);
-        self.term.set(number(reading.term));
-        self.is_leader.set(i64::from(reading.leads));
-        self.revision.set(number(reading.revision));
-        self.objects.set(number(reading.objects as u64));
-        self.log_bytes.set(number(reading.log_bytes));
-        self.snapshot_bytes.set(number(reading.snapshot_bytes));
+        self.term.set(number(values.term));
+        self.is_leader.set(i64::from(values.is_leader));
+        self.revision.set(number(values.revision));
+        self.objects.set(number(values.objects as u64));
+        self.log_bytes.set(number(values.log_bytes));
+        self.snapshot_bytes.set(number(values.snapshot_bytes));
         let mut out = String::new();
         text::encode(&mut out, &self.registry)?;
         Ok(out)
@@ -164,12 +168,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_noted_is_in_the_text() {
+    fn recorded_values_appear_in_exposition() {
         let metrics = Metrics::new();
         metrics.fsync.observe(Duration::from_micros(70));
-        metrics.proposed(Outcome::Refused);
+        metrics.record_proposal(Outcome::Refused);
         metrics.leader_changes.inc();
-        let text = metrics.text(&Reading { term: 3, leads: true, log_bytes: 42, ..Reading::default() }).unwrap();
+        let text =
+            metrics.text(&GaugeValues { term: 3, is_leader: true, log_bytes: 42, ..GaugeValues::default() }).unwrap();
         for line in [
             "squall_log_fsync_duration_seconds_bucket{le=\"0.0001\"} 1",
             "squall_log_fsync_duration_seconds_count 1",
@@ -181,7 +186,7 @@ mod tests {
             "squall_log_size_bytes 42",
             "squall_watchers 0",
         ] {
-            assert!(text.lines().any(|have| have == line), "{line} is not in\n{text}");
+            assert!(text.lines().any(|actual| actual == line), "{line} is not in\n{text}");
         }
     }
 }

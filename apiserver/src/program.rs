@@ -44,6 +44,6 @@ pub fn main() -> ExitCode {
         Command::Summary(args) => restore::report(restore::summary(&args)),
         Command::Restore(flags) => restore::report(restore::restore(&flags)),
         Command::Extract(args) => restore::report(restore::extract(&args)),
-        Command::Tear(args) => restore::ended(restore::tear(&args)),
+        Command::Tear(args) => restore::exit_code(restore::tear(&args)),
     }
 }

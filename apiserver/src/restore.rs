@@ -10,10 +10,10 @@ use anyhow::{Context, ensure};
 use clap::Args;
 use squall_process::flags::{RestoreFlags, SnapshotSummary};
 
-use crate::journal::played;
+use crate::journal::replay;
 use crate::platform::LocalDisk;
 use crate::raft;
-use crate::raft::{DataFolder, Origin};
+use crate::raft::{DataDirectory, Origin};
 
 /// Arguments of `summary`.
 #[derive(Debug, Args)]
@@ -29,9 +29,9 @@ pub fn summary(args: &SummaryArgs) -> anyhow::Result<SnapshotSummary> {
 
 /// Initializes a member's data directory from a snapshot, and summarizes the snapshot.
 pub fn restore(flags: &RestoreFlags) -> anyhow::Result<SnapshotSummary> {
-    let folder = DataFolder::open(Arc::new(LocalDisk), &flags.data_dir, flags.id, Origin::New)?;
-    let founders = flags.founder.iter().map(|founder| (founder.id, founder.url.clone())).collect();
-    raft::restore(&flags.file, &folder, &founders)
+    let dir = DataDirectory::open(Arc::new(LocalDisk), &flags.data_dir, flags.id, Origin::New)?;
+    let initial_members = flags.founder.iter().map(|founder| (founder.id, founder.url.clone())).collect();
+    raft::restore(&flags.file, &dir, &initial_members)
 }
 
 /// Arguments of `extract`.
@@ -48,11 +48,11 @@ pub struct ExtractArgs {
 
 /// Writes a snapshot of a journal's state at a revision, and summarizes it.
 pub fn extract(args: &ExtractArgs) -> anyhow::Result<SnapshotSummary> {
-    let place = || args.journal.display().to_string();
-    let files = squall_process::journal::list(&args.journal).with_context(place)?;
-    ensure!(!files.is_empty(), "{} has no files of a journal", place());
-    let state = played(&files, args.revision).with_context(place)?;
-    let missing = || format!("{} does not have revision {}", place(), args.revision.unwrap_or_default());
+    let journal_path = || args.journal.display().to_string();
+    let files = squall_process::journal::list(&args.journal).with_context(journal_path)?;
+    ensure!(!files.is_empty(), "{} has no files of a journal", journal_path());
+    let state = replay(&files, args.revision).with_context(journal_path)?;
+    let missing = || format!("{} does not have revision {}", journal_path(), args.revision.unwrap_or_default());
     raft::save(state.with_context(missing)?, &args.out)
 }
 
@@ -65,12 +65,12 @@ pub struct TearArgs {
 
 /// Injects a torn write into a member's log, as a power loss during a write would.
 pub fn tear(args: &TearArgs) -> anyhow::Result<()> {
-    Ok(raft::tear(&LocalDisk, &DataFolder::log_of(&args.data_dir))?)
+    Ok(raft::tear(&LocalDisk, &DataDirectory::log_path(&args.data_dir))?)
 }
 
 /// Prints the result as JSON on standard output, or the error on standard error.
 pub fn report(result: anyhow::Result<SnapshotSummary>) -> ExitCode {
-    ended(result.and_then(|summary| {
+    exit_code(result.and_then(|summary| {
         let mut out = std::io::stdout();
         serde_json::to_writer(&mut out, &summary)?;
         Ok(writeln!(out)?)
@@ -78,7 +78,7 @@ pub fn report(result: anyhow::Result<SnapshotSummary>) -> ExitCode {
 }
 
 /// Converts a result to an exit code, and prints any error on standard error.
-pub fn ended(result: anyhow::Result<()>) -> ExitCode {
+pub fn exit_code(result: anyhow::Result<()>) -> ExitCode {
     match result {
         Ok(()) => ExitCode::SUCCESS,
         Err(error) => {

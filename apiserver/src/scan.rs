@@ -21,7 +21,7 @@ pub struct Field {
 }
 
 /// Lists the kind-specific fields, each with whether it is indexed.
-fn names(kind: Kind) -> &'static [(&'static str, bool)] {
+fn kind_fields(kind: Kind) -> &'static [(&'static str, bool)] {
     match kind {
         Kind::Pod => &[("spec.nodeName", true), ("status.phase", true), ("status.podIP", false)],
         Kind::Event => &[
@@ -38,13 +38,13 @@ fn names(kind: Kind) -> &'static [(&'static str, bool)] {
 }
 
 /// The fields that every kind has.
-const COMMON: [(&str, bool); 2] = [("metadata.name", false), ("metadata.namespace", false)];
+const COMMON_FIELDS: [(&str, bool); 2] = [("metadata.name", false), ("metadata.namespace", false)];
 
 static FIELDS: LazyLock<BTreeMap<Kind, Vec<Field>>> = LazyLock::new(|| {
     let of_kind = |kind: &Kind| {
-        let all = COMMON.iter().chain(names(*kind));
+        let all = COMMON_FIELDS.iter().chain(kind_fields(*kind));
         let field = |(name, indexed): &(&'static str, bool)| {
-            Some(Field { name, indexed: *indexed, numbers: numbers(kind.info().message, name)? })
+            Some(Field { name, indexed: *indexed, numbers: field_numbers(kind.info().message, name)? })
         };
         (*kind, all.filter_map(field).collect())
     };
@@ -52,15 +52,15 @@ static FIELDS: LazyLock<BTreeMap<Kind, Vec<Field>>> = LazyLock::new(|| {
 });
 
 /// The fields of custom objects. Their metadata has the same field numbers as that of built-in kinds.
-static CUSTOM: LazyLock<Vec<Field>> = LazyLock::new(|| {
+static CUSTOM_FIELDS: LazyLock<Vec<Field>> = LazyLock::new(|| {
     let field = |(name, indexed): &(&'static str, bool)| {
-        Some(Field { name, indexed: *indexed, numbers: numbers(Kind::Pod.info().message, name)? })
+        Some(Field { name, indexed: *indexed, numbers: field_numbers(Kind::Pod.info().message, name)? })
     };
-    COMMON.iter().filter_map(field).collect()
+    COMMON_FIELDS.iter().filter_map(field).collect()
 });
 
 /// Returns the protobuf field numbers along a field path.
-fn numbers(message: &str, path: &str) -> Option<Vec<u32>> {
+fn field_numbers(message: &str, path: &str) -> Option<Vec<u32>> {
     let mut message = Message::find(message);
     let mut found = Vec::new();
     for name in path.split('.') {
@@ -77,7 +77,7 @@ fn numbers(message: &str, path: &str) -> Option<Vec<u32>> {
 /// Returns all fields of a kind that can be read without decoding.
 #[must_use]
 pub fn fields(kind: Kind) -> &'static [Field] {
-    if kind.is_custom() { &CUSTOM } else { FIELDS.get(&kind).map_or(&[], Vec::as_slice) }
+    if kind.is_custom() { &CUSTOM_FIELDS } else { FIELDS.get(&kind).map_or(&[], Vec::as_slice) }
 }
 
 /// Finds a field of a kind by its name in a selector.
@@ -91,7 +91,7 @@ impl Field {
     pub fn read<'a>(&self, value: &'a [u8]) -> Result<&'a str, Error> {
         let mut bytes = value;
         for number in &self.numbers {
-            match last(bytes, *number)? {
+            match last_field(bytes, *number)? {
                 Some(inner) => bytes = inner,
                 None => return Ok(""),
             }
@@ -109,7 +109,7 @@ const MAP_VALUE: u32 = 2;
 
 /// Reads the version that a custom object is stored in; empty if an earlier release stored it.
 pub fn version(value: &[u8]) -> Result<&str, Error> {
-    text(last(value, VERSION)?.unwrap_or_default())
+    text(last_field(value, VERSION)?.unwrap_or_default())
 }
 
 /// Reads the labels of a stored object.
@@ -122,22 +122,22 @@ pub fn labels(value: &[u8]) -> Result<Labels, Error> {
 }
 
 /// Calls `visit` with each label of a stored object.
-pub fn for_each_label<'a>(value: &'a [u8], mut take: impl FnMut(&'a str, &'a str)) -> Result<(), Error> {
-    let Some(metadata) = last(value, METADATA)? else { return Ok(()) };
-    each(metadata, |number, entry| {
+pub fn for_each_label<'a>(value: &'a [u8], mut visit: impl FnMut(&'a str, &'a str)) -> Result<(), Error> {
+    let Some(metadata) = last_field(value, METADATA)? else { return Ok(()) };
+    for_each_field(metadata, |number, entry| {
         if number == LABELS {
-            let half = |number| last(entry, number).and_then(|half| text(half.unwrap_or_default()));
-            take(half(MAP_KEY)?, half(MAP_VALUE)?);
+            let half = |number| last_field(entry, number).and_then(|half| text(half.unwrap_or_default()));
+            visit(half(MAP_KEY)?, half(MAP_VALUE)?);
         }
         Ok(())
     })
 }
 
 /// Returns the content of a length-delimited field, or the last one if the field is repeated.
-fn last(message: &[u8], wanted: u32) -> Result<Option<&[u8]>, Error> {
+fn last_field(message: &[u8], field_number: u32) -> Result<Option<&[u8]>, Error> {
     let mut found = None;
-    each(message, |number, content| {
-        if number == wanted {
+    for_each_field(message, |number, content| {
+        if number == field_number {
             found = Some(content);
         }
         Ok(())
@@ -146,27 +146,31 @@ fn last(message: &[u8], wanted: u32) -> Result<Option<&[u8]>, Error> {
 }
 
 /// Calls `visit` with the number and the content of each length-delimited field.
-fn each<'a>(mut message: &'a [u8], mut take: impl FnMut(u32, &'a [u8]) -> Result<(), Error>) -> Result<(), Error> {
+fn for_each_field<'a>(
+    mut message: &'a [u8],
+    mut visit: impl FnMut(u32, &'a [u8]) -> Result<(), Error>,
+) -> Result<(), Error> {
     while !message.is_empty() {
-        let (number, wire) = decode_key(&mut message).map_err(unreadable)?;
+        let (number, wire) = decode_key(&mut message).map_err(decode_error)?;
         if wire == WireType::LengthDelimited {
-            let length = decode_varint(&mut message).map_err(unreadable)?;
-            let length = usize::try_from(length).map_err(unreadable)?;
-            let (content, rest) = message.split_at_checked(length).ok_or_else(|| unreadable("a field is truncated"))?;
+            let length = decode_varint(&mut message).map_err(decode_error)?;
+            let length = usize::try_from(length).map_err(decode_error)?;
+            let (content, rest) =
+                message.split_at_checked(length).ok_or_else(|| decode_error("a field is truncated"))?;
             message = rest;
-            take(number, content)?;
+            visit(number, content)?;
         } else {
-            skip_field(wire, number, &mut message, DecodeContext::default()).map_err(unreadable)?;
+            skip_field(wire, number, &mut message, DecodeContext::default()).map_err(decode_error)?;
         }
     }
     Ok(())
 }
 
 fn text(bytes: &[u8]) -> Result<&str, Error> {
-    std::str::from_utf8(bytes).map_err(unreadable)
+    std::str::from_utf8(bytes).map_err(decode_error)
 }
 
-fn unreadable(error: impl std::fmt::Display) -> Error {
+fn decode_error(error: impl std::fmt::Display) -> Error {
     Error::internal(format!("reading stored data: {error}"))
 }
 
@@ -187,10 +191,10 @@ mod tests {
     }
 
     #[test]
-    fn what_is_scanned_is_what_the_object_says() {
+    fn scanned_fields_match_decoded_object() {
         for kind in Kind::ALL {
             let fields = fields(*kind);
-            assert_eq!(fields.len(), 2 + names(*kind).len(), "{kind:?}");
+            assert_eq!(fields.len(), 2 + kind_fields(*kind).len(), "{kind:?}");
             for field in fields {
                 let object = with_text(*kind, field.name, "x");
                 let stored = object.encode();
@@ -208,7 +212,7 @@ mod tests {
     }
 
     #[test]
-    fn what_cannot_be_read_is_an_error() {
+    fn malformed_data_is_an_error() {
         let stored = with_text(Kind::Pod, "spec.nodeName", "node-0").encode();
         for end in 1..stored.len() {
             // Either a field boundary, or an error; never a panic.

@@ -10,7 +10,7 @@ use futures_util::{Stream, StreamExt, stream};
 use squall_process::flags::{ApiserverFlags, TlsFlags};
 use squall_process::identity::{self, Caller};
 use squall_process::tls::{self, ServerConfig};
-use squall_process::{Gateway, Work, accepted_with_others};
+use squall_process::{Gateway, Work, accept_shared};
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::TcpListener;
 use tokio::runtime::Handle;
@@ -22,28 +22,28 @@ use tower::Layer;
 
 use crate::admission::Range;
 use crate::conversion;
-use crate::front::connections::{self, Serving};
+use crate::front::connections::{self, ServeContext};
 use crate::front::fairness::Fairness;
-use crate::front::panics::SurvivePanics;
+use crate::front::panics::CatchPanicLayer;
 use crate::grpc::{AccessService, AdminService, ObjectsService, masters_only, members_only};
 use crate::heavy::HeavyThread;
 use crate::journal::Journal;
-use crate::platform::{BreakableDisk, Clock, LocalNetwork};
+use crate::platform::{Clock, FaultyDisk, LocalNetwork};
 use crate::raft::{self, LogLimits, Member, RaftService};
-use crate::raft::{DataFolder, Origin};
+use crate::raft::{DataDirectory, Origin};
 use crate::registry::Registry;
 use crate::rest;
 use crate::tokens::Tokens;
 
 /// Time limit for a clean stop of the member. Open requests are served until then.
-const DRAIN: Duration = Duration::from_secs(2);
+const DRAIN_TIMEOUT: Duration = Duration::from_secs(2);
 /// Heartbeat interval of the Raft leader, if no flag sets it.
-const HEARTBEAT: Duration = Duration::from_millis(100);
+const DEFAULT_HEARTBEAT: Duration = Duration::from_millis(100);
 /// Minimum election timeout, if no flag sets it.
-const ELECTION: Duration = Duration::from_millis(250);
+const DEFAULT_ELECTION_TIMEOUT: Duration = Duration::from_millis(250);
 
 /// The parts of an apiserver, independent of its machine.
-pub struct Setup {
+pub struct ServerSetup {
     /// Name of the member, such as `apiserver-0`.
     pub name: String,
     /// Raft configuration.
@@ -68,23 +68,23 @@ pub struct Setup {
 
 /// Serves on this machine until `stopping` becomes true or raft stops.
 pub fn serve(flags: ApiserverFlags, stopping: CancellationToken) -> Work {
-    Box::pin(serve_here(flags, stopping))
+    Box::pin(serve_locally(flags, stopping))
 }
 
-async fn serve_here(flags: ApiserverFlags, stopping: CancellationToken) -> anyhow::Result<()> {
+async fn serve_locally(flags: ApiserverFlags, stopping: CancellationToken) -> anyhow::Result<()> {
     let listener = TcpListener::bind(flags.listen).await.with_context(|| format!("listening on {}", flags.listen))?;
-    squall_process::faults::begin(&flags.faults)?;
+    squall_process::faults::init(&flags.faults)?;
     let origin = if flags.join || !flags.founder.is_empty() { Origin::New } else { Origin::Existing };
-    let folder = DataFolder::open(Arc::new(BreakableDisk::default()), &flags.data_dir, flags.id, origin)?;
-    let heartbeat = flags.heartbeat_ms.map_or(HEARTBEAT, Duration::from_millis);
-    let election = flags.election_ms.map_or(ELECTION, Duration::from_millis);
+    let dir = DataDirectory::open(Arc::new(FaultyDisk::default()), &flags.data_dir, flags.id, origin)?;
+    let heartbeat = flags.heartbeat_ms.map_or(DEFAULT_HEARTBEAT, Duration::from_millis);
+    let election = flags.election_ms.map_or(DEFAULT_ELECTION_TIMEOUT, Duration::from_millis);
     let member = raft::Config {
         id: flags.id,
-        folder,
-        founders: flags.founder.iter().map(|founder| (founder.id, founder.url.clone())).collect(),
+        dir,
+        initial_members: flags.founder.iter().map(|founder| (founder.id, founder.url.clone())).collect(),
         network: Arc::new(LocalNetwork {
             members: tls::client(&flags.tls)?,
-            kubelets: tls::client_of_kubelets(&flags.tls)?,
+            kubelets: tls::kubelet_client(&flags.tls)?,
             gateway: Gateway::new(flags.gateway),
         }),
         link_port: flags.link_port,
@@ -95,25 +95,25 @@ async fn serve_here(flags: ApiserverFlags, stopping: CancellationToken) -> anyho
     let tls = tls::server(&flags.tls).context("loading the certificate")?;
     let shared = flags.shared_listen.zip(flags.handover);
     let suite = match flags.suite_listen.zip(flags.suite_certs) {
-        Some((address, certificates)) => Some(door(address, &certificates).await?),
+        Some((address, certificates)) => Some(bind_suite_listener(address, &certificates).await?),
         None => None,
     };
-    let drains = stopping.clone();
+    let draining = stopping.clone();
     let incoming = |registry: &Registry| {
         let registry = registry.clone();
-        let is_healthy = move || registry.is_in_touch() && !drains.is_cancelled();
+        let is_healthy = move || registry.is_ready() && !draining.is_cancelled();
         let shared = stream::iter(shared)
-            .flat_map(move |(address, handover)| accepted_with_others(address, handover, is_healthy.clone()));
+            .flat_map(move |(address, handover)| accept_shared(address, handover, is_healthy.clone()));
         let suite =
             stream::iter(suite).flat_map(|(listener, tls)| identity::incoming(identity::accepted(listener), tls));
         Box::pin(stream::select(identity::incoming(stream::select(identity::accepted(listener), shared), tls), suite))
     };
     let heavy = HeavyThread::start()?;
-    let setup = Setup {
+    let setup = ServerSetup {
         heavy: Some(heavy.handle()),
         name: flags.name,
         member,
-        service_range: Range::of(flags.service_cidr).map_err(anyhow::Error::msg)?,
+        service_range: Range::from_cidr(flags.service_cidr).map_err(anyhow::Error::msg)?,
         clock: squall_process::faults::now,
         ca: Some(tls::ca_text(&flags.tls)?),
         journal_bytes: flags.journal_mib.saturating_mul(1 << 20),
@@ -125,7 +125,7 @@ async fn serve_here(flags: ApiserverFlags, stopping: CancellationToken) -> anyho
 }
 
 /// Opens an additional listener for test suites, whose clients have certificates from a different CA.
-async fn door(address: SocketAddr, certificates: &Path) -> anyhow::Result<(TcpListener, ServerConfig)> {
+async fn bind_suite_listener(address: SocketAddr, certificates: &Path) -> anyhow::Result<(TcpListener, ServerConfig)> {
     let file = |name| certificates.join(name);
     let files = TlsFlags { ca: file("ca.crt"), cert: file("server.crt"), key: file("server.key") };
     let tls = tls::server(&files).context("loading the certificate for the suite")?;
@@ -133,12 +133,12 @@ async fn door(address: SocketAddr, certificates: &Path) -> anyhow::Result<(TcpLi
 }
 
 fn read_key(path: &Path) -> anyhow::Result<Tokens> {
-    Tokens::of_key(&tls::key_der(path)?).with_context(|| format!("loading the key {}", path.display()))
+    Tokens::from_key(&tls::key_der(path)?).with_context(|| format!("loading the key {}", path.display()))
 }
 
 /// Serves all incoming connections, over gRPC and HTTP.
 pub async fn run<I, C, E>(
-    setup: Setup,
+    setup: ServerSetup,
     incoming: impl FnOnce(&Registry) -> I,
     stopping: CancellationToken,
 ) -> anyhow::Result<()>
@@ -148,12 +148,12 @@ where
     E: Into<Box<dyn std::error::Error + Send + Sync>>,
 {
     let network = setup.member.network.clone();
-    let journal_folder = setup.member.folder.path().join("journal");
+    let journal_dir = setup.member.dir.path().join("journal");
     let member = Member::start(setup.member).await?;
-    let keep = || Journal::keep(member.view().clone(), journal_folder, setup.journal_bytes).map(Arc::new);
-    let journal = (setup.journal_bytes > 0).then(keep).transpose().context("starting the journal")?;
+    let start_journal = || Journal::start(member.view().clone(), journal_dir, setup.journal_bytes).map(Arc::new);
+    let journal = (setup.journal_bytes > 0).then(start_journal).transpose().context("starting the journal")?;
     tracing::info!(name = setup.name, "serving");
-    let Setup { service_range, clock, ca, tokens, .. } = setup;
+    let ServerSetup { service_range, clock, ca, tokens, .. } = setup;
     let registry = Registry::new(member.clone(), network, service_range, clock, ca)
         .with_journal(journal)
         .with_converter(conversion::converter)
@@ -166,19 +166,19 @@ where
         .add_service(ObjectsService::server(registry.clone()))
         .add_service(AccessService::server(registry.clone()))
         .add_service(InterceptedService::new(AdminService::server(setup.name, registry.clone()), masters_only));
-    let service = SurvivePanics { panics: member.metrics().panics.clone() }.layer(routes.prepare());
-    let serving = Serving { service, fairness: Fairness::default(), registry: registry.clone() };
-    let server = connections::serve(incoming(&registry), serving);
+    let service = CatchPanicLayer { panics: member.metrics().panics.clone() }.layer(routes.prepare());
+    let context = ServeContext { service, fairness: Fairness::default(), registry: registry.clone() };
+    let server = connections::serve(incoming(&registry), context);
     tokio::pin!(server);
     tokio::select! {
         () = &mut server => return Ok(()),
         reason = member.stopped() => bail!("raft stopped: {reason}"),
-        never = registry.do_chores() => match never {},
+        never = registry.run_background_tasks() => match never {},
         () = stopping.cancelled() => {}
     }
     // The server responds until leadership is handed over. It does not wait for watches, which never end by themselves.
     tokio::select! {
         () = &mut server => Ok(()),
-        stopped = tokio::time::timeout(DRAIN, member.stop()) => stopped.context("stopping the member"),
+        stopped = tokio::time::timeout(DRAIN_TIMEOUT, member.stop()) => stopped.context("stopping the member"),
     }
 }

@@ -21,10 +21,10 @@ use crate::keys;
 use crate::registry::{Registry, decode_stored};
 
 /// The maximum size of a response. Converted objects may be larger than the originals.
-const MAX_ANSWER: usize = 64 << 20;
+const MAX_RESPONSE_BYTES: usize = 64 << 20;
 
 /// The timeout error of a Go client.
-const TOO_LATE: &str = "context deadline exceeded";
+const DEADLINE_EXCEEDED: &str = "context deadline exceeded";
 
 /// The resolved location of a webhook.
 struct Target {
@@ -36,7 +36,7 @@ struct Target {
 
 impl Target {
     /// Formats an error as Kubernetes' HTTP client does.
-    fn problem(&self, error: &dyn std::fmt::Display) -> String {
+    fn format_error(&self, error: &dyn std::fmt::Display) -> String {
         format!("Post \"https://{}:{}{}\": {error}", self.name, self.address.port(), self.path)
     }
 }
@@ -45,27 +45,27 @@ impl Target {
 pub async fn call(
     registry: &Registry,
     client: &WebhookClientConfig,
-    patience: Duration,
+    timeout: Duration,
     document: &Value,
 ) -> Result<Bytes, String> {
-    let deadline = later(Instant::now(), patience);
+    let deadline = later(Instant::now(), timeout);
     let mut target = match (&client.url, &client.service) {
         (Some(url), _) => {
-            let found = timeout_at(deadline, by_url(url)).await;
-            found.unwrap_or_else(|_| Err(format!("Post {url:?}: {TOO_LATE}")))?
+            let found = timeout_at(deadline, resolve_url(url)).await;
+            found.unwrap_or_else(|_| Err(format!("Post {url:?}: {DEADLINE_EXCEEDED}")))?
         }
-        (None, Some(service)) => by_service(registry, service)?,
+        (None, Some(service)) => resolve_service(registry, service)?,
         (None, None) => return Err("the webhook has neither a URL nor a service".to_owned()),
     };
     // As in Kubernetes, the timeout is passed to the webhook.
-    target.path = timed(&target.path, patience);
-    let called = timeout_at(deadline, post(registry, &target, &client.ca_bundle, document)).await;
-    called.unwrap_or_else(|_| Err(target.problem(&TOO_LATE)))
+    target.path = with_timeout_param(&target.path, timeout);
+    let result = timeout_at(deadline, post(registry, &target, &client.ca_bundle, document)).await;
+    result.unwrap_or_else(|_| Err(target.format_error(&DEADLINE_EXCEEDED)))
 }
 
 /// Appends the timeout to a path: `/validate?timeout=10s`. As in Kubernetes, the path is first cleaned like a file
 /// path.
-fn timed(path: &str, patience: Duration) -> String {
+fn with_timeout_param(path: &str, timeout: Duration) -> String {
     let (path, query) = path.split_once('?').unwrap_or((path, ""));
     let mut parts = Vec::new();
     for part in path.split('/') {
@@ -75,14 +75,14 @@ fn timed(path: &str, patience: Duration) -> String {
             part => parts.push(part),
         }
     }
-    let joint = if query.is_empty() { "" } else { "&" };
-    format!("/{}?{query}{joint}timeout={patience:?}", parts.join("/"))
+    let separator = if query.is_empty() { "" } else { "&" };
+    format!("/{}?{query}{separator}timeout={timeout:?}", parts.join("/"))
 }
 
 async fn post(registry: &Registry, target: &Target, ca: &[u8], document: &Value) -> Result<Bytes, String> {
-    let problem = |error: &dyn std::fmt::Display| target.problem(error);
+    let problem = |error: &dyn std::fmt::Display| target.format_error(error);
     let stream = registry.network().gateway().dial(target.address).await.map_err(|error| problem(&error))?;
-    let stream = tls::secured(stream, &target.name, ca).await.map_err(|error| problem(&error))?;
+    let stream = tls::handshake(stream, &target.name, ca).await.map_err(|error| problem(&error))?;
     let (mut sender, connection) = http1::handshake(TokioIo::new(stream)).await.map_err(|error| problem(&error))?;
     let request = Request::builder()
         .method(Method::POST)
@@ -91,26 +91,27 @@ async fn post(registry: &Registry, target: &Target, ca: &[u8], document: &Value)
         .header(CONTENT_TYPE, "application/json")
         .body(Full::new(Bytes::from(document.to_string())))
         .map_err(|error| problem(&error))?;
-    let answering = async {
-        let answer = sender.send_request(request).await.map_err(|error| problem(&error))?;
-        if !answer.status().is_success() {
-            return Err(problem(&format!("the server responded with {}", answer.status())));
+    let exchange = async {
+        let response = sender.send_request(request).await.map_err(|error| problem(&error))?;
+        if !response.status().is_success() {
+            return Err(problem(&format!("the server responded with {}", response.status())));
         }
-        let body = Limited::new(answer.into_body(), MAX_ANSWER).collect().await.map_err(|error| problem(&error))?;
+        let body =
+            Limited::new(response.into_body(), MAX_RESPONSE_BYTES).collect().await.map_err(|error| problem(&error))?;
         Ok(body.to_bytes())
     };
-    tokio::pin!(answering);
+    tokio::pin!(exchange);
     // Drive the connection until the response is complete.
     tokio::select! {
-        answer = &mut answering => answer,
-        ended = connection => match ended {
-            Ok(()) => answering.await,
+        response = &mut exchange => response,
+        closed = connection => match closed {
+            Ok(()) => exchange.await,
             Err(error) => Err(problem(&error)),
         },
     }
 }
 
-async fn by_url(url: &str) -> Result<Target, String> {
+async fn resolve_url(url: &str) -> Result<Target, String> {
     let uri: Uri = url.parse().map_err(|error| format!("{url}: {error}"))?;
     let host = uri.host().unwrap_or_default().trim_matches(['[', ']']).to_owned();
     let port = uri.port_u16().unwrap_or(443);
@@ -121,7 +122,7 @@ async fn by_url(url: &str) -> Result<Target, String> {
     Ok(Target { name: host, address, path })
 }
 
-fn by_service(registry: &Registry, service: &ServiceReference) -> Result<Target, String> {
+fn resolve_service(registry: &Registry, service: &ServiceReference) -> Result<Target, String> {
     let ServiceReference { namespace, name, .. } = service;
     let missing = || format!("service {name:?} not found");
     let state = registry.member().view().state();
@@ -138,7 +139,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_service_learns_how_much_time_it_has() {
+    fn timeout_is_appended_to_cleaned_path() {
         for (path, seconds, expected) in [
             ("/", 10, "/?timeout=10s"),
             ("/review", 1, "/review?timeout=1s"),
@@ -146,15 +147,15 @@ mod tests {
             ("//a//b/", 1, "/a/b?timeout=1s"),
             ("/a/./../b", 1, "/b?timeout=1s"),
         ] {
-            assert_eq!(timed(path, Duration::from_secs(seconds)), expected);
+            assert_eq!(with_timeout_param(path, Duration::from_secs(seconds)), expected);
         }
     }
 
     #[test]
-    fn a_problem_names_the_request() {
+    fn error_includes_request_url() {
         let address = SocketAddr::from(([127, 0, 0, 9], 443));
         let target = Target { name: "a.b.svc".to_owned(), address, path: "/x?timeout=1s".to_owned() };
         let expected = "Post \"https://a.b.svc:443/x?timeout=1s\": context deadline exceeded";
-        assert_eq!(target.problem(&TOO_LATE), expected);
+        assert_eq!(target.format_error(&DEADLINE_EXCEEDED), expected);
     }
 }

@@ -5,29 +5,31 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{Context, bail};
-use squall_client::{Client, Elector, ElectorConfig, Gate, Rest, Term, over_tls};
-use squall_process::faults::may_see;
+use squall_client::{Client, Elector, ElectorConfig, Gate, IdleRenewal, Term, over_tls};
 use squall_process::faults::mutants::Mutant;
+use squall_process::faults::wait_for_delivery;
 use squall_process::flags::ControllerManagerFlags;
 use squall_process::{Timing, Work, tls};
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
-use crate::controllers::{self, Start};
+use crate::controllers::{self, StartFn};
 use crate::runtime::{CachedKind, Caches};
 
 /// Runs until `stopping` is cancelled.
 pub fn run(flags: ControllerManagerFlags, stopping: CancellationToken) -> Work {
-    Box::pin(work(flags, stopping))
+    Box::pin(run_manager(flags, stopping))
 }
 
-async fn work(flags: ControllerManagerFlags, stopping: CancellationToken) -> anyhow::Result<()> {
+async fn run_manager(flags: ControllerManagerFlags, stopping: CancellationToken) -> anyhow::Result<()> {
     let timing = Timing::of(flags.timing);
-    let chosen = controllers::chosen(&flags.controllers).map_err(anyhow::Error::msg)?;
+    let enabled = controllers::select(&flags.controllers).map_err(anyhow::Error::msg)?;
     let connect = over_tls(tls::client(&flags.tls)?, flags.link_port);
-    let gate: Gate = Arc::new(|kind, namespace, name| Box::pin(may_see(kind.info().kind, namespace, name)));
-    let client = Client::connect(&flags.apiserver, connect).context("creating a client of the apiservers")?.gated(gate);
-    squall_process::faults::begin(&flags.faults)?;
+    let watch_filter: Gate =
+        Arc::new(|kind, namespace, name| Box::pin(wait_for_delivery(kind.info().kind, namespace, name)));
+    let client =
+        Client::connect(&flags.apiserver, connect).context("creating a client of the apiservers")?.gated(watch_filter);
+    squall_process::faults::init(&flags.faults)?;
     let caches = Caches::new();
     let config = ElectorConfig {
         namespace: "kube-system".to_owned(),
@@ -38,27 +40,28 @@ async fn work(flags: ControllerManagerFlags, stopping: CancellationToken) -> any
         clock: squall_process::faults::now,
     };
     let (idle, is_idle) = watch::channel(false);
-    let elector = Elector::new(config, client.clone(), caches.leases.clone()).resting(rest(&timing, is_idle));
+    let elector =
+        Elector::new(config, client.clone(), caches.leases.clone()).with_idle_renewal(idle_renewal(&timing, is_idle));
     tracing::info!(name = flags.name, ?timing, "started");
     tokio::select! {
-        never = note_idleness(&caches, timing.leader_lease.saturating_mul(2), idle) => match never {},
+        never = track_idleness(&caches, timing.leader_lease.saturating_mul(2), idle) => match never {},
         error = caches.follow(&client) => bail!("a watch failed permanently: {error}"),
         error = client.follow_apiservers() => bail!("the watch of the apiservers failed permanently: {error}"),
-        () = lead(elector, &client, &caches, &chosen, timing, &stopping) => Ok(()),
+        () = lead(elector, &client, &caches, &enabled, timing, &stopping) => Ok(()),
     }
 }
 
 /// Returns the Lease timing for an idle leader, which renews together with the nodes so that an idle cluster writes all
 /// Leases at once. The Lease lasts three such periods, so a standby never takes over sooner than it would from a busy
 /// leader. Returns `None` if nodes renew so rarely that failover would be slow.
-fn rest(timing: &Timing, is_idle: watch::Receiver<bool>) -> Option<Rest> {
+fn idle_renewal(timing: &Timing, is_idle: watch::Receiver<bool>) -> Option<IdleRenewal> {
     let period = timing.node_renew;
-    (period <= Duration::from_secs(1)).then(|| Rest { is_idle, period, duration: period.saturating_mul(3) })
+    (period <= Duration::from_secs(1)).then(|| IdleRenewal { is_idle, period, duration: period.saturating_mul(3) })
 }
 
 /// Publishes whether the cluster is idle: for `idle_after`, nothing has changed except Leases and nodes, whose
 /// heartbeats never stop.
-async fn note_idleness(caches: &Caches, quiet: Duration, idle: watch::Sender<bool>) -> Infallible {
+async fn track_idleness(caches: &Caches, idle_after: Duration, idle: watch::Sender<bool>) -> Infallible {
     loop {
         // Resubscribe in each iteration, because only the first change matters in a busy cluster.
         let mut changes = caches.changes();
@@ -69,7 +72,7 @@ async fn note_idleness(caches: &Caches, quiet: Duration, idle: watch::Sender<boo
         if *idle.borrow() {
             activity.await;
             idle.send_replace(false);
-        } else if tokio::time::timeout(quiet, activity).await.is_err() {
+        } else if tokio::time::timeout(idle_after, activity).await.is_err() {
             idle.send_replace(true);
         }
     }
@@ -80,7 +83,7 @@ async fn lead(
     mut elector: Elector,
     client: &Client,
     caches: &Caches,
-    chosen: &[Start],
+    enabled: &[StartFn],
     timing: Timing,
     stopping: &CancellationToken,
 ) {
@@ -93,15 +96,15 @@ async fn lead(
             term = elector.win() => term,
             () = stopping.cancelled() => return,
         };
-        let fenced = client.fenced(elector.fence(&term)).persistent().writing_together();
+        let fenced = client.fenced(elector.fence(&term)).persistent().with_write_batching();
         let controllers = async || {
             // Wait until the caches contain the previous leader's last writes before reconciling.
             if !Mutant::StaleReads.is_on() {
                 caches.wait_for_all(term.revision).await;
             }
-            chosen.iter().map(|start| start(caches, &fenced, timing)).collect::<Vec<_>>()
+            enabled.iter().map(|start| start(caches, &fenced, timing)).collect::<Vec<_>>()
         };
-        let stop = rule(&mut elector, &term, controllers, stopping).await;
+        let stop = run_term(&mut elector, &term, controllers, stopping).await;
         if stop {
             if let Err(error) = elector.resign(&term).await {
                 tracing::warn!(%error, "failed to release the leader Lease");
@@ -113,7 +116,7 @@ async fn lead(
 
 /// Runs the controllers for one leadership term, until the Lease is lost or `stopping` is cancelled. Returns `true` if
 /// cancelled.
-async fn rule<C>(
+async fn run_term<C>(
     elector: &mut Elector,
     term: &Term,
     controllers: impl AsyncFnOnce() -> C,

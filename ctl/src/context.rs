@@ -11,7 +11,7 @@ use tokio::sync::OnceCell;
 use crate::cli::{DirArgs, Global};
 use crate::failure::Failure;
 use crate::kinds::Kinds;
-use crate::moment::{self, Moment};
+use crate::point_in_time::{self, PointInTime};
 use crate::{request_log, rest};
 
 /// The field manager for writes by commands. It does not depend on the binary name.
@@ -26,11 +26,11 @@ pub struct Context {
     pub config: Kubeconfig,
     pub namespace: String,
     /// The namespace given with `--namespace`, if any.
-    pub asked_namespace: Option<String>,
+    pub explicit_namespace: Option<String>,
     /// Whether the cluster is not a Squall cluster. External clusters are read-only.
-    pub is_other: bool,
+    pub is_external: bool,
     /// The point in the past at which objects are read, or `None` for the present.
-    past: Option<Moment>,
+    past: Option<PointInTime>,
     /// The custom resource kinds, fetched on first use.
     pub custom: OnceCell<Kinds>,
 }
@@ -40,10 +40,10 @@ impl Context {
     pub async fn find(global: &Global) -> Result<Self, Failure> {
         let (path, mut config) = kubeconfig(global)?;
         request_log::config_loaded(global.verbosity, &path);
-        let other = if global.server.is_none() { rest::client(&config).await? } else { None };
-        let is_other = other.as_ref().is_some_and(|found| !found.is_own);
-        let (entry, mut client) = match other {
-            Some(rest::Found { client, .. }) => (entry_of_other(&config, &client), client),
+        let external = if global.server.is_none() { rest::client(&config).await? } else { None };
+        let is_external = external.as_ref().is_some_and(|found| !found.is_squall);
+        let (entry, mut client) = match external {
+            Some(rest::Connection { client, .. }) => (external_entry(&config, &client), client),
             None => {
                 let mut entry = config.current()?;
                 if let Some(server) = &global.server {
@@ -67,8 +67,8 @@ impl Context {
             entry,
             config,
             namespace,
-            asked_namespace: global.namespace.clone(),
-            is_other,
+            explicit_namespace: global.namespace.clone(),
+            is_external,
             past: None,
             custom: OnceCell::new(),
         })
@@ -77,22 +77,22 @@ impl Context {
     /// Returns a copy of the context that reads objects as of `moment`.
     pub async fn at(&self, moment: Option<&str>) -> Result<Self, Failure> {
         let past = match moment {
-            Some(text) => Some(moment::find(&self.client, text).await?),
+            Some(text) => Some(point_in_time::find(&self.client, text).await?),
             None => None,
         };
         let client = past.map_or_else(|| self.client.clone(), |past| self.client.at(past.revision));
-        Ok(Self { client, past, ..self.again() })
+        Ok(Self { client, past, ..self.fork() })
     }
 
     /// Returns a copy of the context for another task.
-    pub fn again(&self) -> Self {
+    pub fn fork(&self) -> Self {
         Self {
             client: self.client.clone(),
             entry: self.entry.clone(),
             config: self.config.clone(),
             namespace: self.namespace.clone(),
-            asked_namespace: self.asked_namespace.clone(),
-            is_other: self.is_other,
+            explicit_namespace: self.explicit_namespace.clone(),
+            is_external: self.is_external,
             past: self.past,
             custom: OnceCell::new(),
         }
@@ -109,25 +109,25 @@ impl Context {
     }
 
     /// Resolves a resource type name, such as `po` or `deployments`.
-    pub async fn kind(&self, word: &str) -> Result<Kind, Failure> {
-        let found = match Kind::of_word(word) {
+    pub async fn kind(&self, name: &str) -> Result<Kind, Failure> {
+        let found = match Kind::from_user_name(name) {
             Some(kind) => Some(kind),
-            None => self.kinds().await?.of_word(word),
+            None => self.kinds().await?.resolve(name),
         };
-        found.ok_or_else(|| Failure::error(format!("the server doesn't have a resource type {word:?}")))
+        found.ok_or_else(|| Failure::error(format!("the server doesn't have a resource type {name:?}")))
     }
 
     /// Attaches the printer columns of the object's CRD, if it is a custom resource.
-    pub fn adopted(&self, mut object: Object) -> Object {
+    pub fn with_printer_columns(&self, mut object: Object) -> Object {
         if let Some(kinds) = self.custom.get() {
-            kinds.adopt(&mut object);
+            kinds.attach_printer_columns(&mut object);
         }
         object
     }
 }
 
 /// Returns the entry for an external cluster. It has no credentials, because the client holds them.
-fn entry_of_other(config: &Kubeconfig, client: &Client) -> ClusterEntry {
+fn external_entry(config: &Kubeconfig, client: &Client) -> ClusterEntry {
     ClusterEntry {
         name: config.server().unwrap_or_default().to_owned(),
         endpoints: client.endpoints(),
@@ -142,9 +142,9 @@ fn entry_of_other(config: &Kubeconfig, client: &Client) -> ClusterEntry {
 
 /// Returns the path of the first kubeconfig file and the merged kubeconfig.
 pub fn kubeconfig(global: &Global) -> Result<(PathBuf, Kubeconfig), Failure> {
-    let here = std::env::current_dir().map_err(anyhow::Error::from)?;
-    let named = global.kubeconfig.as_deref();
-    let paths = Kubeconfig::find(named, from_environment(), &here).map_err(|_| no_cluster())?;
+    let cwd = std::env::current_dir().map_err(anyhow::Error::from)?;
+    let explicit = global.kubeconfig.as_deref();
+    let paths = Kubeconfig::find(explicit, from_environment(), &cwd).map_err(|_| no_cluster())?;
     let (path, mut config) = Kubeconfig::read_all(&paths)?;
     if let Some(context) = &global.context {
         config = config.in_context(context)?;
@@ -169,13 +169,13 @@ fn from_environment() -> Vec<PathBuf> {
 
 /// Returns the directory of the cluster that a command works on: `--dir` if set, otherwise the nearest existing cluster
 /// directory, otherwise `.squall` in the working directory.
-pub fn cluster_folder(dir: &DirArgs) -> Result<PathBuf, Failure> {
-    let here = std::env::current_dir().map_err(anyhow::Error::from)?;
-    let default = Path::new(squall_client::FOLDER);
+pub fn cluster_dir(dir: &DirArgs) -> Result<PathBuf, Failure> {
+    let cwd = std::env::current_dir().map_err(anyhow::Error::from)?;
+    let default = Path::new(squall_client::DIR);
     Ok(match &dir.dir {
-        Some(named) => named.clone(),
-        None => squall_client::nearest_folder(&here)
-            .filter(|nearest| *nearest != here.join(default))
+        Some(explicit) => explicit.clone(),
+        None => squall_client::nearest_dir(&cwd)
+            .filter(|nearest| *nearest != cwd.join(default))
             .unwrap_or_else(|| default.to_owned()),
     })
 }

@@ -14,13 +14,13 @@ pub struct Failure {
 }
 
 /// The default exit code of a failure.
-const FAILED: u8 = 1;
+const EXIT_FAILURE: u8 = 1;
 /// The exit code for invalid usage. It is not 1, because some commands use 1 for a failed verdict or a diff.
-pub const MISUSED: u8 = 2;
+pub const EXIT_USAGE: u8 = 2;
 
 impl Failure {
     const fn of(texts: Vec<String>) -> Self {
-        Self { texts, not_found: false, code: FAILED }
+        Self { texts, not_found: false, code: EXIT_FAILURE }
     }
 
     /// Whether a requested object does not exist.
@@ -54,18 +54,18 @@ impl Failure {
     }
 
     /// An API error while processing a file. `action` is a word like `creating` or `applying`.
-    pub fn api_with_file(error: &Error, doing: &str, file: &str) -> Self {
-        Self { texts: vec![text(error, Some((doing, file)))], not_found: error.is_not_found(), code: FAILED }
+    pub fn api_with_file(error: &Error, action: &str, file: &str) -> Self {
+        Self { texts: vec![text(error, Some((action, file)))], not_found: error.is_not_found(), code: EXIT_FAILURE }
     }
 
     /// A usage error. As in kubectl, it ends with a pointer to the help.
     pub fn usage(command: &str, text: impl std::fmt::Display) -> Self {
         Self::of(vec![format!("error: {text}\nSee '{} {command} -h' for help and examples", own_name())])
-            .with_code(MISUSED)
+            .with_code(EXIT_USAGE)
     }
 
     /// Appends a hint below the messages.
-    pub fn hinting(mut self, hint: String) -> Self {
+    pub fn with_hint(mut self, hint: String) -> Self {
         self.texts.push(hint);
         self
     }
@@ -89,7 +89,7 @@ impl Failure {
 
 impl From<Error> for Failure {
     fn from(error: Error) -> Self {
-        Self { texts: vec![text(&error, None)], not_found: error.is_not_found(), code: FAILED }
+        Self { texts: vec![text(&error, None)], not_found: error.is_not_found(), code: EXIT_FAILURE }
     }
 }
 
@@ -137,7 +137,7 @@ fn text(error: &Error, file: Option<(&str, &str)>) -> String {
         };
     }
     let message = match file {
-        Some((doing, file)) => format!("error when {doing} {file:?}: {}", status.message),
+        Some((action, file)) => format!("error when {action} {file:?}: {}", status.message),
         None => status.message.clone(),
     };
     format!("Error from server ({}): {message}", status.reason)

@@ -10,7 +10,7 @@ use crate::failure::Failure;
 /// A listener for the signals that stop a command.
 pub struct Interruption {
     signals: [(&'static str, Signal); 3],
-    has_come: bool,
+    is_triggered: bool,
 }
 
 impl Interruption {
@@ -23,26 +23,26 @@ impl Interruption {
                 ("SIGTERM", listen(SignalKind::terminate())?),
                 ("SIGHUP", listen(SignalKind::hangup())?),
             ],
-            has_come: false,
+            is_triggered: false,
         })
     }
 
     /// Returns whether [`Self::wait`] has received a signal.
-    pub const fn has_come(&self) -> bool {
-        self.has_come
+    pub const fn is_triggered(&self) -> bool {
+        self.is_triggered
     }
 
     /// Waits for a signal and returns its name.
     pub async fn wait(&mut self) -> &'static str {
         let name = poll_fn(|context| {
-            let came = self
+            let received = self
                 .signals
                 .iter_mut()
                 .find_map(|(name, signal)| signal.poll_recv(context).is_ready().then_some(*name));
-            came.map_or(Poll::Pending, Poll::Ready)
+            received.map_or(Poll::Pending, Poll::Ready)
         })
         .await;
-        self.has_come = true;
+        self.is_triggered = true;
         name
     }
 }

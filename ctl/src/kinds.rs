@@ -23,23 +23,24 @@ impl Kinds {
     }
 
     /// Resolves a type name such as `crontab`, `ct`, `crontabs.stable.example.com` or `crontabs.v1.stable.example.com`.
-    pub fn of_word(&self, word: &str) -> Option<Kind> {
-        Kind::of_word(word).or_else(|| {
-            let word = word.to_ascii_lowercase();
-            let (name, rest) = word.split_once('.').map_or((word.as_str(), ""), |(name, rest)| (name, rest));
-            let named = |definition: &&Definition| {
+    pub fn resolve(&self, type_name: &str) -> Option<Kind> {
+        Kind::from_user_name(type_name).or_else(|| {
+            let type_name = type_name.to_ascii_lowercase();
+            let (name, qualifier) =
+                type_name.split_once('.').map_or((type_name.as_str(), ""), |(name, qualifier)| (name, qualifier));
+            let has_name = |definition: &&Definition| {
                 let names = definition.names();
                 name == names.plural
                     || name == names.singular
                     || name == names.kind.to_lowercase()
-                    || (rest.is_empty() && names.short_names.iter().any(|short| short == name))
+                    || (qualifier.is_empty() && names.short_names.iter().any(|short| short == name))
             };
-            self.0.iter().filter(named).find_map(|definition| {
+            self.0.iter().filter(has_name).find_map(|definition| {
                 let in_group = |version: &&Arc<Version>| {
                     let versioned = format!("{}.{}", version.kind().info().version, definition.group());
-                    rest.is_empty() || rest == definition.group() || rest == versioned
+                    qualifier.is_empty() || qualifier == definition.group() || qualifier == versioned
                 };
-                best(definition.served().filter(in_group))
+                preferred(definition.served().filter(in_group))
             })
         })
     }
@@ -58,30 +59,31 @@ impl Kinds {
     /// Returns the kinds of a category, such as `all`.
     pub fn in_category(&self, category: &str) -> Vec<Kind> {
         let is_in = |definition: &&Definition| definition.names().categories.iter().any(|name| name == category);
-        self.0.iter().filter(is_in).filter_map(|definition| best(definition.served())).collect()
+        self.0.iter().filter(is_in).filter_map(|definition| preferred(definition.served())).collect()
     }
 
     /// Returns the comma-separated short names of a kind.
     pub fn short_names(&self, kind: Kind) -> String {
-        let is_its = |definition: &&Definition| definition.served().any(|version| Kind::Custom(version.kind()) == kind);
-        match self.0.iter().find(is_its) {
+        let is_match =
+            |definition: &&Definition| definition.served().any(|version| Kind::Custom(version.kind()) == kind);
+        match self.0.iter().find(is_match) {
             Some(definition) => definition.names().short_names.join(","),
             None => kind.info().short_names.join(","),
         }
     }
 
     /// Attaches the printer columns of its CRD version to a custom resource.
-    pub fn adopt(&self, object: &mut Object) {
+    pub fn attach_printer_columns(&self, object: &mut Object) {
         let kind = object.kind();
         if kind.is_custom() {
-            let is_its = |version: &&Arc<Version>| Kind::Custom(version.kind()) == kind;
-            object.follow(self.0.iter().flat_map(Definition::served).find(is_its));
+            let is_match = |version: &&Arc<Version>| Kind::Custom(version.kind()) == kind;
+            object.attach_version(self.0.iter().flat_map(Definition::served).find(is_match));
         }
     }
 }
 
 /// Returns the kind of the preferred version among `versions`.
-fn best<'a>(versions: impl Iterator<Item = &'a Arc<Version>>) -> Option<Kind> {
+fn preferred<'a>(versions: impl Iterator<Item = &'a Arc<Version>>) -> Option<Kind> {
     versions.max_by_key(|version| version.rank()).map(|version| Kind::Custom(version.kind()))
 }
 
@@ -104,18 +106,18 @@ mod tests {
     }
 
     #[test]
-    fn users_name_kinds_of_their_own_as_they_name_others() {
+    fn custom_kinds_resolve_by_name_short_name_and_version() {
         let kinds = kinds();
-        let version = |word: &str| kinds.of_word(word).map(|kind| kind.info().version);
-        for word in
+        let version = |type_name: &str| kinds.resolve(type_name).map(|kind| kind.info().version);
+        for type_name in
             ["ct", "crontab", "CronTab", "crontabs", "crontabs.stable.example.com", "crontab.v1.stable.example.com"]
         {
-            assert_eq!(version(word), Some("v1"), "{word}");
+            assert_eq!(version(type_name), Some("v1"), "{type_name}");
         }
         assert_eq!(version("crontabs.v1beta1.stable.example.com"), Some("v1beta1"));
-        assert_eq!(kinds.of_word("deploy"), Some(Kind::Deployment));
-        for word in ["cron", "ct.stable.example.com", "crontabs.example.com", "crontabs.v2.stable.example.com"] {
-            assert_eq!(version(word), None, "{word}");
+        assert_eq!(kinds.resolve("deploy"), Some(Kind::Deployment));
+        for type_name in ["cron", "ct.stable.example.com", "crontabs.example.com", "crontabs.v2.stable.example.com"] {
+            assert_eq!(version(type_name), None, "{type_name}");
         }
         assert_eq!(kinds.of_manifest("stable.example.com/v1beta1", "CronTab").unwrap().info().version, "v1beta1");
         assert_eq!(kinds.in_category("all").len(), 1);

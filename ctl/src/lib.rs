@@ -9,14 +9,14 @@ mod failure;
 mod interruption;
 mod kinds;
 mod manifests;
-mod meant;
 mod modify;
-mod moment;
 mod output;
+mod point_in_time;
 mod request_log;
 mod rest;
 mod selection;
 mod sorting;
+mod suggest;
 
 use std::process::ExitCode;
 
@@ -26,12 +26,12 @@ use cli::{Cli, Command};
 use tokio::runtime::Builder;
 
 /// The number of worker threads for commands that run clients and recorders in the background.
-const LOOKING_ON: usize = 3;
+const WORKER_THREADS: usize = 3;
 
 /// Parses the command line and runs the command. Messages use the name by which the binary was invoked.
 #[must_use]
 pub fn main() -> ExitCode {
-    if let Some(program) = std::env::args_os().next().as_deref().and_then(envtest::StandIn::called) {
+    if let Some(program) = std::env::args_os().next().as_deref().and_then(envtest::EnvtestBinary::from_arg0) {
         return program.main();
     }
     // A minimal container may have no temporary directory. A failure is reported later by the code that needs the
@@ -41,15 +41,15 @@ pub fn main() -> ExitCode {
     let cli = match parsed {
         Ok(cli) => cli,
         Err(error) => {
-            let words: Vec<String> = std::env::args().skip(1).collect();
-            return output::report_usage(&cli::hinted(error, &words));
+            let args: Vec<String> = std::env::args().skip(1).collect();
+            return output::report_usage(&cli::with_hint(error, &args));
         }
     };
     // Use several threads so that fault injection does not delay clients and recorders, and polling the cluster does
     // not delay the UI.
     let runtime = match cli.command {
         Command::Chaos(_) | Command::Ui(_) | Command::Watch(_) => {
-            Builder::new_multi_thread().worker_threads(LOOKING_ON).enable_all().build()
+            Builder::new_multi_thread().worker_threads(WORKER_THREADS).enable_all().build()
         }
         _ => Builder::new_current_thread().enable_all().build(),
     };
@@ -57,7 +57,7 @@ pub fn main() -> ExitCode {
         Ok(runtime) => runtime.block_on(traced(commands::run(cli))),
         Err(error) => Err(failure::Failure::from(anyhow::Error::from(error))),
     };
-    match result.and_then(|()| output::checked()) {
+    match result.and_then(|()| output::check_stdout()) {
         Ok(()) => ExitCode::SUCCESS,
         Err(failure) => output::report(&failure),
     }
@@ -65,7 +65,7 @@ pub fn main() -> ExitCode {
 
 /// Runs a command and exports its traces, if tracing is enabled.
 async fn traced(command: impl Future<Output = Result<(), failure::Failure>>) -> Result<(), failure::Failure> {
-    let traces = squall_process::traces::begin("ctl");
+    let traces = squall_process::traces::init("ctl");
     output::warnings(&traces.warnings);
     let result = command.await;
     traces.finish().await;

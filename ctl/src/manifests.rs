@@ -51,15 +51,15 @@ impl Document {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Depth {
     /// Only the files directly in the directory.
-    Folder,
+    Shallow,
     /// The files in all subdirectories too.
-    Tree,
+    Recursive,
 }
 
 impl Depth {
     /// Converts the value of `--recursive`.
     pub const fn of(recursive: bool) -> Self {
-        if recursive { Self::Tree } else { Self::Folder }
+        if recursive { Self::Recursive } else { Self::Shallow }
     }
 }
 
@@ -71,8 +71,8 @@ pub async fn read(
     failures: &mut Vec<Failure>,
 ) -> Result<Vec<Document>, Failure> {
     let mut documents = Vec::new();
-    for path in paths.iter().flat_map(|path| several(path)) {
-        for (file, text) in texts(&path, depth).await? {
+    for path in paths.iter().flat_map(|path| expand_paths(path)) {
+        for (file, text) in read_files(&path, depth).await? {
             let values = manifest::documents(&text)
                 .map_err(|problem| Failure::error(format!("error parsing {file}: {problem}")))?;
             for json in values {
@@ -87,10 +87,10 @@ pub async fn read(
 }
 
 /// Like [`read`], for a command that needs at least one document. `command` is the name of that command.
-pub async fn read_some(
+pub async fn read_required(
     context: &Context,
     args: &ManifestArgs,
-    verb: &str,
+    command: &str,
     failures: &mut Vec<Failure>,
 ) -> Result<Vec<Document>, Failure> {
     if args.filename.is_empty() {
@@ -98,13 +98,13 @@ pub async fn read_some(
     }
     let documents = read(context, &args.filename, Depth::of(args.recursive), failures).await?;
     if documents.is_empty() && failures.is_empty() {
-        return Err(Failure::error(format!("no objects passed to {verb}")));
+        return Err(Failure::error(format!("no objects passed to {command}")));
     }
     Ok(documents)
 }
 
 /// Decodes a manifest on the client, without applying defaults.
-pub fn local(kind: Kind, json: Value) -> Result<Object, squall_client::Error> {
+pub fn decode_locally(kind: Kind, json: Value) -> Result<Object, squall_client::Error> {
     Object::from_json(kind, json).map_err(|problem| squall_api::Error::bad_request(problem.to_string()).into())
 }
 
@@ -120,26 +120,28 @@ pub fn validation(text: &str) -> Result<&'static str, Failure> {
 
 /// Expands `-f a.yaml,b.yaml` and `-f '*.yaml'` to paths. An existing file whose name contains these characters is used
 /// as is.
-fn several(path: &Path) -> Vec<PathBuf> {
+fn expand_paths(path: &Path) -> Vec<PathBuf> {
     match path.to_str() {
-        Some(text) if text.contains(',') && !path.exists() => text.split(',').map(Path::new).flat_map(alike).collect(),
-        _ => alike(path),
+        Some(text) if text.contains(',') && !path.exists() => {
+            text.split(',').map(Path::new).flat_map(expand_glob).collect()
+        }
+        _ => expand_glob(path),
     }
 }
 
 /// Expands `*` and `?` in the last path component, as a shell does. Returns the path itself if nothing matches.
-fn alike(path: &Path) -> Vec<PathBuf> {
+fn expand_glob(path: &Path) -> Vec<PathBuf> {
     let name = path.file_name().and_then(|name| name.to_str()).filter(|name| name.contains(['*', '?']));
     let Some(pattern) = name.filter(|_| !path.exists()) else { return vec![path.to_owned()] };
-    let folder = path.parent().unwrap_or(Path::new(""));
-    let listed = std::fs::read_dir(if folder.as_os_str().is_empty() { Path::new(".") } else { folder });
+    let dir = path.parent().unwrap_or(Path::new(""));
+    let listed = std::fs::read_dir(if dir.as_os_str().is_empty() { Path::new(".") } else { dir });
     let names = listed.into_iter().flatten().flatten().filter_map(|entry| entry.file_name().into_string().ok());
-    let mut found: Vec<PathBuf> = names.filter(|name| is_like(name, pattern)).map(|name| folder.join(name)).collect();
+    let mut found: Vec<PathBuf> = names.filter(|name| matches_glob(name, pattern)).map(|name| dir.join(name)).collect();
     found.sort();
     if found.is_empty() { vec![path.to_owned()] } else { found }
 }
 
-fn is_like(name: &str, pattern: &str) -> bool {
+fn matches_glob(name: &str, pattern: &str) -> bool {
     let (name, pattern): (Vec<char>, Vec<char>) = (name.chars().collect(), pattern.chars().collect());
     let (mut at, mut next) = (0, 0);
     // The position of the last `*` in the pattern, and the position in the name at which the rest was last tried.
@@ -150,7 +152,7 @@ fn is_like(name: &str, pattern: &str) -> bool {
                 star = Some((next, at));
                 next += 1;
             }
-            (Some(wanted), _) if *wanted == '?' || wanted == letter => {
+            (Some(expected), _) if *expected == '?' || expected == letter => {
                 at += 1;
                 next += 1;
             }
@@ -165,7 +167,7 @@ fn is_like(name: &str, pattern: &str) -> bool {
 }
 
 /// Reads a file, or each manifest file in a directory. Returns the names and contents.
-pub async fn texts(path: &Path, depth: Depth) -> Result<Vec<(String, String)>, Failure> {
+pub async fn read_files(path: &Path, depth: Depth) -> Result<Vec<(String, String)>, Failure> {
     let name = path.display().to_string();
     let unreadable = |error: std::io::Error| Failure::error(format!("reading {name}: {error}"));
     if name == "-" {
@@ -187,11 +189,11 @@ pub async fn texts(path: &Path, depth: Depth) -> Result<Vec<(String, String)>, F
 }
 
 /// Collects the manifest files in a directory.
-fn collect(folder: &Path, depth: Depth, files: &mut Vec<PathBuf>) -> std::io::Result<()> {
-    for entry in std::fs::read_dir(folder)? {
+fn collect(dir: &Path, depth: Depth, files: &mut Vec<PathBuf>) -> std::io::Result<()> {
+    for entry in std::fs::read_dir(dir)? {
         let path = entry?.path();
         let extension = path.extension().and_then(|extension| extension.to_str());
-        if path.is_dir() && depth == Depth::Tree {
+        if path.is_dir() && depth == Depth::Recursive {
             collect(&path, depth, files)?;
         } else if matches!(extension, Some("yaml" | "yml" | "json")) {
             files.push(path);
@@ -223,20 +225,18 @@ async fn document(context: &Context, json: Value, file: &str) -> Result<Document
             manifest::meta(&json, "namespace"),
         )));
     };
-    let own = manifest::meta(&json, "namespace").to_owned();
-    if let Some(wanted) = context
-        .asked_namespace
-        .as_ref()
-        .filter(|wanted| !own.is_empty() && own != **wanted && kind.info().is_namespaced())
-    {
+    let manifest_namespace = manifest::meta(&json, "namespace").to_owned();
+    if let Some(requested) = context.explicit_namespace.as_ref().filter(|requested| {
+        !manifest_namespace.is_empty() && manifest_namespace != **requested && kind.info().is_namespaced()
+    }) {
         return Err(Failure::error(format!(
-            "the namespace from the provided object {own:?} does not match the namespace {wanted:?}. You must pass '--namespace={own}' \
+            "the namespace from the provided object {manifest_namespace:?} does not match the namespace {requested:?}. You must pass '--namespace={manifest_namespace}' \
              to perform this operation."
         )));
     }
-    let namespace = match (kind.info().is_namespaced(), own.is_empty()) {
+    let namespace = match (kind.info().is_namespaced(), manifest_namespace.is_empty()) {
         (false, _) => String::new(),
-        (true, false) => own,
+        (true, false) => manifest_namespace,
         (true, true) => context.namespace.clone(),
     };
     Ok(Document { json, file: file.to_owned(), kind, namespace })
@@ -247,21 +247,21 @@ mod tests {
     use super::*;
 
     #[test]
-    fn one_flag_may_name_several_files() {
-        let folder = tempfile::tempdir().unwrap();
-        let odd = folder.path().join("a,b.yaml");
-        std::fs::write(&odd, "").unwrap();
-        assert_eq!(several(&odd), std::slice::from_ref(&odd));
-        assert_eq!(several(Path::new("a.yaml,-")), ["a.yaml", "-"].map(PathBuf::from));
-        assert_eq!(several(Path::new("a.yaml")), [PathBuf::from("a.yaml")]);
-        let other = folder.path().join("b.yaml");
+    fn filename_expands_commas_and_globs() {
+        let dir = tempfile::tempdir().unwrap();
+        let comma_file = dir.path().join("a,b.yaml");
+        std::fs::write(&comma_file, "").unwrap();
+        assert_eq!(expand_paths(&comma_file), std::slice::from_ref(&comma_file));
+        assert_eq!(expand_paths(Path::new("a.yaml,-")), ["a.yaml", "-"].map(PathBuf::from));
+        assert_eq!(expand_paths(Path::new("a.yaml")), [PathBuf::from("a.yaml")]);
+        let other = dir.path().join("b.yaml");
         std::fs::write(&other, "").unwrap();
-        assert_eq!(several(&folder.path().join("*.y?ml")), [odd, other]);
-        assert_eq!(several(Path::new("no*.yaml")), [PathBuf::from("no*.yaml")]);
+        assert_eq!(expand_paths(&dir.path().join("*.y?ml")), [comma_file, other]);
+        assert_eq!(expand_paths(Path::new("no*.yaml")), [PathBuf::from("no*.yaml")]);
     }
 
     #[test]
-    fn names_are_compared_as_by_a_shell() {
+    fn glob_matches_like_shell() {
         for (name, pattern, expected) in [
             ("a.yaml", "*.yaml", true),
             ("a.yaml.yaml", "*.yaml", true),
@@ -272,7 +272,7 @@ mod tests {
             ("", "*", true),
             ("a", "", false),
         ] {
-            assert_eq!(is_like(name, pattern), expected, "{name} {pattern}");
+            assert_eq!(matches_glob(name, pattern), expected, "{name} {pattern}");
         }
     }
 }

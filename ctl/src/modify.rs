@@ -2,7 +2,7 @@
 
 use squall_api::core::v1::PodSpec;
 use squall_api::error::Reason;
-use squall_api::kinds::KeptObject;
+use squall_api::kinds::SchemaDefinedObject;
 use squall_api::{Kind, Object};
 use squall_client::{ResourceRef, WriteOptions, manifest};
 
@@ -14,22 +14,22 @@ use crate::selection;
 
 /// What to do when an object already has a different value for a key.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Existing {
+pub enum OnExisting {
     /// Keep the value and fail.
-    Kept,
+    Fail,
     /// Overwrite the value.
-    Replaced,
+    Overwrite,
 }
 
-impl Existing {
+impl OnExisting {
     /// Converts the value of `--overwrite`.
     pub const fn of(overwrite: bool) -> Self {
-        if overwrite { Self::Replaced } else { Self::Kept }
+        if overwrite { Self::Overwrite } else { Self::Fail }
     }
 }
 
 /// Number of attempts before a conflict is reported.
-pub const ATTEMPTS: usize = 5;
+pub const MAX_ATTEMPTS: usize = 5;
 
 /// Returns the options for a write. With `--dry-run=client`, they request a server dry run, in case a command sends the
 /// write anyway.
@@ -65,7 +65,7 @@ pub async fn modify(
                 warnings(&reply.warnings);
                 return Ok(Some(reply.object()?));
             }
-            Err(error) if error.is(Reason::Conflict) && attempt < ATTEMPTS => {}
+            Err(error) if error.is(Reason::Conflict) && attempt < MAX_ATTEMPTS => {}
             Err(error) => return Err(error.into()),
         }
     }
@@ -87,38 +87,38 @@ pub fn change_pod_spec(
     object: &mut Object,
     change: impl FnOnce(&mut PodSpec) -> Result<(), Failure>,
 ) -> Result<bool, Failure> {
-    let none = Failure::error(format!("{} has no containers", named(object)));
+    let no_containers = Failure::error(format!("{} has no containers", named(object)));
     let spec = match object {
         Object::Pod(pod) => Some(&mut pod.spec),
-        Object::Kept(kept) => return change_kept_spec(kept, change, none),
+        Object::Kept(schema_defined) => return change_schema_defined_spec(schema_defined, change, no_containers),
         other => pod_template(other).map(|template| &mut template.spec),
     };
-    let spec = spec.ok_or(none)?;
+    let spec = spec.ok_or(no_containers)?;
     let before = spec.clone();
     change(spec)?;
     Ok(*spec != before)
 }
 
 /// Applies `change` to the pod spec in the template of a schema-defined kind, such as a StatefulSet.
-fn change_kept_spec(
-    object: &mut KeptObject,
+fn change_schema_defined_spec(
+    object: &mut SchemaDefinedObject,
     change: impl FnOnce(&mut PodSpec) -> Result<(), Failure>,
-    none: Failure,
+    no_containers: Failure,
 ) -> Result<bool, Failure> {
-    const PLACES: [(&str, &str); 2] = [("template", "/spec"), ("jobTemplate", "/spec/template/spec")];
-    let found = PLACES.into_iter().find_map(|(name, path)| {
+    const SPEC_PATHS: [(&str, &str); 2] = [("template", "/spec"), ("jobTemplate", "/spec/template/spec")];
+    let found = SPEC_PATHS.into_iter().find_map(|(name, path)| {
         let template = object.at(&format!("spec.{name}"))?.clone();
         let spec: PodSpec = serde_json::from_value(template.pointer(path)?.clone()).ok()?;
         Some((name, path, template, spec))
     });
-    let (name, path, mut template, mut spec) = found.ok_or(none)?;
+    let (name, path, mut template, mut spec) = found.ok_or(no_containers)?;
     let before = spec.clone();
     change(&mut spec)?;
     if spec == before {
         return Ok(false);
     }
-    if let Some(place) = template.pointer_mut(path) {
-        *place = serde_json::to_value(spec).map_err(|error| Failure::error(error.to_string()))?;
+    if let Some(slot) = template.pointer_mut(path) {
+        *slot = serde_json::to_value(spec).map_err(|error| Failure::error(error.to_string()))?;
     }
     object.set_in_spec(name, template);
     Ok(true)

@@ -9,10 +9,10 @@ use squall_cluster::own_name;
 
 use crate::cli::{FileArgs, SelectArgs};
 use crate::context::Context;
-use crate::failure::{Failure, MISUSED};
+use crate::failure::{EXIT_USAGE, Failure};
 use crate::kinds::Kinds;
 use crate::manifests::{self, Depth};
-use crate::meant;
+use crate::suggest;
 
 /// The first types that `squall get all` lists. The other types in the `all` category follow.
 const ALL: [Kind; 5] = [Kind::Pod, Kind::ReplicationController, Kind::Service, Kind::Deployment, Kind::ReplicaSet];
@@ -32,45 +32,45 @@ pub struct Target {
 }
 
 /// Returns whether the arguments name a type that is not built in.
-fn may_be_custom(words: &[String]) -> bool {
-    let is_slashed = words.iter().any(|word| word.contains('/'));
-    let kinds = words.iter().take(if is_slashed { usize::MAX } else { 1 });
+fn may_be_custom(args: &[String]) -> bool {
+    let has_slash = args.iter().any(|arg| arg.contains('/'));
+    let kinds = args.iter().take(if has_slash { usize::MAX } else { 1 });
     kinds
-        .flat_map(|word| word.split('/').next())
-        .flat_map(|word| word.split(','))
-        .any(|word| Kind::of_word(word).is_none())
+        .flat_map(|arg| arg.split('/').next())
+        .flat_map(|arg| arg.split(','))
+        .any(|arg| Kind::from_user_name(arg).is_none())
 }
 
 /// Parses resource arguments. The error includes a "did you mean" hint.
-pub async fn parse(context: &Context, words: &[String]) -> Result<Vec<Target>, Failure> {
-    match targets(context, words).await {
-        Err(failure) => Err(meant::hinted(context, failure, words).await),
+pub async fn parse(context: &Context, args: &[String]) -> Result<Vec<Target>, Failure> {
+    match targets(context, args).await {
+        Err(failure) => Err(suggest::with_suggestion(context, failure, args).await),
         targets => targets,
     }
 }
 
 /// Like [`parse`], but without a hint, for commands that handle invalid arguments themselves.
-pub async fn targets(context: &Context, words: &[String]) -> Result<Vec<Target>, Failure> {
-    if may_be_custom(words) { parse_with(context.kinds().await?, words) } else { parse_with(&Kinds::default(), words) }
+pub async fn targets(context: &Context, args: &[String]) -> Result<Vec<Target>, Failure> {
+    if may_be_custom(args) { parse_with(context.kinds().await?, args) } else { parse_with(&Kinds::default(), args) }
 }
 
-fn kind(kinds: &Kinds, word: &str) -> Result<Kind, Failure> {
-    kinds.of_word(word).ok_or_else(|| Failure::error(format!("the server doesn't have a resource type {word:?}")))
+fn kind(kinds: &Kinds, arg: &str) -> Result<Kind, Failure> {
+    kinds.resolve(arg).ok_or_else(|| Failure::error(format!("the server doesn't have a resource type {arg:?}")))
 }
 
 /// Parses resource arguments, given the known custom kinds.
-fn parse_with(known: &Kinds, words: &[String]) -> Result<Vec<Target>, Failure> {
-    let Some((first, rest)) = words.split_first() else {
+fn parse_with(known: &Kinds, args: &[String]) -> Result<Vec<Target>, Failure> {
+    let Some((first, rest)) = args.split_first() else {
         return Err(no_type());
     };
-    if words.iter().any(|word| word.contains('/')) {
-        return words.iter().map(|word| with_slash(known, word)).collect();
+    if args.iter().any(|arg| arg.contains('/')) {
+        return args.iter().map(|arg| parse_type_and_name(known, arg)).collect();
     }
     let mut targets: Vec<Target> = Vec::new();
-    for word in first.split(',') {
-        let kinds = match word {
+    for arg in first.split(',') {
+        let kinds = match arg {
             "all" => all(known),
-            word => vec![kind(known, word)?],
+            arg => vec![kind(known, arg)?],
         };
         targets.extend(kinds.into_iter().map(|kind| Target { kind, names: rest.to_vec() }));
     }
@@ -84,13 +84,13 @@ fn no_type() -> Failure {
          resources.\n\nerror: Required resource not specified.\nUse \"{name} explain <resource>\" for a detailed \
          description of that resource (e.g. {name} explain pods).\nSee '{name} get -h' for help and examples"
     ))
-    .with_code(MISUSED)
+    .with_code(EXIT_USAGE)
 }
 
-fn with_slash(known: &Kinds, word: &str) -> Result<Target, Failure> {
-    match word.split_once('/') {
-        Some((kind_word, name)) if !name.is_empty() && !name.contains('/') => {
-            Ok(Target { kind: kind(known, kind_word)?, names: vec![name.to_owned()] })
+fn parse_type_and_name(known: &Kinds, arg: &str) -> Result<Target, Failure> {
+    match arg.split_once('/') {
+        Some((type_name, name)) if !name.is_empty() && !name.contains('/') => {
+            Ok(Target { kind: kind(known, type_name)?, names: vec![name.to_owned()] })
         }
         Some(_) => Err(Failure::error("arguments in resource/name form may not have more than one slash")),
         None => Err(Failure::error(format!(
@@ -103,11 +103,11 @@ fn with_slash(known: &Kinds, word: &str) -> Result<Target, Failure> {
 }
 
 /// Like [`parse`], but every type must come with an object name.
-pub async fn parse_named(context: &Context, words: &[String]) -> Result<Vec<Target>, Failure> {
-    named(parse(context, words).await?)
+pub async fn parse_named(context: &Context, args: &[String]) -> Result<Vec<Target>, Failure> {
+    require_names(parse(context, args).await?)
 }
 
-fn named(targets: Vec<Target>) -> Result<Vec<Target>, Failure> {
+fn require_names(targets: Vec<Target>) -> Result<Vec<Target>, Failure> {
     if targets.iter().any(|target| target.names.is_empty()) {
         return Err(Failure::error("resource(s) were provided, but no name was specified"));
     }
@@ -140,8 +140,8 @@ pub fn namespace_of(kind: Kind, context: &Context, namespaces: Namespaces) -> St
 
 /// A selection of objects by arguments, labels, fields or files.
 #[derive(Debug, Clone, Copy, Default)]
-pub struct Wanted<'a> {
-    pub what: &'a [String],
+pub struct Query<'a> {
+    pub resource: &'a [String],
     pub files: Option<&'a FileArgs>,
     pub selector: Option<&'a str>,
     pub field_selector: Option<&'a str>,
@@ -150,11 +150,11 @@ pub struct Wanted<'a> {
     pub all_namespaces: bool,
 }
 
-impl<'a> Wanted<'a> {
+impl<'a> Query<'a> {
     /// Builds a query from the selection and file flags.
     pub fn of(select: &'a SelectArgs, files: &'a FileArgs) -> Self {
         Self {
-            what: &select.what,
+            resource: &select.resource,
             files: Some(files),
             selector: select.selector.as_deref(),
             field_selector: select.field_selector.as_deref(),
@@ -166,74 +166,76 @@ impl<'a> Wanted<'a> {
 
 /// A selected object, and the file that defines it, if any.
 #[derive(Debug, Clone)]
-pub struct Chosen {
+pub struct Selected {
     pub resource: ResourceRef,
     pub file: Option<String>,
 }
 
 /// Returns the selected objects, in the order of the arguments. A type alone needs `--all` or a selector.
-pub async fn choose(
+pub async fn select(
     context: &Context,
-    wanted: Wanted<'_>,
+    query: Query<'_>,
     failures: &mut Vec<Failure>,
-) -> Result<Vec<Chosen>, Failure> {
-    if let Some(files) = wanted.files.filter(|files| !files.filename.is_empty()) {
-        if !wanted.what.is_empty() {
+) -> Result<Vec<Selected>, Failure> {
+    if let Some(files) = query.files.filter(|files| !files.filename.is_empty()) {
+        if !query.resource.is_empty() {
             return Err(Failure::error(
                 "when paths, URLs, or stdin is provided as resource input, you may not specify resource arguments as well",
             ));
         }
-        if wanted.field_selector.is_some() {
+        if query.field_selector.is_some() {
             return Err(Failure::error("--field-selector cannot be used with -f"));
         }
-        let selector = Selector::parse(wanted.selector.unwrap_or_default()).map_err(Failure::error)?;
+        let selector = Selector::parse(query.selector.unwrap_or_default()).map_err(Failure::error)?;
         let mut documents = manifests::read(context, &files.filename, Depth::of(files.recursive), failures).await?;
         documents.retain(|document| selector.matches(&document.labels()));
-        let chosen =
-            documents.iter().map(|document| Chosen { resource: document.object(), file: Some(document.file.clone()) });
-        return Ok(chosen.collect());
+        let selected = documents
+            .iter()
+            .map(|document| Selected { resource: document.object(), file: Some(document.file.clone()) });
+        return Ok(selected.collect());
     }
-    let mut chosen = Vec::new();
-    for target in parse(context, wanted.what).await? {
-        let namespace = namespace_of(target.kind, context, Namespaces::of(wanted.all_namespaces));
-        let labelled = wanted.selector.is_some() || wanted.field_selector.is_some();
+    let mut selected = Vec::new();
+    for target in parse(context, query.resource).await? {
+        let namespace = namespace_of(target.kind, context, Namespaces::of(query.all_namespaces));
+        let labelled = query.selector.is_some() || query.field_selector.is_some();
         if !target.names.is_empty() {
             if labelled {
                 return Err(Failure::error("name cannot be provided when a selector is specified"));
             }
-            let named = |name: &String| ResourceRef::object(target.kind, &namespace, name);
-            chosen.extend(target.names.iter().map(|name| Chosen { resource: named(name), file: None }));
+            let reference = |name: &String| ResourceRef::object(target.kind, &namespace, name);
+            selected.extend(target.names.iter().map(|name| Selected { resource: reference(name), file: None }));
             continue;
         }
-        if !labelled && !wanted.all {
+        if !labelled && !query.all {
             return Err(Failure::error("resource(s) were provided, but no name was specified"));
         }
-        let objects = list(context, target.kind, &namespace, (wanted.selector, wanted.field_selector)).await?;
-        let named = |object: &Object| ResourceRef::object(target.kind, &object.meta().namespace, &object.meta().name);
-        chosen.extend(objects.iter().map(|object| Chosen { resource: named(object), file: None }));
+        let objects = list(context, target.kind, &namespace, (query.selector, query.field_selector)).await?;
+        let reference =
+            |object: &Object| ResourceRef::object(target.kind, &object.meta().namespace, &object.meta().name);
+        selected.extend(objects.iter().map(|object| Selected { resource: reference(object), file: None }));
     }
-    Ok(chosen)
+    Ok(selected)
 }
 
 /// Fetches the selected objects. API errors, such as a missing object, are added to `failures`.
-pub async fn fetch_chosen(
+pub async fn fetch_selected(
     context: &Context,
-    chosen: Vec<Chosen>,
+    selected: Vec<Selected>,
     failures: &mut Vec<Failure>,
 ) -> Result<Vec<Object>, Failure> {
-    found(context, chosen.into_iter().map(|chosen| chosen.resource), failures).await
+    fetch_all(context, selected.into_iter().map(|selected| selected.resource), failures).await
 }
 
 /// Fetches objects. API errors, like missing objects, are added to `failures`.
-async fn found(
+async fn fetch_all(
     context: &Context,
-    wanted: impl Iterator<Item = ResourceRef>,
+    resources: impl Iterator<Item = ResourceRef>,
     failures: &mut Vec<Failure>,
 ) -> Result<Vec<Object>, Failure> {
     let mut objects = Vec::new();
-    for resource in wanted {
+    for resource in resources {
         match get(&context.client, resource.kind, &resource.namespace, &resource.name).await {
-            Ok(object) => objects.push(context.adopted(object)),
+            Ok(object) => objects.push(context.with_printer_columns(object)),
             Err(error) if matches!(error, squall_client::Error::Api(_)) => failures.push(error.into()),
             Err(error) => return Err(error.into()),
         }
@@ -274,7 +276,8 @@ pub async fn fetch(
     if args.selector.is_some() {
         return Err(Failure::error("name cannot be provided when a selector is specified"));
     }
-    found(context, target.names.iter().map(|name| ResourceRef::object(target.kind, &namespace, name)), failures).await
+    fetch_all(context, target.names.iter().map(|name| ResourceRef::object(target.kind, &namespace, name)), failures)
+        .await
 }
 
 /// Lists the objects with these labels and fields.
@@ -286,12 +289,13 @@ pub async fn list(
 ) -> Result<Vec<Object>, Failure> {
     let (labels, fields) = (labels.unwrap_or_default(), fields.unwrap_or_default());
     let listed = context.client.list(&ResourceRef::collection(kind, namespace), labels, fields, "").await;
-    let adopted = |objects: Vec<Object>| objects.into_iter().map(|object| context.adopted(object)).collect();
-    listed.map(|(_, objects)| adopted(objects)).map_err(|error| unable(kind, labels, fields, error))
+    let with_columns =
+        |objects: Vec<Object>| objects.into_iter().map(|object| context.with_printer_columns(object)).collect();
+    listed.map(|(_, objects)| with_columns(objects)).map_err(|error| list_failure(kind, labels, fields, error))
 }
 
 /// Converts a list error. As in kubectl, if the server rejects the selectors, the message includes them.
-fn unable(kind: Kind, labels: &str, fields: &str, error: squall_client::Error) -> Failure {
+fn list_failure(kind: Kind, labels: &str, fields: &str, error: squall_client::Error) -> Failure {
     let squall_client::Error::Api(api) = &error else { return error.into() };
     if !api.is(Reason::BadRequest) {
         return error.into();
@@ -315,26 +319,26 @@ pub async fn get(client: &Client, kind: Kind, namespace: &str, name: &str) -> Re
 mod tests {
     use super::*;
 
-    fn parse(words: &[String]) -> Result<Vec<Target>, Failure> {
-        parse_with(&Kinds::default(), words)
+    fn parse(args: &[String]) -> Result<Vec<Target>, Failure> {
+        parse_with(&Kinds::default(), args)
     }
 
-    fn words(text: &str) -> Vec<String> {
+    fn args(text: &str) -> Vec<String> {
         text.split(' ').map(str::to_owned).collect()
     }
 
     #[test]
-    fn targets_are_read_as_by_kubectl() {
+    fn targets_parse_like_kubectl() {
         let target =
             |kind, names: &[&str]| Target { kind, names: names.iter().map(|name| (*name).to_owned()).collect() };
-        assert_eq!(parse(&words("svc,po")).unwrap(), [target(Kind::Service, &[]), target(Kind::Pod, &[])]);
-        assert_eq!(parse(&words("po a b")).unwrap(), [target(Kind::Pod, &["a", "b"])]);
-        assert_eq!(parse(&words("po/a svc/b")).unwrap(), [target(Kind::Pod, &["a"]), target(Kind::Service, &["b"])]);
-        assert_eq!(parse(&words("cm,all")).unwrap().len(), 1 + all(&Kinds::default()).len());
+        assert_eq!(parse(&args("svc,po")).unwrap(), [target(Kind::Service, &[]), target(Kind::Pod, &[])]);
+        assert_eq!(parse(&args("po a b")).unwrap(), [target(Kind::Pod, &["a", "b"])]);
+        assert_eq!(parse(&args("po/a svc/b")).unwrap(), [target(Kind::Pod, &["a"]), target(Kind::Service, &["b"])]);
+        assert_eq!(parse(&args("cm,all")).unwrap().len(), 1 + all(&Kinds::default()).len());
         for bad in ["foo", "po po/a", "po/", "po/a/b"] {
-            assert!(parse(&words(bad)).is_err(), "{bad}");
+            assert!(parse(&args(bad)).is_err(), "{bad}");
         }
-        assert!(named(parse(&words("po")).unwrap()).is_err());
-        assert!(may_be_custom(&words("po,ct")) && may_be_custom(&words("ct/x")) && !may_be_custom(&words("po ct")));
+        assert!(require_names(parse(&args("po")).unwrap()).is_err());
+        assert!(may_be_custom(&args("po,ct")) && may_be_custom(&args("ct/x")) && !may_be_custom(&args("po ct")));
     }
 }

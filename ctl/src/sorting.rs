@@ -44,7 +44,7 @@ enum Key {
 }
 
 impl Key {
-    const fn sort(&self) -> u8 {
+    const fn variant_order(&self) -> u8 {
         match self {
             Self::Nothing => 0,
             Self::Amount(_) => 1,
@@ -73,14 +73,14 @@ impl Ord for Key {
         match (self, other) {
             (Self::Amount(one), Self::Amount(other)) => one.cmp(other),
             (Self::Number(one), Self::Number(other)) => one.total_cmp(other),
-            (Self::Text(one), Self::Text(other)) => naturally(one, other),
-            _ => self.sort().cmp(&other.sort()),
+            (Self::Text(one), Self::Text(other)) => natural_cmp(one, other),
+            _ => self.variant_order().cmp(&other.variant_order()),
         }
     }
 }
 
 /// Compares texts so that `a2` comes before `a10`.
-fn naturally(one: &str, other: &str) -> Ordering {
+fn natural_cmp(one: &str, other: &str) -> Ordering {
     let (mut one, mut other) = (one, other);
     loop {
         let (Some(a), Some(b)) = (one.chars().next(), other.chars().next()) else {
@@ -113,14 +113,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn numbers_in_texts_count_as_numbers() {
+    fn natural_order_compares_numbers_by_value() {
         let mut names = ["node-10", "node-2", "node-1", "a", "node-02x"];
-        names.sort_by(|one, other| naturally(one, other));
+        names.sort_by(|one, other| natural_cmp(one, other));
         assert_eq!(names, ["a", "node-1", "node-2", "node-02x", "node-10"]);
         let versions = ["1.9", "1.9.1", "1.10"];
         for (at, one) in versions.iter().enumerate() {
             for (other_at, other) in versions.iter().enumerate() {
-                assert_eq!(naturally(one, other), at.cmp(&other_at), "{one} {other}");
+                assert_eq!(natural_cmp(one, other), at.cmp(&other_at), "{one} {other}");
             }
         }
     }

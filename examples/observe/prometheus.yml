@@ -1,4 +1,4 @@
-# Scrapes the apiservers of the cluster in .squall, as docs/observing.md describes.
+# Scrapes the apiservers of the cluster in .squall, as docs/guides/observing.md describes.
 global:
   scrape_interval: 5s
 scrape_configs:

@@ -34,7 +34,7 @@ pub struct Downward<'a> {
 
 /// Returns the fully qualified host name of a pod, if it has a subdomain (Kubernetes: `GeneratePodHostNameAndDomain`).
 #[must_use]
-pub fn whole_host_name(pod: &Pod) -> Option<String> {
+pub fn fqdn(pod: &Pod) -> Option<String> {
     let (spec, meta) = (&pod.spec, &pod.metadata);
     let host = if spec.hostname.is_empty() { &meta.name } else { &spec.hostname };
     let has_domain = !spec.subdomain.is_empty() && !spec.host_network;
@@ -44,7 +44,7 @@ pub fn whole_host_name(pod: &Pod) -> Option<String> {
 /// Returns the contents of a pod's `resolv.conf` (Kubernetes: `GetPodDNS`). The cluster DNS server is also the node's
 /// only name server.
 #[must_use]
-pub fn resolver(pod: &Pod) -> String {
+pub fn resolv_conf(pod: &Pod) -> String {
     let (mut servers, mut searches, mut options) = (Vec::new(), Vec::new(), BTreeMap::new());
     if pod.spec.dns_policy != "None" {
         servers.push(NAME_SERVER.ip().to_string());
@@ -75,7 +75,7 @@ pub fn resolver(pod: &Pod) -> String {
 
 /// Returns a quantity in whole units; `None` unless it is positive.
 #[must_use]
-pub fn whole(amount: &Quantity) -> Option<u64> {
+pub fn whole_units(amount: &Quantity) -> Option<u64> {
     u64::try_from(quantity::parse(amount)?.0 / 1_000).ok().filter(|units| *units > 0)
 }
 
@@ -87,37 +87,37 @@ pub fn variables(
     contents: &Contents,
     downward: Downward<'_>,
 ) -> Vec<(String, String)> {
-    let mut known = contents.service_links.clone();
+    let mut defined = contents.service_links.clone();
     // `HOSTNAME` defaults to the pod name, so it is only set here if it differs. A host network pod uses the node name.
     let host = if pod.spec.host_network { &pod.spec.node_name } else { &pod.spec.hostname };
-    let whole = whole_host_name(pod).filter(|_| pod.spec.set_hostname_as_fqdn == Some(true));
-    if let Some(host) = whole.or_else(|| Some(host.clone()).filter(|host| !host.is_empty())) {
-        set(&mut known, "HOSTNAME".to_owned(), host);
+    let full_name = fqdn(pod).filter(|_| pod.spec.set_hostname_as_fqdn == Some(true));
+    if let Some(host) = full_name.or_else(|| Some(host.clone()).filter(|host| !host.is_empty())) {
+        set(&mut defined, "HOSTNAME".to_owned(), host);
     }
     for source in &container.env_from {
         let map = source.config_map_ref.as_ref().map(|it| (&contents.config_maps, &it.local_object_reference.name));
         let secret = source.secret_ref.as_ref().map(|it| (&contents.secrets, &it.local_object_reference.name));
         let found = map.or(secret).and_then(|(all, name)| all.get(name));
         for (key, value) in found.into_iter().flatten() {
-            set(&mut known, format!("{}{key}", source.prefix), value.clone());
+            set(&mut defined, format!("{}{key}", source.prefix), value.clone());
         }
     }
     for variable in &container.env {
         let value = match &variable.value_from {
-            Some(source) => of_source(source, pod, container, contents, downward),
-            None => Some(expand(&variable.value, &known)),
+            Some(source) => source_value(source, pod, container, contents, downward),
+            None => Some(expand(&variable.value, &defined)),
         };
         if let Some(value) = value {
-            set(&mut known, variable.name.clone(), value);
+            set(&mut defined, variable.name.clone(), value);
         }
     }
-    known
+    defined
 }
 
-fn set(known: &mut Vec<(String, String)>, name: String, value: String) {
-    match known.iter_mut().find(|(other, _)| *other == name) {
+fn set(defined: &mut Vec<(String, String)>, name: String, value: String) {
+    match defined.iter_mut().find(|(other, _)| *other == name) {
         Some((_, old)) => *old = value,
-        None => known.push((name, value)),
+        None => defined.push((name, value)),
     }
 }
 
@@ -125,7 +125,7 @@ fn set(known: &mut Vec<(String, String)>, name: String, value: String) {
 /// unchanged.
 #[must_use]
 pub fn expand(text: &str, variables: &[(String, String)]) -> String {
-    let mut value = |name: &str| variables.iter().find(|(known, _)| known == name).map(|(_, value)| value.clone());
+    let mut value = |name: &str| variables.iter().find(|(defined, _)| defined == name).map(|(_, value)| value.clone());
     expand_with(text, &mut value)
 }
 
@@ -133,12 +133,12 @@ pub fn expand(text: &str, variables: &[(String, String)]) -> String {
 pub fn expand_with(text: &str, value: &mut dyn FnMut(&str) -> Option<String>) -> String {
     let (mut expanded, mut rest) = (String::with_capacity(text.len()), text);
     // Remember when no `)` is left, so each further `$(` does not rescan the rest of the text.
-    let mut closes = true;
+    let mut may_close = true;
     while let Some((before, after)) = rest.split_once('$') {
         expanded.push_str(before);
-        let inner = after.strip_prefix('(').filter(|_| closes);
+        let inner = after.strip_prefix('(').filter(|_| may_close);
         let name = inner.and_then(|inner| inner.split_once(')'));
-        closes &= inner.is_none() || name.is_some();
+        may_close &= inner.is_none() || name.is_some();
         rest = match (after.strip_prefix('$'), name) {
             (Some(after), _) => {
                 expanded.push('$');
@@ -158,7 +158,7 @@ pub fn expand_with(text: &str, value: &mut dyn FnMut(&str) -> Option<String>) ->
     expanded
 }
 
-fn of_source(
+fn source_value(
     source: &EnvVarSource,
     pod: &Pod,
     container: &Container,
@@ -167,10 +167,10 @@ fn of_source(
 ) -> Option<String> {
     let key = |all: &HashMap<String, BTreeMap<String, String>>, name: &str, key: &str| all.get(name)?.get(key).cloned();
     if let Some(field) = &source.field_ref {
-        return of_field(&field.field_path, pod, downward);
+        return field_value(&field.field_path, pod, downward);
     }
     if let Some(resource) = &source.resource_field_ref {
-        return of_resource(resource, container, downward);
+        return resource_value(resource, container, downward);
     }
     if let Some(selector) = &source.config_map_key_ref {
         return key(&contents.config_maps, &selector.local_object_reference.name, &selector.key);
@@ -181,7 +181,7 @@ fn of_source(
 
 /// Returns a pod field as a string, or `None` if the field is not supported.
 #[must_use]
-pub fn of_field(path: &str, pod: &Pod, downward: Downward<'_>) -> Option<String> {
+pub fn field_value(path: &str, pod: &Pod, downward: Downward<'_>) -> Option<String> {
     let metadata = &pod.metadata;
     if let Some((field, key)) = path.strip_suffix("']").and_then(|path| path.split_once("['")) {
         let map = if field == "metadata.labels" { &metadata.labels } else { &metadata.annotations };
@@ -191,8 +191,8 @@ pub fn of_field(path: &str, pod: &Pod, downward: Downward<'_>) -> Option<String>
         "metadata.name" => metadata.name.clone(),
         "metadata.namespace" => metadata.namespace.clone(),
         "metadata.uid" => metadata.uid.clone(),
-        "metadata.labels" => listed(&metadata.labels),
-        "metadata.annotations" => listed(&metadata.annotations),
+        "metadata.labels" => format_map(&metadata.labels),
+        "metadata.annotations" => format_map(&metadata.annotations),
         "spec.nodeName" => pod.spec.node_name.clone(),
         "spec.serviceAccountName" => pod.spec.service_account_name.clone(),
         "status.hostIP" | "status.hostIPs" => downward.host_ip.to_owned(),
@@ -201,14 +201,18 @@ pub fn of_field(path: &str, pod: &Pod, downward: Downward<'_>) -> Option<String>
     })
 }
 
-fn listed(map: &BTreeMap<String, String>) -> String {
+fn format_map(map: &BTreeMap<String, String>) -> String {
     map.iter().map(|(key, value)| format!("{key}={value:?}")).collect::<Vec<_>>().join("\n")
 }
 
 /// Returns a container resource as a string. As in Kubernetes, the value is rounded up to a multiple of the divisor,
 /// and a missing limit defaults to the node's capacity.
 #[must_use]
-pub fn of_resource(selector: &ResourceFieldSelector, container: &Container, downward: Downward<'_>) -> Option<String> {
+pub fn resource_value(
+    selector: &ResourceFieldSelector,
+    container: &Container,
+    downward: Downward<'_>,
+) -> Option<String> {
     let (list, name) = selector.resource.split_once('.')?;
     let (cpu, memory) = downward.node;
     let amounts = if list == "limits" { &container.resources.limits } else { &container.resources.requests };
@@ -231,7 +235,7 @@ mod tests {
     const DOWNWARD: Downward<'_> =
         Downward { pod_ip: "127.64.64.2", host_ip: "127.64.64.1", node: (Milli(32_000), Milli(1 << 40)) };
 
-    fn of(container: &str, contents: &Contents) -> Vec<(String, String)> {
+    fn variables_of(container: &str, contents: &Contents) -> Vec<(String, String)> {
         let container: Container = serde_json::from_str(container).unwrap();
         let mut pod = Pod::default();
         "p".clone_into(&mut pod.metadata.name);
@@ -240,22 +244,22 @@ mod tests {
     }
 
     #[test]
-    fn the_resolver_follows_the_policy_and_the_configuration() {
-        let usual =
+    fn resolv_conf_follows_dns_policy_and_config() {
+        let default_conf =
             "search shop.svc.cluster.local svc.cluster.local cluster.local\nnameserver 169.254.1.10\noptions ndots:5\n";
         let own = r#""dnsConfig": {"nameservers": ["127.64.0.9"], "searches": ["a.b"], "options": [{"name": "ndots", "value": "1"}, {"name": "edns0"}]}"#;
         let both = "search shop.svc.cluster.local svc.cluster.local cluster.local a.b\nnameserver 169.254.1.10\n\
                     nameserver 127.64.0.9\noptions edns0 ndots:1\n";
         for (policy, more, expected) in [
-            ("ClusterFirst", r#""hostNetwork": false"#, usual),
+            ("ClusterFirst", r#""hostNetwork": false"#, default_conf),
             ("ClusterFirst", r#""hostNetwork": true"#, "nameserver 169.254.1.10\n"),
-            ("ClusterFirstWithHostNet", r#""hostNetwork": true"#, usual),
+            ("ClusterFirstWithHostNet", r#""hostNetwork": true"#, default_conf),
             ("ClusterFirst", own, both),
             ("None", own, "search a.b\nnameserver 127.64.0.9\noptions edns0 ndots:1\n"),
         ] {
             let text =
                 format!(r#"{{"metadata": {{"namespace": "shop"}}, "spec": {{"dnsPolicy": "{policy}", {more}}}}}"#);
-            assert_eq!(resolver(&serde_json::from_str(&text).unwrap()), expected, "{policy} {more}");
+            assert_eq!(resolv_conf(&serde_json::from_str(&text).unwrap()), expected, "{policy} {more}");
         }
     }
 
@@ -264,7 +268,7 @@ mod tests {
     }
 
     #[test]
-    fn variables_come_from_many_places() {
+    fn variables_combine_env_from_and_value_from() {
         let map = BTreeMap::from([("a".to_owned(), "1".to_owned()), ("b".to_owned(), "2".to_owned())]);
         let contents = Contents { config_maps: HashMap::from([("m".to_owned(), map)]), ..Contents::default() };
         let container = r#"{"envFrom": [{"prefix": "X_", "configMapRef": {"name": "m"}}], "env": [
@@ -281,11 +285,11 @@ mod tests {
             ("APP", "x"),
             ("ALL", "p 2 $(LATER) $(ME) 5$"),
         ]);
-        assert_eq!(of(container, &contents), expected);
+        assert_eq!(variables_of(container, &contents), expected);
     }
 
     #[test]
-    fn a_pod_on_the_network_of_its_node_has_the_name_of_that() {
+    fn host_network_pod_uses_node_name_as_hostname() {
         for (host_network, hostname, expected) in
             [(false, "", None), (false, "db-0", Some("db-0")), (true, "", Some("n"))]
         {
@@ -304,7 +308,7 @@ mod tests {
             {"name": "B", "valueFrom": {"resourceFieldRef": {"resource": "limits.cpu", "divisor": "1m"}}},
             {"name": "C", "valueFrom": {"resourceFieldRef": {"resource": "requests.memory", "divisor": "32Mi"}}},
             {"name": "D", "valueFrom": {"resourceFieldRef": {"resource": "limits.memory", "divisor": "1Mi"}}}]}"#;
-        let found = of(container, &Contents::default());
+        let found = variables_of(container, &Contents::default());
         assert_eq!(found, pairs(&[("A", "2"), ("B", "1250"), ("C", "2"), ("D", "1049")]));
     }
 }

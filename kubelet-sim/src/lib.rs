@@ -13,12 +13,12 @@
 #![cfg_attr(not(test), warn(clippy::arithmetic_side_effects))]
 
 pub mod agent;
-pub mod catalogue;
-pub mod crowd;
+pub mod catalog;
 mod environment;
 mod keeper;
 pub mod lifecycle;
-mod line;
+pub mod multi_node;
+mod node_link;
 pub mod program;
 pub mod runtime;
 mod service_links;

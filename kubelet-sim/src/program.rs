@@ -8,9 +8,9 @@ use clap::{Parser, Subcommand};
 use squall_process::flags::{KubeletFlags, ProcessFlags, RuntimeFlags};
 
 use crate::agent::run_agent;
-use crate::catalogue::Catalogue;
-use crate::crowd::run_crowd;
+use crate::catalog::Catalog;
 use crate::keeper;
+use crate::multi_node::run_multi_node;
 use crate::runtime::run_runtime;
 
 /// A simulated node.
@@ -44,7 +44,7 @@ enum Role {
     },
     /// Run the sandbox supervisor for the runtime connected to standard input
     #[command(name = "keeper", hide = true)]
-   Keeper,
+    Supervisor,
     /// Enter a sandbox and execute a program (started by the supervisor)
     #[command(hide = true)]
     Enter,
@@ -55,17 +55,17 @@ enum Role {
 pub fn main() -> ExitCode {
     match Arguments::parse().role {
         Role::Agent { agent, process } => squall_process::run(&process, |stopping| match agent.nodes.clone() {
-            Some(nodes) => run_crowd(agent, nodes.0, stopping),
+            Some(nodes) => run_multi_node(agent, nodes.0, stopping),
             None => run_agent(agent, stopping),
         }),
         Role::Runtime { runtime, process } => squall_process::run(&process, |stopping| run_runtime(runtime, stopping)),
-        Role::CheckImages { file } => told(Catalogue::load(Some(&file)).map(drop)),
-        Role::Keeper => told(keeper::keep()),
-        Role::Enter => told(keeper::enter()),
+        Role::CheckImages { file } => exit_code(Catalog::load(Some(&file)).map(drop)),
+        Role::Supervisor => exit_code(keeper::run_supervisor()),
+        Role::Enter => exit_code(keeper::enter()),
     }
 }
 
-fn told(result: anyhow::Result<()>) -> ExitCode {
+fn exit_code(result: anyhow::Result<()>) -> ExitCode {
     match result {
         Ok(()) => ExitCode::SUCCESS,
         Err(error) => {

@@ -73,7 +73,7 @@ mod tests {
     }
 
     #[test]
-    fn a_container_knows_the_services_of_its_namespace_and_the_api() {
+    fn service_links_follow_kubernetes_format() {
         let shop: Vec<_> = found("mine", None).into_iter().filter(|(name, _)| name.starts_with("MY_SHOP")).collect();
         let expected = [
             ("MY_SHOP_SERVICE_HOST", "127.0.0.2"),
@@ -89,7 +89,7 @@ mod tests {
     }
 
     #[test]
-    fn others_and_headless_ones_are_left_out() {
+    fn headless_and_foreign_services_are_omitted() {
         let hosts = |namespace, links| -> Vec<String> {
             let names = found(namespace, links).into_iter().map(|(name, _)| name);
             names.filter(|name| name.ends_with("_SERVICE_HOST")).collect()

@@ -11,7 +11,7 @@ use serde::de::Error as _;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use serde_json::Value;
 
-use crate::json::{Extent, Shown, message_bytes};
+use crate::json::{Extent, JsonView, message_bytes};
 use crate::schema::{MESSAGES, Message};
 
 /// A message of the Kubernetes API.
@@ -32,11 +32,11 @@ pub trait Described: Sized {
 }
 
 fn write<S: Serializer>(message: &'static Message, bytes: &[u8], serializer: S) -> Result<S::Ok, S::Error> {
-    Shown::new(message, bytes, Extent::Whole).serialize(serializer)
+    JsonView::new(message, bytes, Extent::Whole).serialize(serializer)
 }
 
 fn debug(message: &'static Message, bytes: &[u8], f: &mut fmt::Formatter<'_>) -> fmt::Result {
-    let json = serde_json::to_string(&Shown::new(message, bytes, Extent::Whole)).map_err(|_| fmt::Error)?;
+    let json = serde_json::to_string(&JsonView::new(message, bytes, Extent::Whole)).map_err(|_| fmt::Error)?;
     write!(f, "{} {json}", message.short_name())
 }
 
@@ -53,7 +53,7 @@ fn read_fields(mut bytes: &[u8], read: ReadField<'_>) -> Result<(), DecodeError>
 }
 
 /// Runs `write` on a buffer with capacity `length` and returns the buffer.
-fn written(length: usize, write: &dyn Fn(&mut Vec<u8>)) -> Vec<u8> {
+fn encode_with(length: usize, write: &dyn Fn(&mut Vec<u8>)) -> Vec<u8> {
     let mut bytes = Vec::with_capacity(length);
     write(&mut bytes);
     bytes
@@ -66,7 +66,7 @@ macro_rules! described {
             const MESSAGE: &'static Message = &MESSAGES[$index];
 
             fn to_protobuf(&self) -> Vec<u8> {
-                written(self.encoded_len(), &|bytes| self.encode_raw(bytes))
+                encode_with(self.encoded_len(), &|bytes| self.encode_raw(bytes))
             }
 
             fn from_protobuf(bytes: &[u8]) -> Result<Self, DecodeError> {

@@ -3,6 +3,7 @@
 //! The code is generated from `proto/proto/`, and the [`json`] module derives the JSON from the schema. The semantics
 //! of objects are in `squall-api`.
 
+#![warn(missing_docs)]
 // This crate reads untrusted numbers.
 #![warn(clippy::arithmetic_side_effects)]
 

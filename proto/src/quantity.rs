@@ -1,14 +1,14 @@
 //! The canonical form in which Kubernetes stores a quantity: `0.5` becomes `500m`, and `1024Mi` becomes `1Gi`.
 
 /// The decimal suffixes and their powers of ten.
-const DECIMAL: [(&str, i32); 10] =
+const DECIMAL_SUFFIXES: [(&str, i32); 10] =
     [("n", -9), ("u", -6), ("m", -3), ("", 0), ("k", 3), ("M", 6), ("G", 9), ("T", 12), ("P", 15), ("E", 18)];
 /// The binary suffixes. The power of two is ten times the index.
-const BINARY: [&str; 7] = ["", "Ki", "Mi", "Gi", "Ti", "Pi", "Ei"];
+const BINARY_SUFFIXES: [&str; 7] = ["", "Ki", "Mi", "Gi", "Ti", "Pi", "Ei"];
 /// The exponent of the smallest unit. Finer amounts are rounded up.
 const NANO: i32 = -9;
 /// Kubernetes caps binary quantities at this value.
-const LARGEST: i128 = 9_223_372_036_854_775_807;
+const MAX_BINARY: i128 = 9_223_372_036_854_775_807;
 /// The number of digits that always fit into 64 bits.
 const SAFE_DIGITS: usize = 18;
 
@@ -36,7 +36,7 @@ struct Parts<'a> {
 /// Returns the canonical form of a quantity. Returns `None` if the text is not a quantity or is too large to convert.
 pub fn canonical(text: &str) -> Option<String> {
     let parts = Parts::of(text)?;
-    if parts.is_kept() {
+    if parts.is_canonical() {
         return Some(text.to_owned());
     }
     let nano = parts.nano()?;
@@ -53,7 +53,7 @@ pub fn canonical(text: &str) -> Option<String> {
             power => Some(format!("e{power}")),
         })?,
         _ => in_thousands(size, |power| {
-            DECIMAL.iter().find(|(_, of_suffix)| *of_suffix == power).map(|(name, _)| (*name).to_owned())
+            DECIMAL_SUFFIXES.iter().find(|(_, of_suffix)| *of_suffix == power).map(|(name, _)| (*name).to_owned())
         })?,
     };
     Some(format!("{sign}{text}"))
@@ -76,15 +76,15 @@ impl<'a> Parts<'a> {
     }
 
     /// Returns whether Kubernetes considers the text canonical and keeps it unchanged.
-    fn is_kept(&self) -> bool {
+    fn is_canonical(&self) -> bool {
         let digits = format!("{}{}", self.whole, self.fraction);
         if self.format == Format::Binary {
-            let room = 14_i32.saturating_sub(i32::try_from(self.whole.len()).unwrap_or(i32::MAX));
-            let is_small = self.fraction.is_empty() && room >= self.power.saturating_mul(3) / 10;
+            let precision = 14_i32.saturating_sub(i32::try_from(self.whole.len()).unwrap_or(i32::MAX));
+            let is_small = self.fraction.is_empty() && precision >= self.power.saturating_mul(3) / 10;
             return is_small && digits.parse::<u64>().is_ok_and(|number| number % 8 != 0);
         }
-        let places = i32::try_from(self.fraction.len()).unwrap_or(i32::MAX);
-        let scale = self.power.saturating_sub(places);
+        let decimals = i32::try_from(self.fraction.len()).unwrap_or(i32::MAX);
+        let scale = self.power.saturating_sub(decimals);
         digits.len() <= SAFE_DIGITS
             && scale >= NANO
             && scale % 3 == 0
@@ -95,38 +95,38 @@ impl<'a> Parts<'a> {
     /// Returns the amount in billionths, rounded away from zero.
     fn nano(&self) -> Option<i128> {
         let digits: i128 = format!("{}{}", self.whole, self.fraction).parse().ok()?;
-        let places = i32::try_from(self.fraction.len()).ok()?;
+        let decimals = i32::try_from(self.fraction.len()).ok()?;
         let (digits, power) = match self.format {
             Format::Binary => (digits.checked_mul(1_i128.checked_shl(self.power.unsigned_abs())?)?, 0),
             Format::Decimal | Format::Exponent => (digits, self.power),
         };
-        let scale = power.checked_sub(places)?.checked_sub(NANO)?;
+        let scale = power.checked_sub(decimals)?.checked_sub(NANO)?;
         let factor = 10_i128.checked_pow(scale.unsigned_abs())?;
         let nano = if scale >= 0 {
             digits.checked_mul(factor)?
         } else {
             digits.checked_add(factor.checked_sub(1)?)?.checked_div(factor)?
         };
-        let most = LARGEST.checked_mul(1_000_000_000)?;
-        let nano = if self.format == Format::Binary { nano.min(most) } else { nano };
+        let max = MAX_BINARY.checked_mul(1_000_000_000)?;
+        let nano = if self.format == Format::Binary { nano.min(max) } else { nano };
         Some(if self.is_negative { nano.checked_neg()? } else { nano })
     }
 }
 
 /// Parses a suffix into its format and power.
 fn read_suffix(suffix: &str) -> Option<(Format, i32)> {
-    if let Some((_, power)) = DECIMAL.iter().find(|(name, _)| *name == suffix) {
+    if let Some((_, power)) = DECIMAL_SUFFIXES.iter().find(|(name, _)| *name == suffix) {
         return Some((Format::Decimal, *power));
     }
-    if let Some(place) = BINARY.iter().position(|name| *name == suffix) {
-        return Some((Format::Binary, i32::try_from(place).ok()?.checked_mul(10)?));
+    if let Some(index) = BINARY_SUFFIXES.iter().position(|name| *name == suffix) {
+        return Some((Format::Binary, i32::try_from(index).ok()?.checked_mul(10)?));
     }
     let exponent = suffix.strip_prefix(['e', 'E'])?;
     Some((Format::Exponent, exponent.parse().ok()?))
 }
 
 fn binary(mut number: i128) -> String {
-    let mut suffixes = BINARY.iter();
+    let mut suffixes = BINARY_SUFFIXES.iter();
     let mut suffix = suffixes.next().copied().unwrap_or_default();
     for next in suffixes {
         if number % 1_024 != 0 {

@@ -143,7 +143,7 @@ impl Message {
     /// Returns whether this message is the type of a schema-defined kind.
     #[must_use]
     pub fn is_kind(&self) -> bool {
-        KEPT.iter().any(|kept| std::ptr::eq(&MESSAGES[kept.message], self))
+        KEPT.iter().any(|description| std::ptr::eq(&MESSAGES[description.message], self))
     }
 
     /// Returns the message with this protobuf name.

@@ -215,11 +215,11 @@ const TABLE: &[(&str, &str)] = &[
 ];
 
 #[test]
-fn quantities_are_kept_as_kubernetes_keeps_them() {
+fn canonical_quantities_match_kubernetes() {
     for (text, expected) in TABLE {
         assert_eq!(canonical(text).as_deref(), Some(*expected), "{text}");
-        let kept = canonical(expected).unwrap_or_default();
-        assert_eq!(canonical(&kept).as_deref(), Some(kept.as_str()), "{text}: read again");
+        let normalized = canonical(expected).unwrap_or_default();
+        assert_eq!(canonical(&normalized).as_deref(), Some(normalized.as_str()), "{text}: read again");
     }
     for text in ["", "abc", ".", "1KB", "1mm", "1.2.3", "3Mi5", "1i", "1e", "--1", "1e99999999999"] {
         assert_eq!(canonical(text), None, "{text}");
@@ -227,14 +227,14 @@ fn quantities_are_kept_as_kubernetes_keeps_them() {
 }
 
 #[test]
-fn no_text_is_too_large_to_be_looked_at() {
+fn canonical_handles_huge_input() {
     for text in ["9".repeat(60), format!("1e{}", i32::MAX), format!("0.{}1", "0".repeat(90)), "9E".repeat(40)] {
-        assert!(canonical(&text).is_none_or(|kept| kept.len() <= text.len()), "{text}");
+        assert!(canonical(&text).is_none_or(|normalized| normalized.len() <= text.len()), "{text}");
     }
 }
 
 #[test]
-fn a_schema_is_read_and_written_in_each_of_its_forms() {
+fn schema_round_trips_in_all_forms() {
     let schema = json!({
         "$schema": "http://json-schema.org/schema#",
         "type": "object",

@@ -20,19 +20,19 @@ type Main = fn() -> ExitCode;
 
 fn main() -> ExitCode {
     Programs::are_this_one();
-    let mut words = std::env::args_os();
-    let called = words.next().unwrap_or_default();
-    if let Some(main) = program(Path::new(&called).file_name()) {
+    let mut args = std::env::args_os();
+    let arg0 = args.next().unwrap_or_default();
+    if let Some(main) = entry_point(Path::new(&arg0).file_name()) {
         return main();
     }
-    match words.next() {
-        Some(name) if program(Some(&name)).is_some() => become_program(&name, words),
+    match args.next() {
+        Some(name) if entry_point(Some(&name)).is_some() => exec_as(&name, args),
         _ => squall_ctl::main(),
     }
 }
 
 /// Returns the entry point of the binary with this name.
-fn program(name: Option<&OsStr>) -> Option<Main> {
+fn entry_point(name: Option<&OsStr>) -> Option<Main> {
     match name?.to_str()? {
         "ctl" => Some(squall_ctl::main),
         "apiserver" => Some(squall_apiserver::program::main),
@@ -44,12 +44,12 @@ fn program(name: Option<&OsStr>) -> Option<Main> {
 }
 
 /// Re-executes this binary under another name, so that `ps` and the cluster can identify it. Returns only on failure.
-fn become_program(name: &OsStr, words: std::env::ArgsOs) -> ExitCode {
-    let failed = match std::env::current_exe() {
-        Ok(own) => Command::new(own).arg0(name).args(words).exec(),
+fn exec_as(name: &OsStr, args: std::env::ArgsOs) -> ExitCode {
+    let error = match std::env::current_exe() {
+        Ok(current_exe) => Command::new(current_exe).arg0(name).args(args).exec(),
         Err(error) => error,
     };
     // If writing fails, there is nowhere else to report it.
-    drop(writeln!(std::io::stderr(), "error: starting {}: {failed}", name.display()));
+    drop(writeln!(std::io::stderr(), "error: starting {}: {error}", name.display()));
     ExitCode::FAILURE
 }

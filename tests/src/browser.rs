@@ -18,11 +18,11 @@ use tokio_tungstenite::tungstenite::Message;
 use crate::holds;
 
 /// The timeout of a DevTools request.
-const LIMIT: Duration = Duration::from_secs(60);
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// A script that returns the coordinates of the element that `find` returns, or null. It blocks clicks on other
 /// elements until `wasHit` is called to check whether the click reached the target.
-const AIM: &str = "(find) => {
+const LOCATE_SCRIPT: &str = "(find) => {
     const element = find();
     if (element === null) return null;
     element.scrollIntoView({ block: 'center' });
@@ -48,20 +48,20 @@ const AIM: &str = "(find) => {
 pub struct Browser {
     _process: Child,
     _profile: TempDir,
-    line: Mutex<Line>,
+    connection: Mutex<Connection>,
     session: String,
 }
 
-struct Line {
+struct Connection {
     stream: WebSocketStream<TcpStream>,
-    next: u64,
+    next_id: u64,
 }
 
 impl Browser {
     /// Opens a page in a window of this size. Returns `None` if Chromium is not installed.
     pub async fn open(url: &str, width: u32, height: u32) -> anyhow::Result<Option<Self>> {
         let profile = tempfile::tempdir()?;
-        let started = Command::new("chromium")
+        let spawned = Command::new("chromium")
             .args(["--headless", "--no-sandbox", "--disable-gpu", "--remote-debugging-port=0"])
             .arg(format!("--user-data-dir={}", profile.path().display()))
             .arg(format!("--window-size={width},{height}"))
@@ -69,14 +69,14 @@ impl Browser {
             .stdout(Stdio::null())
             .kill_on_drop(true)
             .spawn();
-        let mut process = match started {
+        let mut process = match spawned {
             Err(error) if error.kind() == std::io::ErrorKind::NotFound => return Ok(None),
-            started => started.context("starting chromium")?,
+            spawned => spawned.context("starting chromium")?,
         };
         let mut lines = BufReader::new(process.stderr.take().context("capturing chromium's stderr")?).lines();
         let address = loop {
-            let line = lines.next_line().await?.context("chromium exited before it was ready")?;
-            if let Some((_, address)) = line.split_once("listening on ") {
+            let connection = lines.next_line().await?.context("chromium exited before it was ready")?;
+            if let Some((_, address)) = connection.split_once("listening on ") {
                 break address.to_owned();
             }
         };
@@ -84,62 +84,64 @@ impl Browser {
         tokio::spawn(async move { while let Ok(Some(_)) = lines.next_line().await {} });
         let host = address.trim_start_matches("ws://").split('/').next().unwrap_or_default();
         let (stream, _) = tokio_tungstenite::client_async(&address, TcpStream::connect(host).await?).await?;
-        let line = Mutex::new(Line { stream, next: 1 });
-        let mut browser = Self { _process: process, _profile: profile, line, session: String::new() };
-        let page = browser.ask("Target.createTarget", json!({"url": "about:blank"})).await?;
+        let connection = Mutex::new(Connection { stream, next_id: 1 });
+        let mut browser = Self { _process: process, _profile: profile, connection, session: String::new() };
+        let page = browser.call("Target.createTarget", json!({"url": "about:blank"})).await?;
         let attach = json!({"targetId": page["targetId"], "flatten": true});
-        let attached = browser.ask("Target.attachToTarget", attach).await?;
+        let attached = browser.call("Target.attachToTarget", attach).await?;
         attached["sessionId"].as_str().context("no session")?.clone_into(&mut browser.session);
-        browser.go(url).await?;
+        browser.navigate(url).await?;
         Ok(Some(browser))
     }
 
     /// Navigates the page to `url` and waits for it to load.
-    pub async fn go(&self, url: &str) -> anyhow::Result<()> {
-        let opened = self.ask("Page.navigate", json!({"url": url})).await?;
+    pub async fn navigate(&self, url: &str) -> anyhow::Result<()> {
+        let opened = self.call("Page.navigate", json!({"url": url})).await?;
         ensure!(opened["errorText"].is_null(), "opening {url}: {opened}");
-        self.until("document.readyState === 'complete'").await
+        self.wait_until("document.readyState === 'complete'").await
     }
 
-    async fn ask(&self, method: &str, params: Value) -> anyhow::Result<Value> {
-        let mut line = self.line.lock().await;
-        let id = line.next;
-        line.next = id.saturating_add(1);
-        let mut question = json!({"id": id, "method": method, "params": params});
+    async fn call(&self, method: &str, params: Value) -> anyhow::Result<Value> {
+        let mut connection = self.connection.lock().await;
+        let id = connection.next_id;
+        connection.next_id = id.saturating_add(1);
+        let mut request = json!({"id": id, "method": method, "params": params});
         if !self.session.is_empty() {
-            question["sessionId"] = json!(self.session);
+            request["sessionId"] = json!(self.session);
         }
-        line.stream.send(Message::text(question.to_string())).await?;
-        let answered = async {
-            while let Some(message) = line.stream.next().await {
-                let answer: Value = serde_json::from_str(message?.to_text()?)?;
-                if answer["id"] == json!(id) {
-                    ensure!(answer["error"].is_null(), "{method}: {answer}");
-                    return Ok(answer["result"].clone());
+        connection.stream.send(Message::text(request.to_string())).await?;
+        let await_response = async {
+            while let Some(message) = connection.stream.next().await {
+                let response: Value = serde_json::from_str(message?.to_text()?)?;
+                if response["id"] == json!(id) {
+                    ensure!(response["error"].is_null(), "{method}: {response}");
+                    return Ok(response["result"].clone());
                 }
             }
             bail!("chromium closed the connection")
         };
-        tokio::time::timeout(LIMIT, answered).await.with_context(|| format!("chromium did not respond to {method}"))?
+        tokio::time::timeout(REQUEST_TIMEOUT, await_response)
+            .await
+            .with_context(|| format!("chromium did not respond to {method}"))?
     }
 
     /// Evaluates an expression in the page.
-    pub async fn value(&self, expression: &str) -> anyhow::Result<Value> {
-        let question = json!({"expression": expression, "awaitPromise": true, "returnByValue": true});
-        let answer = self.ask("Runtime.evaluate", question).await?;
-        ensure!(answer["exceptionDetails"].is_null(), "{expression}: {}", answer["exceptionDetails"]);
-        Ok(answer["result"]["value"].clone())
+    pub async fn evaluate(&self, expression: &str) -> anyhow::Result<Value> {
+        let request = json!({"expression": expression, "awaitPromise": true, "returnByValue": true});
+        let response = self.call("Runtime.evaluate", request).await?;
+        ensure!(response["exceptionDetails"].is_null(), "{expression}: {}", response["exceptionDetails"]);
+        Ok(response["result"]["value"].clone())
     }
 
     /// Returns the visible text of the page.
     pub async fn text(&self) -> anyhow::Result<String> {
-        Ok(self.value("document.body.innerText").await?.as_str().unwrap_or_default().to_owned())
+        Ok(self.evaluate("document.body.innerText").await?.as_str().unwrap_or_default().to_owned())
     }
 
     /// Waits until an expression is true.
-    pub async fn until(&self, expression: &str) -> anyhow::Result<()> {
+    pub async fn wait_until(&self, expression: &str) -> anyhow::Result<()> {
         let is_true = async || {
-            let value = self.value(expression).await.map_err(|error| format!("{error:#}"))?;
+            let value = self.evaluate(expression).await.map_err(|error| format!("{error:#}"))?;
             let text = self.text().await.unwrap_or_default();
             holds(value == json!(true), text)
         };
@@ -147,38 +149,38 @@ impl Browser {
     }
 
     /// Waits until the page shows `text`.
-    pub async fn until_text(&self, text: &str) -> anyhow::Result<()> {
-        self.until(&format!("document.body.innerText.includes({})", json!(text))).await
+    pub async fn wait_for_text(&self, text: &str) -> anyhow::Result<()> {
+        self.wait_until(&format!("document.body.innerText.includes({})", json!(text))).await
     }
 
     /// Clicks the center of the first element that matches a CSS selector.
     ///
     /// Elements move while the page updates. A click that would hit another element is blocked and retried.
     pub async fn click(&self, selector: &str) -> anyhow::Result<()> {
-        let found = format!("document.querySelector({})", json!(selector));
+        let query = format!("document.querySelector({})", json!(selector));
         let clicked = async || {
-            let hit = self.try_click(&found).await.map_err(|error| format!("{error:#}"))?;
-            holds(hit, format!("the click missed {found}"))
+            let hit = self.try_click(&query).await.map_err(|error| format!("{error:#}"))?;
+            holds(hit, format!("the click missed {query}"))
         };
-        Ok(wait_for(&format!("a click on {found}"), clicked).await?)
+        Ok(wait_for(&format!("a click on {query}"), clicked).await?)
     }
 
     /// Clicks once, and returns whether the element existed and was hit.
-    async fn try_click(&self, found: &str) -> anyhow::Result<bool> {
-        let place = self.value(&format!("({AIM})(() => {found})")).await?;
-        if place.is_null() {
+    async fn try_click(&self, query: &str) -> anyhow::Result<bool> {
+        let point = self.evaluate(&format!("({LOCATE_SCRIPT})(() => {query})")).await?;
+        if point.is_null() {
             return Ok(false);
         }
         for kind in ["mousePressed", "mouseReleased"] {
-            let event = json!({"type": kind, "x": place[0], "y": place[1], "button": "left", "clickCount": 1});
-            self.ask("Input.dispatchMouseEvent", event).await?;
+            let event = json!({"type": kind, "x": point[0], "y": point[1], "button": "left", "clickCount": 1});
+            self.call("Input.dispatchMouseEvent", event).await?;
         }
         // The click may have navigated to another page, where `wasHit` is undefined.
-        Ok(self.value("window.wasHit?.() ?? true").await? == json!(true))
+        Ok(self.evaluate("window.wasHit?.() ?? true").await? == json!(true))
     }
 
     /// Types `text` into the focused element.
-    pub async fn type_in(&self, text: &str) -> anyhow::Result<()> {
-        self.ask("Input.insertText", json!({"text": text})).await.map(drop)
+    pub async fn type_text(&self, text: &str) -> anyhow::Result<()> {
+        self.call("Input.insertText", json!({"text": text})).await.map(drop)
     }
 }

@@ -14,25 +14,25 @@ pub struct Hosts {
     names: Vec<String>,
     /// The namespace of the bridge, which is also the prefix of the hosts' namespaces.
     switch: String,
-    folder: PathBuf,
+    dir: PathBuf,
     path: String,
 }
 
 /// Returns whether this process can create network namespaces.
 #[must_use]
 pub fn may_have_hosts() -> bool {
-    let tried = format!("sqtry{}", std::process::id());
-    let may = ip(&format!("netns add {tried}")).is_ok();
-    drop(ip(&format!("netns del {tried}")));
-    may
+    let probe = format!("sqtry{}", std::process::id());
+    let allowed = ip(&format!("netns add {probe}")).is_ok();
+    drop(ip(&format!("netns del {probe}")));
+    allowed
 }
 
 impl Hosts {
     /// Creates the named hosts. Commands run in `dir`, with `bin_dir` at the front of `PATH`.
-    pub fn new(names: &[&str], folder: &Path, programs: &Path) -> anyhow::Result<Self> {
-        let path = format!("{}:{}", programs.display(), std::env::var("PATH").unwrap_or_default());
+    pub fn new(names: &[&str], dir: &Path, bin_dir: &Path) -> anyhow::Result<Self> {
+        let path = format!("{}:{}", bin_dir.display(), std::env::var("PATH").unwrap_or_default());
         let switch = format!("sq{}", std::process::id());
-        let mut hosts = Self { names: Vec::new(), switch, folder: folder.to_owned(), path };
+        let mut hosts = Self { names: Vec::new(), switch, dir: dir.to_owned(), path };
         ip(&format!("netns add {}", hosts.switch))?;
         hosts.on_switch("link add name lan type bridge")?;
         hosts.on_switch("link set dev lan up")?;
@@ -40,13 +40,13 @@ impl Hosts {
         Ok(hosts)
     }
 
-    fn on_switch(&self, words: &str) -> anyhow::Result<()> {
-        ip(&format!("-n {} {words}", self.switch))
+    fn on_switch(&self, args: &str) -> anyhow::Result<()> {
+        ip(&format!("-n {} {args}", self.switch))
     }
 
     /// Adds a host to the network.
     pub fn add(&mut self, name: &str) -> anyhow::Result<()> {
-        let (host, number) = (self.space(name), self.names.len() + 1);
+        let (host, number) = (self.namespace(name), self.names.len() + 1);
         // Record the name first, so that a partly created host is also cleaned up.
         self.names.push(name.to_owned());
         ip(&format!("netns add {host}"))?;
@@ -58,25 +58,25 @@ impl Hosts {
     }
 
     /// Brings a host's network link up or down.
-    pub fn connect(&self, name: &str, is_connected: bool) -> anyhow::Result<()> {
+    pub fn set_connected(&self, name: &str, is_connected: bool) -> anyhow::Result<()> {
         self.on_switch(&format!("link set dev {name} {}", if is_connected { "up" } else { "down" }))
     }
 
-    fn space(&self, name: &str) -> String {
+    fn namespace(&self, name: &str) -> String {
         format!("{}-{name}", self.switch)
     }
 
     fn command(&self, name: &str, line: &str) -> tokio::process::Command {
         let mut command = tokio::process::Command::new("ip");
-        command.args(["netns", "exec", &self.space(name), "sh", "-c", line]);
-        command.current_dir(&self.folder).env("PATH", &self.path).env_remove("KUBECONFIG").stdin(Stdio::null());
+        command.args(["netns", "exec", &self.namespace(name), "sh", "-c", line]);
+        command.current_dir(&self.dir).env("PATH", &self.path).env_remove("KUBECONFIG").stdin(Stdio::null());
         command.stdout(Stdio::piped()).stderr(Stdio::piped()).kill_on_drop(true);
         command
     }
 
     /// Runs a shell command on a host and waits for it to exit.
     pub async fn run(&self, name: &str, line: &str) -> anyhow::Result<Output> {
-        Output::of(self.command(name, line).spawn().context("starting a command on a host")?).await
+        Output::collect(self.command(name, line).spawn().context("starting a command on a host")?).await
     }
 
     /// Runs a shell command on a host and returns its standard output. Fails if the command fails.
@@ -93,7 +93,7 @@ impl Hosts {
 
     /// Kills all processes on a host.
     pub fn kill(&self, name: &str) -> anyhow::Result<()> {
-        let listed = Command::new("ip").args(["netns", "pids", &self.space(name)]).output()?;
+        let listed = Command::new("ip").args(["netns", "pids", &self.namespace(name)]).output()?;
         let pids = String::from_utf8_lossy(&listed.stdout).into_owned();
         for pid in pids.split_whitespace().filter_map(|pid| rustix::process::Pid::from_raw(pid.parse().ok()?)) {
             // The process may have exited already.
@@ -107,14 +107,14 @@ impl Drop for Hosts {
     fn drop(&mut self) {
         for name in &self.names {
             drop(self.kill(name));
-            drop(ip(&format!("netns del {}", self.space(name))));
+            drop(ip(&format!("netns del {}", self.namespace(name))));
         }
         drop(ip(&format!("netns del {}", self.switch)));
     }
 }
 
-fn ip(words: &str) -> anyhow::Result<()> {
-    let output = Command::new("ip").args(words.split(' ')).output().context("starting ip")?;
-    ensure!(output.status.success(), "ip {words}: {}", String::from_utf8_lossy(&output.stderr).trim_end());
+fn ip(args: &str) -> anyhow::Result<()> {
+    let output = Command::new("ip").args(args.split(' ')).output().context("starting ip")?;
+    ensure!(output.status.success(), "ip {args}: {}", String::from_utf8_lossy(&output.stderr).trim_end());
     Ok(())
 }

@@ -6,16 +6,16 @@ use std::path::{Path, PathBuf};
 use crate::transcript::Shell;
 
 /// The minor versions to look for on the machine, named `kubectl.1.NN` as in Google's package.
-const MINORS: std::ops::RangeInclusive<u32> = 27..=35;
+const SYSTEM_MINOR_VERSIONS: std::ops::RangeInclusive<u32> = 27..=35;
 /// The minor versions that `.ci/run` installs into the target directory.
-const INSTALLED: [u32; 2] = [36, 37];
+const CI_MINOR_VERSIONS: [u32; 2] = [36, 37];
 
 /// An installed kubectl.
 #[derive(Debug, Clone)]
 pub struct Kubectl {
     /// The version, such as `1.32`; empty for an unversioned `kubectl`.
     pub version: String,
-    program: PathBuf,
+    binary: PathBuf,
 }
 
 impl Kubectl {
@@ -23,50 +23,50 @@ impl Kubectl {
     #[must_use]
     pub fn installed() -> Vec<Self> {
         let path = std::env::var_os("PATH").unwrap_or_default();
-        let mut folders: Vec<PathBuf> = std::env::split_paths(&path).collect();
-        let plain = folders.iter().map(|folder| folder.join("kubectl")).find(|program| program.is_file());
+        let mut dirs: Vec<PathBuf> = std::env::split_paths(&path).collect();
+        let unversioned = dirs.iter().map(|dir| dir.join("kubectl")).find(|binary| binary.is_file());
         // The versioned binaries are next to the target of the `kubectl` symlink.
-        let real = plain.as_ref().and_then(|program| program.canonicalize().ok());
-        folders.extend(real.and_then(|program| program.parent().map(Path::to_owned)));
+        let resolved = unversioned.as_ref().and_then(|binary| binary.canonicalize().ok());
+        dirs.extend(resolved.and_then(|binary| binary.parent().map(Path::to_owned)));
         let mut found = BTreeMap::new();
-        for minor in INSTALLED {
-            let program = build_folder().join(format!("kubectl/1.{minor}/bin/kubectl"));
-            if program.is_file() {
-                found.insert(minor, Self { version: format!("1.{minor}"), program });
+        for minor in CI_MINOR_VERSIONS {
+            let binary = target_dir().join(format!("kubectl/1.{minor}/bin/kubectl"));
+            if binary.is_file() {
+                found.insert(minor, Self { version: format!("1.{minor}"), binary });
             }
         }
-        for minor in MINORS {
+        for minor in SYSTEM_MINOR_VERSIONS {
             let name = format!("kubectl.1.{minor}");
-            if let Some(program) = folders.iter().map(|folder| folder.join(&name)).find(|program| program.is_file()) {
-                found.insert(minor, Self { version: format!("1.{minor}"), program });
+            if let Some(binary) = dirs.iter().map(|dir| dir.join(&name)).find(|binary| binary.is_file()) {
+                found.insert(minor, Self { version: format!("1.{minor}"), binary });
             }
         }
-        match (found.is_empty(), plain) {
-            (true, Some(program)) => vec![Self { version: String::new(), program }],
+        match (found.is_empty(), unversioned) {
+            (true, Some(binary)) => vec![Self { version: String::new(), binary }],
             _ => found.into_values().collect(),
         }
     }
 
     /// Returns the path of the binary.
     #[must_use]
-    pub fn program(&self) -> &Path {
-        &self.program
+    pub fn binary(&self) -> &Path {
+        &self.binary
     }
 
     /// Returns a transcript shell in which `kubectl` runs this binary.
     #[must_use]
-    pub fn shell(&self, folder: &Path, kubeconfig: &Path) -> Shell {
+    pub fn shell(&self, dir: &Path, kubeconfig: &Path) -> Shell {
         Shell {
             name: "kubectl".to_owned(),
-            program: self.program.clone(),
-            folder: folder.to_owned(),
+            binary: self.binary.clone(),
+            dir: dir.to_owned(),
             kubeconfig: kubeconfig.to_owned(),
         }
     }
 }
 
 /// Returns Cargo's target directory. Test binaries are in `target/PROFILE/deps`.
-fn build_folder() -> PathBuf {
-    let own = std::env::current_exe().unwrap_or_default();
-    own.ancestors().nth(3).map(Path::to_owned).unwrap_or_default()
+fn target_dir() -> PathBuf {
+    let test_binary = std::env::current_exe().unwrap_or_default();
+    test_binary.ancestors().nth(3).map(Path::to_owned).unwrap_or_default()
 }

@@ -7,7 +7,7 @@ use squall_api::apps::v1::Deployment;
 use squall_api::core::v1::Service;
 use squall_api::{Kind, Object, manifest};
 use squall_checkers::agreement;
-use squall_client::{Api, Client, Encoding, Manifest, PATIENCE, ResourceRef, WriteOptions, wait_for};
+use squall_client::{Api, Client, Encoding, Manifest, ResourceRef, WAIT_TIMEOUT, WriteOptions, wait_for};
 use squall_cluster::{Cluster, Lifetime, MemberName, Options, leaders, wait_until_ready};
 use tempfile::TempDir;
 
@@ -19,17 +19,17 @@ pub struct Lab {
     pub cluster: Cluster,
     /// A client with admin rights.
     pub client: Client,
-    folder: Option<TempDir>,
+    dir: Option<TempDir>,
 }
 
 impl Drop for Lab {
     fn drop(&mut self) {
         if std::thread::panicking()
-            && let Some(folder) = self.folder.take()
+            && let Some(dir) = self.dir.take()
         {
             #[expect(clippy::print_stderr, reason = "shows where the logs of a failed test are")]
             {
-                eprintln!("the cluster's logs are in {}", folder.keep().display());
+                eprintln!("the cluster's logs are in {}", dir.keep().display());
             }
         }
     }
@@ -38,43 +38,46 @@ impl Drop for Lab {
 impl Lab {
     /// Starts three apiservers, two controller-managers and three nodes, and waits until they are ready.
     pub async fn start() -> anyhow::Result<Self> {
-        Self::of(3, 2, 3).await
+        Self::with_size(3, 2, 3).await
     }
 
     /// Starts a cluster of this size and waits until it is ready.
-    pub async fn of(apiservers: usize, controller_managers: usize, nodes: usize) -> anyhow::Result<Self> {
+    pub async fn with_size(apiservers: usize, controller_managers: usize, nodes: usize) -> anyhow::Result<Self> {
         let options = Options { apiservers, controller_managers, nodes, ..Options::default() };
-        Self::with(tempfile::tempdir()?, options).await
+        Self::start_in(tempfile::tempdir()?, options).await
     }
 
     /// Starts one apiserver, one controller-manager and two nodes, with `images` in addition to the built-in images.
     pub async fn with_images(images: &str) -> anyhow::Result<Self> {
-        let folder = tempfile::tempdir()?;
-        let file = folder.path().join("images.yaml");
+        let dir = tempfile::tempdir()?;
+        let file = dir.path().join("images.yaml");
         std::fs::write(&file, images)?;
         let options =
             Options { apiservers: 1, controller_managers: 1, nodes: 2, images: Some(file), ..Options::default() };
-        Self::with(folder, options).await
+        Self::start_in(dir, options).await
     }
 
-    async fn with(folder: TempDir, options: Options) -> anyhow::Result<Self> {
-        let mut cluster = Cluster::create(&folder.path().join(".squall"), options, Lifetime::Attached)?;
+    async fn start_in(dir: TempDir, options: Options) -> anyhow::Result<Self> {
+        let mut cluster = Cluster::create(&dir.path().join(".squall"), options, Lifetime::Attached)?;
         cluster.start_all()?;
         let client = cluster.client()?;
-        wait_until_ready(&mut cluster, &client, PATIENCE).await?;
-        Ok(Self { cluster, client, folder: Some(folder) })
+        wait_until_ready(&mut cluster, &client, WAIT_TIMEOUT).await?;
+        Ok(Self { cluster, client, dir: Some(dir) })
     }
 
     /// Returns a [`Ctl`] whose working directory contains this cluster.
     pub fn ctl(&self) -> anyhow::Result<Ctl> {
-        Ctl::in_folder(self.cluster.folder().parent().unwrap_or(self.cluster.folder()))
+        Ctl::in_dir(self.cluster.dir().parent().unwrap_or(self.cluster.dir()))
     }
 
     /// Creates the objects of a manifest in the namespace `default`.
     pub async fn create(&self, text: &str) -> anyhow::Result<()> {
         for json in manifest::documents(text).map_err(anyhow::Error::msg)? {
-            let word = |field: &str| json.get(field).and_then(|value| value.as_str()).unwrap_or_default().to_owned();
-            let Some(kind) = Kind::of_manifest(&word("apiVersion"), &word("kind")) else { bail!("unknown kind") };
+            let string_field =
+                |field: &str| json.get(field).and_then(|value| value.as_str()).unwrap_or_default().to_owned();
+            let Some(kind) = Kind::of_manifest(&string_field("apiVersion"), &string_field("kind")) else {
+                bail!("unknown kind")
+            };
             let manifest = Manifest { encoding: Some(Encoding::Json(json.to_string().into())) };
             self.client.create(&ResourceRef::collection(kind, "default"), manifest, WriteOptions::default()).await?;
         }
@@ -102,8 +105,8 @@ impl Lab {
     }
 
     /// Waits until all replicas of a Deployment are updated and available.
-    pub async fn rolled_out(&self, name: &str) -> anyhow::Result<Deployment> {
-        let rolled_out = wait_for("the rollout to finish", || async {
+    pub async fn wait_for_rollout(&self, name: &str) -> anyhow::Result<Deployment> {
+        let rollout = wait_for("the rollout to finish", || async {
             match self.deployments().get(name).await {
                 Ok(deployment) => {
                     let (status, desired) = (&deployment.status, deployment.spec.replicas.unwrap_or(1));
@@ -114,20 +117,20 @@ impl Lab {
                 Err(error) => Err(error.to_string()),
             }
         });
-        Ok(rolled_out.await?)
+        Ok(rollout.await?)
     }
 
     /// Returns the external address of the service `kubia`, once it accepts connections.
     pub async fn service_address(&self) -> anyhow::Result<SocketAddr> {
         let services: Api<Service> = Api::new(self.client.clone(), "default");
-        let answering = wait_for("the service to accept connections", || async {
+        let reachable = wait_for("the service to accept connections", || async {
             let service = services.get("kubia").await.map_err(|error| error.to_string())?;
             let ingress =
                 service.status.load_balancer.ingress.first().ok_or_else(|| "no external address".to_owned())?;
             let address: SocketAddr = format!("{}:80", ingress.ip).parse().map_err(|error| format!("{error}"))?;
             tokio::net::TcpStream::connect(address).await.map(|_| address).map_err(|error| error.to_string())
         });
-        Ok(answering.await?)
+        Ok(reachable.await?)
     }
 
     /// Waits for a Raft leader among the apiservers and returns its name.
@@ -136,13 +139,13 @@ impl Lab {
     }
 
     /// Waits for a controller-manager to win the leader election and returns its name.
-    pub async fn elected(&self) -> anyhow::Result<MemberName> {
+    pub async fn controller_leader(&self) -> anyhow::Result<MemberName> {
         Ok(wait_for("a controller-manager to lead", || leaders::elected(&self.client)).await?.0)
     }
 
     /// Waits until all apiservers are running and have the same state.
-    pub async fn members_agree(&self) -> anyhow::Result<()> {
-        wait_for("all members to agree", || agreement::agreed(&self.client)).await?;
+    pub async fn wait_for_agreement(&self) -> anyhow::Result<()> {
+        wait_for("all members to agree", || agreement::check_agreement(&self.client)).await?;
         Ok(())
     }
 }

@@ -16,13 +16,13 @@ mod webhook;
 
 pub use ctl::{Ctl, Output};
 pub use lab::Lab;
-pub use processes::{Scratch, running};
+pub use processes::{Scratch, running_members};
 pub use rest::Rest;
 pub use squall_checkers::traffic::{Tally, Traffic};
 pub use squall_client::wait_for;
 pub use webhook::Webhook;
 
 /// Turns a boolean into a condition for [`wait_for`]. The error is the observed state, which is shown on timeout.
-pub fn holds<T>(condition: bool, seen: T) -> Result<(), T> {
-    if condition { Ok(()) } else { Err(seen) }
+pub fn holds<T>(condition: bool, observed: T) -> Result<(), T> {
+    if condition { Ok(()) } else { Err(observed) }
 }

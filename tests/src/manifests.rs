@@ -7,17 +7,17 @@ use fastrand::Rng;
 use serde_json::{Map, Value, json};
 
 /// A generator of ConfigMap, Service and Deployment manifests.
-pub struct Manifests(Rng);
+pub struct ManifestGenerator(Rng);
 
-impl Manifests {
+impl ManifestGenerator {
     /// Creates a generator whose output is determined by `seed`.
     #[must_use]
-    pub fn of(seed: u64) -> Self {
+    pub fn with_seed(seed: u64) -> Self {
         Self(Rng::with_seed(seed))
     }
 
-    fn some(&mut self, share: u8) -> bool {
-        self.0.u8(..100) < share
+    fn chance(&mut self, percent: u8) -> bool {
+        self.0.u8(..100) < percent
     }
 
     fn pick<'a>(&mut self, values: &[&'a str]) -> &'a str {
@@ -25,20 +25,20 @@ impl Manifests {
     }
 
     /// Returns a random subset of `values`, in random order.
-    fn part<'a>(&mut self, values: &[&'a str]) -> Vec<&'a str> {
-        let mut part: Vec<&str> = values.iter().copied().filter(|_| self.0.bool()).collect();
-        self.0.shuffle(&mut part);
-        part
+    fn subset<'a>(&mut self, values: &[&'a str]) -> Vec<&'a str> {
+        let mut subset: Vec<&str> = values.iter().copied().filter(|_| self.0.bool()).collect();
+        self.0.shuffle(&mut subset);
+        subset
     }
 
     fn map(&mut self, keys: &[&str]) -> Map<String, Value> {
-        let part = self.part(keys);
-        part.into_iter().map(|key| (key.to_owned(), json!(self.pick(&["x", "y", ""])))).collect()
+        let subset = self.subset(keys);
+        subset.into_iter().map(|key| (key.to_owned(), json!(self.pick(&["x", "y", ""])))).collect()
     }
 
     /// Sets `field` with a probability of 45%.
     fn maybe(&mut self, object: &mut Value, field: &str, value: impl FnOnce(&mut Self) -> Value) {
-        if self.some(45) {
+        if self.chance(45) {
             let value = value(self);
             object[field] = value;
         }
@@ -81,7 +81,7 @@ impl Manifests {
     }
 
     fn service_ports(&mut self) -> Value {
-        let mut names = self.part(&["http", "https", "admin"]);
+        let mut names = self.subset(&["http", "https", "admin"]);
         if names.is_empty() {
             names.push("http");
         }
@@ -115,8 +115,8 @@ impl Manifests {
     }
 
     fn pod_spec(&mut self) -> Value {
-        let volumes = self.part(&["data", "config", "cache"]);
-        let mut names = self.part(&["app", "side", "proxy"]);
+        let volumes = self.subset(&["data", "config", "cache"]);
+        let mut names = self.subset(&["app", "side", "proxy"]);
         if names.is_empty() {
             names.push("app");
         }
@@ -126,7 +126,7 @@ impl Manifests {
             spec["volumes"] = volumes.iter().map(|name| self.volume(name)).collect();
         }
         self.maybe(&mut spec, "initContainers", |random| {
-            let names = random.part(&["first", "second"]);
+            let names = random.subset(&["first", "second"]);
             names.into_iter().map(|name| random.init_container(name)).collect()
         });
         self.maybe(&mut spec, "nodeSelector", |random| random.map(&["disk", "zone"]).into());
@@ -136,7 +136,7 @@ impl Manifests {
             false => json!({"fsGroup": 2_000, "runAsNonRoot": true}),
         });
         self.maybe(&mut spec, "tolerations", |random| {
-            let keys = random.part(&["gpu", "spot"]);
+            let keys = random.subset(&["gpu", "spot"]);
             keys.into_iter().map(|key| json!({"key": key, "operator": "Exists", "effect": "NoSchedule"})).collect()
         });
         self.maybe(&mut spec, "topologySpreadConstraints", |random| {
@@ -166,11 +166,11 @@ impl Manifests {
 
     fn container(&mut self, name: &str, volumes: &[&str]) -> Value {
         let mut container = json!({"name": name, "image": self.pick(&["web:v1", "web:v2", "db:v1"])});
-        self.maybe(&mut container, "command", |random| json!(random.part(&["run", "serve", "-v"])));
+        self.maybe(&mut container, "command", |random| json!(random.subset(&["run", "serve", "-v"])));
         self.maybe(&mut container, "imagePullPolicy", |random| json!(random.pick(&["Always", "IfNotPresent"])));
         self.maybe(&mut container, "env", |random| {
-            let names = random.part(&["A", "B", "C"]);
-            names.into_iter().map(|name| random.variable(name)).collect()
+            let names = random.subset(&["A", "B", "C"]);
+            names.into_iter().map(|name| random.env_var(name)).collect()
         });
         self.maybe(&mut container, "ports", |random| {
             let ports = [("http", 8_080), ("metrics", 9_090)].into_iter().filter(|_| random.0.bool());
@@ -189,7 +189,7 @@ impl Manifests {
             false => json!({"preStop": {"httpGet": {"path": "/quit", "port": 8_080}}}),
         });
         if !volumes.is_empty() {
-            let mounts = self.part(volumes);
+            let mounts = self.subset(volumes);
             container["volumeMounts"] = mounts
                 .into_iter()
                 .map(|name| json!({"name": name, "mountPath": format!("/{name}"), "readOnly": self.0.bool()}))
@@ -198,7 +198,7 @@ impl Manifests {
         container
     }
 
-    fn variable(&mut self, name: &str) -> Value {
+    fn env_var(&mut self, name: &str) -> Value {
         match self.0.u8(..3) {
             0 => json!({"name": name, "value": self.pick(&["1", "2", ""])}),
             1 => json!({"name": name, "valueFrom": {"fieldRef": {"fieldPath": "metadata.name"}}}),

@@ -12,14 +12,14 @@ pub struct Graph {
 }
 
 /// Returns all Rust source files under `dir`, excluding build output.
-pub fn sources(folder: &Path) -> Vec<PathBuf> {
+pub fn sources(dir: &Path) -> Vec<PathBuf> {
     let mut found = Vec::new();
-    let mut folders = vec![folder.to_owned()];
-    while let Some(folder) = folders.pop() {
-        for entry in std::fs::read_dir(&folder).into_iter().flatten().flatten() {
+    let mut dirs = vec![dir.to_owned()];
+    while let Some(dir) = dirs.pop() {
+        for entry in std::fs::read_dir(&dir).into_iter().flatten().flatten() {
             let path = entry.path();
             if path.is_dir() && path.file_name().is_some_and(|name| name != "target") {
-                folders.push(path);
+                dirs.push(path);
             } else if path.extension().is_some_and(|extension| extension == "rs") {
                 found.push(path);
             }
@@ -31,13 +31,13 @@ pub fn sources(folder: &Path) -> Vec<PathBuf> {
 
 /// Returns the text of a file without comments and test code. Test code extends from `#[cfg(test)]` to the semicolon or
 /// closing brace that ends the item.
-fn code(file: &Path) -> String {
+fn production_code(file: &Path) -> String {
     let text = std::fs::read_to_string(file).unwrap_or_default();
     let mut lines = text.lines().map(|line| line.split("//").next().unwrap_or_default());
-    let mut kept = Vec::new();
+    let mut code_lines = Vec::new();
     while let Some(line) = lines.next() {
         if line.trim() != "#[cfg(test)]" {
-            kept.push(line);
+            code_lines.push(line);
             continue;
         }
         let end = format!("{}}}", &line[..line.len() - line.trim_start().len()]);
@@ -51,7 +51,7 @@ fn code(file: &Path) -> String {
             is_first = is_first && line.trim_start().starts_with('#');
         }
     }
-    kept.join("\n")
+    code_lines.join("\n")
 }
 
 fn module_of(file: &Path, source: &Path) -> Module {
@@ -64,7 +64,7 @@ fn module_of(file: &Path, source: &Path) -> Module {
 }
 
 /// Expands a use tree into paths: `a::{b, c::d}` becomes `a::b` and `a::c::d`.
-fn expanded(prefix: &str, tree: &str, paths: &mut Vec<String>) {
+fn expand_use_tree(prefix: &str, tree: &str, paths: &mut Vec<String>) {
     let tree = tree.trim();
     let Some(open) = tree.find('{') else {
         let path = tree.split(" as ").next().unwrap_or_default().trim();
@@ -75,12 +75,12 @@ fn expanded(prefix: &str, tree: &str, paths: &mut Vec<String>) {
     };
     let (head, body) = (&tree[..open], tree[open + 1..].trim_end().trim_end_matches('}'));
     let (mut depth, mut start) = (0, 0);
-    for (index, letter) in body.char_indices().chain([(body.len(), ',')]) {
-        match letter {
+    for (index, character) in body.char_indices().chain([(body.len(), ',')]) {
+        match character {
             '{' => depth += 1,
             '}' => depth -= 1,
             ',' if depth == 0 => {
-                expanded(&format!("{prefix}{head}"), &body[start..index], paths);
+                expand_use_tree(&format!("{prefix}{head}"), &body[start..index], paths);
                 start = index + 1;
             }
             _ => {}
@@ -95,13 +95,15 @@ fn paths(code: &str, children: &BTreeSet<String>) -> Vec<String> {
         let Some((tree, _)) = statement.split_once(';') else { continue };
         let first = tree.split("::").next().unwrap_or_default().trim();
         if ["crate", "super", "self"].contains(&first) {
-            expanded("", tree, &mut paths);
+            expand_use_tree("", tree, &mut paths);
         } else if children.contains(first) {
-            expanded("self::", tree, &mut paths);
+            expand_use_tree("self::", tree, &mut paths);
         }
     }
     for part in code.split("crate::").skip(1) {
-        let end = part.find(|letter: char| !letter.is_alphanumeric() && !"_:".contains(letter)).unwrap_or(part.len());
+        let end = part
+            .find(|character: char| !character.is_alphanumeric() && !"_:".contains(character))
+            .unwrap_or(part.len());
         // `crate::{a, b}` and `crate::a::{b, c}` are use trees, which were handled above.
         if end > 0 && !part[end..].starts_with('{') {
             paths.push(format!("crate::{}", &part[..end]));
@@ -120,14 +122,14 @@ impl Graph {
         for (module, file) in &files {
             let is_child = |other: &&Module| other.len() == module.len() + 1 && other.starts_with(module);
             let children = files.keys().filter(is_child).filter_map(|child| child.last().cloned()).collect();
-            let used = paths(&code(file), &children).into_iter().map(|path| target(&path, module, &files));
+            let used = paths(&production_code(file), &children).into_iter().map(|path| resolve(&path, module, &files));
             uses.insert(file.clone(), used.filter(|used| used != file).collect());
         }
         Self { uses }
     }
 
     /// Returns whether `from` imports `to`, directly or transitively.
-    fn leads(&self, from: &Path, to: &Path) -> bool {
+    fn reaches(&self, from: &Path, to: &Path) -> bool {
         let (mut seen, mut next) = (BTreeSet::new(), vec![from]);
         while let Some(file) = next.pop() {
             for used in self.uses.get(file).into_iter().flatten() {
@@ -144,10 +146,10 @@ impl Graph {
 
     /// Describes each import between two directories that is part of a cycle.
     #[must_use]
-    pub fn circles(&self) -> Vec<String> {
+    pub fn cycles(&self) -> Vec<String> {
         let mut found = Vec::new();
         for (file, uses) in &self.uses {
-            for used in uses.iter().filter(|used| used.parent() != file.parent() && self.leads(used, file)) {
+            for used in uses.iter().filter(|used| used.parent() != file.parent() && self.reaches(used, file)) {
                 found.push(format!("{} uses {}, which forms an import cycle", file.display(), used.display()));
             }
         }
@@ -156,63 +158,63 @@ impl Graph {
 }
 
 /// Returns the file that `path` refers to when used in `module`.
-fn target(path: &str, module: &Module, files: &BTreeMap<Module, PathBuf>) -> PathBuf {
+fn resolve(path: &str, module: &Module, files: &BTreeMap<Module, PathBuf>) -> PathBuf {
     let mut parts = path.split("::");
-    let mut at: Module = Vec::new();
-    let mut rest: Vec<&str> = Vec::new();
+    let mut current: Module = Vec::new();
+    let mut remaining: Vec<&str> = Vec::new();
     match parts.next() {
-        Some("crate") => rest.extend(parts),
+        Some("crate") => remaining.extend(parts),
         Some("self") => {
-            at.clone_from(module);
-            rest.extend(parts);
+            current.clone_from(module);
+            remaining.extend(parts);
         }
         Some("super") => {
-            at.clone_from(module);
-            at.pop();
+            current.clone_from(module);
+            current.pop();
             let mut parts = parts.peekable();
             while parts.next_if(|part| *part == "super").is_some() {
-                at.pop();
+                current.pop();
             }
-            rest.extend(parts);
+            remaining.extend(parts);
         }
         _ => {}
     }
-    for part in rest {
-        let next: Module = at.iter().cloned().chain([part.to_owned()]).collect();
+    for part in remaining {
+        let next: Module = current.iter().cloned().chain([part.to_owned()]).collect();
         if !files.contains_key(&next) {
             break;
         }
-        at = next;
+        current = next;
     }
-    files.get(&at).cloned().unwrap_or_default()
+    files.get(&current).cloned().unwrap_or_default()
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    fn write(folder: &Path, file: &str, text: &str) {
-        let path = folder.join(file);
+    fn write(dir: &Path, file: &str, text: &str) {
+        let path = dir.join(file);
         std::fs::create_dir_all(path.parent().unwrap()).unwrap();
         std::fs::write(path, text).unwrap();
     }
 
     #[test]
-    fn a_circle_between_folders_is_found_and_one_within_a_folder_is_not() {
-        let folder = tempfile::tempdir().unwrap();
-        write(folder.path(), "lib.rs", "mod a;\nmod b;\n");
-        write(folder.path(), "a/mod.rs", "mod one;\nmod two;\nuse one::One;\n");
-        write(folder.path(), "a/one.rs", "use super::two::{Two, Other};\n");
-        write(folder.path(), "a/two.rs", "use super::one::One;\n// use crate::b::B;\n");
-        write(folder.path(), "b/mod.rs", "use crate::a::one::One;\n");
-        assert_eq!(Graph::read(folder.path()).circles(), [""; 0]);
-        write(folder.path(), "a/two.rs", "fn f() { crate::b::g() }\n");
-        assert_eq!(Graph::read(folder.path()).circles().len(), 2);
+    fn cycles_are_reported_between_directories_only() {
+        let dir = tempfile::tempdir().unwrap();
+        write(dir.path(), "lib.rs", "mod a;\nmod b;\n");
+        write(dir.path(), "a/mod.rs", "mod one;\nmod two;\nuse one::One;\n");
+        write(dir.path(), "a/one.rs", "use super::two::{Two, Other};\n");
+        write(dir.path(), "a/two.rs", "use super::one::One;\n// use crate::b::B;\n");
+        write(dir.path(), "b/mod.rs", "use crate::a::one::One;\n");
+        assert_eq!(Graph::read(dir.path()).cycles(), [""; 0]);
+        write(dir.path(), "a/two.rs", "fn f() { crate::b::g() }\n");
+        assert_eq!(Graph::read(dir.path()).cycles().len(), 2);
         // Imports in test code are ignored, but imports after the test code count.
         let test = "#[cfg(test)]\nmod tests {\n    use crate::b::B;\n}\n";
-        write(folder.path(), "a/two.rs", test);
-        assert_eq!(Graph::read(folder.path()).circles(), [""; 0]);
-        write(folder.path(), "a/two.rs", &format!("#[cfg(test)]\nmod other;\n{test}use crate::b::B;\n"));
-        assert_eq!(Graph::read(folder.path()).circles().len(), 2);
+        write(dir.path(), "a/two.rs", test);
+        assert_eq!(Graph::read(dir.path()).cycles(), [""; 0]);
+        write(dir.path(), "a/two.rs", &format!("#[cfg(test)]\nmod other;\n{test}use crate::b::B;\n"));
+        assert_eq!(Graph::read(dir.path()).cycles().len(), 2);
     }
 }

@@ -8,18 +8,18 @@ const FENCE: &str = "```console";
 /// A Markdown page, split into prose and commands.
 #[derive(Debug)]
 pub struct Page {
-    pieces: Vec<Piece>,
+    segments: Vec<Segment>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
-enum Piece {
+enum Segment {
     /// Prose, including the code fence lines.
     Text(String),
     /// A command and its output.
     Command { command: String, output: String },
 }
 
-impl Piece {
+impl Segment {
     fn command(&self) -> Option<(&str, &str)> {
         match self {
             Self::Command { command, output } => Some((command, output)),
@@ -32,64 +32,64 @@ impl Page {
     /// Parses a page.
     #[must_use]
     pub fn parse(text: &str) -> Self {
-        let mut pieces = Vec::new();
-        let mut within = false;
+        let mut segments = Vec::new();
+        let mut in_fence = false;
         for line in text.lines() {
-            match (within, line.strip_prefix("$ "), pieces.last_mut()) {
+            match (in_fence, line.strip_prefix("$ "), segments.last_mut()) {
                 (true, Some(command), _) => {
-                    pieces.push(Piece::Command { command: command.to_owned(), output: String::new() });
+                    segments.push(Segment::Command { command: command.to_owned(), output: String::new() });
                 }
-                (true, None, Some(Piece::Command { output, .. })) if line != "```" => {
+                (true, None, Some(Segment::Command { output, .. })) if line != "```" => {
                     output.push_str(&format!("{line}\n"));
                 }
-                (_, _, Some(Piece::Text(prose))) => prose.push_str(&format!("{line}\n")),
-                _ => pieces.push(Piece::Text(format!("{line}\n"))),
+                (_, _, Some(Segment::Text(prose))) => prose.push_str(&format!("{line}\n")),
+                _ => segments.push(Segment::Text(format!("{line}\n"))),
             }
-            within = line == FENCE || (within && line != "```");
+            in_fence = line == FENCE || (in_fence && line != "```");
         }
-        Self { pieces }
+        Self { segments }
     }
 
     /// Returns the page's commands.
     #[must_use]
     pub fn commands(&self) -> Vec<&str> {
-        self.pieces.iter().filter_map(Piece::command).map(|(command, _)| command).collect()
+        self.segments.iter().filter_map(Segment::command).map(|(command, _)| command).collect()
     }
 
     /// Returns the outputs of the commands.
     #[must_use]
     pub fn outputs(&self) -> Vec<&str> {
-        self.pieces.iter().filter_map(Piece::command).map(|(_, output)| output).collect()
+        self.segments.iter().filter_map(Segment::command).map(|(_, output)| output).collect()
     }
 
     /// Runs the commands and returns the page with their current output.
-    pub async fn play(&self, shell: &Shell) -> anyhow::Result<Self> {
-        let mut pieces = Vec::new();
-        for piece in &self.pieces {
-            pieces.push(match piece {
-                Piece::Text(_) => piece.clone(),
-                Piece::Command { command, .. } => {
+    pub async fn run(&self, shell: &Shell) -> anyhow::Result<Self> {
+        let mut segments = Vec::new();
+        for segment in &self.segments {
+            segments.push(match segment {
+                Segment::Text(_) => segment.clone(),
+                Segment::Command { command, .. } => {
                     // Interleave stdout and stderr, as a terminal does.
                     let printed = shell.run(&format!("{{ {command}\n}} 2>&1")).await?.stdout;
-                    Piece::Command { command: command.clone(), output: without_repeats(&printed) }
+                    Segment::Command { command: command.clone(), output: dedup_progress_lines(&printed) }
                 }
             });
         }
-        Ok(Self { pieces })
+        Ok(Self { segments })
     }
 
     /// Returns the page's text.
     #[must_use]
     pub fn text(&self) -> String {
-        let text = |piece: &Piece| match piece {
-            Piece::Text(text) => text.clone(),
-            Piece::Command { command, output } => format!("$ {command}\n{output}"),
+        let text = |segment: &Segment| match segment {
+            Segment::Text(text) => text.clone(),
+            Segment::Command { command, output } => format!("$ {command}\n{output}"),
         };
-        self.pieces.iter().map(text).collect()
+        self.segments.iter().map(text).collect()
     }
 
     /// Returns the text to compare: variable parts are masked and rollout progress lines are removed.
-    pub fn compared(&self) -> anyhow::Result<String> {
+    pub fn normalized(&self) -> anyhow::Result<String> {
         let text = masked(&self.text())?;
         Ok(text
             .lines()
@@ -100,7 +100,7 @@ impl Page {
 }
 
 /// Collapses repeated rollout progress lines into one, and ends every line with a newline.
-fn without_repeats(output: &str) -> String {
+fn dedup_progress_lines(output: &str) -> String {
     let mut lines: Vec<&str> = output.lines().collect();
     lines.dedup_by(|line, before| line == before && line.starts_with("Waiting for deployment "));
     lines.into_iter().map(|line| format!("{line}\n")).collect()
@@ -111,7 +111,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn commands_are_those_in_the_right_fences() {
+    fn only_console_fences_contain_commands() {
         let text = "prose\n```sh\n$ not run\n```\n```console\n$ a\nout\n$ b\n```\nend\n";
         let page = Page::parse(text);
         assert_eq!((page.commands(), page.text()), (vec!["a", "b"], text.to_owned()));

@@ -12,42 +12,45 @@ use tempfile::TempDir;
 use crate::{Ctl, holds, wait_for};
 
 /// Returns the processes whose working directory is `dir` or below it, even if `dir` was deleted.
-pub fn processes_in(folder: &Path) -> Vec<i32> {
+pub fn processes_in(dir: &Path) -> Vec<i32> {
     // Compare as text: the kernel appends ` (deleted)` to the path of a removed directory.
-    let folder = folder.to_string_lossy();
-    all().filter(|pid| cwd(*pid).is_some_and(|cwd| cwd.to_string_lossy().starts_with(&*folder))).collect()
+    let dir = dir.to_string_lossy();
+    all_pids().filter(|pid| cwd(*pid).is_some_and(|cwd| cwd.to_string_lossy().starts_with(&*dir))).collect()
 }
 
 /// Waits until no process runs in `dir`.
-pub async fn nothing_runs_in(folder: &Path) -> anyhow::Result<()> {
-    let ended = wait_for("all processes to exit", || async {
-        let left = processes_in(folder);
-        holds(left.is_empty(), format!("{left:?} are still running"))
+pub async fn wait_for_no_processes_in(dir: &Path) -> anyhow::Result<()> {
+    let exited = wait_for("all processes to exit", || async {
+        let remaining = processes_in(dir);
+        holds(remaining.is_empty(), format!("{remaining:?} are still running"))
     });
-    Ok(ended.await?)
+    Ok(exited.await?)
 }
 
 /// Sends a signal to a process.
-pub fn send(pid: Option<u32>, signal: Signal) -> anyhow::Result<()> {
-    let pid = pid.and_then(|pid| i32::try_from(pid).ok()).and_then(Pid::from_raw).context("the process has already exited")?;
+pub fn send_signal(pid: Option<u32>, signal: Signal) -> anyhow::Result<()> {
+    let pid = pid
+        .and_then(|pid| i32::try_from(pid).ok())
+        .and_then(Pid::from_raw)
+        .context("the process has already exited")?;
     Ok(kill_process(pid, signal)?)
 }
 
 /// Limits the size of the files that a process writes. Writes past the limit fail, as on a full disk.
-pub fn limit_files(pid: i32, bytes: u64) -> anyhow::Result<()> {
+pub fn limit_file_size(pid: i32, bytes: u64) -> anyhow::Result<()> {
     let limit = Rlimit { current: Some(bytes), maximum: Some(bytes) };
     prlimit(Pid::from_raw(pid), Resource::Fsize, limit).context("limiting the file size of a process")?;
     Ok(())
 }
 
 /// Returns the directory of the cluster that a launcher started, which is the working directory of its members.
-pub fn folder_of_cluster(launcher: Option<u32>) -> Option<PathBuf> {
+pub fn cluster_dir(launcher: Option<u32>) -> Option<PathBuf> {
     let launcher = launcher?.to_string();
-    let mut members = all().filter(|pid| parent(*pid).as_ref() == Some(&launcher));
+    let mut members = all_pids().filter(|pid| parent_pid(*pid).as_ref() == Some(&launcher));
     members.find_map(cwd).filter(|cwd| cwd.join("pki").exists())
 }
 
-fn all() -> impl Iterator<Item = i32> {
+fn all_pids() -> impl Iterator<Item = i32> {
     let entries = fs::read_dir("/proc").into_iter().flatten().flatten();
     entries.filter_map(|entry| entry.file_name().to_str()?.parse().ok())
 }
@@ -56,7 +59,7 @@ fn cwd(pid: i32) -> Option<PathBuf> {
     fs::read_link(format!("/proc/{pid}/cwd")).ok()
 }
 
-fn parent(pid: i32) -> Option<String> {
+fn parent_pid(pid: i32) -> Option<String> {
     let stat = fs::read_to_string(format!("/proc/{pid}/stat")).ok()?;
     // The parent PID is the second field after the command name, which ends at the last parenthesis.
     stat.rsplit(')').next()?.split_whitespace().nth(1).map(str::to_owned)
@@ -68,9 +71,9 @@ pub struct Scratch(TempDir);
 impl Scratch {
     /// Creates the directory and a [`Ctl`] that runs in it.
     pub fn new() -> anyhow::Result<(Self, Ctl)> {
-        let folder = tempfile::tempdir()?;
-        let ctl = Ctl::in_folder(folder.path())?;
-        Ok((Self(folder), ctl))
+        let dir = tempfile::tempdir()?;
+        let ctl = Ctl::in_dir(dir.path())?;
+        Ok((Self(dir), ctl))
     }
 
     /// Returns the path of the directory.
@@ -89,7 +92,7 @@ impl Drop for Scratch {
 }
 
 /// Returns the PID of each running cluster member, by member name.
-pub async fn running(ctl: &Ctl) -> anyhow::Result<BTreeMap<String, i64>> {
+pub async fn running_members(ctl: &Ctl) -> anyhow::Result<BTreeMap<String, i64>> {
     let status = ctl.run("cluster status -o json").await?;
     let status: Value = serde_json::from_str(&status.stdout)?;
     let members = status["members"].as_array().context("the status lists no members")?.iter();

@@ -14,7 +14,7 @@ use tokio_rustls::rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName}
 use tokio_rustls::rustls::{ClientConfig, RootCertStore};
 
 /// The timeout for connecting and for reading a response.
-const PATIENCE: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 
 /// The protocol to negotiate with ALPN.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -36,29 +36,29 @@ pub enum Identity {
 
 /// Opens connections to the first apiserver of a cluster.
 #[derive(Clone)]
-pub struct Raw {
+pub struct RawClient {
     entry: Arc<ClusterEntry>,
     address: String,
     /// Extra header lines for every request, each terminated by CRLF.
-    lines: String,
+    headers: String,
 }
 
-impl Raw {
+impl RawClient {
     /// Creates a connector that uses the credentials of a kubeconfig entry.
-    pub fn of(entry: ClusterEntry) -> anyhow::Result<Self> {
+    pub fn new(entry: ClusterEntry) -> anyhow::Result<Self> {
         let address = entry.endpoints.first().and_then(|url| url.strip_prefix("https://"));
         let address = address.context("no apiserver")?.to_owned();
-        Ok(Self { entry: Arc::new(entry), address, lines: String::new() })
+        Ok(Self { entry: Arc::new(entry), address, headers: String::new() })
     }
 
     /// Returns a copy that adds a header line, such as `Impersonate-User: eve`, to every request.
     #[must_use]
-    pub fn with_line(&self, line: &str) -> Self {
-        Self { lines: format!("{}{line}\r\n", self.lines), ..self.clone() }
+    pub fn with_header(&self, line: &str) -> Self {
+        Self { headers: format!("{}{line}\r\n", self.headers), ..self.clone() }
     }
 
     /// Opens a TCP connection without sending anything.
-    pub async fn silent(&self) -> anyhow::Result<TcpStream> {
+    pub async fn connect_tcp(&self) -> anyhow::Result<TcpStream> {
         Ok(TcpStream::connect(&self.address).await?)
     }
 
@@ -81,13 +81,13 @@ impl Raw {
             Protocol::Http2 => b"h2".to_vec(),
         }];
         let name = ServerName::try_from("apiserver.squall")?;
-        let stream = tokio::time::timeout(PATIENCE, self.silent()).await??;
+        let stream = tokio::time::timeout(TIMEOUT, self.connect_tcp()).await??;
         stream.set_nodelay(true)?;
-        Ok(tokio::time::timeout(PATIENCE, TlsConnector::from(Arc::new(config)).connect(name, stream)).await??)
+        Ok(tokio::time::timeout(TIMEOUT, TlsConnector::from(Arc::new(config)).connect(name, stream)).await??)
     }
 
     /// Sends one request on a new connection. Returns the status code and the full response.
-    pub async fn ask(
+    pub async fn request(
         &self,
         identity: Identity,
         method: &str,
@@ -99,14 +99,14 @@ impl Raw {
         let head = format!(
             "{method} {path} HTTP/1.1\r\nHost: x\r\nConnection: close\r\nContent-Type: {content_type}\r\nContent-Length: {}\r\n{}\r\n",
             body.len(),
-            self.lines
+            self.headers
         );
         stream.write_all(head.as_bytes()).await?;
         // The server may respond and close the connection before it has read the body.
         drop(stream.write_all(body).await);
-        let mut answer = Vec::new();
-        let read = tokio::time::timeout(PATIENCE, stream.read_to_end(&mut answer)).await?;
-        let text = String::from_utf8_lossy(&answer).into_owned();
+        let mut response = Vec::new();
+        let read = tokio::time::timeout(TIMEOUT, stream.read_to_end(&mut response)).await?;
+        let text = String::from_utf8_lossy(&response).into_owned();
         let code = text.split(' ').nth(1).and_then(|code| code.parse().ok());
         match code {
             Some(code) => Ok((code, text)),

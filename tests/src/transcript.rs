@@ -14,9 +14,9 @@ pub struct Shell {
     /// The command name: `ctl` or `kubectl`.
     pub name: String,
     /// The path of the binary.
-    pub program: PathBuf,
+    pub binary: PathBuf,
     /// The working directory.
-    pub folder: PathBuf,
+    pub dir: PathBuf,
     /// The kubeconfig of the target cluster.
     pub kubeconfig: PathBuf,
 }
@@ -27,26 +27,26 @@ impl Shell {
         // Put the binary's directory on `PATH`, so that subprocesses find the binary if its file name is the command
         // name.
         let path = std::env::var("PATH").unwrap_or_default();
-        let own = self.program.parent().map_or(path.clone(), |folder| format!("{}:{path}", folder.display()));
+        let search_path = self.binary.parent().map_or(path.clone(), |dir| format!("{}:{path}", dir.display()));
         // No `pipefail` for real kubectl, which fails when a later command in the pipeline stops reading its output.
-        let fail = if self.name != "kubectl" { "set -o pipefail\n" } else { "" };
-        let script = format!("{fail}{}() {{ '{}' \"$@\"; }}\n{command}\n", self.name, self.program.display());
+        let pipefail = if self.name != "kubectl" { "set -o pipefail\n" } else { "" };
+        let script = format!("{pipefail}{}() {{ '{}' \"$@\"; }}\n{command}\n", self.name, self.binary.display());
         let child = tokio::process::Command::new("bash")
             .args(["-c", &script])
-            .current_dir(&self.folder)
-            .env("PATH", own)
+            .current_dir(&self.dir)
+            .env("PATH", search_path)
             .env("KUBECONFIG", &self.kubeconfig)
             .env("USER", "anna")
             .env_remove("EDITOR")
             // Different versions must not share a discovery cache.
-            .env("KUBECACHEDIR", self.folder.join(format!("cache-{}", self.name)))
+            .env("KUBECACHEDIR", self.dir.join(format!("cache-{}", self.name)))
             .stdin(Stdio::null())
             .stdout(Stdio::piped())
             .stderr(Stdio::piped())
             .kill_on_drop(true)
             .spawn()
             .context("starting bash")?;
-        Output::of(child).await.with_context(|| command.to_owned())
+        Output::collect(child).await.with_context(|| command.to_owned())
     }
 }
 
@@ -65,7 +65,7 @@ impl Transcript {
     }
 
     /// Runs the commands and returns the transcript of their output, with varying parts masked.
-    pub async fn play(&self, shell: &Shell) -> anyhow::Result<String> {
+    pub async fn run(&self, shell: &Shell) -> anyhow::Result<String> {
         let mut text = String::new();
         for command in &self.commands {
             let output = shell.run(command).await?;
@@ -115,7 +115,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_differs_each_time_is_masked() {
+    fn masked_replaces_variable_output() {
         assert_eq!(
             masked("kubia-59d857b444-2z5qd   1/1   Running   0   12s\nsvc   127.84.3.78   80:30047/TCP   3m5s\n")
                 .unwrap(),
@@ -125,7 +125,7 @@ mod tests {
     }
 
     #[test]
-    fn commands_are_read_from_a_transcript() {
+    fn parse_extracts_commands() {
         assert_eq!(Transcript::parse("$ a b\nout\n[exit 0]\n\n$ c\n[exit 1]\n").commands, ["a b", "c"]);
     }
 }

@@ -24,7 +24,7 @@ use tokio_rustls::rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use crate::Lab;
 
 /// Returns the response body for a review, or `None` to never respond.
-type Answer = dyn Fn(&Value) -> Option<String> + Send + Sync;
+type Handler = dyn Fn(&Value) -> Option<String> + Send + Sync;
 
 /// A webhook that is configured by URL.
 pub struct Webhook {
@@ -32,13 +32,13 @@ pub struct Webhook {
     /// The CA bundle (PEM).
     ca: String,
     /// The serving certificate (PEM).
-    own: String,
+    certificate: String,
 }
 
 impl Webhook {
     /// Serves on the IP address of the first apiserver, with that apiserver's certificate, until the test ends.
-    pub async fn start(lab: &Lab, answer: impl Fn(&Value) -> Option<String> + Send + Sync + 'static) -> Result<Self> {
-        let pki = lab.cluster.folder().join("pki");
+    pub async fn start(lab: &Lab, handler: impl Fn(&Value) -> Option<String> + Send + Sync + 'static) -> Result<Self> {
+        let pki = lab.cluster.dir().join("pki");
         let certificate = CertificateDer::from_pem_file(pki.join("apiserver-0.crt"))?;
         let key = PrivateKeyDer::from_pem_file(pki.join("apiserver-0.key"))?;
         let config = ServerConfig::builder().with_no_client_auth().with_single_cert(vec![certificate], key)?;
@@ -46,25 +46,25 @@ impl Webhook {
         let address: Uri = lab.cluster.apiserver_url(0).parse()?;
         let listener = TcpListener::bind((address.host().context("a URL without a host")?, 0)).await?;
         let url = format!("https://{}/review", listener.local_addr()?);
-        let answer: Arc<Answer> = Arc::new(answer);
+        let handler: Arc<Handler> = Arc::new(handler);
         tokio::spawn(async move {
             while let Ok((stream, _)) = listener.accept().await {
-                let (acceptor, answer) = (acceptor.clone(), answer.clone());
+                let (acceptor, handler) = (acceptor.clone(), handler.clone());
                 tokio::spawn(async move {
                     let Ok(stream) = acceptor.accept(stream).await else { return };
-                    let service = service_fn(|request| respond(request, answer.clone()));
+                    let service = service_fn(|request| respond(request, handler.clone()));
                     drop(http1::Builder::new().serve_connection(TokioIo::new(stream), service).await);
                 });
             }
         });
         let read = |name: &str| std::fs::read_to_string(pki.join(name));
-        Ok(Self { url, ca: read("ca.crt")?, own: read("apiserver-0.crt")? })
+        Ok(Self { url, ca: read("ca.crt")?, certificate: read("apiserver-0.crt")? })
     }
 
     /// Uses the serving certificate itself as the CA bundle, as envtest suites do.
     #[must_use]
-    pub fn listed(self) -> Self {
-        Self { ca: self.own.clone(), ..self }
+    pub fn with_leaf_as_ca(self) -> Self {
+        Self { ca: self.certificate.clone(), ..self }
     }
 
     /// Returns the `clientConfig` of this webhook.
@@ -74,10 +74,10 @@ impl Webhook {
     }
 }
 
-async fn respond(request: Request<Incoming>, answer: Arc<Answer>) -> Result<Response<Full<Bytes>>, Infallible> {
+async fn respond(request: Request<Incoming>, handler: Arc<Handler>) -> Result<Response<Full<Bytes>>, Infallible> {
     let body = request.into_body().collect().await.map(|body| body.to_bytes()).unwrap_or_default();
     let review = serde_json::from_slice(&body).unwrap_or_default();
-    match answer(&review) {
+    match handler(&review) {
         Some(text) => Ok(Response::new(Full::new(text.into()))),
         None => pending().await,
     }

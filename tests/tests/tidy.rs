@@ -15,9 +15,10 @@ use squall_tests::modules::{Graph, sources};
 
 /// The maximum length of a file, without its tests.
 const MAX_LINES: usize = 450;
-const BAD_NAMES: [&str; 6] = ["util", "utils", "common", "helpers", "misc", "prelude"];
+const VAGUE_FILE_NAMES: [&str; 6] = ["util", "utils", "common", "helpers", "misc", "prelude"];
 /// Libraries that only one crate may depend on, each with that crate.
-const OWNERS: [(&str, &str); 3] = [("openraft", "apiserver"), ("prost-build", "proto"), ("rcgen", "cluster")];
+const EXCLUSIVE_DEPENDENCIES: [(&str, &str); 3] =
+    [("openraft", "apiserver"), ("prost-build", "proto"), ("rcgen", "cluster")];
 
 fn root() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).parent().unwrap().to_owned()
@@ -33,7 +34,7 @@ fn quoted(text: &str) -> Vec<String> {
 }
 
 /// Returns each crate and its workspace dependencies, from the table in `ARCHITECTURE.md`.
-fn table() -> BTreeMap<String, BTreeSet<String>> {
+fn crate_table() -> BTreeMap<String, BTreeSet<String>> {
     let page = text("ARCHITECTURE.md");
     let rows = page.lines().skip_while(|line| *line != "| crate | what it is for, and why it is one | uses |").skip(2);
     let rows = rows.take_while(|line| line.starts_with('|'));
@@ -42,16 +43,16 @@ fn table() -> BTreeMap<String, BTreeSet<String>> {
 }
 
 /// Returns a crate's package name without the `squall-` prefix: `api` for `crates/api`.
-fn package(folder: &str) -> &str {
-    match folder {
+fn package(dir: &str) -> &str {
+    match dir {
         "tests/clients" => "client-tests",
         other => other.rsplit('/').next().unwrap_or(other),
     }
 }
 
 #[test]
-fn crates_use_each_other_as_the_architecture_says() {
-    let table = table();
+fn crate_dependencies_match_architecture_doc() {
+    let table = crate_table();
     let workspace = text("Cargo.toml");
     let members: BTreeSet<String> = workspace
         .lines()
@@ -69,53 +70,53 @@ fn crates_use_each_other_as_the_architecture_says() {
         };
         let used: BTreeSet<String> = members.iter().filter(is_used).map(|member| package(member).to_owned()).collect();
         assert_eq!(&used, uses, "{name}: its manifest on the left, ARCHITECTURE.md on the right");
-        for (library, owner) in OWNERS {
-            let is_named = manifest.lines().any(|line| line.starts_with(library));
-            assert!(!is_named || package(name) == owner, "{name} must not depend on {library}");
+        for (library, owner) in EXCLUSIVE_DEPENDENCIES {
+            let is_dependency = manifest.lines().any(|line| line.starts_with(library));
+            assert!(!is_dependency || package(name) == owner, "{name} must not depend on {library}");
         }
     }
 }
 
 /// The crates that do arithmetic on untrusted input.
-const COUNTING: [&str; 7] =
+const CHECKED_ARITHMETIC_CRATES: [&str; 7] =
     ["crates/api", "apiserver", "crates/client", "controller-manager", "crates/process", "kubelet-sim", "proto"];
 
 #[test]
-fn no_arithmetic_on_numbers_from_outside_can_panic_or_wrap() {
-    for name in COUNTING {
-        let held = text(&format!("{name}/src/lib.rs")).contains("warn(clippy::arithmetic_side_effects)");
-        assert!(held, "{name} does not enable the arithmetic lint");
+fn crates_with_untrusted_input_lint_arithmetic() {
+    for name in CHECKED_ARITHMETIC_CRATES {
+        let has_lint = text(&format!("{name}/src/lib.rs")).contains("warn(clippy::arithmetic_side_effects)");
+        assert!(has_lint, "{name} does not enable the arithmetic lint");
     }
 }
 
 #[test]
-fn no_circle_leads_from_one_folder_to_another() {
-    for name in table().keys() {
-        let circles = Graph::read(&root().join(name).join("src")).circles();
-        assert!(circles.is_empty(), "{name}:\n{}", circles.join("\n"));
+fn no_import_cycles_between_directories() {
+    for name in crate_table().keys() {
+        let cycles = Graph::read(&root().join(name).join("src")).cycles();
+        assert!(cycles.is_empty(), "{name}:\n{}", cycles.join("\n"));
     }
 }
 
 #[test]
-fn files_are_short_say_what_they_are_for_and_have_good_names() {
+fn files_are_short_documented_and_well_named() {
     let mut checked = 0;
     // Generated code is exempt.
-    let is_written = |path: &PathBuf| !path.starts_with(root().join("proto/src/generated"));
-    for path in table().keys().flat_map(|name| sources(&root().join(name))).filter(is_written) {
+    let is_handwritten = |path: &PathBuf| !path.starts_with(root().join("proto/src/generated"));
+    for path in crate_table().keys().flat_map(|name| sources(&root().join(name))).filter(is_handwritten) {
         let text = fs::read_to_string(&path).unwrap();
         let length = text.split("#[cfg(test)]\nmod tests").next().unwrap().lines().count();
         assert!(length <= MAX_LINES, "{} has {length} lines", path.display());
         assert!(text.starts_with("//!"), "{} does not start with module documentation", path.display());
         let stem = path.file_stem().unwrap().to_string_lossy().into_owned();
-        assert!(!BAD_NAMES.contains(&stem.as_str()), "{} has a vague name", path.display());
+        assert!(!VAGUE_FILE_NAMES.contains(&stem.as_str()), "{} has a vague name", path.display());
         checked += 1;
     }
     assert!(checked > 0, "no sources were found");
 }
 
 #[test]
-fn tests_wait_for_conditions() {
-    for path in ["tests/tests", "tests/clients/tests"].iter().flat_map(|folder| sources(&root().join(folder))) {
+fn tests_never_sleep() {
+    for path in ["tests/tests", "tests/clients/tests"].iter().flat_map(|dir| sources(&root().join(dir))) {
         let sleeps = path.file_name().is_some_and(|name| name != "tidy.rs")
             && fs::read_to_string(&path).unwrap().contains("sleep(");
         assert!(!sleeps, "{} sleeps", path.display());
@@ -123,14 +124,13 @@ fn tests_wait_for_conditions() {
 }
 
 /// Returns the stems of the source files in `dir` that contain `text`.
-fn files_with(folder: &str, text: &str) -> BTreeSet<String> {
-    let found =
-        sources(&root().join(folder)).into_iter().filter(|path| fs::read_to_string(path).unwrap().contains(text));
+fn files_with(dir: &str, text: &str) -> BTreeSet<String> {
+    let found = sources(&root().join(dir)).into_iter().filter(|path| fs::read_to_string(path).unwrap().contains(text));
     found.map(|path| path.file_stem().unwrap().to_string_lossy().into_owned()).collect()
 }
 
 /// Returns the module names in the `Name => module,` lines of a file.
-fn listed(path: &str) -> BTreeSet<String> {
+fn listed_modules(path: &str) -> BTreeSet<String> {
     let page = text(path);
     let lines = page.lines().filter_map(|line| line.strip_prefix("    ")?.split_once(" => "));
     let is_name = |(name, _): &(&str, &str)| name.chars().all(char::is_alphanumeric);
@@ -139,16 +139,19 @@ fn listed(path: &str) -> BTreeSet<String> {
 
 #[test]
 fn each_fault_and_each_invariant_is_in_its_list() {
-    assert_eq!(files_with("crates/lab/src/faults", "\nimpl FaultKind for "), listed("crates/lab/src/faults/mod.rs"));
+    assert_eq!(
+        files_with("crates/lab/src/faults", "\nimpl FaultKind for "),
+        listed_modules("crates/lab/src/faults/mod.rs")
+    );
     assert_eq!(
         files_with("crates/referee/src/invariants", "\npub const RULE: Rule"),
-        listed("crates/referee/src/invariants/mod.rs")
+        listed_modules("crates/referee/src/invariants/mod.rs")
     );
-    let page = text("docs/crash-lab.md");
+    let page = text("docs/reference/crash-lab.md");
     for invariant in invariants::ALL {
         assert!(
             page.contains(&format!("| {}", invariant.rule.name)),
-            "docs/crash-lab.md lacks {}",
+            "docs/reference/crash-lab.md lacks {}",
             invariant.rule.name
         );
     }
@@ -156,19 +159,23 @@ fn each_fault_and_each_invariant_is_in_its_list() {
 
 #[test]
 fn each_controller_is_started_and_described() {
-    let (list, docs) = (text("controller-manager/src/controllers/mod.rs"), text("docs/machinery.md"));
-    let folders = fs::read_dir(root().join("controller-manager/src/controllers")).unwrap().flatten();
-    for folder in folders.filter(|entry| entry.path().is_dir()) {
-        let name = folder.file_name().to_string_lossy().into_owned();
+    let (list, docs) =
+        (text("controller-manager/src/controllers/mod.rs"), text("docs/reference/compatibility/controllers.md"));
+    let dirs = fs::read_dir(root().join("controller-manager/src/controllers")).unwrap().flatten();
+    for dir in dirs.filter(|entry| entry.path().is_dir()) {
+        let name = dir.file_name().to_string_lossy().into_owned();
         assert!(list.contains(&format!("start({name}::")), "{name} is not started");
-        assert!(docs.contains(&format!("{name}`")), "docs/machinery.md does not describe {name}");
+        assert!(
+            docs.contains(&format!("{name}`")),
+            "docs/reference/compatibility/controllers.md does not describe {name}"
+        );
     }
 }
 
 /// The compiler checks that each variant has a match arm. This test checks that each command module is called from an
 /// arm, and that each variant has a help text.
 #[test]
-fn each_verb_has_its_file_its_arm_and_its_help() {
+fn each_command_has_a_module_match_arm_and_help() {
     let (list, cli) = (text("ctl/src/commands/mod.rs"), text("ctl/src/cli/mod.rs"));
     let modules: BTreeSet<&str> =
         list.lines().filter_map(|line| line.strip_prefix("mod ")?.strip_suffix(';')).collect();
@@ -176,32 +183,36 @@ fn each_verb_has_its_file_its_arm_and_its_help() {
     for module in modules.difference(&helpers) {
         assert!(list.contains(&format!("=> {module}::")), "no command calls ctl/src/commands/{module}");
     }
-    let mut helps = false;
+    let mut has_help = false;
     for line in cli.lines().skip_while(|line| !line.starts_with("pub enum Command")) {
         let is_variant = line.starts_with("    ") && line[4..].starts_with(char::is_uppercase) && line.contains('(');
         if is_variant {
             let flattens = ["    Read(", "    Change("].iter().any(|variant| line.starts_with(variant));
-            assert!(helps || flattens, "a command has no help text: {line}");
+            assert!(has_help || flattens, "a command has no help text: {line}");
         }
-        helps = (helps && !is_variant) || line.starts_with("    ///");
+        has_help = (has_help && !is_variant) || line.starts_with("    ///");
     }
 }
 
 #[test]
 fn each_kind_and_each_scenario_is_described() {
-    let api = text("docs/api.md");
+    let api = text("docs/reference/compatibility/api.md");
     for kind in Kind::ALL {
-        assert!(api.contains(kind.info().kind), "docs/api.md does not describe {}", kind.info().kind);
+        assert!(
+            api.contains(kind.info().kind),
+            "docs/reference/compatibility/api.md does not describe {}",
+            kind.info().kind
+        );
     }
-    let lab = text("docs/crash-lab.md");
+    let lab = text("docs/reference/crash-lab.md");
     for name in built_in::names() {
-        assert!(lab.contains(&format!("| `{name}` |")), "docs/crash-lab.md has no row for {name}");
+        assert!(lab.contains(&format!("| `{name}` |")), "docs/reference/crash-lab.md has no row for {name}");
         assert!(root().join(format!("examples/chaos/{name}.yaml")).is_file(), "{name} has no file");
     }
 }
 
 /// Returns the language and text of each code block in a page.
-fn blocks(page: &str) -> Vec<(String, String)> {
+fn code_blocks(page: &str) -> Vec<(String, String)> {
     let fences: Vec<&str> = page.split("```").collect();
     let inside = fences.iter().skip(1).step_by(2);
     inside
@@ -211,16 +222,16 @@ fn blocks(page: &str) -> Vec<(String, String)> {
 }
 
 #[tokio::test]
-async fn the_code_of_the_guides_is_true() {
-    let folder = tempfile::tempdir().unwrap();
-    let ctl = Ctl::in_folder(folder.path()).unwrap();
+async fn guide_code_blocks_are_valid() {
+    let dir = tempfile::tempdir().unwrap();
+    let ctl = Ctl::in_dir(dir.path()).unwrap();
     let python = root().join("packaging/python/tests/test_squall.py");
     let all: Vec<String> =
         sources(&root()).into_iter().chain([python]).map(|path| fs::read_to_string(path).unwrap()).collect();
     let mut count = 0;
     for entry in fs::read_dir(root().join("docs/guides")).unwrap().flatten() {
         let name = entry.file_name().to_string_lossy().into_owned();
-        for (language, code) in blocks(&fs::read_to_string(entry.path()).unwrap()) {
+        for (language, code) in code_blocks(&fs::read_to_string(entry.path()).unwrap()) {
             count += 1;
             match language.as_str() {
                 "yaml" => drop(Scenario::read(&code, &name, Path::new(".")).unwrap()),
@@ -230,9 +241,9 @@ async fn the_code_of_the_guides_is_true() {
                 }
                 "" => {
                     for command in code.lines().filter_map(|line| line.strip_prefix("squall ")) {
-                        let verbs: Vec<&str> =
+                        let subcommands: Vec<&str> =
                             command.split(' ').take_while(|word| !word.starts_with('-')).take(2).collect();
-                        let help = ctl.run(&format!("{} --help", verbs.join(" "))).await.unwrap();
+                        let help = ctl.run(&format!("{} --help", subcommands.join(" "))).await.unwrap();
                         assert_eq!(help.code, 0, "{name}: ctl {command}: {help:?}");
                     }
                 }
@@ -249,8 +260,8 @@ fn examples_parse() {
     for entry in fs::read_dir(root().join("examples/chapter")).unwrap() {
         let path = entry.unwrap().path();
         for json in manifest::documents(&fs::read_to_string(&path).unwrap()).unwrap() {
-            let word = |field: &str| json[field].as_str().unwrap_or_default().to_owned();
-            let kind = Kind::of_manifest(&word("apiVersion"), &word("kind")).unwrap();
+            let string_field = |field: &str| json[field].as_str().unwrap_or_default().to_owned();
+            let kind = Kind::of_manifest(&string_field("apiVersion"), &string_field("kind")).unwrap();
             squall_api::decode::from_json(kind, json, squall_api::decode::FieldValidation::Strict).unwrap();
             count += 1;
         }

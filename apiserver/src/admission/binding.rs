@@ -24,8 +24,8 @@ pub fn check_binding(pod: &ResourceRef, Binding { metadata, target }: &Binding) 
     if target.name.is_empty() {
         errors.required(&path.child("name"), "");
     }
-    let texts: Vec<String> = errors.iter().map(ToString::to_string).collect();
-    match texts.as_slice() {
+    let messages: Vec<String> = errors.iter().map(ToString::to_string).collect();
+    match messages.as_slice() {
         [] => Ok(()),
         // Kubernetes returns this error without a `reason`.
         [one] => Err(Error::unexplained(one.clone())),
@@ -34,7 +34,7 @@ pub fn check_binding(pod: &ResourceRef, Binding { metadata, target }: &Binding) 
 }
 
 /// Returns the pod with the binding's node, annotations and labels applied.
-pub fn bound(pod: &Pod, Binding { metadata, target }: &Binding, now: Timestamp) -> Result<Pod, Error> {
+pub fn apply_binding(pod: &Pod, Binding { metadata, target }: &Binding, now: Timestamp) -> Result<Pod, Error> {
     meta::validate_update(Kind::Pod, metadata, &pod.metadata)?;
     let mut updated = bind(pod, &target.name, now)?;
     updated.metadata.annotations.extend(metadata.annotations.clone());
@@ -55,7 +55,7 @@ mod tests {
     }
 
     #[test]
-    fn a_binding_names_its_pod_and_a_node() {
+    fn binding_must_match_pod_and_target_a_node() {
         let pod = ResourceRef::object(Kind::Pod, "default", "web");
         for (binding, expected) in [
             (binding("web", "Node", "node-1"), None),
@@ -71,24 +71,24 @@ mod tests {
                 )),
             ),
         ] {
-            let refused = check_binding(&pod, &binding).err();
-            let found = refused.as_ref().map(|error| (error.status.code, error.status.message.as_str()));
+            let rejected = check_binding(&pod, &binding).err();
+            let found = rejected.as_ref().map(|error| (error.status.code, error.status.message.as_str()));
             assert_eq!(found, expected);
         }
     }
 
     #[test]
-    fn a_binding_is_for_one_pod_and_adds_to_its_metadata() {
+    fn binding_checks_uid_and_merges_metadata() {
         let mut pod = Pod::default();
         pod.metadata.uid = "u".to_owned();
         pod.metadata.annotations.insert("a".to_owned(), "1".to_owned());
-        let mut wanted = binding("web", "Node", "node-1");
-        wanted.metadata.annotations.insert("b".to_owned(), "2".to_owned());
-        let found = bound(&pod, &wanted, Timestamp::UNIX_EPOCH).unwrap();
+        let mut request = binding("web", "Node", "node-1");
+        request.metadata.annotations.insert("b".to_owned(), "2".to_owned());
+        let found = apply_binding(&pod, &request, Timestamp::UNIX_EPOCH).unwrap();
         assert_eq!(found.spec.node_name, "node-1");
         assert_eq!(found.metadata.annotations.keys().collect::<Vec<_>>(), ["a", "b"]);
-        wanted.metadata.uid = "another".to_owned();
-        let refused = bound(&pod, &wanted, Timestamp::UNIX_EPOCH).unwrap_err();
-        assert_eq!((refused.status.code, refused.to_string().contains("UID in precondition: another")), (409, true));
+        request.metadata.uid = "another".to_owned();
+        let rejected = apply_binding(&pod, &request, Timestamp::UNIX_EPOCH).unwrap_err();
+        assert_eq!((rejected.status.code, rejected.to_string().contains("UID in precondition: another")), (409, true));
     }
 }

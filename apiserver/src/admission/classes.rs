@@ -5,11 +5,11 @@ use std::collections::BTreeMap;
 
 use serde::Deserialize;
 use squall_api::core::v1::{Pod, Toleration};
-use squall_api::kinds::KeptObject;
+use squall_api::kinds::SchemaDefinedObject;
 use squall_api::quantity::Quantity;
 
 /// Sets a new pod's priority from its PriorityClass, or to 0 without a class. Fails if the pod has conflicting values.
-pub fn set_priority(pod: &mut Pod, class: Option<&KeptObject>) -> Result<(), String> {
+pub fn set_priority(pod: &mut Pod, class: Option<&SchemaDefinedObject>) -> Result<(), String> {
     const RULE: &str = "must not be provided in pod spec; priority admission controller computed";
     let value = class.and_then(|class| class.at("value")?.as_i64()).unwrap_or_default();
     let value = i32::try_from(value).unwrap_or(i32::MAX);
@@ -39,7 +39,7 @@ pub fn set_priority(pod: &mut Pod, class: Option<&KeptObject>) -> Result<(), Str
 
 /// Adds the RuntimeClass's overhead, node selector and tolerations to a new pod. Fails if the pod has conflicting
 /// values.
-pub fn set_runtime(pod: &mut Pod, class: Option<&KeptObject>) -> Result<(), String> {
+pub fn set_runtime(pod: &mut Pod, class: Option<&SchemaDefinedObject>) -> Result<(), String> {
     let overhead = class.and_then(|class| class.at("overhead.podFixed"));
     let overhead: Option<BTreeMap<String, Quantity>> = overhead.and_then(|fixed| Deserialize::deserialize(fixed).ok());
     let spec = &mut pod.spec;
@@ -72,12 +72,12 @@ pub fn set_runtime(pod: &mut Pod, class: Option<&KeptObject>) -> Result<(), Stri
 
 /// Returns the name of the default class. If several classes are marked as default, the newest wins.
 #[must_use]
-pub fn default_class(classes: Vec<KeptObject>) -> Option<String> {
-    let age = |class: &KeptObject| {
+pub fn default_class(classes: Vec<SchemaDefinedObject>) -> Option<String> {
+    let age = |class: &SchemaDefinedObject| {
         // Kubernetes: ties are broken by name, in ascending order.
         (class.metadata.creation_timestamp.seconds, std::cmp::Reverse(class.metadata.name.clone()))
     };
-    classes.into_iter().filter(KeptObject::is_default_class).max_by_key(age).map(|class| class.metadata.name)
+    classes.into_iter().filter(SchemaDefinedObject::is_default_class).max_by_key(age).map(|class| class.metadata.name)
 }
 
 #[cfg(test)]
@@ -86,27 +86,27 @@ mod tests {
     use serde_json::{Value, json};
     use squall_api::{Kind, Object};
 
-    fn class(group: &str, plural: &str, json: Value) -> KeptObject {
+    fn class(group: &str, plural: &str, json: Value) -> SchemaDefinedObject {
         let kind = Kind::find(group, plural).unwrap();
         let Object::Kept(object) = Object::from_json(kind, json).unwrap() else { panic!("{plural} has a type") };
         *object
     }
 
     #[test]
-    fn a_pod_has_the_priority_of_its_class_and_no_other() {
+    fn pod_priority_must_match_priority_class() {
         let class = class("scheduling.k8s.io", "priorityclasses", json!({"metadata": {"name": "high"}, "value": 7}));
         let mut pod = Pod::default();
         set_priority(&mut pod, Some(&class)).unwrap();
         assert_eq!((pod.spec.priority, pod.spec.priority_class_name.as_str()), (Some(7), "high"));
         pod.spec.priority = Some(9);
-        let refused = "the integer value of priority (9) must not be provided in pod spec; priority admission \
+        let rejected = "the integer value of priority (9) must not be provided in pod spec; priority admission \
                        controller computed 7 from the given PriorityClass name";
-        assert_eq!(set_priority(&mut pod, Some(&class)), Err(refused.to_owned()));
+        assert_eq!(set_priority(&mut pod, Some(&class)), Err(rejected.to_owned()));
         assert!(set_priority(&mut pod, None).unwrap_err().contains("computed 0 from"));
     }
 
     #[test]
-    fn a_runtime_adds_its_overhead_and_its_nodes() {
+    fn runtime_class_adds_overhead_and_scheduling_constraints() {
         let json = json!({"handler": "h", "overhead": {"podFixed": {"cpu": "1"}},
             "scheduling": {"nodeSelector": {"a": "b"}, "tolerations": [{"key": "t", "operator": "Exists"}]}});
         let class = class("node.k8s.io", "runtimeclasses", json);
@@ -121,7 +121,7 @@ mod tests {
     }
 
     #[test]
-    fn the_newest_default_is_taken() {
+    fn newest_default_class_wins() {
         let of = |name: &str, is_default: &str, created: &str| {
             let json = json!({"metadata": {"name": name, "creationTimestamp": created, "annotations": {"storageclass.kubernetes.io/is-default-class": is_default}},
                 "provisioner": "p"});

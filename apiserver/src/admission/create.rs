@@ -7,7 +7,7 @@ use squall_api::{Error, Object, meta};
 
 /// The non-deterministic inputs for creating an object.
 #[derive(Debug, Clone)]
-pub struct Birth {
+pub struct CreateContext {
     /// Becomes `metadata.uid`.
     pub uid: String,
     /// Becomes `metadata.creationTimestamp`.
@@ -19,16 +19,16 @@ pub struct Birth {
 }
 
 /// Returns the object to store, or all validation errors at once.
-pub fn create(mut object: Object, birth: &Birth) -> Result<Object, Error> {
+pub fn create(mut object: Object, context: &CreateContext) -> Result<Object, Error> {
     let kind = object.kind();
     let metadata = object.meta_mut();
     let has_version = !std::mem::take(&mut metadata.resource_version).is_empty();
     if metadata.name.is_empty() && !metadata.generate_name.is_empty() {
-        let mut random = fastrand::Rng::with_seed(birth.seed);
+        let mut random = fastrand::Rng::with_seed(context.seed);
         metadata.name = meta::generate_name(&metadata.generate_name, |below| random.usize(..below));
     }
-    metadata.uid.clone_from(&birth.uid);
-    metadata.creation_timestamp = Time::from_timestamp(birth.now);
+    metadata.uid.clone_from(&context.uid);
+    metadata.creation_timestamp = Time::from_timestamp(context.now);
     metadata.deletion_timestamp = None;
     metadata.deletion_grace_period_seconds = None;
     metadata.generation = 0;
@@ -42,7 +42,7 @@ pub fn create(mut object: Object, birth: &Birth) -> Result<Object, Error> {
         return Err(Error::invalid(kind, &object.meta().name, &errors));
     }
     // Checked last, because in Kubernetes the storage layer makes this check.
-    if has_version && !birth.dry_run {
+    if has_version && !context.dry_run {
         return Err(Error::bad_request("resourceVersion should not be set on objects to be created"));
     }
     Ok(object)
@@ -53,8 +53,8 @@ mod tests {
     use super::*;
     use squall_api::core::v1::{Container, Pod};
 
-    fn birth() -> Birth {
-        Birth { uid: "u".to_owned(), now: Timestamp::UNIX_EPOCH, seed: 1, dry_run: false }
+    fn context() -> CreateContext {
+        CreateContext { uid: "u".to_owned(), now: Timestamp::UNIX_EPOCH, seed: 1, dry_run: false }
     }
 
     fn pod() -> Pod {
@@ -66,23 +66,23 @@ mod tests {
     }
 
     #[test]
-    fn the_server_sets_what_is_its_own() {
+    fn create_overwrites_server_owned_fields() {
         let mut given = pod();
         given.metadata.uid = "mine".to_owned();
         given.metadata.generation = 9;
         given.status.phase = "Running".to_owned();
-        let Object::Pod(created) = create(given.into(), &birth()).unwrap() else { panic!("not a pod") };
+        let Object::Pod(created) = create(given.into(), &context()).unwrap() else { panic!("not a pod") };
         assert_eq!((created.metadata.uid.as_str(), created.metadata.generation), ("u", 1));
         assert_eq!(created.status.phase, "Pending");
         assert!(created.metadata.name.starts_with("kubia-") && created.metadata.name.len() == 11);
     }
 
     #[test]
-    fn what_is_wrong_is_told_all_at_once() {
+    fn create_reports_all_validation_errors() {
         let mut given = pod();
         given.metadata.generate_name.clear();
         given.spec.containers[0].image.clear();
-        let error = create(given.into(), &birth()).unwrap_err().to_string();
+        let error = create(given.into(), &context()).unwrap_err().to_string();
         assert_eq!(
             error,
             "Pod \"\" is invalid: [metadata.name: Required value: name or generateName is required, \

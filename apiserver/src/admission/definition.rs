@@ -11,13 +11,13 @@ use squall_api::kinds::{CUSTOM_RESOURCE_CLEANUP, condition, has_condition, set_c
 /// Returns whether a deleted CRD is still waiting for its objects to be deleted.
 #[must_use]
 pub fn awaits_objects(definition: &CustomResourceDefinition) -> bool {
-    let is_held = || definition.metadata.finalizers.iter().any(|finalizer| finalizer == CUSTOM_RESOURCE_CLEANUP);
-    definition.metadata.deletion_timestamp.is_some() && is_held()
+    let has_finalizer = || definition.metadata.finalizers.iter().any(|finalizer| finalizer == CUSTOM_RESOURCE_CLEANUP);
+    definition.metadata.deletion_timestamp.is_some() && has_finalizer()
 }
 
 /// Returns whether [`reconcile_definition`] would change nothing, which is the common case.
 #[must_use]
-pub fn is_settled(definition: &CustomResourceDefinition) -> bool {
+pub fn is_reconciled(definition: &CustomResourceDefinition) -> bool {
     if definition.metadata.deletion_timestamp.is_some() {
         return !awaits_objects(definition);
     }
@@ -28,37 +28,37 @@ pub fn is_settled(definition: &CustomResourceDefinition) -> bool {
 /// Returns the CRD with an updated status, given the other CRDs of its group. `has_objects` only matters for a deleted
 /// CRD.
 #[must_use]
-pub fn settle(
+pub fn reconcile_definition(
     definition: &CustomResourceDefinition,
     others: &[&CustomResourceDefinition],
     has_objects: bool,
     now: Timestamp,
 ) -> CustomResourceDefinition {
-    let mut settled = definition.clone();
+    let mut reconciled = definition.clone();
     if definition.metadata.deletion_timestamp.is_some() {
         let (status, reason, message) = match (has_condition(definition, "Established"), has_objects) {
             (false, _) => ("False", "NeverEstablished", "resource was never established"),
             (true, true) => ("True", "InstanceDeletionInProgress", "CustomResource deletion is in progress"),
             (true, false) => ("False", "InstanceDeletionCompleted", "removed all instances"),
         };
-        set_condition(&mut settled, condition("Terminating", status, reason, message), now);
+        set_condition(&mut reconciled, condition("Terminating", status, reason, message), now);
         if status == "False" {
-            settled.metadata.finalizers.retain(|finalizer| finalizer != CUSTOM_RESOURCE_CLEANUP);
+            reconciled.metadata.finalizers.retain(|finalizer| finalizer != CUSTOM_RESOURCE_CLEANUP);
         }
-        return settled;
+        return reconciled;
     }
-    accept_names(&mut settled, others, now);
-    if !has_condition(&settled, "Established") {
-        let (status, reason, message) = match has_condition(&settled, "NamesAccepted") {
+    accept_names(&mut reconciled, others, now);
+    if !has_condition(&reconciled, "Established") {
+        let (status, reason, message) = match has_condition(&reconciled, "NamesAccepted") {
             false => ("False", "NotAccepted", "not all names are accepted"),
             true if has_invalid_ca(definition) => {
                 ("False", "InvalidCABundle", "The conversion webhook CABundle is invalid")
             }
             true => ("True", "InitialNamesAccepted", "the initial names have been accepted"),
         };
-        set_condition(&mut settled, condition("Established", status, reason, message), now);
+        set_condition(&mut reconciled, condition("Established", status, reason, message), now);
     }
-    settled
+    reconciled
 }
 
 /// Returns whether the conversion webhook's CA bundle is set but contains no certificate.
@@ -70,13 +70,13 @@ fn has_invalid_ca(definition: &CustomResourceDefinition) -> bool {
 
 /// The names already accepted for other CRDs of the group.
 #[derive(Default)]
-struct Taken<'a> {
+struct UsedNames<'a> {
     resources: BTreeSet<&'a str>,
     kinds: BTreeSet<&'a str>,
 }
 
-impl<'a> Taken<'a> {
-    fn by(others: &[&'a CustomResourceDefinition]) -> Self {
+impl<'a> UsedNames<'a> {
+    fn collect(others: &[&'a CustomResourceDefinition]) -> Self {
         let mut taken = Self::default();
         for names in others.iter().map(|other| &other.status.accepted_names) {
             taken.resources.extend([names.plural.as_str(), &names.singular]);
@@ -89,26 +89,26 @@ impl<'a> Taken<'a> {
 
 /// Accepts the names of a CRD that are not in use. As in Kubernetes, only the last conflict is reported.
 fn accept_names(definition: &mut CustomResourceDefinition, others: &[&CustomResourceDefinition], now: Timestamp) {
-    let (wanted, before) = (definition.spec.names.clone(), definition.status.accepted_names.clone());
-    let taken = Taken::by(others);
+    let (desired, before) = (definition.spec.names.clone(), definition.status.accepted_names.clone());
+    let taken = UsedNames::collect(others);
     let mut accepted = before.clone();
     let mut conflict = None;
-    let mut accept = |reason, wanted: &str, before: &str, taken: &BTreeSet<&str>, field: &mut String| {
-        if wanted != before && taken.contains(wanted) {
-            conflict = Some((reason, format!("{wanted:?} is already in use")));
+    let mut accept = |reason, desired: &str, before: &str, taken: &BTreeSet<&str>, field: &mut String| {
+        if desired != before && taken.contains(desired) {
+            conflict = Some((reason, format!("{desired:?} is already in use")));
         } else {
-            wanted.clone_into(field);
+            desired.clone_into(field);
         }
     };
-    accept("PluralConflict", &wanted.plural, &before.plural, &taken.resources, &mut accepted.plural);
-    accept("SingularConflict", &wanted.singular, &before.singular, &taken.resources, &mut accepted.singular);
-    accept("KindConflict", &wanted.kind, &before.kind, &taken.kinds, &mut accepted.kind);
-    accept("ListKindConflict", &wanted.list_kind, &before.list_kind, &taken.kinds, &mut accepted.list_kind);
-    match short_names_in_use(&wanted, &before, &taken.resources) {
+    accept("PluralConflict", &desired.plural, &before.plural, &taken.resources, &mut accepted.plural);
+    accept("SingularConflict", &desired.singular, &before.singular, &taken.resources, &mut accepted.singular);
+    accept("KindConflict", &desired.kind, &before.kind, &taken.kinds, &mut accepted.kind);
+    accept("ListKindConflict", &desired.list_kind, &before.list_kind, &taken.kinds, &mut accepted.list_kind);
+    match short_names_in_use(&desired, &before, &taken.resources) {
         Some(message) => conflict = Some(("ShortNamesConflict", message)),
-        None => accepted.short_names.clone_from(&wanted.short_names),
+        None => accepted.short_names.clone_from(&desired.short_names),
     }
-    accepted.categories = wanted.categories;
+    accepted.categories = desired.categories;
     definition.status.accepted_names = accepted;
     let condition = match conflict {
         Some((reason, message)) => condition("NamesAccepted", "False", reason, &message),
@@ -118,11 +118,11 @@ fn accept_names(definition: &mut CustomResourceDefinition, others: &[&CustomReso
 }
 
 fn short_names_in_use(
-    wanted: &CustomResourceDefinitionNames,
+    desired: &CustomResourceDefinitionNames,
     before: &CustomResourceDefinitionNames,
     taken: &BTreeSet<&str>,
 ) -> Option<String> {
-    let in_use: Vec<String> = wanted
+    let in_use: Vec<String> = desired
         .short_names
         .iter()
         .filter(|name| !before.short_names.contains(name) && taken.contains(name.as_str()))
@@ -156,11 +156,11 @@ mod tests {
         definition
     }
 
-    fn settled(
+    fn reconciled(
         definition: &CustomResourceDefinition,
         others: &[&CustomResourceDefinition],
     ) -> CustomResourceDefinition {
-        settle(definition, others, false, Timestamp::UNIX_EPOCH)
+        reconcile_definition(definition, others, false, Timestamp::UNIX_EPOCH)
     }
 
     fn conditions(definition: &CustomResourceDefinition) -> Vec<[&str; 3]> {
@@ -169,24 +169,24 @@ mod tests {
     }
 
     #[test]
-    fn free_names_are_accepted_and_taken_ones_are_not() {
-        let first = settled(&definition("widgets", "Widget"), &[]);
+    fn only_unused_names_are_accepted() {
+        let first = reconciled(&definition("widgets", "Widget"), &[]);
         assert_eq!(first.status.accepted_names, first.spec.names);
         let accepted = ["Established", "True", "the initial names have been accepted"];
         assert_eq!(conditions(&first), [["NamesAccepted", "True", "no conflicts found"], accepted]);
-        assert!(is_settled(&first) && settled(&first, &[]) == first, "a second reconcile changes nothing");
+        assert!(is_reconciled(&first) && reconciled(&first, &[]) == first, "a second reconcile changes nothing");
 
-        let second = settled(&definition("wadgets", "Widget"), &[&first]);
-        let refused = ["Established", "False", "not all names are accepted"];
-        assert_eq!(conditions(&second), [["NamesAccepted", "False", "\"w\" is already in use"], refused]);
+        let second = reconciled(&definition("wadgets", "Widget"), &[&first]);
+        let rejected = ["Established", "False", "not all names are accepted"];
+        assert_eq!(conditions(&second), [["NamesAccepted", "False", "\"w\" is already in use"], rejected]);
         let names = &second.status.accepted_names;
         assert_eq!((names.plural.as_str(), names.kind.as_str()), ("wadgets", ""));
-        assert!(!is_settled(&second) && settled(&second, &[&first]) == second, "the CRD waits for its names");
-        assert_eq!(conditions(&settled(&second, &[]))[1], accepted, "established once the names are free");
+        assert!(!is_reconciled(&second) && reconciled(&second, &[&first]) == second, "the CRD waits for its names");
+        assert_eq!(conditions(&reconciled(&second, &[]))[1], accepted, "established once the names are free");
     }
 
     #[test]
-    fn a_kind_whose_converter_cannot_be_known_is_not_used() {
+    fn crd_with_invalid_ca_bundle_is_not_established() {
         let with_ca = |ca: &[u8]| {
             let client_config = Some(WebhookClientConfig { ca_bundle: ca.to_vec(), ..Default::default() });
             let webhook = Some(WebhookConversion { client_config, ..WebhookConversion::default() });
@@ -194,24 +194,24 @@ mod tests {
             definition.spec.conversion = Some(CustomResourceConversion { strategy: "Webhook".to_owned(), webhook });
             definition
         };
-        let refused = settled(&with_ca(b"\n"), &[]);
-        assert_eq!(conditions(&refused)[1], ["Established", "False", "The conversion webhook CABundle is invalid"]);
+        let rejected = reconciled(&with_ca(b"\n"), &[]);
+        assert_eq!(conditions(&rejected)[1], ["Established", "False", "The conversion webhook CABundle is invalid"]);
         for ca in [&b""[..], b"-----BEGIN CERTIFICATE-----"] {
-            assert!(is_settled(&settled(&with_ca(ca), &[])));
+            assert!(is_reconciled(&reconciled(&with_ca(ca), &[])));
         }
     }
 
     #[test]
-    fn the_objects_go_before_the_definition() {
-        let mut leaving = settled(&definition("widgets", "Widget"), &[]);
-        leaving.metadata.deletion_timestamp = Some(Time { seconds: 1, nanos: 0 });
-        assert!(is_settled(&leaving), "other finalizers are ignored");
-        leaving.metadata.finalizers.push(CUSTOM_RESOURCE_CLEANUP.to_owned());
-        assert!(awaits_objects(&leaving) && !is_settled(&leaving));
-        let held = settle(&leaving, &[], true, Timestamp::UNIX_EPOCH);
+    fn deleted_crd_waits_for_its_objects() {
+        let mut deleted = reconciled(&definition("widgets", "Widget"), &[]);
+        deleted.metadata.deletion_timestamp = Some(Time { seconds: 1, nanos: 0 });
+        assert!(is_reconciled(&deleted), "other finalizers are ignored");
+        deleted.metadata.finalizers.push(CUSTOM_RESOURCE_CLEANUP.to_owned());
+        assert!(awaits_objects(&deleted) && !is_reconciled(&deleted));
+        let held = reconcile_definition(&deleted, &[], true, Timestamp::UNIX_EPOCH);
         assert_eq!(conditions(&held)[2], ["Terminating", "True", "CustomResource deletion is in progress"]);
         assert!(awaits_objects(&held));
-        let gone = settled(&held, &[]);
+        let gone = reconciled(&held, &[]);
         assert_eq!(conditions(&gone)[2], ["Terminating", "False", "removed all instances"]);
         assert!(!awaits_objects(&gone));
     }

@@ -7,7 +7,7 @@ use squall_api::timing::shifted;
 use squall_api::{Error, Kind, Object};
 
 /// Namespaces that Kubernetes' NamespaceLifecycle admission protects from deletion.
-const IMMORTAL: [&str; 3] = ["default", "kube-system", "kube-public"];
+const PROTECTED_NAMESPACES: [&str; 3] = ["default", "kube-system", "kube-public"];
 const FOREGROUND: &str = "foregroundDeletion";
 const ORPHAN: &str = "orphan";
 
@@ -37,7 +37,7 @@ pub enum Deletion {
 pub fn delete(object: &Object, options: &DeleteOptions, now: Timestamp) -> Result<Deletion, Error> {
     let kind = object.kind();
     let meta = object.meta();
-    if kind == Kind::Namespace && IMMORTAL.contains(&meta.name.as_str()) {
+    if kind == Kind::Namespace && PROTECTED_NAMESPACES.contains(&meta.name.as_str()) {
         return Err(Error::forbidden(kind, &meta.name, "this namespace may not be deleted"));
     }
     if !options.uid.is_empty() && options.uid != meta.uid {
@@ -98,7 +98,7 @@ pub fn delete(object: &Object, options: &DeleteOptions, now: Timestamp) -> Resul
 /// if the delete does not remove the pod immediately, or if the pod is already marked.
 ///
 /// Kubernetes: watchers see a pod's `deletionTimestamp` before its removal, even if the pod is unscheduled.
-pub fn marked_first(object: &Object, options: &DeleteOptions, now: Timestamp) -> Result<Option<Object>, Error> {
+pub fn mark_before_removal(object: &Object, options: &DeleteOptions, now: Timestamp) -> Result<Option<Object>, Error> {
     let is_marked = object.meta().deletion_timestamp.is_some();
     if is_marked || object.kind() != Kind::Pod || delete(object, options, now)? != Deletion::Remove {
         return Ok(None);
@@ -114,8 +114,8 @@ pub fn marked_first(object: &Object, options: &DeleteOptions, now: Timestamp) ->
 /// Returns whether finalizers block the object's removal. A namespace also has finalizers in its spec.
 #[must_use]
 pub fn has_finalizers(object: &Object) -> bool {
-    let holds_content = matches!(object, Object::Namespace(namespace) if !namespace.spec.finalizers.is_empty());
-    holds_content || !object.meta().finalizers.is_empty()
+    let has_spec_finalizers = matches!(object, Object::Namespace(namespace) if !namespace.spec.finalizers.is_empty());
+    has_spec_finalizers || !object.meta().finalizers.is_empty()
 }
 
 /// Returns the grace period in seconds. It is 0 unless the object is a non-terminal pod that is bound to a node.
@@ -140,7 +140,7 @@ fn request_time(object: &Object) -> Option<Timestamp> {
 fn set_propagation(object: &mut Object, propagation: &str) -> Result<(), Error> {
     let kind = object.kind();
     let finalizers = &mut object.meta_mut().finalizers;
-    let wanted = match propagation {
+    let desired = match propagation {
         // Kubernetes: deleting a ReplicationController orphans its pods by default.
         "" if finalizers.iter().any(|f| f == FOREGROUND || f == ORPHAN) => return Ok(()),
         "" if kind == Kind::ReplicationController => Some(ORPHAN),
@@ -154,7 +154,7 @@ fn set_propagation(object: &mut Object, propagation: &str) -> Result<(), Error> 
         }
     };
     finalizers.retain(|finalizer| finalizer != FOREGROUND && finalizer != ORPHAN);
-    finalizers.extend(wanted.map(str::to_owned));
+    finalizers.extend(desired.map(str::to_owned));
     Ok(())
 }
 
@@ -187,20 +187,20 @@ mod tests {
     }
 
     #[test]
-    fn a_pod_that_no_node_has_is_marked_before_it_goes() {
+    fn unscheduled_pod_is_marked_before_removal() {
         let mut pod = Pod::default();
         pod.metadata.generation = 1;
-        let marked = marked_first(&pod.into(), &DeleteOptions::default(), at(5)).unwrap().unwrap();
+        let marked = mark_before_removal(&pod.into(), &DeleteOptions::default(), at(5)).unwrap().unwrap();
         let meta = marked.meta();
         assert_eq!((meta.deletion_grace_period_seconds, meta.generation), (Some(0), 2));
         assert_eq!(delete(&marked, &DeleteOptions::default(), at(5)).unwrap(), Deletion::Remove);
         for other in [marked, running_pod(), ConfigMap::default().into()] {
-            assert_eq!(marked_first(&other, &DeleteOptions::default(), at(5)).unwrap(), None, "{other:?}");
+            assert_eq!(mark_before_removal(&other, &DeleteOptions::default(), at(5)).unwrap(), None, "{other:?}");
         }
     }
 
     #[test]
-    fn a_running_pod_has_until_its_deadline() {
+    fn running_pod_grace_period_can_only_be_shortened() {
         let pod = marked(&running_pod(), &DeleteOptions::default(), 100);
         assert_eq!(pod.meta().deletion_timestamp.map(|t| t.seconds), Some(130));
         assert_eq!(delete(&pod, &DeleteOptions::default(), at(110)).unwrap(), Deletion::Nothing);
@@ -211,22 +211,26 @@ mod tests {
 
     /// The kubelet sends the final delete when the grace period is over. Finalizers may be removed after that.
     #[test]
-    fn a_pod_that_has_ended_goes_with_its_last_finalizer() {
+    fn zero_grace_period_is_recorded_while_finalizers_remain() {
         let Object::Pod(mut pod) = running_pod() else { panic!("expected a pod") };
         pod.metadata.finalizers.push("mine/x".to_owned());
-        let ending = marked(&Object::Pod(pod), &DeleteOptions::default(), 100);
+        let terminating = marked(&Object::Pod(pod), &DeleteOptions::default(), 100);
         for now in [110, 130, 200] {
-            let ended = marked(&ending, &grace(0), now);
-            assert_eq!(ended.meta().deletion_grace_period_seconds, Some(0), "at {now}");
-            assert_eq!(ended.meta().deletion_timestamp.map(|time| time.seconds), Some(now));
+            let terminated = marked(&terminating, &grace(0), now);
+            assert_eq!(terminated.meta().deletion_grace_period_seconds, Some(0), "at {now}");
+            assert_eq!(terminated.meta().deletion_timestamp.map(|time| time.seconds), Some(now));
         }
         let longer = marked(&running_pod(), &grace(60), 100);
-        assert_eq!(delete(&longer, &DeleteOptions::default(), at(110)).unwrap(), Deletion::Nothing, "the request has no grace period");
+        assert_eq!(
+            delete(&longer, &DeleteOptions::default(), at(110)).unwrap(),
+            Deletion::Nothing,
+            "the request has no grace period"
+        );
     }
 
     /// Regression test: an overflowing grace period must not panic the apiserver.
     #[test]
-    fn no_grace_period_is_too_long_to_count() {
+    fn extreme_grace_period_does_not_overflow() {
         for seconds in [i64::MIN, -1, i64::MAX - 1, i64::MAX] {
             let Object::Pod(mut pod) = running_pod() else { panic!("expected a pod") };
             pod.spec.termination_grace_period_seconds = Some(seconds);
@@ -241,12 +245,12 @@ mod tests {
     }
 
     #[test]
-    fn a_pod_without_a_kubelet_goes_at_once() {
+    fn unscheduled_pod_is_removed_immediately() {
         assert_eq!(delete(&Pod::default().into(), &DeleteOptions::default(), at(0)).unwrap(), Deletion::Remove);
     }
 
     #[test]
-    fn finalizers_hold_an_object() {
+    fn finalizers_block_removal() {
         let rc: Object = ReplicationController::default().into();
         assert_eq!(marked(&rc, &DeleteOptions::default(), 5).meta().finalizers, [ORPHAN]);
         let background = DeleteOptions { propagation: "Background".to_owned(), ..DeleteOptions::default() };
@@ -258,13 +262,13 @@ mod tests {
     }
 
     #[test]
-    fn the_namespaces_of_the_system_stay() {
+    fn system_namespaces_cannot_be_deleted() {
         let named = |name: &str| {
             let mut namespace = Namespace::default();
             name.clone_into(&mut namespace.metadata.name);
             delete(&namespace.into(), &DeleteOptions::default(), at(0)).map_err(|error| error.to_string())
         };
-        for name in IMMORTAL {
+        for name in PROTECTED_NAMESPACES {
             assert_eq!(
                 named(name),
                 Err(format!("namespaces \"{name}\" is forbidden: this namespace may not be deleted"))
@@ -274,7 +278,7 @@ mod tests {
     }
 
     #[test]
-    fn another_object_of_the_same_name_stays() {
+    fn uid_precondition_mismatch_is_rejected() {
         let options = DeleteOptions { uid: "other".to_owned(), ..DeleteOptions::default() };
         assert!(
             delete(&running_pod(), &options, at(0))

@@ -5,15 +5,15 @@ use std::collections::BTreeMap;
 
 use serde::Deserialize;
 use squall_api::core::v1::Pod;
-use squall_api::kinds::KeptObject;
+use squall_api::kinds::SchemaDefinedObject;
 use squall_api::quantity::{self, Milli, Quantity};
 
-use super::quota::sums;
+use super::quota::pod_totals;
 
 /// Quantities by resource name.
-type List = BTreeMap<String, Quantity>;
+type ResourceList = BTreeMap<String, Quantity>;
 
-const NOTE: &str = "kubernetes.io/limit-ranger";
+const ANNOTATION: &str = "kubernetes.io/limit-ranger";
 const CONTAINER: &str = "Container";
 const CLAIM: &str = "PersistentVolumeClaim";
 
@@ -22,35 +22,35 @@ const CLAIM: &str = "PersistentVolumeClaim";
 #[serde(rename_all = "camelCase", default)]
 pub struct Limits {
     r#type: String,
-    min: List,
-    max: List,
-    default: List,
-    default_request: List,
-    max_limit_request_ratio: List,
+    min: ResourceList,
+    max: ResourceList,
+    default: ResourceList,
+    default_request: ResourceList,
+    max_limit_request_ratio: ResourceList,
 }
 
 impl Limits {
     /// Reads the limits of a LimitRange.
     #[must_use]
-    pub fn of(range: &KeptObject) -> Vec<Self> {
+    pub fn from_limit_range(range: &SchemaDefinedObject) -> Vec<Self> {
         range.at("spec.limits").and_then(|limits| Vec::deserialize(limits).ok()).unwrap_or_default()
     }
 }
 
 /// Sets the default requests and limits on the containers of a new pod, and records them in an annotation.
-pub fn fill_resources(pod: &mut Pod, limits: &[Limits]) {
-    let (mut requests, mut most) = (List::new(), List::new());
-    for of in limits.iter().filter(|of| of.r#type == CONTAINER) {
-        requests.extend(of.default_request.clone());
-        most.extend(of.default.clone());
+pub fn set_default_resources(pod: &mut Pod, limits: &[Limits]) {
+    let (mut default_requests, mut default_limits) = (ResourceList::new(), ResourceList::new());
+    for item in limits.iter().filter(|item| item.r#type == CONTAINER) {
+        default_requests.extend(item.default_request.clone());
+        default_limits.extend(item.default.clone());
     }
     let mut notes = Vec::new();
     let containers = pod.spec.containers.iter_mut().map(|container| ("container", container));
-    let before = pod.spec.init_containers.iter_mut().map(|container| ("init container", container));
-    for (role, container) in containers.chain(before) {
+    let init_containers = pod.spec.init_containers.iter_mut().map(|container| ("init container", container));
+    for (role, container) in containers.chain(init_containers) {
         let resources = &mut container.resources;
         for (side, given, defaults) in
-            [("request", &mut resources.requests, &requests), ("limit", &mut resources.limits, &most)]
+            [("request", &mut resources.requests, &default_requests), ("limit", &mut resources.limits, &default_limits)]
         {
             let missing: Vec<&String> = defaults.keys().filter(|name| !given.contains_key(*name)).collect();
             if !missing.is_empty() {
@@ -63,102 +63,121 @@ pub fn fill_resources(pod: &mut Pod, limits: &[Limits]) {
         }
     }
     if !notes.is_empty() {
-        pod.metadata.annotations.insert(NOTE.to_owned(), format!("LimitRanger plugin set: {}", notes.join("; ")));
+        pod.metadata.annotations.insert(ANNOTATION.to_owned(), format!("LimitRanger plugin set: {}", notes.join("; ")));
     }
 }
 
 /// Returns the pod's violations of `limits`.
 #[must_use]
-pub fn pod_problems(pod: &Pod, limits: &[Limits]) -> Vec<String> {
-    let mut problems = Vec::new();
-    for of in limits {
-        match of.r#type.as_str() {
+pub fn pod_violations(pod: &Pod, limits: &[Limits]) -> Vec<String> {
+    let mut violations = Vec::new();
+    for item in limits {
+        match item.r#type.as_str() {
             CONTAINER => {
                 for container in pod.spec.containers.iter().chain(&pod.spec.init_containers) {
-                    compare(of, &container.resources.requests, &container.resources.limits, &mut problems);
+                    check_bounds(item, &container.resources.requests, &container.resources.limits, &mut violations);
                 }
             }
             "Pod" => {
-                let (requests, limits) = sums(pod);
-                compare(of, &requests, &limits, &mut problems);
+                let (requests, limits) = pod_totals(pod);
+                check_bounds(item, &requests, &limits, &mut violations);
             }
             _ => {}
         }
     }
-    problems
+    violations
 }
 
 /// Returns the PersistentVolumeClaim's violations of `limits`.
 #[must_use]
-pub fn claim_problems(claim: &KeptObject, limits: &[Limits]) -> Vec<String> {
-    let requests = claim.at("spec.resources.requests").and_then(|requests| List::deserialize(requests).ok());
+pub fn claim_violations(claim: &SchemaDefinedObject, limits: &[Limits]) -> Vec<String> {
+    let requests = claim.at("spec.resources.requests").and_then(|requests| ResourceList::deserialize(requests).ok());
     let requests = requests.unwrap_or_default();
-    let mut problems = Vec::new();
-    for of in limits.iter().filter(|of| of.r#type == CLAIM) {
-        problems.extend(of.min.iter().filter_map(|(name, least)| too_little(CLAIM, name, least, &requests, None)));
-        problems.extend(of.max.iter().filter_map(|(name, most)| {
+    let mut violations = Vec::new();
+    for item in limits.iter().filter(|item| item.r#type == CLAIM) {
+        violations.extend(item.min.iter().filter_map(|(name, min)| check_min(CLAIM, name, min, &requests, None)));
+        violations.extend(item.max.iter().filter_map(|(name, max)| {
             let Some(request) = requests.get(name) else {
-                return Some(bound("maximum", CLAIM, name, most, ".  No request is specified"));
+                return Some(bound_message("maximum", CLAIM, name, max, ".  No request is specified"));
             };
-            (milli(request) > milli(most)).then(|| but("maximum", CLAIM, name, most, "request", request))
+            (milli(request) > milli(max)).then(|| violation_message("maximum", CLAIM, name, max, "request", request))
         }));
     }
-    problems
+    violations
 }
 
-fn compare(of: &Limits, requests: &List, limits: &List, problems: &mut Vec<String>) {
-    let subject = of.r#type.as_str();
-    problems
-        .extend(of.min.iter().filter_map(|(name, least)| too_little(subject, name, least, requests, limits.get(name))));
-    problems.extend(of.max.iter().filter_map(|(name, most)| too_much(subject, name, most, requests, limits)));
-    let ratios = of.max_limit_request_ratio.iter();
-    problems.extend(ratios.filter_map(|(name, most)| too_far_apart(subject, name, most, requests, limits)));
+fn check_bounds(item: &Limits, requests: &ResourceList, limits: &ResourceList, violations: &mut Vec<String>) {
+    let subject = item.r#type.as_str();
+    violations
+        .extend(item.min.iter().filter_map(|(name, min)| check_min(subject, name, min, requests, limits.get(name))));
+    violations.extend(item.max.iter().filter_map(|(name, max)| check_max(subject, name, max, requests, limits)));
+    let ratios = item.max_limit_request_ratio.iter();
+    violations.extend(ratios.filter_map(|(name, max)| check_ratio(subject, name, max, requests, limits)));
 }
 
 fn milli(amount: &Quantity) -> Milli {
     quantity::parse(amount).unwrap_or_default()
 }
 
-fn bound(side: &str, subject: &str, name: &str, amount: &Quantity, rest: &str) -> String {
-    format!("{side} {name} usage per {subject} is {}{rest}", amount.string)
+fn bound_message(side: &str, subject: &str, name: &str, amount: &Quantity, suffix: &str) -> String {
+    format!("{side} {name} usage per {subject} is {}{suffix}", amount.string)
 }
 
-fn but(side: &str, subject: &str, name: &str, amount: &Quantity, given_as: &str, given: &Quantity) -> String {
-    bound(side, subject, name, amount, &format!(", but {given_as} is {}", given.string))
-}
-
-fn too_little(
+fn violation_message(
+    side: &str,
     subject: &str,
     name: &str,
-    least: &Quantity,
-    requests: &List,
+    amount: &Quantity,
+    given_as: &str,
+    given: &Quantity,
+) -> String {
+    bound_message(side, subject, name, amount, &format!(", but {given_as} is {}", given.string))
+}
+
+fn check_min(
+    subject: &str,
+    name: &str,
+    min: &Quantity,
+    requests: &ResourceList,
     limit: Option<&Quantity>,
 ) -> Option<String> {
     let Some(request) = requests.get(name) else {
-        return Some(bound("minimum", subject, name, least, ".  No request is specified"));
+        return Some(bound_message("minimum", subject, name, min, ".  No request is specified"));
     };
-    if milli(request) < milli(least) {
-        return Some(but("minimum", subject, name, least, "request", request));
+    if milli(request) < milli(min) {
+        return Some(violation_message("minimum", subject, name, min, "request", request));
     }
-    let limit = limit.filter(|limit| milli(limit) < milli(least))?;
-    Some(but("minimum", subject, name, least, "limit", limit))
+    let limit = limit.filter(|limit| milli(limit) < milli(min))?;
+    Some(violation_message("minimum", subject, name, min, "limit", limit))
 }
 
-fn too_much(subject: &str, name: &str, most: &Quantity, requests: &List, limits: &List) -> Option<String> {
+fn check_max(
+    subject: &str,
+    name: &str,
+    max: &Quantity,
+    requests: &ResourceList,
+    limits: &ResourceList,
+) -> Option<String> {
     let Some(limit) = limits.get(name) else {
-        return Some(bound("maximum", subject, name, most, ".  No limit is specified"));
+        return Some(bound_message("maximum", subject, name, max, ".  No limit is specified"));
     };
-    if milli(limit) > milli(most) {
-        return Some(but("maximum", subject, name, most, "limit", limit));
+    if milli(limit) > milli(max) {
+        return Some(violation_message("maximum", subject, name, max, "limit", limit));
     }
-    let request = requests.get(name).filter(|request| milli(request) > milli(most))?;
-    Some(but("maximum", subject, name, most, "request", request))
+    let request = requests.get(name).filter(|request| milli(request) > milli(max))?;
+    Some(violation_message("maximum", subject, name, max, "request", request))
 }
 
-fn too_far_apart(subject: &str, name: &str, most: &Quantity, requests: &List, limits: &List) -> Option<String> {
+fn check_ratio(
+    subject: &str,
+    name: &str,
+    max: &Quantity,
+    requests: &ResourceList,
+    limits: &ResourceList,
+) -> Option<String> {
     let text =
-        |rest: &str| Some(format!("{name} max limit to request ratio per {subject} is {}, but {rest}", most.string));
-    let amount = |list: &List| list.get(name).map(milli).unwrap_or_default().0;
+        |suffix: &str| Some(format!("{name} max limit to request ratio per {subject} is {}, but {suffix}", max.string));
+    let amount = |list: &ResourceList| list.get(name).map(milli).unwrap_or_default().0;
     let (request, limit) = (amount(requests), amount(limits));
     if request == 0 {
         return text("no request is specified or request is 0");
@@ -167,8 +186,8 @@ fn too_far_apart(subject: &str, name: &str, most: &Quantity, requests: &List, li
         return text("no limit is specified or limit is 0");
     }
     #[expect(clippy::cast_precision_loss, reason = "Kubernetes compares these as floating point numbers too")]
-    let (ratio, most) = (limit as f64 / request as f64, milli(most).0 as f64);
-    if ratio * 1_000.0 > most { text(&format!("provided ratio is {ratio:.6}")) } else { None }
+    let (ratio, max) = (limit as f64 / request as f64, milli(max).0 as f64);
+    if ratio * 1_000.0 > max { text(&format!("provided ratio is {ratio:.6}")) } else { None }
 }
 
 #[cfg(test)]
@@ -187,21 +206,21 @@ mod tests {
     }
 
     #[test]
-    fn a_container_gets_what_it_leaves_out_and_a_note_says_so() {
+    fn missing_resources_are_defaulted_and_annotated() {
         let limits = limits(json!([{"type": "Container", "default": {"cpu": "2", "memory": "1Gi"},
             "defaultRequest": {"cpu": "1"}}]));
         let mut new = pod(json!({"limits": {"cpu": "3"}}));
-        fill_resources(&mut new, &limits);
+        set_default_resources(&mut new, &limits);
         let resources = &new.spec.containers[0].resources;
         assert_eq!((resources.requests["cpu"].string.as_str(), resources.limits["cpu"].string.as_str()), ("1", "3"));
         let note = "LimitRanger plugin set: cpu request for container c; memory limit for container c";
-        assert_eq!(new.metadata.annotations[NOTE], note);
+        assert_eq!(new.metadata.annotations[ANNOTATION], note);
     }
 
     #[test]
-    fn what_asks_for_too_much_or_too_little_is_told_in_the_words_of_kubernetes() {
-        let of = |limit, resources| pod_problems(&pod(resources), &limits(json!([limit]))).join("; ");
-        let asks = json!({"requests": {"cpu": "100m"}, "limits": {"cpu": "1"}});
+    fn limit_violations_match_kubernetes_messages() {
+        let of = |limit, resources| pod_violations(&pod(resources), &limits(json!([limit]))).join("; ");
+        let requirements = json!({"requests": {"cpu": "100m"}, "limits": {"cpu": "1"}});
         for (limit, expected) in [
             (json!({"type": "Container", "min": {"cpu": "100m"}, "max": {"cpu": "1"}}), ""),
             (
@@ -218,7 +237,7 @@ mod tests {
                 "cpu max limit to request ratio per Container is 4, but provided ratio is 10.000000",
             ),
         ] {
-            assert_eq!(of(limit, asks.clone()), expected);
+            assert_eq!(of(limit, requirements.clone()), expected);
         }
     }
 }

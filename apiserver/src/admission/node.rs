@@ -11,25 +11,26 @@ use squall_process::identity::Caller;
 
 use crate::request::{ResourceRef, Subresource};
 
-const LEASES: &str = "kube-node-lease";
+const NODE_LEASE_NAMESPACE: &str = "kube-node-lease";
 
 /// Restricts a kubelet to its own objects. Other callers are allowed. `old` is the stored object, if any.
 pub fn restrict_node(caller: &Caller, resource: &ResourceRef, old: Option<&Object>) -> Result<(), Error> {
     let Some(node) = caller.node() else { return Ok(()) };
-    let refuse = |detail: &str| Err(Error::forbidden(resource.kind, &resource.name, detail));
+    let reject = |detail: &str| Err(Error::forbidden(resource.kind, &resource.name, detail));
     match (resource.kind, old) {
         (Kind::Node, _) if resource.name != node => {
-            refuse(&format!("node {node:?} is not allowed to modify node {:?}", resource.name))
+            reject(&format!("node {node:?} is not allowed to modify node {:?}", resource.name))
         }
-        (Kind::Lease, _) if resource.namespace != LEASES => {
-            refuse(&format!("can only access leases in the {LEASES:?} system namespace"))
+        (Kind::Lease, _) if resource.namespace != NODE_LEASE_NAMESPACE => {
+            reject(&format!("can only access leases in the {NODE_LEASE_NAMESPACE:?} system namespace"))
         }
         (Kind::Lease, _) if resource.name != node => {
-            refuse("can only access node lease with the same name as the requesting node")
+            reject("can only access node lease with the same name as the requesting node")
         }
         (Kind::Pod, Some(Object::Pod(pod))) if pod.spec.node_name != node => {
-            let what = if resource.subresource == Subresource::Status { "update pod status for" } else { "delete" };
-            refuse(&format!("node {node:?} can only {what} pods with spec.nodeName set to itself"))
+            let operation =
+                if resource.subresource == Subresource::Status { "update pod status for" } else { "delete" };
+            reject(&format!("node {node:?} can only {operation} pods with spec.nodeName set to itself"))
         }
         _ => Ok(()),
     }
@@ -44,22 +45,22 @@ pub fn restrict_node_change(
     new: &Object,
 ) -> Result<(), Error> {
     let Some(node) = caller.node() else { return Ok(()) };
-    let refuse = |detail: String| Err(Error::forbidden(resource.kind, &resource.name, &detail));
+    let reject = |detail: String| Err(Error::forbidden(resource.kind, &resource.name, &detail));
     match (new, old) {
         (Object::Node(new), old) => {
             let none = BTreeMap::new();
             let before = old.map_or(&none, |old| &old.meta().labels);
             let forbidden = forbidden_labels(before, &new.metadata.labels);
             if !forbidden.is_empty() {
-                let what = if old.is_some() { "modify labels" } else { "set the following labels" };
-                return refuse(format!("node {node:?} is not allowed to {what}: {}", forbidden.join(", ")));
+                let operation = if old.is_some() { "modify labels" } else { "set the following labels" };
+                return reject(format!("node {node:?} is not allowed to {operation}: {}", forbidden.join(", ")));
             }
             match old {
                 Some(Object::Node(old)) if old.spec.taints != new.spec.taints => {
-                    refuse(format!("node {node:?} is not allowed to modify taints"))
+                    reject(format!("node {node:?} is not allowed to modify taints"))
                 }
                 Some(Object::Node(old)) if old.metadata.owner_references != new.metadata.owner_references => {
-                    refuse(format!("node {node:?} is not allowed to modify ownerReferences"))
+                    reject(format!("node {node:?} is not allowed to modify ownerReferences"))
                 }
                 _ => Ok(()),
             }
@@ -67,24 +68,26 @@ pub fn restrict_node_change(
         (Object::Pod(new), Some(Object::Pod(old)))
             if resource.subresource == Subresource::Status && old.metadata.labels != new.metadata.labels =>
         {
-            refuse(format!("node {node:?} cannot update labels through pod status"))
+            reject(format!("node {node:?} cannot update labels through pod status"))
         }
         // Stored RBAC roles may grant a node more than the built-in node role does.
-        (Object::Pod(_), None) => {
-            refuse(format!("pod does not have {MIRROR:?} annotation, node {node:?} can only create mirror pods"))
-        }
-        (Object::Pod(new), Some(Object::Pod(old))) if resource.subresource.is_whole() && !is_same(new, old) => {
-            refuse(format!("unexpected operation \"UPDATE\", node {node:?} can only create and delete mirror pods"))
+        (Object::Pod(_), None) => reject(format!(
+            "pod does not have {MIRROR_ANNOTATION:?} annotation, node {node:?} can only create mirror pods"
+        )),
+        (Object::Pod(new), Some(Object::Pod(old)))
+            if resource.subresource.is_whole() && !equal_except_deletion(new, old) =>
+        {
+            reject(format!("unexpected operation \"UPDATE\", node {node:?} can only create and delete mirror pods"))
         }
         _ => Ok(()),
     }
 }
 
 /// The annotation of a mirror pod. Squall has no static pods, and therefore no mirror pods.
-const MIRROR: &str = "kubernetes.io/config.mirror";
+const MIRROR_ANNOTATION: &str = "kubernetes.io/config.mirror";
 
 /// Returns whether two versions of a pod are equal apart from deletion.
-fn is_same(new: &Pod, old: &Pod) -> bool {
+fn equal_except_deletion(new: &Pod, old: &Pod) -> bool {
     let (meta, before) = (&new.metadata, &old.metadata);
     new.spec == old.spec
         && (&meta.labels, &meta.annotations) == (&before.labels, &before.annotations)
@@ -163,7 +166,7 @@ const VOLUMES: &str = "persistentvolumes";
 
 /// Returns whether a kubelet may read an object of this kind only if one of its pods references the object.
 #[must_use]
-pub fn belongs_to_pods(kind: Kind) -> bool {
+pub fn requires_pod_reference(kind: Kind) -> bool {
     matches!(kind, Kind::ConfigMap | Kind::Secret) || kind.info().plural == CLAIMS || is_volume(kind)
 }
 
@@ -184,15 +187,15 @@ pub fn claim_of(volume: &Object) -> Option<ResourceRef> {
 
 /// Returns whether the pod references this ConfigMap, Secret or PersistentVolumeClaim.
 #[must_use]
-pub fn reads_from(pod: &Pod, resource: &ResourceRef) -> bool {
+pub fn pod_references(pod: &Pod, resource: &ResourceRef) -> bool {
     if resource.kind.info().plural == CLAIMS {
         return pod.spec.volumes.iter().any(|volume| {
             let source = &volume.volume_source;
             let named = source.persistent_volume_claim.as_ref().map(|claim| claim.claim_name.as_str());
             // The claim of an ephemeral volume is named `<pod>-<volume>`.
-            let own =
+            let is_ephemeral_claim =
                 || source.ephemeral.is_some() && resource.name == format!("{}-{}", pod.metadata.name, volume.name);
-            named == Some(resource.name.as_str()) || own()
+            named == Some(resource.name.as_str()) || is_ephemeral_claim()
         });
     }
     let is_secret = resource.kind == Kind::Secret;
@@ -210,11 +213,11 @@ mod tests {
     use squall_api::metav1::v1::OwnerReference;
 
     fn resource(kind: Kind, namespace: &str, name: &str, subresource: &str) -> ResourceRef {
-        ResourceRef::object(kind, namespace, name).part(Subresource::parse(kind, None, subresource))
+        ResourceRef::object(kind, namespace, name).with_subresource(Subresource::parse(kind, None, subresource))
     }
 
     #[test]
-    fn a_kubelet_reads_the_pods_of_its_node() {
+    fn kubelet_gets_only_pods_of_its_node() {
         let node = Caller::new("system:node:node-0", &["system:nodes"]);
         let pod = resource(Kind::Pod, "default", "x", "");
         let of = |name: &str| {
@@ -232,7 +235,7 @@ mod tests {
     }
 
     #[test]
-    fn a_kubelet_touches_only_what_is_its_own() {
+    fn kubelet_modifies_only_its_own_objects() {
         let node = Caller::new("system:node:node-0", &["system:nodes"]);
         let mut pod = Pod::default();
         pod.spec.node_name = "node-1".to_owned();
@@ -258,13 +261,13 @@ mod tests {
         );
         assert_eq!(check(&resource(Kind::Node, "", "node-0", ""), None), Ok(()));
         assert!(check(&resource(Kind::Lease, "kube-system", "node-0", ""), None).is_err());
-        assert!(check(&resource(Kind::Lease, LEASES, "node-1", ""), None).is_err());
-        assert_eq!(check(&resource(Kind::Lease, LEASES, "node-0", ""), None), Ok(()));
+        assert!(check(&resource(Kind::Lease, NODE_LEASE_NAMESPACE, "node-1", ""), None).is_err());
+        assert_eq!(check(&resource(Kind::Lease, NODE_LEASE_NAMESPACE, "node-0", ""), None), Ok(()));
         assert!(restrict_node(&Caller::server(), &status, Some(&other)).is_ok(), "others are not kubelets");
     }
 
     #[test]
-    fn a_kubelet_changes_nothing_that_steers_pods() {
+    fn kubelet_cannot_change_restricted_labels_taints_or_owners() {
         let caller = Caller::new("system:node:node-0", &["system:nodes"]);
         let node = |labels: &[&str]| {
             let mut node = Node::default();
@@ -291,12 +294,12 @@ mod tests {
             "x.k8s.io/a",
             "topology.kubernetes.io/rack",
         ] {
-            let refused = |verb: &str| {
+            let rejected = |verb: &str| {
                 format!("nodes \"node-0\" is forbidden: node \"node-0\" is not allowed to {verb}: {label}")
             };
-            assert_eq!(check(None, node(&[label])), Err(refused("set the following labels")));
-            assert_eq!(check(Some(node(&[])), node(&[label])), Err(refused("modify labels")));
-            assert_eq!(check(Some(node(&[label])), node(&[])), Err(refused("modify labels")), "removed");
+            assert_eq!(check(None, node(&[label])), Err(rejected("set the following labels")));
+            assert_eq!(check(Some(node(&[])), node(&[label])), Err(rejected("modify labels")));
+            assert_eq!(check(Some(node(&[label])), node(&[])), Err(rejected("modify labels")), "removed");
             assert_eq!(check(Some(node(&[label])), node(&[label])), Ok(()), "unchanged");
         }
         let mut tainted = node(&[]);
@@ -311,12 +314,12 @@ mod tests {
         let status = resource(Kind::Pod, "default", "x", "status");
         let relabel = restrict_node_change(&caller, &status, Some(&Pod::default().into()), &labelled.clone().into());
         assert!(relabel.unwrap_err().to_string().ends_with("cannot update labels through pod status"));
-        let kept = restrict_node_change(&caller, &status, Some(&labelled.clone().into()), &labelled.into());
-        assert!(kept.is_ok());
+        let unchanged = restrict_node_change(&caller, &status, Some(&labelled.clone().into()), &labelled.into());
+        assert!(unchanged.is_ok());
     }
 
     #[test]
-    fn a_kubelet_lists_the_pods_of_its_node() {
+    fn kubelet_pod_list_requires_node_name_selector() {
         let caller = Caller::new("system:node:node-0", &["system:nodes"]);
         let pods = ResourceRef::collection(Kind::Pod, "");
         for (fields, allowed) in [
@@ -335,28 +338,31 @@ mod tests {
     }
 
     #[test]
-    fn a_kubelet_reads_what_its_pods_read() {
+    fn kubelet_reads_config_maps_referenced_by_its_pods() {
         let mut pod = Pod::default();
         let from = ConfigMapEnvSource { local_object_reference: named("settings"), optional: Some(true) };
         let env_from = vec![EnvFromSource { config_map_ref: Some(from), ..EnvFromSource::default() }];
         pod.spec.init_containers.push(Container { env_from, ..Container::default() });
-        assert!(reads_from(&pod, &resource(Kind::ConfigMap, "default", "settings", "")));
-        assert!(!reads_from(&pod, &resource(Kind::ConfigMap, "default", "others", "")));
-        assert!(!reads_from(&pod, &resource(Kind::Secret, "default", "settings", "")));
+        assert!(pod_references(&pod, &resource(Kind::ConfigMap, "default", "settings", "")));
+        assert!(!pod_references(&pod, &resource(Kind::ConfigMap, "default", "others", "")));
+        assert!(!pod_references(&pod, &resource(Kind::Secret, "default", "settings", "")));
     }
 
     #[test]
-    fn a_kubelet_reads_the_claims_of_its_pods_and_the_volumes_behind_them() {
+    fn kubelet_reads_claims_and_volumes_of_its_pods() {
         let kind = |name| Kind::of_manifest("v1", name).unwrap();
         let claim = |name: &str| resource(kind("PersistentVolumeClaim"), "default", name, "");
         let pod: Pod = serde_json::from_value(serde_json::json!({"metadata": {"name": "p"}, "spec": {"volumes": [
             {"name": "a", "persistentVolumeClaim": {"claimName": "data"}}, {"name": "b", "ephemeral": {}}]}}))
         .unwrap();
-        assert_eq!(["data", "p-b", "p-a", "b"].map(|name| reads_from(&pod, &claim(name))), [true, true, false, false]);
+        assert_eq!(
+            ["data", "p-b", "p-a", "b"].map(|name| pod_references(&pod, &claim(name))),
+            [true, true, false, false]
+        );
         let volume = serde_json::json!({"spec": {"claimRef": {"namespace": "default", "name": "data"}}});
         let bound = Object::from_json(kind("PersistentVolume"), volume).unwrap();
-        assert!(claim_of(&bound).is_some_and(|claim| reads_from(&pod, &claim)));
-        assert!(belongs_to_pods(bound.kind()) && !belongs_to_pods(Kind::Service));
+        assert!(claim_of(&bound).is_some_and(|claim| pod_references(&pod, &claim)));
+        assert!(requires_pod_reference(bound.kind()) && !requires_pod_reference(Kind::Service));
     }
 
     fn named(name: &str) -> LocalObjectReference {

@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 use squall_api::autoscaling::v1::Scale;
-use squall_api::decode::{Decoded, Expected, FieldValidation, Refusal, read};
+use squall_api::decode::{DecodeError, Decoded, ExpectedKind, FieldValidation, read};
 use squall_api::field::{Errors, Path};
 use squall_api::patch::{Patch, PatchType, Problem};
 use squall_api::{Error, Object};
@@ -10,7 +10,7 @@ use squall_proto::schema::Message;
 
 /// Parses a patch of the given content type.
 pub fn read_patch(content_type: &str, bytes: &[u8]) -> Result<Patch, Error> {
-    Patch::parse(PatchType::parse(content_type)?, bytes).map_err(refused)
+    Patch::parse(PatchType::parse(content_type)?, bytes).map_err(patch_error)
 }
 
 /// Applies the patch to the stored object. The result has the patch's resource version, if the patch sets one.
@@ -21,14 +21,15 @@ pub fn patch(stored: &Object, patch: &Patch, validation: FieldValidation) -> Res
     }
     let before = stored.to_json();
     let mut json = before.clone();
-    patch.apply(&mut json, Message::find(stored.kind().info().message)).map_err(refused)?;
+    patch.apply(&mut json, Message::find(stored.kind().info().message)).map_err(patch_error)?;
     for field in ["apiVersion", "kind"] {
         if json.get(field) != before.get(field) {
             return Err(Error::bad_request(format!("the patch must not change {field}")));
         }
     }
-    let text = shown(patch, &json);
-    let decoded = read(expected(stored), json, validation).map_err(|refusal| not_an_object(patch, &text, &refusal))?;
+    let text = display_patch(patch, &json);
+    let decoded =
+        read(expected(stored), json, validation).map_err(|rejection| invalid_patch_result(patch, &text, &rejection))?;
     let (new, old) = (decoded.object.meta(), stored.meta());
     if new.name != old.name {
         let message =
@@ -44,18 +45,18 @@ pub fn patch(stored: &Object, patch: &Patch, validation: FieldValidation) -> Res
 }
 
 /// Returns the kind and the schema that an updated version of `stored` must match.
-pub(super) fn expected(stored: &Object) -> Expected<'_> {
-    Expected { kind: stored.kind(), version: stored.version() }
+pub(super) fn expected(stored: &Object) -> ExpectedKind<'_> {
+    ExpectedKind { kind: stored.kind(), version: stored.version() }
 }
 
 /// Applies the patch to a scale.
 pub fn patch_scale(scale: &Scale, patch: &Patch) -> Result<Scale, Error> {
     let mut json = serde_json::to_value(scale).map_err(Error::internal)?;
-    patch.apply(&mut json, Message::find("autoscaling.v1.Scale")).map_err(refused)?;
+    patch.apply(&mut json, Message::find("autoscaling.v1.Scale")).map_err(patch_error)?;
     serde_json::from_value(json).map_err(|error| Error::bad_request(error.to_string()))
 }
 
-fn refused(problem: Problem) -> Error {
+fn patch_error(problem: Problem) -> Error {
     match problem {
         Problem::Malformed(text) => Error::bad_request(text),
         Problem::Inapplicable(_) => Error::inapplicable_patch(),
@@ -63,17 +64,17 @@ fn refused(problem: Problem) -> Error {
 }
 
 /// Kubernetes reports the patch, or the patched object, as the invalid value of a field "patch".
-fn not_an_object(patch: &Patch, text: &str, refusal: &Refusal) -> Error {
-    let detail = match (patch, refusal) {
-        (Patch::Strategic(_), Refusal::Mismatch { found_in, .. }) => found_in.clone(),
-        (_, refusal) => refusal.to_string(),
+fn invalid_patch_result(patch: &Patch, text: &str, rejection: &DecodeError) -> Error {
+    let detail = match (patch, rejection) {
+        (Patch::Strategic(_), DecodeError::Mismatch { found_in, .. }) => found_in.clone(),
+        (_, rejection) => rejection.to_string(),
     };
     let mut errors = Errors::default();
     errors.invalid(&Path::new("patch"), &text, &detail);
     Error::invalid_request("", "", &errors)
 }
 
-fn shown(patch: &Patch, patched: &Value) -> String {
+fn display_patch(patch: &Patch, patched: &Value) -> String {
     match patch {
         Patch::Strategic(document) => as_go_map(document),
         Patch::Merge(_) | Patch::Json(_) => patched.to_string(),
@@ -101,27 +102,27 @@ mod tests {
     use super::*;
     use squall_api::apps::v1::Deployment;
 
-    fn refusal(text: &str, patch_type: PatchType) -> String {
+    fn rejection(text: &str, patch_type: PatchType) -> String {
         let stored = Object::from(Deployment::default());
         let parsed = Patch::parse(patch_type, text.as_bytes()).unwrap();
         patch(&stored, &parsed, FieldValidation::Strict).unwrap_err().to_string()
     }
 
     #[test]
-    fn a_patch_that_makes_no_object_of_it_is_shown() {
+    fn undecodable_patch_result_is_reported_with_the_patch() {
         assert_eq!(
-            refusal(r#"{"spec":{"replicas":"x"}}"#, PatchType::Strategic),
+            rejection(r#"{"spec":{"replicas":"x"}}"#, PatchType::Strategic),
             " \"\" is invalid: patch: Invalid value: \"map[spec:map[replicas:x]]\": unrecognized type: int32"
         );
         assert_eq!(
-            refusal(r#"{"spec":{"nosuch":[1,null]}}"#, PatchType::Strategic),
+            rejection(r#"{"spec":{"nosuch":[1,null]}}"#, PatchType::Strategic),
             " \"\" is invalid: patch: Invalid value: \"map[spec:map[nosuch:[1 <nil>]]]\": strict decoding error: unknown field \
              \"spec.nosuch\""
         );
-        assert!(refusal(r#"{"spec":{"replicas":"x"}}"#, PatchType::Merge).contains("cannot unmarshal string"));
-        assert!(refusal(r#"[{"op":"remove","path":"/spec/x"}]"#, PatchType::Json).contains("rejected our request"));
+        assert!(rejection(r#"{"spec":{"replicas":"x"}}"#, PatchType::Merge).contains("cannot unmarshal string"));
+        assert!(rejection(r#"[{"op":"remove","path":"/spec/x"}]"#, PatchType::Json).contains("rejected our request"));
         assert!(
-            refusal(r#"{"metadata":{"name":"z"}}"#, PatchType::Merge).contains("does not match the name on the URL")
+            rejection(r#"{"metadata":{"name":"z"}}"#, PatchType::Merge).contains("does not match the name on the URL")
         );
     }
 }

@@ -13,7 +13,7 @@ use crate::keys;
 
 const NODE_PORTS: RangeInclusive<i32> = 30_000..=32_767;
 /// Number of random picks before every candidate is tried in order.
-const PICKS: usize = 64;
+const RANDOM_ATTEMPTS: usize = 64;
 
 /// The address range of services.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -25,11 +25,11 @@ pub struct Range {
 impl Range {
     /// Parses a range such as `127.64.0.0/20`.
     pub fn parse(text: &str) -> Result<Self, String> {
-        Self::of(text.parse()?)
+        Self::from_cidr(text.parse()?)
     }
 
     /// Creates a range from a CIDR, which must contain between 4 and 2^20 addresses.
-    pub fn of(cidr: Cidr) -> Result<Self, String> {
+    pub fn from_cidr(cidr: Cidr) -> Result<Self, String> {
         match cidr.bits() {
             bits @ 2..=20 => Ok(Self { base: u32::from(cidr.base()), bits }),
             _ => Err(format!("the address range {cidr} is too large or too small; use a prefix of 12 to 30")),
@@ -66,12 +66,12 @@ pub struct Claim {
     /// Store key, from `keys::service_address` or `keys::node_port`.
     pub key: String,
     /// Reported if another service owns the key.
-    pub taken: Taken,
+    pub value: ClaimedValue,
 }
 
 /// The field and value to report when a claim is rejected.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Taken {
+pub enum ClaimedValue {
     /// The cluster IP.
     Address(String),
     /// The index of the port in `spec.ports`, and its node port.
@@ -84,12 +84,12 @@ impl Claim {
     pub fn error(&self, service: &str) -> Error {
         let mut errors = Errors::default();
         let spec = Path::new("spec");
-        match &self.taken {
-            Taken::Address(address) => {
+        match &self.value {
+            ClaimedValue::Address(address) => {
                 let detail = format!("failed to allocate IP {address}: provided IP is already allocated");
                 errors.invalid(&spec.child("clusterIPs"), &[address], &detail);
             }
-            Taken::NodePort(index, port) => {
+            ClaimedValue::NodePort(index, port) => {
                 errors.invalid(
                     &spec.child("ports").index(*index).child("nodePort"),
                     port,
@@ -107,19 +107,19 @@ pub fn claims(service: &Service) -> Vec<Claim> {
     let spec = &service.spec;
     let address = (!matches!(spec.cluster_ip.as_str(), "" | "None")).then(|| Claim {
         key: keys::service_address(&spec.cluster_ip),
-        taken: Taken::Address(spec.cluster_ip.clone()),
+        value: ClaimedValue::Address(spec.cluster_ip.clone()),
     });
     let ports = spec.ports.iter().enumerate().filter(|(_, port)| port.node_port != 0);
     let ports = ports.map(|(index, port)| Claim {
         key: keys::node_port(port.node_port),
-        taken: Taken::NodePort(index, port.node_port),
+        value: ClaimedValue::NodePort(index, port.node_port),
     });
     address.into_iter().chain(ports).collect()
 }
 
 /// Allocates the cluster IP and node ports that a service needs but does not specify. `taken` reports whether a key
 /// exists.
-pub fn choose_addresses(
+pub fn allocate_addresses(
     service: &mut Service,
     range: Range,
     seed: u64,
@@ -139,7 +139,7 @@ pub fn choose_addresses(
         let lower = offsets.end.div_ceil(16).clamp(2, 256);
         let pick = |random: &mut fastrand::Rng| range.address(random.u32(lower..offsets.end)).to_string();
         let free = |address: &String| !taken(&keys::service_address(address));
-        let found = (0..PICKS).map(|_| pick(&mut random)).find(free);
+        let found = (0..RANDOM_ATTEMPTS).map(|_| pick(&mut random)).find(free);
         let found = found.or_else(|| (2..offsets.end).map(|number| range.address(number).to_string()).find(free));
         spec.cluster_ip = found
             .ok_or_else(|| Error::internal(format!("failed to allocate a serviceIP for {name}: range is full")))?;
@@ -156,16 +156,16 @@ pub fn choose_addresses(
         errors.invalid(&Path::new("spec").child("clusterIPs"), &spec.cluster_ips, &detail);
         return Err(Error::invalid(Kind::Service, &name, &errors));
     }
-    choose_node_ports(service, &mut random, taken)
+    allocate_node_ports(service, &mut random, taken)
 }
 
-fn choose_node_ports(
+fn allocate_node_ports(
     service: &mut Service,
     random: &mut fastrand::Rng,
     taken: impl Fn(&str) -> bool,
 ) -> Result<(), Error> {
     let spec = &mut service.spec;
-    let wanted = match spec.r#type.as_str() {
+    let needs_node_ports = match spec.r#type.as_str() {
         "NodePort" => true,
         "LoadBalancer" => spec.allocate_load_balancer_node_ports.unwrap_or(true),
         _ => {
@@ -174,9 +174,12 @@ fn choose_node_ports(
         }
     };
     let mut chosen: HashSet<i32> = spec.ports.iter().map(|port| port.node_port).collect();
-    for port in spec.ports.iter_mut().filter(|port| wanted && port.node_port == 0) {
+    for port in spec.ports.iter_mut().filter(|port| needs_node_ports && port.node_port == 0) {
         let free = |number: &i32| !chosen.contains(number) && !taken(&keys::node_port(*number));
-        let found = (0..PICKS).map(|_| random.i32(NODE_PORTS)).find(free).or_else(|| NODE_PORTS.into_iter().find(free));
+        let found = (0..RANDOM_ATTEMPTS)
+            .map(|_| random.i32(NODE_PORTS))
+            .find(free)
+            .or_else(|| NODE_PORTS.into_iter().find(free));
         port.node_port = found.ok_or_else(|| Error::internal("failed to allocate a nodePort: range is full"))?;
         chosen.insert(port.node_port);
     }
@@ -190,7 +193,7 @@ mod tests {
     use squall_api::core::v1::ServicePort;
 
     #[test]
-    fn only_pods_have_the_addresses_of_pods() {
+    fn may_be_pod_accepts_only_pod_subnets() {
         let range = Range::parse("127.91.0.0/20").unwrap();
         for (address, may_be) in [
             ("127.91.64.2", true),
@@ -217,30 +220,30 @@ mod tests {
     }
 
     #[test]
-    fn a_service_gets_what_is_free() {
+    fn allocation_uses_free_addresses_until_range_is_full() {
         let range = Range::parse("127.64.0.0/28").unwrap();
         let mut seen = Vec::new();
         for seed in 0..13 {
             let mut service = service("NodePort");
-            choose_addresses(&mut service, range, seed, |key| seen.contains(&key.to_owned())).unwrap();
+            allocate_addresses(&mut service, range, seed, |key| seen.contains(&key.to_owned())).unwrap();
             seen.extend(claims(&service).into_iter().map(|claim| claim.key));
         }
         seen.sort();
         seen.dedup();
         assert_eq!(seen.len(), 26, "13 addresses and 13 ports, all different");
         let error =
-            choose_addresses(&mut service("ClusterIP"), range, 0, |key| seen.contains(&key.to_owned())).unwrap_err();
+            allocate_addresses(&mut service("ClusterIP"), range, 0, |key| seen.contains(&key.to_owned())).unwrap_err();
         assert!(error.to_string().contains("range is full"));
     }
 
     #[test]
-    fn a_named_address_must_be_in_the_range() {
+    fn explicit_cluster_ip_must_be_in_range() {
         let range = Range::parse("127.64.0.0/20").unwrap();
         let mut named = service("ClusterIP");
         named.spec.cluster_ip = "10.0.0.1".to_owned();
-        assert!(choose_addresses(&mut named, range, 0, |_| false).unwrap_err().to_string().contains("127.64.0.0/20"));
+        assert!(allocate_addresses(&mut named, range, 0, |_| false).unwrap_err().to_string().contains("127.64.0.0/20"));
         named.spec.cluster_ip = "None".to_owned();
-        choose_addresses(&mut named, range, 0, |_| false).unwrap();
+        allocate_addresses(&mut named, range, 0, |_| false).unwrap();
         assert!(claims(&named).is_empty());
         for bad in ["", "1.2.3.4", "1.2.3.4/33", "x/8", "1.2.3.4/1"] {
             assert!(Range::parse(bad).is_err(), "{bad}");

@@ -41,7 +41,7 @@ fn forbid_new_finalizers(new: &Object, old: &Object, errors: &mut Errors) {
 /// Returns the stored object with the status and metadata of `new`. Kubernetes: a status update may also change
 /// annotations, labels and finalizers.
 pub fn update_status(new: Object, old: &Object) -> Result<Object, Error> {
-    update_part(new, old, |new| {
+    update_subresource(new, old, |new| {
         if new.prepare_status_update(old) == StatusUpdate::Unsupported {
             return Err(Error::method_not_allowed("update", &format!("{}/status", old.kind().info().plural)));
         }
@@ -51,7 +51,7 @@ pub fn update_status(new: Object, old: &Object) -> Result<Object, Error> {
 
 /// Returns the stored CertificateSigningRequest with the approval conditions and metadata of `new`.
 pub fn approve(new: Object, old: &Object) -> Result<Object, Error> {
-    update_part(new, old, |new| match (new, old) {
+    update_subresource(new, old, |new| match (new, old) {
         (Object::Kept(new), Object::Kept(old)) => {
             new.take_approval(old);
             Ok(())
@@ -60,7 +60,7 @@ pub fn approve(new: Object, old: &Object) -> Result<Object, Error> {
     })
 }
 
-fn update_part(
+fn update_subresource(
     mut new: Object,
     old: &Object,
     prepare: impl FnOnce(&mut Object) -> Result<(), Error>,
@@ -72,41 +72,41 @@ fn update_part(
     let mut errors = Errors::default();
     meta::validate(kind, new.meta(), &mut errors);
     forbid_new_finalizers(&new, old, &mut errors);
-    new.validate_part(old, &mut errors);
+    new.validate_subresource_update(old, &mut errors);
     if errors.is_empty() { Ok(new) } else { Err(Error::invalid(kind, &old.meta().name, &errors)) }
 }
 
 /// Returns the stored namespace with the `spec.finalizers` of `new`. These block removal until the namespace is empty.
 pub fn finalize(new: Object, old: &Object) -> Result<Object, Error> {
     meta::validate_update(old.kind(), new.meta(), old.meta())?;
-    let mut kept = old.clone();
-    if let (Object::Namespace(kept), Object::Namespace(new)) = (&mut kept, new) {
-        kept.spec.finalizers = new.spec.finalizers;
+    let mut updated = old.clone();
+    if let (Object::Namespace(updated), Object::Namespace(new)) = (&mut updated, new) {
+        updated.spec.finalizers = new.spec.finalizers;
     }
-    Ok(kept)
+    Ok(updated)
 }
 
 /// Returns the stored pod with the ephemeral containers of `new`.
 pub fn add_ephemeral(new: Object, old: &Object) -> Result<Object, Error> {
     meta::validate_update(old.kind(), new.meta(), old.meta())?;
-    let (mut kept, mut errors) = (old.clone(), Errors::default());
-    if let (Object::Pod(kept), Object::Pod(new)) = (&mut kept, new) {
-        pod_spec::add_ephemeral(kept, new.spec.ephemeral_containers, &mut errors);
+    let (mut updated, mut errors) = (old.clone(), Errors::default());
+    if let (Object::Pod(updated), Object::Pod(new)) = (&mut updated, new) {
+        pod_spec::add_ephemeral(updated, new.spec.ephemeral_containers, &mut errors);
     }
-    if errors.is_empty() { Ok(kept) } else { Err(Error::invalid(old.kind(), &old.meta().name, &errors)) }
+    if errors.is_empty() { Ok(updated) } else { Err(Error::invalid(old.kind(), &old.meta().name, &errors)) }
 }
 
 /// Returns the scale of an object; `None` for kinds without one.
 #[must_use]
 pub fn scale_of(object: &mut Object) -> Option<Scale> {
-    let (wanted, replicas, selector) = match &*object {
+    let (desired, replicas, selector) = match &*object {
         Object::Kept(object) => object.scale()?,
         Object::Custom(object) => custom_scale(object)?,
-        _ => own_scale(object)?,
+        _ => builtin_scale(object)?,
     };
     let metadata = object.meta();
     let mut scale =
-        Scale { spec: ScaleSpec { replicas: wanted }, status: ScaleStatus { replicas, selector }, ..Scale::default() };
+        Scale { spec: ScaleSpec { replicas: desired }, status: ScaleStatus { replicas, selector }, ..Scale::default() };
     scale.metadata.name.clone_from(&metadata.name);
     scale.metadata.namespace.clone_from(&metadata.namespace);
     scale.metadata.uid.clone_from(&metadata.uid);
@@ -116,7 +116,7 @@ pub fn scale_of(object: &mut Object) -> Option<Scale> {
 }
 
 /// Returns the desired replicas, actual replicas and selector of a built-in workload.
-fn own_scale(object: &mut Object) -> Option<(i32, i32, String)> {
+fn builtin_scale(object: &mut Object) -> Option<(i32, i32, String)> {
     let (replicas, selector) = match &*object {
         Object::Deployment(d) => (d.status.replicas, Selector::from_label_selector(d.spec.selector.as_ref())),
         Object::ReplicaSet(r) => (r.status.replicas, Selector::from_label_selector(r.spec.selector.as_ref())),
@@ -128,12 +128,12 @@ fn own_scale(object: &mut Object) -> Option<(i32, i32, String)> {
 
 /// Returns the desired replicas, actual replicas and selector of a custom object, from the paths in its CRD.
 fn custom_scale(object: &CustomObject) -> Option<(i32, i32, String)> {
-    let places = object.version()?.scale()?;
+    let paths = object.version()?.scale()?;
     let number = |path: &str| object.at(path).and_then(Value::as_i64).and_then(|number| i32::try_from(number).ok());
-    let selector = places.label_selector_path.as_deref().and_then(|path| object.at(path)).and_then(Value::as_str);
+    let selector = paths.label_selector_path.as_deref().and_then(|path| object.at(path)).and_then(Value::as_str);
     Some((
-        number(&places.spec_replicas_path).unwrap_or(0),
-        number(&places.status_replicas_path).unwrap_or(0),
+        number(&paths.spec_replicas_path).unwrap_or(0),
+        number(&paths.status_replicas_path).unwrap_or(0),
         selector.unwrap_or_default().to_owned(),
     ))
 }
@@ -148,7 +148,7 @@ pub fn missing_replicas(object: &Object) -> Option<&str> {
 
 /// Sets the desired replicas of a custom object. Returns `None` if it has no scale subresource, or if a parent of the
 /// path is not an object.
-fn scale_custom(object: &mut CustomObject, replicas: i32) -> Option<()> {
+fn set_custom_replicas(object: &mut CustomObject, replicas: i32) -> Option<()> {
     let path = object.version()?.scale()?.spec_replicas_path.clone();
     let (parents, last) = path.trim_start_matches('.').rsplit_once('.')?;
     let mut fields = object.fields_mut();
@@ -164,7 +164,7 @@ pub fn set_scale(old: &Object, replicas: i32) -> Result<Object, Error> {
     let mut new = old.clone();
     let done = match &mut new {
         Object::Kept(object) => object.set_replicas(replicas),
-        Object::Custom(object) => scale_custom(object, replicas),
+        Object::Custom(object) => set_custom_replicas(object, replicas),
         other => other.replicas_mut().map(|field| *field = Some(replicas)),
     };
     match done {
@@ -209,8 +209,9 @@ mod tests {
         let mut object =
             squall_api::decode::from_json(squall_api::Kind::Deployment, manifest, validation).unwrap().object;
         object.meta_mut().namespace = "default".to_owned();
-        let birth = super::super::Birth { uid: "u".to_owned(), now: Timestamp::UNIX_EPOCH, seed: 0, dry_run: false };
-        super::super::create(object, &birth).unwrap()
+        let context =
+            super::super::CreateContext { uid: "u".to_owned(), now: Timestamp::UNIX_EPOCH, seed: 0, dry_run: false };
+        super::super::create(object, &context).unwrap()
     }
 
     fn deployment(object: Object) -> Deployment {
@@ -218,7 +219,7 @@ mod tests {
     }
 
     #[test]
-    fn a_changed_spec_is_a_new_generation_and_a_changed_label_is_not() {
+    fn generation_increases_on_spec_change_only() {
         let old = stored();
         let mut new = old.clone();
         new.meta_mut().labels.insert("a".to_owned(), "b".to_owned());
@@ -230,7 +231,7 @@ mod tests {
     }
 
     #[test]
-    fn a_status_update_changes_nothing_else() {
+    fn status_update_ignores_spec() {
         let old = stored();
         let mut new = deployment(old.clone());
         new.spec.replicas = Some(9);
@@ -240,7 +241,7 @@ mod tests {
     }
 
     #[test]
-    fn a_pod_is_bound_once() {
+    fn pod_can_be_bound_only_once() {
         let pod = bind(&Pod::default(), "node-0", Timestamp::UNIX_EPOCH).unwrap();
         assert_eq!(pod.spec.node_name, "node-0");
         assert!(
@@ -252,11 +253,11 @@ mod tests {
     }
 
     #[test]
-    fn a_pod_behind_a_gate_is_not_bound() {
+    fn pod_with_scheduling_gate_cannot_be_bound() {
         let mut pod = Pod::default();
         pod.spec.scheduling_gates.push(squall_api::core::v1::PodSchedulingGate { name: "a".to_owned() });
-        let refused = bind(&pod, "node-0", Timestamp::UNIX_EPOCH).unwrap_err().to_string();
-        assert!(refused.contains("has non-empty .spec.schedulingGates"), "{refused}");
+        let rejected = bind(&pod, "node-0", Timestamp::UNIX_EPOCH).unwrap_err().to_string();
+        assert!(rejected.contains("has non-empty .spec.schedulingGates"), "{rejected}");
         pod.spec.scheduling_gates.clear();
         assert!(bind(&pod, "node-0", Timestamp::UNIX_EPOCH).is_ok());
     }

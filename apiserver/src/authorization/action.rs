@@ -87,16 +87,18 @@ impl Action<'_> {
     pub fn forbidden(&self, user: &str) -> Error {
         let verb = self.verb;
         match self.target {
-            Target::Path(path) => Error::refused("", "", "", &format!("User {user:?} cannot {verb} path {path:?}")),
+            Target::Path(path) => {
+                Error::access_denied("", "", "", &format!("User {user:?} cannot {verb} path {path:?}"))
+            }
             Target::Resource { group, resource, subresource, namespace, name } => {
                 let full =
                     if subresource.is_empty() { resource.to_owned() } else { format!("{resource}/{subresource}") };
-                let place = match namespace {
+                let scope = match namespace {
                     "" => "at the cluster scope".to_owned(),
                     namespace => format!("in the namespace {namespace:?}"),
                 };
-                let detail = format!("User {user:?} cannot {verb} resource {full:?} in API group {group:?} {place}");
-                Error::refused(group, resource, name, &detail)
+                let detail = format!("User {user:?} cannot {verb} resource {full:?} in API group {group:?} {scope}");
+                Error::access_denied(group, resource, name, &detail)
             }
         }
     }

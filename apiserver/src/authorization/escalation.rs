@@ -10,7 +10,7 @@ use squall_process::identity::Caller;
 
 use super::action::{Action, Target};
 use super::grants::Grants;
-use super::roles::lendable_rules;
+use super::roles::grantable_rules;
 
 /// Rejects a new or changed role with rules that the caller does not hold, and a binding to such a role. As in
 /// Kubernetes, the `escalate` and `bind` verbs lift this restriction. Other kinds are allowed.
@@ -19,7 +19,7 @@ pub fn confirm_no_escalation(
     grants: &Grants,
     old: Option<&Object>,
     new: &Object,
-    may: impl Fn(&Action<'_>) -> bool,
+    is_allowed: impl Fn(&Action<'_>) -> bool,
 ) -> Result<(), Error> {
     // As in Kubernetes, the cluster's own components are exempt. Role aggregation only combines rules that were already
     // admitted.
@@ -27,26 +27,26 @@ pub fn confirm_no_escalation(
         return Ok(());
     }
     let (meta, info) = (new.meta(), new.kind().info());
-    let may = |verb: &str, resource: &str, name: &str| {
+    let is_allowed = |verb: &str, resource: &str, name: &str| {
         let target =
             Target::Resource { group: info.group, resource, subresource: "", namespace: &meta.namespace, name };
-        may(&Action { verb, target })
+        is_allowed(&Action { verb, target })
     };
-    if old.is_some_and(|old| is_housekeeping(old, new)) {
+    if old.is_some_and(|old| changes_only_gc_fields(old, new)) {
         return Ok(());
     }
     let held = || {
         let mut rules = grants.rules_for(caller, &meta.namespace);
-        rules.extend(lendable_rules(caller));
+        rules.extend(grantable_rules(caller));
         rules
     };
-    let check = |rules: &[PolicyRule]| missing(caller, &held(), rules, info, &meta.name);
+    let check = |rules: &[PolicyRule]| ensure_rules_held(caller, &held(), rules, info, &meta.name);
     let check_binding = |role: &RoleRef| {
         let (kind, resource) = match role.kind.as_str() {
             "ClusterRole" => (Kind::ClusterRole, "clusterroles"),
             _ => (Kind::Role, "roles"),
         };
-        if may("bind", resource, &role.name) {
+        if is_allowed("bind", resource, &role.name) {
             return Ok(());
         }
         // A missing role could be created later with any permissions.
@@ -55,21 +55,21 @@ pub fn confirm_no_escalation(
     };
     match (new, old) {
         (Object::Role(role), _) => {
-            if may("escalate", "roles", &meta.name) {
+            if is_allowed("escalate", "roles", &meta.name) {
                 Ok(())
             } else {
                 check(&role.rules)
             }
         }
         (Object::ClusterRole(role), old) => {
-            if may("escalate", "clusterroles", &meta.name) {
+            if is_allowed("escalate", "clusterroles", &meta.name) {
                 return Ok(());
             }
             check(&role.rules)?;
             let aggregated = matches!(old, Some(Object::ClusterRole(old)) if old.aggregation_rule.is_some());
-            if (role.aggregation_rule.is_some() || aggregated) && check(&everything()).is_err() {
+            if (role.aggregation_rule.is_some() || aggregated) && check(&admin_rules()).is_err() {
                 let detail = "must have cluster-admin privileges to use the aggregationRule";
-                return Err(Error::refused(info.group, info.plural, &meta.name, detail));
+                return Err(Error::access_denied(info.group, info.plural, &meta.name, detail));
             }
             Ok(())
         }
@@ -81,8 +81,8 @@ pub fn confirm_no_escalation(
 
 /// Returns whether only garbage collection fields changed (Kubernetes: `IsOnlyMutatingGCFields`). Labels are not such
 /// fields, because a label can aggregate the role into another role.
-fn is_housekeeping(old: &Object, new: &Object) -> bool {
-    let bare = |object: &Object| {
+fn changes_only_gc_fields(old: &Object, new: &Object) -> bool {
+    let without_gc_fields = |object: &Object| {
         let mut object = object.clone();
         let meta = object.meta_mut();
         (meta.owner_references, meta.finalizers, meta.managed_fields) = (Vec::new(), Vec::new(), Vec::new());
@@ -90,11 +90,11 @@ fn is_housekeeping(old: &Object, new: &Object) -> bool {
         meta.resource_version.clear();
         object
     };
-    bare(old) == bare(new)
+    without_gc_fields(old) == without_gc_fields(new)
 }
 
 /// Returns the rules of a cluster administrator.
-fn everything() -> [PolicyRule; 2] {
+fn admin_rules() -> [PolicyRule; 2] {
     let all = || vec![access::ALL.to_owned()];
     [
         PolicyRule { verbs: all(), api_groups: all(), resources: all(), ..PolicyRule::default() },
@@ -102,16 +102,16 @@ fn everything() -> [PolicyRule; 2] {
     ]
 }
 
-fn missing(
+fn ensure_rules_held(
     caller: &Caller,
     held: &[PolicyRule],
     rules: &[PolicyRule],
     info: &KindInfo,
     name: &str,
 ) -> Result<(), Error> {
-    let refused = |detail: &str| Err(Error::refused(info.group, info.plural, name, detail));
+    let rejected = |detail: &str| Err(Error::access_denied(info.group, info.plural, name, detail));
     let Some(not_held) = break_down(rules).and_then(|single| uncovered(held, single)) else {
-        return refused("the role has too many rules to compare with the user's permissions");
+        return rejected("the role has too many rules to compare with the user's permissions");
     };
     if not_held.is_empty() {
         return Ok(());
@@ -119,7 +119,7 @@ fn missing(
     let texts: BTreeSet<String> = compact(not_held).iter().map(access::text).collect();
     let texts: Vec<String> = texts.into_iter().collect();
     let groups: Vec<String> = caller.groups().iter().map(|group| format!("{group:?}")).collect();
-    refused(&format!(
+    rejected(&format!(
         "user {:?} (groups=[{}]) is attempting to grant RBAC permissions not currently held:\n{}",
         caller.user(),
         groups.join(" "),
@@ -155,9 +155,9 @@ mod tests {
         grants.add_role(role(&["get", "list"], "pods"));
         let subject = Subject { kind: "User".to_owned(), name: "eve".to_owned(), ..Subject::default() };
         grants.add_binding(&binding("r", vec![subject]));
-        let mut strong = role(&["*"], "secrets");
-        "strong".clone_into(&mut strong.metadata.name);
-        grants.add_role(strong);
+        let mut privileged = role(&["*"], "secrets");
+        "strong".clone_into(&mut privileged.metadata.name);
+        grants.add_role(privileged);
         grants
     }
 
@@ -171,12 +171,12 @@ mod tests {
 
     fn outcome(old: Option<&Object>, new: impl Into<Object>, allowed: &str) -> Result<(), String> {
         let eve = Caller::new("eve", &[]);
-        let may = |action: &Action<'_>| action.verb == allowed;
-        confirm_no_escalation(&eve, &grants(), old, &new.into(), may).map_err(|error| error.to_string())
+        let is_allowed = |action: &Action<'_>| action.verb == allowed;
+        confirm_no_escalation(&eve, &grants(), old, &new.into(), is_allowed).map_err(|error| error.to_string())
     }
 
     #[test]
-    fn nobody_gives_more_than_they_have() {
+    fn role_cannot_grant_permissions_not_held() {
         outcome(None, role(&["get"], "pods"), "").unwrap();
         assert_eq!(
             outcome(None, role(&["get", "delete"], "pods"), "").unwrap_err(),
@@ -185,19 +185,19 @@ mod tests {
              Verbs:[\"delete\"]}"
         );
         outcome(None, role(&["delete"], "pods"), "escalate").unwrap();
-        let strong: Object = role(&["delete"], "pods").into();
-        outcome(Some(&strong), role(&["delete"], "pods"), "").unwrap();
-        assert!(outcome(Some(&strong), role(&["delete"], "nodes"), "").is_err());
+        let privileged: Object = role(&["delete"], "pods").into();
+        outcome(Some(&privileged), role(&["delete"], "pods"), "").unwrap();
+        assert!(outcome(Some(&privileged), role(&["delete"], "nodes"), "").is_err());
         let mut labelled = role(&["delete"], "pods");
         labelled.metadata.labels.insert("a".to_owned(), "b".to_owned());
-        assert!(outcome(Some(&strong), labelled, "").is_err(), "a label can aggregate the role into another role");
+        assert!(outcome(Some(&privileged), labelled, "").is_err(), "a label can aggregate the role into another role");
         let mut held = role(&["delete"], "pods");
         held.metadata.finalizers.push("a/b".to_owned());
-        outcome(Some(&strong), held, "").unwrap();
+        outcome(Some(&privileged), held, "").unwrap();
     }
 
     #[test]
-    fn nobody_binds_a_role_that_is_more_than_they_have() {
+    fn binding_cannot_grant_permissions_not_held() {
         outcome(None, binding("r", Vec::new()), "").unwrap();
         assert!(outcome(None, binding("strong", Vec::new()), "").unwrap_err().contains("Resources:[\"secrets\"]"));
         outcome(None, binding("strong", Vec::new()), "bind").unwrap();
@@ -211,10 +211,10 @@ mod tests {
     }
 
     #[test]
-    fn only_administrators_aggregate() {
+    fn aggregation_rule_requires_cluster_admin() {
         let aggregating = ClusterRole { aggregation_rule: Some(Default::default()), ..ClusterRole::default() };
-        let refused = outcome(None, aggregating.clone(), "").unwrap_err();
-        assert!(refused.ends_with("must have cluster-admin privileges to use the aggregationRule"), "{refused}");
+        let rejected = outcome(None, aggregating.clone(), "").unwrap_err();
+        assert!(rejected.ends_with("must have cluster-admin privileges to use the aggregationRule"), "{rejected}");
         let admin = Caller::new("root", &["system:masters"]);
         confirm_no_escalation(&admin, &Grants::default(), None, &aggregating.into(), |_| false).unwrap();
     }

@@ -9,17 +9,17 @@ use squall_process::identity::Caller;
 use super::action::{Action, Target};
 
 /// The prefix of the user name of a service account.
-pub const ACCOUNT: &str = "system:serviceaccount:";
+pub const SERVICE_ACCOUNT_PREFIX: &str = "system:serviceaccount:";
 
 /// Returns the groups of a namespace's service accounts.
 #[must_use]
-pub fn accounts_in(namespace: &str) -> [String; 2] {
+pub fn service_account_groups(namespace: &str) -> [String; 2] {
     ["system:serviceaccounts".to_owned(), format!("system:serviceaccounts:{namespace}")]
 }
 
 /// A user or group that a binding refers to.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
-enum Bound {
+enum SubjectKey {
     User(String),
     Group(String),
 }
@@ -31,7 +31,7 @@ struct Grant {
     namespace: String,
     role: RoleRef,
     /// The description used in authorization reasons: `RoleBinding "a/b" of Role "c" to User "d"`.
-    text: String,
+    description: String,
 }
 
 /// All stored roles and bindings, indexed by subject.
@@ -39,7 +39,7 @@ struct Grant {
 pub struct Grants {
     roles: BTreeMap<(String, String), Vec<PolicyRule>>,
     cluster_roles: BTreeMap<String, Vec<PolicyRule>>,
-    grants: HashMap<Bound, Vec<Grant>>,
+    grants: HashMap<SubjectKey, Vec<Grant>>,
 }
 
 impl Grants {
@@ -69,28 +69,29 @@ impl Grants {
     fn bind(&mut self, name: &str, namespace: &str, role: &RoleRef, subjects: &[Subject]) {
         let mut seen = HashSet::new();
         for subject in subjects {
-            let home = if subject.namespace.is_empty() { namespace } else { &subject.namespace };
-            let (bound, shown) = match subject.kind.as_str() {
-                "User" => (Bound::User(subject.name.clone()), subject.name.clone()),
-                "Group" => (Bound::Group(subject.name.clone()), subject.name.clone()),
-                "ServiceAccount" if !home.is_empty() => {
-                    (Bound::User(format!("{ACCOUNT}{home}:{}", subject.name)), format!("{}/{home}", subject.name))
-                }
+            let account_namespace = if subject.namespace.is_empty() { namespace } else { &subject.namespace };
+            let (bound, display_name) = match subject.kind.as_str() {
+                "User" => (SubjectKey::User(subject.name.clone()), subject.name.clone()),
+                "Group" => (SubjectKey::Group(subject.name.clone()), subject.name.clone()),
+                "ServiceAccount" if !account_namespace.is_empty() => (
+                    SubjectKey::User(format!("{SERVICE_ACCOUNT_PREFIX}{account_namespace}:{}", subject.name)),
+                    format!("{}/{account_namespace}", subject.name),
+                ),
                 _ => continue,
             };
             // Skip duplicate subjects.
             if !seen.insert(bound.clone()) {
                 continue;
             }
-            let text = format!("{name} of {} {:?} to {} {shown:?}", role.kind, role.name, subject.kind);
-            let grant = Grant { namespace: namespace.to_owned(), role: role.clone(), text };
+            let description = format!("{name} of {} {:?} to {} {display_name:?}", role.kind, role.name, subject.kind);
+            let grant = Grant { namespace: namespace.to_owned(), role: role.clone(), description };
             self.grants.entry(bound).or_default().push(grant);
         }
     }
 
     /// Returns the reason why an action is permitted, worded as in Kubernetes, or `None` if no role permits it.
     #[must_use]
-    pub fn permitting(&self, caller: &Caller, action: &Action<'_>) -> Option<String> {
+    pub fn allow_reason(&self, caller: &Caller, action: &Action<'_>) -> Option<String> {
         let (namespace, request) = match action.target {
             Target::Path(path) => ("", access::Request::Path(path)),
             Target::Resource { group, resource, subresource, namespace, name } => {
@@ -98,14 +99,14 @@ impl Grants {
             }
         };
         let permits = |rule: &PolicyRule| access::permits(rule, action.verb, request);
-        let found = self.held(caller, namespace).find(|grant| self.rules_given(grant).iter().any(permits));
-        found.map(|grant| format!("RBAC: allowed by {}", grant.text))
+        let found = self.grants_for(caller, namespace).find(|grant| self.granted_rules(grant).iter().any(permits));
+        found.map(|grant| format!("RBAC: allowed by {}", grant.description))
     }
 
     /// Returns all rules that a caller has in `namespace`, or cluster-wide if `namespace` is empty.
     #[must_use]
     pub fn rules_for(&self, caller: &Caller, namespace: &str) -> Vec<PolicyRule> {
-        self.held(caller, namespace).flat_map(|grant| self.rules_given(grant)).cloned().collect()
+        self.grants_for(caller, namespace).flat_map(|grant| self.granted_rules(grant)).cloned().collect()
     }
 
     /// Returns the rules of a role; `None` if it does not exist.
@@ -119,14 +120,14 @@ impl Grants {
     }
 
     /// Returns the rules of a grant's role, resolved in the namespace of the binding.
-    fn rules_given(&self, grant: &Grant) -> &[PolicyRule] {
+    fn granted_rules(&self, grant: &Grant) -> &[PolicyRule] {
         self.rules_of(&grant.role, &grant.namespace).unwrap_or_default()
     }
 
     /// Returns the caller's grants that apply in `namespace`.
-    fn held<'a>(&'a self, caller: &Caller, namespace: &'a str) -> impl Iterator<Item = &'a Grant> {
-        let groups = caller.groups().iter().map(|group| Bound::Group(group.clone()));
-        let bound: Vec<Bound> = groups.chain([Bound::User(caller.user().to_owned())]).collect();
+    fn grants_for<'a>(&'a self, caller: &Caller, namespace: &'a str) -> impl Iterator<Item = &'a Grant> {
+        let groups = caller.groups().iter().map(|group| SubjectKey::Group(group.clone()));
+        let bound: Vec<SubjectKey> = groups.chain([SubjectKey::User(caller.user().to_owned())]).collect();
         let grants = bound.into_iter().filter_map(|bound| self.grants.get(&bound)).flatten();
         grants.filter(move |grant| grant.namespace.is_empty() || grant.namespace == namespace)
     }
@@ -172,11 +173,11 @@ mod tests {
 
     fn reason(caller: &Caller, verb: &str, resource: &str, namespace: &str) -> Option<String> {
         let target = Target::Resource { group: "", resource, subresource: "", namespace, name: "" };
-        grants().permitting(caller, &Action { verb, target })
+        grants().allow_reason(caller, &Action { verb, target })
     }
 
     #[test]
-    fn a_binding_counts_in_its_namespace_for_those_it_names() {
+    fn role_binding_applies_to_its_subjects_in_its_namespace() {
         let eve = Caller::new("eve", &[]);
         assert_eq!(
             reason(&eve, "get", "pods", "a").as_deref(),

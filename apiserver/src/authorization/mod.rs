@@ -14,31 +14,31 @@ use squall_process::identity::{Caller, NODES};
 
 pub use action::{Action, Target, Verb};
 pub use escalation::confirm_no_escalation;
-pub use grants::{ACCOUNT, Grants, accounts_in};
-pub use impersonation::{acting, acting_as};
-pub use roles::own_rules;
+pub use grants::{Grants, SERVICE_ACCOUNT_PREFIX, service_account_groups};
+pub use impersonation::{effective_caller, impersonate};
+pub use roles::builtin_rules;
 
 use impersonation::IMPERSONATE;
 use roles::ROLES;
 
 /// Returns the reason why a built-in role permits the action, or `None` if no built-in role does.
 #[must_use]
-pub fn permitting(caller: &Caller, action: &Action<'_>) -> Option<String> {
-    if is_own_node(caller, action) {
+pub fn allow_reason(caller: &Caller, action: &Action<'_>) -> Option<String> {
+    if impersonates_own_node(caller, action) {
         return Some("allowed for the nodes of the caller's own process".to_owned());
     }
-    let role = ROLES.iter().find(|role| role.has(caller) && role.permits(action))?;
+    let role = ROLES.iter().find(|role| role.has_member(caller) && role.permits(action))?;
     Some(format!("allowed by the role {:?}", role.name))
 }
 
 /// Returns whether the action is a multi-node kubelet impersonating one of its own nodes.
-fn is_own_node(caller: &Caller, action: &Action<'_>) -> bool {
+fn impersonates_own_node(caller: &Caller, action: &Action<'_>) -> bool {
     let (IMPERSONATE, Target::Resource { group: "", resource, name, .. }) = (action.verb, action.target) else {
         return false;
     };
     match resource {
-        "users" => caller.stands_in_for(name),
-        "groups" => name == NODES && caller.is_crowd(),
+        "users" => caller.can_act_as(name),
+        "groups" => name == NODES && caller.is_multi_node(),
         _ => false,
     }
 }
@@ -52,14 +52,14 @@ mod tests {
         Action { verb: verb.as_str(), target: Target::Resource { group, resource, subresource, namespace, name } }
     }
 
-    fn may(caller: &Caller, action: &Action<'_>) -> bool {
-        permitting(caller, action).is_some()
+    fn is_allowed(caller: &Caller, action: &Action<'_>) -> bool {
+        allow_reason(caller, action).is_some()
     }
 
     #[test]
-    fn a_refusal_is_in_kubernetes_words() {
-        let nobody = Caller::anonymous();
-        let text = |action: &Action<'_>| action.forbidden(nobody.user()).to_string();
+    fn forbidden_message_matches_kubernetes() {
+        let anonymous = Caller::anonymous();
+        let text = |action: &Action<'_>| action.forbidden(anonymous.user()).to_string();
         assert_eq!(
             text(&on(Verb::List, "", "pods", "", "")),
             "pods is forbidden: User \"system:anonymous\" cannot list resource \"pods\" in API group \"\" at the cluster scope"
@@ -76,42 +76,48 @@ mod tests {
     }
 
     #[test]
-    fn everyone_may_ask_whether_the_server_is_well_and_only_the_known_what_it_has() {
+    fn health_is_public_and_discovery_requires_authentication() {
         let path = |path| Action { verb: "get", target: Target::Path(path) };
         for known in ["/api", "/apis/apps/v1", "/openapi/v3"] {
-            assert!(!may(&Caller::anonymous(), &path(known)), "{known}");
-            assert!(may(&Caller::new("a", &[]), &path(known)), "{known}");
+            assert!(!is_allowed(&Caller::anonymous(), &path(known)), "{known}");
+            assert!(is_allowed(&Caller::new("a", &[]), &path(known)), "{known}");
         }
-        assert!(may(&Caller::anonymous(), &path("/readyz")) && may(&Caller::anonymous(), &path("/version")));
-        assert!(!may(&Caller::new("a", &[]), &path("/metrics")));
+        assert!(
+            is_allowed(&Caller::anonymous(), &path("/readyz")) && is_allowed(&Caller::anonymous(), &path("/version"))
+        );
+        assert!(!is_allowed(&Caller::new("a", &[]), &path("/metrics")));
     }
 
     #[test]
-    fn a_viewer_sees_all_but_secrets_and_changes_nothing() {
+    fn viewer_reads_all_but_secrets_and_cannot_write() {
         let viewer = Caller::new("eve", &["squall:viewers"]);
-        assert!(may(&viewer, &on(Verb::List, "apps", "deployments", "", "")));
-        assert!(may(&viewer, &on(Verb::Get, "", "pods/log", "default", "x")));
-        assert!(!may(&viewer, &on(Verb::Get, "", "secrets", "default", "x")));
-        assert!(!may(&viewer, &on(Verb::Create, "", "pods", "default", "")));
-        assert!(!may(&viewer, &on(Verb::Get, "", "pods/proxy", "default", "x")), "a proxied request can change things");
+        assert!(is_allowed(&viewer, &on(Verb::List, "apps", "deployments", "", "")));
+        assert!(is_allowed(&viewer, &on(Verb::Get, "", "pods/log", "default", "x")));
+        assert!(!is_allowed(&viewer, &on(Verb::Get, "", "secrets", "default", "x")));
+        assert!(!is_allowed(&viewer, &on(Verb::Create, "", "pods", "default", "")));
+        assert!(
+            !is_allowed(&viewer, &on(Verb::Get, "", "pods/proxy", "default", "x")),
+            "a proxied request can change things"
+        );
     }
 
     #[test]
-    fn a_node_reads_what_it_serves_and_writes_what_is_its_own() {
+    fn node_role_permits_only_kubelet_operations() {
         let node = Caller::new("system:node:node-0", &["system:nodes"]);
-        assert!(may(&node, &on(Verb::Watch, "discovery.k8s.io", "endpointslices", "", "")));
-        assert!(may(&node, &on(Verb::Update, "", "pods/status", "default", "x")));
-        assert!(may(&node, &on(Verb::Create, "", "events", "default", "")));
-        assert!(!may(&node, &on(Verb::Create, "", "pods", "default", "")));
-        assert!(!may(&node, &on(Verb::List, "apps", "deployments", "", "")));
-        assert!(!may(&node, &on(Verb::List, "", "secrets", "default", "")));
+        assert!(is_allowed(&node, &on(Verb::Watch, "discovery.k8s.io", "endpointslices", "", "")));
+        assert!(is_allowed(&node, &on(Verb::Update, "", "pods/status", "default", "x")));
+        assert!(is_allowed(&node, &on(Verb::Create, "", "events", "default", "")));
+        assert!(!is_allowed(&node, &on(Verb::Create, "", "pods", "default", "")));
+        assert!(!is_allowed(&node, &on(Verb::List, "apps", "deployments", "", "")));
+        assert!(!is_allowed(&node, &on(Verb::List, "", "secrets", "default", "")));
     }
 
     #[test]
-    fn a_process_with_many_nodes_stands_in_for_these_and_nobody_else() {
-        let crowd = Caller::new("system:node-crowd:0..20", &["system:node-crowds"]);
-        let acts_as = |caller: &Caller, user: &str| acting_as(caller, user, &[NODES.to_owned()], |a| may(caller, a));
-        assert_eq!(acts_as(&crowd, "system:node:node-19").unwrap().node(), Some("node-19"));
+    fn multi_node_kubelet_impersonates_only_its_own_nodes() {
+        let multi_node = Caller::new("system:node-crowd:0..20", &["system:node-crowds"]);
+        let acts_as =
+            |caller: &Caller, user: &str| impersonate(caller, user, &[NODES.to_owned()], |a| is_allowed(caller, a));
+        assert_eq!(acts_as(&multi_node, "system:node:node-19").unwrap().node(), Some("node-19"));
         for other in [
             "system:node:node-20",
             "system:node:node-07",
@@ -119,19 +125,25 @@ mod tests {
             "admin",
             "system:serviceaccount:default:default",
         ] {
-            assert!(acts_as(&crowd, other).is_err(), "{other}");
+            assert!(acts_as(&multi_node, other).is_err(), "{other}");
         }
-        assert!(acting_as(&crowd, "system:node:node-1", &["system:masters".to_owned()], |a| may(&crowd, a)).is_err());
+        assert!(
+            impersonate(&multi_node, "system:node:node-1", &["system:masters".to_owned()], |a| is_allowed(
+                &multi_node,
+                a
+            ))
+            .is_err()
+        );
         assert!(acts_as(&Caller::new("system:node-crowd:0..20", &["others"]), "system:node:node-1").is_err());
         assert!(
-            may(&crowd, &on(Verb::Watch, "", "pods", "", ""))
-                && !may(&crowd, &on(Verb::Update, "", "pods/status", "a", "x"))
+            is_allowed(&multi_node, &on(Verb::Watch, "", "pods", "", ""))
+                && !is_allowed(&multi_node, &on(Verb::Update, "", "pods/status", "a", "x"))
         );
     }
 
     #[test]
-    fn masters_may_do_everything() {
-        assert!(may(&Caller::server(), &on(Verb::DeleteCollection, "", "secrets", "", "")));
-        assert!(may(&Caller::server(), &Action { verb: "get", target: Target::Path("/metrics") }));
+    fn masters_group_is_allowed_everything() {
+        assert!(is_allowed(&Caller::server(), &on(Verb::DeleteCollection, "", "secrets", "", "")));
+        assert!(is_allowed(&Caller::server(), &Action { verb: "get", target: Target::Path("/metrics") }));
     }
 }

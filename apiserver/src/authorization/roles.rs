@@ -52,9 +52,9 @@ pub struct Role {
 }
 
 const READ: &[Verb] = &[Verb::Get, Verb::List, Verb::Watch];
-const KEEP: &[Verb] =
+const MANAGE: &[Verb] =
     &[Verb::Get, Verb::List, Verb::Watch, Verb::Update, Verb::Patch, Verb::Delete, Verb::DeleteCollection];
-const CHANGE: &[Verb] = &[Verb::Get, Verb::Update, Verb::Patch];
+const MODIFY: &[Verb] = &[Verb::Get, Verb::Update, Verb::Patch];
 const CREATE: &[Verb] = &[Verb::Create];
 
 const fn rule(verbs: &'static [Verb], group: &'static str, resources: &'static [&'static str]) -> Rule {
@@ -79,7 +79,7 @@ const CORE: &[&str] = &[
     "services",
 ];
 /// The core subresources that expose no more than their parent objects.
-const CORE_PARTS: &[&str] = &[
+const CORE_SUBRESOURCES: &[&str] = &[
     "namespaces/status",
     "nodes/status",
     "pods/status",
@@ -89,14 +89,15 @@ const CORE_PARTS: &[&str] = &[
     "services/status",
 ];
 const APPS: &[&str] = &["controllerrevisions", "daemonsets", "deployments", "replicasets", "statefulsets"];
-const APPS_PARTS: &[&str] = &["deployments/scale", "deployments/status", "replicasets/scale", "replicasets/status"];
+const APPS_SUBRESOURCES: &[&str] =
+    &["deployments/scale", "deployments/status", "replicasets/scale", "replicasets/status"];
 /// The subresources of the schema-defined kinds in the `apps` group.
-const OTHER_APPS_PARTS: &[&str] = &["daemonsets/status", "statefulsets/scale", "statefulsets/status"];
+const OTHER_APPS_SUBRESOURCES: &[&str] = &["daemonsets/status", "statefulsets/scale", "statefulsets/status"];
 const LEASES: &[&str] = &["leases"];
 const SLICES: &[&str] = &["endpointslices"];
 const BUDGETS: &[&str] = &["poddisruptionbudgets"];
-const ACCESS: &[&str] = &["roles", "rolebindings", "clusterroles", "clusterrolebindings"];
-const BUDGETS_PARTS: &[&str] = &["poddisruptionbudgets/status"];
+const RBAC_RESOURCES: &[&str] = &["roles", "rolebindings", "clusterroles", "clusterrolebindings"];
+const BUDGET_SUBRESOURCES: &[&str] = &["poddisruptionbudgets/status"];
 
 const ADMISSION: &str = "admissionregistration.k8s.io";
 const ADMISSION_RULES: &[&str] = &[
@@ -108,11 +109,11 @@ const ADMISSION_RULES: &[&str] = &[
     "validatingwebhookconfigurations",
 ];
 const AUTOSCALERS: &[&str] = &["horizontalpodautoscalers"];
-const AUTOSCALERS_PARTS: &[&str] = &["horizontalpodautoscalers/status"];
+const AUTOSCALER_SUBRESOURCES: &[&str] = &["horizontalpodautoscalers/status"];
 const JOBS: &[&str] = &["cronjobs", "jobs"];
-const JOBS_PARTS: &[&str] = &["cronjobs/status", "jobs/status"];
+const JOB_SUBRESOURCES: &[&str] = &["cronjobs/status", "jobs/status"];
 const CLAIMS: &[&str] = &["persistentvolumeclaims", "persistentvolumes"];
-const CLAIMS_PARTS: &[&str] = &["persistentvolumeclaims/status", "persistentvolumes/status"];
+const CLAIM_SUBRESOURCES: &[&str] = &["persistentvolumeclaims/status", "persistentvolumes/status"];
 const CERTIFICATES: &str = "certificates.k8s.io";
 const SIGNING_REQUESTS: &[&str] = &["certificatesigningrequests"];
 const FLOW_CONTROL: &str = "flowcontrol.apiserver.k8s.io";
@@ -122,7 +123,7 @@ const NETWORKS: &[&str] = &["ingressclasses", "ingresses", "ipaddresses", "netwo
 const RUNTIMES: &[&str] = &["runtimeclasses"];
 const DEVICES: &[&str] = &["deviceclasses", "resourceclaims", "resourceclaimtemplates", "resourceslices"];
 const PRIORITIES: &[&str] = &["priorityclasses"];
-const MEASURED: &[&str] = &["nodes", "pods"];
+const METRICS_RESOURCES: &[&str] = &["nodes", "pods"];
 const STORAGE: &str = "storage.k8s.io";
 const VOLUMES: &[&str] = &[
     "csidrivers",
@@ -134,8 +135,8 @@ const VOLUMES: &[&str] = &[
 ];
 
 const EXTENSIONS: &str = "apiextensions.k8s.io";
-const DEFINITIONS: &[&str] = &["customresourcedefinitions"];
-const DEFINITIONS_PARTS: &[&str] = &["customresourcedefinitions/status"];
+const CRDS: &[&str] = &["customresourcedefinitions"];
+const CRD_SUBRESOURCES: &[&str] = &["customresourcedefinitions/status"];
 const COORDINATION: &str = "coordination.k8s.io";
 const DISCOVERY: &str = "discovery.k8s.io";
 
@@ -152,39 +153,39 @@ pub const ROLES: [Role; 7] = [
         members: Members::User("system:kube-controller-manager"),
         rules: &[
             // The garbage collector and the namespace controller manage every kind.
-            rule(KEEP, "", CORE),
-            rule(KEEP, "apps", APPS),
-            rule(KEEP, COORDINATION, LEASES),
-            rule(KEEP, DISCOVERY, SLICES),
-            rule(KEEP, "policy", BUDGETS),
-            rule(KEEP, "rbac.authorization.k8s.io", ACCESS),
-            rule(KEEP, EXTENSIONS, DEFINITIONS),
-            rule(KEEP, ADMISSION, ADMISSION_RULES),
-            rule(KEEP, "autoscaling", AUTOSCALERS),
-            rule(KEEP, "batch", JOBS),
-            rule(KEEP, CERTIFICATES, SIGNING_REQUESTS),
-            rule(KEEP, FLOW_CONTROL, FLOWS),
-            rule(KEEP, NETWORKING, NETWORKS),
-            rule(KEEP, "node.k8s.io", RUNTIMES),
-            rule(KEEP, "resource.k8s.io", DEVICES),
-            rule(KEEP, "scheduling.k8s.io", PRIORITIES),
-            rule(KEEP, STORAGE, VOLUMES),
-            rule(CHANGE, EXTENSIONS, DEFINITIONS_PARTS),
+            rule(MANAGE, "", CORE),
+            rule(MANAGE, "apps", APPS),
+            rule(MANAGE, COORDINATION, LEASES),
+            rule(MANAGE, DISCOVERY, SLICES),
+            rule(MANAGE, "policy", BUDGETS),
+            rule(MANAGE, "rbac.authorization.k8s.io", RBAC_RESOURCES),
+            rule(MANAGE, EXTENSIONS, CRDS),
+            rule(MANAGE, ADMISSION, ADMISSION_RULES),
+            rule(MANAGE, "autoscaling", AUTOSCALERS),
+            rule(MANAGE, "batch", JOBS),
+            rule(MANAGE, CERTIFICATES, SIGNING_REQUESTS),
+            rule(MANAGE, FLOW_CONTROL, FLOWS),
+            rule(MANAGE, NETWORKING, NETWORKS),
+            rule(MANAGE, "node.k8s.io", RUNTIMES),
+            rule(MANAGE, "resource.k8s.io", DEVICES),
+            rule(MANAGE, "scheduling.k8s.io", PRIORITIES),
+            rule(MANAGE, STORAGE, VOLUMES),
+            rule(MODIFY, EXTENSIONS, CRD_SUBRESOURCES),
             // They also manage custom resources.
-            rule(KEEP, CUSTOM, &[ANY]),
+            rule(MANAGE, CUSTOM, &[ANY]),
             // The HorizontalPodAutoscaler scales any resource with a scale subresource, based on pod metrics.
-            rule(CHANGE, CUSTOM, &["*/scale"]),
+            rule(MODIFY, CUSTOM, &["*/scale"]),
             rule(&[Verb::List], METRICS, &["pods"]),
             // Secrets also have owners and are deleted with their namespace.
-            rule(KEEP, "", &["secrets"]),
-            rule(CHANGE, "", CORE_PARTS),
-            rule(CHANGE, "", CLAIMS_PARTS),
-            rule(CHANGE, "apps", APPS_PARTS),
-            rule(CHANGE, "apps", OTHER_APPS_PARTS),
-            rule(CHANGE, "autoscaling", AUTOSCALERS_PARTS),
-            rule(CHANGE, "batch", JOBS_PARTS),
-            rule(CHANGE, "policy", BUDGETS_PARTS),
-            rule(CHANGE, STORAGE, &["volumeattachments/status"]),
+            rule(MANAGE, "", &["secrets"]),
+            rule(MODIFY, "", CORE_SUBRESOURCES),
+            rule(MODIFY, "", CLAIM_SUBRESOURCES),
+            rule(MODIFY, "apps", APPS_SUBRESOURCES),
+            rule(MODIFY, "apps", OTHER_APPS_SUBRESOURCES),
+            rule(MODIFY, "autoscaling", AUTOSCALER_SUBRESOURCES),
+            rule(MODIFY, "batch", JOB_SUBRESOURCES),
+            rule(MODIFY, "policy", BUDGET_SUBRESOURCES),
+            rule(MODIFY, STORAGE, &["volumeattachments/status"]),
             rule(&[Verb::Update], "", &["namespaces/finalize"]),
             rule(CREATE, "", &["pods", "pods/binding", "pods/eviction", "endpoints", "events"]),
             rule(CREATE, "", &["serviceaccounts", "configmaps"]),
@@ -209,7 +210,7 @@ pub const ROLES: [Role; 7] = [
             rule(CREATE, "", &["serviceaccounts/token"]),
             // `admission::node` restricts these to the node itself, the pods bound to it and its Lease.
             rule(&[Verb::Create, Verb::Update, Verb::Patch], "", &["nodes"]),
-            rule(CHANGE, "", &["nodes/status", "pods/status"]),
+            rule(MODIFY, "", &["nodes/status", "pods/status"]),
             rule(&[Verb::Delete], "", &["pods"]),
             rule(&[Verb::Create, Verb::Patch, Verb::Update], "", &["events"]),
             rule(&[Verb::Get, Verb::Create, Verb::Update, Verb::Patch], COORDINATION, LEASES),
@@ -236,28 +237,28 @@ pub const ROLES: [Role; 7] = [
             rule(READ, COORDINATION, LEASES),
             rule(READ, DISCOVERY, SLICES),
             rule(READ, "policy", BUDGETS),
-            rule(READ, EXTENSIONS, DEFINITIONS),
+            rule(READ, EXTENSIONS, CRDS),
             rule(READ, ADMISSION, ADMISSION_RULES),
             rule(READ, "autoscaling", AUTOSCALERS),
             rule(READ, "batch", JOBS),
             rule(READ, CERTIFICATES, SIGNING_REQUESTS),
             rule(READ, FLOW_CONTROL, FLOWS),
-            rule(READ, METRICS, MEASURED),
+            rule(READ, METRICS, METRICS_RESOURCES),
             rule(READ, NETWORKING, NETWORKS),
             rule(READ, "node.k8s.io", RUNTIMES),
             rule(READ, "resource.k8s.io", DEVICES),
             rule(READ, "scheduling.k8s.io", PRIORITIES),
             rule(READ, STORAGE, VOLUMES),
-            rule(&[Verb::Get], EXTENSIONS, DEFINITIONS_PARTS),
-            rule(&[Verb::Get], "", CORE_PARTS),
-            rule(&[Verb::Get], "", CLAIMS_PARTS),
-            rule(&[Verb::Get], "apps", APPS_PARTS),
-            rule(&[Verb::Get], "apps", OTHER_APPS_PARTS),
-            rule(&[Verb::Get], "autoscaling", AUTOSCALERS_PARTS),
-            rule(&[Verb::Get], "batch", JOBS_PARTS),
+            rule(&[Verb::Get], EXTENSIONS, CRD_SUBRESOURCES),
+            rule(&[Verb::Get], "", CORE_SUBRESOURCES),
+            rule(&[Verb::Get], "", CLAIM_SUBRESOURCES),
+            rule(&[Verb::Get], "apps", APPS_SUBRESOURCES),
+            rule(&[Verb::Get], "apps", OTHER_APPS_SUBRESOURCES),
+            rule(&[Verb::Get], "autoscaling", AUTOSCALER_SUBRESOURCES),
+            rule(&[Verb::Get], "batch", JOB_SUBRESOURCES),
             rule(&[Verb::Get], NETWORKING, &["ingresses/status"]),
             rule(&[Verb::Get], "resource.k8s.io", &["resourceclaims/status"]),
-            rule(&[Verb::Get], "policy", BUDGETS_PARTS),
+            rule(&[Verb::Get], "policy", BUDGET_SUBRESOURCES),
             rule(&[Verb::Get], "", &["pods/log"]),
         ],
         paths: &["/metrics"],
@@ -291,30 +292,30 @@ pub const ROLES: [Role; 7] = [
 ];
 
 /// Returns the caller's built-in rules, converted to RBAC `PolicyRule`s.
-pub fn own_rules(caller: &Caller) -> Vec<PolicyRule> {
-    rules_of(ROLES.iter().filter(|role| role.has(caller)))
+pub fn builtin_rules(caller: &Caller) -> Vec<PolicyRule> {
+    rules_of(ROLES.iter().filter(|role| role.has_member(caller)))
 }
 
 /// Returns the built-in rules that the caller may grant to others. Node rules are excluded, because they only apply to
 /// the node's own objects.
-pub fn lendable_rules(caller: &Caller) -> Vec<PolicyRule> {
-    rules_of(ROLES.iter().filter(|role| role.has(caller) && role.members != Members::Nodes))
+pub fn grantable_rules(caller: &Caller) -> Vec<PolicyRule> {
+    rules_of(ROLES.iter().filter(|role| role.has_member(caller) && role.members != Members::Nodes))
 }
 
 fn rules_of<'a>(roles: impl Iterator<Item = &'a Role>) -> Vec<PolicyRule> {
-    let texts = |words: &[&str]| words.iter().map(|word| (*word).to_owned()).collect::<Vec<String>>();
+    let to_strings = |names: &[&str]| names.iter().map(|name| (*name).to_owned()).collect::<Vec<String>>();
     let mut rules = Vec::new();
     for role in roles {
         // A `PolicyRule` cannot express "all custom groups".
         rules.extend(role.rules.iter().filter(|rule| rule.group != CUSTOM).map(|rule| PolicyRule {
-            verbs: rule.words(),
-            api_groups: texts(&[rule.group]),
-            resources: texts(rule.resources),
+            verbs: rule.verb_names(),
+            api_groups: to_strings(&[rule.group]),
+            resources: to_strings(rule.resources),
             ..PolicyRule::default()
         }));
         if !role.paths.is_empty() {
-            let non_resource_urls = texts(role.paths);
-            rules.push(PolicyRule { verbs: texts(&["get"]), non_resource_urls, ..PolicyRule::default() });
+            let non_resource_urls = to_strings(role.paths);
+            rules.push(PolicyRule { verbs: to_strings(&["get"]), non_resource_urls, ..PolicyRule::default() });
         }
     }
     rules
@@ -323,7 +324,7 @@ fn rules_of<'a>(roles: impl Iterator<Item = &'a Role>) -> Vec<PolicyRule> {
 impl Role {
     /// Whether the caller is a member.
     #[must_use]
-    pub fn has(&self, caller: &Caller) -> bool {
+    pub fn has_member(&self, caller: &Caller) -> bool {
         match self.members {
             Members::Group(group) => caller.is_in(group),
             Members::User(user) => caller.user() == user,
@@ -347,7 +348,7 @@ impl Role {
 
 impl Rule {
     /// Returns the names of the verbs.
-    fn words(&self) -> Vec<String> {
+    fn verb_names(&self) -> Vec<String> {
         if self.verbs.len() == Verb::ALL.len() {
             return vec![ANY.to_owned()];
         }
@@ -383,12 +384,12 @@ mod tests {
     fn resources() -> Vec<(&'static str, String)> {
         let of = |kind: &Kind| {
             let info = kind.info();
-            let parts = kind.parts().into_iter().map(|part| format!("{}/{}", info.plural, part.name));
+            let parts = kind.subresources().into_iter().map(|part| format!("{}/{}", info.plural, part.name));
             let all: Vec<String> = std::iter::once(info.plural.to_owned()).chain(parts).collect();
             all.into_iter().map(move |resource| (info.group, resource))
         };
         let mut all: Vec<_> = Kind::ALL.iter().flat_map(of).collect();
-        all.extend(MEASURED.iter().map(|name| (METRICS, (*name).to_owned())));
+        all.extend(METRICS_RESOURCES.iter().map(|name| (METRICS, (*name).to_owned())));
         // One example stands for all custom kinds.
         all.extend(["widgets", "widgets/scale", "widgets/status"].map(|name| ("example.com", name.to_owned())));
         all.sort();
@@ -397,7 +398,7 @@ mod tests {
     }
 
     #[test]
-    fn a_rule_names_resources_and_parts_that_there_are() {
+    fn rules_name_only_existing_resources() {
         let known = resources();
         let reviews = ["authorization.k8s.io", "authentication.k8s.io"];
         for role in ROLES.iter().filter(|role| role.name != "admin") {
@@ -412,7 +413,7 @@ mod tests {
     /// Checks the table of what each role may do with each resource and subresource. `UPDATE_EXPECT=1` regenerates the
     /// table.
     #[test]
-    fn every_permission_is_in_the_table() {
+    fn permissions_match_snapshot() {
         let mut table = String::new();
         for role in &ROLES {
             table.push_str(&format!("{}\n", role.name));
@@ -433,14 +434,14 @@ mod tests {
     }
 
     #[test]
-    fn nobody_sees_secrets_by_accident() {
+    fn secrets_are_accessible_only_to_expected_roles() {
         for role in &ROLES {
             for part in ["", "status", "scale", "log", "proxy", "finalize", "x"] {
                 for verb in Verb::ALL {
                     let permitted = role.rules.iter().any(|rule| rule.permits(verb.as_str(), "", "secrets", part));
                     let expected = match role.name {
                         "admin" => true,
-                        "controller-manager" => part.is_empty() && KEEP.contains(&verb),
+                        "controller-manager" => part.is_empty() && MANAGE.contains(&verb),
                         "node" => part.is_empty() && verb == Verb::Get,
                         _ => false,
                     };

@@ -10,14 +10,14 @@ use uuid::Uuid;
 use super::review::Review;
 
 /// Decodes the response to a review with a nil `uid` that converts the widgets `a` and `b` to `example.com/v2`.
-pub fn answer(bytes: &[u8]) -> Result<Vec<Object>, Error> {
+pub fn response(bytes: &[u8]) -> Result<Vec<Object>, Error> {
     let (v1, v2) = (version("v1")?, version("v2")?);
     let named = |name: &str| {
         let json = json!({"metadata": {"name": name, "uid": name}, "spec": {"size": 1}});
         Object::from_json(Kind::Custom(v1.kind()), json).map_err(Error::internal)
     };
     let objects = [named("a")?, named("b")?];
-    let converted = Review::of(&objects, &v2, Uuid::nil()).results(bytes)?;
+    let converted = Review::new(&objects, &v2, Uuid::nil()).results(bytes)?;
     for (old, new) in objects.iter().zip(&converted) {
         assert_eq!((&old.meta().name, &old.meta().uid), (&new.meta().name, &new.meta().uid));
         assert_eq!(new.kind(), Kind::Custom(v2.kind()));

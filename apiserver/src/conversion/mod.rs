@@ -15,17 +15,17 @@ use squall_api::{Error, Kind, Object};
 use uuid::Uuid;
 
 use crate::registry::{Registry, decode_stored};
-use crate::request::{ResourceRef, Served};
+use crate::request::{ResourceRef, ServedKind};
 use crate::store::Entry;
 use crate::{scan, webhook};
 
 /// The maximum number of objects in one webhook request.
-const BATCH: usize = 500;
+const MAX_BATCH_SIZE: usize = 500;
 /// The timeout of a webhook call (Kubernetes: 30 s).
-const PATIENCE: Duration = Duration::from_secs(30);
+const TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Returns the same resource in its storage version, or `None` if the request needs no conversion.
-pub fn stored(registry: &Registry, resource: &ResourceRef) -> Result<Option<ResourceRef>, Error> {
+pub fn storage_resource(registry: &Registry, resource: &ResourceRef) -> Result<Option<ResourceRef>, Error> {
     let kind = resource.kind.stored();
     if kind != resource.kind {
         return Ok(Some(ResourceRef { kind, ..resource.clone() }));
@@ -39,41 +39,44 @@ pub fn stored(registry: &Registry, resource: &ResourceRef) -> Result<Option<Reso
 }
 
 /// Converts objects to a version. Objects that already have that version are not sent to the webhook.
-pub async fn convert(registry: &Registry, objects: Vec<Object>, to: &Served) -> Result<Vec<Object>, Error> {
-    let Some(to) = &to.version else { return objects.into_iter().map(|object| object.shown_as(to.kind)).collect() };
-    let by_rules = |mut object: Object| {
-        object.follow(Some(to));
+pub async fn convert(registry: &Registry, objects: Vec<Object>, to: &ServedKind) -> Result<Vec<Object>, Error> {
+    let Some(to) = &to.version else { return objects.into_iter().map(|object| object.convert_to(to.kind)).collect() };
+    let apply_schema = |mut object: Object| {
+        object.attach_version(Some(to));
         object
     };
-    let Some(service) = to.webhook() else { return Ok(objects.into_iter().map(by_rules).collect()) };
-    let is_there = |object: &Object| object.kind() == Kind::Custom(to.kind());
-    let places: Vec<bool> = objects.iter().map(is_there).collect();
-    let (there, mut others): (Vec<_>, Vec<_>) = objects.into_iter().partition(is_there);
+    let Some(service) = to.webhook() else { return Ok(objects.into_iter().map(apply_schema).collect()) };
+    let has_target_version = |object: &Object| object.kind() == Kind::Custom(to.kind());
+    let is_unchanged: Vec<bool> = objects.iter().map(has_target_version).collect();
+    let (unchanged, mut others): (Vec<_>, Vec<_>) = objects.into_iter().partition(has_target_version);
     for object in others.iter_mut().filter(|object| object.version().is_none()) {
-        object.follow(Some(&registry.rules_of(object.kind())?));
+        object.attach_version(Some(&registry.schema_of(object.kind())?));
     }
     let mut converted = Vec::with_capacity(others.len());
-    for batch in others.chunks(BATCH) {
-        let review = review::Review::of(batch, to, Uuid::new_v4());
-        let answer = match &service.client_config {
-            Some(client) => webhook::call(registry, client, PATIENCE, &review.request()).await,
+    for batch in others.chunks(MAX_BATCH_SIZE) {
+        let review = review::Review::new(batch, to, Uuid::new_v4());
+        let response = match &service.client_config {
+            Some(client) => webhook::call(registry, client, TIMEOUT, &review.request()).await,
             None => Err("the webhook has no client configuration".to_owned()),
         };
-        let answer = answer.map_err(|problem| review.failed(&problem))?;
-        converted.extend(review.results(&answer)?);
+        let response = response.map_err(|problem| review.error(&problem))?;
+        converted.extend(review.results(&response)?);
     }
-    let (mut there, mut converted) = (there.into_iter().map(by_rules), converted.into_iter());
-    Ok(places.into_iter().filter_map(|was_there| if was_there { there.next() } else { converted.next() }).collect())
+    let (mut unchanged, mut converted) = (unchanged.into_iter().map(apply_schema), converted.into_iter());
+    Ok(is_unchanged
+        .into_iter()
+        .filter_map(|was_unchanged| if was_unchanged { unchanged.next() } else { converted.next() })
+        .collect())
 }
 
 /// Converts one object.
-pub async fn convert_one(registry: &Registry, object: Object, to: &Served) -> Result<Object, Error> {
+pub async fn convert_one(registry: &Registry, object: Object, to: &ServedKind) -> Result<Object, Error> {
     let converted = convert(registry, vec![object], to).await?.pop();
     converted.ok_or_else(|| Error::internal("the conversion webhook returned no object"))
 }
 
 /// The conversion callback that the registry uses.
-pub fn converter(registry: Registry, object: Object, to: Served) -> BoxFuture<'static, Result<Object, Error>> {
+pub fn converter(registry: Registry, object: Object, to: ServedKind) -> BoxFuture<'static, Result<Object, Error>> {
     Box::pin(async move { convert_one(&registry, object, &to).await })
 }
 
@@ -81,11 +84,12 @@ pub fn converter(registry: Registry, object: Object, to: Served) -> BoxFuture<'s
 pub async fn convert_entries(
     registry: &Registry,
     entries: Vec<Entry>,
-    from: &Served,
-    to: &Served,
+    from: &ServedKind,
+    to: &ServedKind,
 ) -> Result<Vec<Entry>, Error> {
-    let is_there = |entry: &Entry| scan::version(&entry.value).is_ok_and(|version| version == to.kind.info().version);
-    if to.kind.is_custom() && entries.iter().all(is_there) {
+    let has_target_version =
+        |entry: &Entry| scan::version(&entry.value).is_ok_and(|version| version == to.kind.info().version);
+    if to.kind.is_custom() && entries.iter().all(has_target_version) {
         return Ok(entries);
     }
     let objects = entries.iter().map(|entry| decode_stored(from, entry)).collect::<Result<Vec<_>, _>>()?;

@@ -16,7 +16,7 @@ pub struct Review<'a> {
 
 impl<'a> Review<'a> {
     /// Prepares the conversion of objects to a version.
-    pub fn of(objects: &'a [Object], to: &'a Arc<Version>, uid: Uuid) -> Self {
+    pub fn new(objects: &'a [Object], to: &'a Arc<Version>, uid: Uuid) -> Self {
         Self { uid: uid.to_string(), objects, to }
     }
 
@@ -28,7 +28,7 @@ impl<'a> Review<'a> {
     }
 
     /// Returns the error for a failed conversion, worded as in Kubernetes.
-    pub fn failed(&self, problem: &str) -> Error {
+    pub fn error(&self, problem: &str) -> Error {
         let from = self.objects.first().map(|object| object.kind().info());
         let from = from.map(|info| format!("{}, Kind={}", info.api_version(), info.kind)).unwrap_or_default();
         Error::internal(format!("conversion webhook for {from} failed: {problem}"))
@@ -36,42 +36,42 @@ impl<'a> Review<'a> {
 
     /// Returns the converted objects. As in Kubernetes, the webhook may not change an object's identity, and labels and
     /// annotations are the only metadata that it can change.
-    pub fn results(&self, answer: &[u8]) -> Result<Vec<Object>, Error> {
-        let answer: Value = serde_json::from_slice(answer).map_err(|error| self.failed(&error.to_string()))?;
-        let response = &answer["response"];
+    pub fn results(&self, body: &[u8]) -> Result<Vec<Object>, Error> {
+        let body: Value = serde_json::from_slice(body).map_err(|error| self.error(&error.to_string()))?;
+        let response = &body["response"];
         if response["uid"] != self.uid.as_str() {
-            return Err(self.failed(&format!("expected response.uid={:?}, got {}", self.uid, response["uid"])));
+            return Err(self.error(&format!("expected response.uid={:?}, got {}", self.uid, response["uid"])));
         }
         if response["result"]["status"] != "Success" {
             let message = response["result"]["message"].as_str().unwrap_or("response.result.status was not Success");
-            return Err(self.failed(message));
+            return Err(self.error(message));
         }
         let converted = response["convertedObjects"].as_array().map(Vec::as_slice).unwrap_or_default();
         if converted.len() != self.objects.len() {
-            let (wanted, found) = (self.objects.len(), converted.len());
-            return Err(self.failed(&format!("webhook returned {found} objects, expected {wanted}")));
+            let (expected, found) = (self.objects.len(), converted.len());
+            return Err(self.error(&format!("webhook returned {found} objects, expected {expected}")));
         }
         self.objects.iter().zip(converted).map(|(old, new)| self.result(old, new)).collect()
     }
 
     fn result(&self, old: &Object, new: &Value) -> Result<Object, Error> {
         let info = self.to.kind().info();
-        for (field, wanted) in [("apiVersion", info.api_version()), ("kind", info.kind.to_owned())] {
-            if new[field] != wanted.as_str() {
-                return Err(self.failed(&format!("returned {field} {} instead of {wanted}", new[field])));
+        for (field, expected) in [("apiVersion", info.api_version()), ("kind", info.kind.to_owned())] {
+            if new[field] != expected.as_str() {
+                return Err(self.error(&format!("returned {field} {} instead of {expected}", new[field])));
             }
         }
         let object = Object::from_json(Kind::Custom(self.to.kind()), new.clone());
-        let mut object = object.map_err(|error| self.failed(&error.to_string()))?;
+        let mut object = object.map_err(|error| self.error(&error.to_string()))?;
         let (before, after) = (old.meta(), object.meta());
         if (&after.name, &after.namespace, &after.uid) != (&before.name, &before.namespace, &before.uid) {
-            return Err(self.failed("invalid metadata: name, namespace and uid must not change"));
+            return Err(self.error("invalid metadata: name, namespace and uid must not change"));
         }
         let (labels, annotations) = (after.labels.clone(), after.annotations.clone());
         *object.meta_mut() = before.clone();
         object.meta_mut().labels = labels;
         object.meta_mut().annotations = annotations;
-        object.follow(Some(self.to));
+        object.attach_version(Some(self.to));
         Ok(object)
     }
 }
@@ -97,24 +97,24 @@ mod tests {
     }
 
     #[test]
-    fn an_answer_is_used_if_it_is_one() {
+    fn invalid_conversion_responses_are_rejected() {
         let (v1, v2) = (version("v1"), version("v2"));
         let json = json!({"metadata": {"name": "a", "uid": "1", "resourceVersion": "7"}, "spec": {"size": 1}});
         let objects = [Object::from_json(Kind::Custom(v1.kind()), json).unwrap()];
-        let review = Review::of(&objects, &v2, Uuid::nil());
+        let review = Review::new(&objects, &v2, Uuid::nil());
         assert_eq!(review.request()["request"]["desiredAPIVersion"], "example.com/v2");
         let good = json!({"apiVersion": "example.com/v2", "kind": "Widget", "spec": {"length": 1},
             "metadata": {"name": "a", "uid": "1", "resourceVersion": "9", "labels": {"x": "y"}}});
-        let ask = |change: Change<'_>| {
-            let mut answer =
+        let convert_with = |change: Change<'_>| {
+            let mut body =
                 json!({"response": {"uid": review.uid, "result": {"status": "Success"}, "convertedObjects": [good]}});
-            change(&mut answer["response"]);
+            change(&mut body["response"]);
             review
-                .results(answer.to_string().as_bytes())
+                .results(body.to_string().as_bytes())
                 .map(|mut found| found.remove(0))
                 .map_err(|error| error.status.message)
         };
-        let converted = ask(&|_| ()).unwrap();
+        let converted = convert_with(&|_| ()).unwrap();
         assert_eq!((converted.meta().resource_version.as_str(), converted.meta().labels.len()), ("7", 1));
         assert_eq!(converted.to_json()["spec"], json!({"length": 1}));
         let changes: [(Change<'_>, &str); 6] = [
@@ -129,7 +129,7 @@ mod tests {
             (&|response| *response = json!(null), "expected response.uid"),
         ];
         for (change, expected) in changes {
-            let problem = ask(change).unwrap_err();
+            let problem = convert_with(change).unwrap_err();
             assert!(
                 problem.contains("conversion webhook for example.com/v1, Kind=Widget failed")
                     && problem.contains(expected),

@@ -8,11 +8,11 @@ use std::sync::{Arc, LazyLock};
 use parking_lot::Mutex;
 use serde::Deserialize;
 use serde_json::Value as Json;
-use squall_api::cel::{Failure, MOST_FOR_A_CALL, Program, Value};
-use squall_api::policy_expressions::{NAMESPACE, OBJECT, OLD_OBJECT, REQUEST, Scope, Wanted, compile};
+use squall_api::cel::{Failure, PER_CALL_COST_LIMIT, Program, Value};
+use squall_api::policy_expressions::{NAMESPACE, OBJECT, OLD_OBJECT, REQUEST, ResultType, Scope, compile};
 
 /// The maximum number of cached expressions.
-const REMEMBERED: usize = 4_096;
+const MAX_CACHED_EXPRESSIONS: usize = 4_096;
 
 /// A named CEL expression: a match condition or a policy variable.
 #[derive(Debug, Clone, Default, Deserialize)]
@@ -24,48 +24,48 @@ pub struct Condition {
 }
 
 type Compiled = Result<Arc<Program>, String>;
-type Known = HashMap<(String, Scope, Wanted), Compiled>;
+type ProgramCache = HashMap<(String, Scope, ResultType), Compiled>;
 
-static KNOWN: LazyLock<Mutex<Known>> = LazyLock::new(Mutex::default);
+static PROGRAM_CACHE: LazyLock<Mutex<ProgramCache>> = LazyLock::new(Mutex::default);
 
 /// Compiles an expression, or returns the cached result.
-fn compiled(expression: &str, scope: Scope, wanted: Wanted) -> Compiled {
-    let mut known = KNOWN.lock();
-    if known.len() >= REMEMBERED {
-        known.clear();
+fn compile_cached(expression: &str, scope: Scope, result_type: ResultType) -> Compiled {
+    let mut cache = PROGRAM_CACHE.lock();
+    if cache.len() >= MAX_CACHED_EXPRESSIONS {
+        cache.clear();
     }
-    let key = (expression.to_owned(), scope, wanted);
-    known.entry(key).or_insert_with(|| compile(expression, scope, wanted).map(Arc::new)).clone()
+    let key = (expression.to_owned(), scope, result_type);
+    cache.entry(key).or_insert_with(|| compile(expression, scope, result_type).map(Arc::new)).clone()
 }
 
 /// The CEL cost budget of a policy for one request and one parameter object. The match conditions of a policy or
 /// webhook have a separate budget (Kubernetes: `RuntimeCELCostBudget`, `RuntimeCELCostBudgetMatchConditions`).
-const BUDGET: u64 = 10_000_000;
-const BUDGET_OF_CONDITIONS: u64 = 2_500_000;
+const COST_BUDGET: u64 = 10_000_000;
+const MATCH_CONDITIONS_COST_BUDGET: u64 = 2_500_000;
 
 /// The variables available to expressions, and the remaining cost budget.
 #[derive(Debug, Clone)]
-pub struct Values {
+pub struct EvalContext {
     variables: Vec<(&'static str, Value)>,
-    left: Arc<AtomicU64>,
+    remaining_budget: Arc<AtomicU64>,
 }
 
-impl Values {
+impl EvalContext {
     /// Creates the variables that are available to every expression.
-    pub fn of(object: &Json, old: &Json, request: &Json, namespace: &Json) -> Self {
+    pub fn new(object: &Json, old: &Json, request: &Json, namespace: &Json) -> Self {
         let value = |(name, json): (&'static str, &Json)| (name, Value::from(json));
         let all = [(OBJECT, object), (OLD_OBJECT, old), (REQUEST, request), (NAMESPACE, namespace)];
-        Self { variables: all.map(value).to_vec(), left: Arc::new(AtomicU64::new(BUDGET)) }
+        Self { variables: all.map(value).to_vec(), remaining_budget: Arc::new(AtomicU64::new(COST_BUDGET)) }
     }
 
     /// Returns the same variables with a fresh cost budget.
     #[must_use]
-    pub fn renewed(&self) -> Self {
-        self.within(BUDGET)
+    pub fn with_fresh_budget(&self) -> Self {
+        self.with_budget(COST_BUDGET)
     }
 
-    fn within(&self, budget: u64) -> Self {
-        Self { variables: self.variables.clone(), left: Arc::new(AtomicU64::new(budget)) }
+    fn with_budget(&self, budget: u64) -> Self {
+        Self { variables: self.variables.clone(), remaining_budget: Arc::new(AtomicU64::new(budget)) }
     }
 
     /// Adds a variable.
@@ -76,12 +76,12 @@ impl Values {
     }
 
     /// Evaluates an expression. The error is a message for the client.
-    pub fn eval(&self, expression: &str, scope: Scope, wanted: Wanted) -> Result<Value, String> {
-        let program = compiled(expression, scope, wanted)?;
-        let left = self.left.load(Ordering::Relaxed);
-        let (value, cost) = program.eval(self.variables.clone(), MOST_FOR_A_CALL);
-        self.left.store(left.saturating_sub(cost), Ordering::Relaxed);
-        if cost > left {
+    pub fn eval(&self, expression: &str, scope: Scope, result_type: ResultType) -> Result<Value, String> {
+        let program = compile_cached(expression, scope, result_type)?;
+        let remaining_budget = self.remaining_budget.load(Ordering::Relaxed);
+        let (value, cost) = program.eval(self.variables.clone(), PER_CALL_COST_LIMIT);
+        self.remaining_budget.store(remaining_budget.saturating_sub(cost), Ordering::Relaxed);
+        if cost > remaining_budget {
             return Err("validation failed due to running out of cost budget, no further validation rules will be run"
                 .to_owned());
         }
@@ -93,11 +93,11 @@ impl Values {
 
     /// Returns whether all conditions are true. As in Kubernetes, a false condition takes precedence over errors in
     /// other conditions.
-    pub fn meet(&self, conditions: &[Condition], scope: Scope) -> Result<bool, String> {
+    pub fn matches(&self, conditions: &[Condition], scope: Scope) -> Result<bool, String> {
         let mut problems = Vec::new();
-        let values = self.within(BUDGET_OF_CONDITIONS);
+        let values = self.with_budget(MATCH_CONDITIONS_COST_BUDGET);
         for condition in conditions {
-            match values.eval(&condition.expression, scope, Wanted::Condition) {
+            match values.eval(&condition.expression, scope, ResultType::Condition) {
                 Ok(Value::Bool(true)) => {}
                 Ok(_) => return Ok(false),
                 Err(problem) => {
@@ -115,17 +115,18 @@ mod tests {
     use serde_json::json;
 
     #[test]
-    fn a_condition_that_does_not_hold_decides() {
-        let values = Values::of(&json!({"spec": {"a": 1}}), &Json::Null, &json!({"operation": "CREATE"}), &Json::Null);
-        let meet = |expressions: &[&str]| {
+    fn false_condition_takes_precedence_over_errors() {
+        let values =
+            EvalContext::new(&json!({"spec": {"a": 1}}), &Json::Null, &json!({"operation": "CREATE"}), &Json::Null);
+        let matches = |expressions: &[&str]| {
             let condition = |text: &&str| Condition { name: "c".to_owned(), expression: (*text).to_owned() };
-            values.meet(&expressions.iter().map(condition).collect::<Vec<_>>(), Scope::Webhook)
+            values.matches(&expressions.iter().map(condition).collect::<Vec<_>>(), Scope::Webhook)
         };
-        assert_eq!(meet(&[]), Ok(true));
-        assert_eq!(meet(&["object.spec.a == 1", "request.operation == 'CREATE'", "oldObject == null"]), Ok(true));
-        assert_eq!(meet(&["object.spec.b == 1", "object.spec.a == 2"]), Ok(false));
+        assert_eq!(matches(&[]), Ok(true));
+        assert_eq!(matches(&["object.spec.a == 1", "request.operation == 'CREATE'", "oldObject == null"]), Ok(true));
+        assert_eq!(matches(&["object.spec.b == 1", "object.spec.a == 2"]), Ok(false));
         assert_eq!(
-            meet(&["object.spec.b == 1"]),
+            matches(&["object.spec.b == 1"]),
             Err("expression 'object.spec.b == 1' resulted in error: no such key: b".to_owned())
         );
     }

@@ -8,19 +8,19 @@ use super::Admission;
 use super::policy::{Binding, ParamKind, ParamRef, Policy};
 use crate::keys;
 use crate::registry::decode_stored;
-use crate::request::Served;
+use crate::request::ServedKind;
 
 impl Admission<'_> {
     /// Returns the parameter objects of a binding, or a single null if there are no parameters. The error is a message
     /// for the client.
     pub(super) fn params(&self, policy: &Policy, binding: &Binding) -> Result<Vec<Value>, String> {
-        let (Some(kind), Some(of)) = (&policy.param_kind, &binding.params) else { return Ok(vec![Value::Null]) };
-        let Some(served) = self.kind_of(kind) else {
+        let (Some(kind), Some(param_ref)) = (&policy.param_kind, &binding.params) else { return Ok(vec![Value::Null]) };
+        let Some(served) = self.resolve_param_kind(kind) else {
             let ParamKind { api_version, kind } = kind;
             return Err(format!("failed to configure policy: unknown paramKind {api_version}, Kind={kind}"));
         };
-        let found = self.chosen_params(&served, of)?;
-        if found.is_empty() && of.parameter_not_found_action != "Allow" {
+        let found = self.select_params(&served, param_ref)?;
+        if found.is_empty() && param_ref.parameter_not_found_action != "Allow" {
             return Err("failed to configure binding: no params found for policy binding with `Deny` \
                         parameterNotFoundAction"
                 .to_owned());
@@ -28,25 +28,25 @@ impl Admission<'_> {
         Ok(found)
     }
 
-    fn kind_of(&self, wanted: &ParamKind) -> Option<Served> {
-        let built_in = Kind::of_manifest(&wanted.api_version, &wanted.kind).map(Served::from);
+    fn resolve_param_kind(&self, param_kind: &ParamKind) -> Option<ServedKind> {
+        let built_in = Kind::of_manifest(&param_kind.api_version, &param_kind.kind).map(ServedKind::from);
         built_in.or_else(|| {
             let definitions = self.registry.definitions();
             let mut versions = definitions.iter().flat_map(|definition| definition.served());
             let found = versions.find(|version| {
                 let info = version.kind().info();
-                info.kind == wanted.kind && info.api_version() == wanted.api_version
+                info.kind == param_kind.kind && info.api_version() == param_kind.api_version
             });
-            found.cloned().map(Served::from)
+            found.cloned().map(ServedKind::from)
         })
     }
 
-    fn chosen_params(&self, served: &Served, of: &ParamRef) -> Result<Vec<Value>, String> {
+    fn select_params(&self, served: &ServedKind, param_ref: &ParamRef) -> Result<Vec<Value>, String> {
         let is_namespaced = served.kind.info().is_namespaced();
-        let own = &self.request.resource.namespace;
-        let namespace = match of.namespace.as_str() {
+        let request_namespace = &self.request.resource.namespace;
+        let namespace = match param_ref.namespace.as_str() {
             _ if !is_namespaced => "",
-            "" => own,
+            "" => request_namespace,
             namespace => namespace,
         };
         if is_namespaced && namespace.is_empty() {
@@ -56,8 +56,8 @@ impl Admission<'_> {
         }
         let state = self.registry.member().view().state();
         let read = |entry| decode_stored(served, entry).map_err(|error| error.to_string());
-        let Some(selector) = Selector::from_label_selector(of.selector.as_ref()) else {
-            let named = state.get(&keys::object(served.kind, namespace, &of.name)).map(read).transpose()?;
+        let Some(selector) = Selector::from_label_selector(param_ref.selector.as_ref()) else {
+            let named = state.get(&keys::object(served.kind, namespace, &param_ref.name)).map(read).transpose()?;
             return Ok(named.iter().map(|object| Value::from(&object.to_json())).collect());
         };
         let mut found = Vec::new();

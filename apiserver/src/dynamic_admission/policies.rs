@@ -5,79 +5,86 @@ use std::collections::BTreeMap;
 use squall_api::cel::Value;
 use squall_api::{Error, Object};
 
-use super::conditions::Values;
+use super::conditions::EvalContext;
 use super::policy::{Binding, Policy};
 use super::webhook::Reinvocation;
-use super::{Admission, Pair};
-use crate::request::Served;
+use super::{Admission, ObjectPair};
+use crate::request::ServedKind;
 
 /// The plural resource names of one type of policy and of its bindings.
-pub(super) struct Sort {
+pub(super) struct PolicyResources {
     policies: &'static str,
     pub(super) bindings: &'static str,
 }
 
-pub(super) const MUTATING: Sort =
-    Sort { policies: "mutatingadmissionpolicies", bindings: "mutatingadmissionpolicybindings" };
-pub(super) const VALIDATING: Sort =
-    Sort { policies: "validatingadmissionpolicies", bindings: "validatingadmissionpolicybindings" };
+pub(super) const MUTATING: PolicyResources =
+    PolicyResources { policies: "mutatingadmissionpolicies", bindings: "mutatingadmissionpolicybindings" };
+pub(super) const VALIDATING: PolicyResources =
+    PolicyResources { policies: "validatingadmissionpolicies", bindings: "validatingadmissionpolicybindings" };
 
 /// The input for evaluating one policy binding.
-struct Case<'a> {
-    served: &'a Served,
+struct PolicyInput<'a> {
+    served: &'a ServedKind,
     object: serde_json::Value,
-    values: Values,
+    values: EvalContext,
     params: Result<Vec<Value>, String>,
 }
 
 impl Admission<'_> {
-    fn policies(&self, sort: &Sort) -> Result<BTreeMap<String, Policy>, Error> {
-        Ok(self.read(sort.policies, "spec")?.into_iter().collect())
+    fn policies(&self, resources: &PolicyResources) -> Result<BTreeMap<String, Policy>, Error> {
+        Ok(self.read_configs(resources.policies, "spec")?.into_iter().collect())
     }
 
     /// Returns the input for a policy binding, or `None` if the policy or binding does not match the request.
-    async fn case(&self, policy: &Policy, binding: &Binding, pair: Pair<'_>) -> Result<Option<Case<'_>>, Error> {
-        let Some(served) = self.chosen(&policy.choice, pair) else { return Ok(None) };
-        if binding.choice.as_ref().is_some_and(|choice| self.chosen(choice, pair).is_none()) {
+    async fn policy_input(
+        &self,
+        policy: &Policy,
+        binding: &Binding,
+        pair: ObjectPair<'_>,
+    ) -> Result<Option<PolicyInput<'_>>, Error> {
+        let Some(served) = self.matched_version(&policy.matcher, pair) else { return Ok(None) };
+        if binding.matcher.as_ref().is_some_and(|choice| self.matched_version(choice, pair).is_none()) {
             return Ok(None);
         }
-        let [object, old] = self.shown(pair, served).await?;
-        let shown = [object, old];
-        let values = self.values(&shown, &self.request.fields(served, pair.new.or(pair.old)));
-        let [object, _] = shown;
-        Ok(Some(Case { served, object, values, params: self.params(policy, binding) }))
+        let [object, old] = self.to_json(pair, served).await?;
+        let objects = [object, old];
+        let values = self.values(&objects, &self.request.fields(served, pair.new.or(pair.old)));
+        let [object, _] = objects;
+        Ok(Some(PolicyInput { served, object, values, params: self.params(policy, binding) }))
     }
 
     /// Runs the bound mutating policies. With [`Reinvocation::IfNeeded`], only runs policies that request reinvocation.
-    pub(super) async fn change(
+    pub(super) async fn run_mutating_policies(
         &self,
         mut new: Object,
         old: Option<&Object>,
-        turn: Reinvocation,
+        pass: Reinvocation,
     ) -> Result<Object, Error> {
         let policies = self.policies(&MUTATING)?;
-        let bindings: Vec<(String, Binding)> = self.read(MUTATING.bindings, "spec")?;
+        let bindings: Vec<(String, Binding)> = self.read_configs(MUTATING.bindings, "spec")?;
         for (name, binding) in &bindings {
             let policy = policies.get(&binding.policy_name);
-            let Some(policy) = policy.filter(|policy| turn == Reinvocation::Never || policy.reinvocation == turn)
+            let Some(policy) = policy.filter(|policy| pass == Reinvocation::Never || policy.reinvocation == pass)
             else {
                 continue;
             };
-            let Some(case) = self.case(policy, binding, Pair { new: Some(&new), old }).await? else { continue };
-            let changed = case.params.and_then(|params| {
-                params
-                    .into_iter()
-                    .try_fold(case.object, |json, params| policy.changed(json, &case.values, params, case.served.kind))
+            let Some(input) = self.policy_input(policy, binding, ObjectPair { new: Some(&new), old }).await? else {
+                continue;
+            };
+            let changed = input.params.and_then(|params| {
+                params.into_iter().try_fold(input.object, |json, params| {
+                    policy.mutate(json, &input.values, params, input.served.kind)
+                })
             });
             let changed = match changed {
-                Ok(json) => self.read_back(json, case.served).await.map_err(|error| error.to_string()),
+                Ok(json) => self.decode_mutated(json, input.served).await.map_err(|error| error.to_string()),
                 Err(problem) => Err(problem),
             };
             match changed {
                 Ok(changed) => new = changed,
                 Err(problem) => {
-                    if let Some(finding) = policy.failed(problem).first() {
-                        return Err(finding.failure(new.kind(), &new.meta().name, &binding.policy_name, name));
+                    if let Some(violation) = policy.handle_error(problem).first() {
+                        return Err(violation.mutation_error(new.kind(), &new.meta().name, &binding.policy_name, name));
                     }
                 }
             }
@@ -86,25 +93,25 @@ impl Admission<'_> {
     }
 
     /// Runs every bound validating policy.
-    pub(super) async fn judge(&mut self, pair: Pair<'_>) -> Result<(), Error> {
+    pub(super) async fn run_validating_policies(&mut self, pair: ObjectPair<'_>) -> Result<(), Error> {
         let policies = self.policies(&VALIDATING)?;
-        let bindings: Vec<(String, Binding)> = self.read(VALIDATING.bindings, "spec")?;
+        let bindings: Vec<(String, Binding)> = self.read_configs(VALIDATING.bindings, "spec")?;
         let mut warnings = Vec::new();
         for (name, binding) in &bindings {
             let Some(policy) = policies.get(&binding.policy_name) else { continue };
-            let Some(case) = self.case(policy, binding, pair).await? else { continue };
-            let findings = match case.params {
-                Ok(params) => params.into_iter().flat_map(|params| policy.judge(&case.values, params)).collect(),
-                Err(problem) => policy.failed(problem),
+            let Some(input) = self.policy_input(policy, binding, pair).await? else { continue };
+            let violations = match input.params {
+                Ok(params) => params.into_iter().flat_map(|params| policy.validate(&input.values, params)).collect(),
+                Err(problem) => policy.handle_error(problem),
             };
-            for finding in findings {
-                let acts = |action: &str| binding.actions.iter().any(|one| one == action);
-                if acts("Deny") {
+            for violation in violations {
+                let has_action = |action: &str| binding.actions.iter().any(|one| one == action);
+                if has_action("Deny") {
                     let object = pair.new.or(pair.old).map_or("", |object| &object.meta().name);
-                    return Err(finding.error(self.stored.kind, object, &binding.policy_name, name));
+                    return Err(violation.error(self.stored.kind, object, &binding.policy_name, name));
                 }
-                if acts("Warn") {
-                    warnings.push(finding.warning(&binding.policy_name, name));
+                if has_action("Warn") {
+                    warnings.push(violation.warning(&binding.policy_name, name));
                 }
             }
         }

@@ -8,13 +8,13 @@ use serde_json::Value as Json;
 use squall_api::cel::{Key, Value};
 use squall_api::metav1::v1::{LabelSelector, StatusCause};
 use squall_api::patch::{Patch, PatchType, Problem};
-use squall_api::policy_expressions::{OBJECT, PARAMS, Scope, VARIABLES, Wanted};
+use squall_api::policy_expressions::{OBJECT, PARAMS, ResultType, Scope, VARIABLES};
 use squall_api::schema::Message;
 use squall_api::{Error, Kind};
 
-use super::conditions::{Condition, Values};
-use super::rules::Choice;
-use super::webhook::{OnFailure, Reinvocation};
+use super::conditions::{Condition, EvalContext};
+use super::rules::Matcher;
+use super::webhook::{FailurePolicy, Reinvocation};
 
 /// The maximum length of the result of a `messageExpression`.
 const MAX_MESSAGE: usize = 5 * 1024;
@@ -26,11 +26,11 @@ pub struct Policy {
     /// The kind of the policy's parameter objects.
     pub param_kind: Option<ParamKind>,
     #[serde(rename = "matchConstraints")]
-    pub choice: Choice,
+    pub matcher: Matcher,
     #[serde(rename = "matchConditions")]
     conditions: Vec<Condition>,
     #[serde(rename = "failurePolicy")]
-    pub on_failure: OnFailure,
+    pub on_failure: FailurePolicy,
     variables: Vec<Condition>,
     validations: Vec<Validation>,
     mutations: Vec<Mutation>,
@@ -43,13 +43,13 @@ pub struct Policy {
 #[serde(rename_all = "camelCase", default)]
 struct Mutation {
     /// An expression that returns the fields to set.
-    apply_configuration: Option<Making>,
+    apply_configuration: Option<MutationExpression>,
     /// An expression that returns JSON patch operations.
-    json_patch: Option<Making>,
+    json_patch: Option<MutationExpression>,
 }
 
 #[derive(Debug, Clone, Default, Deserialize)]
-struct Making {
+struct MutationExpression {
     expression: String,
 }
 
@@ -78,7 +78,7 @@ pub struct Binding {
     #[serde(rename = "paramRef")]
     pub params: Option<ParamRef>,
     #[serde(rename = "matchResources")]
-    pub choice: Option<Choice>,
+    pub matcher: Option<Matcher>,
     #[serde(rename = "validationActions")]
     pub actions: Vec<String>,
 }
@@ -96,7 +96,7 @@ pub struct ParamRef {
 
 /// A failed validation.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Finding {
+pub struct Violation {
     pub message: String,
     /// The reason of the error; empty for `Invalid`.
     pub reason: String,
@@ -108,22 +108,22 @@ impl Policy {
     }
 
     /// Validates a request with one parameter object, which is null if the policy has no parameters.
-    pub fn judge(&self, values: &Values, params: Value) -> Vec<Finding> {
-        match self.known(values, params) {
+    pub fn validate(&self, values: &EvalContext, params: Value) -> Vec<Violation> {
+        match self.prepare(values, params) {
             Ok(Some(values)) => {
                 self.validations.iter().flat_map(|validation| self.check(validation, &values)).collect()
             }
             Ok(None) => Vec::new(),
-            Err(problem) => self.failed(problem),
+            Err(problem) => self.handle_error(problem),
         }
     }
 
     /// Mutates an object with one parameter object. Each mutation sees the result of the previous ones.
-    pub fn changed(&self, mut json: Json, values: &Values, params: Value, kind: Kind) -> Result<Json, String> {
-        let Some(values) = self.known(values, params)? else { return Ok(json) };
+    pub fn mutate(&self, mut json: Json, values: &EvalContext, params: Value, kind: Kind) -> Result<Json, String> {
+        let Some(values) = self.prepare(values, params)? else { return Ok(json) };
         let schema = Message::find(kind.info().message);
         for mutation in &self.mutations {
-            let patch = self.patch(mutation, &values.renewed().with(OBJECT, Value::from(&json)), kind)?;
+            let patch = self.patch(mutation, &values.with_fresh_budget().with(OBJECT, Value::from(&json)), kind)?;
             patch.apply(&mut json, schema).map_err(|problem| match problem {
                 Problem::Malformed(text) | Problem::Inapplicable(text) => text,
             })?;
@@ -131,29 +131,31 @@ impl Policy {
         Ok(json)
     }
 
-    fn patch(&self, mutation: &Mutation, values: &Values, kind: Kind) -> Result<Patch, String> {
-        let made = |making: &Making| {
-            let found = values.eval(&making.expression, self.scope(), Wanted::Any);
-            let found = found.and_then(|value| value.to_json().ok_or_else(|| "the result cannot be converted to JSON".to_owned()));
-            let expression = making.expression.trim();
+    fn patch(&self, mutation: &Mutation, values: &EvalContext, kind: Kind) -> Result<Patch, String> {
+        let evaluate = |source: &MutationExpression| {
+            let found = values.eval(&source.expression, self.scope(), ResultType::Any);
+            let found = found
+                .and_then(|value| value.to_json().ok_or_else(|| "the result cannot be converted to JSON".to_owned()));
+            let expression = source.expression.trim();
             found.map_err(|problem| format!("expression '{expression}' resulted in error: {problem}"))
         };
-        if let Some(making) = &mutation.json_patch {
-            let operations = made(making)?.to_string();
+        if let Some(source) = &mutation.json_patch {
+            let operations = evaluate(source)?.to_string();
             return Patch::parse(PatchType::Json, operations.as_bytes()).map_err(|problem| match problem {
                 Problem::Malformed(text) | Problem::Inapplicable(text) => text,
             });
         }
-        let fields = mutation.apply_configuration.as_ref().map(made).ok_or("a mutation without an expression")??;
+        let fields =
+            mutation.apply_configuration.as_ref().map(evaluate).ok_or("a mutation without an expression")??;
         // The lists of custom objects are replaced as a whole.
         Ok(if kind.is_custom() { Patch::Merge(fields) } else { Patch::Strategic(fields) })
     }
 
     /// Returns the evaluation context with the policy's variables added, or `None` if the match conditions are false.
-    fn known(&self, values: &Values, params: Value) -> Result<Option<Values>, String> {
+    fn prepare(&self, values: &EvalContext, params: Value) -> Result<Option<EvalContext>, String> {
         let scope = self.scope();
-        let values = values.renewed().with(PARAMS, params);
-        if !values.meet(&self.conditions, scope)? {
+        let values = values.with_fresh_budget().with(PARAMS, params);
+        if !values.matches(&self.conditions, scope)? {
             return Ok(None);
         }
         let mut variables = BTreeMap::new();
@@ -161,16 +163,16 @@ impl Policy {
             // A variable that fails to evaluate is left unset, so the error appears where it is used. Kubernetes
             // evaluates variables lazily.
             let context = values.clone().with(VARIABLES, Value::Map(Arc::new(variables.clone())));
-            if let Ok(value) = context.eval(&variable.expression, scope, Wanted::Any) {
+            if let Ok(value) = context.eval(&variable.expression, scope, ResultType::Any) {
                 variables.insert(Key::String(variable.name.as_str().into()), value);
             }
         }
         Ok(Some(values.with(VARIABLES, Value::Map(Arc::new(variables)))))
     }
 
-    fn check(&self, validation: &Validation, values: &Values) -> Vec<Finding> {
+    fn check(&self, validation: &Validation, values: &EvalContext) -> Vec<Violation> {
         let expression = validation.expression.trim();
-        match values.eval(&validation.expression, self.scope(), Wanted::Condition) {
+        match values.eval(&validation.expression, self.scope(), ResultType::Condition) {
             Ok(Value::Bool(true)) => Vec::new(),
             Ok(_) => {
                 let text = match validation.message.trim() {
@@ -178,33 +180,33 @@ impl Policy {
                     message => message.to_owned(),
                 };
                 let message = self.message(validation, values).unwrap_or(text);
-                vec![Finding { message, reason: validation.reason.clone() }]
+                vec![Violation { message, reason: validation.reason.clone() }]
             }
-            Err(problem) => self.failed(format!("expression '{expression}' resulted in error: {problem}")),
+            Err(problem) => self.handle_error(format!("expression '{expression}' resulted in error: {problem}")),
         }
     }
 
     /// Returns the result of the `messageExpression` if it is a non-empty single line within the length limit.
-    fn message(&self, validation: &Validation, values: &Values) -> Option<String> {
+    fn message(&self, validation: &Validation, values: &EvalContext) -> Option<String> {
         if validation.message_expression.is_empty() {
             return None;
         }
-        let found = values.eval(&validation.message_expression, self.scope(), Wanted::Text);
+        let found = values.eval(&validation.message_expression, self.scope(), ResultType::Text);
         let Ok(Value::String(text)) = found else { return None };
         let text = text.trim();
         (!text.is_empty() && text.len() <= MAX_MESSAGE && !text.contains('\n')).then(|| text.to_owned())
     }
 
     /// Applies the policy's `failurePolicy` to an evaluation error.
-    pub fn failed(&self, message: String) -> Vec<Finding> {
+    pub fn handle_error(&self, message: String) -> Vec<Violation> {
         match self.on_failure {
-            OnFailure::Fail => vec![Finding { message, reason: String::new() }],
-            OnFailure::Ignore => Vec::new(),
+            FailurePolicy::Fail => vec![Violation { message, reason: String::new() }],
+            FailurePolicy::Ignore => Vec::new(),
         }
     }
 }
 
-impl Finding {
+impl Violation {
     /// Returns the error for the client.
     pub fn error(&self, kind: Kind, name: &str, policy: &str, binding: &str) -> Error {
         let message =
@@ -225,7 +227,7 @@ impl Finding {
     }
 
     /// Returns the error for a mutating policy that failed.
-    pub fn failure(&self, kind: Kind, name: &str, policy: &str, binding: &str) -> Error {
+    pub fn mutation_error(&self, kind: Kind, name: &str, policy: &str, binding: &str) -> Error {
         let text =
             format!("MutatingAdmissionPolicy '{policy}' with binding '{binding}' denied request: {}", self.message);
         Error::forbidden(kind, name, &text)
@@ -243,14 +245,19 @@ mod tests {
     use serde_json::json;
 
     #[test]
-    fn a_policy_finds_what_is_against_it() {
+    fn policy_reports_violations_and_applies_mutations() {
         let object = json!({"spec": {"replicas": 7}});
         let nothing = json!(null);
-        let values = Values::of(&object, &nothing, &json!({"operation": "CREATE"}), &nothing);
-        let judge = |spec: serde_json::Value| {
+        let values = EvalContext::new(&object, &nothing, &json!({"operation": "CREATE"}), &nothing);
+        let validate = |spec: serde_json::Value| {
             let policy: Policy = serde_json::from_value(spec).unwrap();
             let params = Value::from(&json!({"most": 5}));
-            policy.judge(&values, params).into_iter().map(|finding| finding.message).collect::<Vec<_>>().join("; ")
+            policy
+                .validate(&values, params)
+                .into_iter()
+                .map(|violation| violation.message)
+                .collect::<Vec<_>>()
+                .join("; ")
         };
         let kind = json!({"apiVersion": "v1", "kind": "ConfigMap"});
         let variables = json!([{"name": "n", "expression": "object.spec.replicas"}, {"name": "m", "expression": "variables.n * 2"}]);
@@ -277,16 +284,16 @@ mod tests {
             ),
             (json!({"failurePolicy": "Ignore", "validations": [{"expression": "object.x == 1"}]}), ""),
         ] {
-            assert_eq!(judge(spec.clone()), expected, "{spec}");
+            assert_eq!(validate(spec.clone()), expected, "{spec}");
         }
         let add = |text: &str| json!({"applyConfiguration": {"expression": text}});
         let mutating = json!({"mutations": [add("Object{spec: Object.spec{replicas: object.spec.replicas + 1}}"),
             add("Object{spec: Object.spec{replicas: object.spec.replicas * 2}}")]});
         let policy: Policy = serde_json::from_value(mutating).unwrap();
-        let changed = policy.changed(object, &values, Value::Null, Kind::Deployment).unwrap();
-        assert_eq!(changed, json!({"spec": {"replicas": 16}}));
-        let finding = Finding { message: "no".to_owned(), reason: String::new() };
-        let error = finding.error(Kind::Deployment, "web", "p", "b");
+        let mutated = policy.mutate(object, &values, Value::Null, Kind::Deployment).unwrap();
+        assert_eq!(mutated, json!({"spec": {"replicas": 16}}));
+        let violation = Violation { message: "no".to_owned(), reason: String::new() };
+        let error = violation.error(Kind::Deployment, "web", "p", "b");
         let text =
             "deployments.apps \"web\" is forbidden: ValidatingAdmissionPolicy 'p' with binding 'b' denied request: no";
         assert_eq!((error.to_string().as_str(), error.status.code), (text, 422));

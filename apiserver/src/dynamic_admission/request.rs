@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 use squall_api::{KindInfo, Object};
 
-use crate::request::{ResourceRef, Served, WriteOptions};
+use crate::request::{ResourceRef, ServedKind, WriteOptions};
 
 /// The type of a write.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -46,7 +46,7 @@ pub struct Request<'a> {
 
 impl Request<'_> {
     /// Returns the subresource, or an empty string for the whole object.
-    pub fn part(&self) -> &str {
+    pub fn subresource(&self) -> &str {
         self.resource.subresource.as_str()
     }
 
@@ -56,7 +56,7 @@ impl Request<'_> {
     }
 
     /// Returns the `AdmissionRequest` fields for an object in the `served` version.
-    pub fn fields(&self, served: &Served, object: Option<&Object>) -> Value {
+    pub fn fields(&self, served: &ServedKind, object: Option<&Object>) -> Value {
         let (info, requested) = (served.kind.info(), self.resource.kind.info());
         let caller = &self.options.caller;
         let name = object.map_or("", |object| &object.meta().name);
@@ -67,7 +67,7 @@ impl Request<'_> {
             "userInfo": {"username": caller.user(), "groups": caller.groups()},
             "dryRun": self.options.dry_run, "options": self.options(),
         });
-        for (field, value) in [("subResource", self.part()), ("requestSubResource", self.part())] {
+        for (field, value) in [("subResource", self.subresource()), ("requestSubResource", self.subresource())] {
             if !value.is_empty() {
                 fields[field] = value.into();
             }

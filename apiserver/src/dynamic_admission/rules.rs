@@ -7,7 +7,7 @@ use squall_api::labels::Selector;
 use squall_api::metav1::v1::{LabelSelector, ObjectMeta};
 
 use super::request::Request;
-use crate::request::Served;
+use crate::request::ServedKind;
 
 /// Operations on resources. Each list may contain `*`.
 #[derive(Debug, Clone, Default, Deserialize)]
@@ -24,7 +24,7 @@ struct Rule {
 
 /// Whether rules match only the requested version of a kind, or any equivalent version.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Deserialize)]
-enum Versions {
+enum MatchPolicy {
     #[default]
     Equivalent,
     Exact,
@@ -33,16 +33,16 @@ enum Versions {
 /// The rules and selectors that decide which requests match.
 #[derive(Debug, Clone, Default, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
-pub struct Choice {
+pub struct Matcher {
     #[serde(alias = "rules")]
     resource_rules: Vec<Rule>,
     exclude_resource_rules: Vec<Rule>,
-    match_policy: Versions,
+    match_policy: MatchPolicy,
     namespace_selector: Option<LabelSelector>,
     object_selector: Option<LabelSelector>,
 }
 
-impl Choice {
+impl Matcher {
     /// Returns whether there are no rules. Without rules, a binding matches everything that its policy matches, and a
     /// webhook matches nothing.
     pub fn has_no_rules(&self) -> bool {
@@ -50,33 +50,39 @@ impl Choice {
     }
 
     /// Returns the first of `versions` that the rules match for the object `name`. The requested version comes first.
-    pub fn version<'v>(&self, request: &Request<'_>, name: &str, versions: &'v [Served]) -> Option<&'v Served> {
+    pub fn matched_version<'v>(
+        &self,
+        request: &Request<'_>,
+        name: &str,
+        versions: &'v [ServedKind],
+    ) -> Option<&'v ServedKind> {
         let versions = match self.match_policy {
-            Versions::Equivalent => versions,
-            Versions::Exact => versions.get(..1).unwrap_or_default(),
+            MatchPolicy::Equivalent => versions,
+            MatchPolicy::Exact => versions.get(..1).unwrap_or_default(),
         };
-        let fit = |rules: &[Rule], served: &Served| rules.iter().any(|rule| rule.fits(request, name, served.kind));
-        if versions.iter().any(|served| fit(&self.exclude_resource_rules, served)) {
+        let any_matches =
+            |rules: &[Rule], served: &ServedKind| rules.iter().any(|rule| rule.matches(request, name, served.kind));
+        if versions.iter().any(|served| any_matches(&self.exclude_resource_rules, served)) {
             return None;
         }
-        versions.iter().find(|served| self.has_no_rules() || fit(&self.resource_rules, served))
+        versions.iter().find(|served| self.has_no_rules() || any_matches(&self.resource_rules, served))
     }
 
     /// Returns whether the selectors match the labels of the namespace and of either the new or the old object.
     pub fn selects(&self, namespace: Option<&ObjectMeta>, objects: [Option<&ObjectMeta>; 2]) -> bool {
-        let chosen = |selector: &Option<LabelSelector>, meta: &ObjectMeta| {
+        let matches_labels = |selector: &Option<LabelSelector>, meta: &ObjectMeta| {
             let selector = selector
                 .as_ref()
                 .map_or_else(|| Some(Selector::everything()), |selector| Selector::from_label_selector(Some(selector)));
             selector.is_some_and(|selector| selector.matches(&meta.labels))
         };
-        namespace.is_none_or(|namespace| chosen(&self.namespace_selector, namespace))
-            && objects.into_iter().flatten().any(|meta| chosen(&self.object_selector, meta))
+        namespace.is_none_or(|namespace| matches_labels(&self.namespace_selector, namespace))
+            && objects.into_iter().flatten().any(|meta| matches_labels(&self.object_selector, meta))
     }
 }
 
 impl Rule {
-    fn fits(&self, request: &Request<'_>, name: &str, kind: Kind) -> bool {
+    fn matches(&self, request: &Request<'_>, name: &str, kind: Kind) -> bool {
         let has = |list: &[String], value: &str| list.iter().any(|one| one == "*" || one == value);
         let info = kind.info();
         // A Namespace is cluster-scoped.
@@ -87,8 +93,8 @@ impl Rule {
             _ => true,
         };
         let is_named = |resource: &String| {
-            let (plural, part) = resource.split_once('/').unwrap_or((resource, ""));
-            (plural == "*" || plural == info.plural) && (part == "*" || part == request.part())
+            let (plural, subresource) = resource.split_once('/').unwrap_or((resource, ""));
+            (plural == "*" || plural == info.plural) && (subresource == "*" || subresource == request.subresource())
         };
         in_scope
             && has(&self.operations, request.operation.as_str())
@@ -107,22 +113,22 @@ mod tests {
     use serde_json::{Value, json};
 
     fn rule(groups: &str, versions: &str, resources: &str) -> Value {
-        let words = |text: &str| text.split(' ').map(str::to_owned).collect::<Vec<_>>();
-        json!({"apiGroups": words(groups), "apiVersions": words(versions), "resources": words(resources),
+        let split = |text: &str| text.split(' ').map(str::to_owned).collect::<Vec<_>>();
+        json!({"apiGroups": split(groups), "apiVersions": split(versions), "resources": split(resources),
             "operations": ["UPDATE"]})
     }
 
     #[test]
-    fn rules_are_about_what_they_name() {
+    fn rules_match_by_resource_version_and_match_policy() {
         let second = Kind::find("autoscaling", "horizontalpodautoscalers").unwrap();
         let first = Kind::served("autoscaling", "v1", "horizontalpodautoscalers").unwrap();
-        let exact = |mut choice: Value, rules: &str| {
-            choice = json!({rules: [choice], "matchPolicy": "Exact"});
-            choice
+        let exact = |mut matcher: Value, rules: &str| {
+            matcher = json!({rules: [matcher], "matchPolicy": "Exact"});
+            matcher
         };
-        let some = |choice: Value| json!({"rules": [choice]});
+        let some = |matcher: Value| json!({"rules": [matcher]});
         let status = Subresource::Status;
-        for (choice, kind, part, expected) in [
+        for (matcher, kind, subresource, expected) in [
             (some(rule("apps", "v1", "deployments")), Kind::Deployment, Subresource::Whole, Some("v1")),
             (some(rule("apps", "v1", "deployments")), Kind::Deployment, status.clone(), None),
             (some(rule("apps", "v1", "deployments/*")), Kind::Deployment, status.clone(), Some("v1")),
@@ -135,21 +141,21 @@ mod tests {
             (json!({}), second, Subresource::Whole, Some("v2")),
             (json!({"excludeResourceRules": [rule("*", "*", "pods")]}), Kind::Pod, Subresource::Whole, None),
         ] {
-            let text = choice.to_string();
-            let choice: Choice = serde_json::from_value(choice).unwrap();
-            let resource = ResourceRef { subresource: part, ..ResourceRef::object(kind, "a", "b") };
+            let text = matcher.to_string();
+            let matcher: Matcher = serde_json::from_value(matcher).unwrap();
+            let resource = ResourceRef { subresource, ..ResourceRef::object(kind, "a", "b") };
             let options = WriteOptions::default();
             let request = Request { operation: Operation::Update, resource: &resource, options: &options };
-            let mut versions = vec![Served::from(kind)];
-            versions.extend((kind != kind.stored()).then(|| Served::from(kind.stored())));
-            let found = choice.version(&request, "b", &versions).map(|served| served.kind.info().version);
+            let mut versions = vec![ServedKind::from(kind)];
+            versions.extend((kind != kind.stored()).then(|| ServedKind::from(kind.stored())));
+            let found = matcher.matched_version(&request, "b", &versions).map(|served| served.kind.info().version);
             assert_eq!(found, expected, "{text} {kind:?}");
         }
     }
 
     #[test]
-    fn either_object_may_have_the_labels() {
-        let choice: Choice = serde_json::from_value(json!({
+    fn object_selector_matches_new_or_old_object() {
+        let matcher: Matcher = serde_json::from_value(json!({
             "namespaceSelector": {"matchLabels": {"team": "a"}}, "objectSelector": {"matchLabels": {"app": "b"}}}))
         .unwrap();
         let labelled = |key: &str, value: &str| ObjectMeta {
@@ -157,9 +163,9 @@ mod tests {
             ..ObjectMeta::default()
         };
         let (team, app, nothing) = (labelled("team", "a"), labelled("app", "b"), ObjectMeta::default());
-        assert!(choice.selects(Some(&team), [Some(&nothing), Some(&app)]));
-        assert!(!choice.selects(Some(&team), [Some(&nothing), None]));
-        assert!(!choice.selects(Some(&nothing), [Some(&app), None]));
-        assert!(choice.selects(None, [Some(&app), None]));
+        assert!(matcher.selects(Some(&team), [Some(&nothing), Some(&app)]));
+        assert!(!matcher.selects(Some(&team), [Some(&nothing), None]));
+        assert!(!matcher.selects(Some(&nothing), [Some(&app), None]));
+        assert!(matcher.selects(None, [Some(&app), None]));
     }
 }

@@ -11,7 +11,7 @@ use squall_api::metav1::v1::Status;
 use squall_api::patch::{Patch, PatchType, Problem};
 
 use super::conditions::Condition;
-use super::rules::Choice;
+use super::rules::Matcher;
 
 /// The supported `AdmissionReview` versions. Their requests differ only in `apiVersion`.
 const VERSIONS: [&str; 2] = ["v1", "v1beta1"];
@@ -19,7 +19,7 @@ const BAD_REQUEST: i32 = 400;
 
 /// The `failurePolicy`: what happens to a request when a webhook or policy fails.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Deserialize)]
-pub enum OnFailure {
+pub enum FailurePolicy {
     #[default]
     Fail,
     Ignore,
@@ -40,9 +40,9 @@ pub struct Webhook {
     pub name: String,
     pub client_config: WebhookClientConfig,
     #[serde(flatten)]
-    pub choice: Choice,
+    pub matcher: Matcher,
     #[serde(rename = "failurePolicy")]
-    pub on_failure: OnFailure,
+    pub on_failure: FailurePolicy,
     pub timeout_seconds: Option<u64>,
     pub admission_review_versions: Vec<String>,
     #[serde(rename = "reinvocationPolicy")]
@@ -53,7 +53,7 @@ pub struct Webhook {
 
 /// The type of a webhook. Both types can reject a request.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Role {
+pub enum WebhookType {
     /// May modify the object.
     Mutating,
     /// May not modify the object.
@@ -62,9 +62,9 @@ pub enum Role {
 
 /// The validated response of a webhook.
 #[derive(Debug)]
-pub struct Answer {
+pub struct Decision {
     /// The error, if the webhook rejected the request.
-    pub refusal: Option<Error>,
+    pub rejection: Option<Error>,
     /// The webhook's changes to the object.
     pub patch: Option<Patch>,
     /// Warnings for the client.
@@ -98,20 +98,20 @@ impl Webhook {
     }
 
     /// Parses and validates a response (Kubernetes: `VerifyAdmissionResponse`).
-    pub fn answer(&self, role: Role, uid: &str, bytes: &[u8]) -> Result<Answer, String> {
-        self.read(role, uid, bytes).map_err(|problem| format!("received invalid webhook response: {problem}"))
+    pub fn parse_response(&self, webhook_type: WebhookType, uid: &str, bytes: &[u8]) -> Result<Decision, String> {
+        self.read(webhook_type, uid, bytes).map_err(|problem| format!("received invalid webhook response: {problem}"))
     }
 
-    fn read(&self, role: Role, uid: &str, bytes: &[u8]) -> Result<Answer, String> {
-        let mut answer: Map<String, Value> = serde_json::from_slice(bytes).map_err(|error| error.to_string())?;
+    fn read(&self, webhook_type: WebhookType, uid: &str, bytes: &[u8]) -> Result<Decision, String> {
+        let mut review: Map<String, Value> = serde_json::from_slice(bytes).map_err(|error| error.to_string())?;
         let expected = self.version();
         // Kubernetes does not verify v1beta1 responses: they need neither a type nor a uid.
         let is_checked = expected.ends_with("/v1");
-        let [version, kind] = ["apiVersion", "kind"].map(|field| answer.get(field).and_then(Value::as_str));
-        let [version, kind] = [version, kind].map(|word| word.unwrap_or_default().to_owned());
+        let [version, kind] = ["apiVersion", "kind"].map(|field| review.get(field).and_then(Value::as_str));
+        let [version, kind] = [version, kind].map(|value| value.unwrap_or_default().to_owned());
         let has_another_type =
             !["", &expected].contains(&version.as_str()) || !["", "AdmissionReview"].contains(&kind.as_str());
-        let mut response = answer.remove("response").unwrap_or_default();
+        let mut response = review.remove("response").unwrap_or_default();
         match &mut response {
             Value::Null => return Err("webhook response was absent".to_owned()),
             // Go treats null as an absent value.
@@ -128,14 +128,14 @@ impl Webhook {
                 "expected webhook response of {expected}, Kind=AdmissionReview, got {version}, Kind={kind}"
             ));
         }
-        let patch = read_patch(role, is_checked, &response)?;
-        let refusal = (!response.allowed).then(|| self.refusal(response.status.unwrap_or_default()));
-        Ok(Answer { refusal, patch, warnings: response.warnings })
+        let patch = read_patch(webhook_type, is_checked, &response)?;
+        let rejection = (!response.allowed).then(|| self.rejection(response.status.unwrap_or_default()));
+        Ok(Decision { rejection, patch, warnings: response.warnings })
     }
 
     /// Returns the error for a denied request. As in Kubernetes, it keeps the webhook's reason and code, but the code
     /// is at least 400.
-    fn refusal(&self, status: Status) -> Error {
+    fn rejection(&self, status: Status) -> Error {
         let denied = format!("admission webhook {:?} denied the request", self.name);
         let message = match (status.message.as_str(), status.reason.as_str()) {
             ("", "") => format!("{denied} without explanation"),
@@ -147,25 +147,29 @@ impl Webhook {
     }
 }
 
-fn read_patch(role: Role, is_checked: bool, response: &Response) -> Result<Option<Patch>, String> {
+fn read_patch(webhook_type: WebhookType, is_checked: bool, response: &Response) -> Result<Option<Patch>, String> {
     let patch = BASE64_STANDARD.decode(response.patch.as_deref().unwrap_or_default());
     let patch = patch.map_err(|error| error.to_string())?;
-    let problem = match (role, patch.is_empty(), response.patch_type.as_deref()) {
+    let problem = match (webhook_type, patch.is_empty(), response.patch_type.as_deref()) {
         _ if !is_checked => None,
-        (Role::Validating, false, _) => Some("validating webhook may not return response.patch".to_owned()),
-        (Role::Validating, true, Some(_)) => Some("validating webhook may not return response.patchType".to_owned()),
-        (Role::Mutating, false, None) => Some("webhook returned response.patch but not response.patchType".to_owned()),
-        (Role::Mutating, true, Some(_)) => {
+        (WebhookType::Validating, false, _) => Some("validating webhook may not return response.patch".to_owned()),
+        (WebhookType::Validating, true, Some(_)) => {
+            Some("validating webhook may not return response.patchType".to_owned())
+        }
+        (WebhookType::Mutating, false, None) => {
+            Some("webhook returned response.patch but not response.patchType".to_owned())
+        }
+        (WebhookType::Mutating, true, Some(_)) => {
             Some("webhook returned response.patchType but not response.patch".to_owned())
         }
-        (Role::Mutating, false, Some("JSONPatch")) | (_, true, None) => None,
-        (Role::Mutating, false, Some(other)) => {
+        (WebhookType::Mutating, false, Some("JSONPatch")) | (_, true, None) => None,
+        (WebhookType::Mutating, false, Some(other)) => {
             Some(format!("webhook returned invalid response.patchType of {other:?}"))
         }
     };
     match problem {
         Some(problem) => Err(problem),
-        None if patch.is_empty() || role == Role::Validating => Ok(None),
+        None if patch.is_empty() || webhook_type == WebhookType::Validating => Ok(None),
         None => match Patch::parse(PatchType::Json, &patch) {
             Ok(patch) => Ok(Some(patch).filter(|patch| !patch.is_empty())),
             Err(Problem::Malformed(text) | Problem::Inapplicable(text)) => Err(text),
@@ -177,21 +181,23 @@ fn read_patch(role: Role, is_checked: bool, response: &Response) -> Result<Optio
 mod tests {
     use super::*;
 
-    fn shown(answer: Result<Answer, String>) -> String {
-        match answer {
-            Ok(Answer { refusal: Some(refusal), .. }) => format!("{}: {refusal}", refusal.status.code),
-            Ok(answer) => format!("allowed, {} warnings, patch: {}", answer.warnings.len(), answer.patch.is_some()),
+    fn describe(decision: Result<Decision, String>) -> String {
+        match decision {
+            Ok(Decision { rejection: Some(rejection), .. }) => format!("{}: {rejection}", rejection.status.code),
+            Ok(decision) => {
+                format!("allowed, {} warnings, patch: {}", decision.warnings.len(), decision.patch.is_some())
+            }
             Err(problem) => problem,
         }
     }
 
     #[test]
-    fn an_answer_is_taken_if_it_is_one() {
+    fn webhook_responses_are_validated() {
         let hook = Webhook { name: "a.b.c".to_owned(), ..Webhook::default() };
         assert_eq!(hook.review(json!({}), "1", [json!({"a": 1}), Value::Null])["request"]["object"]["a"], 1);
-        let ask = |response: Value| {
-            let answer = json!({"kind": "AdmissionReview", "apiVersion": "admission.k8s.io/v1", "response": response});
-            shown(hook.answer(Role::Mutating, "1", answer.to_string().as_bytes()))
+        let parse = |response: Value| {
+            let review = json!({"kind": "AdmissionReview", "apiVersion": "admission.k8s.io/v1", "response": response});
+            describe(hook.parse_response(WebhookType::Mutating, "1", review.to_string().as_bytes()))
         };
         let patch = BASE64_STANDARD.encode(r#"[{"op": "add", "path": "/a", "value": 1}]"#);
         let denied = r#"admission webhook "a.b.c" denied the request"#;
@@ -223,44 +229,64 @@ mod tests {
             (json!({"uid": "1", "status": {"code": 200, "reason": "Forbidden"}}), &format!("400: {denied}: Forbidden")),
         ] {
             let text = response.to_string();
-            assert!(ask(response).contains(expected), "{text}");
+            assert!(parse(response).contains(expected), "{text}");
         }
     }
 
     /// The required response fields depend on the review version and on the type of webhook.
     #[test]
-    fn only_answers_in_v1_are_checked() {
+    fn only_v1_responses_require_type_and_uid() {
         let patch = BASE64_STANDARD.encode(r#"[{"op": "add", "path": "/a", "value": 1}]"#);
         let (new, old) = ("admission.k8s.io/v1", "admission.k8s.io/v1beta1");
         let expected = format!("expected webhook response of {new}, Kind=AdmissionReview, got");
-        for (version, role, answer, said) in [
-            ("v1", Role::Mutating, json!({}), "webhook response was absent"),
-            ("v1beta1", Role::Mutating, json!({}), "webhook response was absent"),
-            ("v1", Role::Mutating, json!([]), "invalid type"),
-            ("v1beta1", Role::Mutating, json!([]), "invalid type"),
-            ("v1beta1", Role::Mutating, json!({"response": {"allowed": true}}), "allowed"),
-            ("v1", Role::Mutating, json!({"response": {"allowed": true}}), "expected response.uid=\"1\", got \"\""),
-            ("v1", Role::Mutating, json!({"response": {"uid": "1", "allowed": true}}), &format!("{expected} /, Kind=")),
+        for (version, webhook_type, review, expected_text) in [
+            ("v1", WebhookType::Mutating, json!({}), "webhook response was absent"),
+            ("v1beta1", WebhookType::Mutating, json!({}), "webhook response was absent"),
+            ("v1", WebhookType::Mutating, json!([]), "invalid type"),
+            ("v1beta1", WebhookType::Mutating, json!([]), "invalid type"),
+            ("v1beta1", WebhookType::Mutating, json!({"response": {"allowed": true}}), "allowed"),
             (
                 "v1",
-                Role::Mutating,
+                WebhookType::Mutating,
+                json!({"response": {"allowed": true}}),
+                "expected response.uid=\"1\", got \"\"",
+            ),
+            (
+                "v1",
+                WebhookType::Mutating,
+                json!({"response": {"uid": "1", "allowed": true}}),
+                &format!("{expected} /, Kind="),
+            ),
+            (
+                "v1",
+                WebhookType::Mutating,
                 json!({"apiVersion": old, "kind": "AdmissionReview", "response": {"uid": "1", "allowed": true}}),
                 &format!("{expected} {old}, Kind=AdmissionReview"),
             ),
-            ("v1beta1", Role::Mutating, json!({"apiVersion": new, "response": {"allowed": true}}), "expected webhook"),
-            ("v1beta1", Role::Mutating, json!({"response": {"allowed": true, "patch": patch}}), "patch: true"),
-            ("v1beta1", Role::Validating, json!({"response": {"allowed": true, "patch": patch}}), "patch: false"),
+            (
+                "v1beta1",
+                WebhookType::Mutating,
+                json!({"apiVersion": new, "response": {"allowed": true}}),
+                "expected webhook",
+            ),
+            ("v1beta1", WebhookType::Mutating, json!({"response": {"allowed": true, "patch": patch}}), "patch: true"),
+            (
+                "v1beta1",
+                WebhookType::Validating,
+                json!({"response": {"allowed": true, "patch": patch}}),
+                "patch: false",
+            ),
             (
                 "v1",
-                Role::Validating,
+                WebhookType::Validating,
                 json!({"apiVersion": new, "kind": "AdmissionReview", "response": {"uid": "1", "allowed": true, "patch": patch}}),
                 "validating webhook may not return response.patch",
             ),
         ] {
             let hook = Webhook { admission_review_versions: vec![version.to_owned()], ..Webhook::default() };
-            let found = shown(hook.answer(role, "1", answer.to_string().as_bytes()));
-            assert!(found.contains(said), "{version} {role:?} {answer}: {found}");
+            let found = describe(hook.parse_response(webhook_type, "1", review.to_string().as_bytes()));
+            assert!(found.contains(expected_text), "{version} {webhook_type:?} {review}: {found}");
         }
-        assert!(Webhook::default().answer(Role::Mutating, "1", b"garbage").is_err());
+        assert!(Webhook::default().parse_response(WebhookType::Mutating, "1", b"garbage").is_err());
     }
 }

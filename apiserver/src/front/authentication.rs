@@ -5,15 +5,15 @@ use http::header::AUTHORIZATION;
 use squall_api::Error;
 use squall_process::identity::Caller;
 
-use crate::registry::{Registry, Unproven};
+use crate::registry::{Registry, TokenError};
 use crate::tokens::ISSUER;
 
 const SCHEME: &str = "Bearer ";
 
 /// Returns the caller of a request. `connected` is the identity of the connection, which takes precedence over a token.
 /// An invalid token is rejected instead of being treated as anonymous.
-pub async fn caller_of<B>(registry: &Registry, connected: &Caller, request: &Request<B>) -> Result<Caller, Error> {
-    if connected.is_known() {
+pub async fn authenticate<B>(registry: &Registry, connected: &Caller, request: &Request<B>) -> Result<Caller, Error> {
+    if connected.is_authenticated() {
         return Ok(connected.clone());
     }
     let Some(header) = request.headers().get(AUTHORIZATION) else { return Ok(connected.clone()) };
@@ -23,15 +23,15 @@ pub async fn caller_of<B>(registry: &Registry, connected: &Caller, request: &Req
     });
     // Other authorization schemes are ignored.
     let Some(token) = token else { return Ok(connected.clone()) };
-    match registry.caller_of_token(token, &[ISSUER]).await {
+    match registry.authenticate_token(token, &[ISSUER]).await {
         Ok((caller, _)) => {
-            connected.has_shown_itself();
+            connected.mark_token_authenticated();
             Ok(caller)
         }
-        Err(Unproven::Refused(reason)) => {
+        Err(TokenError::Invalid(reason)) => {
             tracing::debug!(reason, "rejected bearer token");
             Err(Error::unauthorized())
         }
-        Err(Unproven::Failed(error)) => Err(error),
+        Err(TokenError::Failed(error)) => Err(error),
     }
 }

@@ -16,26 +16,26 @@ use tonic::body::Body;
 use tonic::transport::server::Connected;
 use tower::Service;
 
-use crate::front::answering::answer;
-use crate::front::authentication::caller_of;
-use crate::front::bounds::{HEAD_BYTES, HEAD_LINES};
+use crate::front::authentication::authenticate;
+use crate::front::body_timeout::TimeoutBody;
 use crate::front::fairness::{Fairness, Level};
-use crate::front::patience::Patient;
-use crate::front::refusal::refusal;
+use crate::front::flow_control::call_with_limits;
+use crate::front::head_limits::{HTTP1_BUFFER_BYTES, MAX_PARSED_HEADERS};
+use crate::front::rejection::rejection_for;
 use crate::registry::Registry;
 
 /// Maximum number of open requests on one HTTP/2 connection.
-const STREAMS: u32 = 4_096;
+const MAX_CONCURRENT_STREAMS: u32 = 4_096;
 /// The interval of keepalive pings on an idle connection, and their timeout.
 const KEEPALIVE: Duration = Duration::from_secs(5);
 /// The maximum response data buffered per HTTP/2 stream, in addition to the chunk written last.
 const SEND_BUFFER_BYTES: usize = 16 << 10;
 /// Timeout for the head of an HTTP/1.1 request.
-const HEAD_PATIENCE: Duration = Duration::from_secs(10);
+const HEADER_READ_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The state shared by all connections.
 #[derive(Clone)]
-pub struct Serving<S> {
+pub struct ServeContext<S> {
     /// Handles the requests.
     pub service: S,
     /// Rejects callers that exceed their share.
@@ -45,12 +45,12 @@ pub struct Serving<S> {
 }
 
 /// Serves connections until `incoming` ends. Dropping the future closes all open connections.
-pub async fn serve<I, C, E, S>(incoming: I, serving: Serving<S>)
+pub async fn serve<I, C, E, S>(incoming: I, context: ServeContext<S>)
 where
     I: Stream<Item = Result<C, E>> + Send,
     C: AsyncRead + AsyncWrite + Connected<ConnectInfo = Caller> + Unpin + Send + 'static,
     E: Into<Box<dyn std::error::Error + Send + Sync>>,
-    S: Service<Request<Patient<Incoming>>, Response = Response<Body>, Error = Infallible> + Clone + Send + 'static,
+    S: Service<Request<TimeoutBody<Incoming>>, Response = Response<Body>, Error = Infallible> + Clone + Send + 'static,
     S::Future: Send + 'static,
 {
     let mut connections = JoinSet::new();
@@ -59,7 +59,7 @@ where
         tokio::select! {
             next = incoming.next() => match next {
                 Some(Ok(connection)) => {
-                    connections.spawn(connected(connection, serving.clone()));
+                    connections.spawn(serve_connection(connection, context.clone()));
                 }
                 Some(Err(error)) => tracing::debug!(error = %error.into(), "failed to accept connection"),
                 None => break,
@@ -71,47 +71,51 @@ where
 }
 
 /// Authenticates a request and then handles it.
-async fn authenticated<S>(serving: Serving<S>, connected: &Caller, mut request: Request<Incoming>) -> Response<Body>
+async fn handle_request<S>(context: ServeContext<S>, peer: &Caller, mut request: Request<Incoming>) -> Response<Body>
 where
-    S: Service<Request<Patient<Incoming>>, Response = Response<Body>, Error = Infallible> + Clone + Send + 'static,
+    S: Service<Request<TimeoutBody<Incoming>>, Response = Response<Body>, Error = Infallible> + Clone + Send + 'static,
     S::Future: Send + 'static,
 {
-    let caller = match caller_of(&serving.registry, connected, &request).await {
+    let caller = match authenticate(&context.registry, peer, &request).await {
         Ok(caller) => caller,
-        Err(error) => return refusal(&request).with(error),
+        Err(error) => return rejection_for(&request).into_response(error),
     };
     request.extensions_mut().insert(caller.clone());
     // Streams between members stay open indefinitely.
-    let request = request.map(if Level::of(&caller).is_some() { Patient::within_limit } else { Patient::for_ever });
-    answer(&serving.fairness, &caller, serving.service, request).await
+    let request = request.map(if Level::of(&caller).is_some() {
+        TimeoutBody::with_timeout
+    } else {
+        TimeoutBody::without_timeout
+    });
+    call_with_limits(&context.fairness, &caller, context.service, request).await
 }
 
-async fn connected<C, S>(connection: C, serving: Serving<S>)
+async fn serve_connection<C, S>(connection: C, context: ServeContext<S>)
 where
     C: AsyncRead + AsyncWrite + Connected<ConnectInfo = Caller> + Unpin + Send + 'static,
-    S: Service<Request<Patient<Incoming>>, Response = Response<Body>, Error = Infallible> + Clone + Send + 'static,
+    S: Service<Request<TimeoutBody<Incoming>>, Response = Response<Body>, Error = Infallible> + Clone + Send + 'static,
     S::Future: Send + 'static,
 {
     let peer = connection.connect_info();
-    let answered = service_fn(move |request: Request<Incoming>| {
-        let (peer, serving) = (peer.clone(), serving.clone());
-        async move { Ok::<_, Infallible>(authenticated(serving, &peer, request).await) }
+    let service = service_fn(move |request: Request<Incoming>| {
+        let (peer, context) = (peer.clone(), context.clone());
+        async move { Ok::<_, Infallible>(handle_request(context, &peer, request).await) }
     });
     let mut server = Builder::new(TokioExecutor::new());
     server
         .http1()
         .timer(TokioTimer::new())
-        .header_read_timeout(HEAD_PATIENCE)
-        .max_buf_size(HEAD_BYTES)
-        .max_headers(HEAD_LINES);
+        .header_read_timeout(HEADER_READ_TIMEOUT)
+        .max_buf_size(HTTP1_BUFFER_BYTES)
+        .max_headers(MAX_PARSED_HEADERS);
     server
         .http2()
         .timer(TokioTimer::new())
         .keep_alive_interval(KEEPALIVE)
         .keep_alive_timeout(KEEPALIVE)
-        .max_concurrent_streams(STREAMS)
+        .max_concurrent_streams(MAX_CONCURRENT_STREAMS)
         .max_send_buf_size(SEND_BUFFER_BYTES);
-    if let Err(error) = server.serve_connection_with_upgrades(TokioIo::new(connection), answered).await {
+    if let Err(error) = server.serve_connection_with_upgrades(TokioIo::new(connection), service).await {
         tracing::debug!(error, "connection failed");
     }
 }

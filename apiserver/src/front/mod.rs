@@ -6,11 +6,11 @@
 //! bodies, and `panics` turns a handler's panic into a response. `rejection` builds the error responses for all of
 //! them.
 
-mod answering;
 mod authentication;
-mod bounds;
+mod body_timeout;
 pub mod connections;
 pub mod fairness;
+mod flow_control;
+mod head_limits;
 pub mod panics;
-mod patience;
-mod refusal;
+mod rejection;

@@ -14,31 +14,31 @@ use squall_process::{Guarded, guarded};
 use tonic::body::Body;
 use tower::{Layer, Service};
 
-use crate::front::refusal::refusal;
+use crate::front::rejection::rejection_for;
 
 /// A layer that catches the panics of a service.
 #[derive(Clone)]
-pub struct SurvivePanics {
+pub struct CatchPanicLayer {
     /// Counts the panics.
     pub panics: Counter,
 }
 
-impl<S> Layer<S> for SurvivePanics {
-    type Service = Surviving<S>;
+impl<S> Layer<S> for CatchPanicLayer {
+    type Service = CatchPanic<S>;
 
-    fn layer(&self, inner: S) -> Surviving<S> {
-        Surviving { inner, panics: self.panics.clone() }
+    fn layer(&self, inner: S) -> CatchPanic<S> {
+        CatchPanic { inner, panics: self.panics.clone() }
     }
 }
 
 /// A service that turns panics into error responses.
 #[derive(Clone)]
-pub struct Surviving<S> {
+pub struct CatchPanic<S> {
     inner: S,
     panics: Counter,
 }
 
-impl<S, B> Service<Request<B>> for Surviving<S>
+impl<S, B> Service<Request<B>> for CatchPanic<S>
 where
     S: Service<Request<B>, Response = Response<Body>, Error = Infallible>,
     S::Future: Send + 'static,
@@ -52,16 +52,16 @@ where
     }
 
     fn call(&mut self, request: Request<B>) -> Self::Future {
-        let refusal = refusal(&request);
-        let place = format!("{} {}", request.method(), request.uri().path());
+        let rejection = rejection_for(&request);
+        let request_line = format!("{} {}", request.method(), request.uri().path());
         let panics = self.panics.clone();
-        let answer = Guarded::new(self.inner.call(request));
+        let response = Guarded::new(self.inner.call(request));
         async move {
-            match answer.await {
-                Ok(Ok(answer)) => Ok(answer.map(|body| Body::new(SurvivingBody { body, place, panics }))),
+            match response.await {
+                Ok(Ok(response)) => Ok(response.map(|body| Body::new(CatchPanicBody { body, request_line, panics }))),
                 Err(panic) => {
-                    note(&place, &panic, &panics);
-                    Ok(refusal.with(Error::internal(PANICKED)))
+                    record_panic(&request_line, &panic, &panics);
+                    Ok(rejection.into_response(Error::internal(PANIC_MESSAGE)))
                 }
             }
         }
@@ -69,21 +69,21 @@ where
     }
 }
 
-const PANICKED: &str = "a handler panicked";
+const PANIC_MESSAGE: &str = "a handler panicked";
 
-fn note(place: &str, panic: &str, panics: &Counter) {
-    tracing::error!(request = place, panic, PANICKED);
+fn record_panic(request_line: &str, panic: &str, panics: &Counter) {
+    tracing::error!(request = request_line, panic, PANIC_MESSAGE);
     panics.inc();
 }
 
 /// A streaming response body that catches panics while it is polled.
-struct SurvivingBody {
+struct CatchPanicBody {
     body: Body,
-    place: String,
+    request_line: String,
     panics: Counter,
 }
 
-impl http_body::Body for SurvivingBody {
+impl http_body::Body for CatchPanicBody {
     type Data = Bytes;
     type Error = tonic::Status;
 
@@ -94,9 +94,9 @@ impl http_body::Body for SurvivingBody {
         match guarded(|| Pin::new(&mut self.body).poll_frame(context)) {
             Ok(polled) => polled,
             Err(panic) => {
-                note(&self.place, &panic, &self.panics);
+                record_panic(&self.request_line, &panic, &self.panics);
                 // The error tells the client that the response is incomplete.
-                Poll::Ready(Some(Err(tonic::Status::internal(PANICKED))))
+                Poll::Ready(Some(Err(tonic::Status::internal(PANIC_MESSAGE))))
             }
         }
     }
@@ -120,8 +120,8 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn a_handler_that_panics_answers_and_is_counted() {
-        let layer = SurvivePanics { panics: Counter::default() };
+    async fn handler_panic_returns_500_and_is_counted() {
+        let layer = CatchPanicLayer { panics: Counter::default() };
         let service = layer.layer(tower::service_fn(|request: Request<()>| async move {
             assert!(request.uri().path() != "/bad", "it is bad");
             if request.uri().path() == "/worse" {
@@ -129,18 +129,18 @@ mod tests {
             }
             Ok(Response::new(Body::empty()))
         }));
-        let ask = |path: &str, kind: &str| {
+        let send = |path: &str, kind: &str| {
             let request = Request::get(path).header(CONTENT_TYPE, kind).body(()).unwrap();
             service.clone().oneshot(request)
         };
-        let answer = ask("/bad", "application/json").await.unwrap();
-        assert_eq!(answer.status(), StatusCode::INTERNAL_SERVER_ERROR);
-        let body = answer.into_body().collect().await.unwrap().to_bytes();
+        let response = send("/bad", "application/json").await.unwrap();
+        assert_eq!(response.status(), StatusCode::INTERNAL_SERVER_ERROR);
+        let body = response.into_body().collect().await.unwrap().to_bytes();
         let status: serde_json::Value = serde_json::from_slice(&body).unwrap();
         assert_eq!((&status["kind"], &status["code"]), (&"Status".into(), &500.into()));
-        let grpc = ask("/worse", "application/grpc").await.unwrap();
+        let grpc = send("/worse", "application/grpc").await.unwrap();
         assert_eq!(grpc.headers()["grpc-status"], "13");
-        assert_eq!(ask("/good", "").await.unwrap().status(), StatusCode::OK);
+        assert_eq!(send("/good", "").await.unwrap().status(), StatusCode::OK);
         assert_eq!(layer.panics.get(), 2);
     }
 }

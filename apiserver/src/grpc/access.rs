@@ -5,7 +5,7 @@ use squall_proto::squall::api::v1::access_server::{Access, AccessServer};
 use tonic::{Request, Response, Status};
 
 use super::handlers_of;
-use super::status::answered;
+use super::status::unary_response;
 use crate::authorization::{Action, Target};
 use crate::registry::Registry;
 
@@ -26,7 +26,7 @@ impl AccessService {
 impl Access for AccessService {
     async fn review(&self, request: Request<proto::ReviewRequest>) -> Result<Response<proto::ReviewReply>, Status> {
         let handlers = handlers_of(&self.registry, &request)?;
-        answered(async {
+        unary_response(async {
             let request = request.into_inner();
             let target = match &request.resource {
                 Some(resource) => Target::Resource {
@@ -51,7 +51,7 @@ impl Access for AccessService {
 
     async fn kinds(&self, request: Request<proto::KindsRequest>) -> Result<Response<proto::KindsReply>, Status> {
         let handlers = handlers_of(&self.registry, &request)?;
-        answered(async {
+        unary_response(async {
             // As in REST, access to API discovery includes access to the list of kinds.
             handlers.authorize_path("/apis")?;
             self.registry.catch_up().await?;

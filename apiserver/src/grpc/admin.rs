@@ -14,11 +14,11 @@ use crate::raft::ProposeError;
 use crate::registry::Registry;
 
 /// A member is not ready if no quorum responds within this time.
-const READY_PATIENCE: Duration = Duration::from_millis(500);
+const READY_TIMEOUT: Duration = Duration::from_millis(500);
 /// How long to wait for the journal to catch up with the store.
-const JOURNAL_PATIENCE: Duration = Duration::from_secs(10);
+const JOURNAL_TIMEOUT: Duration = Duration::from_secs(10);
 /// How long to wait for a snapshot to be written.
-const SNAPSHOT_PATIENCE: Duration = Duration::from_secs(120);
+const SNAPSHOT_TIMEOUT: Duration = Duration::from_secs(120);
 
 /// Serves the administrators of the cluster.
 pub struct AdminService {
@@ -39,8 +39,8 @@ impl Admin for AdminService {
     type SnapshotStream = BoxStream<'static, Result<proto::SnapshotChunk, Status>>;
 
     async fn snapshot(&self, _: Request<proto::SnapshotRequest>) -> Result<Response<Self::SnapshotStream>, Status> {
-        let chunks = self.registry.member().backup(later(Instant::now(), SNAPSHOT_PATIENCE)).await;
-        let chunks = chunks.map_err(refused)?.map(|data| match data {
+        let chunks = self.registry.member().backup(later(Instant::now(), SNAPSHOT_TIMEOUT)).await;
+        let chunks = chunks.map_err(propose_error_status)?.map(|data| match data {
             Ok(data) => Ok(proto::SnapshotChunk { data }),
             Err(error) => Err(Status::internal(format!("reading the snapshot: {error}"))),
         });
@@ -51,8 +51,8 @@ impl Admin for AdminService {
 
     async fn journal(&self, request: Request<proto::JournalRequest>) -> Result<Response<Self::JournalStream>, Status> {
         let proto::JournalRequest { from, follow } = request.into_inner();
-        let none = || Status::failed_precondition("this apiserver keeps no journal: it runs with --journal-mib=0");
-        let journal = self.registry.journal().ok_or_else(none)?;
+        let disabled = || Status::failed_precondition("this apiserver keeps no journal: it runs with --journal-mib=0");
+        let journal = self.registry.journal().ok_or_else(disabled)?;
         let mut lost = self.registry.contact_lost();
         if *lost.borrow_and_update() {
             return Err(Status::unavailable("this apiserver has lost contact with the others and would miss changes"));
@@ -60,18 +60,18 @@ impl Admin for AdminService {
         if !follow {
             // Wait until the journal contains every write acknowledged before this call.
             let member = self.registry.member();
-            member.read_barrier(later(Instant::now(), READY_PATIENCE)).await.map_err(refused)?;
-            let written = journal.reaches(member.view().state().revision());
-            let late = |_| Status::unavailable("the journal is behind");
-            tokio::time::timeout(JOURNAL_PATIENCE, written).await.map_err(late)?;
+            member.read_barrier(later(Instant::now(), READY_TIMEOUT)).await.map_err(propose_error_status)?;
+            let written = journal.wait_for_revision(member.view().state().revision());
+            let timed_out = |_| Status::unavailable("the journal is behind");
+            tokio::time::timeout(JOURNAL_TIMEOUT, written).await.map_err(timed_out)?;
         }
-        let broken = |error: std::io::Error| Status::internal(format!("reading the journal: {error}"));
+        let read_error = |error: std::io::Error| Status::internal(format!("reading the journal: {error}"));
         // Like a watch, the stream ends when this member loses contact with its peers. The client resumes on another
         // member.
         let lost = async move { lost.wait_for(|lost| *lost).await.map(drop).ok() };
-        let pieces = journal.read(from, follow).await.map_err(broken)?.take_until(Box::pin(lost));
+        let chunks = journal.read(from, follow).await.map_err(read_error)?.take_until(Box::pin(lost));
         Ok(Response::new(
-            pieces.map(move |piece| piece.map(|data| proto::JournalPiece { data }).map_err(broken)).boxed(),
+            chunks.map(move |chunk| chunk.map(|data| proto::JournalPiece { data }).map_err(read_error)).boxed(),
         ))
     }
 
@@ -86,7 +86,7 @@ impl Admin for AdminService {
         request: Request<proto::AddMemberRequest>,
     ) -> Result<Response<proto::AddMemberReply>, Status> {
         let proto::AddMemberRequest { id, address } = request.into_inner();
-        self.registry.member().add_voter(id, address).await.map_err(refused)?;
+        self.registry.member().add_voter(id, address).await.map_err(propose_error_status)?;
         Ok(Response::new(proto::AddMemberReply {}))
     }
 
@@ -94,14 +94,14 @@ impl Admin for AdminService {
         &self,
         request: Request<proto::RemoveMemberRequest>,
     ) -> Result<Response<proto::RemoveMemberReply>, Status> {
-        self.registry.member().remove_member(request.into_inner().id).await.map_err(refused)?;
+        self.registry.member().remove_member(request.into_inner().id).await.map_err(propose_error_status)?;
         Ok(Response::new(proto::RemoveMemberReply {}))
     }
 
     async fn status(&self, _: Request<proto::StatusRequest>) -> Result<Response<proto::StatusReply>, Status> {
         let member = self.registry.member();
-        let quorum = member.read_barrier(later(Instant::now(), READY_PATIENCE)).await.is_ok();
-        let ready = quorum && self.registry.has_begun();
+        let quorum = member.read_barrier(later(Instant::now(), READY_TIMEOUT)).await.is_ok();
+        let ready = quorum && self.registry.is_bootstrapped();
         let status = member.status();
         let state = member.view().state();
         let now = (state.revision(), state.hash());
@@ -123,7 +123,7 @@ impl Admin for AdminService {
     }
 }
 
-fn refused(error: ProposeError) -> Status {
+fn propose_error_status(error: ProposeError) -> Status {
     match error {
         ProposeError::NotLeader(_) => Status::failed_precondition(error.to_string()),
         ProposeError::Unsafe(_) => Status::aborted(error.to_string()),

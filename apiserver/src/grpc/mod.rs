@@ -25,26 +25,26 @@ fn caller_of<T>(request: &Request<T>) -> Caller {
 /// Returns the handlers for the request's caller, or for the user that the caller impersonates.
 fn handlers_of<T>(registry: &Registry, request: &Request<T>) -> Result<Handlers, Status> {
     let handlers = Handlers::new(registry.clone(), caller_of(request));
-    handlers.acting(request.metadata().as_ref()).map_err(status)
+    handlers.for_request(request.metadata().as_ref()).map_err(status)
 }
 
 /// Rejects all callers except `system:masters`: other members and administrators.
 pub fn masters_only(request: Request<()>) -> Result<Request<()>, Status> {
-    only(request, Caller::is_master, "is not in the group \"system:masters\"")
+    require_caller(request, Caller::is_master, "is not in the group \"system:masters\"")
 }
 
 /// Rejects all callers except other members, including administrators.
 pub fn members_only(request: Request<()>) -> Result<Request<()>, Status> {
-    only(request, Caller::is_member, "is not a member of the apiserver Raft group")
+    require_caller(request, Caller::is_member, "is not a member of the apiserver Raft group")
 }
 
-fn only(request: Request<()>, fits: fn(&Caller) -> bool, reason: &str) -> Result<Request<()>, Status> {
+fn require_caller(request: Request<()>, is_allowed: fn(&Caller) -> bool, reason: &str) -> Result<Request<()>, Status> {
     let caller = caller_of(&request);
-    if fits(&caller) {
+    if is_allowed(&caller) {
         return Ok(request);
     }
     let detail = format!("User {:?} {reason}", caller.user());
-    Err(status(squall_api::Error::refused("", "", "", &detail)))
+    Err(status(squall_api::Error::access_denied("", "", "", &detail)))
 }
 
 #[cfg(test)]
@@ -52,10 +52,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_members_speak_raft_and_only_masters_administer() {
+    fn raft_requires_member_and_admin_requires_master() {
         let admin = Caller::new("admin", &["system:masters"]);
         let kubelet = Caller::new("system:node:node-0", &["system:nodes"]);
-        for (caller, speaks, administers) in [
+        for (caller, may_use_raft, may_administer) in [
             (Caller::member(), true, true),
             (admin, false, true),
             (kubelet, false, false),
@@ -66,8 +66,8 @@ mod tests {
                 request.extensions_mut().insert(caller.clone());
                 request
             };
-            assert_eq!(members_only(request()).is_ok(), speaks, "{caller:?}");
-            assert_eq!(masters_only(request()).is_ok(), administers, "{caller:?}");
+            assert_eq!(members_only(request()).is_ok(), may_use_raft, "{caller:?}");
+            assert_eq!(masters_only(request()).is_ok(), may_administer, "{caller:?}");
         }
     }
 }

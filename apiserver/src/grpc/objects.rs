@@ -10,14 +10,14 @@ use squall_proto::squall::api::v1::watch_reply::Type;
 use tonic::{Request, Response, Status};
 use uuid::Uuid;
 
-use super::status::{answered, opened, status};
+use super::status::{status, stream_response, unary_response};
 use super::writes::{read_request_id, write_options};
 use super::{handlers_of, writes};
 use crate::admission::DeleteOptions;
-use crate::handlers::{Deleting, ListQuery, LogQuery, WatchQuery, measured};
-use crate::registry::{Registry, any};
-use crate::request::{ResourceRef, Served};
-use crate::watch::{Event, Fate};
+use crate::handlers::{DeleteRequest, ListQuery, LogQuery, WatchQuery, metrics_kind};
+use crate::registry::{Registry, stored_to_any};
+use crate::request::{ResourceRef, ServedKind};
+use crate::watch::{Event, EventType};
 
 /// Maximum request size (Kubernetes: 3 MiB).
 const MAX_REQUEST_BYTES: usize = 3 << 20;
@@ -51,7 +51,7 @@ impl Objects for ObjectsService {
 
     async fn get(&self, request: Request<proto::GetRequest>) -> Result<Response<proto::ObjectReply>, Status> {
         let handlers = handlers_of(&self.registry, &request)?;
-        answered(async {
+        unary_response(async {
             let request = request.into_inner();
             let resource = resource_of(&self.registry, request.resource).await?;
             let object = handlers.get(&resource, &request.resource_version).await?;
@@ -62,7 +62,7 @@ impl Objects for ObjectsService {
 
     async fn list(&self, request: Request<proto::ListRequest>) -> Result<Response<proto::ListReply>, Status> {
         let handlers = handlers_of(&self.registry, &request)?;
-        answered(async {
+        unary_response(async {
             let request = request.into_inner();
             let resource = resource_of(&self.registry, request.resource).await?;
             let query = ListQuery {
@@ -73,7 +73,7 @@ impl Objects for ObjectsService {
                 limit: usize::try_from(request.limit).unwrap_or(0),
                 continue_token: request.continue_token,
                 send_initial_events: None,
-                reaches_back: true,
+                allow_journal_history: true,
             };
             let listing = handlers.list(&resource, &query, MAX_PAGE_BYTES).await?;
             Ok(proto::ListReply {
@@ -81,7 +81,7 @@ impl Objects for ObjectsService {
                 items: listing
                     .entries
                     .iter()
-                    .map(|entry| any(&listing.served, &entry.value, entry.mod_revision))
+                    .map(|entry| stored_to_any(&listing.served, &entry.value, entry.mod_revision))
                     .collect(),
                 continue_token: listing.next.map(|page| page.token()).unwrap_or_default(),
                 remaining_item_count: listing.remaining.and_then(|count| i64::try_from(count).ok()),
@@ -92,7 +92,7 @@ impl Objects for ObjectsService {
 
     async fn watch(&self, request: Request<proto::WatchRequest>) -> Result<Response<Self::WatchStream>, Status> {
         let handlers = handlers_of(&self.registry, &request)?;
-        opened(async {
+        stream_response(async {
             let request = request.into_inner();
             let resource = resource_of(&self.registry, request.resource).await?;
             let query = WatchQuery {
@@ -113,7 +113,7 @@ impl Objects for ObjectsService {
                 let (mut watcher, served) = state?;
                 match watcher.next().await {
                     Ok(Some(events)) => {
-                        let replies: Vec<_> = events.into_iter().map(|event| Ok(reply(&served, event))).collect();
+                        let replies: Vec<_> = events.into_iter().map(|event| Ok(watch_reply(&served, event))).collect();
                         Some((stream::iter(replies).left_stream(), Some((watcher, served))))
                     }
                     Ok(None) => None,
@@ -127,12 +127,12 @@ impl Objects for ObjectsService {
 
     async fn create(&self, request: Request<proto::CreateRequest>) -> Result<Response<proto::ObjectReply>, Status> {
         let handlers = handlers_of(&self.registry, &request)?;
-        answered(writes::create(&handlers, request.into_inner())).await
+        unary_response(writes::create(&handlers, request.into_inner())).await
     }
 
     async fn record(&self, request: Request<proto::RecordRequest>) -> Result<Response<proto::RecordReply>, Status> {
         let handlers = handlers_of(&self.registry, &request)?;
-        answered(async {
+        unary_response(async {
             let proto::RecordRequest { namespace, events, request_id } = request.into_inner();
             let id = read_request_id(&request_id)?.unwrap_or_else(|| Uuid::new_v4().into_bytes());
             let errors = handlers.record(&namespace, events, id).await?;
@@ -143,31 +143,31 @@ impl Objects for ObjectsService {
 
     async fn update(&self, request: Request<proto::UpdateRequest>) -> Result<Response<proto::ObjectReply>, Status> {
         let handlers = handlers_of(&self.registry, &request)?;
-        answered(writes::update(&handlers, request.into_inner())).await
+        unary_response(writes::update(&handlers, request.into_inner())).await
     }
 
     async fn patch(&self, request: Request<proto::PatchRequest>) -> Result<Response<proto::ObjectReply>, Status> {
         let handlers = handlers_of(&self.registry, &request)?;
-        answered(writes::patch(&handlers, request.into_inner())).await
+        unary_response(writes::patch(&handlers, request.into_inner())).await
     }
 
     async fn delete(&self, request: Request<proto::DeleteRequest>) -> Result<Response<proto::ObjectReply>, Status> {
         let handlers = handlers_of(&self.registry, &request)?;
-        answered(writes::delete(&handlers, request.into_inner())).await
+        unary_response(writes::delete(&handlers, request.into_inner())).await
     }
 
     type WriteStream = BoxStream<'static, Result<proto::WriteReply, Status>>;
 
     async fn write(&self, request: Request<proto::WriteRequest>) -> Result<Response<Self::WriteStream>, Status> {
         let handlers = handlers_of(&self.registry, &request)?;
-        opened(async { writes::all(&handlers, request.into_inner()) }).await
+        stream_response(async { writes::write_batch(&handlers, request.into_inner()) }).await
     }
 
     type LogsStream = BoxStream<'static, Result<proto::LogsReply, Status>>;
 
     async fn logs(&self, request: Request<proto::LogsRequest>) -> Result<Response<Self::LogsStream>, Status> {
         let handlers = handlers_of(&self.registry, &request)?;
-        opened(async {
+        stream_response(async {
             let request = request.into_inner();
             let resource = resource_of(&self.registry, request.resource).await?;
             let query = LogQuery {
@@ -192,14 +192,14 @@ impl Objects for ObjectsService {
 
     async fn metrics(&self, request: Request<proto::MetricsRequest>) -> Result<Response<proto::MetricsReply>, Status> {
         let handlers = handlers_of(&self.registry, &request)?;
-        answered(async {
+        unary_response(async {
             let proto::MetricsRequest { resource, label_selector, field_selector } = request.into_inner();
             let resource = resource.unwrap_or_default();
             let kind =
-                measured(&resource.group, &resource.version, &resource.plural).ok_or_else(Error::no_such_path)?;
+                metrics_kind(&resource.group, &resource.version, &resource.plural).ok_or_else(Error::no_such_path)?;
             let resource = ResourceRef::object(kind, &resource.namespace, &resource.name);
             let metrics = handlers.metrics(&resource, &label_selector, &field_selector).await?;
-            let items = metrics.iter().map(|one| serde_json::to_vec(one).map(Bytes::from).map_err(Error::internal));
+            let items = metrics.iter().map(|item| serde_json::to_vec(item).map(Bytes::from).map_err(Error::internal));
             Ok(proto::MetricsReply { items: items.collect::<Result<_, _>>()? })
         })
         .await
@@ -210,13 +210,13 @@ impl Objects for ObjectsService {
         request: Request<proto::DeleteCollectionRequest>,
     ) -> Result<Response<proto::ListReply>, Status> {
         let handlers = handlers_of(&self.registry, &request)?;
-        answered(async {
+        unary_response(async {
             let request = request.into_inner();
             let resource = resource_of(&self.registry, request.resource).await?;
             let options = write_options(request.options)?;
             let query =
                 ListQuery { labels: request.label_selector, fields: request.field_selector, ..ListQuery::default() };
-            let how = Deleting {
+            let delete_request = DeleteRequest {
                 options: DeleteOptions {
                     grace_period: request.grace_period_seconds,
                     propagation: request.propagation_policy,
@@ -224,7 +224,7 @@ impl Objects for ObjectsService {
                 },
                 version: String::new(),
             };
-            let deleted = handlers.delete_collection(&resource, &query, &how, options).await?;
+            let deleted = handlers.delete_collection(&resource, &query, &delete_request, options).await?;
             let items = deleted.iter().map(squall_api::Object::to_any).collect();
             Ok(proto::ListReply { items, ..proto::ListReply::default() })
         })
@@ -239,16 +239,16 @@ pub(super) async fn resource_of(registry: &Registry, resource: Option<proto::Res
     ResourceRef::parse(resource, served)
 }
 
-fn reply(served: &Served, event: Event) -> proto::WatchReply {
+fn watch_reply(served: &ServedKind, event: Event) -> proto::WatchReply {
     match event {
-        Event::Object { fate, value, revision } => proto::WatchReply {
-            r#type: match fate {
-                Fate::Added => Type::Added,
-                Fate::Modified => Type::Modified,
-                Fate::Deleted => Type::Deleted,
+        Event::Object { event_type, value, revision } => proto::WatchReply {
+            r#type: match event_type {
+                EventType::Added => Type::Added,
+                EventType::Modified => Type::Modified,
+                EventType::Deleted => Type::Deleted,
             }
             .into(),
-            object: Some(any(served, &value, revision)),
+            object: Some(stored_to_any(served, &value, revision)),
             resource_version: revision.to_string(),
             initial_events_end: false,
         },

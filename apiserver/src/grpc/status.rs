@@ -8,23 +8,25 @@ use squall_api::Error;
 use squall_api::error::Reason;
 use tonic::{Code, Response, Status};
 
-use crate::front::fairness::AnswerBytes;
+use crate::front::fairness::ResponseBytes;
 
 /// Awaits `work` and returns its result as a response annotated with its encoded length.
-pub(super) async fn answered<T: Message>(work: impl Future<Output = Result<T, Error>>) -> Result<Response<T>, Status> {
+pub(super) async fn unary_response<T: Message>(
+    work: impl Future<Output = Result<T, Error>>,
+) -> Result<Response<T>, Status> {
     let mut response = work.await.map(Response::new).map_err(status)?;
-    let bytes = AnswerBytes(response.get_ref().encoded_len());
+    let bytes = ResponseBytes(response.get_ref().encoded_len());
     response.extensions_mut().insert(bytes);
     Ok(response)
 }
 
 /// The bytes reserved for a stream, which is idle most of the time.
-const IDLE: AnswerBytes = AnswerBytes(1 << 10);
+const IDLE_STREAM_BYTES: ResponseBytes = ResponseBytes(1 << 10);
 
 /// Awaits `work` and returns the stream that it opens as a response.
-pub(super) async fn opened<T>(work: impl Future<Output = Result<T, Error>>) -> Result<Response<T>, Status> {
+pub(super) async fn stream_response<T>(work: impl Future<Output = Result<T, Error>>) -> Result<Response<T>, Status> {
     let mut response = work.await.map(Response::new).map_err(status)?;
-    response.extensions_mut().insert(IDLE);
+    response.extensions_mut().insert(IDLE_STREAM_BYTES);
     Ok(response)
 }
 
@@ -58,7 +60,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_details_carry_the_whole_error() {
+    fn status_details_contain_kubernetes_status() {
         for reason in Reason::ALL {
             let error = Error::new(reason, format!("about {reason:?}"), None);
             let status = status(error.clone());

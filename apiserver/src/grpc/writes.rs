@@ -17,13 +17,13 @@ use tonic::Status;
 use super::objects::resource_of;
 use super::status::status;
 use crate::admission::DeleteOptions;
-use crate::handlers::{Body, Deleting, Handlers, PatchBody};
+use crate::handlers::{Body, DeleteRequest, Handlers, PatchBody};
 use crate::registry::Reply;
 use crate::request::WriteOptions;
 use crate::store::RequestId;
 
 /// Maximum number of writes in one call.
-const MAX_TOGETHER: usize = 256;
+const MAX_BATCH_SIZE: usize = 256;
 
 pub(super) async fn create(handlers: &Handlers, request: proto::CreateRequest) -> Result<proto::ObjectReply, Error> {
     let resource = resource_of(handlers.registry(), request.resource).await?;
@@ -51,7 +51,7 @@ pub(super) async fn patch(handlers: &Handlers, request: proto::PatchRequest) -> 
 pub(super) async fn delete(handlers: &Handlers, request: proto::DeleteRequest) -> Result<proto::ObjectReply, Error> {
     let resource = resource_of(handlers.registry(), request.resource).await?;
     let options = write_options(request.options)?;
-    let how = Deleting {
+    let delete_request = DeleteRequest {
         options: DeleteOptions {
             grace_period: request.grace_period_seconds,
             propagation: request.propagation_policy,
@@ -59,38 +59,38 @@ pub(super) async fn delete(handlers: &Handlers, request: proto::DeleteRequest) -
         },
         version: request.precondition_resource_version,
     };
-    Box::pin(handlers.delete(&resource, &how, options)).await.map(reply_of)
+    Box::pin(handlers.delete(&resource, &delete_request, options)).await.map(reply_of)
 }
 
 /// Starts all writes of a batch concurrently. A write that waits, for example for a webhook, does not delay the others.
-pub(super) fn all(
+pub(super) fn write_batch(
     handlers: &Handlers,
     request: proto::WriteRequest,
 ) -> Result<BoxStream<'static, Result<proto::WriteReply, Status>>, Error> {
-    if request.operations.len() > MAX_TOGETHER {
-        return Err(Error::bad_request(format!("at most {MAX_TOGETHER} writes can be sent at once")));
+    if request.operations.len() > MAX_BATCH_SIZE {
+        return Err(Error::bad_request(format!("at most {MAX_BATCH_SIZE} writes can be sent at once")));
     }
-    let outcomes = (0..).zip(request.operations).map(|(place, operation)| {
+    let outcomes = (0..).zip(request.operations).map(|(index, operation)| {
         let handlers = handlers.clone();
         // A panic in one write must not abort the others.
-        let written = Guarded::new(async move { one(&handlers, &operation).await });
-        written.map(move |written| {
-            let written = written.unwrap_or_else(|panic| {
+        let result = Guarded::new(async move { write_one(&handlers, &operation).await });
+        result.map(move |result| {
+            let result = result.unwrap_or_else(|panic| {
                 tracing::error!(panic, "a write panicked");
                 Err(Error::internal("the write handler panicked; see the apiserver log for details"))
             });
-            let outcome = written.map_or_else(|error| Outcome::Failure(failure(&status(error))), Outcome::Reply);
-            Ok(proto::WriteReply { place, outcome: Some(outcome) })
+            let outcome = result.map_or_else(|error| Outcome::Failure(failure(&status(error))), Outcome::Reply);
+            Ok(proto::WriteReply { place: index, outcome: Some(outcome) })
         })
     });
     Ok(outcomes.collect::<FuturesUnordered<_>>().boxed())
 }
 
-async fn one(handlers: &Handlers, operation: &[u8]) -> Result<proto::ObjectReply, Error> {
+async fn write_one(handlers: &Handlers, operation: &[u8]) -> Result<proto::ObjectReply, Error> {
     let operation = proto::Operation::decode(operation)
         .map_err(|error| Error::bad_request(format!("failed to decode the operation: {error}")))?;
     let handlers = match &operation.impersonation {
-        Some(proto::Impersonation { user, groups }) => handlers.acting_as(user, groups)?,
+        Some(proto::Impersonation { user, groups }) => handlers.impersonate(user, groups)?,
         None => handlers.clone(),
     };
     match operation.write {

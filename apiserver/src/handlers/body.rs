@@ -5,7 +5,7 @@ use prost::Message;
 use prost_types::Any;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
-use squall_api::decode::{self, Decoded, Expected, FieldValidation};
+use squall_api::decode::{self, Decoded, ExpectedKind, FieldValidation};
 use squall_api::runtime::Unknown;
 use squall_api::{Error, Kind, Object, duplicates, manifest};
 use squall_proto::TYPE_PREFIX;
@@ -13,7 +13,7 @@ use squall_proto::TYPE_PREFIX;
 /// Prefix of Kubernetes' protobuf encoding.
 pub const PROTOBUF_MAGIC: &[u8] = b"k8s\0";
 /// The number of bytes of an undecodable body to include in the error.
-const SHOWN: usize = 30;
+const ERROR_PREVIEW_BYTES: usize = 30;
 
 /// A request body and its encoding.
 #[derive(Debug, Clone)]
@@ -38,14 +38,18 @@ impl Body {
     }
 
     /// Decodes the body as an object of this kind.
-    pub fn object<'a>(self, expected: impl Into<Expected<'a>>, validation: FieldValidation) -> Result<Decoded, Error> {
+    pub fn object<'a>(
+        self,
+        expected: impl Into<ExpectedKind<'a>>,
+        validation: FieldValidation,
+    ) -> Result<Decoded, Error> {
         let expected = expected.into();
         let kind = expected.kind;
         let info = kind.info();
         match self {
             Self::Object(any) => {
                 if any.type_url != kind.type_url() {
-                    return Err(not_of_kind(info.kind));
+                    return Err(wrong_type_error(info.kind));
                 }
                 let object = Object::decode(kind, &any.value)?;
                 match kind {
@@ -57,15 +61,15 @@ impl Body {
             // Kubernetes: custom objects have no protobuf form.
             Self::Protobuf(_) if kind.is_custom() => Err(Error::unsupported_media_type()),
             Self::Protobuf(bytes) => {
-                let unknown = unwrap(&bytes, info.kind)?;
+                let unknown = unwrap_envelope(&bytes, info.kind)?;
                 check_type(&unknown.type_meta.api_version, &unknown.type_meta.kind, &info.api_version(), info.kind)?;
                 Ok(Decoded { object: Object::decode(kind, &unknown.raw)?, warnings: Vec::new() })
             }
             Self::Json(bytes) => {
                 let (json, duplicates) = json_with_duplicates(&bytes, info.kind)?;
-                typed(json, &duplicates, expected, validation)
+                decode_typed(json, &duplicates, expected, validation)
             }
-            Self::Yaml(bytes) => typed(yaml(&bytes, info.kind)?, &[], expected, validation),
+            Self::Yaml(bytes) => decode_typed(yaml(&bytes, info.kind)?, &[], expected, validation),
         }
     }
 
@@ -95,8 +99,8 @@ impl Body {
                 return Ok(M::default());
             }
             Self::Object(any) if any.type_url.strip_prefix(TYPE_PREFIX) == Some(name) => return decoded(&any.value),
-            Self::Object(_) => return Err(not_of_kind(short)),
-            Self::Protobuf(bytes) => return decoded(&unwrap(&bytes, short)?.raw),
+            Self::Object(_) => return Err(wrong_type_error(short)),
+            Self::Protobuf(bytes) => return decoded(&unwrap_envelope(&bytes, short)?.raw),
             Self::Json(bytes) => json(&bytes, short)?,
             Self::Yaml(bytes) => yaml(&bytes, short)?,
         };
@@ -104,10 +108,10 @@ impl Body {
     }
 }
 
-fn typed(
+fn decode_typed(
     json: Value,
     duplicates: &[String],
-    expected: Expected<'_>,
+    expected: ExpectedKind<'_>,
     validation: FieldValidation,
 ) -> Result<Decoded, Error> {
     check_document(&json, expected.kind)?;
@@ -117,10 +121,10 @@ fn typed(
 fn check_document(json: &Value, kind: Kind) -> Result<(), Error> {
     let info = kind.info();
     if !json.is_object() {
-        return Err(not_of_kind(info.kind));
+        return Err(wrong_type_error(info.kind));
     }
-    let word = |field: &str| json.get(field).and_then(Value::as_str).unwrap_or_default();
-    check_type(word("apiVersion"), word("kind"), &info.api_version(), info.kind)
+    let string_field = |field: &str| json.get(field).and_then(Value::as_str).unwrap_or_default();
+    check_type(string_field("apiVersion"), string_field("kind"), &info.api_version(), info.kind)
 }
 
 /// An object may omit its API version and kind, but must not contradict the expected ones.
@@ -155,7 +159,7 @@ fn yaml(bytes: &[u8], expected: &str) -> Result<Value, Error> {
     manifest::parse(text).map_err(|error| unrecognized(expected, &error, bytes))
 }
 
-fn unwrap(bytes: &[u8], expected: &str) -> Result<Unknown, Error> {
+fn unwrap_envelope(bytes: &[u8], expected: &str) -> Result<Unknown, Error> {
     let inner = bytes.strip_prefix(PROTOBUF_MAGIC).ok_or_else(|| {
         unrecognized(
             expected,
@@ -166,18 +170,18 @@ fn unwrap(bytes: &[u8], expected: &str) -> Result<Unknown, Error> {
     Unknown::decode(inner).map_err(|error| unrecognized(expected, &error.to_string(), bytes))
 }
 
-fn not_of_kind(expected: &str) -> Error {
+fn wrong_type_error(expected: &str) -> Error {
     Error::bad_request(format!("the object provided is unrecognized (must be of type {expected})"))
 }
 
 fn unrecognized(expected: &str, problem: &str, bytes: &[u8]) -> Error {
-    let shown = &bytes[..bytes.len().min(SHOWN)];
+    let preview = &bytes[..bytes.len().min(ERROR_PREVIEW_BYTES)];
     let text = match bytes.first() {
         None => "<empty>".to_owned(),
-        Some(b'{') => String::from_utf8_lossy(shown).into_owned(),
-        Some(_) => shown.iter().map(|byte| format!("{byte:02x}")).collect(),
+        Some(b'{') => String::from_utf8_lossy(preview).into_owned(),
+        Some(_) => preview.iter().map(|byte| format!("{byte:02x}")).collect(),
     };
-    let more = if bytes.len() > SHOWN { " ..." } else { "" };
+    let more = if bytes.len() > ERROR_PREVIEW_BYTES { " ..." } else { "" };
     Error::bad_request(format!(
         "the object provided is unrecognized (must be of type {expected}): {problem} ({text}{more})"
     ))
@@ -189,12 +193,12 @@ mod tests {
     use squall_api::autoscaling::v1::Scale;
     use squall_api::runtime::TypeMeta;
 
-    fn refusal(body: Body) -> String {
+    fn error_message(body: Body) -> String {
         body.object(Kind::Deployment, FieldValidation::Strict).unwrap_err().to_string()
     }
 
     #[test]
-    fn a_body_is_read_in_every_encoding() {
+    fn body_decodes_from_every_encoding() {
         let json = br#"{"apiVersion":"apps/v1","kind":"Deployment","metadata":{"name":"kubia"}}"#;
         let object =
             Body::Json(Bytes::from_static(json)).object(Kind::Deployment, FieldValidation::Strict).unwrap().object;
@@ -211,26 +215,28 @@ mod tests {
     }
 
     #[test]
-    fn what_cannot_be_read_is_shown() {
+    fn decode_errors_include_body_preview() {
         assert_eq!(
-            refusal(Body::Json(Bytes::from_static(b"{"))),
+            error_message(Body::Json(Bytes::from_static(b"{"))),
             "the object provided is unrecognized (must be of type Deployment): couldn't get version/kind; json parse error: \
              unexpected end of JSON input ({)"
         );
-        assert!(refusal(Body::Json(Bytes::new())).ends_with("(<empty>)"));
-        assert!(refusal(Body::Json(Bytes::from_static(b"[]"))).contains("must be of type Deployment"));
-        assert!(refusal(Body::Protobuf(Bytes::from_static(b"\xff\xff"))).ends_with("(ffff)"));
-        assert!(refusal(Body::Yaml(Bytes::from_static(b"a: b: c"))).contains("yaml"));
+        assert!(error_message(Body::Json(Bytes::new())).ends_with("(<empty>)"));
+        assert!(error_message(Body::Json(Bytes::from_static(b"[]"))).contains("must be of type Deployment"));
+        assert!(error_message(Body::Protobuf(Bytes::from_static(b"\xff\xff"))).ends_with("(ffff)"));
+        assert!(error_message(Body::Yaml(Bytes::from_static(b"a: b: c"))).contains("yaml"));
         assert!(
-            refusal(Body::Json(Bytes::from_static(br#"{"kind":"Pod"}"#))).contains("cannot be handled as a Deployment")
+            error_message(Body::Json(Bytes::from_static(br#"{"kind":"Pod"}"#)))
+                .contains("cannot be handled as a Deployment")
         );
         assert!(
-            refusal(Body::Json(Bytes::from_static(br#"{"apiVersion":"v1"}"#))).contains("does not match the expected")
+            error_message(Body::Json(Bytes::from_static(br#"{"apiVersion":"v1"}"#)))
+                .contains("does not match the expected")
         );
     }
 
     #[test]
-    fn messages_that_are_no_objects_are_read_too() {
+    fn non_object_messages_decode() {
         let scale: Scale =
             Body::Json(Bytes::from_static(br#"{"spec":{"replicas":4}}"#)).message("autoscaling.v1.Scale").unwrap();
         assert_eq!(scale.spec.replicas, 4);
@@ -238,7 +244,7 @@ mod tests {
     }
 
     #[test]
-    fn a_field_that_is_there_twice_is_told_or_refused() {
+    fn duplicate_field_follows_field_validation() {
         let text = r#"{"kind": "ConfigMap", "apiVersion": "v1", "data": {"a": "1", "a": "2"}}"#;
         let read = |validation| Body::Json(text.into()).object(Kind::ConfigMap, validation);
         let error = read(FieldValidation::Strict).unwrap_err().to_string();

@@ -11,24 +11,24 @@ use super::Handlers;
 use crate::request::{ResourceRef, Subresource};
 
 /// Connection timeout of a kubelet.
-const PATIENCE: Duration = Duration::from_secs(5);
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 
 impl Handlers {
     /// Returns the pod of a request. The caller must already be authorized.
     pub(super) async fn pod_of(&self, resource: &ResourceRef) -> Result<Pod, Error> {
-        match Object::from_any(&self.registry().get(&resource.part(Subresource::Whole), "").await?)? {
+        match Object::from_any(&self.registry().get(&resource.with_subresource(Subresource::Whole), "").await?)? {
             Object::Pod(pod) => Ok(*pod),
             _ => Err(Error::not_found(Kind::Pod, &resource.name)),
         }
     }
 
     /// Returns a lazily connected client for the kubelet of a pod's node.
-    pub(super) async fn kubelet_of(&self, pod: &Pod) -> Result<KubeletClient<Channel>, Error> {
+    pub(super) async fn kubelet_for_pod(&self, pod: &Pod) -> Result<KubeletClient<Channel>, Error> {
         let name = &pod.spec.node_name;
         if name.is_empty() {
             return Err(Error::bad_request(format!("pod {} does not have a host assigned", pod.metadata.name)));
         }
-        self.kubelet_on(&self.node(name).await?)
+        self.kubelet_for_node(&self.node(name).await?)
     }
 
     /// Returns a node from this member's local state.
@@ -41,8 +41,9 @@ impl Handlers {
     }
 
     /// Returns a lazily connected client for the kubelet of a node.
-    pub(super) fn kubelet_on(&self, node: &Node) -> Result<KubeletClient<Channel>, Error> {
-        let endpoint = Endpoint::from_shared(address_of(node)?).map_err(Error::internal)?.connect_timeout(PATIENCE);
+    pub(super) fn kubelet_for_node(&self, node: &Node) -> Result<KubeletClient<Channel>, Error> {
+        let endpoint =
+            Endpoint::from_shared(address_of(node)?).map_err(Error::internal)?.connect_timeout(CONNECT_TIMEOUT);
         let channel = self.registry().network().kubelet(endpoint).map_err(Error::internal)?;
         Ok(KubeletClient::new(channel))
     }
@@ -58,11 +59,11 @@ fn address_of(node: &Node) -> Result<String, Error> {
 }
 
 /// Returns the name of the container that a request refers to.
-pub(super) fn container_of(pod: &Pod, named: &str) -> Result<String, Error> {
+pub(super) fn resolve_container(pod: &Pod, requested: &str) -> Result<String, Error> {
     let name = &pod.metadata.name;
     let names = |list: &[Container]| list.iter().map(|c| c.name.clone()).collect::<Vec<_>>();
     let (containers, init) = (names(&pod.spec.containers), names(&pod.spec.init_containers));
-    match (named, containers.as_slice()) {
+    match (requested, containers.as_slice()) {
         ("", [only]) if init.is_empty() => Ok(only.clone()),
         ("", many) => Err(Error::bad_request(format!(
             "a container name must be specified for pod {name}, choose one of: [{}]{}",
@@ -73,11 +74,13 @@ pub(super) fn container_of(pod: &Pod, named: &str) -> Result<String, Error> {
                 format!(" or one of the init containers: [{}]", init.join(" "))
             }
         ))),
-        (named, many) if many.iter().chain(&init).any(|known| known == named) => Ok(named.to_owned()),
-        (named, _) if pod.spec.ephemeral_containers.iter().any(|one| one.ephemeral_container_common.name == named) => {
-            Ok(named.to_owned())
+        (requested, many) if many.iter().chain(&init).any(|known| known == requested) => Ok(requested.to_owned()),
+        (requested, _)
+            if pod.spec.ephemeral_containers.iter().any(|one| one.ephemeral_container_common.name == requested) =>
+        {
+            Ok(requested.to_owned())
         }
-        (named, _) => Err(Error::bad_request(format!("container {named} is not valid for pod {name}"))),
+        (requested, _) => Err(Error::bad_request(format!("container {requested} is not valid for pod {name}"))),
     }
 }
 
@@ -94,13 +97,13 @@ mod tests {
     }
 
     #[test]
-    fn the_only_container_need_not_be_named() {
-        let told = |pod: &Pod, name| container_of(pod, name).map_err(|error| error.to_string());
-        assert_eq!(told(&pod(&["a"]), ""), Ok("a".to_owned()));
+    fn container_name_is_optional_for_single_container_pods() {
+        let resolve = |pod: &Pod, name| resolve_container(pod, name).map_err(|error| error.to_string());
+        assert_eq!(resolve(&pod(&["a"]), ""), Ok("a".to_owned()));
         assert_eq!(
-            told(&pod(&["a", "b"]), ""),
+            resolve(&pod(&["a", "b"]), ""),
             Err("a container name must be specified for pod x, choose one of: [a b]".to_owned())
         );
-        assert_eq!(told(&pod(&["a"]), "z"), Err("container z is not valid for pod x".to_owned()));
+        assert_eq!(resolve(&pod(&["a"]), "z"), Err("container z is not valid for pod x".to_owned()));
     }
 }

@@ -9,7 +9,7 @@ use squall_proto::squall::node::v1 as proto;
 use tonic::Code;
 
 use super::Handlers;
-use super::kubelet::container_of;
+use super::kubelet::resolve_container;
 use crate::authorization::Verb;
 use crate::request::{ResourceRef, Subresource};
 
@@ -40,45 +40,51 @@ pub type LogStream = BoxStream<'static, Result<Bytes, Error>>;
 impl Handlers {
     /// Streams the log of a container.
     pub async fn logs(&self, resource: &ResourceRef, query: &LogQuery) -> Result<LogStream, Error> {
-        self.authorize(Verb::Get, &resource.part(Subresource::Log))?;
+        self.authorize(Verb::Get, &resource.with_subresource(Subresource::Log))?;
         let pod = self.pod_of(resource).await?;
-        let container = container_of(&pod, &query.container)?;
-        let waits = waits(&pod, &container);
-        let asked = proto::LogsRequest {
+        let container = resolve_container(&pod, &query.container)?;
+        let waiting = waiting_state(&pod, &container);
+        let request = proto::LogsRequest {
             pod_namespace: pod.metadata.namespace.clone(),
             pod_name: pod.metadata.name.clone(),
             container,
             // For a container that is waiting to restart, the latest log is already the previous instance's.
-            previous: query.previous && waits != Some(Waits::Again),
+            previous: query.previous && waiting != Some(WaitingState::Restart),
             follow: query.follow,
             tail_lines: query.tail_lines.filter(|lines| *lines >= 0),
             since: since(query, self.registry().now())?,
         };
-        let refused = |status| with_reason(told_by_kubelet(status), waits.as_ref());
-        let lines = self.kubelet_of(&pod).await?.logs(asked).await.map_err(refused)?.into_inner();
-        Ok(limited(lines.map(shown(query.timestamps)).boxed(), query.limit_bytes))
+        let to_error = |status| with_reason(kubelet_error(status), waiting.as_ref());
+        let lines = self.kubelet_for_pod(&pod).await?.logs(request).await.map_err(to_error)?.into_inner();
+        Ok(limit_bytes(lines.map(format_line(query.timestamps)).boxed(), query.limit_bytes))
     }
 }
 
 /// The state of a waiting container.
 #[derive(Debug, PartialEq, Eq)]
-enum Waits {
+enum WaitingState {
     /// Waiting for its first start, with the reason.
-    First(String),
+    FirstStart(String),
     /// Waiting to restart.
-    Again,
+    Restart,
 }
 
-fn waits(pod: &Pod, container: &str) -> Option<Waits> {
+fn waiting_state(pod: &Pod, container: &str) -> Option<WaitingState> {
     let mut statuses = pod.status.container_statuses.iter().chain(&pod.status.init_container_statuses);
     let status = statuses.find(|status| status.name == container)?;
     let reason = &status.state.waiting.as_ref()?.reason;
-    Some(if status.last_state.terminated.is_some() { Waits::Again } else { Waits::First(reason.clone()) })
+    Some(if status.last_state.terminated.is_some() {
+        WaitingState::Restart
+    } else {
+        WaitingState::FirstStart(reason.clone())
+    })
 }
 
 /// Adds the waiting reason to the kubelet's error (Kubernetes: `validateContainerLogStatus`).
-fn with_reason(error: Error, waits: Option<&Waits>) -> Error {
-    let Some(Waits::First(reason)) = waits.filter(|_| error.status.message.ends_with("is waiting to start")) else {
+fn with_reason(error: Error, waiting: Option<&WaitingState>) -> Error {
+    let Some(WaitingState::FirstStart(reason)) =
+        waiting.filter(|_| error.status.message.ends_with("is waiting to start"))
+    else {
         return error;
     };
     let reason = match reason.as_str() {
@@ -101,16 +107,16 @@ fn since(query: &LogQuery, now: Timestamp) -> Result<i64, Error> {
     Ok(i64::try_from(from.as_nanosecond()).unwrap_or(0))
 }
 
-fn told_by_kubelet(status: tonic::Status) -> Error {
+fn kubelet_error(status: tonic::Status) -> Error {
     match status.code() {
         Code::FailedPrecondition | Code::NotFound => Error::bad_request(status.message()),
         _ => Error::internal(format!("reading logs from the kubelet: {}", status.message())),
     }
 }
 
-fn shown(timestamps: bool) -> impl FnMut(Result<proto::LogLine, tonic::Status>) -> Result<Bytes, Error> {
+fn format_line(timestamps: bool) -> impl FnMut(Result<proto::LogLine, tonic::Status>) -> Result<Bytes, Error> {
     move |line| {
-        let line = line.map_err(told_by_kubelet)?;
+        let line = line.map_err(kubelet_error)?;
         let at = Timestamp::from_nanosecond(line.at.into()).unwrap_or(Timestamp::UNIX_EPOCH);
         let text = if timestamps { format!("{at:.9} {}\n", line.text) } else { format!("{}\n", line.text) };
         Ok(text.into())
@@ -118,17 +124,17 @@ fn shown(timestamps: bool) -> impl FnMut(Result<proto::LogLine, tonic::Status>) 
 }
 
 /// Truncates the stream after `limit` bytes.
-fn limited(lines: LogStream, limit: Option<i64>) -> LogStream {
+fn limit_bytes(lines: LogStream, limit: Option<i64>) -> LogStream {
     let Some(limit) = limit.and_then(|limit| usize::try_from(limit).ok()) else { return lines };
-    let cut = stream::unfold((lines, limit), |(mut lines, left)| async move {
-        if left == 0 {
+    let truncated = stream::unfold((lines, limit), |(mut lines, remaining)| async move {
+        if remaining == 0 {
             return None;
         }
-        let piece = lines.next().await?.map(|line| line.slice(..line.len().min(left)));
-        let left = piece.as_ref().map_or(0, |piece| left.saturating_sub(piece.len()));
-        Some((piece, (lines, left)))
+        let chunk = lines.next().await?.map(|line| line.slice(..line.len().min(remaining)));
+        let remaining = chunk.as_ref().map_or(0, |chunk| remaining.saturating_sub(chunk.len()));
+        Some((chunk, (lines, remaining)))
     });
-    cut.boxed()
+    truncated.boxed()
 }
 
 #[cfg(test)]
@@ -138,34 +144,41 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_container_that_waits_says_why_or_has_a_last_life() {
-        let ended = json!({"terminated": {"exitCode": 1}});
+    fn waiting_container_reports_reason_or_restart() {
+        let terminated = json!({"terminated": {"exitCode": 1}});
         for (state, last, expected) in [
             (json!({"running": {}}), json!({}), None),
-            (json!({"waiting": {"reason": "CrashLoopBackOff"}}), ended, Some(Waits::Again)),
-            (json!({"waiting": {"reason": "ErrImagePull"}}), json!({}), Some(Waits::First("ErrImagePull".to_owned()))),
+            (json!({"waiting": {"reason": "CrashLoopBackOff"}}), terminated, Some(WaitingState::Restart)),
+            (
+                json!({"waiting": {"reason": "ErrImagePull"}}),
+                json!({}),
+                Some(WaitingState::FirstStart("ErrImagePull".to_owned())),
+            ),
         ] {
             let status = json!({"containerStatuses": [{"name": "a", "state": state, "lastState": last}]});
             let pod: Pod = serde_json::from_value(json!({"status": status})).unwrap();
-            assert_eq!(waits(&pod, "a"), expected, "{status}");
-            assert_eq!(waits(&pod, "b"), None);
+            assert_eq!(waiting_state(&pod, "a"), expected, "{status}");
+            assert_eq!(waiting_state(&pod, "b"), None);
         }
-        let refused = || Error::bad_request("container \"a\" in pod \"p\" is waiting to start");
-        let said = |reason: &str| {
-            let error = with_reason(refused(), Some(&Waits::First(reason.to_owned())));
+        let to_error = || Error::bad_request("container \"a\" in pod \"p\" is waiting to start");
+        let message_for = |reason: &str| {
+            let error = with_reason(to_error(), Some(&WaitingState::FirstStart(reason.to_owned())));
             error.status.message.split(": ").last().unwrap_or_default().to_owned()
         };
-        assert_eq!(said("ErrImagePull"), "image can't be pulled");
-        assert_eq!(said("ImagePullBackOff"), "trying and failing to pull image");
-        assert_eq!(said("PodInitializing"), "PodInitializing");
+        assert_eq!(message_for("ErrImagePull"), "image can't be pulled");
+        assert_eq!(message_for("ImagePullBackOff"), "trying and failing to pull image");
+        assert_eq!(message_for("PodInitializing"), "PodInitializing");
         let other = Error::bad_request("container not found");
-        assert_eq!(with_reason(other, Some(&Waits::First("x".to_owned()))).status.message, "container not found");
+        assert_eq!(
+            with_reason(other, Some(&WaitingState::FirstStart("x".to_owned()))).status.message,
+            "container not found"
+        );
     }
 
     #[tokio::test]
-    async fn a_log_is_cut_off_at_its_limit() {
+    async fn log_is_truncated_at_limit_bytes() {
         let lines = stream::iter([Ok(Bytes::from_static(b"abc\n")), Ok(Bytes::from_static(b"def\n"))]).boxed();
-        let texts: Vec<Bytes> = limited(lines, Some(6)).map(Result::unwrap).collect().await;
+        let texts: Vec<Bytes> = limit_bytes(lines, Some(6)).map(Result::unwrap).collect().await;
         assert_eq!(texts.concat(), b"abc\nde");
     }
 }

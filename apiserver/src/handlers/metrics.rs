@@ -14,21 +14,21 @@ use squall_api::{Error, Kind, Object, timing};
 use squall_proto::squall::cri::v1::UsageRequest;
 
 use super::Handlers;
-use super::usage::{PodUsage, Reading, of_node};
+use super::usage::{PodUsage, Reading, node_usage};
 use crate::authorization::{Action, Target, Verb};
 use crate::registry::{ListOptions, Selection, VersionOptions, decode_stored};
 use crate::request::ResourceRef;
 
 /// The measurement window, in seconds of cluster time.
-const WINDOW: i64 = 15;
+const WINDOW_SECONDS: i64 = 15;
 /// The timeout for a kubelet's response.
-const PATIENCE: Duration = Duration::from_secs(2);
+const KUBELET_TIMEOUT: Duration = Duration::from_secs(2);
 /// The maximum number of kubelets queried concurrently.
-const AT_ONCE: usize = 32;
+const MAX_CONCURRENT_QUERIES: usize = 32;
 
 /// Returns the kind that a `metrics.k8s.io` resource reports on.
 #[must_use]
-pub fn measured(group: &str, version: &str, plural: &str) -> Option<Kind> {
+pub fn metrics_kind(group: &str, version: &str, plural: &str) -> Option<Kind> {
     match plural {
         "pods" if group == GROUP && version == VERSION => Some(Kind::Pod),
         "nodes" if group == GROUP && version == VERSION => Some(Kind::Node),
@@ -44,7 +44,7 @@ impl Handlers {
         let (kind, namespace, name) = (resource.kind, resource.namespace.as_str(), resource.name.as_str());
         let target = Target::Resource { group: GROUP, resource: kind.info().plural, subresource: "", namespace, name };
         self.authorize_action(&Action { verb: verb.as_str(), target })?;
-        let objects = self.chosen(resource, labels, fields).await?;
+        let objects = self.list_local(resource, labels, fields).await?;
         if !name.is_empty() && objects.is_empty() {
             return Err(Error::not_found(kind, name));
         }
@@ -54,7 +54,7 @@ impl Handlers {
             self.pod_metrics(&typed::<Pod>(objects)).await
         };
         if !name.is_empty() && metrics.is_empty() {
-            return Err(unmeasured(resource));
+            return Err(metrics_not_found(resource));
         }
         Ok(metrics)
     }
@@ -72,20 +72,20 @@ impl Handlers {
     /// `only` is the node name if a single node was requested, and otherwise empty.
     async fn node_metrics(&self, nodes: Vec<Node>, only: &str) -> Result<Vec<Metrics>, Error> {
         let fields = if only.is_empty() { String::new() } else { format!("spec.nodeName={only}") };
-        let pods = typed::<Pod>(self.chosen(&ResourceRef::collection(Kind::Pod, ""), "", &fields).await?);
+        let pods = typed::<Pod>(self.list_local(&ResourceRef::collection(Kind::Pod, ""), "", &fields).await?);
         let readings = self.readings(nodes.iter().map(|node| node.metadata.name.clone()).collect()).await;
         let mut on_node = BTreeMap::<&str, Vec<&Pod>>::new();
         pods.iter().for_each(|pod| on_node.entry(&pod.spec.node_name).or_default().push(pod));
         let now = self.registry().now();
         let metrics = |node: &Node| {
             let (name, reading) = (node.metadata.name.as_str(), readings.get(&node.metadata.name)?);
-            of_node(node, on_node.get(name).into_iter().flatten().copied(), reading, now)
+            node_usage(node, on_node.get(name).into_iter().flatten().copied(), reading, now)
         };
         Ok(nodes.iter().filter_map(metrics).collect())
     }
 
     /// Lists the matching objects from this member's local state.
-    async fn chosen(&self, resource: &ResourceRef, labels: &str, fields: &str) -> Result<Vec<Object>, Error> {
+    async fn list_local(&self, resource: &ResourceRef, labels: &str, fields: &str) -> Result<Vec<Object>, Error> {
         let selection = Selection::parse(resource, labels, fields)?;
         let versions = VersionOptions { version: "0", ..VersionOptions::default() };
         let options = ListOptions { versions, max_bytes: usize::MAX, ..ListOptions::default() };
@@ -100,13 +100,13 @@ impl Handlers {
             Some((name, reading))
         };
         let readings = stream::iter(nodes.into_iter().filter(|name| !name.is_empty()).map(reading));
-        readings.buffer_unordered(AT_ONCE).filter_map(ready).collect().await
+        readings.buffer_unordered(MAX_CONCURRENT_QUERIES).filter_map(ready).collect().await
     }
 
     async fn reading_of(&self, name: &str) -> Result<Reading, Error> {
         let node = self.node(name).await?;
-        let mut kubelet = self.kubelet_on(&node)?;
-        let containers = match tokio::time::timeout(PATIENCE, kubelet.usage(UsageRequest {})).await {
+        let mut kubelet = self.kubelet_for_node(&node)?;
+        let containers = match tokio::time::timeout(KUBELET_TIMEOUT, kubelet.usage(UsageRequest {})).await {
             Ok(Ok(usage)) => Some(usage.into_inner().containers),
             Ok(Err(error)) => {
                 tracing::debug!(node = name, %error, "failed to read container usage");
@@ -117,7 +117,7 @@ impl Handlers {
                 None
             }
         };
-        Ok(Reading { window: timing::lasts(WINDOW, Some(&node)), containers })
+        Ok(Reading { window: timing::lasts(WINDOW_SECONDS, Some(&node)), containers })
     }
 }
 
@@ -126,7 +126,7 @@ fn typed<K: TryFrom<Object>>(objects: Vec<Object>) -> Vec<K> {
 }
 
 /// Kubernetes: `podmetrics.metrics.k8s.io "default/web" not found`.
-fn unmeasured(resource: &ResourceRef) -> Error {
+fn metrics_not_found(resource: &ResourceRef) -> Error {
     let kind = format!("{}metrics", resource.kind.info().singular);
     let name = match resource.namespace.as_str() {
         "" => resource.name.clone(),
@@ -142,20 +142,20 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_not_measured_has_the_error_of_the_metrics_server() {
-        let text = |kind, namespace| unmeasured(&ResourceRef::object(kind, namespace, "a")).to_string();
+    fn not_found_error_matches_metrics_server() {
+        let text = |kind, namespace| metrics_not_found(&ResourceRef::object(kind, namespace, "a")).to_string();
         assert_eq!(text(Kind::Pod, "default"), "podmetrics.metrics.k8s.io \"default/a\" not found");
         assert_eq!(text(Kind::Node, ""), "nodemetrics.metrics.k8s.io \"a\" not found");
     }
 
     #[test]
-    fn only_pods_and_nodes_are_measured() {
-        assert_eq!(measured("metrics.k8s.io", "v1beta1", "pods"), Some(Kind::Pod));
-        assert_eq!(measured("metrics.k8s.io", "v1beta1", "nodes"), Some(Kind::Node));
+    fn only_pods_and_nodes_have_metrics() {
+        assert_eq!(metrics_kind("metrics.k8s.io", "v1beta1", "pods"), Some(Kind::Pod));
+        assert_eq!(metrics_kind("metrics.k8s.io", "v1beta1", "nodes"), Some(Kind::Node));
         for (group, version, plural) in
             [("", "v1", "pods"), ("metrics.k8s.io", "v1", "pods"), ("metrics.k8s.io", "v1beta1", "services")]
         {
-            assert_eq!(measured(group, version, plural), None, "{group}/{version} {plural}");
+            assert_eq!(metrics_kind(group, version, plural), None, "{group}/{version} {plural}");
         }
     }
 }

@@ -1,13 +1,13 @@
 //! The API operations, shared by gRPC and REST. Each handler authorizes the caller, decodes the body and calls the
 //! `registry`. Neither protocol adds rules of its own.
 
-mod admitted;
 mod body;
 mod kubelet;
 mod logs;
 mod metrics;
 mod read;
 mod review;
+mod slow_path;
 mod streams;
 mod tapped;
 mod traced;
@@ -20,18 +20,18 @@ use http::{HeaderMap, HeaderValue};
 use squall_api::{Error, Kind};
 use squall_process::identity::Caller;
 
-use crate::authorization::{Action, Target, Verb, acting, acting_as};
+use crate::authorization::{Action, Target, Verb, effective_caller, impersonate};
 use crate::registry::Registry;
 use crate::request::ResourceRef;
 use crate::store::RequestId;
 
 pub use body::{Body, PROTOBUF_MAGIC};
 pub use logs::LogQuery;
-pub use metrics::measured;
+pub use metrics::metrics_kind;
 pub use read::{ListQuery, WatchQuery};
 pub use streams::{Command, Output, Ports};
-pub use tapped::{Watch, is_lost};
-pub use write::{Deleting, PatchBody, TOKEN_REQUEST};
+pub use tapped::{Watch, is_lost_response};
+pub use write::{DeleteRequest, PatchBody, TOKEN_REQUEST};
 
 /// Access to the objects on behalf of one caller.
 #[derive(Clone)]
@@ -39,35 +39,35 @@ pub struct Handlers {
     registry: Registry,
     caller: Caller,
     /// The user agent of the request, or `None` for the server's internal requests.
-    agent: Option<HeaderValue>,
+    user_agent: Option<HeaderValue>,
 }
 
 impl Handlers {
     /// Creates the handlers of a caller.
     #[must_use]
     pub fn new(registry: Registry, caller: Caller) -> Self {
-        Self { registry, caller, agent: None }
+        Self { registry, caller, user_agent: None }
     }
 
     /// Returns the handlers for a request with these headers, applying impersonation if the headers request it.
-    pub fn acting(&self, headers: &HeaderMap) -> Result<Self, Error> {
-        let caller = acting(self.caller.clone(), headers, |action| self.may(action))?;
-        let agent = headers.get(USER_AGENT).cloned().unwrap_or(HeaderValue::from_static(""));
-        Ok(Self { registry: self.registry.clone(), caller, agent: Some(agent) })
+    pub fn for_request(&self, headers: &HeaderMap) -> Result<Self, Error> {
+        let caller = effective_caller(self.caller.clone(), headers, |action| self.is_allowed(action))?;
+        let user_agent = headers.get(USER_AGENT).cloned().unwrap_or(HeaderValue::from_static(""));
+        Ok(Self { registry: self.registry.clone(), caller, user_agent: Some(user_agent) })
     }
 
     /// Returns the handlers for an impersonated user, if the caller may impersonate that user.
-    pub fn acting_as(&self, user: &str, groups: &[String]) -> Result<Self, Error> {
-        let caller = acting_as(&self.caller, user, groups, |action| self.may(action))?;
+    pub fn impersonate(&self, user: &str, groups: &[String]) -> Result<Self, Error> {
+        let caller = impersonate(&self.caller, user, groups, |action| self.is_allowed(action))?;
         Ok(Self { caller, ..self.clone() })
     }
 
-    fn agent(&self) -> Option<&str> {
-        self.agent.as_ref().map(|agent| agent.to_str().unwrap_or_default())
+    fn user_agent(&self) -> Option<&str> {
+        self.user_agent.as_ref().map(|user_agent| user_agent.to_str().unwrap_or_default())
     }
 
-    fn may(&self, action: &Action<'_>) -> bool {
-        self.registry.permitting(&self.caller, action).is_some()
+    fn is_allowed(&self, action: &Action<'_>) -> bool {
+        self.registry.allow_reason(&self.caller, action).is_some()
     }
 
     /// Returns the caller that all calls act for.
@@ -99,7 +99,7 @@ impl Handlers {
 
     /// Returns an error if the caller may not perform an action.
     pub fn authorize_action(&self, action: &Action<'_>) -> Result<(), Error> {
-        if self.may(action) { Ok(()) } else { Err(action.forbidden(self.caller.user())) }
+        if self.is_allowed(action) { Ok(()) } else { Err(action.forbidden(self.caller.user())) }
     }
 
     /// Returns an error if the caller may not read a path that is not an object.
@@ -109,7 +109,7 @@ impl Handlers {
 }
 
 /// Derives the ID of one of a request's writes. A repeated request derives the same IDs.
-fn numbered(mut id: RequestId, number: usize) -> RequestId {
+fn derive_request_id(mut id: RequestId, number: usize) -> RequestId {
     for (byte, add) in id.iter_mut().rev().zip(number.to_le_bytes()) {
         *byte ^= add;
     }

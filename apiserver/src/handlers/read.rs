@@ -10,10 +10,10 @@ use squall_api::{Error, Kind, Object};
 use tokio::time::Instant;
 
 use super::Handlers;
-use super::tapped::{DryRun, Says, Watch};
+use super::tapped::{DryRun, RequestPayload, Watch};
 use crate::admission;
 use crate::authorization::Verb;
-use crate::conversion::stored;
+use crate::conversion::storage_resource;
 use crate::keys;
 use crate::registry::{Freshness, ListOptions, Listing, Selection, VersionOptions, WatchStart, decode_stored};
 use crate::request::ResourceRef;
@@ -41,7 +41,7 @@ pub struct ListQuery {
     /// `sendInitialEvents`, valid only for watches.
     pub send_initial_events: Option<bool>,
     /// Whether an administrator may read compacted revisions from the journal, which Kubernetes does not support.
-    pub reaches_back: bool,
+    pub allow_journal_history: bool,
 }
 
 /// The parameters of a watch.
@@ -74,19 +74,19 @@ impl ListQuery {
 impl Handlers {
     /// Returns an object, its status or its scale.
     pub async fn get(&self, resource: &ResourceRef, version: &str) -> Result<Any, Error> {
-        let admitted = self.admit(Verb::Get, resource, Says::Nothing, DryRun::default()).await?;
-        admitted.done(self.get_here(resource, version).await).await
+        let guard = self.start_request(Verb::Get, resource, RequestPayload::Nothing, DryRun::default()).await?;
+        guard.finish(self.get_authorized(resource, version).await).await
     }
 
-    async fn get_here(&self, resource: &ResourceRef, version: &str) -> Result<Any, Error> {
+    async fn get_authorized(&self, resource: &ResourceRef, version: &str) -> Result<Any, Error> {
         match resource.kind {
             Kind::Lease => admission::restrict_node(&self.caller, resource, None)?,
-            kind if admission::belongs_to_pods(kind) => self.restrict_reads(resource).await?,
+            kind if admission::requires_pod_reference(kind) => self.restrict_reads(resource).await?,
             _ => {}
         }
         let found = self
-            .reading(resource, |resource| async move {
-                match stored(&self.registry, &resource)? {
+            .retry_on_crd_change(resource, |resource| async move {
+                match storage_resource(&self.registry, &resource)? {
                     Some(stored) => Box::pin(self.get_converted(&resource, &stored, version)).await,
                     None => self.registry.get(&resource, version).await,
                 }
@@ -100,19 +100,20 @@ impl Handlers {
     async fn restrict_reads(&self, resource: &ResourceRef) -> Result<(), Error> {
         let Some(node) = self.caller.node() else { return Ok(()) };
         // A PersistentVolume is authorized through its claim.
-        let named = if admission::is_volume(resource.kind) {
+        let referenced = if admission::is_volume(resource.kind) {
             let volume = self.registry.get(resource, "").await.ok();
             let claim = volume.and_then(|volume| admission::claim_of(&Object::from_any(&volume).ok()?));
             claim.ok_or_else(|| admission::no_relationship(node, resource))?
         } else {
             resource.clone()
         };
-        let pods = ResourceRef::collection(Kind::Pod, &named.namespace);
+        let pods = ResourceRef::collection(Kind::Pod, &referenced.namespace);
         let selection = Selection::parse(&pods, "", &format!("spec.nodeName={node}"))?;
         let query = ListQuery::default();
         let options = ListOptions { versions: query.versions(), max_bytes: usize::MAX, ..ListOptions::default() };
         for entry in self.registry.list(&selection, &options).await?.entries {
-            if matches!(decode_stored(Kind::Pod, &entry)?, Object::Pod(pod) if admission::reads_from(&pod, &named)) {
+            if matches!(decode_stored(Kind::Pod, &entry)?, Object::Pod(pod) if admission::pod_references(&pod, &referenced))
+            {
                 return Ok(());
             }
         }
@@ -125,8 +126,8 @@ impl Handlers {
         let names = established.map(|definition| format!("{}.{}", definition.names().plural, definition.group()));
         let state = self.registry.member().view().state();
         let mut found = Vec::new();
-        for known in names.filter(|known| name.is_empty() || known == name) {
-            let Some(entry) = state.get(&keys::object(Kind::CustomResourceDefinition, "", &known)) else { continue };
+        for crd_name in names.filter(|crd_name| name.is_empty() || crd_name == name) {
+            let Some(entry) = state.get(&keys::object(Kind::CustomResourceDefinition, "", &crd_name)) else { continue };
             if let Object::CustomResourceDefinition(definition) = decode_stored(Kind::CustomResourceDefinition, entry)?
             {
                 let definition =
@@ -139,18 +140,23 @@ impl Handlers {
 
     /// Lists a collection. The list is truncated when its objects exceed `max_bytes`.
     pub async fn list(&self, resource: &ResourceRef, query: &ListQuery, max_bytes: usize) -> Result<Listing, Error> {
-        let admitted = self.admit(Verb::List, resource, Says::Query(query), DryRun::default()).await?;
-        let older = admitted.older().map(|revision| query.at(revision));
-        admitted.done(self.list_here(resource, older.as_ref().unwrap_or(query), max_bytes).await).await
+        let guard = self.start_request(Verb::List, resource, RequestPayload::Query(query), DryRun::default()).await?;
+        let stale_revision = guard.stale_revision().map(|revision| query.at(revision));
+        guard.finish(self.list_authorized(resource, stale_revision.as_ref().unwrap_or(query), max_bytes).await).await
     }
 
-    async fn list_here(&self, resource: &ResourceRef, query: &ListQuery, max_bytes: usize) -> Result<Listing, Error> {
+    async fn list_authorized(
+        &self,
+        resource: &ResourceRef,
+        query: &ListQuery,
+        max_bytes: usize,
+    ) -> Result<Listing, Error> {
         admission::restrict_node_list(&self.caller, resource, &query.fields)?;
         // Reading from the journal is as expensive as a restart.
-        let reaches_back = query.reaches_back && self.caller.is_master();
-        let options = ListOptions { versions: query.versions(), limit: query.limit, max_bytes, reaches_back };
+        let allow_journal_history = query.allow_journal_history && self.caller.is_master();
+        let options = ListOptions { versions: query.versions(), limit: query.limit, max_bytes, allow_journal_history };
         let list = |resource: ResourceRef| async move {
-            let stored = stored(&self.registry, &resource)?;
+            let stored = storage_resource(&self.registry, &resource)?;
             let fields = resource.kind.stored_fields(&query.fields);
             let selection = Selection::parse(stored.as_ref().unwrap_or(&resource), &query.labels, &fields)?;
             match stored {
@@ -158,18 +164,18 @@ impl Handlers {
                 None => self.registry.list(&selection, &options).await,
             }
         };
-        self.reading(resource, list).await
+        self.retry_on_crd_change(resource, list).await
     }
 
     /// Runs `read`, and retries once if the resource's CRD changed in the meantime.
-    async fn reading<T, R: Future<Output = Result<T, Error>>>(
+    async fn retry_on_crd_change<T, R: Future<Output = Result<T, Error>>>(
         &self,
         resource: &ResourceRef,
         read: impl Fn(ResourceRef) -> R,
     ) -> Result<T, Error> {
         match read(resource.clone()).await {
             Err(error) if resource.version.is_some() && error.is(Reason::ServiceUnavailable) => {
-                match self.registry.renewed(resource).await? {
+                match self.registry.refresh_resource(resource).await? {
                     Some(renewed) => read(renewed).await,
                     None => Err(error),
                 }
@@ -180,22 +186,23 @@ impl Handlers {
 
     /// Watches a collection.
     pub async fn watch(&self, resource: &ResourceRef, query: &WatchQuery) -> Result<Watch, Error> {
-        let admitted = self.admit(Verb::Watch, resource, Says::Query(&query.list), DryRun::default()).await?;
-        let watcher = self.watch_here(resource, query, admitted.older()).await;
-        Ok(self.tapped(admitted.done(watcher).await?, resource, &query.list))
+        let guard =
+            self.start_request(Verb::Watch, resource, RequestPayload::Query(&query.list), DryRun::default()).await?;
+        let watcher = self.watch_authorized(resource, query, guard.stale_revision()).await;
+        Ok(self.tap_watch(guard.finish(watcher).await?, resource, &query.list))
     }
 
-    async fn watch_here(
+    async fn watch_authorized(
         &self,
         resource: &ResourceRef,
         query: &WatchQuery,
-        older: Option<Revision>,
+        stale_revision: Option<Revision>,
     ) -> Result<Watcher, Error> {
         admission::restrict_node_list(&self.caller, resource, &query.list.fields)?;
-        let stored = stored(&self.registry, resource)?;
+        let stored = storage_resource(&self.registry, resource)?;
         let fields = resource.kind.stored_fields(&query.list.fields);
         let selection = Selection::parse(stored.as_ref().unwrap_or(resource), &query.list.labels, &fields)?;
-        let start = match (WatchStart::of(&query.list.versions())?, older) {
+        let start = match (WatchStart::from_options(&query.list.versions())?, stale_revision) {
             (WatchStart::Initial(_), Some(revision)) => WatchStart::Initial(Freshness::Exact(revision)),
             (start, _) => start,
         };
@@ -206,7 +213,7 @@ impl Handlers {
         let deadline = later(Instant::now(), Duration::from_secs(seconds));
         let watcher = Watcher::start(self.registry.clone(), selection, start, query.bookmarks, deadline).await?;
         Ok(match stored {
-            Some(_) => watcher.shown_as(resource.served()),
+            Some(_) => watcher.convert_to(resource.served()),
             None => watcher,
         })
     }
@@ -215,12 +222,12 @@ impl Handlers {
 /// Replaces the schemas with one that accepts any value, for clients that only need names and columns.
 fn without_schemas(mut definition: CustomResourceDefinition) -> CustomResourceDefinition {
     for version in &mut definition.spec.versions {
-        let anything = JsonSchemaProps {
+        let permissive = JsonSchemaProps {
             r#type: "object".to_owned(),
             x_kubernetes_preserve_unknown_fields: Some(true),
             ..JsonSchemaProps::default()
         };
-        version.schema = Some(CustomResourceValidation { open_apiv3_schema: Some(anything) });
+        version.schema = Some(CustomResourceValidation { open_apiv3_schema: Some(permissive) });
         version.selectable_fields.clear();
     }
     definition

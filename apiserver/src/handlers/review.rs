@@ -4,7 +4,7 @@ use squall_api::rbac::v1::PolicyRule;
 use squall_process::identity::Caller;
 
 use super::Handlers;
-use crate::authorization::{Action, own_rules};
+use crate::authorization::{Action, builtin_rules};
 
 /// The result of an access review.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -19,14 +19,14 @@ impl Handlers {
     /// Checks whether a caller may perform an action. The target does not have to exist.
     #[must_use]
     pub fn review(&self, caller: &Caller, action: &Action<'_>) -> Review {
-        let reason = self.registry.permitting(caller, action);
+        let reason = self.registry.allow_reason(caller, action);
         Review { allowed: reason.is_some(), reason: reason.unwrap_or_default() }
     }
 
     /// Returns the caller's built-in and stored rules in a namespace.
     #[must_use]
     pub fn rules(&self, namespace: &str) -> Vec<PolicyRule> {
-        let mut rules = own_rules(&self.caller);
+        let mut rules = builtin_rules(&self.caller);
         rules.extend(self.registry.grants().rules_for(&self.caller, namespace));
         rules
     }

@@ -13,7 +13,7 @@ use tokio_stream::wrappers::ReceiverStream;
 use tonic::transport::Channel;
 
 use super::Handlers;
-use super::kubelet::container_of;
+use super::kubelet::resolve_container;
 use crate::authorization::Verb;
 use crate::request::ResourceRef;
 
@@ -23,7 +23,7 @@ pub struct Command {
     /// Container name; may be empty if the pod has only one container.
     pub container: String,
     /// The command and its arguments. If empty, the streams attach to the container's main process.
-    pub words: Vec<String>,
+    pub args: Vec<String>,
     /// Whether to forward stdin.
     pub stdin: bool,
     /// Whether the client is a terminal.
@@ -53,26 +53,28 @@ impl Handlers {
     ) -> Result<Output, Error> {
         self.authorize(Verb::Create, resource)?;
         let pod = self.pod_of(resource).await?;
-        let container = container_of(&pod, &command.container)?;
+        let container = resolve_container(&pod, &command.container)?;
         let request = Input::Request(proto::ExecRequest {
             pod_namespace: pod.metadata.namespace.clone(),
             pod_name: pod.metadata.name.clone(),
             container,
-            command: command.words,
+            command: command.args,
             stdin: command.stdin,
             tty: command.tty,
         });
         let input = stream::iter([request]).chain(ReceiverStream::new(stdin).map(Input::Stdin));
         let input = input.map(|input| proto::ExecInput { input: Some(input) });
-        let output = self.kubelet_of(&pod).await?.exec(input).await.map_err(refused)?.into_inner();
-        Ok(output.filter_map(|piece| async { piece.map(|piece| piece.output).map_err(broken).transpose() }).boxed())
+        let output = self.kubelet_for_pod(&pod).await?.exec(input).await.map_err(upgrade_error)?.into_inner();
+        Ok(output
+            .filter_map(|chunk| async { chunk.map(|chunk| chunk.output).map_err(stream_error).transpose() })
+            .boxed())
     }
 
     /// Prepares port forwarding to a pod, without connecting yet.
     pub async fn ports(&self, resource: &ResourceRef) -> Result<Ports, Error> {
         self.authorize(Verb::Create, resource)?;
         let pod = self.pod_of(resource).await?;
-        let kubelet = self.kubelet_of(&pod).await?;
+        let kubelet = self.kubelet_for_pod(&pod).await?;
         let meta = pod.metadata;
         Ok(Ports { kubelet, namespace: meta.namespace, pod: meta.name, uid: meta.uid })
     }
@@ -85,22 +87,22 @@ impl Ports {
         port: u16,
         input: mpsc::Receiver<Bytes>,
     ) -> Result<BoxStream<'static, Result<Bytes, String>>, String> {
-        let told =
+        let forward_error =
             |reason: &str| format!("error forwarding port {port} to pod {}, uid {}: {reason}", self.pod, self.uid);
         let port =
             proto::PodPort { pod_namespace: self.namespace.clone(), pod_name: self.pod.clone(), port: port.into() };
         let input = stream::iter([Forwarded::Port(port)]).chain(ReceiverStream::new(input).map(Forwarded::Data));
         let input = input.map(|input| proto::ForwardInput { input: Some(input) });
-        let output = self.kubelet.clone().forward(input).await.map_err(|status| told(status.message()))?;
-        Ok(output.into_inner().map(|piece| piece.map(|piece| piece.data).map_err(|s| s.message().to_owned())).boxed())
+        let output = self.kubelet.clone().forward(input).await.map_err(|status| forward_error(status.message()))?;
+        Ok(output.into_inner().map(|chunk| chunk.map(|chunk| chunk.data).map_err(|s| s.message().to_owned())).boxed())
     }
 }
 
 /// Converts an error that the kubelet returned before the connection was upgraded, worded as in Kubernetes.
-fn refused(status: tonic::Status) -> Error {
+fn upgrade_error(status: tonic::Status) -> Error {
     Error::internal(format!("unable to upgrade connection: {}", status.message()))
 }
 
-fn broken(status: tonic::Status) -> Error {
+fn stream_error(status: tonic::Status) -> Error {
     Error::internal(format!("the connection to the container failed: {}", status.message()))
 }

@@ -15,22 +15,22 @@ use squall_process::identity::Caller;
 use super::{Body, Handlers, ListQuery};
 use crate::authorization::Verb;
 use crate::registry::{Listing, Reply, decode, decode_stored};
-use crate::request::{ResourceRef, Served};
+use crate::request::{ResourceRef, ServedKind};
 use crate::store::Revision;
-use crate::watch::{Event, Fate, Watcher};
+use crate::watch::{Event, EventType, Watcher};
 
 /// The error message that marks a response to be dropped.
-const LOST: &str = "the connection was lost";
+const LOST_RESPONSE_MESSAGE: &str = "the connection was lost";
 
 /// Returns whether the client must get no response.
 #[must_use]
-pub fn is_lost(error: &Error) -> bool {
-    error.is(Reason::Timeout) && error.status.message == LOST
+pub fn is_lost_response(error: &Error) -> bool {
+    error.is(Reason::Timeout) && error.status.message == LOST_RESPONSE_MESSAGE
 }
 
 /// The query or the body of a request.
 #[derive(Clone, Copy)]
-pub(super) enum Says<'a> {
+pub(super) enum RequestPayload<'a> {
     Nothing,
     Query(&'a ListQuery),
     Object(&'a Body),
@@ -38,86 +38,87 @@ pub(super) enum Says<'a> {
 }
 
 /// An authorized request in progress, with its tap state. Most requests have no tap.
-pub(super) struct Admitted(Option<Box<Tapped>>);
+pub(super) struct TapGuard(Option<Box<TapState>>);
 
-struct Tapped {
+struct TapState {
     call: Call,
     resource: ResourceRef,
-    older: Option<Revision>,
+    stale_revision: Option<Revision>,
 }
 
 /// A response that can be reported to a tap.
-pub(super) trait Answer {
+pub(super) trait TapResponse {
     /// Adds the contents of the response to `step`.
-    fn tell(&self, step: &mut Step);
+    fn describe(&self, step: &mut Step);
 }
 
 impl Handlers {
     /// Returns an error if the caller may not make a request, and reports the denial to the tap.
-    pub async fn permit(&self, verb: Verb, resource: &ResourceRef) -> Result<(), Error> {
+    pub async fn authorize_tapped(&self, verb: Verb, resource: &ResourceRef) -> Result<(), Error> {
         match self.authorize(verb, resource) {
             Err(error) if self.is_tapped() => {
-                let tapped = Tapped { call: self.call(verb, resource), resource: resource.clone(), older: None };
-                Admitted(Some(Box::new(tapped))).done(Err(error)).await
+                let state =
+                    TapState { call: self.call(verb, resource), resource: resource.clone(), stale_revision: None };
+                TapGuard(Some(Box::new(state))).finish(Err(error)).await
             }
             result => result,
         }
     }
 
     /// Authorizes a request, and lets its tap reject it before it starts.
-    pub(super) async fn admit(
+    pub(super) async fn start_request(
         &self,
         verb: Verb,
         resource: &ResourceRef,
-        says: Says<'_>,
+        payload: RequestPayload<'_>,
         dry_run: DryRun,
-    ) -> Result<Admitted, Error> {
+    ) -> Result<TapGuard, Error> {
         if !self.is_tapped() {
-            return self.authorize(verb, resource).map(|()| Admitted(None));
+            return self.authorize(verb, resource).map(|()| TapGuard(None));
         }
         // Boxed so that this future does not enlarge the future of every request.
         Box::pin(async {
-            self.permit(verb, resource).await?;
+            self.authorize_tapped(verb, resource).await?;
             let mut call = Call { dry_run: dry_run.0, ..self.call(verb, resource) };
-            says.tell(resource, &mut call);
-            let older = match taps::ask(step(&call, Stage::Asked)).await {
+            payload.describe(resource, &mut call);
+            let stale_revision = match taps::request_ruling(step(&call, Stage::Asked)).await {
                 // Kubernetes only allows a stale read for `resourceVersion=0`.
                 Some(Verdict::Older(revision)) => Some(revision).filter(|_| call.version == "0"),
-                Some(verdict) => return Err(error_of(verdict, resource, &call.name)),
+                Some(verdict) => return Err(verdict_error(verdict, resource, &call.name)),
                 None => None,
             };
-            Ok(Admitted(Some(Box::new(Tapped { call, resource: resource.clone(), older }))))
+            Ok(TapGuard(Some(Box::new(TapState { call, resource: resource.clone(), stale_revision }))))
         })
         .await
     }
 
     fn is_tapped(&self) -> bool {
-        self.agent().is_some_and(|agent| taps::is_tapped(&self.caller, agent))
+        self.user_agent().is_some_and(|agent| taps::is_tapped(&self.caller, agent))
     }
 
     fn call(&self, verb: Verb, resource: &ResourceRef) -> Call {
-        call(&self.caller, self.agent().unwrap_or_default(), verb, resource)
+        call(&self.caller, self.user_agent().unwrap_or_default(), verb, resource)
     }
 
     /// Wraps a watcher so that taps can intercept it, including taps that are opened later.
-    pub(super) fn tapped(&self, watcher: Watcher, resource: &ResourceRef, query: &ListQuery) -> Watch {
+    pub(super) fn tap_watch(&self, watcher: Watcher, resource: &ResourceRef, query: &ListQuery) -> Watch {
         let mut call = self.call(Verb::Watch, resource);
-        Says::Query(query).tell(resource, &mut call);
-        let (mut prods, caller, open) = (taps::prods(), self.caller.clone(), step(&call, Stage::Open));
+        RequestPayload::Query(query).describe(resource, &mut call);
+        let (mut wakeups, caller, open) = (taps::prods(), self.caller.clone(), step(&call, Stage::Open));
         let agent = call.agent.clone();
-        let ending = async move {
-            while prods.changed().await.is_ok() {
+        let termination = async move {
+            while wakeups.changed().await.is_ok() {
                 if taps::is_tapped(&caller, &agent)
-                    && let Some(verdict) = Box::pin(taps::ask(open.clone())).await
+                    && let Some(verdict) = Box::pin(taps::request_ruling(open.clone())).await
                 {
                     return verdict;
                 }
             }
             std::future::pending().await
         };
-        let (began, caller, resource) = (watcher.position(), self.caller.clone(), resource.clone());
-        let stream = Box::new(Stream { watcher, began, caller, call, held: VecDeque::new() });
-        Watch { stream, resource, ending: ending.boxed() }
+        let (start_revision, caller, resource) = (watcher.position(), self.caller.clone(), resource.clone());
+        let stream = Box::new(Stream { watcher, start_revision, caller, call, pending: VecDeque::new() });
+        Watch { stream, resource, termination: termination.boxed() }
     }
 }
 
@@ -125,23 +126,23 @@ impl Handlers {
 #[derive(Clone, Copy, Default)]
 pub(super) struct DryRun(pub bool);
 
-impl Admitted {
+impl TapGuard {
     /// Returns the stale revision that the tap chose for a list, if any.
-    pub(super) fn older(&self) -> Option<Revision> {
-        self.0.as_ref()?.older
+    pub(super) fn stale_revision(&self) -> Option<Revision> {
+        self.0.as_ref()?.stale_revision
     }
 
     /// Reports `result` to the tap, and returns the result for the client.
-    pub(super) async fn done<T: Answer>(self, result: Result<T, Error>) -> Result<T, Error> {
-        let Some(tapped) = self.0 else { return result };
-        let mut step = Step { code: 200, ..step(&tapped.call, Stage::Done) };
+    pub(super) async fn finish<T: TapResponse>(self, result: Result<T, Error>) -> Result<T, Error> {
+        let Some(state) = self.0 else { return result };
+        let mut step = Step { code: 200, ..step(&state.call, Stage::Done) };
         match &result {
-            Ok(answer) => answer.tell(&mut step),
+            Ok(response) => response.describe(&mut step),
             Err(error) => (step.code, step.message) = (error.status.code, error.status.message.clone()),
         }
-        match Box::pin(taps::ask(step)).await {
+        match Box::pin(taps::request_ruling(step)).await {
             None | Some(Verdict::Older(_)) => result,
-            Some(verdict) => Err(error_of(verdict, &tapped.resource, &tapped.call.name)),
+            Some(verdict) => Err(verdict_error(verdict, &state.resource, &state.call.name)),
         }
     }
 }
@@ -151,23 +152,23 @@ pub struct Watch {
     stream: Box<Stream>,
     resource: ResourceRef,
     /// Resolves when a tap ends the watch.
-    ending: BoxFuture<'static, Verdict>,
+    termination: BoxFuture<'static, Verdict>,
 }
 
 struct Stream {
     watcher: Watcher,
     /// The revision of the watch's initial objects.
-    began: Revision,
+    start_revision: Revision,
     caller: Caller,
     call: Call,
     /// Events that have been read and are waiting for a verdict.
-    held: VecDeque<Event>,
+    pending: VecDeque<Event>,
 }
 
 impl Watch {
     /// Returns the kind of the watched objects, as the client sees them.
     #[must_use]
-    pub fn served(&self) -> &Served {
+    pub fn served(&self) -> &ServedKind {
         self.stream.watcher.served()
     }
 
@@ -175,15 +176,15 @@ impl Watch {
     pub async fn next(&mut self) -> Result<Option<Vec<Event>>, Error> {
         let verdict = tokio::select! {
             biased;
-            verdict = &mut self.ending => verdict,
+            verdict = &mut self.termination => verdict,
             next = self.stream.next() => match next? {
                 Ok(events) => return Ok(events),
                 Err(verdict) => verdict,
             },
         };
-        self.ending = std::future::ready(verdict).boxed();
+        self.termination = std::future::ready(verdict).boxed();
         match verdict {
-            Verdict::Answer(_) => Err(error_of(verdict, &self.resource, "")),
+            Verdict::Answer(_) => Err(verdict_error(verdict, &self.resource, "")),
             Verdict::Lose(_) | Verdict::Older(_) => Ok(None),
         }
     }
@@ -192,28 +193,28 @@ impl Watch {
 impl Stream {
     /// Returns the next events, or the tap's verdict on the first event.
     async fn next(&mut self) -> Result<Result<Option<Vec<Event>>, Verdict>, Error> {
-        if self.held.is_empty() {
+        if self.pending.is_empty() {
             match self.watcher.next().await? {
-                Some(events) if taps::is_tapped(&self.caller, &self.call.agent) => self.held = events.into(),
+                Some(events) if taps::is_tapped(&self.caller, &self.call.agent) => self.pending = events.into(),
                 events => return Ok(Ok(events)),
             }
         }
-        if let Some(Event::Object { fate, value, revision }) = self.held.front() {
+        if let Some(Event::Object { event_type, value, revision }) = self.pending.front() {
             let object = decode(self.watcher.served(), value, *revision)?;
-            let stage = if *revision <= self.began { Stage::Initial } else { Stage::Event };
-            let objects = vec![Sighting { gone: *fate == Fate::Deleted, ..whole(&object) }];
-            if let Some(verdict) = Box::pin(taps::ask(Step { objects, ..step(&self.call, stage) })).await {
+            let stage = if *revision <= self.start_revision { Stage::Initial } else { Stage::Event };
+            let objects = vec![Sighting { gone: *event_type == EventType::Deleted, ..sighting_with_json(&object) }];
+            if let Some(verdict) = Box::pin(taps::request_ruling(Step { objects, ..step(&self.call, stage) })).await {
                 return Ok(Err(verdict));
             }
         }
-        Ok(Ok(self.held.pop_front().map(|event| vec![event])))
+        Ok(Ok(self.pending.pop_front().map(|event| vec![event])))
     }
 }
 
 fn call(caller: &Caller, agent: &str, verb: Verb, resource: &ResourceRef) -> Call {
     let info = resource.kind.info();
     Call {
-        id: taps::number(),
+        id: taps::next_id(),
         user: caller.user().to_owned(),
         groups: caller.groups().to_vec(),
         agent: agent.to_owned(),
@@ -233,7 +234,7 @@ fn step(call: &Call, stage: Stage) -> Step {
 }
 
 /// Returns the error for a verdict, worded as by a real apiserver.
-fn error_of(verdict: Verdict, resource: &ResourceRef, name: &str) -> Error {
+fn verdict_error(verdict: Verdict, resource: &ResourceRef, name: &str) -> Error {
     match verdict {
         Verdict::Answer(409) => Error::modified(resource.kind, name),
         Verdict::Answer(410) => Error::expired_list(),
@@ -243,12 +244,12 @@ fn error_of(verdict: Verdict, resource: &ResourceRef, name: &str) -> Error {
             Error::timeout("Timeout: request did not complete within requested timeout - context deadline exceeded")
         }
         Verdict::Answer(_) => Error::internal("etcdserver: request timed out"),
-        Verdict::Lose(_) | Verdict::Older(_) => Error::timeout(LOST),
+        Verdict::Lose(_) | Verdict::Older(_) => Error::timeout(LOST_RESPONSE_MESSAGE),
     }
 }
 
-impl Says<'_> {
-    fn tell(self, resource: &ResourceRef, call: &mut Call) {
+impl RequestPayload<'_> {
+    fn describe(self, resource: &ResourceRef, call: &mut Call) {
         match self {
             Self::Nothing => {}
             Self::Query(query) => {
@@ -259,7 +260,7 @@ impl Says<'_> {
             // An undecodable body is rejected later. A Binding or Scale body does not decode as this kind.
             Self::Object(body) => {
                 if let Ok(decoded) = body.clone().object(resource, FieldValidation::Ignore) {
-                    let sent = whole(&decoded.object);
+                    let sent = sighting_with_json(&decoded.object);
                     call.body = sent.json;
                     if call.name.is_empty() {
                         call.name = sent.name;
@@ -276,44 +277,44 @@ fn sighting(object: &Object) -> Sighting {
     Sighting { namespace, name, uid, revision: meta.resource_version.parse().unwrap_or(0), ..Sighting::default() }
 }
 
-fn whole(object: &Object) -> Sighting {
+fn sighting_with_json(object: &Object) -> Sighting {
     Sighting { json: object.to_json().to_string().into_bytes().into(), ..sighting(object) }
 }
 
-impl Answer for () {
-    fn tell(&self, _: &mut Step) {}
+impl TapResponse for () {
+    fn describe(&self, _: &mut Step) {}
 }
 
-impl Answer for Watcher {
-    fn tell(&self, step: &mut Step) {
+impl TapResponse for Watcher {
+    fn describe(&self, step: &mut Step) {
         step.revision = self.position();
     }
 }
 
-impl Answer for Any {
-    fn tell(&self, step: &mut Step) {
+impl TapResponse for Any {
+    fn describe(&self, step: &mut Step) {
         // A Scale or TokenRequest is not a stored object and is skipped.
-        step.objects.extend(Object::from_any(self).ok().as_ref().map(whole));
+        step.objects.extend(Object::from_any(self).ok().as_ref().map(sighting_with_json));
     }
 }
 
-impl Answer for Reply {
-    fn tell(&self, step: &mut Step) {
-        self.object.tell(step);
+impl TapResponse for Reply {
+    fn describe(&self, step: &mut Step) {
+        self.object.describe(step);
         step.objects.iter_mut().for_each(|object| object.gone = self.deleted);
         step.code = if self.created { 201 } else { 200 };
     }
 }
 
-impl Answer for Listing {
-    fn tell(&self, step: &mut Step) {
+impl TapResponse for Listing {
+    fn describe(&self, step: &mut Step) {
         let objects = self.entries.iter().filter_map(|entry| decode_stored(&self.served, entry).ok());
         (step.objects, step.revision) = (objects.map(|object| sighting(&object)).collect(), self.revision);
     }
 }
 
-impl Answer for Vec<Object> {
-    fn tell(&self, step: &mut Step) {
+impl TapResponse for Vec<Object> {
+    fn describe(&self, step: &mut Step) {
         step.objects = self.iter().map(sighting).collect();
     }
 }

@@ -12,10 +12,10 @@ use squall_proto::squall::cri::v1::ContainerUsage;
 
 /// The annotations with which a pod declares its usage. The value is `300m` for the first container, or
 /// `web=300m,log=10m`.
-const CPU: &str = "squall.dev/cpu";
-const MEMORY: &str = "squall.dev/memory";
+const CPU_ANNOTATION: &str = "squall.dev/cpu";
+const MEMORY_ANNOTATION: &str = "squall.dev/memory";
 /// Nanocores per millicore.
-const NANOS: i64 = 1_000_000;
+const NANOS_PER_MILLI: i64 = 1_000_000;
 
 /// Amounts by container.
 type Amounts = BTreeMap<String, i64>;
@@ -53,8 +53,8 @@ impl PodUsage {
             let amounts = measured.iter().flatten().map(|container| (container.name.clone(), amount(container)));
             amounts.collect::<Amounts>()
         };
-        let said = |annotation: &str| said(pod, pod.metadata.annotations.get(annotation)?);
-        let (cpu, memory) = (said(CPU), said(MEMORY));
+        let declared = |annotation: &str| parse_usage_annotation(pod, pod.metadata.annotations.get(annotation)?);
+        let (cpu, memory) = (declared(CPU_ANNOTATION), declared(MEMORY_ANNOTATION));
         let (time, window) = match oldest {
             Some(oldest) if cpu.is_none() && memory.is_none() => (at(oldest.measured_at), nanos(oldest.window_nanos)),
             None if cpu.is_none() && memory.is_none() => return None,
@@ -64,12 +64,14 @@ impl PodUsage {
             time,
             window,
             cpu: cpu.map_or_else(
-                || limited(pod, amounts(|container| container.cpu_nanos)),
-                |said| said.into_iter().map(|(name, milli)| (name, milli.saturating_mul(NANOS))).collect(),
+                || cap_at_cpu_limits(pod, amounts(|container| container.cpu_nanos)),
+                |declared| {
+                    declared.into_iter().map(|(name, milli)| (name, milli.saturating_mul(NANOS_PER_MILLI))).collect()
+                },
             ),
             memory: memory.map_or_else(
                 || amounts(|container| container.memory_bytes),
-                |said| said.into_iter().map(|(name, milli)| (name, milli / 1_000)).collect(),
+                |declared| declared.into_iter().map(|(name, milli)| (name, milli / 1_000)).collect(),
             ),
         })
     }
@@ -94,7 +96,7 @@ impl PodUsage {
 }
 
 /// Returns the usage of a node: the sum over its pods. Returns `None` if the kubelet did not respond.
-pub fn of_node<'a>(
+pub fn node_usage<'a>(
     node: &Node,
     pods: impl Iterator<Item = &'a Pod>,
     reading: &Reading,
@@ -116,11 +118,11 @@ pub fn of_node<'a>(
 }
 
 /// As in Kubernetes, metrics have the labels of the measured object, and the request time as their creation timestamp.
-fn metadata(of: &ObjectMeta, now: Timestamp) -> ObjectMeta {
+fn metadata(source: &ObjectMeta, now: Timestamp) -> ObjectMeta {
     ObjectMeta {
-        name: of.name.clone(),
-        namespace: of.namespace.clone(),
-        labels: of.labels.clone(),
+        name: source.name.clone(),
+        namespace: source.namespace.clone(),
+        labels: source.labels.clone(),
         creation_timestamp: Time::from_timestamp(now),
         ..ObjectMeta::default()
     }
@@ -131,17 +133,19 @@ fn measured<'a>(pod: &Pod, containers: &'a [ContainerUsage]) -> Option<Vec<&'a C
     let statuses = pod.status.container_statuses.iter().chain(&pod.status.init_container_statuses);
     let mut running = statuses.filter(|status| status.state.running.is_some()).peekable();
     running.peek()?;
-    let of = |name: &str| containers.iter().find(|one| one.pod_uid == pod.metadata.uid && one.name == name);
-    running.map(|status| of(&status.name)).collect()
+    let find = |name: &str| {
+        containers.iter().find(|container| container.pod_uid == pod.metadata.uid && container.name == name)
+    };
+    running.map(|status| find(&status.name)).collect()
 }
 
 /// Caps each container's CPU usage at its limit.
-fn limited(pod: &Pod, mut used: Amounts) -> Amounts {
+fn cap_at_cpu_limits(pod: &Pod, mut used: Amounts) -> Amounts {
     for container in &pod.spec.containers {
         let limit = container.resources.limits.get("cpu").and_then(quantity::parse);
         let limit = limit.and_then(|limit| i64::try_from(limit.0).ok()).filter(|limit| *limit > 0);
         if let (Some(limit), Some(used)) = (limit, used.get_mut(&container.name)) {
-            *used = limit.saturating_mul(NANOS).min(*used);
+            *used = limit.saturating_mul(NANOS_PER_MILLI).min(*used);
         }
     }
     used
@@ -149,7 +153,7 @@ fn limited(pod: &Pod, mut used: Amounts) -> Amounts {
 
 /// Parses a usage annotation into milli-units per container. Unlisted containers use 0. Returns `None` if the text is
 /// invalid.
-fn said(pod: &Pod, text: &str) -> Option<Amounts> {
+fn parse_usage_annotation(pod: &Pod, text: &str) -> Option<Amounts> {
     let containers = &pod.spec.containers;
     let first = containers.first()?.name.as_str();
     let mut amounts: Amounts = containers.iter().map(|container| (container.name.clone(), 0)).collect();
@@ -204,7 +208,7 @@ mod tests {
             name: (*name).to_owned(),
             measured_at: 15_000_000_000,
             window_nanos: 15_000_000_000,
-            cpu_nanos: milli * NANOS,
+            cpu_nanos: milli * NANOS_PER_MILLI,
             memory_bytes: 1 << 20,
         };
         Reading { window: Duration::from_secs(15), containers: Some(measured.iter().map(usage).collect()) }
@@ -217,12 +221,13 @@ mod tests {
         let amounts = |usage: &BTreeMap<String, Quantity>| {
             usage.values().map(|amount| amount.string.clone()).collect::<Vec<_>>().join("/")
         };
-        let texts = metrics.containers.iter().map(|one| format!("{} {}", one.name, amounts(&one.usage)));
+        let texts =
+            metrics.containers.iter().map(|container| format!("{} {}", container.name, amounts(&container.usage)));
         Some((metrics.timestamp.seconds, texts.collect::<Vec<_>>().join(", ")))
     }
 
     #[test]
-    fn a_pod_is_measured_when_all_of_its_running_containers_are() {
+    fn pod_usage_requires_all_running_containers_measured() {
         let none = json!({});
         for (running, measured, expected) in [
             (&["web", "log"][..], &[("web", 30), ("log", 2)][..], Some("log 2m/1Mi, web 30m/1Mi")),
@@ -246,19 +251,22 @@ mod tests {
     }
 
     #[test]
-    fn what_a_pod_says_counts_more_than_what_was_measured() {
-        let says = |annotations| used(&pod(&["web"], annotations), &reading(&[("web", 30)]));
-        assert_eq!(says(json!({CPU: "900m"})), Some((20, "log 0, web 900m/1Mi".to_owned())));
-        assert_eq!(says(json!({CPU: "1", MEMORY: "log=2Mi"})), Some((20, "log 0/2Mi, web 1/0".to_owned())));
-        assert_eq!(says(json!({CPU: "much"})), Some((15, "web 30m/1Mi".to_owned())));
-        let silent = Reading { window: Duration::from_secs(15), containers: None };
-        assert_eq!(used(&pod(&[], json!({CPU: "1"})), &silent), Some((20, "log 0, web 1".to_owned())));
+    fn usage_annotations_override_measurements() {
+        let usage_with = |annotations| used(&pod(&["web"], annotations), &reading(&[("web", 30)]));
+        assert_eq!(usage_with(json!({CPU_ANNOTATION: "900m"})), Some((20, "log 0, web 900m/1Mi".to_owned())));
+        assert_eq!(
+            usage_with(json!({CPU_ANNOTATION: "1", MEMORY_ANNOTATION: "log=2Mi"})),
+            Some((20, "log 0/2Mi, web 1/0".to_owned()))
+        );
+        assert_eq!(usage_with(json!({CPU_ANNOTATION: "much"})), Some((15, "web 30m/1Mi".to_owned())));
+        let unreachable = Reading { window: Duration::from_secs(15), containers: None };
+        assert_eq!(used(&pod(&[], json!({CPU_ANNOTATION: "1"})), &unreachable), Some((20, "log 0, web 1".to_owned())));
     }
 
     #[test]
-    fn a_pod_says_what_its_containers_use() {
+    fn usage_annotation_is_parsed_per_container() {
         let pod = pod(&[], json!({}));
-        let used = |text: &str| said(&pod, text).map(|amounts| (amounts["web"], amounts["log"]));
+        let used = |text: &str| parse_usage_annotation(&pod, text).map(|amounts| (amounts["web"], amounts["log"]));
         assert_eq!(used("300m"), Some((300, 0)));
         assert_eq!(used("web=1.5, log=10m"), Some((1_500, 10)));
         assert_eq!(used("log=10m"), Some((0, 10)));
@@ -268,13 +276,13 @@ mod tests {
     }
 
     #[test]
-    fn a_node_uses_what_its_pods_use() {
-        let (now, pods) = (Timestamp::UNIX_EPOCH, [pod(&["web"], json!({})), pod(&[], json!({CPU: "2"}))]);
+    fn node_usage_is_sum_of_pod_usage() {
+        let (now, pods) = (Timestamp::UNIX_EPOCH, [pod(&["web"], json!({})), pod(&[], json!({CPU_ANNOTATION: "2"}))]);
         let node = Node::default();
-        let metrics = of_node(&node, pods.iter(), &reading(&[("web", 30)]), now).unwrap();
+        let metrics = node_usage(&node, pods.iter(), &reading(&[("web", 30)]), now).unwrap();
         assert_eq!((metrics.usage["cpu"].string.as_str(), metrics.usage["memory"].string.as_str()), ("2030m", "1Mi"));
-        let idle = of_node(&node, [].iter(), &reading(&[]), now).unwrap();
+        let idle = node_usage(&node, [].iter(), &reading(&[]), now).unwrap();
         assert_eq!((idle.usage["cpu"].string.as_str(), idle.usage["memory"].string.as_str()), ("0", "0"));
-        assert_eq!(of_node(&node, pods.iter(), &Reading::default(), now), None, "the kubelet did not respond");
+        assert_eq!(node_usage(&node, pods.iter(), &Reading::default(), now), None, "the kubelet did not respond");
     }
 }

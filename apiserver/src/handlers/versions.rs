@@ -11,7 +11,7 @@ use squall_api::{Error, Object};
 use uuid::Uuid;
 
 use super::Handlers;
-use super::admitted::{Both, tries};
+use super::slow_path::{ResourcePair, attempt_ids};
 use crate::admission;
 use crate::conversion::{convert_entries, convert_one};
 use crate::registry::{Freshness, ListOptions, Listing, Reply, Selection};
@@ -38,7 +38,7 @@ impl Handlers {
         {
             return Ok(found);
         }
-        self.out(resource, stored, &found).await
+        self.convert_response(resource, stored, &found).await
     }
 
     /// Lists objects in the version of the request.
@@ -56,12 +56,12 @@ impl Handlers {
     }
 
     /// Converts a response object to the requested version.
-    async fn out(&self, resource: &ResourceRef, stored: &ResourceRef, any: &Any) -> Result<Any, Error> {
-        Ok(self.read_out(resource, stored, any).await?.to_any())
+    async fn convert_response(&self, resource: &ResourceRef, stored: &ResourceRef, any: &Any) -> Result<Any, Error> {
+        Ok(self.decode_and_convert(resource, stored, any).await?.to_any())
     }
 
     /// Decodes a stored object and converts it to the version of `resource`.
-    pub(super) async fn read_out(
+    pub(super) async fn decode_and_convert(
         &self,
         resource: &ResourceRef,
         stored: &ResourceRef,
@@ -70,7 +70,7 @@ impl Handlers {
         let mut object = Object::from_any(any)?;
         // The object may be stored in an older version with a different schema.
         if object.kind() == stored.kind {
-            object.follow(stored.version.as_ref());
+            object.attach_version(stored.version.as_ref());
         }
         self.convert(object, resource).await
     }
@@ -80,9 +80,9 @@ impl Handlers {
     }
 
     /// Validates a custom object against the schema of its own version, and converts it to the storage version.
-    pub(super) async fn for_storage(&self, of: Both<'_>, new: Decoded) -> Result<Decoded, Error> {
+    pub(super) async fn for_storage(&self, resources: ResourcePair<'_>, new: Decoded) -> Result<Decoded, Error> {
         let Decoded { object, warnings } = new;
-        if object.kind() == of.stored.kind {
+        if object.kind() == resources.stored.kind {
             return Ok(Decoded { object, warnings });
         }
         let mut errors = Errors::default();
@@ -92,69 +92,77 @@ impl Handlers {
         if !errors.is_empty() {
             return Err(Error::invalid(object.kind(), &object.meta().name, &errors));
         }
-        Ok(Decoded { object: self.convert(object, of.stored).await?, warnings })
+        Ok(Decoded { object: self.convert(object, resources.stored).await?, warnings })
     }
 
     /// Converts a reply to the requested version.
-    pub(super) async fn answer(&self, of: Both<'_>, reply: Reply) -> Result<Reply, Error> {
-        if reply.object.type_url == of.requested.kind.type_url() {
+    pub(super) async fn convert_reply(&self, resources: ResourcePair<'_>, reply: Reply) -> Result<Reply, Error> {
+        if reply.object.type_url == resources.requested.kind.type_url() {
             return Ok(reply);
         }
-        Ok(Reply { object: self.out(of.requested, of.stored, &reply.object).await?, ..reply })
+        Ok(Reply {
+            object: self.convert_response(resources.requested, resources.stored, &reply.object).await?,
+            ..reply
+        })
     }
 
     /// Patches an object, or applies a configuration to it, in the version of the request.
-    pub(super) async fn change_admitted(
+    pub(super) async fn change_slow(
         &self,
-        of: Both<'_>,
+        resources: ResourcePair<'_>,
         change: &Change<'_>,
         options: &WriteOptions,
     ) -> Result<Reply, Error> {
         let options = match change {
             Change::Patch(_) => options.clone(),
-            Change::Apply { .. } => WriteOptions { ownership: Ownership::Noted, ..options.clone() },
+            Change::Apply { .. } => WriteOptions { ownership: Ownership::AlreadyRecorded, ..options.clone() },
         };
         let id = options.request_id.unwrap_or_else(|| Uuid::new_v4().into_bytes());
         if options.request_id.is_some()
-            && let Some(reply) = self.registry.answered(of.stored, tries(id)).await?
+            && let Some(reply) = self.registry.previous_reply(resources.stored, attempt_ids(id)).await?
         {
-            return self.answer(of, reply).await;
+            return self.convert_reply(resources, reply).await;
         }
-        let mut last = None;
+        let mut last_error = None;
         // The store records the outcome of each attempt.
-        for id in tries(id) {
+        for id in attempt_ids(id) {
             let options = WriteOptions { request_id: Some(id), ..options.clone() };
-            match self.try_change(of, change, &options).await {
-                Err(error) if error.is(Reason::Conflict) => last = Some(error),
+            match self.try_change(resources, change, &options).await {
+                Err(error) if error.is(Reason::Conflict) => last_error = Some(error),
                 other => return other,
             }
         }
-        Err(last.unwrap_or_else(|| Error::modified(of.requested.kind, &of.requested.name)))
+        Err(last_error.unwrap_or_else(|| Error::modified(resources.requested.kind, &resources.requested.name)))
     }
 
-    async fn try_change(&self, of: Both<'_>, change: &Change<'_>, options: &WriteOptions) -> Result<Reply, Error> {
-        let Both { requested: resource, stored } = of;
+    async fn try_change(
+        &self,
+        resources: ResourcePair<'_>,
+        change: &Change<'_>,
+        options: &WriteOptions,
+    ) -> Result<Reply, Error> {
+        let ResourcePair { requested: resource, stored } = resources;
         self.registry.state(Freshness::MostRecent).await?;
-        let whole = stored.part(Subresource::Whole);
+        let whole = stored.with_subresource(Subresource::Whole);
         let old = match (self.registry.get(&whole, "").await, change) {
             (Err(error), Change::Apply { config, .. }) if error.is(Reason::NotFound) => {
-                options.no_creation.clone().map_or(Ok(()), Err)?;
-                let who = (options.field_manager.as_str(), "", Time::from_timestamp(self.registry.now()));
-                let new = admission::apply_to_nothing(resource, config, who, options.validation)?;
-                return self.create_admitted(of, new, options).await;
+                options.create_denied.clone().map_or(Ok(()), Err)?;
+                let context = (options.field_manager.as_str(), "", Time::from_timestamp(self.registry.now()));
+                let new = admission::apply_create(resource, config, context, options.validation)?;
+                return self.create_slow(resources, new, options).await;
             }
-            (found, _) => Object::from_any(&self.out(resource, &whole, &found?).await?)?,
+            (found, _) => Object::from_any(&self.convert_response(resource, &whole, &found?).await?)?,
         };
         let mut old = old;
-        old.follow(resource.version.as_ref());
+        old.attach_version(resource.version.as_ref());
         let new = match change {
             Change::Patch(patch) => admission::patch(&old, patch, options.validation)?,
             Change::Apply { config, on_conflict } => {
                 let now = Time::from_timestamp(self.registry.now());
-                let who = (options.field_manager.as_str(), resource.subresource.as_str(), now);
-                admission::apply(&old, config, who, *on_conflict, options.validation)?
+                let context = (options.field_manager.as_str(), resource.subresource.as_str(), now);
+                admission::apply(&old, config, context, *on_conflict, options.validation)?
             }
         };
-        self.update_admitted(of, new, options).await
+        self.update_slow(resources, new, options).await
     }
 }

@@ -15,15 +15,15 @@ use squall_api::policy::v1::Eviction;
 use squall_api::{Error, Kind, Object};
 use squall_proto::TYPE_PREFIX;
 
-use super::admitted::Both;
-use super::tapped::{DryRun, Says};
-use super::traced::traced;
+use super::slow_path::ResourcePair;
+use super::tapped::{DryRun, RequestPayload};
+use super::traced::start_write_span;
 use super::versions::Change;
-use super::{Body, Handlers, ListQuery, numbered};
+use super::{Body, Handlers, ListQuery, derive_request_id};
 use crate::admission::{self, DeleteOptions};
 use crate::authorization::{Action, Target, Verb};
-use crate::conversion::stored;
-use crate::heavy::elsewhere;
+use crate::conversion::storage_resource;
+use crate::heavy::run_on;
 use crate::registry::{Reply, decode_stored};
 use crate::request::{ResourceRef, Subresource, WriteOptions};
 use crate::store::RequestId;
@@ -41,7 +41,7 @@ pub struct PatchBody {
 
 /// The options and preconditions of a delete.
 #[derive(Debug, Clone, Default)]
-pub struct Deleting {
+pub struct DeleteRequest {
     /// Grace period, propagation policy and required uid.
     pub options: DeleteOptions,
     /// Required resource version; empty for any.
@@ -49,9 +49,9 @@ pub struct Deleting {
 }
 
 /// A write in progress. It is boxed because the future is several kilobytes, which every caller would otherwise embed.
-type Writing = BoxFuture<'static, Result<Reply, Error>>;
+type WriteFuture = BoxFuture<'static, Result<Reply, Error>>;
 
-fn no_manager() -> Error {
+fn missing_field_manager_error() -> Error {
     let mut errors = Errors::default();
     errors.required(&Path::new("fieldManager"), "is required for apply patch");
     Error::invalid_request("meta.k8s.io", "PatchOptions", &errors)
@@ -62,7 +62,7 @@ pub const TOKEN_REQUEST: &str = "authentication.v1.TokenRequest";
 /// The maximum number of attempts when the CRD changes during a write.
 const DEFINITION_ATTEMPTS: usize = 5;
 /// Maximum number of events in one call.
-const MAX_RECORDED: usize = 256;
+const MAX_EVENTS_PER_CALL: usize = 256;
 
 impl Handlers {
     /// Runs a write whose body has `bytes` bytes, and retries it if the resource's CRD changed in the meantime. The
@@ -71,15 +71,15 @@ impl Handlers {
         &self,
         resource: &ResourceRef,
         bytes: usize,
-        write: impl Fn(Self, ResourceRef) -> Writing,
+        write: impl Fn(Self, ResourceRef) -> WriteFuture,
     ) -> Result<Reply, Error> {
-        self.registry.know_roles(resource.kind).await?;
+        self.registry.sync_rbac(resource.kind).await?;
         let mut resource = resource.clone();
         for _ in 1..DEFINITION_ATTEMPTS {
-            match self.placed(&resource, bytes, write(self.clone(), resource.clone())).await {
+            match self.run_write(&resource, bytes, write(self.clone(), resource.clone())).await {
                 // After a timeout the write may have been applied, so a retry could apply it twice.
                 Err(error) if resource.version.is_some() && !error.is(Reason::Timeout) => {
-                    match self.registry.renewed(&resource).await? {
+                    match self.registry.refresh_resource(&resource).await? {
                         Some(renewed) => resource = renewed,
                         None => return Err(error),
                     }
@@ -87,15 +87,15 @@ impl Handlers {
                 other => return other,
             }
         }
-        self.placed(&resource, bytes, write(self.clone(), resource.clone())).await
+        self.run_write(&resource, bytes, write(self.clone(), resource.clone())).await
     }
 
     /// Runs a write on this thread, or on the heavy-write thread if it is large.
-    async fn placed(&self, resource: &ResourceRef, bytes: usize, write: Writing) -> Result<Reply, Error> {
+    async fn run_write(&self, resource: &ResourceRef, bytes: usize, write: WriteFuture) -> Result<Reply, Error> {
         match self.registry.heavy_thread(resource, bytes) {
             None => write.await,
             Some(heavy) => {
-                let written = elsewhere(heavy, write).await;
+                let written = run_on(heavy, write).await;
                 written.unwrap_or_else(|| Err(Error::unavailable("this apiserver is shutting down")))
             }
         }
@@ -103,28 +103,30 @@ impl Handlers {
 
     /// Creates an object, or binds or evicts a pod.
     pub async fn create(&self, resource: &ResourceRef, body: Body, options: WriteOptions) -> Result<Reply, Error> {
-        let (options, _span) = traced("create", resource, options);
-        let admitted = self.admit(Verb::Create, resource, Says::Object(&body), DryRun(options.dry_run)).await?;
-        let create = |handlers: Self, resource| handlers.create_here(resource, body.clone(), options.clone()).boxed();
-        admitted.done(self.write(resource, body.len(), create).await).await
+        let (options, _span) = start_write_span("create", resource, options);
+        let guard =
+            self.start_request(Verb::Create, resource, RequestPayload::Object(&body), DryRun(options.dry_run)).await?;
+        let create =
+            |handlers: Self, resource| handlers.create_authorized(resource, body.clone(), options.clone()).boxed();
+        guard.finish(self.write(resource, body.len(), create).await).await
     }
 
-    async fn create_here(self, resource: ResourceRef, body: Body, options: WriteOptions) -> Result<Reply, Error> {
-        let options = self.on_behalf(options);
+    async fn create_authorized(self, resource: ResourceRef, body: Body, options: WriteOptions) -> Result<Reply, Error> {
+        let options = self.with_caller(options);
         match resource.subresource {
             Subresource::Binding => self.registry.bind(&resource, &body.message("core.v1.Binding")?, &options).await,
             Subresource::Eviction => {
                 let eviction: Eviction = body.message("policy.v1.Eviction")?;
                 let given = eviction.delete_options.unwrap_or_default();
                 let required = given.preconditions.unwrap_or_default();
-                let how = DeleteOptions {
+                let delete_options = DeleteOptions {
                     grace_period: given.grace_period_seconds,
                     propagation: given.propagation_policy.unwrap_or_default(),
                     uid: required.uid.unwrap_or_default(),
                 };
                 let version = required.resource_version.unwrap_or_default();
                 let dry_run = options.dry_run || !given.dry_run.is_empty();
-                self.registry.evict(&resource, &how, &version, &WriteOptions { dry_run, ..options }).await
+                self.registry.evict(&resource, &delete_options, &version, &WriteOptions { dry_run, ..options }).await
             }
             Subresource::Token => {
                 let requested: TokenRequest = body.message(TOKEN_REQUEST)?;
@@ -147,8 +149,8 @@ impl Handlers {
 
     async fn create_object(&self, resource: &ResourceRef, body: Body, options: &WriteOptions) -> Result<Reply, Error> {
         let new = body.object(resource, options.validation)?;
-        match self.detour(resource)?.filter(|_| resource.subresource.is_whole()) {
-            Some(stored) => Box::pin(self.create_admitted(Both::of(resource, &stored), new, options)).await,
+        match self.slow_path_resource(resource)?.filter(|_| resource.subresource.is_whole()) {
+            Some(stored) => Box::pin(self.create_slow(ResourcePair::new(resource, &stored), new, options)).await,
             None => self.registry.create(resource, new, options).await,
         }
     }
@@ -158,9 +160,10 @@ impl Handlers {
     pub async fn bind(&self, namespace: &str, body: Body, options: WriteOptions) -> Result<Reply, Error> {
         self.authorize_binding(namespace)?;
         let binding: Binding = body.clone().message("core.v1.Binding")?;
-        let pod = ResourceRef::object(Kind::Pod, namespace, &binding.metadata.name).part(Subresource::Binding);
-        let (options, _span) = traced("create", &pod, options);
-        self.clone().create_here(pod, body, options).await
+        let pod =
+            ResourceRef::object(Kind::Pod, namespace, &binding.metadata.name).with_subresource(Subresource::Binding);
+        let (options, _span) = start_write_span("create", &pod, options);
+        self.clone().create_authorized(pod, body, options).await
     }
 
     /// Returns an error if the caller may not bind pods in a namespace.
@@ -171,20 +174,20 @@ impl Handlers {
 
     /// Creates events concurrently, so that they are written together. Returns the errors of those that failed.
     pub async fn record(&self, namespace: &str, events: Vec<Any>, id: RequestId) -> Result<Vec<Error>, Error> {
-        let events_of = ResourceRef::collection(Kind::Event, namespace);
-        self.authorize(Verb::Create, &events_of)?;
-        if events.len() > MAX_RECORDED {
-            return Err(Error::bad_request(format!("at most {MAX_RECORDED} events can be recorded at once")));
+        let collection = ResourceRef::collection(Kind::Event, namespace);
+        self.authorize(Verb::Create, &collection)?;
+        if events.len() > MAX_EVENTS_PER_CALL {
+            return Err(Error::bad_request(format!("at most {MAX_EVENTS_PER_CALL} events can be recorded at once")));
         }
         let creations = events.into_iter().enumerate().map(|(number, event)| {
-            let options = WriteOptions { request_id: Some(numbered(id, number)), ..WriteOptions::default() };
-            let (options, events_of) = (self.on_behalf(options), &events_of);
-            async move { self.create_object(events_of, Body::Object(event), &options).await }.boxed()
+            let options = WriteOptions { request_id: Some(derive_request_id(id, number)), ..WriteOptions::default() };
+            let (options, collection) = (self.with_caller(options), &collection);
+            async move { self.create_object(collection, Body::Object(event), &options).await }.boxed()
         });
         let errors: Vec<Error> = join_all(creations).await.into_iter().filter_map(Result::err).collect();
         // The client retries these errors on another member, which recognizes the events that were already created.
-        let elsewhere = |error: &&Error| error.is(Reason::ServiceUnavailable) || error.is(Reason::Timeout);
-        match errors.iter().find(elsewhere) {
+        let is_retryable = |error: &&Error| error.is(Reason::ServiceUnavailable) || error.is(Reason::Timeout);
+        match errors.iter().find(is_retryable) {
             Some(error) => Err(error.clone()),
             None => Ok(errors),
         }
@@ -192,60 +195,70 @@ impl Handlers {
 
     /// Replaces an object, its status or its scale.
     pub async fn update(&self, resource: &ResourceRef, body: Body, options: WriteOptions) -> Result<Reply, Error> {
-        let (options, _span) = traced("update", resource, options);
-        let admitted = self.admit(Verb::Update, resource, Says::Object(&body), DryRun(options.dry_run)).await?;
-        let update = |handlers: Self, resource| handlers.update_here(resource, body.clone(), options.clone()).boxed();
-        admitted.done(self.write(resource, body.len(), update).await).await
+        let (options, _span) = start_write_span("update", resource, options);
+        let guard =
+            self.start_request(Verb::Update, resource, RequestPayload::Object(&body), DryRun(options.dry_run)).await?;
+        let update =
+            |handlers: Self, resource| handlers.update_authorized(resource, body.clone(), options.clone()).boxed();
+        guard.finish(self.write(resource, body.len(), update).await).await
     }
 
-    async fn update_here(self, resource: ResourceRef, body: Body, options: WriteOptions) -> Result<Reply, Error> {
-        let resource = self.scaled(resource)?;
+    async fn update_authorized(self, resource: ResourceRef, body: Body, options: WriteOptions) -> Result<Reply, Error> {
+        let resource = self.write_target(resource)?;
         let may_create = resource.subresource.is_whole() && resource.kind.info().create_on_update;
-        let options = if may_create { self.creating(&resource, options) } else { self.on_behalf(options) };
+        let options = if may_create { self.upsert_options(&resource, options) } else { self.with_caller(options) };
         if resource.subresource == Subresource::Scale {
             let scale: Scale = body.message("autoscaling.v1.Scale")?;
             return self.registry.update_scale(&resource, &scale, &options).await;
         }
         let new = body.object(&resource, options.validation)?;
-        match self.detour(&resource)? {
-            Some(stored) => Box::pin(self.update_admitted(Both::of(&resource, &stored), new, &options)).await,
+        match self.slow_path_resource(&resource)? {
+            Some(stored) => Box::pin(self.update_slow(ResourcePair::new(&resource, &stored), new, &options)).await,
             None => self.registry.update(&resource, new, &options).await,
         }
     }
 
     /// Returns the resource to write to. A scale is written in the storage version of its object.
-    fn scaled(&self, resource: ResourceRef) -> Result<ResourceRef, Error> {
+    fn write_target(&self, resource: ResourceRef) -> Result<ResourceRef, Error> {
         match resource.subresource {
-            Subresource::Scale => Ok(stored(&self.registry, &resource)?.unwrap_or(resource)),
+            Subresource::Scale => Ok(storage_resource(&self.registry, &resource)?.unwrap_or(resource)),
             _ => Ok(resource),
         }
     }
 
     /// Patches an object.
     pub async fn patch(&self, resource: &ResourceRef, body: PatchBody, options: WriteOptions) -> Result<Reply, Error> {
-        let (options, _span) = traced("patch", resource, options);
-        let admitted = self.admit(Verb::Patch, resource, Says::Patch(&body.bytes), DryRun(options.dry_run)).await?;
-        let patch = |handlers: Self, resource| handlers.patch_here(resource, body.clone(), options.clone()).boxed();
-        admitted.done(self.write(resource, body.bytes.len(), patch).await).await
+        let (options, _span) = start_write_span("patch", resource, options);
+        let guard = self
+            .start_request(Verb::Patch, resource, RequestPayload::Patch(&body.bytes), DryRun(options.dry_run))
+            .await?;
+        let patch =
+            |handlers: Self, resource| handlers.patch_authorized(resource, body.clone(), options.clone()).boxed();
+        guard.finish(self.write(resource, body.bytes.len(), patch).await).await
     }
 
-    async fn patch_here(self, resource: ResourceRef, body: PatchBody, options: WriteOptions) -> Result<Reply, Error> {
-        let resource = self.scaled(resource)?;
-        let options = self.on_behalf(options);
-        let stored = self.detour(&resource)?.filter(|_| resource.subresource != Subresource::Scale);
+    async fn patch_authorized(
+        self,
+        resource: ResourceRef,
+        body: PatchBody,
+        options: WriteOptions,
+    ) -> Result<Reply, Error> {
+        let resource = self.write_target(resource)?;
+        let options = self.with_caller(options);
+        let stored = self.slow_path_resource(&resource)?.filter(|_| resource.subresource != Subresource::Scale);
         if body.content_type == patch::APPLY {
             if options.field_manager.is_empty() {
-                return Err(no_manager());
+                return Err(missing_field_manager_error());
             }
             if resource.subresource == Subresource::Scale {
                 let scale = Body::Yaml(body.bytes).value("Scale")?;
                 return self.registry.apply_scale(&resource, &scale, body.on_conflict, &options).await;
             }
-            let options = self.creating(&resource, options);
+            let options = self.upsert_options(&resource, options);
             let config = Body::Yaml(body.bytes).document(resource.kind)?;
             if let Some(stored) = &stored {
                 let change = Change::Apply { config: &config, on_conflict: body.on_conflict };
-                return Box::pin(self.change_admitted(Both::of(&resource, stored), &change, &options)).await;
+                return Box::pin(self.change_slow(ResourcePair::new(&resource, stored), &change, &options)).await;
             }
             return self.registry.apply(&resource, &config, body.on_conflict, &options).await;
         }
@@ -253,28 +266,36 @@ impl Handlers {
         match &stored {
             Some(stored) => {
                 let change = Change::Patch(&patch);
-                Box::pin(self.change_admitted(Both::of(&resource, stored), &change, &options)).await
+                Box::pin(self.change_slow(ResourcePair::new(&resource, stored), &change, &options)).await
             }
             None => self.registry.patch(&resource, &patch, &options).await,
         }
     }
 
     /// Deletes an object, or marks it for deletion.
-    pub async fn delete(&self, resource: &ResourceRef, how: &Deleting, options: WriteOptions) -> Result<Reply, Error> {
-        let (options, _span) = traced("delete", resource, options);
-        let admitted = self.admit(Verb::Delete, resource, Says::Nothing, DryRun(options.dry_run)).await?;
-        admitted.done(self.delete_here(resource, how, &self.on_behalf(options)).await).await
-    }
-
-    async fn delete_here(
+    pub async fn delete(
         &self,
         resource: &ResourceRef,
-        how: &Deleting,
+        delete_request: &DeleteRequest,
+        options: WriteOptions,
+    ) -> Result<Reply, Error> {
+        let (options, _span) = start_write_span("delete", resource, options);
+        let guard =
+            self.start_request(Verb::Delete, resource, RequestPayload::Nothing, DryRun(options.dry_run)).await?;
+        guard.finish(self.delete_authorized(resource, delete_request, &self.with_caller(options)).await).await
+    }
+
+    async fn delete_authorized(
+        &self,
+        resource: &ResourceRef,
+        delete_request: &DeleteRequest,
         options: &WriteOptions,
     ) -> Result<Reply, Error> {
-        match self.detour(resource)? {
-            Some(stored) => Box::pin(self.delete_admitted(Both::of(resource, &stored), how, options)).await,
-            None => self.registry.delete(resource, &how.options, &how.version, options).await,
+        match self.slow_path_resource(resource)? {
+            Some(stored) => {
+                Box::pin(self.delete_slow(ResourcePair::new(resource, &stored), delete_request, options)).await
+            }
+            None => self.registry.delete(resource, &delete_request.options, &delete_request.version, options).await,
         }
     }
 
@@ -283,33 +304,34 @@ impl Handlers {
         &self,
         resource: &ResourceRef,
         query: &ListQuery,
-        how: &Deleting,
+        delete_request: &DeleteRequest,
         options: WriteOptions,
     ) -> Result<Vec<Object>, Error> {
-        let admitted =
-            self.admit(Verb::DeleteCollection, resource, Says::Query(query), DryRun(options.dry_run)).await?;
-        admitted.done(self.delete_all(resource, query, how, options).await).await
+        let guard = self
+            .start_request(Verb::DeleteCollection, resource, RequestPayload::Query(query), DryRun(options.dry_run))
+            .await?;
+        guard.finish(self.delete_all(resource, query, delete_request, options).await).await
     }
 
     async fn delete_all(
         &self,
         resource: &ResourceRef,
         query: &ListQuery,
-        how: &Deleting,
+        delete_request: &DeleteRequest,
         options: WriteOptions,
     ) -> Result<Vec<Object>, Error> {
         // The request ID covers the whole request. If each delete used it, all but the first would look like retries.
-        let options = WriteOptions { request_id: None, ..self.on_behalf(options) };
+        let options = WriteOptions { request_id: None, ..self.with_caller(options) };
         let reader = Self::new(self.registry.clone(), squall_process::identity::Caller::server());
         let listing = reader.list(resource, query, usize::MAX).await?;
         let mut deleted = Vec::new();
         for entry in &listing.entries {
             let object = decode_stored(resource, entry)?;
             let meta = object.meta();
-            let one = ResourceRef { namespace: meta.namespace.clone(), name: meta.name.clone(), ..resource.clone() };
+            let target = ResourceRef { namespace: meta.namespace.clone(), name: meta.name.clone(), ..resource.clone() };
             // The reply is discarded, so it need not be converted to the requested version.
-            let one = stored(&self.registry, &one)?.unwrap_or(one);
-            match self.delete_here(&one, how, &options).await {
+            let target = storage_resource(&self.registry, &target)?.unwrap_or(target);
+            match self.delete_authorized(&target, delete_request, &options).await {
                 Ok(_) => deleted.push(object),
                 // Another request deleted it first.
                 Err(error) if error.is(Reason::NotFound) => {}
@@ -320,11 +342,11 @@ impl Handlers {
     }
 
     /// Returns the options for a write that may create the object.
-    fn creating(&self, resource: &ResourceRef, options: WriteOptions) -> WriteOptions {
-        WriteOptions { no_creation: self.authorize(Verb::Create, resource).err(), ..self.on_behalf(options) }
+    fn upsert_options(&self, resource: &ResourceRef, options: WriteOptions) -> WriteOptions {
+        WriteOptions { create_denied: self.authorize(Verb::Create, resource).err(), ..self.with_caller(options) }
     }
 
-    fn on_behalf(&self, options: WriteOptions) -> WriteOptions {
+    fn with_caller(&self, options: WriteOptions) -> WriteOptions {
         WriteOptions { caller: self.caller.clone(), ..options }
     }
 }

@@ -10,9 +10,9 @@ use tokio::sync::oneshot;
 /// removed name is durable once its directory is synced.
 pub trait Disk: Send + Sync + 'static {
     /// Creates a directory and its parents durably. Does nothing if it exists.
-    fn create_folder(&self, path: &Path) -> io::Result<()>;
+    fn create_dir(&self, path: &Path) -> io::Result<()>;
     /// Lists the contents of a directory, sorted by name.
-    fn files(&self, folder: &Path) -> io::Result<Vec<PathBuf>>;
+    fn files(&self, dir: &Path) -> io::Result<Vec<PathBuf>>;
     /// Returns the length of a file in bytes.
     fn size(&self, path: &Path) -> io::Result<u64>;
     /// Opens a file for reading.
@@ -20,11 +20,11 @@ pub trait Disk: Send + Sync + 'static {
     /// Reads exactly `len` bytes of a file from an offset.
     fn read_at(&self, path: &Path, offset: u64, len: usize) -> io::Result<Vec<u8>>;
     /// Creates a file. Fails if one of this name exists.
-    fn create(&self, path: &Path) -> io::Result<Box<dyn Output>>;
+    fn create(&self, path: &Path) -> io::Result<Box<dyn WritableFile>>;
     /// Opens a file for appending.
-    fn append(&self, path: &Path) -> io::Result<Box<dyn Output>>;
+    fn append(&self, path: &Path) -> io::Result<Box<dyn WritableFile>>;
     /// Opens an [`InPlaceFile`], or creates an empty one.
-    fn note(&self, path: &Path) -> io::Result<Box<dyn Note>>;
+    fn open_in_place(&self, path: &Path) -> io::Result<Box<dyn InPlaceFile>>;
     /// Truncates a file to this length, durably.
     fn truncate(&self, path: &Path, len: u64) -> io::Result<()>;
     /// Renames a file and replaces an existing one.
@@ -32,15 +32,15 @@ pub trait Disk: Send + Sync + 'static {
     /// Removes a file.
     fn remove(&self, path: &Path) -> io::Result<()>;
     /// Makes the names in a directory durable.
-    fn sync_folder(&self, path: &Path) -> io::Result<()>;
+    fn sync_dir(&self, path: &Path) -> io::Result<()>;
     /// Locks a directory until the returned value is dropped. Returns `None` if another process holds the lock.
-    fn lock(&self, folder: &Path) -> io::Result<Option<Box<dyn Send + Sync>>>;
+    fn lock(&self, dir: &Path) -> io::Result<Option<Box<dyn Send + Sync>>>;
     /// Runs blocking disk work off the threads that serve requests.
     fn run(&self, work: Work) -> io::Result<()>;
 }
 
 /// A file that is open for writing.
-pub trait Output: Write + Send {
+pub trait WritableFile: Write + Send {
     /// Makes all written data durable.
     fn sync(&mut self) -> io::Result<()>;
 
@@ -49,10 +49,10 @@ pub trait Output: Write + Send {
 }
 
 /// A small file that is overwritten in place.
-pub trait Note: Send {
+pub trait InPlaceFile: Send {
     /// Overwrites the contents without syncing. The new contents survive a process crash, but not necessarily a power
     /// loss.
-    fn put(&mut self, bytes: &[u8]) -> io::Result<()>;
+    fn overwrite(&mut self, bytes: &[u8]) -> io::Result<()>;
 }
 
 /// Blocking disk work, by priority.
@@ -60,7 +60,7 @@ pub enum Work {
     /// The log writer, on which all writes wait. It runs until the log is closed.
     Log(BoxFuture<'static, ()>),
     /// Work whose result a caller waits for.
-    Waited(Box<dyn FnOnce() + Send>),
+    Foreground(Box<dyn FnOnce() + Send>),
     /// Work without a waiting caller. All other work has priority.
     Background(Box<dyn FnOnce() + Send>),
 }
@@ -73,7 +73,7 @@ pub fn read_all(disk: &dyn Disk, path: &Path) -> io::Result<Vec<u8>> {
 }
 
 /// Runs work and waits for its result.
-pub async fn waited<T: Send + 'static>(
+pub async fn run_blocking<T: Send + 'static>(
     disk: &dyn Disk,
     kind: impl FnOnce(Box<dyn FnOnce() + Send>) -> Work,
     work: impl FnOnce() -> io::Result<T> + Send + 'static,

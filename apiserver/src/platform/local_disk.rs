@@ -9,7 +9,7 @@ use std::thread;
 use rustix::fs::{FlockOperation, OFlags, flock};
 use tokio::runtime::Handle;
 
-use super::disk::{Disk, Note, Output, Work};
+use super::disk::{Disk, InPlaceFile, Work, WritableFile};
 
 /// The lowest `nice` priority, so that the thread only uses idle CPU time.
 const LOWEST_PRIORITY: i32 = 19;
@@ -33,7 +33,7 @@ impl Write for LocalFile {
     }
 }
 
-impl Output for LocalFile {
+impl WritableFile for LocalFile {
     fn sync(&mut self) -> io::Result<()> {
         self.0.sync_data()
     }
@@ -44,29 +44,29 @@ impl Output for LocalFile {
     }
 }
 
-impl Note for LocalFile {
-    fn put(&mut self, bytes: &[u8]) -> io::Result<()> {
+impl InPlaceFile for LocalFile {
+    fn overwrite(&mut self, bytes: &[u8]) -> io::Result<()> {
         self.0.write_all_at(bytes, 0)
     }
 }
 
 impl Disk for LocalDisk {
-    fn create_folder(&self, path: &Path) -> io::Result<()> {
+    fn create_dir(&self, path: &Path) -> io::Result<()> {
         if let Some(parent) = path.parent().filter(|_| !path.exists()) {
-            self.create_folder(parent)?;
+            self.create_dir(parent)?;
             match fs::create_dir(path) {
                 // Another process created the directory first. The directory lock decides which process may use it.
                 Err(error) if error.kind() == io::ErrorKind::AlreadyExists => {}
-                made => made?,
+                result => result?,
             }
-            self.sync_folder(if parent.as_os_str().is_empty() { Path::new(".") } else { parent })?;
+            self.sync_dir(if parent.as_os_str().is_empty() { Path::new(".") } else { parent })?;
         }
         Ok(())
     }
 
-    fn files(&self, folder: &Path) -> io::Result<Vec<PathBuf>> {
+    fn files(&self, dir: &Path) -> io::Result<Vec<PathBuf>> {
         let mut files: Vec<PathBuf> =
-            fs::read_dir(folder)?.map(|entry| entry.map(|entry| entry.path())).collect::<Result<_, _>>()?;
+            fs::read_dir(dir)?.map(|entry| entry.map(|entry| entry.path())).collect::<Result<_, _>>()?;
         files.sort();
         Ok(files)
     }
@@ -85,19 +85,19 @@ impl Disk for LocalDisk {
         Ok(bytes)
     }
 
-    fn create(&self, path: &Path) -> io::Result<Box<dyn Output>> {
+    fn create(&self, path: &Path) -> io::Result<Box<dyn WritableFile>> {
         // Logs and snapshots contain Secrets.
         let file = OpenOptions::new().write(true).create_new(true).mode(OWNER_ONLY).open(path)?;
         Ok(Box::new(LocalFile(file)))
     }
 
-    fn append(&self, path: &Path) -> io::Result<Box<dyn Output>> {
+    fn append(&self, path: &Path) -> io::Result<Box<dyn WritableFile>> {
         let mut file = OpenOptions::new().write(true).open(path)?;
         file.seek(SeekFrom::End(0))?;
         Ok(Box::new(LocalFile(file)))
     }
 
-    fn note(&self, path: &Path) -> io::Result<Box<dyn Note>> {
+    fn open_in_place(&self, path: &Path) -> io::Result<Box<dyn InPlaceFile>> {
         let file = OpenOptions::new().write(true).create(true).truncate(false).mode(OWNER_ONLY).open(path)?;
         Ok(Box::new(LocalFile(file)))
     }
@@ -116,14 +116,14 @@ impl Disk for LocalDisk {
         fs::remove_file(path)
     }
 
-    fn sync_folder(&self, path: &Path) -> io::Result<()> {
+    fn sync_dir(&self, path: &Path) -> io::Result<()> {
         File::open(path)?.sync_all()
     }
 
-    fn lock(&self, folder: &Path) -> io::Result<Option<Box<dyn Send + Sync>>> {
+    fn lock(&self, dir: &Path) -> io::Result<Option<Box<dyn Send + Sync>>> {
         // Do not follow a symlink, and do not block on a FIFO.
         let flags = i32::try_from((OFlags::NOFOLLOW | OFlags::NONBLOCK).bits()).map_err(io::Error::other)?;
-        let lock = folder.join("lock");
+        let lock = dir.join("lock");
         let file = OpenOptions::new()
             .create(true)
             .truncate(false)
@@ -144,7 +144,7 @@ impl Disk for LocalDisk {
                 let runtime = Handle::current();
                 thread::Builder::new().name("raft-log".to_owned()).spawn(move || runtime.block_on(writer))?;
             }
-            Work::Waited(work) => drop(tokio::task::spawn_blocking(work)),
+            Work::Foreground(work) => drop(tokio::task::spawn_blocking(work)),
             Work::Background(work) => {
                 thread::Builder::new().name("background".to_owned()).spawn(move || {
                     if let Err(error) = rustix::process::setpriority_process(None, LOWEST_PRIORITY) {

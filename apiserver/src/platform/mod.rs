@@ -2,14 +2,14 @@
 //! `disk` and `network` define the interfaces, `local_disk` and `local_network` are the real implementations, and
 //! `faulty_disk` injects faults into the local disk.
 
-mod breakable_disk;
 mod disk;
+mod faulty_disk;
 mod local_disk;
 mod local_network;
 mod network;
 
-pub use breakable_disk::BreakableDisk;
-pub use disk::{Disk, Note, Output, Work, read_all, waited};
+pub use disk::{Disk, InPlaceFile, Work, WritableFile, read_all, run_blocking};
+pub use faulty_disk::FaultyDisk;
 pub use local_disk::LocalDisk;
 pub use local_network::LocalNetwork;
 pub use network::Network;

@@ -16,32 +16,32 @@ use squall_api::timing::later;
 use squall_process::flags::SnapshotSummary;
 use tokio::time::Instant;
 
-use super::folder::DataFolder;
+use super::data_dir::DataDirectory;
 use super::member::{Member, ProposeError};
-use super::snapshot::{self, SnapshotFolder};
+use super::snapshot::{self, SnapshotDirectory};
 use super::types::{LeaderId, LogId, SnapshotMeta, StoredMembership};
 use crate::platform::LocalDisk;
 use crate::store::State;
 
 /// How long to wait for a quorum to confirm the contents of a snapshot.
-const QUORUM_PATIENCE: Duration = Duration::from_secs(5);
+const QUORUM_TIMEOUT: Duration = Duration::from_secs(5);
 /// Interval between snapshot requests until a snapshot is recent enough.
-const ASK_AGAIN: Duration = Duration::from_millis(100);
+const TRIGGER_INTERVAL: Duration = Duration::from_millis(100);
 
 impl Member {
     /// Streams a snapshot that contains everything acknowledged before the call.
     pub async fn backup(&self, deadline: Instant) -> Result<BoxStream<'static, io::Result<Bytes>>, ProposeError> {
         // Use a shorter timeout here: the full deadline is meant for writing a large snapshot.
-        self.read_barrier(deadline.min(later(Instant::now(), QUORUM_PATIENCE))).await?;
-        let wanted = self.status().applied_index;
+        self.read_barrier(deadline.min(later(Instant::now(), QUORUM_TIMEOUT))).await?;
+        let min_index = self.status().applied_index;
         let stopped = |error: String| ProposeError::Stopped(error);
         let raft = self.raft();
         let mut metrics = raft.metrics();
         // A snapshot in progress may be too old, and openraft does not start another one meanwhile, so keep triggering.
-        let mut ask = tokio::time::interval(ASK_AGAIN);
+        let mut trigger = tokio::time::interval(TRIGGER_INTERVAL);
         loop {
-            let have = metrics.borrow_watched().snapshot.map_or(0, |log_id| log_id.index);
-            if have >= wanted
+            let snapshot_index = metrics.borrow_watched().snapshot.map_or(0, |log_id| log_id.index);
+            if snapshot_index >= min_index
                 && let Some(newest) = raft.get_snapshot().await.map_err(|error| stopped(error.to_string()))?
                 // A newer snapshot may have just replaced this file. The next iteration finds the newer one.
                 && let Ok(chunks) = snapshot::chunks(self.disk().clone(), &newest.snapshot)
@@ -50,7 +50,7 @@ impl Member {
             }
             tokio::select! {
                 changed = metrics.changed() => changed.map_err(|_| stopped("raft has shut down".to_owned()))?,
-                _ = ask.tick() => raft.trigger().snapshot().await.map_err(|fatal| stopped(fatal.to_string()))?,
+                _ = trigger.tick() => raft.trigger().snapshot().await.map_err(|fatal| stopped(fatal.to_string()))?,
                 () = tokio::time::sleep_until(deadline) => {
                     return Err(ProposeError::Unavailable("no snapshot was written in time".to_owned()));
                 }
@@ -81,27 +81,31 @@ pub fn save(state: State, path: &Path) -> anyhow::Result<SnapshotSummary> {
 
 /// Restores a snapshot into a member's empty data directory, as the initial state of a new group. Every member of that
 /// group must start from the same snapshot.
-pub fn restore(file: &Path, folder: &DataFolder, founders: &BTreeMap<u64, String>) -> anyhow::Result<SnapshotSummary> {
+pub fn restore(
+    file: &Path,
+    dir: &DataDirectory,
+    initial_members: &BTreeMap<u64, String>,
+) -> anyhow::Result<SnapshotSummary> {
     let contents = snapshot::read(&LocalDisk, file)?;
     contents.check().with_context(|| file.display().to_string())?;
-    let snapshots = SnapshotFolder::open(Arc::new(LocalDisk), &folder.snapshots()).context("opening the snapshots")?;
-    ensure!(snapshots.newest()?.is_none(), "{} already holds data", folder.snapshots().display());
+    let snapshots = SnapshotDirectory::open(Arc::new(LocalDisk), &dir.snapshots()).context("opening the snapshots")?;
+    ensure!(snapshots.newest()?.is_none(), "{} already holds data", dir.snapshots().display());
     let index = contents.meta.last_log_id.map_or(0, |log_id| log_id.index);
-    let meta = first_meta(index, founders)?;
+    let meta = initial_meta(index, initial_members)?;
     let temporary = snapshots.temporary();
     // The new group has no watchers yet, so it needs no change history.
     let contents = snapshot::Contents { meta, changes: Vec::new(), ..contents };
     snapshot::write(&LocalDisk, &temporary, &contents).context("writing the snapshot")?;
-    let kept = snapshots.keep(&temporary, index).context("committing the snapshot")?;
-    summary(&kept.path)
+    let committed = snapshots.commit(&temporary, index).context("committing the snapshot")?;
+    summary(&committed.path)
 }
 
 /// Returns the snapshot metadata for a new group. The term restarts at 0, so the snapshot precedes the first election.
-fn first_meta(index: u64, founders: &BTreeMap<u64, String>) -> anyhow::Result<SnapshotMeta> {
+fn initial_meta(index: u64, initial_members: &BTreeMap<u64, String>) -> anyhow::Result<SnapshotMeta> {
     let log_id = LogId::new(LeaderId { term: 0, node_id: 0 }, index);
-    let voters: BTreeSet<u64> = founders.keys().copied().collect();
+    let voters: BTreeSet<u64> = initial_members.keys().copied().collect();
     let nodes: BTreeMap<u64, BasicNode> =
-        founders.iter().map(|(id, address)| (*id, BasicNode { addr: address.clone() })).collect();
+        initial_members.iter().map(|(id, address)| (*id, BasicNode { addr: address.clone() })).collect();
     let membership = Membership::new(vec![voters], nodes).context("building the membership of the new group")?;
     Ok(SnapshotMeta { last_log_id: Some(log_id), last_membership: StoredMembership::new(Some(log_id), membership) })
 }

@@ -94,7 +94,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn payloads_read_back() {
+    fn payloads_round_trip() {
         let transaction = Transaction {
             request_id: [7; 16],
             compares: vec![

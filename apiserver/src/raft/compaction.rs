@@ -12,7 +12,7 @@ const ENTRY_BYTES: u64 = 100;
 #[derive(Debug)]
 pub struct Compaction {
     /// Minimum log size for a snapshot, in bytes.
-    least: u64,
+    min_bytes: u64,
     /// Makes some members wait up to a third longer than others, so that they do not all write at the same time.
     stagger: u64,
     applied: AtomicU64,
@@ -23,16 +23,16 @@ pub struct Compaction {
 impl Compaction {
     /// Creates the tracker for member `id`, whose newest snapshot has `snapshot_bytes`. No snapshot is due below
     /// `min_bytes` of log.
-    pub fn new(id: u64, snapshot_bytes: u64, least: u64) -> Self {
+    pub fn new(id: u64, snapshot_bytes: u64, min_bytes: u64) -> Self {
         let (applied, due) = (AtomicU64::new(0), Notify::new());
-        Self { least, stagger: id % STAGGERS, applied, snapshot: AtomicU64::new(snapshot_bytes), due }
+        Self { min_bytes, stagger: id % STAGGERS, applied, snapshot: AtomicU64::new(snapshot_bytes), due }
     }
 
     /// Counts an applied entry whose command has `command_bytes`.
-    pub fn applied(&self, command: usize) {
-        let bytes = ENTRY_BYTES.saturating_add(command as u64);
+    pub fn applied(&self, command_bytes: usize) {
+        let bytes = ENTRY_BYTES.saturating_add(command_bytes as u64);
         let applied = self.applied.fetch_add(bytes, Ordering::Relaxed).saturating_add(bytes);
-        if applied >= due_at(self.least, self.snapshot.load(Ordering::Relaxed), self.stagger) {
+        if applied >= due_at(self.min_bytes, self.snapshot.load(Ordering::Relaxed), self.stagger) {
             self.due.notify_one();
         }
     }
@@ -52,9 +52,9 @@ impl Compaction {
 /// The number of distinct stagger values.
 const STAGGERS: u64 = 3;
 
-fn due_at(least: u64, snapshot: u64, stagger: u64) -> u64 {
-    let wanted = least.max(snapshot);
-    wanted.saturating_add((wanted / 6).saturating_mul(stagger))
+fn due_at(min_bytes: u64, snapshot: u64, stagger: u64) -> u64 {
+    let threshold = min_bytes.max(snapshot);
+    threshold.saturating_add((threshold / 6).saturating_mul(stagger))
 }
 
 #[cfg(test)]
@@ -62,7 +62,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_large_state_waits_for_a_longer_log() {
+    fn snapshot_threshold_grows_with_state_size() {
         assert_eq!(due_at(600, 0, 0), 600);
         assert_eq!(due_at(600, 600, 0), 600);
         assert_eq!(due_at(600, 1_200, 0), 1_200);
@@ -70,7 +70,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn counting_begins_anew() {
+    async fn byte_count_resets_after_snapshot() {
         let compaction = Compaction::new(3, 0, 1_000);
         compaction.applied(1_000);
         compaction.wait().await;

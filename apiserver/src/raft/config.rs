@@ -7,23 +7,23 @@ use std::time::Duration;
 use anyhow::Context;
 use openraft::SnapshotPolicy;
 
-use super::folder::DataFolder;
+use super::data_dir::DataDirectory;
 use super::log::LogLimits;
 use crate::platform::Network;
 
 /// Maximum number of entries in one append.
 const MAX_APPEND_ENTRIES: u64 = 64;
 /// Maximum number of requests queued for openraft. Further requests wait at their source.
-const QUEUE: u64 = 4_096;
+const QUEUE_CAPACITY: u64 = 4_096;
 
 /// The configuration of a member.
 pub struct Config {
     /// Raft ID, unique in the group.
     pub id: u64,
     /// Holds the log and the snapshots.
-    pub folder: DataFolder,
+    pub dir: DataDirectory,
     /// Addresses of the initial members of a new group, by Raft ID; empty if the group exists.
-    pub founders: BTreeMap<u64, String>,
+    pub initial_members: BTreeMap<u64, String>,
     /// Connections to the other members.
     pub network: Arc<dyn Network>,
     /// Overrides the other members' ports, so that traffic to them passes through a link.
@@ -48,13 +48,13 @@ impl Config {
             max_payload_entries: MAX_APPEND_ENTRIES,
             // The `compaction` module triggers snapshots, based on bytes.
             snapshot_policy: SnapshotPolicy::Never,
-            max_in_snapshot_log_to_keep: self.log.kept_entries,
+            max_in_snapshot_log_to_keep: self.log.retained_entries,
             purge_batch_size: 256,
             // A recently confirmed write counts as a heartbeat. openraft: the two intervals together, plus a tick, must
             // be shorter than the minimum election timeout.
             heartbeat_min_interval: self.heartbeat.checked_div(2).map(millis),
-            api_channel_size: Some(QUEUE),
-            notification_channel_size: Some(QUEUE),
+            api_channel_size: Some(QUEUE_CAPACITY),
+            notification_channel_size: Some(QUEUE_CAPACITY),
             enable_pre_vote: Some(true),
             // A restarted leader does not know what it had committed, and could serve stale reads. It must be elected
             // again.

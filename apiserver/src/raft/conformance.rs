@@ -8,9 +8,9 @@ use openraft::testing::log::{StoreBuilder, Suite};
 use tempfile::TempDir;
 
 use super::log::LogLimits;
-use super::log::{Begun, LogFolder, LogStorage};
+use super::log::{LogDirectory, LogInitialized, LogStorage};
 use super::machine::StateMachine;
-use super::snapshot::SnapshotFolder;
+use super::snapshot::SnapshotDirectory;
 use super::types::TypeConfig;
 use crate::metrics::Metrics;
 use crate::platform::LocalDisk;
@@ -19,32 +19,32 @@ struct Builder(LogLimits);
 
 impl StoreBuilder<TypeConfig, LogStorage, StateMachine, TempDir> for Builder {
     async fn build(&self) -> Result<(TempDir, LogStorage, StateMachine), StorageError<TypeConfig>> {
-        let folder = tempfile::tempdir().unwrap();
-        let log = folder.path().join("log");
+        let dir = tempfile::tempdir().unwrap();
+        let log = dir.path().join("log");
         fs::create_dir(&log).unwrap();
-        let place = LogFolder {
+        let log_dir = LogDirectory {
             disk: Arc::new(LocalDisk),
             path: log,
-            mark: folder.path().join("log.mark"),
+            mark: dir.path().join("log.mark"),
             member: 1,
-            begun: Begun::No,
+            initialized: LogInitialized::No,
         };
         let metrics = Metrics::new();
-        let snapshots = SnapshotFolder::open(Arc::new(LocalDisk), &folder.path().join("snapshots")).unwrap();
+        let snapshots = SnapshotDirectory::open(Arc::new(LocalDisk), &dir.path().join("snapshots")).unwrap();
         Ok((
-            folder,
-            LogStorage::open(place, self.0, metrics.fsync.clone()).unwrap(),
+            dir,
+            LogStorage::open(log_dir, self.0, metrics.fsync.clone()).unwrap(),
             StateMachine::open(1, snapshots, self.0, metrics.apply.clone()).unwrap(),
         ))
     }
 }
 
 #[tokio::test]
-async fn the_log_and_the_state_machine_conform_to_openraft() {
+async fn log_and_state_machine_pass_openraft_suite() {
     Suite::test_all(Builder(LogLimits::default())).await.unwrap();
 }
 
 #[tokio::test]
-async fn a_log_that_reads_everything_from_disk_conforms_too() {
-    Suite::test_all(Builder(LogLimits { held_bytes: 0, ..LogLimits::default() })).await.unwrap();
+async fn uncached_log_passes_openraft_suite() {
+    Suite::test_all(Builder(LogLimits { cache_bytes: 0, ..LogLimits::default() })).await.unwrap();
 }

@@ -8,23 +8,23 @@ use bytes::Bytes;
 use prost::Message;
 use squall_proto::squall::raft::v1 as proto;
 
-use super::log::{Found, frame_into, read_segments, segment_header};
+use super::log::{EntryLookup, frame_into, read_segments, segment_header};
 use super::snapshot::{self, BlockWriter};
-use super::{check, codec, wire};
-use crate::store::{Requests, State};
+use super::{codec, validate, wire};
+use crate::store::{RecentRequests, State};
 
 /// The member that the log belongs to.
 const MEMBER: u64 = 1;
 
-fn refused(problem: impl ToString) -> io::Error {
+fn invalid_data(problem: impl ToString) -> io::Error {
     io::Error::new(io::ErrorKind::InvalidData, problem.to_string())
 }
 
 /// Decodes an append, and asserts that every command that passes validation can be applied.
 pub fn append(bytes: &[u8]) -> io::Result<()> {
-    let request = wire::append_from(proto::AppendRequest::decode(bytes)?)?;
-    check::append(&request).map_err(refused)?;
-    let (mut state, mut requests, mut changes) = (State::default(), Requests::default(), Vec::new());
+    let request = wire::append_from_proto(proto::AppendRequest::decode(bytes)?)?;
+    validate::append(&request).map_err(invalid_data)?;
+    let (mut state, mut requests, mut changes) = (State::default(), RecentRequests::default(), Vec::new());
     for entry in request.entries {
         if let super::types::Payload::Normal(command) = entry.payload {
             let transactions = codec::decode_command(&command);
@@ -41,8 +41,8 @@ pub fn append(bytes: &[u8]) -> io::Result<()> {
 pub fn proposal(bytes: &[u8]) -> io::Result<()> {
     for transaction in proto::ProposeRequest::decode(bytes)?.transactions {
         let transaction = codec::from_proto(transaction)?;
-        check::transaction(&transaction).map_err(refused)?;
-        State::default().apply(transaction, &mut Requests::default(), &mut Vec::new());
+        validate::transaction(&transaction).map_err(invalid_data)?;
+        State::default().apply(transaction, &mut RecentRequests::default(), &mut Vec::new());
     }
     Ok(())
 }
@@ -50,15 +50,18 @@ pub fn proposal(bytes: &[u8]) -> io::Result<()> {
 /// Decodes all other requests and replies.
 pub fn message(bytes: &[u8]) -> io::Result<()> {
     if let Ok(request) = proto::VoteRequest::decode(bytes) {
-        drop(wire::vote_request_from(request).and_then(|request| check::vote_request(&request).map_err(refused)));
+        drop(
+            wire::vote_request_from_proto(request)
+                .and_then(|request| validate::vote_request(&request).map_err(invalid_data)),
+        );
     }
     if let Ok(request) = proto::TransferLeaderRequest::decode(bytes) {
-        drop(wire::transfer_from(request).and_then(|request| check::transfer(&request).map_err(refused)));
+        drop(wire::transfer_from_proto(request).and_then(|request| validate::transfer(&request).map_err(invalid_data)));
     }
     if let Ok(reply) = proto::AppendReply::decode(bytes) {
-        drop(wire::append_reply_from(reply));
+        drop(wire::append_reply_from_proto(reply));
     }
-    wire::vote_reply_from(proto::VoteReply::decode(bytes)?).map(drop)
+    wire::vote_reply_from_proto(proto::VoteReply::decode(bytes)?).map(drop)
 }
 
 /// Recovers a log of one segment, asserts that its entries are consecutive, and returns their number.
@@ -69,7 +72,7 @@ pub fn log(segment: &[u8]) -> io::Result<u64> {
     let mut next = first;
     for found in recovered.window.find(0..u64::MAX, usize::MAX) {
         assert!(
-            matches!(&found, Found::Here(entry) if entry.log_id.index == next),
+            matches!(&found, EntryLookup::Cached(entry) if entry.log_id.index == next),
             "{found:?} is at index {next}"
         );
         next = next.saturating_add(1);

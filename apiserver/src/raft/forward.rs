@@ -10,7 +10,7 @@ use super::member::{Member, ProposeError};
 use crate::store::{Outcome, Transaction};
 
 impl Member {
-    pub(super) async fn propose_there(
+    pub(super) async fn forward_proposal(
         &self,
         address: &str,
         transactions: Vec<Transaction>,
@@ -18,22 +18,22 @@ impl Member {
     ) -> Result<(Vec<Outcome>, u64), ProposeError> {
         let mut client = self.peers().client(address).map_err(|error| ProposeError::Unavailable(error.to_string()))?;
         let request = proto::ProposeRequest { transactions: transactions.into_iter().map(codec::to_proto).collect() };
-        let _share = self.admit(request.encoded_len(), deadline).await?;
-        let reply = self.while_led_by(address, deadline, client.propose(request)).await?;
+        let _permit = self.acquire_write_permit(request.encoded_len(), deadline).await?;
+        let reply = self.call_leader(address, deadline, client.propose(request)).await?;
         let outcomes = reply.results.into_iter().map(|result| match result.failed_compare {
             0 => Outcome::Applied(result.revision),
-            place => Outcome::Refused((place as usize).saturating_sub(1), result.revision),
+            position => Outcome::CompareFailed((position as usize).saturating_sub(1), result.revision),
         });
         Ok((outcomes.collect(), reply.applied_index))
     }
 
-    pub(super) async fn read_index_there(&self, address: &str, deadline: Instant) -> Result<u64, ProposeError> {
+    pub(super) async fn forward_read_index(&self, address: &str, deadline: Instant) -> Result<u64, ProposeError> {
         let mut client = self.peers().client(address).map_err(|error| ProposeError::Unavailable(error.to_string()))?;
-        Ok(self.while_led_by(address, deadline, client.read_index(proto::ReadIndexRequest {})).await?.index)
+        Ok(self.call_leader(address, deadline, client.read_index(proto::ReadIndexRequest {})).await?.index)
     }
 
     /// Waits for the leader's response. Fails early if that member loses leadership.
-    async fn while_led_by<T>(
+    async fn call_leader<T>(
         &self,
         address: &str,
         deadline: Instant,
@@ -41,7 +41,7 @@ impl Member {
     ) -> Result<T, ProposeError> {
         let deposed = async {
             let mut metrics = self.raft().server_metrics();
-            while self.leader_elsewhere().as_deref() == Some(address) && metrics.changed().await.is_ok() {}
+            while self.remote_leader_address().as_deref() == Some(address) && metrics.changed().await.is_ok() {}
         };
         tokio::select! {
             reply = tokio::time::timeout_at(deadline, call) => match reply {
@@ -54,7 +54,7 @@ impl Member {
     }
 
     /// Returns the leader's address, if the leader is known and is another member.
-    pub(super) fn leader_elsewhere(&self) -> Option<String> {
+    pub(super) fn remote_leader_address(&self) -> Option<String> {
         let metrics = self.raft().server_metrics().borrow_watched().clone();
         let leader = metrics.current_leader.filter(|leader| *leader != metrics.id)?;
         metrics.membership_config.membership().get_node(&leader).map(|node| node.addr.clone())

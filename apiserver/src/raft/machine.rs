@@ -13,11 +13,11 @@ use parking_lot::Mutex;
 use super::codec::decode_command;
 use super::compaction::Compaction;
 use super::log::LogLimits;
-use super::snapshot::{self, Contents, SnapshotFolder};
-use super::traced::Applying;
+use super::snapshot::{self, Contents, SnapshotDirectory};
+use super::traced::ApplySpans;
 use super::types::{LogId, Outcomes, Payload, SnapshotMeta, StoredMembership, TypeConfig};
 use crate::metrics::Timer;
-use crate::platform::{Work, waited};
+use crate::platform::{Work, run_blocking};
 use crate::store::{Change, State, View};
 
 type FileSnapshot = openraft::alias::SnapshotOf<TypeConfig, PathBuf>;
@@ -28,8 +28,8 @@ pub struct StateMachine {
     applied: Option<LogId>,
     membership: StoredMembership,
     view: Arc<View>,
-    folder: SnapshotFolder,
-    newest: Newest,
+    dir: SnapshotDirectory,
+    newest: NewestSnapshot,
     timer: Timer,
     compaction: Arc<Compaction>,
     /// The size of the change history that a snapshot contains.
@@ -37,25 +37,25 @@ pub struct StateMachine {
 }
 
 /// The newest snapshot. The builder sets it as soon as the file is on disk.
-type Newest = Arc<Mutex<Option<(SnapshotMeta, PathBuf)>>>;
+type NewestSnapshot = Arc<Mutex<Option<(SnapshotMeta, PathBuf)>>>;
 
 /// Sets the newest snapshot, unless a newer one was installed while this one was built.
-fn set_newest(newest: &Newest, meta: SnapshotMeta, path: PathBuf) {
+fn set_newest(newest: &NewestSnapshot, meta: SnapshotMeta, path: PathBuf) {
     let mut newest = newest.lock();
-    if newest.as_ref().is_none_or(|(known, _)| known.last_log_id <= meta.last_log_id) {
+    if newest.as_ref().is_none_or(|(current, _)| current.last_log_id <= meta.last_log_id) {
         *newest = Some((meta, path));
     }
 }
 
 impl StateMachine {
     /// Opens the state of member `id` from its newest snapshot, or starts empty. `timer` records apply durations.
-    pub fn open(id: u64, folder: SnapshotFolder, limits: LogLimits, timer: Timer) -> io::Result<Self> {
-        let (path, Contents { meta, state, requests, changes }) = match folder.newest()? {
+    pub fn open(id: u64, dir: SnapshotDirectory, limits: LogLimits, timer: Timer) -> io::Result<Self> {
+        let (path, Contents { meta, state, requests, changes }) = match dir.newest()? {
             None => (None, Contents::default()),
             Some((path, contents)) => (Some(path), contents),
         };
         let view = Arc::new(View::new(state.clone(), requests, changes, index_of(meta.last_log_id.as_ref())));
-        let size = path.as_ref().map_or(Ok(0), |path| folder.disk().size(path))?;
+        let size = path.as_ref().map_or(Ok(0), |path| dir.disk().size(path))?;
         let compaction = Arc::new(Compaction::new(id, size, limits.snapshot_bytes));
         let newest = Arc::new(Mutex::new(path.map(|path| (meta.clone(), path))));
         Ok(Self {
@@ -63,7 +63,7 @@ impl StateMachine {
             applied: meta.last_log_id,
             membership: meta.last_membership,
             view,
-            folder,
+            dir,
             newest,
             timer,
             compaction,
@@ -95,23 +95,23 @@ impl StateMachine {
 }
 
 /// The maximum size of the commands that are applied before the result is published.
-const STEP_BYTES: usize = 4 << 20;
+const MAX_BATCH_BYTES: usize = 4 << 20;
 
 /// Entries that are applied but not yet published.
 #[derive(Default)]
-struct Step {
+struct ApplyBatch {
     bytes: usize,
     changes: Vec<Change>,
     replies: Vec<(ApplyResponder<TypeConfig>, Outcomes)>,
-    traced: Applying,
+    traced: ApplySpans,
 }
 
 impl StateMachine {
     /// Publishes the state before replying to writers, so that writers can read their own writes.
-    fn publish(&self, step: Step) {
-        let publish = || self.view.publish(self.state.clone(), step.changes, index_of(self.applied.as_ref()));
-        step.traced.end_with(publish);
-        for (responder, outcomes) in step.replies {
+    fn publish(&self, batch: ApplyBatch) {
+        let publish = || self.view.publish(self.state.clone(), batch.changes, index_of(self.applied.as_ref()));
+        batch.traced.end_with(publish);
+        for (responder, outcomes) in batch.replies {
             responder.send(outcomes);
         }
     }
@@ -134,21 +134,21 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
         S: Stream<Item = io::Result<EntryResponder<TypeConfig>>> + Unpin + OptionalSend,
     {
         let start = Instant::now();
-        let mut step = Step::default();
+        let mut batch = ApplyBatch::default();
         while let Some((entry, responder)) = entries.try_next().await? {
             let mut outcomes = Outcomes::default();
             match entry.payload {
                 Payload::Blank => {}
                 Payload::Normal(command) => {
                     self.compaction.applied(command.0.len());
-                    step.bytes = step.bytes.saturating_add(command.0.len());
+                    batch.bytes = batch.bytes.saturating_add(command.0.len());
                     let transactions = decode_command(&command)?;
                     let mut requests = self.view.requests();
                     for next in transactions {
-                        let (request, known) = (next.request_id, step.changes.len());
-                        outcomes.0.push(self.state.apply(next, &mut requests, &mut step.changes));
-                        step.traced.note(request, step.changes.get(known..).unwrap_or_default());
-                        self.view.note_hash(&self.state);
+                        let (request, first_change) = (next.request_id, batch.changes.len());
+                        outcomes.0.push(self.state.apply(next, &mut requests, &mut batch.changes));
+                        batch.traced.record(request, batch.changes.get(first_change..).unwrap_or_default());
+                        self.view.record_hash(&self.state);
                     }
                 }
                 Payload::Membership(membership) => {
@@ -156,12 +156,12 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
                 }
             }
             self.applied = Some(entry.log_id);
-            step.replies.extend(responder.map(|responder| (responder, outcomes)));
-            if step.bytes >= STEP_BYTES {
-                self.publish(std::mem::take(&mut step));
+            batch.replies.extend(responder.map(|responder| (responder, outcomes)));
+            if batch.bytes >= MAX_BATCH_BYTES {
+                self.publish(std::mem::take(&mut batch));
             }
         }
-        self.publish(step);
+        self.publish(batch);
         self.timer.observe(start.elapsed());
         Ok(())
     }
@@ -171,25 +171,25 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
         let changes = self.view.last_changes(self.history_bytes);
         Builder {
             contents: Contents { meta: self.meta(), state, requests, changes },
-            folder: self.folder.clone(),
+            dir: self.dir.clone(),
             newest: self.newest.clone(),
             compaction: self.compaction.clone(),
         }
     }
 
     async fn install_snapshot(&mut self, meta: &SnapshotMeta, file: PathBuf) -> io::Result<()> {
-        let disk = self.folder.disk().clone();
+        let disk = self.dir.disk().clone();
         let contents = {
             let (disk, file) = (disk.clone(), file.clone());
             move || snapshot::read(disk.as_ref(), &file)
         };
-        let contents = waited(disk.as_ref(), Work::Waited, contents).await?;
-        let kept = self.folder.keep(&file, index_of(meta.last_log_id.as_ref()))?;
+        let contents = run_blocking(disk.as_ref(), Work::Foreground, contents).await?;
+        let committed = self.dir.commit(&file, index_of(meta.last_log_id.as_ref()))?;
         self.state = contents.state;
         self.applied = meta.last_log_id;
         self.membership = meta.last_membership.clone();
-        self.compaction.written(kept.bytes);
-        set_newest(&self.newest, meta.clone(), kept.path);
+        self.compaction.written(committed.bytes);
+        set_newest(&self.newest, meta.clone(), committed.path);
         let index = index_of(self.applied.as_ref());
         self.view.replace(self.state.clone(), contents.requests, contents.changes, index);
         Ok(())
@@ -204,8 +204,8 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
 /// Writes a snapshot while the member continues to apply entries.
 pub struct Builder {
     contents: Contents,
-    folder: SnapshotFolder,
-    newest: Newest,
+    dir: SnapshotDirectory,
+    newest: NewestSnapshot,
     compaction: Arc<Compaction>,
 }
 
@@ -213,19 +213,19 @@ impl RaftSnapshotBuilder<TypeConfig> for Builder {
     type SnapshotData = PathBuf;
 
     async fn build_snapshot(&mut self) -> io::Result<FileSnapshot> {
-        let (meta, folder) = (self.contents.meta.clone(), self.folder.clone());
+        let (meta, dir) = (self.contents.meta.clone(), self.dir.clone());
         // Drop the contents on the background thread too: they may hold the last references to much of the state, which
         // is slow to free.
         let contents = std::mem::take(&mut self.contents);
-        let disk = self.folder.disk();
-        let kept = waited(disk.as_ref(), Work::Background, move || {
-            let temporary = folder.temporary();
-            snapshot::write(folder.disk().as_ref(), &temporary, &contents)?;
-            folder.keep(&temporary, index_of(contents.meta.last_log_id.as_ref()))
+        let disk = self.dir.disk();
+        let committed = run_blocking(disk.as_ref(), Work::Background, move || {
+            let temporary = dir.temporary();
+            snapshot::write(dir.disk().as_ref(), &temporary, &contents)?;
+            dir.commit(&temporary, index_of(contents.meta.last_log_id.as_ref()))
         })
         .await?;
-        self.compaction.written(kept.bytes);
-        set_newest(&self.newest, meta.clone(), kept.path.clone());
-        Ok(Snapshot { meta, snapshot: kept.path })
+        self.compaction.written(committed.bytes);
+        set_newest(&self.newest, meta.clone(), committed.path.clone());
+        Ok(Snapshot { meta, snapshot: committed.path })
     }
 }

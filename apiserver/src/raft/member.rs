@@ -13,25 +13,25 @@ use squall_api::timing::later;
 use tokio::time::Instant;
 
 use super::config::Config;
-use super::folder::DataFolder;
+use super::consistency;
+use super::data_dir::DataDirectory;
 use super::in_flight::InFlight;
 use super::log::{CANNOT_RECOVER, LogStorage};
 use super::machine::StateMachine;
 use super::network::Links;
-use super::pace::Pace;
 use super::peers::Peers;
-use super::promises;
 use super::propose::{self, Proposals};
 use super::reads::{self, Reads};
-use super::snapshot::SnapshotFolder;
+use super::snapshot::SnapshotDirectory;
 use super::tasks;
+use super::ticker::Ticker;
 use super::types::{Leadership, LogId, Raft};
-use crate::metrics::{Metrics, Reading};
+use crate::metrics::{GaugeValues, Metrics};
 use crate::platform::Disk;
 use crate::store::View;
 
 /// How long to wait for a leadership change before retrying. A new leader that reaches a quorum signals no change.
-const LEADER_PATIENCE: Duration = Duration::from_millis(20);
+const LEADER_RETRY_DELAY: Duration = Duration::from_millis(20);
 
 /// Why a write failed, as far as is known.
 #[derive(Debug, Clone, thiserror::Error)]
@@ -80,13 +80,13 @@ struct Inner {
     raft: Raft,
     view: Arc<View>,
     peers: Peers,
-    snapshots: SnapshotFolder,
+    snapshots: SnapshotDirectory,
     in_flight: InFlight,
     proposals: Proposals,
     reads: Reads,
     metrics: Arc<Metrics>,
     /// Keeps the data directory locked.
-    folder: DataFolder,
+    dir: DataDirectory,
 }
 
 impl Member {
@@ -94,33 +94,36 @@ impl Member {
     pub async fn start(mut config: Config) -> anyhow::Result<Self> {
         let openraft = Arc::new(config.to_openraft()?);
         let metrics = Metrics::new();
-        let disk = config.folder.disk().clone();
-        let log = LogStorage::open(config.folder.log(), config.log, metrics.fsync.clone());
+        let disk = config.dir.disk().clone();
+        let log = LogStorage::open(config.dir.log(), config.log, metrics.fsync.clone());
         let log = log.context("opening the raft log")?;
-        config.folder.log_has_begun()?;
+        config.dir.mark_log_initialized()?;
         let snapshots =
-            SnapshotFolder::open(disk.clone(), &config.folder.snapshots()).context("opening the snapshots")?;
+            SnapshotDirectory::open(disk.clone(), &config.dir.snapshots()).context("opening the snapshots")?;
         let machine = StateMachine::open(config.id, snapshots.clone(), config.log, metrics.apply.clone())
             .context("reading the newest snapshot")?;
-        promises::check(log.vote(), log.purged(), machine.applied())
-            .map_err(|what| anyhow!("{}: {what}; {CANNOT_RECOVER}", config.folder.path().display()))?;
+        consistency::check(log.vote(), log.purged(), machine.applied())
+            .map_err(|detail| anyhow!("{}: {detail}; {CANNOT_RECOVER}", config.dir.path().display()))?;
         let (view, compaction) = (machine.view(), machine.compaction());
         let peers = Peers::new(config.network.clone(), config.link_port);
         let links = Links::new(peers.clone(), disk);
         let raft = Raft::new(config.id, openraft, links, log.clone(), machine).await.context("starting raft")?;
-        let founders: BTreeMap<u64, BasicNode> =
-            config.founders.into_iter().map(|(id, address)| (id, BasicNode { addr: address })).collect();
-        if !founders.is_empty() && !raft.is_initialized().await.context("checking whether raft is initialized")? {
-            let is_first = founders.keys().next() == Some(&config.id);
-            let patience = if is_first { Duration::ZERO } else { config.election.1 };
-            tokio::spawn(tasks::found(raft.clone(), founders, patience));
+        let initial_members: BTreeMap<u64, BasicNode> =
+            config.initial_members.into_iter().map(|(id, address)| (id, BasicNode { addr: address })).collect();
+        if !initial_members.is_empty()
+            && !raft.is_initialized().await.context("checking whether raft is initialized")?
+        {
+            let is_first = initial_members.keys().next() == Some(&config.id);
+            let delay = if is_first { Duration::ZERO } else { config.election.1 };
+            tokio::spawn(tasks::initialize_group(raft.clone(), initial_members, delay));
         }
-        tokio::spawn(tasks::compact(raft.clone(), compaction, log, config.log.kept_bytes));
-        let pace = Pace { heartbeat: config.heartbeat, election: config.election };
-        tokio::spawn(pace.keep(raft.clone()));
-        tokio::spawn(tasks::count_leaders(raft.clone(), metrics.leader_changes.clone()));
-        let (in_flight, proposals, folder) = (InFlight::new(), propose::proposals(), config.folder);
-        let inner = Inner { raft, view, peers, snapshots, in_flight, proposals, reads: reads::none(), metrics, folder };
+        tokio::spawn(tasks::compact(raft.clone(), compaction, log, config.log.retained_bytes));
+        let ticker = Ticker { heartbeat: config.heartbeat, election: config.election };
+        tokio::spawn(ticker.run(raft.clone()));
+        tokio::spawn(tasks::count_leader_changes(raft.clone(), metrics.leader_changes.clone()));
+        let (in_flight, proposals, dir) = (InFlight::new(), propose::new_proposals(), config.dir);
+        let inner =
+            Inner { raft, view, peers, snapshots, in_flight, proposals, reads: reads::new_reads(), metrics, dir };
         Ok(Self { inner: Arc::new(inner) })
     }
 
@@ -139,15 +142,15 @@ impl Member {
     /// Formats the metrics as text.
     pub fn metrics_text(&self) -> anyhow::Result<String> {
         let (status, state) = (self.status(), self.view().state());
-        let reading = Reading {
+        let values = GaugeValues {
             term: status.term,
-            leads: status.leader == Some(status.id),
+            is_leader: status.leader == Some(status.id),
             revision: state.revision(),
             objects: state.len(),
-            log_bytes: size_of(self.disk(), &self.inner.folder.log().path)?,
-            snapshot_bytes: size_of(self.disk(), &self.inner.folder.snapshots())?,
+            log_bytes: dir_size(self.disk(), &self.inner.dir.log().path)?,
+            snapshot_bytes: dir_size(self.disk(), &self.inner.dir.snapshots())?,
         };
-        Ok(self.inner.metrics.text(&reading)?)
+        Ok(self.inner.metrics.text(&values)?)
     }
 
     pub(super) fn raft(&self) -> &Raft {
@@ -159,7 +162,7 @@ impl Member {
     }
 
     pub(super) fn disk(&self) -> &Arc<dyn Disk> {
-        self.inner.folder.disk()
+        self.inner.dir.disk()
     }
 
     pub(super) fn peers(&self) -> &Peers {
@@ -196,14 +199,14 @@ impl Member {
 
     /// Returns whether this member believes that it is the leader.
     #[must_use]
-    pub fn leads(&self) -> bool {
+    pub fn is_leader(&self) -> bool {
         let leadership = self.inner.raft.server_metrics();
-        let known = leadership.borrow_watched();
-        known.current_leader == Some(known.id)
+        let current = leadership.borrow_watched();
+        current.current_leader == Some(current.id)
     }
 
     /// Returns a future that resolves when the leader or the membership changes after this call.
-    pub fn regrouped(&self) -> impl Future<Output = ()> + use<> {
+    pub fn group_changed(&self) -> impl Future<Output = ()> + use<> {
         let mut leadership = self.inner.raft.server_metrics();
         drop(leadership.borrow_and_update());
         async move {
@@ -250,7 +253,7 @@ impl Member {
 
     /// Transfers leadership, if this member is the leader, and stops.
     pub async fn stop(&self) {
-        self.hand_on().await;
+        self.transfer_leadership().await;
         if let Err(error) = self.inner.raft.shutdown().await {
             tracing::warn!(%error, "raft did not stop cleanly");
         }
@@ -258,15 +261,15 @@ impl Member {
 }
 
 /// Waits briefly for a leadership change, after which a retry is worthwhile.
-pub(super) async fn wait_for_news(leadership: &mut Leadership, deadline: Instant) -> Result<(), ProposeError> {
-    let patience = deadline.min(later(Instant::now(), LEADER_PATIENCE));
-    match tokio::time::timeout_at(patience, leadership.changed()).await {
+pub(super) async fn wait_for_leader_change(leadership: &mut Leadership, deadline: Instant) -> Result<(), ProposeError> {
+    let retry_at = deadline.min(later(Instant::now(), LEADER_RETRY_DELAY));
+    match tokio::time::timeout_at(retry_at, leadership.changed()).await {
         Ok(Ok(())) | Err(_) => Ok(()),
         Ok(Err(_)) => Err(ProposeError::Stopped("raft has shut down".to_owned())),
     }
 }
 
 /// Returns the total size of the files in a directory. Ignores files that are removed concurrently.
-fn size_of(disk: &Arc<dyn Disk>, folder: &Path) -> std::io::Result<u64> {
-    Ok(disk.files(folder)?.iter().filter_map(|file| disk.size(file).ok()).sum())
+fn dir_size(disk: &Arc<dyn Disk>, dir: &Path) -> std::io::Result<u64> {
+    Ok(disk.files(dir)?.iter().filter_map(|file| disk.size(file).ok()).sum())
 }

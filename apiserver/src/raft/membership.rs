@@ -13,31 +13,31 @@ use super::member::{Member, MemberStatus, ProposeError};
 use super::types::TypeConfig;
 
 /// How long a stopping leader waits for its successor.
-const HAND_ON: Duration = Duration::from_millis(500);
+const TRANSFER_TIMEOUT: Duration = Duration::from_millis(500);
 /// A member counts as unresponsive if it has not acknowledged a heartbeat for this long.
-const HEARD: Duration = Duration::from_secs(1);
+const LIVENESS_TIMEOUT: Duration = Duration::from_secs(1);
 
-type Changed<T> = Result<T, RaftError<TypeConfig, ClientWriteError<TypeConfig>>>;
+type ChangeResult<T> = Result<T, RaftError<TypeConfig, ClientWriteError<TypeConfig>>>;
 
 impl Member {
     /// Adds a running member as a learner, and promotes it to voter once it has caught up. Waits for that without a
     /// timeout. Does nothing if the member is already a voter. This member must be the leader.
     pub async fn add_voter(&self, id: u64, address: String) -> Result<(), ProposeError> {
         // Confirm leadership. This also ensures that all earlier membership changes are known.
-        self.read_index_here().await?;
-        if self.group().is_settled_voter(id) {
+        self.read_index_locally().await?;
+        if self.group().is_stable_voter(id) {
             return Ok(());
         }
-        changed(self.raft().add_learner(id, BasicNode { addr: address }, false).await)?;
-        self.caught_up(id).await?;
-        changed(self.raft().change_membership(ChangeMembers::AddVoterIds(BTreeSet::from([id])), true).await)
+        map_change_result(self.raft().add_learner(id, BasicNode { addr: address }, false).await)?;
+        self.wait_caught_up(id).await?;
+        map_change_result(self.raft().change_membership(ChangeMembers::AddVoterIds(BTreeSet::from([id])), true).await)
     }
 
     /// Waits until a learner has every entry that is in the log now. openraft's own wait tolerates a lag of a few
     /// thousand entries, so it accepts a learner that has never responded. Promoting that learner would block a group
     /// of one.
-    async fn caught_up(&self, id: u64) -> Result<(), ProposeError> {
-        let wanted = self.status().last_log_index;
+    async fn wait_caught_up(&self, id: u64) -> Result<(), ProposeError> {
+        let target_index = self.status().last_log_index;
         let mut metrics = self.raft().metrics();
         loop {
             {
@@ -45,7 +45,7 @@ impl Member {
                 // Only a leader replicates.
                 let replication = now.replication.as_ref().ok_or(ProposeError::NotLeader(now.current_leader))?;
                 let matched = replication.get(&id).and_then(Option::as_ref);
-                if matched.is_some_and(|log_id| log_id.index >= wanted) {
+                if matched.is_some_and(|log_id| log_id.index >= target_index) {
                     return Ok(());
                 }
             }
@@ -57,28 +57,28 @@ impl Member {
     /// transfers leadership and returns `NotLeader`. Fails if too few of the remaining voters respond, because the
     /// group could then commit nothing, not even undo the change (etcd: strict reconfiguration check).
     pub async fn remove_member(&self, id: u64) -> Result<(), ProposeError> {
-        self.read_index_here().await?;
+        self.read_index_locally().await?;
         let group = self.group();
         if !group.is_known(id) {
             return Ok(());
         }
-        let left: BTreeSet<u64> = group.voters.iter().copied().filter(|voter| *voter != id).collect();
-        let heard = left.iter().filter(|voter| group.heard.contains(voter)).count();
-        if group.voters.contains(&id) && heard <= left.len() / 2 {
+        let remaining: BTreeSet<u64> = group.voters.iter().copied().filter(|voter| *voter != id).collect();
+        let responsive = remaining.iter().filter(|voter| group.responsive.contains(voter)).count();
+        if group.voters.contains(&id) && responsive <= remaining.len() / 2 {
             return Err(ProposeError::Unsafe(format!(
-                "this removal would leave {} voters, {heard} responding: start the others, or remove them first",
-                left.len()
+                "this removal would leave {} voters, {responsive} responding: start the others, or remove them first",
+                remaining.len()
             )));
         }
-        if group.own == id {
-            self.hand_on().await;
+        if group.own_id == id {
+            self.transfer_leadership().await;
             return Err(ProposeError::NotLeader(None));
         }
         let change = match group.voters.contains(&id) {
             true => ChangeMembers::RemoveVoters(BTreeSet::from([id])),
             false => ChangeMembers::RemoveNodes(BTreeSet::from([id])),
         };
-        changed(self.raft().change_membership(change, false).await)
+        map_change_result(self.raft().change_membership(change, false).await)
     }
 
     /// Returns the other voter with the longest log, which is the most likely to be alive.
@@ -91,14 +91,18 @@ impl Member {
     }
 
     /// Transfers leadership to another member, if this member is the leader.
-    pub(super) async fn hand_on(&self) {
+    pub(super) async fn transfer_leadership(&self) {
         let status = self.status();
         if status.leader == Some(status.id)
             && let Some(successor) = self.successor(&status)
             && self.raft().trigger().transfer_leader(successor).await.is_ok()
         {
-            let wait = self.raft().wait(Some(HAND_ON));
-            if wait.metrics(|metrics| metrics.current_leader != Some(status.id), "leadership transferred").await.is_err() {
+            let wait = self.raft().wait(Some(TRANSFER_TIMEOUT));
+            if wait
+                .metrics(|metrics| metrics.current_leader != Some(status.id), "leadership transferred")
+                .await
+                .is_err()
+            {
                 tracing::warn!("no other member took over in time");
             }
         }
@@ -109,26 +113,26 @@ impl Member {
         let metrics = metrics.borrow_watched();
         let membership = metrics.membership_config.membership();
         let heartbeats = metrics.heartbeat.iter().flatten();
-        let recent = heartbeats.filter(|(_, at)| at.is_some_and(|at| at.elapsed() < HEARD));
+        let recent = heartbeats.filter(|(_, at)| at.is_some_and(|at| at.elapsed() < LIVENESS_TIMEOUT));
         Group {
-            own: metrics.id,
+            own_id: metrics.id,
             voters: membership.voter_ids().collect(),
             nodes: membership.nodes().map(|(id, _)| *id).collect(),
             is_joint: membership.get_joint_config().len() > 1,
-            heard: recent.map(|(id, _)| *id).chain([metrics.id]).collect(),
+            responsive: recent.map(|(id, _)| *id).chain([metrics.id]).collect(),
         }
     }
 }
 
 /// The group as its leader sees it.
 struct Group {
-    own: u64,
+    own_id: u64,
     voters: BTreeSet<u64>,
     nodes: BTreeSet<u64>,
     /// Whether a membership change is in progress.
     is_joint: bool,
     /// Members that responded recently, including the leader.
-    heard: BTreeSet<u64>,
+    responsive: BTreeSet<u64>,
 }
 
 impl Group {
@@ -136,12 +140,12 @@ impl Group {
         self.nodes.contains(&id)
     }
 
-    fn is_settled_voter(&self, id: u64) -> bool {
+    fn is_stable_voter(&self, id: u64) -> bool {
         self.voters.contains(&id) && !self.is_joint
     }
 }
 
-fn changed<T>(result: Changed<T>) -> Result<(), ProposeError> {
+fn map_change_result<T>(result: ChangeResult<T>) -> Result<(), ProposeError> {
     match result {
         Ok(_) => Ok(()),
         Err(RaftError::APIError(ClientWriteError::ForwardToLeader(forward))) => {

@@ -7,14 +7,15 @@
 //! handles its writes, `in_flight` limits their size, and `reads` provides the barrier for linearizable reads.
 
 mod backup;
-mod check;
 mod codec;
+mod commit_notices;
 mod compaction;
 mod config;
 #[cfg(test)]
 mod conformance;
+mod consistency;
+mod data_dir;
 pub mod decoders;
-mod folder;
 mod forward;
 mod in_flight;
 mod log;
@@ -22,11 +23,8 @@ mod machine;
 mod member;
 mod membership;
 mod network;
-mod notices;
-mod pace;
 mod peers;
 mod pipe;
-mod promises;
 mod propose;
 mod reads;
 mod rounds;
@@ -34,13 +32,15 @@ mod service;
 mod snapshot;
 mod takeover;
 mod tasks;
+mod ticker;
 mod traced;
 mod types;
+mod validate;
 mod wire;
 
 pub use backup::{restore, save, summary};
 pub use config::Config;
-pub use folder::{DataFolder, Origin};
+pub use data_dir::{DataDirectory, Origin};
 pub use log::{LogLimits, tear};
 pub use member::{Member, MemberStatus, ProposeError};
 pub use service::RaftService;

@@ -21,7 +21,7 @@ use squall_proto::squall::raft::v1 as proto;
 use squall_proto::squall::raft::v1::raft_client::RaftClient;
 use tonic::transport::Channel;
 
-use super::notices::{self, Haste};
+use super::commit_notices::{self, LastForward};
 use super::peers::Peers;
 use super::pipe::{Exchange, Pipe};
 use super::snapshot;
@@ -30,7 +30,7 @@ use super::wire;
 use crate::platform::Disk;
 
 /// Delay before retrying an unreachable member. Constant: a member that comes back should be served immediately.
-const RETRY: Duration = Duration::from_millis(100);
+const RETRY_DELAY: Duration = Duration::from_millis(100);
 
 /// Creates the links of one member.
 pub struct Links {
@@ -51,7 +51,7 @@ impl RaftNetworkFactory<TypeConfig> for Links {
 
     async fn new_client(&mut self, _target: u64, node: &BasicNode) -> Link {
         let client = self.peers.client(&node.addr).map_err(|error| error.to_string());
-        Link { client, idle: None, haste: self.peers.haste().clone(), disk: self.disk.clone() }
+        Link { client, idle: None, last_forward: self.peers.last_forward().clone(), disk: self.disk.clone() }
     }
 }
 
@@ -61,7 +61,7 @@ pub struct Link {
     client: Result<RaftClient<Channel>, String>,
     /// The stream of the last exchange, if it ended cleanly.
     idle: Option<Pipe>,
-    haste: Haste,
+    last_forward: LastForward,
     disk: Arc<dyn Disk>,
 }
 
@@ -89,7 +89,7 @@ pub(super) fn from_status(status: tonic::Status) -> RpcError {
     }
 }
 
-async fn within<T>(limit: Duration, call: impl Future<Output = Result<T, tonic::Status>>) -> Result<T, RpcError> {
+async fn with_timeout<T>(limit: Duration, call: impl Future<Output = Result<T, tonic::Status>>) -> Result<T, RpcError> {
     match tokio::time::timeout(limit, call).await {
         Ok(result) => result.map_err(from_status),
         Err(_) => Err(unreachable("request timed out")),
@@ -123,10 +123,10 @@ impl RaftNetworkV2<TypeConfig> for Link {
             // After an error, openraft waits before it yields the next request. Waiting for that request first avoids
             // retrying an unreachable member in a tight loop.
             let Some(first) = input.next().await else { return Ok(stream::empty().boxed()) };
-            let input = notices::merged(stream::iter([first]).chain(input), self.haste.clone()).boxed();
+            let input = commit_notices::coalesce(stream::iter([first]).chain(input), self.last_forward.clone()).boxed();
             let pipe = match self.idle.take().filter(Pipe::is_open) {
                 Some(pipe) => pipe,
-                None => within(option.soft_ttl(), Pipe::open(self.client()?)).await?,
+                None => with_timeout(option.soft_ttl(), Pipe::open(self.client()?)).await?,
             };
             Ok(Exchange::new(&mut self.idle, pipe, input, option.soft_ttl()).replies().boxed())
         }
@@ -138,7 +138,7 @@ impl RaftNetworkV2<TypeConfig> for Link {
         request: VoteRequest<TypeConfig>,
         option: RPCOption,
     ) -> Result<VoteResponse<TypeConfig>, RpcError> {
-        self.ask_for_vote(wire::vote_request_to(&request), option).await
+        self.request_vote(wire::vote_request_to_proto(&request), option).await
     }
 
     async fn pre_vote(
@@ -146,8 +146,8 @@ impl RaftNetworkV2<TypeConfig> for Link {
         request: VoteRequest<TypeConfig>,
         option: RPCOption,
     ) -> Result<VoteResponse<TypeConfig>, RpcError> {
-        let request = proto::VoteRequest { pre_vote: true, ..wire::vote_request_to(&request) };
-        self.ask_for_vote(request, option).await
+        let request = proto::VoteRequest { pre_vote: true, ..wire::vote_request_to_proto(&request) };
+        self.request_vote(request, option).await
     }
 
     async fn full_snapshot(
@@ -164,7 +164,7 @@ impl RaftNetworkV2<TypeConfig> for Link {
         tokio::select! {
             reply = send => {
                 let reply = reply.map_err(|status| to_streaming(from_status(status)))?.into_inner();
-                let vote = wire::vote_from(reply.vote).map_err(|error| to_streaming(network(error)))?;
+                let vote = wire::vote_from_proto(reply.vote).map_err(|error| to_streaming(network(error)))?;
                 Ok(SnapshotResponse::new(vote))
             }
             closed = cancel => Err(StreamingError::Closed(closed)),
@@ -177,24 +177,24 @@ impl RaftNetworkV2<TypeConfig> for Link {
         option: RPCOption,
     ) -> Result<TransferLeaderResponse<TypeConfig>, RpcError> {
         let mut client = self.client()?;
-        within(option.soft_ttl(), client.transfer_leader(wire::transfer_to(&request))).await?;
+        with_timeout(option.soft_ttl(), client.transfer_leader(wire::transfer_to_proto(&request))).await?;
         Ok(Ok(()))
     }
 
     fn backoff(&self) -> Option<Backoff> {
-        Some(Backoff::new(std::iter::repeat(RETRY)))
+        Some(Backoff::new(std::iter::repeat(RETRY_DELAY)))
     }
 }
 
 impl Link {
-    async fn ask_for_vote(
+    async fn request_vote(
         &mut self,
         request: proto::VoteRequest,
         option: RPCOption,
     ) -> Result<VoteResponse<TypeConfig>, RpcError> {
         let mut client = self.client()?;
-        let reply = within(option.soft_ttl(), client.vote(request)).await?.into_inner();
-        wire::vote_reply_from(reply).map_err(network)
+        let reply = with_timeout(option.soft_ttl(), client.vote(request)).await?.into_inner();
+        wire::vote_reply_from_proto(reply).map_err(network)
     }
 }
 
@@ -208,7 +208,7 @@ fn messages(
     chunks: BoxStream<'static, io::Result<Bytes>>,
 ) -> impl Stream<Item = proto::SnapshotChunk> + use<> {
     let head = proto::SnapshotChunk {
-        head: Some(proto::SnapshotHead { vote: Some(wire::vote_to(&vote)) }),
+        head: Some(proto::SnapshotHead { vote: Some(wire::vote_to_proto(&vote)) }),
         ..Default::default()
     };
     // A read error ends the stream. The receiver then rejects the incomplete file.

@@ -9,7 +9,7 @@ use parking_lot::Mutex;
 use squall_proto::squall::raft::v1::raft_client::RaftClient;
 use tonic::transport::{Channel, Endpoint, Error};
 
-use super::notices::Haste;
+use super::commit_notices::LastForward;
 use crate::platform::Network;
 
 /// Maximum message size. The largest message is an append of `MAX_APPEND_ENTRIES` of the largest commands.
@@ -25,19 +25,19 @@ pub struct Peers {
     /// Port to use instead of the members' own, to reach them through links.
     link_port: Option<u16>,
     channels: Arc<Mutex<HashMap<String, Channel>>>,
-    haste: Haste,
+    last_forward: LastForward,
 }
 
 impl Peers {
     /// Creates an empty set of connections.
     #[must_use]
     pub fn new(network: Arc<dyn Network>, link_port: Option<u16>) -> Self {
-        Self { network, link_port, channels: Arc::default(), haste: Haste::default() }
+        Self { network, link_port, channels: Arc::default(), last_forward: LastForward::default() }
     }
 
     /// Returns the time when a follower last forwarded a write to this member.
-    pub fn haste(&self) -> &Haste {
-        &self.haste
+    pub fn last_forward(&self) -> &LastForward {
+        &self.last_forward
     }
 
     /// Returns where to reach the member at an address.

@@ -21,9 +21,9 @@ use super::types::TypeConfig;
 use super::wire;
 
 /// The maximum number of requests awaiting a reply. The queue has the same capacity, so sending never blocks.
-const MAX_UNANSWERED: usize = 64;
+const MAX_PENDING: usize = 64;
 /// No further request is sent while the requests awaiting a reply have this many bytes of entries.
-const MAX_UNANSWERED_BYTES: usize = 8 << 20;
+const MAX_PENDING_BYTES: usize = 8 << 20;
 
 type Request = AppendEntriesRequest<TypeConfig>;
 type Reply = Result<StreamAppendResult<TypeConfig>, RpcError>;
@@ -37,7 +37,7 @@ pub struct Pipe {
 impl Pipe {
     /// Opens a stream.
     pub async fn open(mut client: RaftClient<Channel>) -> Result<Self, Status> {
-        let (requests, receiver) = mpsc::channel(MAX_UNANSWERED);
+        let (requests, receiver) = mpsc::channel(MAX_PENDING);
         let replies = client.append(ReceiverStream::new(receiver)).await?.into_inner();
         Ok(Self { requests, replies })
     }
@@ -51,13 +51,13 @@ impl Pipe {
 /// The requests and replies of one openraft call. Once all replies have arrived, the pipe is put back for the next
 /// call. If the call is dropped, the pipe is dropped too, because replies would still be in flight.
 pub struct Exchange<'a, S> {
-    back: &'a mut Option<Pipe>,
+    idle_slot: &'a mut Option<Pipe>,
     pipe: Pipe,
     input: Option<S>,
     /// The size of the entries in each request that awaits a reply.
-    unanswered: VecDeque<usize>,
+    pending: VecDeque<usize>,
     /// Timeout of a request, so that a frozen member does not block its leader.
-    limit: Duration,
+    timeout: Duration,
     deadline: Instant,
 }
 
@@ -65,19 +65,19 @@ pub struct Exchange<'a, S> {
 enum Next {
     Request(Option<Request>),
     Reply(Result<Option<proto::AppendReply>, Status>),
-    TooLate,
+    TimedOut,
 }
 
 impl<'a, S: Stream<Item = Request> + Unpin> Exchange<'a, S> {
     /// Creates an exchange over an open pipe.
-    pub fn new(back: &'a mut Option<Pipe>, pipe: Pipe, input: S, limit: Duration) -> Self {
+    pub fn new(idle_slot: &'a mut Option<Pipe>, pipe: Pipe, input: S, timeout: Duration) -> Self {
         Self {
-            back,
+            idle_slot,
             pipe,
             input: Some(input),
-            unanswered: VecDeque::new(),
-            limit,
-            deadline: later(Instant::now(), limit),
+            pending: VecDeque::new(),
+            timeout,
+            deadline: later(Instant::now(), timeout),
         }
     }
 
@@ -87,7 +87,7 @@ impl<'a, S: Stream<Item = Request> + Unpin> Exchange<'a, S> {
     }
 
     async fn reply(mut self) -> Option<(Reply, Option<Self>)> {
-        while self.input.is_some() || !self.unanswered.is_empty() {
+        while self.input.is_some() || !self.pending.is_empty() {
             match self.next().await {
                 Next::Request(None) => self.input = None,
                 Next::Request(Some(request)) => {
@@ -96,44 +96,44 @@ impl<'a, S: Stream<Item = Request> + Unpin> Exchange<'a, S> {
                     }
                 }
                 Next::Reply(Ok(Some(reply))) => {
-                    self.unanswered.pop_front();
-                    self.deadline = later(Instant::now(), self.limit);
-                    return Some((wire::append_reply_from(reply).map_err(network), Some(self)));
+                    self.pending.pop_front();
+                    self.deadline = later(Instant::now(), self.timeout);
+                    return Some((wire::append_reply_from_proto(reply).map_err(network), Some(self)));
                 }
                 // The member closes its stream after rejecting an append.
                 Next::Reply(Ok(None)) => return None,
                 Next::Reply(Err(status)) => return Some((Err(from_status(status)), None)),
-                Next::TooLate => return Some((Err(unreachable("request timed out")), None)),
+                Next::TimedOut => return Some((Err(unreachable("request timed out")), None)),
             }
         }
-        *self.back = Some(self.pipe);
+        *self.idle_slot = Some(self.pipe);
         None
     }
 
     async fn next(&mut self) -> Next {
-        let bytes: usize = self.unanswered.iter().sum();
-        let room = self.unanswered.len() < MAX_UNANSWERED && bytes < MAX_UNANSWERED_BYTES;
+        let bytes: usize = self.pending.iter().sum();
+        let has_capacity = self.pending.len() < MAX_PENDING && bytes < MAX_PENDING_BYTES;
         let request = async {
             match &mut self.input {
-                Some(input) if room => input.next().await,
+                Some(input) if has_capacity => input.next().await,
                 _ => std::future::pending().await,
             }
         };
-        let waiting = !self.unanswered.is_empty();
-        let mut late = pin!(tokio::time::sleep_until(self.deadline));
+        let waiting = !self.pending.is_empty();
+        let mut expiry = pin!(tokio::time::sleep_until(self.deadline));
         tokio::select! {
             reply = self.pipe.replies.message() => Next::Reply(reply),
             request = request => Next::Request(request),
-            () = &mut late, if waiting => Next::TooLate,
+            () = &mut expiry, if waiting => Next::TimedOut,
         }
     }
 
     fn send(&mut self, request: &Request) -> Result<(), RpcError> {
-        let request = wire::append_to(request).map_err(network)?;
-        if self.unanswered.is_empty() {
-            self.deadline = later(Instant::now(), self.limit);
+        let request = wire::append_to_proto(request).map_err(network)?;
+        if self.pending.is_empty() {
+            self.deadline = later(Instant::now(), self.timeout);
         }
-        self.unanswered.push_back(request.entries.iter().map(|entry| entry.payload.len()).sum());
+        self.pending.push_back(request.entries.iter().map(|entry| entry.payload.len()).sum());
         self.pipe.requests.try_send(request).map_err(|_| unreachable("the stream of appends has ended"))
     }
 }

@@ -11,31 +11,31 @@ use squall_process::traces::Hop;
 use tokio::time::Instant;
 
 use super::codec;
-use super::in_flight::Share;
-use super::member::{Member, ProposeError, wait_for_news};
+use super::in_flight::WritePermit;
+use super::member::{Member, ProposeError, wait_for_leader_change};
 use super::rounds::Rounds;
 use super::traced;
 use crate::metrics;
 use crate::store::{Outcome, Transaction};
 
 /// The limits for batching transactions into one entry. An entry costs more than a typical transaction does.
-const BOUNDS: Bounds = Bounds { items: 128, bytes: 256 << 10 };
+const BATCH_LIMITS: Bounds = Bounds { items: 128, bytes: 256 << 10 };
 /// How long before its callers' deadline a batch stops waiting for the byte budget, so that they learn that the write
 /// did not happen.
-const MARGIN: Duration = Duration::from_millis(50);
+const DEADLINE_MARGIN: Duration = Duration::from_millis(50);
 
 /// An outcome, and the index at which the leader applied it.
-type Proposed = Result<(Outcome, u64), ProposeError>;
+type ProposalResult = Result<(Outcome, u64), ProposeError>;
 
 /// The transactions that have not been proposed yet, each with its caller's deadline.
 pub struct Proposals {
-    waiting: Arc<Batcher<(Transaction, Instant), Proposed>>,
+    waiting: Arc<Batcher<(Transaction, Instant), ProposalResult>>,
     rounds: Rounds,
 }
 
 /// Creates an empty proposal queue.
-pub fn proposals() -> Proposals {
-    Proposals { waiting: Batcher::new(BOUNDS), rounds: Rounds::default() }
+pub fn new_proposals() -> Proposals {
+    Proposals { waiting: Batcher::new(BATCH_LIMITS), rounds: Rounds::default() }
 }
 
 fn bytes_of(transaction: &Transaction) -> usize {
@@ -52,19 +52,19 @@ impl Member {
         match &result {
             Ok(outcome) => {
                 metrics.commit.observe(start.elapsed());
-                metrics.proposed(match outcome {
+                metrics.record_proposal(match outcome {
                     Outcome::Applied(_) => metrics::Outcome::Applied,
-                    Outcome::Refused(..) => metrics::Outcome::Refused,
+                    Outcome::CompareFailed(..) => metrics::Outcome::Refused,
                 });
             }
-            Err(_) => metrics.proposed(metrics::Outcome::Unconfirmed),
+            Err(_) => metrics.record_proposal(metrics::Outcome::Unconfirmed),
         }
         result
     }
 
     async fn propose_until(&self, transaction: Transaction, deadline: Instant) -> Result<Outcome, ProposeError> {
-        let mut last = "no leader is known".to_owned();
-        let mut is_repeated = false;
+        let mut last_error = "no leader is known".to_owned();
+        let mut is_retry = false;
         let mut leadership = self.raft().server_metrics();
         while Instant::now() < deadline {
             // Any change from here on ends the wait below.
@@ -75,67 +75,71 @@ impl Member {
                     return Ok(outcome);
                 }
                 Err(ProposeError::Stopped(reason)) => return Err(ProposeError::Stopped(reason)),
-                Err(ProposeError::Overloaded) if !is_repeated => return Err(ProposeError::Overloaded),
-                Err(error) => last = error.to_string(),
+                Err(ProposeError::Overloaded) if !is_retry => return Err(ProposeError::Overloaded),
+                Err(error) => last_error = error.to_string(),
             }
-            is_repeated = true;
-            wait_for_news(&mut leadership, deadline).await?;
+            is_retry = true;
+            wait_for_leader_change(&mut leadership, deadline).await?;
         }
-        Err(ProposeError::Unavailable(format!("the write was not confirmed in time: {last}")))
+        Err(ProposeError::Unavailable(format!("the write was not confirmed in time: {last_error}")))
     }
 
-    async fn propose_once(&self, transaction: Transaction, deadline: Instant) -> Proposed {
+    async fn propose_once(&self, transaction: Transaction, deadline: Instant) -> ProposalResult {
         let (member, bytes) = (self.clone(), bytes_of(&transaction));
         let send = move |batch| member.clone().propose_batch(batch);
-        self.proposals().rounds.next().await;
+        self.proposals().rounds.wait_for_next().await;
         let submitted = self.proposals().waiting.submit((transaction, deadline), bytes, send);
         match tokio::time::timeout_at(deadline, submitted).await {
-            Ok(Some(proposed)) => proposed,
+            Ok(Some(result)) => result,
             Ok(None) => Err(ProposeError::Unavailable("the proposal was abandoned".to_owned())),
             Err(_) => Err(ProposeError::Unavailable("the proposal was not committed in time".to_owned())),
         }
     }
 
-    async fn propose_batch(self, batch: Vec<Pending<(Transaction, Instant), Proposed>>) {
+    async fn propose_batch(self, batch: Vec<Pending<(Transaction, Instant), ProposalResult>>) {
         let Some(deadline) = batch.iter().map(|pending| pending.item.1).max() else { return };
-        let deadline = deadline.checked_sub(MARGIN).unwrap_or(deadline);
-        let (transactions, answers): (Vec<_>, Vec<_>) =
-            batch.into_iter().map(|pending| (pending.item.0, pending.answer)).unzip();
-        let _round = self.proposals().rounds.begin();
-        let proposed = match self.leader_elsewhere() {
-            None => self.propose_here(transactions, deadline).await,
-            Some(address) => Box::pin(self.propose_there(&address, transactions, deadline)).await,
+        let deadline = deadline.checked_sub(DEADLINE_MARGIN).unwrap_or(deadline);
+        let (transactions, reply_senders): (Vec<_>, Vec<_>) =
+            batch.into_iter().map(|pending| (pending.item.0, pending.response)).unzip();
+        let _round = self.proposals().rounds.start();
+        let result = match self.remote_leader_address() {
+            None => self.propose_locally(transactions, deadline).await,
+            Some(address) => Box::pin(self.forward_proposal(&address, transactions, deadline)).await,
         };
-        for (place, answer) in answers.into_iter().enumerate() {
+        for (position, reply_sender) in reply_senders.into_iter().enumerate() {
             let missing = || ProposeError::Unavailable("the leader returned no result".to_owned());
-            let outcome = match &proposed {
-                Ok((outcomes, index)) => outcomes.get(place).map(|outcome| (*outcome, *index)).ok_or_else(missing),
+            let outcome = match &result {
+                Ok((outcomes, index)) => outcomes.get(position).map(|outcome| (*outcome, *index)).ok_or_else(missing),
                 Err(error) => Err(error.clone()),
             };
-            drop(answer.send(outcome));
+            drop(reply_sender.send(outcome));
         }
     }
 
     /// Waits until a write fits in the in-flight byte budget.
-    pub(super) async fn admit(&self, bytes: usize, deadline: Instant) -> Result<Share, ProposeError> {
-        self.in_flight().admit(bytes, deadline).await.ok_or(ProposeError::Overloaded)
+    pub(super) async fn acquire_write_permit(
+        &self,
+        bytes: usize,
+        deadline: Instant,
+    ) -> Result<WritePermit, ProposeError> {
+        self.in_flight().acquire(bytes, deadline).await.ok_or(ProposeError::Overloaded)
     }
 
     /// Applies transactions if this member is the leader. Also returns the index at which it applied them.
-    pub(super) async fn propose_here(
+    pub(super) async fn propose_locally(
         &self,
         transactions: Vec<Transaction>,
         deadline: Instant,
     ) -> Result<(Vec<Outcome>, u64), ProposeError> {
-        let spans = traced::begin(Hop::Commit, &transactions);
+        let spans = traced::start_spans(Hop::Commit, &transactions);
         let command = codec::encode_command(transactions);
-        let share = self.admit(command.0.len(), deadline).await?;
+        let permit = self.acquire_write_permit(command.0.len(), deadline).await?;
         let raft = self.raft().clone();
         // Run in a separate task: a cancelled caller does not remove the write from the queues, so the permit must
         // outlive it.
         let write = tokio::spawn(async move {
             let result = raft.client_write(command).await;
-            drop((share, spans));
+            drop((permit, spans));
             result
         });
         match write.await.map_err(|error| ProposeError::Stopped(error.to_string()))? {

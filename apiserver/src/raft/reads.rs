@@ -9,7 +9,7 @@ use openraft::raft::ReadPolicy;
 use squall_process::batch::{Batcher, Bounds, Pending};
 use tokio::time::{Instant, timeout_at};
 
-use super::member::{Member, ProposeError, wait_for_news};
+use super::member::{Member, ProposeError, wait_for_leader_change};
 use super::rounds::Rounds;
 
 type ReadIndex = Result<u64, ProposeError>;
@@ -21,20 +21,20 @@ pub struct Reads {
 }
 
 /// Creates an empty read queue.
-pub fn none() -> Reads {
+pub fn new_reads() -> Reads {
     // One request serves any number of reads.
     Reads { waiting: Batcher::new(Bounds { items: usize::MAX, bytes: 0 }), rounds: Rounds::default() }
 }
 
 impl Member {
     /// Returns whether a quorum is reachable. Makes a single attempt, unlike [`Self::read_barrier`].
-    pub async fn is_in_touch(&self, deadline: Instant) -> bool {
+    pub async fn can_reach_quorum(&self, deadline: Instant) -> bool {
         self.read_index(deadline).await.is_ok()
     }
 
     /// Waits until this member has applied everything that was acknowledged before the call.
     pub async fn read_barrier(&self, deadline: Instant) -> Result<(), ProposeError> {
-        let mut last = None;
+        let mut last_error = None;
         let mut leadership = self.raft().server_metrics();
         while Instant::now() < deadline {
             // Any change from here on ends the wait below.
@@ -42,37 +42,37 @@ impl Member {
             match self.read_index(deadline).await {
                 Ok(index) => return self.wait_applied(index, deadline).await,
                 Err(ProposeError::Stopped(reason)) => return Err(ProposeError::Stopped(reason)),
-                Err(error) => last = Some(error.to_string()),
+                Err(error) => last_error = Some(error.to_string()),
             }
-            wait_for_news(&mut leadership, deadline).await?;
+            wait_for_leader_change(&mut leadership, deadline).await?;
         }
-        let last = last.as_deref().unwrap_or("no leader is known");
-        Err(ProposeError::Unavailable(format!("no quorum responded in time: {last}")))
+        let last_error = last_error.as_deref().unwrap_or("no leader is known");
+        Err(ProposeError::Unavailable(format!("no quorum responded in time: {last_error}")))
     }
 
     async fn read_index(&self, deadline: Instant) -> ReadIndex {
         let member = self.clone();
-        self.reads().rounds.next().await;
-        let asked = self.reads().waiting.submit(deadline, 0, move |reads| member.clone().ask_for(reads));
-        let late = || Err(ProposeError::Unavailable("the leader did not respond in time".to_owned()));
-        timeout_at(deadline, asked).await.ok().flatten().unwrap_or_else(late)
+        self.reads().rounds.wait_for_next().await;
+        let submitted = self.reads().waiting.submit(deadline, 0, move |reads| member.clone().serve_read_batch(reads));
+        let timed_out = || Err(ProposeError::Unavailable("the leader did not respond in time".to_owned()));
+        timeout_at(deadline, submitted).await.ok().flatten().unwrap_or_else(timed_out)
     }
 
-    async fn ask_for(self, reads: Vec<Pending<Instant, ReadIndex>>) {
+    async fn serve_read_batch(self, reads: Vec<Pending<Instant, ReadIndex>>) {
         let Some(deadline) = reads.iter().map(|read| read.item).max() else { return };
-        let _round = self.reads().rounds.begin();
-        let index = match self.leader_elsewhere() {
-            None => self.read_index_here().await,
-            Some(address) => Box::pin(self.read_index_there(&address, deadline)).await,
+        let _round = self.reads().rounds.start();
+        let index = match self.remote_leader_address() {
+            None => self.read_index_locally().await,
+            Some(address) => Box::pin(self.forward_read_index(&address, deadline)).await,
         };
         for read in reads {
             // The reader may have given up.
-            drop(read.answer.send(index.clone()));
+            drop(read.response.send(index.clone()));
         }
     }
 
     /// Returns the index up to which a read must wait, if this member is the leader and a quorum confirms it.
-    pub(super) async fn read_index_here(&self) -> ReadIndex {
+    pub(super) async fn read_index_locally(&self) -> ReadIndex {
         match self.raft().get_read_log_id(ReadPolicy::ReadIndex).await {
             Ok((read, _)) => Ok(read.index()),
             Err(RaftError::APIError(LinearizableReadError::ForwardToLeader(forward))) => {

@@ -6,7 +6,7 @@ use std::time::Duration;
 use tokio::sync::watch;
 
 /// The maximum wait for a round to finish, so that a slow or stuck round does not block others.
-const PATIENCE: Duration = Duration::from_millis(10);
+const MAX_WAIT: Duration = Duration::from_millis(10);
 
 /// The number of rounds in progress.
 #[derive(Default)]
@@ -17,15 +17,15 @@ pub struct Round<'a>(&'a Rounds);
 
 impl Rounds {
     /// Waits until the next round may start.
-    pub async fn next(&self) {
+    pub async fn wait_for_next(&self) {
         if *self.0.borrow() > 0 {
             // Wait until any round ends, or until the timeout.
-            drop(tokio::time::timeout(PATIENCE, self.0.subscribe().changed()).await);
+            drop(tokio::time::timeout(MAX_WAIT, self.0.subscribe().changed()).await);
         }
     }
 
     /// Starts a round.
-    pub fn begin(&self) -> Round<'_> {
+    pub fn start(&self) -> Round<'_> {
         self.0.send_if_modified(|rounds| {
             *rounds = rounds.saturating_add(1);
             false
@@ -47,20 +47,20 @@ mod tests {
     use super::*;
 
     #[tokio::test(start_paused = true)]
-    async fn the_next_round_waits_for_the_last_but_not_for_long() {
+    async fn next_round_waits_for_current_round_with_timeout() {
         let rounds = Rounds::default();
-        let waited = async || {
+        let measure_wait = async || {
             let start = Instant::now();
-            rounds.next().await;
+            rounds.wait_for_next().await;
             start.elapsed()
         };
-        let round = rounds.begin();
-        assert_eq!(waited().await, PATIENCE);
+        let round = rounds.start();
+        assert_eq!(measure_wait().await, MAX_WAIT);
         let ends = async {
-            sleep(PATIENCE / 2).await;
+            sleep(MAX_WAIT / 2).await;
             drop(round);
         };
-        assert_eq!(tokio::join!(waited(), ends).0, PATIENCE / 2);
-        assert_eq!(waited().await, Duration::ZERO);
+        assert_eq!(tokio::join!(measure_wait(), ends).0, MAX_WAIT / 2);
+        assert_eq!(measure_wait().await, Duration::ZERO);
     }
 }

@@ -17,16 +17,16 @@ use tonic::{Request, Response, Status, Streaming};
 use super::member::{Member, ProposeError};
 use super::peers::MAX_MESSAGE_BYTES;
 use super::snapshot;
-use super::takeover::StreamEnd;
+use super::takeover::AppendStreamGuard;
 use super::types::TypeConfig;
 use super::wire;
-use super::{check, codec};
-use crate::platform::{Work, waited};
+use super::{codec, validate};
+use crate::platform::{Work, run_blocking};
 use crate::store::Outcome;
 
 /// How long a forwarded write waits for the byte budget. The forwarding member then retries until its caller's
 /// deadline.
-const PATIENCE: Duration = Duration::from_secs(1);
+const FORWARDED_WRITE_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Serves the other members.
 pub struct RaftService {
@@ -43,17 +43,17 @@ impl RaftService {
     }
 }
 
-fn bad(error: impl ToString) -> Status {
+fn invalid_argument(error: impl ToString) -> Status {
     Status::invalid_argument(error.to_string())
 }
 
-fn failed(error: impl ToString) -> Status {
+fn internal_error(error: impl ToString) -> Status {
     Status::internal(error.to_string())
 }
 
 fn read_append(request: proto::AppendRequest) -> io::Result<AppendEntriesRequest<TypeConfig>> {
-    let request = wire::append_from(request)?;
-    check::append(&request).map_err(|problem| io::Error::new(io::ErrorKind::InvalidData, problem))?;
+    let request = wire::append_from_proto(request)?;
+    validate::append(&request).map_err(|problem| io::Error::new(io::ErrorKind::InvalidData, problem))?;
     Ok(request)
 }
 
@@ -65,13 +65,13 @@ impl RaftApi for RaftService {
         &self,
         request: Request<Streaming<proto::AppendRequest>>,
     ) -> Result<Response<Self::AppendStream>, Status> {
-        let mut end = StreamEnd::new(self.member.clone());
+        let mut guard = AppendStreamGuard::new(self.member.clone());
         let requests = request.into_inner().map(move |request| {
             // The stream failed.
             let request = request.map_err(drop)?;
             match read_append(request) {
                 Ok(request) => {
-                    end.heard(request.vote);
+                    guard.set_leader(request.vote);
                     Ok(request)
                 }
                 Err(error) => {
@@ -85,8 +85,8 @@ impl RaftApi for RaftService {
             .take_while(|request| std::future::ready(request.is_ok()))
             .filter_map(|request| std::future::ready(request.ok()));
         let replies = self.member.raft().stream_append(requests).map(|reply| match reply {
-            Ok(reply) => Ok(wire::append_reply_to(&reply)),
-            Err(fatal) => Err(failed(fatal)),
+            Ok(reply) => Ok(wire::append_reply_to_proto(&reply)),
+            Err(fatal) => Err(internal_error(fatal)),
         });
         Ok(Response::new(replies.boxed()))
     }
@@ -94,11 +94,11 @@ impl RaftApi for RaftService {
     async fn vote(&self, request: Request<proto::VoteRequest>) -> Result<Response<proto::VoteReply>, Status> {
         let request = request.into_inner();
         let pre_vote = request.pre_vote;
-        let request = wire::vote_request_from(request).map_err(bad)?;
-        check::vote_request(&request).map_err(bad)?;
+        let request = wire::vote_request_from_proto(request).map_err(invalid_argument)?;
+        validate::vote_request(&request).map_err(invalid_argument)?;
         let raft = self.member.raft();
         let reply = if pre_vote { raft.pre_vote(request).await } else { raft.vote(request).await };
-        Ok(Response::new(wire::vote_reply_to(&reply.map_err(failed)?)))
+        Ok(Response::new(wire::vote_reply_to_proto(&reply.map_err(internal_error)?)))
     }
 
     async fn snapshot(
@@ -106,13 +106,16 @@ impl RaftApi for RaftService {
         request: Request<Streaming<proto::SnapshotChunk>>,
     ) -> Result<Response<proto::SnapshotReply>, Status> {
         let mut chunks = request.into_inner();
-        let head =
-            chunks.message().await?.and_then(|chunk| chunk.head).ok_or_else(|| bad("the snapshot has no head"))?;
-        let vote = wire::vote_from(head.vote).map_err(bad)?;
-        check::snapshot(&vote, None).map_err(bad)?;
+        let head = chunks
+            .message()
+            .await?
+            .and_then(|chunk| chunk.head)
+            .ok_or_else(|| invalid_argument("the snapshot has no head"))?;
+        let vote = wire::vote_from_proto(head.vote).map_err(invalid_argument)?;
+        validate::snapshot(&vote, None).map_err(invalid_argument)?;
         let path = self.member.temporary_snapshot();
         let received = self.receive(&mut chunks, path.clone()).await.and_then(|snapshot| {
-            check::snapshot(&vote, snapshot.meta.last_log_id.as_ref()).map_err(bad)?;
+            validate::snapshot(&vote, snapshot.meta.last_log_id.as_ref()).map_err(invalid_argument)?;
             Ok(snapshot)
         });
         let snapshot = match received {
@@ -123,17 +126,17 @@ impl RaftApi for RaftService {
                 return Err(status);
             }
         };
-        let reply = self.member.raft().install_full_snapshot(vote, snapshot).await.map_err(failed)?;
-        Ok(Response::new(proto::SnapshotReply { vote: Some(wire::vote_to(&reply.vote)) }))
+        let reply = self.member.raft().install_full_snapshot(vote, snapshot).await.map_err(internal_error)?;
+        Ok(Response::new(proto::SnapshotReply { vote: Some(wire::vote_to_proto(&reply.vote)) }))
     }
 
     async fn transfer_leader(
         &self,
         request: Request<proto::TransferLeaderRequest>,
     ) -> Result<Response<proto::TransferLeaderReply>, Status> {
-        let request = wire::transfer_from(request.into_inner()).map_err(bad)?;
-        check::transfer(&request).map_err(bad)?;
-        match self.member.raft().handle_transfer_leader(request).await.map_err(failed)? {
+        let request = wire::transfer_from_proto(request.into_inner()).map_err(invalid_argument)?;
+        validate::transfer(&request).map_err(invalid_argument)?;
+        match self.member.raft().handle_transfer_leader(request).await.map_err(internal_error)? {
             Ok(()) => Ok(Response::new(proto::TransferLeaderReply {})),
             Err(declined) => Err(Status::failed_precondition(declined.to_string())),
         }
@@ -146,22 +149,22 @@ impl RaftApi for RaftService {
             .into_iter()
             .map(codec::from_proto)
             .collect::<Result<Vec<_>, _>>()
-            .map_err(bad)?;
-        transactions.iter().try_for_each(check::transaction).map_err(bad)?;
-        self.member.peers().haste().note();
-        let deadline = later(Instant::now(), PATIENCE);
-        let proposed = self.member.propose_here(transactions, deadline).await;
+            .map_err(invalid_argument)?;
+        transactions.iter().try_for_each(validate::transaction).map_err(invalid_argument)?;
+        self.member.peers().last_forward().record();
+        let deadline = later(Instant::now(), FORWARDED_WRITE_TIMEOUT);
+        let proposed = self.member.propose_locally(transactions, deadline).await;
         let (outcomes, applied_index) = proposed.map_err(|error| match error {
             ProposeError::NotLeader(_) => Status::failed_precondition(error.to_string()),
             ProposeError::Overloaded => Status::resource_exhausted(error.to_string()),
             ProposeError::Unavailable(_) | ProposeError::Unsafe(_) => Status::unavailable(error.to_string()),
-            ProposeError::Stopped(_) => failed(error),
+            ProposeError::Stopped(_) => internal_error(error),
         })?;
         let results = outcomes.into_iter().map(|outcome| proto::TransactionResult {
             revision: outcome.revision(),
             failed_compare: match outcome {
                 Outcome::Applied(_) => 0,
-                Outcome::Refused(place, _) => u32::try_from(place).unwrap_or(u32::MAX).saturating_add(1),
+                Outcome::CompareFailed(position, _) => u32::try_from(position).unwrap_or(u32::MAX).saturating_add(1),
             },
         });
         Ok(Response::new(proto::ProposeReply { results: results.collect(), applied_index }))
@@ -169,13 +172,13 @@ impl RaftApi for RaftService {
 
     async fn read_index(&self, _: Request<proto::ReadIndexRequest>) -> Result<Response<proto::ReadIndexReply>, Status> {
         let index =
-            self.member.read_index_here().await.map_err(|error| Status::failed_precondition(error.to_string()))?;
+            self.member.read_index_locally().await.map_err(|error| Status::failed_precondition(error.to_string()))?;
         Ok(Response::new(proto::ReadIndexReply { index }))
     }
 
     async fn last_log(&self, _: Request<proto::LastLogRequest>) -> Result<Response<proto::LastLogReply>, Status> {
-        let last = self.member.last_log_id().await.map_err(failed)?;
-        Ok(Response::new(proto::LastLogReply { last: last.as_ref().map(wire::log_id_to) }))
+        let last = self.member.last_log_id().await.map_err(internal_error)?;
+        Ok(Response::new(proto::LastLogReply { last: last.as_ref().map(wire::log_id_to_proto) }))
     }
 }
 
@@ -187,18 +190,18 @@ impl RaftService {
         path: PathBuf,
     ) -> Result<SnapshotOf<TypeConfig, PathBuf>, Status> {
         let disk = self.member.disk();
-        let mut file = disk.create(&path).map_err(failed)?;
+        let mut file = disk.create(&path).map_err(internal_error)?;
         while let Some(chunk) = chunks.message().await? {
             // Sync in small steps, because one large sync would delay the log's fsyncs.
-            let written = move || file.write_all(&chunk.data).and_then(|()| file.sync()).map(|()| file);
-            file = waited(disk.as_ref(), Work::Waited, written).await.map_err(failed)?;
+            let write_chunk = move || file.write_all(&chunk.data).and_then(|()| file.sync()).map(|()| file);
+            file = run_blocking(disk.as_ref(), Work::Foreground, write_chunk).await.map_err(internal_error)?;
         }
-        let (from, checked) = (disk.clone(), path.clone());
-        let contents = waited(disk.as_ref(), Work::Waited, move || {
-            let contents = snapshot::read(from.as_ref(), &checked)?;
+        let (reader_disk, reader_path) = (disk.clone(), path.clone());
+        let contents = run_blocking(disk.as_ref(), Work::Foreground, move || {
+            let contents = snapshot::read(reader_disk.as_ref(), &reader_path)?;
             contents.check().map(|()| contents)
         });
-        let contents = contents.await.map_err(bad)?;
+        let contents = contents.await.map_err(invalid_argument)?;
         Ok(openraft::storage::Snapshot { meta: contents.meta, snapshot: path })
     }
 }

@@ -19,32 +19,32 @@ use super::wire;
 use crate::platform::Network;
 
 /// Timeout of a connection attempt, and of a request to another follower.
-const ASK: Duration = Duration::from_millis(200);
+const PROBE_TIMEOUT: Duration = Duration::from_millis(200);
 /// Number of connection attempts, and the pause between them.
-const ATTEMPTS: usize = 5;
-const PAUSE: Duration = Duration::from_millis(15);
+const PROBE_ATTEMPTS: usize = 5;
+const PROBE_INTERVAL: Duration = Duration::from_millis(15);
 /// The delay between candidates, which avoids a split vote. An election takes a few milliseconds.
 const STAGGER: Duration = Duration::from_millis(50);
 
 /// A guard that lives as long as an append stream. On drop, it checks whether the leader's process has exited.
-pub struct StreamEnd {
+pub struct AppendStreamGuard {
     member: Member,
     leader: Option<Vote>,
 }
 
-impl StreamEnd {
+impl AppendStreamGuard {
     /// Creates the guard at the start of a stream.
     pub fn new(member: Member) -> Self {
         Self { member, leader: None }
     }
 
     /// Records the leader that sent an append.
-    pub fn heard(&mut self, vote: Vote) {
+    pub fn set_leader(&mut self, vote: Vote) {
         self.leader = Some(vote);
     }
 }
 
-impl Drop for StreamEnd {
+impl Drop for AppendStreamGuard {
     fn drop(&mut self) {
         // Without a runtime, this process is about to exit.
         if let (Some(vote), Ok(runtime)) = (self.leader.take(), tokio::runtime::Handle::try_current()) {
@@ -60,15 +60,15 @@ async fn take_over_from(member: Member, vote: Vote) {
     let Some(address) = member.peers().route(url).rsplit("//").next().map(str::to_owned) else { return };
     if status.leader != Some(leader)
         || !status.voters.contains_key(&status.id)
-        || !is_refused(member.peers().network(), &address).await
+        || !is_connection_refused(member.peers().network(), &address).await
     {
         return;
     }
     let Ok(own) = member.last_log_id().await else { return };
     let others = status.voters.iter().filter(|(id, _)| **id != leader && **id != status.id);
-    let asked = others.map(async |(id, url)| last_log(&member, url).await.map(|last| (*id, last)));
-    let others: Vec<(u64, Option<LogId>)> = join_all(asked).await.into_iter().flatten().collect();
-    tokio::time::sleep(STAGGER.saturating_mul(turn((status.id, own), &others))).await;
+    let queries = others.map(async |(id, url)| last_log(&member, url).await.map(|last| (*id, last)));
+    let others: Vec<(u64, Option<LogId>)> = join_all(queries).await.into_iter().flatten().collect();
+    tokio::time::sleep(STAGGER.saturating_mul(election_rank((status.id, own), &others))).await;
     let metrics = member.raft().server_metrics().borrow_watched().clone();
     if metrics.vote != vote {
         return;
@@ -82,17 +82,17 @@ async fn take_over_from(member: Member, vote: Vote) {
 /// Returns the last log ID of another member, or `None` if it does not respond.
 async fn last_log(member: &Member, url: &str) -> Option<Option<LogId>> {
     let mut client = member.peers().client(url).ok()?;
-    let reply = tokio::time::timeout(ASK, client.last_log(proto::LastLogRequest {})).await.ok()?.ok()?;
-    wire::log_id_from(reply.into_inner().last).ok()
+    let reply = tokio::time::timeout(PROBE_TIMEOUT, client.last_log(proto::LastLogRequest {})).await.ok()?.ok()?;
+    wire::log_id_from_proto(reply.into_inner().last).ok()
 }
 
 /// Returns whether connections to an address are refused. Retries, because an exiting process may hold its port
 /// briefly.
-async fn is_refused(network: &dyn Network, address: &str) -> bool {
-    for _ in 0..ATTEMPTS {
-        match tokio::time::timeout(ASK, network.probe(address.to_owned())).await {
+async fn is_connection_refused(network: &dyn Network, address: &str) -> bool {
+    for _ in 0..PROBE_ATTEMPTS {
+        match tokio::time::timeout(PROBE_TIMEOUT, network.probe(address.to_owned())).await {
             Ok(Err(error)) if error.kind() == io::ErrorKind::ConnectionRefused => return true,
-            Ok(_) => tokio::time::sleep(PAUSE).await,
+            Ok(_) => tokio::time::sleep(PROBE_INTERVAL).await,
             // A timeout means that the host is unreachable, not that the process has exited.
             Err(_) => return false,
         }
@@ -102,7 +102,7 @@ async fn is_refused(network: &dyn Network, address: &str) -> bool {
 
 /// Returns how many candidates go first: those with a longer log, because only they can win, then those with a smaller
 /// ID.
-fn turn(own: (u64, Option<LogId>), others: &[(u64, Option<LogId>)]) -> u32 {
+fn election_rank(own: (u64, Option<LogId>), others: &[(u64, Option<LogId>)]) -> u32 {
     let goes_first = |other: &&(u64, Option<LogId>)| other.1 > own.1 || (other.1 == own.1 && other.0 < own.0);
     u32::try_from(others.iter().filter(goes_first).count()).unwrap_or(u32::MAX)
 }
@@ -113,13 +113,13 @@ mod tests {
     use crate::raft::types::LeaderId;
 
     #[test]
-    fn the_longest_log_goes_first_and_then_the_smallest_number() {
+    fn candidates_are_ranked_by_log_then_id() {
         let log = |term, index| Some(LogId::new(LeaderId { term, node_id: 9 }, index));
         let members = [(1, log(2, 5)), (2, log(2, 7)), (3, log(1, 99)), (4, log(2, 7)), (5, None)];
-        let turns = members.map(|own| {
+        let ranks = members.map(|own| {
             let others: Vec<_> = members.into_iter().filter(|other| other.0 != own.0).collect();
-            turn(own, &others)
+            election_rank(own, &others)
         });
-        assert_eq!(turns, [2, 0, 3, 1, 4]);
+        assert_eq!(ranks, [2, 0, 3, 1, 4]);
     }
 }

@@ -15,23 +15,23 @@ use super::types::Raft;
 /// Initializes a new group. All initial members propose the same membership, but each then starts an election, and
 /// simultaneous candidates need a second election. All members except the first therefore wait up to `delay` for a vote
 /// request.
-pub async fn found(raft: Raft, founders: BTreeMap<u64, BasicNode>, patience: Duration) {
+pub async fn initialize_group(raft: Raft, initial_members: BTreeMap<u64, BasicNode>, delay: Duration) {
     let mut metrics = raft.server_metrics();
-    let asked = async {
+    let initialized = async {
         while raft.is_initialized().await.is_ok_and(|is_initialized| !is_initialized) && metrics.changed().await.is_ok()
         {
         }
     };
     // If no vote request arrives in time, the first member may never start, so initialize here.
-    drop(tokio::time::timeout(patience, asked).await);
-    if let Err(error) = raft.initialize(founders).await {
+    drop(tokio::time::timeout(delay, initialized).await);
+    if let Err(error) = raft.initialize(initial_members).await {
         tracing::debug!(%error, "the group was initialized by another member");
     }
 }
 
 /// Takes a snapshot whenever one is due, then purges the entries more than `retained_bytes` before it. Runs until Raft
 /// shuts down. openraft itself limits the number of retained entries.
-pub async fn compact(raft: Raft, compaction: Arc<Compaction>, log: LogStorage, kept_bytes: usize) {
+pub async fn compact(raft: Raft, compaction: Arc<Compaction>, log: LogStorage, retained_bytes: usize) {
     let mut metrics = raft.data_metrics();
     loop {
         compaction.wait().await;
@@ -45,7 +45,7 @@ pub async fn compact(raft: Raft, compaction: Arc<Compaction>, log: LogStorage, k
             }
         }
         let snapshot = metrics.borrow_and_update().snapshot;
-        if let Some(upto) = snapshot.and_then(|snapshot| log.purgeable(snapshot.index, kept_bytes))
+        if let Some(upto) = snapshot.and_then(|snapshot| log.purgeable(snapshot.index, retained_bytes))
             && raft.trigger().purge_log(upto).await.is_err()
         {
             return;
@@ -54,7 +54,7 @@ pub async fn compact(raft: Raft, compaction: Arc<Compaction>, log: LogStorage, k
 }
 
 /// Counts leader changes until raft shuts down.
-pub async fn count_leaders(raft: Raft, changes: Counter) {
+pub async fn count_leader_changes(raft: Raft, changes: Counter) {
     let mut metrics = raft.server_metrics();
     let mut last = None;
     loop {

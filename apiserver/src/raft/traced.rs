@@ -7,33 +7,33 @@ use super::types::Payload;
 use crate::store::{Change, Transaction};
 
 /// Starts a span for this hop of each transaction.
-pub fn begin(hop: Hop, transactions: &[Transaction]) -> Vec<Span> {
+pub fn start_spans(hop: Hop, transactions: &[Transaction]) -> Vec<Span> {
     match tracer() {
-        Some(_) => transactions.iter().filter_map(|transaction| Span::begin(hop, transaction.request_id)).collect(),
+        Some(_) => transactions.iter().filter_map(|transaction| Span::start(hop, transaction.request_id)).collect(),
         None => Vec::new(),
     }
 }
 
 /// Starts a span for this hop of each transaction in a log entry.
-pub fn begin_entry(hop: Hop, payload: &Payload) -> Vec<Span> {
+pub fn start_entry_spans(hop: Hop, payload: &Payload) -> Vec<Span> {
     match (tracer(), payload) {
         // An undecodable entry is reported when it is applied.
-        (Some(_), Payload::Normal(command)) => begin(hop, &decode_command(command).unwrap_or_default()),
+        (Some(_), Payload::Normal(command)) => start_spans(hop, &decode_command(command).unwrap_or_default()),
         _ => Vec::new(),
     }
 }
 
 /// The spans of applied writes that are not yet visible to readers.
 #[derive(Default)]
-pub struct Applying {
+pub struct ApplySpans {
     spans: Vec<Span>,
     changes: Vec<(u64, Request)>,
 }
 
-impl Applying {
+impl ApplySpans {
     /// Records a transaction and the changes that it made.
-    pub fn note(&mut self, request: Request, changes: &[Change]) {
-        if let Some(span) = Span::begin(Hop::Apply, request) {
+    pub fn record(&mut self, request: Request, changes: &[Change]) {
+        if let Some(span) = Span::start(Hop::Apply, request) {
             self.spans.push(span);
             self.changes.extend(changes.iter().map(|change| (change.revision, request)));
         }
@@ -43,7 +43,7 @@ impl Applying {
     /// immediately.
     pub fn end_with(self, publish: impl FnOnce()) {
         if let Some(tracer) = tracer() {
-            self.changes.iter().for_each(|(revision, request)| tracer.shown(*revision, *request));
+            self.changes.iter().for_each(|(revision, request)| tracer.record_visible(*revision, *request));
         }
         publish();
         drop(self.spans);

@@ -10,9 +10,9 @@ use super::{Freshness, Registry};
 use crate::keys;
 
 /// The number of lookups of a missing account, and the delay between them (Kubernetes: 10 times, 100 ms).
-const ATTEMPTS: usize = 10;
-const DELAY: Duration = Duration::from_millis(100);
-const DEFAULT: &str = "default";
+const LOOKUP_ATTEMPTS: usize = 10;
+const LOOKUP_DELAY: Duration = Duration::from_millis(100);
+const DEFAULT_ACCOUNT: &str = "default";
 
 impl Registry {
     /// Rejects a new object if its service account does not exist, or if the cluster's classes and LimitRanges forbid
@@ -28,22 +28,22 @@ impl Registry {
     async fn check_account(&self, pod: &Pod) -> Result<(), Error> {
         let (namespace, name) = (&pod.metadata.namespace, pod.spec.service_account_name.as_str());
         let name = match (name, pod.spec.service_account.as_str()) {
-            ("", "") => DEFAULT,
-            ("", old) => old,
+            ("", "") => DEFAULT_ACCOUNT,
+            ("", deprecated) => deprecated,
             (name, _) => name,
         };
         let key = keys::object(Kind::ServiceAccount, namespace, name);
         if self.member().view().state().get(&key).is_some() {
             return Ok(());
         }
-        for attempt in 0..ATTEMPTS {
+        for attempt in 0..LOOKUP_ATTEMPTS {
             if self.state(Freshness::MostRecent).await?.get(&key).is_some() {
                 return Ok(());
             }
-            if name == DEFAULT && attempt == 0 {
-                Box::pin(self.furnish(namespace)).await?;
+            if name == DEFAULT_ACCOUNT && attempt == 0 {
+                Box::pin(self.populate_namespace(namespace)).await?;
             } else {
-                tokio::time::sleep(DELAY).await;
+                tokio::time::sleep(LOOKUP_DELAY).await;
             }
         }
         let detail = format!("error looking up service account {namespace}/{name}: serviceaccount {name:?} not found");

@@ -17,8 +17,8 @@ use squall_api::{Error, Kind, Object};
 use squall_process::identity::Caller;
 use tokio::sync::watch;
 
-use super::classes::{STORAGE, first_classes, kept, standard_storage};
-use super::first_roles::{ADMINISTRATORS, administrators, first_roles};
+use super::classes::{STORAGE, default_priority_classes, default_storage_class, list_schema_defined};
+use super::default_roles::{CLUSTER_ADMIN_BINDING, cluster_admin_binding, default_roles};
 use super::{Freshness, Registry};
 use crate::keys;
 use crate::request::{ResourceRef, WriteOptions};
@@ -29,14 +29,14 @@ const NAMESPACES: [&str; 4] = ["default", "kube-system", "kube-node-lease", "kub
 impl Registry {
     /// Returns whether all initial objects have been created. Stays true if one is deleted later.
     #[must_use]
-    pub fn has_begun(&self) -> bool {
-        if self.is_read_only() || self.inner.begun.load(Ordering::Relaxed) {
+    pub fn is_bootstrapped(&self) -> bool {
+        if self.is_read_only() || self.inner.is_bootstrapped.load(Ordering::Relaxed) {
             return true;
         }
-        let last = keys::object(Kind::ClusterRoleBinding, "", ADMINISTRATORS);
-        let begun = self.member().view().state().get(&last).is_some();
-        self.inner.begun.fetch_or(begun, Ordering::Relaxed);
-        begun
+        let last = keys::object(Kind::ClusterRoleBinding, "", CLUSTER_ADMIN_BINDING);
+        let exists = self.member().view().state().get(&last).is_some();
+        self.inner.is_bootstrapped.fetch_or(exists, Ordering::Relaxed);
+        exists
     }
 
     /// Returns a receiver that is notified whenever a namespace changes.
@@ -47,8 +47,8 @@ impl Registry {
 
     /// Returns whether this member is the leader.
     #[must_use]
-    pub fn leads(&self) -> bool {
-        self.member().leads()
+    pub fn is_leader(&self) -> bool {
+        self.member().is_leader()
     }
 
     /// Creates missing initial objects. All members do this; an object that already exists is not an error.
@@ -56,22 +56,32 @@ impl Registry {
     /// The cluster-admin binding is created last, because [`Self::is_bootstrapped`] checks for it.
     pub async fn bootstrap(&self) -> Result<(), Error> {
         self.create_absent(NAMESPACES.map(|name| Object::from(namespace(name)))).await?;
-        let storage = self.missing_storage().await?;
-        let plain = [tracked_tokens(self.now()).into()].into_iter().chain(first_roles()).chain(first_classes());
-        tokio::try_join!(self.furnish_namespaces(), self.announce(), self.create_absent(plain.chain(storage)))?;
+        let storage = self.missing_storage_class().await?;
+        let defaults = [token_tracking_map(self.now()).into()]
+            .into_iter()
+            .chain(default_roles())
+            .chain(default_priority_classes());
+        tokio::try_join!(
+            self.populate_namespaces(),
+            self.ensure_kubernetes_service(),
+            self.create_absent(defaults.chain(storage))
+        )?;
         self.inner.has_storage.store(true, Ordering::Relaxed);
-        self.create_if_absent(administrators().into()).await
+        self.create_if_absent(cluster_admin_binding().into()).await
     }
 
     /// Returns the default StorageClass if the cluster has none, for example because an earlier release created it.
     /// Only checks on the first pass after startup, because users may replace or delete the class.
-    async fn missing_storage(&self) -> Result<Option<Object>, Error> {
+    async fn missing_storage_class(&self) -> Result<Option<Object>, Error> {
         if self.is_bare || self.inner.has_storage.load(Ordering::Relaxed) {
             return Ok(None);
         }
-        let state =
-            if self.has_begun() { self.state(Freshness::MostRecent).await? } else { self.member().view().state() };
-        Ok(if kept(&state, STORAGE, "")?.is_empty() { standard_storage() } else { None })
+        let state = if self.is_bootstrapped() {
+            self.state(Freshness::MostRecent).await?
+        } else {
+            self.member().view().state()
+        };
+        Ok(if list_schema_defined(&state, STORAGE, "")?.is_empty() { default_storage_class() } else { None })
     }
 
     /// Concurrently creates the objects that do not exist yet.
@@ -80,7 +90,7 @@ impl Registry {
     }
 
     /// Creates the `kubernetes` service, whose endpoints are the members.
-    async fn announce(&self) -> Result<(), Error> {
+    async fn ensure_kubernetes_service(&self) -> Result<(), Error> {
         let addresses: Vec<(String, i32)> =
             self.member().status().voters.values().filter_map(|url| host_and_port(url)).collect();
         let address = self.inner.service_range.address(1).to_string();
@@ -89,21 +99,21 @@ impl Registry {
         if addresses.is_empty() {
             return Ok(());
         }
-        self.keep(kubernetes_endpoints(&addresses, port).into()).await?;
-        self.keep(kubernetes_slice(&addresses, port).into()).await
+        self.ensure(kubernetes_endpoints(&addresses, port).into()).await?;
+        self.ensure(kubernetes_slice(&addresses, port).into()).await
     }
 
     /// Creates an object if it is missing. The leader also reverts changes to its content.
-    async fn keep(&self, wanted: Object) -> Result<(), Error> {
-        let resource = ResourceRef::object(wanted.kind(), &wanted.meta().namespace, &wanted.meta().name);
-        self.create_if_absent(wanted.clone()).await?;
-        if !self.leads() {
+    async fn ensure(&self, desired: Object) -> Result<(), Error> {
+        let resource = ResourceRef::object(desired.kind(), &desired.meta().namespace, &desired.meta().name);
+        self.create_if_absent(desired.clone()).await?;
+        if !self.is_leader() {
             return Ok(());
         }
         let stored = Object::from_any(&self.get(&resource, "0").await?)?;
-        let Some(object) = with_content(stored, wanted) else { return Ok(()) };
+        let Some(object) = with_content(stored, desired) else { return Ok(()) };
         let decoded = Decoded { object, warnings: Vec::new() };
-        match self.update(&resource, decoded, &by_server()).await {
+        match self.update(&resource, decoded, &server_options()).await {
             // A concurrent write won; the next round tries again.
             Err(error) if error.is(Reason::Conflict) || error.is(Reason::NotFound) => Ok(()),
             other => other.map(drop),
@@ -111,7 +121,7 @@ impl Registry {
     }
 
     /// Creates the default service account and the CA ConfigMap in every namespace.
-    async fn furnish_namespaces(&self) -> Result<(), Error> {
+    async fn populate_namespaces(&self) -> Result<(), Error> {
         if self.is_bare {
             return Ok(());
         }
@@ -121,19 +131,19 @@ impl Registry {
             if namespace.meta().deletion_timestamp.is_some() {
                 continue;
             }
-            self.furnish(&namespace.meta().name).await?;
+            self.populate_namespace(&namespace.meta().name).await?;
         }
         Ok(())
     }
 
     /// Creates the default service account and the CA ConfigMap in one namespace.
-    pub(super) async fn furnish(&self, name: &str) -> Result<(), Error> {
+    pub(super) async fn populate_namespace(&self, name: &str) -> Result<(), Error> {
         let mut account = ServiceAccount::default();
         "default".clone_into(&mut account.metadata.name);
         name.clone_into(&mut account.metadata.namespace);
         let mut outcomes = vec![self.create_if_absent(account.into()).await];
         if let Some(ca) = &self.inner.ca {
-            outcomes.push(self.keep(ca_map(name, ca).into()).await);
+            outcomes.push(self.ensure(ca_map(name, ca).into()).await);
         }
         for outcome in outcomes {
             match outcome {
@@ -151,7 +161,7 @@ impl Registry {
             return Ok(());
         }
         resource.name.clear();
-        match Box::pin(self.create(&resource, Decoded { object, warnings: Vec::new() }, &by_server())).await {
+        match Box::pin(self.create(&resource, Decoded { object, warnings: Vec::new() }, &server_options())).await {
             Err(error) if error.is(Reason::AlreadyExists) => Ok(()),
             // An existing service fails with `Invalid`, because its cluster IP is already allocated.
             Err(error) if error.is(Reason::Invalid) && resource.kind == Kind::Service => Ok(()),
@@ -161,25 +171,25 @@ impl Registry {
 }
 
 /// Returns write options with the server as the caller, which may grant any permission.
-fn by_server() -> WriteOptions {
+fn server_options() -> WriteOptions {
     WriteOptions { caller: Caller::server(), ..WriteOptions::default() }
 }
 
 /// Returns the stored object with the desired content, or `None` if it already has that content.
-fn with_content(stored: Object, wanted: Object) -> Option<Object> {
-    match (stored, wanted) {
-        (Object::ConfigMap(mut stored), Object::ConfigMap(wanted)) if stored.data != wanted.data => {
-            stored.data = wanted.data;
+fn with_content(stored: Object, desired: Object) -> Option<Object> {
+    match (stored, desired) {
+        (Object::ConfigMap(mut stored), Object::ConfigMap(desired)) if stored.data != desired.data => {
+            stored.data = desired.data;
             Some(Object::ConfigMap(stored))
         }
-        (Object::Endpoints(mut stored), Object::Endpoints(wanted)) if stored.subsets != wanted.subsets => {
-            stored.subsets = wanted.subsets;
+        (Object::Endpoints(mut stored), Object::Endpoints(desired)) if stored.subsets != desired.subsets => {
+            stored.subsets = desired.subsets;
             Some(Object::Endpoints(stored))
         }
-        (Object::EndpointSlice(mut stored), Object::EndpointSlice(wanted))
-            if (&stored.endpoints, &stored.ports) != (&wanted.endpoints, &wanted.ports) =>
+        (Object::EndpointSlice(mut stored), Object::EndpointSlice(desired))
+            if (&stored.endpoints, &stored.ports) != (&desired.endpoints, &desired.ports) =>
         {
-            (stored.endpoints, stored.ports) = (wanted.endpoints, wanted.ports);
+            (stored.endpoints, stored.ports) = (desired.endpoints, desired.ports);
             Some(Object::EndpointSlice(stored))
         }
         _ => None,
@@ -202,7 +212,7 @@ fn ca_map(namespace: &str, ca: &str) -> ConfigMap {
 
 /// Returns the ConfigMap that records when tracking of legacy tokens began. Squall has no legacy tokens, but
 /// Kubernetes' controllers look for this object.
-fn tracked_tokens(now: Timestamp) -> ConfigMap {
+fn token_tracking_map(now: Timestamp) -> ConfigMap {
     let mut map = ConfigMap::default();
     "kube-apiserver-legacy-service-account-token-tracking".clone_into(&mut map.metadata.name);
     "kube-system".clone_into(&mut map.metadata.namespace);

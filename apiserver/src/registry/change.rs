@@ -5,31 +5,33 @@
 use std::sync::Arc;
 
 use jiff::Timestamp;
-use squall_api::decode::Expected;
+use squall_api::decode::ExpectedKind;
 use squall_api::{Error, Object};
 use squall_process::faults::mutants::Mutant;
 use uuid::Uuid;
 
-use super::definitions::{changed, definition_key};
+use super::dedup::{Attempt, MAX_ATTEMPTS, PreviousResult};
+use super::definitions::{definition_changed_error, definition_key};
 use super::freshness::Freshness;
-use super::ownership::note_owner;
-use super::repeated::{ATTEMPTS, Attempt, Done};
+use super::ownership::record_owner;
 use super::service::Claims;
-use super::transaction::{Draft, Written, at, put, removal, revision_of, versioned};
+use super::transaction::{
+    TransactionDraft, WriteOutcome, compare_revision, put, removal, revision_of, with_resource_version,
+};
 use super::{Registry, decode_stored};
 use crate::request::{ResourceRef, WriteOptions};
 use crate::store::{RequestId, Revision, State};
 use crate::{admission, keys};
 
 /// The decision about an object.
-pub(super) struct Decided {
-    pub(super) fate: Fate,
+pub(super) struct Decision {
+    pub(super) action: ObjectAction,
     /// Other objects to write in the same transaction, as pairs of the version read and the new version.
-    pub(super) beside: Vec<(Object, Object)>,
+    pub(super) related: Vec<(Object, Object)>,
 }
 
 /// What to do with an object.
-pub(super) enum Fate {
+pub(super) enum ObjectAction {
     /// Leave the object unchanged.
     Keep,
     /// Store this new version.
@@ -38,20 +40,20 @@ pub(super) enum Fate {
     Remove,
 }
 
-impl From<Object> for Decided {
+impl From<Object> for Decision {
     fn from(new: Object) -> Self {
-        Fate::Store(Box::new(new)).into()
+        ObjectAction::Store(Box::new(new)).into()
     }
 }
 
-impl From<Fate> for Decided {
-    fn from(fate: Fate) -> Self {
-        Self { fate, beside: Vec::new() }
+impl From<ObjectAction> for Decision {
+    fn from(action: ObjectAction) -> Self {
+        Self { action, related: Vec::new() }
     }
 }
 
 /// The inputs of a decision other than the stored object.
-pub(super) struct Moment {
+pub(super) struct DecisionContext {
     pub(super) now: Timestamp,
     /// A state at least as recent as the stored object.
     pub(super) state: Arc<State>,
@@ -63,26 +65,26 @@ pub(super) struct Moment {
 
 /// The version of the object that a change is based on.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Start {
+pub(super) enum ReadFrom {
     /// No object is read, because the object is new.
-    Nothing,
+    None,
     /// This member's local copy if that leads to a successful write, and otherwise the most recent version.
-    Own,
+    Local,
     /// The most recent version.
     MostRecent,
 }
 
 /// A requested change.
-pub(super) struct Job<'a> {
+pub(super) struct ChangeRequest<'a> {
     pub(super) resource: &'a ResourceRef,
     pub(super) options: &'a WriteOptions,
-    pub(super) start: Start,
+    pub(super) read_from: ReadFrom,
     /// The resource version that the object must have; empty for any.
     pub(super) version: &'a str,
 }
 
 /// The result of a change.
-pub(super) struct Changed {
+pub(super) struct ChangeOutcome {
     /// The object after the change, or as it was before its removal.
     pub(super) object: Object,
     /// The change removed the object.
@@ -90,30 +92,30 @@ pub(super) struct Changed {
 }
 
 /// An attempt, ready to be written.
-struct Attempted {
+struct PreparedWrite {
     key: String,
     old: Option<Object>,
     /// The new version; the old one if it is removed.
     new: Object,
     remove: bool,
     claims: Claims,
-    beside: Vec<(Object, Object)>,
+    related: Vec<(Object, Object)>,
 }
 
 /// The result of preparing an attempt.
 enum Prepared {
     /// There is nothing to write: the request was already executed, or changes nothing.
-    Done(Changed),
-    Ready(Box<Attempted>),
+    Done(ChangeOutcome),
+    Ready(Box<PreparedWrite>),
 }
 
 /// The result of writing an attempt.
-enum Tried {
-    Written(Changed),
+enum WriteResult {
+    Written(ChangeOutcome),
     /// The object has changed since it was read.
-    Overtaken,
+    Conflict,
     /// Another write claimed the address or changed the quota. The change can be retried.
-    Again,
+    Retry,
 }
 
 /// One round of the loop.
@@ -125,26 +127,26 @@ struct Round {
     /// The freshness of the object that is read.
     freshness: Freshness,
     /// Whether to look for the result of an earlier request with the same ID.
-    may_repeat: bool,
+    check_retry: bool,
 }
 
-impl Job<'_> {
+impl ChangeRequest<'_> {
     fn attempt(&self, number: usize) -> Attempt {
-        match self.start {
-            Start::Nothing => Attempt::Create(number),
-            Start::Own | Start::MostRecent => Attempt::Change(number),
+        match self.read_from {
+            ReadFrom::None => Attempt::Create(number),
+            ReadFrom::Local | ReadFrom::MostRecent => Attempt::Change(number),
         }
     }
 
     /// Returns the error for a write conflict, or `None` if the change may be retried.
-    fn overtaken(&self) -> Option<Error> {
+    fn conflict_error(&self) -> Option<Error> {
         let ResourceRef { kind, name, .. } = self.resource;
-        match self.start {
+        match self.read_from {
             // The generated name is taken. The next attempt generates a different one.
-            Start::Nothing if name.is_empty() => None,
-            Start::Nothing => Some(Error::already_exists(*kind, name)),
-            Start::Own | Start::MostRecent if self.version.is_empty() => None,
-            Start::Own | Start::MostRecent => Some(Error::modified(*kind, name)),
+            ReadFrom::None if name.is_empty() => None,
+            ReadFrom::None => Some(Error::already_exists(*kind, name)),
+            ReadFrom::Local | ReadFrom::MostRecent if self.version.is_empty() => None,
+            ReadFrom::Local | ReadFrom::MostRecent => Some(Error::modified(*kind, name)),
         }
     }
 }
@@ -154,197 +156,204 @@ impl Registry {
     /// conflict, retries unless the caller requires a resource version.
     pub(super) async fn change(
         &self,
-        job: &Job<'_>,
-        mut decide: impl FnMut(Option<&Object>, &Moment) -> Result<Decided, Error>,
-    ) -> Result<Changed, Error> {
-        let id = job.options.request_id.unwrap_or_else(|| Uuid::new_v4().into_bytes());
+        request: &ChangeRequest<'_>,
+        mut decide: impl FnMut(Option<&Object>, &DecisionContext) -> Result<Decision, Error>,
+    ) -> Result<ChangeOutcome, Error> {
+        let id = request.options.request_id.unwrap_or_else(|| Uuid::new_v4().into_bytes());
         // Most objects are up to date on this member, and the comparison in the store detects those that are not.
         // Deciding from local state avoids a quorum read. Only a successful write counts; otherwise, decide again.
-        let starts_here = job.start == Start::Own && job.version.is_empty();
-        let own = Round { id, number: 0, freshness: Freshness::Any, may_repeat: false };
-        if starts_here
-            && let Ok(Prepared::Ready(attempted)) = self.prepare(job, own, &mut decide).await
-            && let Tried::Written(changed) = self.try_write(job, own, *attempted).await?
+        let try_local = request.read_from == ReadFrom::Local && request.version.is_empty();
+        let local = Round { id, number: 0, freshness: Freshness::Any, check_retry: false };
+        if try_local
+            && let Ok(Prepared::Ready(prepared)) = self.prepare(request, local, &mut decide).await
+            && let WriteResult::Written(changed) = self.try_write(request, local, *prepared).await?
         {
             return Ok(changed);
         }
-        let (first, freshness) = (usize::from(starts_here), Freshness::of_get(job.version)?);
-        for number in first..ATTEMPTS {
-            let round = Round { id, number, freshness, may_repeat: number == first };
-            let attempted = match self.prepare(job, round, &mut decide).await? {
+        let (first, freshness) = (usize::from(try_local), Freshness::for_get(request.version)?);
+        for number in first..MAX_ATTEMPTS {
+            let round = Round { id, number, freshness, check_retry: number == first };
+            let prepared = match self.prepare(request, round, &mut decide).await? {
                 Prepared::Done(changed) => return Ok(changed),
-                Prepared::Ready(attempted) => *attempted,
+                Prepared::Ready(prepared) => *prepared,
             };
-            match self.try_write(job, round, attempted).await? {
-                Tried::Written(changed) => return Ok(changed),
-                Tried::Overtaken => job.overtaken().map_or(Ok(()), Err)?,
-                Tried::Again => {}
+            match self.try_write(request, round, prepared).await? {
+                WriteResult::Written(changed) => return Ok(changed),
+                WriteResult::Conflict => request.conflict_error().map_or(Ok(()), Err)?,
+                WriteResult::Retry => {}
             }
         }
-        Err(Error::modified(job.resource.kind, &job.resource.name))
+        Err(Error::modified(request.resource.kind, &request.resource.name))
     }
 
     /// Reads the object and decides.
     async fn prepare(
         &self,
-        job: &Job<'_>,
+        request: &ChangeRequest<'_>,
         round: Round,
-        decide: &mut impl FnMut(Option<&Object>, &Moment) -> Result<Decided, Error>,
+        decide: &mut impl FnMut(Option<&Object>, &DecisionContext) -> Result<Decision, Error>,
     ) -> Result<Prepared, Error> {
-        let old = match job.start {
-            Start::Nothing => None,
-            Start::Own | Start::MostRecent => match self.read(job.resource, round).await? {
-                Read::Found(old) => Some(*old),
-                Read::Done(Done { object, deleted }) => {
-                    return Ok(Prepared::Done(Changed { object, removed: deleted }));
+        let old = match request.read_from {
+            ReadFrom::None => None,
+            ReadFrom::Local | ReadFrom::MostRecent => match self.read(request.resource, round).await? {
+                ReadResult::Found(old) => Some(*old),
+                ReadResult::Done(PreviousResult { object, deleted }) => {
+                    return Ok(Prepared::Done(ChangeOutcome { object, removed: deleted }));
                 }
             },
         };
-        admission::restrict_node(&job.options.caller, job.resource, old.as_ref())?;
+        admission::restrict_node(&request.options.caller, request.resource, old.as_ref())?;
         if let Some(old) = &old
-            && !job.version.is_empty()
-            && old.meta().resource_version != job.version
+            && !request.version.is_empty()
+            && old.meta().resource_version != request.version
             && !Mutant::NoConflicts.is_on()
         {
-            return Err(Error::modified(job.resource.kind, &job.resource.name));
+            return Err(Error::modified(request.resource.kind, &request.resource.name));
         }
-        let uid = if old.is_none() { job.options.uid.unwrap_or_else(Uuid::new_v4).to_string() } else { String::new() };
-        let seed = job.attempt(round.number).seed(round.id);
-        let moment = Moment { now: self.now(), state: self.member().view().state(), seed, uid };
-        let decided = decide(old.as_ref(), &moment)?;
-        self.settle(job, old, decided, moment.now)
+        let uid =
+            if old.is_none() { request.options.uid.unwrap_or_else(Uuid::new_v4).to_string() } else { String::new() };
+        let seed = request.attempt(round.number).seed(round.id);
+        let context = DecisionContext { now: self.now(), state: self.member().view().state(), seed, uid };
+        let decision = decide(old.as_ref(), &context)?;
+        self.complete_decision(request, old, decision, context.now)
     }
 
     /// Completes a decision with field ownership, quota status, address claims and the store key.
-    fn settle(
+    fn complete_decision(
         &self,
-        job: &Job<'_>,
+        request: &ChangeRequest<'_>,
         old: Option<Object>,
-        Decided { fate, beside }: Decided,
+        Decision { action, related }: Decision,
         now: Timestamp,
     ) -> Result<Prepared, Error> {
-        let (mut new, remove, claims) = match (fate, &old) {
-            (Fate::Store(new), _) => {
+        let (mut new, remove, claims) = match (action, &old) {
+            (ObjectAction::Store(new), _) => {
                 let mut new = *new;
-                admission::restrict_node_change(&job.options.caller, job.resource, old.as_ref(), &new)?;
-                self.refuse_escalation(&job.options.caller, old.as_ref(), &new)?;
-                if job.resource.subresource.is_whole() && new.meta().deletion_timestamp.is_none() {
+                admission::restrict_node_change(&request.options.caller, request.resource, old.as_ref(), &new)?;
+                self.reject_escalation(&request.options.caller, old.as_ref(), &new)?;
+                if request.resource.subresource.is_whole() && new.meta().deletion_timestamp.is_none() {
                     self.check_classes(&new)?;
                 }
-                note_owner(old.as_ref(), &mut new, job.resource, job.options, now);
+                record_owner(old.as_ref(), &mut new, request.resource, request.options, now);
                 new.meta_mut().resource_version.clear();
                 self.count_quota(&mut new, old.as_ref())?;
                 let claims = self.claim_addresses(&mut new, old.as_ref())?;
                 // An object that is only now marked for deletion is stored, so that watchers see the mark before the
                 // removal.
                 let was_marked = old.as_ref().is_some_and(|old| old.meta().deletion_timestamp.is_some());
-                let remove = was_marked && nothing_holds(&new);
+                let remove = was_marked && is_removable(&new);
                 (new, remove, claims)
             }
-            (Fate::Remove, Some(old)) => (old.clone(), true, Claims::default()),
-            (Fate::Keep, Some(old)) => {
-                return Ok(Prepared::Done(Changed { object: old.clone(), removed: false }));
+            (ObjectAction::Remove, Some(old)) => (old.clone(), true, Claims::default()),
+            (ObjectAction::Keep, Some(old)) => {
+                return Ok(Prepared::Done(ChangeOutcome { object: old.clone(), removed: false }));
             }
-            (Fate::Remove | Fate::Keep, None) => {
-                return Err(Error::not_found(job.resource.kind, &job.resource.name));
+            (ObjectAction::Remove | ObjectAction::Keep, None) => {
+                return Err(Error::not_found(request.resource.kind, &request.resource.name));
             }
         };
         if let Some(old) = &old
             && !remove
-            && beside.is_empty()
-            && is_same(&mut new, old)
+            && related.is_empty()
+            && is_unchanged(&mut new, old)
         {
-            return Ok(Prepared::Done(Changed { object: old.clone(), removed: false }));
+            return Ok(Prepared::Done(ChangeOutcome { object: old.clone(), removed: false }));
         }
         let key = keys::object(new.kind(), &new.meta().namespace, &new.meta().name);
-        Ok(Prepared::Ready(Box::new(Attempted { key, old, new, remove, claims, beside })))
+        Ok(Prepared::Ready(Box::new(PreparedWrite { key, old, new, remove, claims, related })))
     }
 
     /// Charges quotas and writes an attempt, provided that nothing it was based on has changed.
     async fn try_write(
         &self,
-        job: &Job<'_>,
+        request: &ChangeRequest<'_>,
         Round { id, number, .. }: Round,
-        attempted: Attempted,
-    ) -> Result<Tried, Error> {
-        let Attempted { key, old, new, remove, claims, beside } = attempted;
+        prepared: PreparedWrite,
+    ) -> Result<WriteResult, Error> {
+        let PreparedWrite { key, old, new, remove, claims, related } = prepared;
         let charges = match self.charge(old.as_ref(), (!remove).then_some(&new), number).await {
             Ok(charges) => charges,
             // An earlier attempt of the same request may have used up the quota.
-            Err(refusal) => {
+            Err(error) => {
                 let state = self.state(Freshness::MostRecent).await?;
-                let Done { object, deleted } = self
-                    .done_before(id, Expected { kind: new.kind(), version: new.version() }, &key, &state)?
-                    .ok_or(refusal)?;
-                return Ok(Tried::Written(Changed { object, removed: deleted }));
+                let PreviousResult { object, deleted } = self
+                    .previous_result(id, ExpectedKind { kind: new.kind(), version: new.version() }, &key, &state)?
+                    .ok_or(error)?;
+                return Ok(WriteResult::Written(ChangeOutcome { object, removed: deleted }));
             }
         };
         let read_at: Revision = old.as_ref().map_or(Ok(0), revision_of)?;
         let writes = if remove { removal(&key, &new) } else { vec![put(&key, &new)] };
         let value = writes.first().and_then(|write| write.value.clone());
-        let mut change = Draft { compares: vec![at(&key, read_at)], writes };
+        let mut draft = TransactionDraft { compares: vec![compare_revision(&key, read_at)], writes };
         // Fail the write if the CRD has changed since the object was validated.
-        let rules =
-            new.version().filter(|_| !remove).map(|version| at(&definition_key(new.kind()), version.revision()));
-        change.compares.extend(rules);
-        let guards = change.compares.len();
-        change.writes.extend(super::fence::put(old.as_ref(), &new).filter(|_| !remove));
-        claims.add_to(&mut change);
-        for (read, written) in &beside {
+        let rules = new
+            .version()
+            .filter(|_| !remove)
+            .map(|version| compare_revision(&definition_key(new.kind()), version.revision()));
+        draft.compares.extend(rules);
+        let guard_count = draft.compares.len();
+        draft.writes.extend(super::fence::record_election(old.as_ref(), &new).filter(|_| !remove));
+        claims.add_to(&mut draft);
+        for (read, written) in &related {
             let key = keys::object(read.kind(), &read.meta().namespace, &read.meta().name);
-            change.compares.push(at(&key, revision_of(read)?));
-            change.writes.push(put(&key, written));
+            draft.compares.push(compare_revision(&key, revision_of(read)?));
+            draft.writes.push(put(&key, written));
         }
-        charges.add_to(&mut change)?;
+        charges.add_to(&mut draft)?;
         // Free these while they are still in the CPU cache, so that the next write reuses the memory.
-        drop((old, beside));
-        match self.write(change, id, job.attempt(number), job.options).await? {
-            Written::At(revision) if remove => {
-                Ok(Tried::Written(Changed { object: versioned(new, revision), removed: true }))
+        drop((old, related));
+        match self.write(draft, id, request.attempt(number), request.options).await? {
+            WriteOutcome::Applied(revision) if remove => {
+                Ok(WriteResult::Written(ChangeOutcome { object: with_resource_version(new, revision), removed: true }))
             }
-            Written::At(revision) => {
-                let object = self.as_written(&key, new, value.as_ref(), revision, job.options)?;
-                Ok(Tried::Written(Changed { object, removed: false }))
+            WriteOutcome::Applied(revision) => {
+                let object = self.read_back(&key, new, value.as_ref(), revision, request.options)?;
+                Ok(WriteResult::Written(ChangeOutcome { object, removed: false }))
             }
-            Written::Refused(0) => Ok(Tried::Overtaken),
-            Written::Refused(place) if place < guards => Err(changed(new.kind())),
-            Written::Refused(place) => claims.refused(place.saturating_sub(guards), &new).map(|()| Tried::Again),
+            WriteOutcome::CompareFailed(0) => Ok(WriteResult::Conflict),
+            WriteOutcome::CompareFailed(position) if position < guard_count => {
+                Err(definition_changed_error(new.kind()))
+            }
+            WriteOutcome::CompareFailed(position) => {
+                claims.on_conflict(position.saturating_sub(guard_count), &new).map(|()| WriteResult::Retry)
+            }
         }
     }
 
     /// Reads the object. If the request was already executed, returns its result.
-    async fn read(&self, resource: &ResourceRef, round: Round) -> Result<Read, Error> {
+    async fn read(&self, resource: &ResourceRef, round: Round) -> Result<ReadResult, Error> {
         let key = resource.key()?;
         let state = self.state(round.freshness).await?;
-        if round.may_repeat
-            && let Some(done) = self.done_before(round.id, resource.into(), &key, &state)?
+        if round.check_retry
+            && let Some(done) = self.previous_result(round.id, resource.into(), &key, &state)?
         {
-            return Ok(Read::Done(done));
+            return Ok(ReadResult::Done(done));
         }
         let entry = state.get(&key).ok_or_else(|| Error::not_found(resource.kind, &resource.name))?;
         let object = decode_stored(resource, entry)?;
-        Ok(Read::Found(Box::new(self.in_version(object, &resource.served()).await?)))
+        Ok(ReadResult::Found(Box::new(self.convert_to(object, &resource.served()).await?)))
     }
 }
 
 /// The result of reading an object for a change.
-enum Read {
+enum ReadResult {
     Found(Box<Object>),
     /// The request was already executed.
-    Done(Done),
+    Done(PreviousResult),
 }
 
 /// Returns whether the write would change nothing, not even the storage version. Leaves `new` without a resource
 /// version.
-fn is_same(new: &mut Object, old: &Object) -> bool {
+fn is_unchanged(new: &mut Object, old: &Object) -> bool {
     new.meta_mut().resource_version.clone_from(&old.meta().resource_version);
-    let is_same = *new == *old && !old.is_outdated();
+    let is_unchanged = *new == *old && !old.is_outdated();
     new.meta_mut().resource_version.clear();
-    is_same
+    is_unchanged
 }
 
 /// Returns whether the object can be removed: it is being deleted, and has no finalizers and no grace period.
-fn nothing_holds(object: &Object) -> bool {
+fn is_removable(object: &Object) -> bool {
     let meta = object.meta();
     meta.deletion_timestamp.is_some()
         && !admission::has_finalizers(object)

@@ -3,13 +3,13 @@
 
 use serde_json::{Value, json};
 use squall_api::core::v1::Pod;
-use squall_api::kinds::KeptObject;
+use squall_api::kinds::SchemaDefinedObject;
 use squall_api::{Error, Kind, Object, Resource};
 use squall_process::identity::Caller;
 
 use super::{Freshness, Registry, decode_stored};
 use crate::admission::{
-    Limits, claim_problems, default_class, fill_resources, pod_problems, set_priority, set_runtime,
+    Limits, claim_violations, default_class, pod_violations, set_default_resources, set_priority, set_runtime,
 };
 use crate::keys;
 use crate::store::State;
@@ -20,15 +20,15 @@ const LIMIT_RANGES: (&str, &str) = ("", "limitranges");
 pub(super) const STORAGE: (&str, &str) = ("storage.k8s.io", "storageclasses");
 const INGRESSES: (&str, &str) = ("networking.k8s.io", "ingressclasses");
 /// The legacy annotations with which an Ingress and a PersistentVolumeClaim name their class.
-const INGRESS_CLASS: &str = "kubernetes.io/ingress.class";
-const STORAGE_CLASS: &str = "volume.beta.kubernetes.io/storage-class";
+const INGRESS_CLASS_ANNOTATION: &str = "kubernetes.io/ingress.class";
+const STORAGE_CLASS_ANNOTATION: &str = "volume.beta.kubernetes.io/storage-class";
 /// The finalizers that protect claims and volumes while they are in use (Kubernetes: the StorageObjectInUseProtection
 /// admission plugin). Controllers remove them.
-const PROTECTIONS: [(&str, &str); 2] =
+const PROTECTION_FINALIZERS: [(&str, &str); 2] =
     [("PersistentVolume", "kubernetes.io/pv-protection"), ("PersistentVolumeClaim", "kubernetes.io/pvc-protection")];
 
 /// Returns the built-in PriorityClasses.
-pub(super) fn first_classes() -> Vec<Object> {
+pub(super) fn default_priority_classes() -> Vec<Object> {
     let classes = [
         (
             "system-cluster-critical",
@@ -49,7 +49,7 @@ pub(super) fn first_classes() -> Vec<Object> {
 }
 
 /// Returns the default StorageClass. As in kind, a volume is provisioned on the node of its first pod.
-pub(super) fn standard_storage() -> Option<Object> {
+pub(super) fn default_storage_class() -> Option<Object> {
     let json = json!({
         "metadata": {"name": "standard", "annotations": {"storageclass.kubernetes.io/is-default-class": "true"}},
         "provisioner": "rancher.io/local-path",
@@ -60,7 +60,11 @@ pub(super) fn standard_storage() -> Option<Object> {
 }
 
 /// Returns the stored objects of a schema-defined kind. An empty namespace means all namespaces.
-pub fn kept(state: &State, (group, plural): (&str, &str), namespace: &str) -> Result<Vec<KeptObject>, Error> {
+pub fn list_schema_defined(
+    state: &State,
+    (group, plural): (&str, &str),
+    namespace: &str,
+) -> Result<Vec<SchemaDefinedObject>, Error> {
     let Some(kind) = Kind::find(group, plural) else { return Ok(Vec::new()) };
     let mut found = Vec::new();
     for (_, entry) in state.range(&keys::collection(kind, namespace)) {
@@ -80,21 +84,21 @@ impl Registry {
                 pod.set_defaults();
                 self.apply_to_pod(pod).await
             }
-            Object::Kept(kept) => self.complete(kept, caller),
+            Object::Kept(schema_defined) => self.set_cluster_defaults(schema_defined, caller),
             _ => Ok(()),
         }
     }
 
     async fn apply_to_pod(&self, pod: &mut Pod) -> Result<(), Error> {
         if !pod.spec.node_name.is_empty() {
-            self.add_place(&pod.spec.node_name, &mut pod.metadata.labels)?;
+            self.add_topology_labels(&pod.spec.node_name, &mut pod.metadata.labels)?;
         }
         let name = pod.metadata.name.clone();
         let forbidden = |detail: String| Error::forbidden(Kind::Pod, &name, &detail);
         let limits = self.limits(&pod.metadata.namespace)?;
-        limits.iter().for_each(|of_range| fill_resources(pod, of_range));
-        for of_range in &limits {
-            refuse(&pod_problems(pod, of_range)).map_err(forbidden)?;
+        limits.iter().for_each(|range_limits| set_default_resources(pod, range_limits));
+        for range_limits in &limits {
+            ensure_no_problems(&pod_violations(pod, range_limits)).map_err(forbidden)?;
         }
         let class = match pod.spec.priority_class_name.as_str() {
             "" => self.default_priority()?,
@@ -115,8 +119,8 @@ impl Registry {
     }
 
     /// Fills in the fields of a new object that depend on the cluster or on the caller.
-    fn complete(&self, object: &mut KeptObject, caller: &Caller) -> Result<(), Error> {
-        let protection = PROTECTIONS.iter().find(|(kind, _)| *kind == object.kind().name());
+    fn set_cluster_defaults(&self, object: &mut SchemaDefinedObject, caller: &Caller) -> Result<(), Error> {
+        let protection = PROTECTION_FINALIZERS.iter().find(|(kind, _)| *kind == object.kind().name());
         let finalizers = &mut object.metadata.finalizers;
         if let Some((_, protection)) = protection
             && !finalizers.iter().any(|finalizer| finalizer == protection)
@@ -124,10 +128,10 @@ impl Registry {
             finalizers.push((*protection).to_owned());
         }
         let state = self.member().view().state();
-        let notes = &object.metadata.annotations;
-        let (place, classes, older) = match object.kind().name() {
-            "PersistentVolumeClaim" => ("storageClassName", STORAGE, STORAGE_CLASS),
-            "Ingress" => ("ingressClassName", INGRESSES, INGRESS_CLASS),
+        let annotations = &object.metadata.annotations;
+        let (field, classes, legacy_annotation) = match object.kind().name() {
+            "PersistentVolumeClaim" => ("storageClassName", STORAGE, STORAGE_CLASS_ANNOTATION),
+            "Ingress" => ("ingressClassName", INGRESSES, INGRESS_CLASS_ANNOTATION),
             "CertificateSigningRequest" => {
                 object.set_in_spec("username", caller.user().into());
                 object.set_in_spec("uid", if caller.uid().is_empty() { Value::Null } else { caller.uid().into() });
@@ -137,29 +141,29 @@ impl Registry {
             }
             _ => return Ok(()),
         };
-        let is_named = object.at(&format!("spec.{place}")).is_some_and(|class| !class.is_null());
+        let is_named = object.at(&format!("spec.{field}")).is_some_and(|class| !class.is_null());
         if !is_named
-            && !notes.contains_key(older)
-            && let Some(class) = default_class(kept(&state, classes, "")?)
+            && !annotations.contains_key(legacy_annotation)
+            && let Some(class) = default_class(list_schema_defined(&state, classes, "")?)
         {
-            object.set_in_spec(place, class.into());
+            object.set_in_spec(field, class.into());
         }
         Ok(())
     }
 
     /// Rejects an object that the cluster's LimitRanges and classes forbid. Pods are only checked on creation.
     pub(super) fn check_classes(&self, object: &Object) -> Result<(), Error> {
-        let Object::Kept(kept) = object else { return Ok(()) };
+        let Object::Kept(schema_defined) = object else { return Ok(()) };
         let forbidden = |detail: String| Error::forbidden(object.kind(), &object.meta().name, &detail);
-        match kept.kind().name() {
+        match schema_defined.kind().name() {
             "PersistentVolumeClaim" => {
-                for of_range in self.limits(&kept.metadata.namespace)? {
-                    refuse(&claim_problems(kept, &of_range)).map_err(forbidden)?;
+                for range_limits in self.limits(&schema_defined.metadata.namespace)? {
+                    ensure_no_problems(&claim_violations(schema_defined, &range_limits)).map_err(forbidden)?;
                 }
             }
-            "PriorityClass" if is_default(kept) => {
+            "PriorityClass" if is_default(schema_defined) => {
                 let other = self.default_priority()?.map(|other| other.metadata.name);
-                if let Some(other) = other.filter(|other| *other != kept.metadata.name) {
+                if let Some(other) = other.filter(|other| *other != schema_defined.metadata.name) {
                     let text =
                         format!("PriorityClass {other} is already marked as default. Only one default can exist");
                     return Err(forbidden(text));
@@ -172,16 +176,19 @@ impl Registry {
 
     /// Returns the limits of a namespace, grouped by LimitRange.
     fn limits(&self, namespace: &str) -> Result<Vec<Vec<Limits>>, Error> {
-        Ok(kept(&self.member().view().state(), LIMIT_RANGES, namespace)?.iter().map(Limits::of).collect())
+        Ok(list_schema_defined(&self.member().view().state(), LIMIT_RANGES, namespace)?
+            .iter()
+            .map(Limits::from_limit_range)
+            .collect())
     }
 
     /// Returns the default PriorityClass. If there are several, the lowest wins.
-    fn default_priority(&self) -> Result<Option<KeptObject>, Error> {
-        let classes = kept(&self.member().view().state(), PRIORITIES, "")?;
+    fn default_priority(&self) -> Result<Option<SchemaDefinedObject>, Error> {
+        let classes = list_schema_defined(&self.member().view().state(), PRIORITIES, "")?;
         Ok(classes.into_iter().filter(is_default).min_by_key(|class| class.at("value").and_then(Value::as_i64)))
     }
 
-    async fn class(&self, (group, plural): (&str, &str), name: &str) -> Result<Option<KeptObject>, Error> {
+    async fn class(&self, (group, plural): (&str, &str), name: &str) -> Result<Option<SchemaDefinedObject>, Error> {
         let Some(kind) = Kind::find(group, plural) else { return Ok(None) };
         let key = keys::object(kind, "", name);
         let mut state = self.member().view().state();
@@ -195,12 +202,12 @@ impl Registry {
     }
 }
 
-fn is_default(class: &KeptObject) -> bool {
+fn is_default(class: &SchemaDefinedObject) -> bool {
     class.at("globalDefault") == Some(&Value::Bool(true))
 }
 
 /// Fails with all problems joined into one message, if there are any.
-fn refuse(problems: &[String]) -> Result<(), String> {
+fn ensure_no_problems(problems: &[String]) -> Result<(), String> {
     match problems {
         [] => Ok(()),
         [one] => Err(one.clone()),
@@ -215,8 +222,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_first_classes_are_there_and_valid() {
-        let classes: Vec<Object> = first_classes().into_iter().chain(standard_storage()).collect();
+    fn default_classes_are_valid() {
+        let classes: Vec<Object> = default_priority_classes().into_iter().chain(default_storage_class()).collect();
         assert_eq!(classes.len(), 3);
         for class in classes {
             let mut errors = Errors::default();

@@ -13,16 +13,16 @@ use super::Registry;
 
 /// The quorum is checked when no entry has been committed for this long. Even an idle cluster renews its Leases every
 /// second.
-const QUIET: Duration = Duration::from_millis(1_100);
+const IDLE_PERIOD: Duration = Duration::from_millis(1_100);
 /// The minimum interval between checks after a failed check.
-const PERIOD: Duration = Duration::from_millis(500);
+const RECHECK_INTERVAL: Duration = Duration::from_millis(500);
 /// While entries arrive, the quorum is still checked after this many idle periods, because a member may be able to
 /// receive but not send.
-const RARELY: u32 = 2;
+const PERIODS_PER_CHECK: u32 = 2;
 /// Timeout of a quorum check.
-const LIMIT: Duration = Duration::from_millis(700);
+const CHECK_TIMEOUT: Duration = Duration::from_millis(700);
 /// The number of consecutive failed checks after which the quorum counts as lost. An election takes less time.
-const SILENCES: u32 = 3;
+const MAX_FAILED_CHECKS: u32 = 3;
 
 /// Whether contact with the quorum has been lost, as of the last check.
 pub struct Contact {
@@ -37,34 +37,34 @@ impl Default for Contact {
 
 impl Registry {
     /// Checks repeatedly whether a quorum is reachable.
-    pub async fn keep_contact(&self) -> Infallible {
-        let (mut silences, mut applied) = (0_u32, self.member().view().watch_applied());
+    pub async fn monitor_quorum(&self) -> Infallible {
+        let (mut failures, mut applied) = (0_u32, self.member().view().watch_applied());
         loop {
-            for _ in 0..if silences == 0 { RARELY } else { 0 } {
+            for _ in 0..if failures == 0 { PERIODS_PER_CHECK } else { 0 } {
                 applied.mark_unchanged();
-                tokio::time::sleep(QUIET).await;
+                tokio::time::sleep(IDLE_PERIOD).await;
                 if !applied.has_changed().unwrap_or(false) {
                     break;
                 }
             }
-            let asked = Instant::now();
-            let answers = self.member().is_in_touch(later(asked, LIMIT)).await;
-            silences = if answers { 0 } else { silences.saturating_add(1) };
-            let lost = silences >= SILENCES;
-            let changed = self.inner.contact.lost.send_if_modified(|known| std::mem::replace(known, lost) != lost);
+            let started = Instant::now();
+            let is_reachable = self.member().can_reach_quorum(later(started, CHECK_TIMEOUT)).await;
+            failures = if is_reachable { 0 } else { failures.saturating_add(1) };
+            let lost = failures >= MAX_FAILED_CHECKS;
+            let changed = self.inner.contact.lost.send_if_modified(|current| std::mem::replace(current, lost) != lost);
             if changed {
                 tracing::warn!(lost, "contact with the other apiservers has changed");
             }
-            if !answers {
-                tokio::time::sleep_until(later(asked, PERIOD)).await;
+            if !is_reachable {
+                tokio::time::sleep_until(later(started, RECHECK_INTERVAL)).await;
             }
         }
     }
 
     /// Returns whether this member can serve requests, from local state only. `/readyz` reports this to load balancers.
     #[must_use]
-    pub fn is_in_touch(&self) -> bool {
-        !*self.inner.contact.lost.borrow() && self.member().status().leader.is_some() && self.has_begun()
+    pub fn is_ready(&self) -> bool {
+        !*self.inner.contact.lost.borrow() && self.member().status().leader.is_some() && self.is_bootstrapped()
     }
 
     /// Returns a signal that becomes true when no quorum is reachable.
@@ -75,6 +75,6 @@ impl Registry {
 }
 
 /// Returns the error for watches of a member that has lost contact.
-pub fn out_of_touch() -> Error {
+pub fn contact_lost_error() -> Error {
     Error::unavailable("this apiserver has lost contact with the others and would miss changes")
 }

@@ -10,7 +10,7 @@ use squall_api::{Error, Kind, Object};
 
 use super::{Freshness, Registry, decode_stored};
 use crate::keys;
-use crate::request::{BuiltIn, Kinds, ResourceRef, Served};
+use crate::request::{BuiltInKinds, KindResolver, ResourceRef, ServedKind};
 use crate::store::{Entry, State};
 
 /// A CRD compiled at a revision. `definition` is `None` if the CRD cannot be served.
@@ -21,19 +21,19 @@ struct Compiled {
 
 /// A cache of compiled CRDs by name. Each CRD is compiled once per change.
 #[derive(Default)]
-pub(super) struct Known(Mutex<BTreeMap<String, Compiled>>);
+pub(super) struct DefinitionCache(Mutex<BTreeMap<String, Compiled>>);
 
-impl Known {
+impl DefinitionCache {
     fn map(&self) -> MutexGuard<'_, BTreeMap<String, Compiled>> {
         self.0.lock()
     }
 
     /// Returns the compiled CRD for a store entry.
-    fn of(&self, name: &str, entry: &Entry) -> Option<Arc<Definition>> {
-        if let Some(known) = self.map().get(name)
-            && known.revision == entry.mod_revision
+    fn get_or_compile(&self, name: &str, entry: &Entry) -> Option<Arc<Definition>> {
+        if let Some(cached) = self.map().get(name)
+            && cached.revision == entry.mod_revision
         {
-            return known.definition.clone();
+            return cached.definition.clone();
         }
         // Compile without holding the lock.
         let definition = compile(entry);
@@ -69,7 +69,7 @@ impl Registry {
             self.inner.definitions.map().remove(&name);
             return None;
         };
-        self.inner.definitions.of(&name, entry)
+        self.inner.definitions.get_or_compile(&name, entry)
     }
 
     /// Returns all established CRDs, sorted by name.
@@ -77,9 +77,9 @@ impl Registry {
     pub fn definitions(&self) -> Vec<Arc<Definition>> {
         let state = self.member().view().state();
         let prefix = keys::collection(Kind::CustomResourceDefinition, "");
-        let all = state
-            .range(&prefix)
-            .filter_map(|(key, entry)| self.inner.definitions.of(key.strip_prefix(&prefix).unwrap_or(key), entry));
+        let all = state.range(&prefix).filter_map(|(key, entry)| {
+            self.inner.definitions.get_or_compile(key.strip_prefix(&prefix).unwrap_or(key), entry)
+        });
         all.filter(|definition| definition.is_established()).collect()
     }
 
@@ -92,7 +92,7 @@ impl Registry {
 
     /// Returns the schema of the version that an object is stored in, served or not. Fails if the CRD no longer has
     /// that version.
-    pub fn rules_of(&self, kind: Kind) -> Result<Arc<Version>, Error> {
+    pub fn schema_of(&self, kind: Kind) -> Result<Arc<Version>, Error> {
         let info = kind.info();
         let definition = self.definition(&self.member().view().state(), info.group, info.plural);
         let version = definition.and_then(|definition| definition.any_version(info.version).cloned());
@@ -103,20 +103,20 @@ impl Registry {
     }
 
     /// Converts an object that was stored in a different version to the `target` version.
-    pub(super) async fn in_version(&self, object: Object, wanted: &Served) -> Result<Object, Error> {
-        if object.kind() == wanted.kind {
+    pub(super) async fn convert_to(&self, object: Object, target: &ServedKind) -> Result<Object, Error> {
+        if object.kind() == target.kind {
             return Ok(object);
         }
         let converter = self.converter.ok_or_else(|| Error::internal("no converter is configured"))?;
         let stored = object.kind().info().version;
-        let mut converted = converter(self.clone(), object, wanted.clone()).await?;
+        let mut converted = converter(self.clone(), object, target.clone()).await?;
         converted.set_stored_in(stored);
         Ok(converted)
     }
 
     /// Returns the schema of a kind in `state`. A retried request may carry an older schema than its first attempt
     /// used. If the CRD is gone, returns `known`.
-    pub(super) fn rules_in(&self, state: &State, kind: Kind, known: Option<&Arc<Version>>) -> Option<Arc<Version>> {
+    pub(super) fn schema_in(&self, state: &State, kind: Kind, known: Option<&Arc<Version>>) -> Option<Arc<Version>> {
         let (known, info) = (known?, kind.info());
         let definition = self.definition(state, info.group, info.plural);
         definition.and_then(|definition| definition.version(info.version).cloned()).or_else(|| Some(known.clone()))
@@ -124,7 +124,7 @@ impl Registry {
 
     /// Resolves the kind of a request. An unknown kind is looked up again in the most recent state, because this member
     /// may not have applied a new CRD yet.
-    pub async fn find_kind(&self, group: &str, version: &str, plural: &str) -> Result<Option<Served>, Error> {
+    pub async fn find_kind(&self, group: &str, version: &str, plural: &str) -> Result<Option<ServedKind>, Error> {
         match self.find(group, version, plural) {
             // Custom groups always contain a dot. An unknown group without one is usually a typo.
             None if group.contains('.') => {
@@ -146,25 +146,25 @@ impl Registry {
     }
 
     /// Fails if the kind's CRD in `state` has been changed or deleted since `served` was compiled.
-    pub(crate) fn confirm(state: &State, served: &Served) -> Result<(), Error> {
+    pub(crate) fn check_definition_current(state: &State, served: &ServedKind) -> Result<(), Error> {
         let Some(version) = &served.version else { return Ok(()) };
         let entry = state.get(&definition_key(served.kind));
         // An older state is read with the current schema.
         if entry.is_none_or(|entry| entry.mod_revision > version.revision()) && state.revision() >= version.revision() {
-            return Err(changed(served.kind));
+            return Err(definition_changed_error(served.kind));
         }
         Ok(())
     }
 
     /// Returns the resource with the schema of the most recent CRD, or `None` if the CRD is unchanged. Fails if the
     /// kind no longer exists.
-    pub async fn renewed(&self, resource: &ResourceRef) -> Result<Option<ResourceRef>, Error> {
+    pub async fn refresh_resource(&self, resource: &ResourceRef) -> Result<Option<ResourceRef>, Error> {
         let Some(version) = &resource.version else { return Ok(None) };
         self.state(Freshness::MostRecent).await?;
         let info = resource.kind.info();
         let served = self.find(info.group, info.version, info.plural).ok_or_else(Error::no_such_path)?;
         let same = served.version.as_ref().is_some_and(|served| served.revision() == version.revision());
-        let Served { kind, version } = served;
+        let ServedKind { kind, version } = served;
         Ok((!same).then(|| ResourceRef { kind, version, ..resource.clone() }))
     }
 }
@@ -175,13 +175,13 @@ pub fn definition_key(kind: Kind) -> String {
 }
 
 /// Returns the error for a request whose CRD changed while it was processed.
-pub(super) fn changed(kind: Kind) -> Error {
+pub(super) fn definition_changed_error(kind: Kind) -> Error {
     Error::unavailable(format!("the definition of {} has changed, please try again", kind.info().plural_group()))
 }
 
-impl Kinds for Registry {
-    fn find(&self, group: &str, version: &str, plural: &str) -> Option<Served> {
-        if let Some(served) = BuiltIn.find(group, version, plural) {
+impl KindResolver for Registry {
+    fn find(&self, group: &str, version: &str, plural: &str) -> Option<ServedKind> {
+        if let Some(served) = BuiltInKinds.find(group, version, plural) {
             return Some(served);
         }
         let definition = self.definition(&self.member().view().state(), group, plural)?;

@@ -19,13 +19,13 @@ use crate::request::{ResourceRef, Subresource, WriteOptions};
 use crate::store::{Revision, State};
 
 /// The retry interval while a CRD has unfinished work, such as objects with finalizers.
-const PAUSE: Duration = Duration::from_secs(1);
+const RETRY_INTERVAL: Duration = Duration::from_secs(1);
 
 /// The definitions by name, each with the revision at which it was read.
 type Definitions = BTreeMap<String, (Revision, Box<CustomResourceDefinition>)>;
 
 /// Returns the write options for status updates. As in Kubernetes, the field manager is `kube-apiserver`.
-fn by_server() -> WriteOptions {
+fn server_options() -> WriteOptions {
     let field_manager = "kube-apiserver".to_owned();
     WriteOptions { caller: Caller::server(), field_manager, ..WriteOptions::default() }
 }
@@ -33,31 +33,31 @@ fn by_server() -> WriteOptions {
 impl Registry {
     /// Reconciles the CRDs whenever one changes, while this member is the leader. A new leader resumes its
     /// predecessor's unfinished work.
-    pub async fn keep_definitions(&self) -> Infallible {
+    pub async fn run_definition_reconciler(&self) -> Infallible {
         let mut changes = self.member().view().watch_collection(&keys::collection(Kind::CustomResourceDefinition, ""));
-        let mut known = Definitions::new();
+        let mut cache = Definitions::new();
         loop {
             // Any change from here on ends the wait below.
             changes.mark_unchanged();
-            let regrouped = self.member().regrouped();
-            let is_done = !self.leads() || self.is_read_only() || self.settle_definitions(&mut known).await;
+            let group_changed = self.member().group_changed();
+            let is_done = !self.is_leader() || self.is_read_only() || self.reconcile_definitions(&mut cache).await;
             tokio::select! {
                 Ok(()) = changes.changed() => {}
-                () = regrouped => {}
-                () = tokio::time::sleep(PAUSE), if !is_done => {}
+                () = group_changed => {}
+                () = tokio::time::sleep(RETRY_INTERVAL), if !is_done => {}
             }
         }
     }
 
     /// Reconciles every CRD. Returns whether no work remains until a CRD changes.
-    async fn settle_definitions(&self, known: &mut Definitions) -> bool {
+    async fn reconcile_definitions(&self, cache: &mut Definitions) -> bool {
         let state = self.member().view().state();
-        read(&state, known);
-        let unsettled = known.iter().filter(|(_, (_, definition))| !admission::is_settled(definition));
-        let names: Vec<String> = unsettled.map(|(name, _)| name.clone()).collect();
+        refresh_cache(&state, cache);
+        let pending = cache.iter().filter(|(_, (_, definition))| !admission::is_reconciled(definition));
+        let names: Vec<String> = pending.map(|(name, _)| name.clone()).collect();
         let mut is_done = true;
         for name in names {
-            is_done &= self.settle_one(&state, known, &name).await.unwrap_or_else(|error| {
+            is_done &= self.reconcile_one(&state, cache, &name).await.unwrap_or_else(|error| {
                 tracing::warn!(name, %error, "failed to reconcile CRD; retrying");
                 false
             });
@@ -65,24 +65,25 @@ impl Registry {
         is_done
     }
 
-    async fn settle_one(&self, state: &State, known: &mut Definitions, name: &str) -> Result<bool, Error> {
-        let Some((revision, definition)) = known.get(name) else { return Ok(true) };
+    async fn reconcile_one(&self, state: &State, cache: &mut Definitions, name: &str) -> Result<bool, Error> {
+        let Some((revision, definition)) = cache.get(name) else { return Ok(true) };
         let has_objects = admission::awaits_objects(definition)
             && has_condition(definition, "Established")
             && self.remove_objects(state, definition).await?;
         let group = &definition.spec.group;
-        let others = known.iter().filter(|(other, (_, one))| *other != name && one.spec.group == *group);
+        let others = cache.iter().filter(|(other, (_, candidate))| *other != name && candidate.spec.group == *group);
         let others: Vec<&CustomResourceDefinition> = others.map(|(_, (_, other))| other.as_ref()).collect();
-        let settled = admission::settle(definition, &others, has_objects, self.now());
-        if settled == **definition {
+        let reconciled = admission::reconcile_definition(definition, &others, has_objects, self.now());
+        if reconciled == **definition {
             return Ok(!has_objects);
         }
-        let resource = ResourceRef::object(Kind::CustomResourceDefinition, "", name).part(Subresource::Status);
-        let decoded = Decoded { object: settled.clone().into(), warnings: Vec::new() };
+        let resource =
+            ResourceRef::object(Kind::CustomResourceDefinition, "", name).with_subresource(Subresource::Status);
+        let decoded = Decoded { object: reconciled.clone().into(), warnings: Vec::new() };
         let revision = *revision;
-        match self.update(&resource, decoded, &by_server()).await {
+        match self.update(&resource, decoded, &server_options()).await {
             // Update the cache, so that the next CRD sees which names were accepted for this one.
-            Ok(_) => drop(known.insert(name.to_owned(), (revision, Box::new(settled)))),
+            Ok(_) => drop(cache.insert(name.to_owned(), (revision, Box::new(reconciled)))),
             // The CRD changed concurrently, which triggers another pass.
             Err(error) if error.is(Reason::Conflict) || error.is(Reason::NotFound) => {}
             Err(error) => return Err(error),
@@ -93,29 +94,30 @@ impl Registry {
     /// Deletes the objects of a custom kind. Returns whether any remain, for example because of finalizers.
     async fn remove_objects(&self, state: &State, definition: &CustomResourceDefinition) -> Result<bool, Error> {
         let (group, plural) = (&definition.spec.group, &definition.spec.names.plural);
-        let Some(version) = self.definition(state, group, plural).and_then(|known| known.storage().cloned()) else {
+        let Some(version) = self.definition(state, group, plural).and_then(|compiled| compiled.storage().cloned())
+        else {
             return Err(Error::internal("cannot read the objects of the CRD"));
         };
         let all = ResourceRef::collection(Kind::Custom(version.kind()), "");
         let all = ResourceRef { version: Some(version), ..all };
-        let mut are_left = false;
+        let mut any_remain = false;
         for (_, entry) in state.range(&keys::collection(all.kind, "")) {
             let object = decode_stored(&all, entry)?;
             let meta = object.meta();
-            let one = ResourceRef { namespace: meta.namespace.clone(), name: meta.name.clone(), ..all.clone() };
-            match self.delete(&one, &DeleteOptions::default(), "", &by_server()).await {
-                Ok(reply) => are_left |= !reply.deleted,
+            let target = ResourceRef { namespace: meta.namespace.clone(), name: meta.name.clone(), ..all.clone() };
+            match self.delete(&target, &DeleteOptions::default(), "", &server_options()).await {
+                Ok(reply) => any_remain |= !reply.deleted,
                 Err(error) if error.is(Reason::NotFound) => {}
                 Err(error) => return Err(error),
             }
         }
-        Ok(are_left)
+        Ok(any_remain)
     }
 }
 
 /// Updates the cached CRDs from `state`. Only changed CRDs are decoded, and undecodable ones are skipped.
-fn read(state: &State, known: &mut Definitions) {
-    let mut before = std::mem::take(known);
+fn refresh_cache(state: &State, cache: &mut Definitions) {
+    let mut before = std::mem::take(cache);
     let prefix = keys::collection(Kind::CustomResourceDefinition, "");
     for (key, entry) in state.range(&prefix) {
         let name = key.strip_prefix(&prefix).unwrap_or(key);
@@ -126,6 +128,6 @@ fn read(state: &State, known: &mut Definitions) {
                 Ok(_) | Err(_) => None,
             }
         });
-        known.extend(found.map(|found| (name.to_owned(), (entry.mod_revision, found))));
+        cache.extend(found.map(|found| (name.to_owned(), (entry.mod_revision, found))));
     }
 }

@@ -9,16 +9,16 @@ use squall_api::kinds::{is_pod_active, pod_condition, set_pod_condition};
 use squall_api::policy::v1::PodDisruptionBudget;
 use squall_api::{Error, Kind, Object};
 
-use super::change::{Decided, Fate, Job, Moment, Start};
-use super::write::{Reply, stored};
+use super::change::{ChangeRequest, Decision, DecisionContext, ObjectAction, ReadFrom};
+use super::write::{Reply, require_existing};
 use super::{Registry, decode_stored};
 use crate::admission::{self, DeleteOptions};
 use crate::keys;
 use crate::request::{Ownership, ResourceRef, WriteOptions};
 use crate::store::{RequestId, State};
 
-const TARGET: &str = "DisruptionTarget";
-const REASON: &str = "EvictionByEvictionAPI";
+const CONDITION_TYPE: &str = "DisruptionTarget";
+const CONDITION_REASON: &str = "EvictionByEvictionAPI";
 
 impl Registry {
     /// Evicts a pod unless its budget forbids it. A non-empty `version` is a resource version precondition. Returns the
@@ -26,64 +26,68 @@ impl Registry {
     pub async fn evict(
         &self,
         resource: &ResourceRef,
-        how: &DeleteOptions,
+        delete_options: &DeleteOptions,
         version: &str,
         options: &WriteOptions,
     ) -> Result<Reply, Error> {
         // Adding the condition does not change field ownership.
-        let noted = WriteOptions { ownership: Ownership::Noted, ..options.clone() };
-        let first = WriteOptions { request_id: options.request_id.map(first_id), ..noted.clone() };
-        let job = Job { resource, options: &first, start: Start::MostRecent, version };
-        let announced = self.change(&job, |old, moment| announce(stored(old, resource)?, how, moment)).await?.object;
-        if !is_announced(&announced) {
+        let write_options = WriteOptions { ownership: Ownership::AlreadyRecorded, ..options.clone() };
+        let mark_options =
+            WriteOptions { request_id: options.request_id.map(mark_request_id), ..write_options.clone() };
+        let request = ChangeRequest { resource, options: &mark_options, read_from: ReadFrom::MostRecent, version };
+        let marked = self
+            .change(&request, |old, context| mark_evicted(require_existing(old, resource)?, delete_options, context))
+            .await?
+            .object;
+        if !is_marked_evicted(&marked) {
             // This is a retried request, and a different pod now has the name.
             return Err(Error::not_found(Kind::Pod, &resource.name));
         }
-        let how = DeleteOptions { uid: announced.meta().uid.clone(), ..how.clone() };
-        self.delete(resource, &how, "", &noted).await?;
-        Ok(Reply::of(&announced, Vec::new()))
+        let delete_options = DeleteOptions { uid: marked.meta().uid.clone(), ..delete_options.clone() };
+        self.delete(resource, &delete_options, "", &write_options).await?;
+        Ok(Reply::new(&marked, Vec::new()))
     }
 }
 
 /// Derives the request ID of the first write. The deletion uses the original ID.
-fn first_id(mut id: RequestId) -> RequestId {
+fn mark_request_id(mut id: RequestId) -> RequestId {
     if let Some(last) = id.last_mut() {
         *last ^= 1;
     }
     id
 }
 
-fn is_announced(pod: &Object) -> bool {
+fn is_marked_evicted(pod: &Object) -> bool {
     let Object::Pod(pod) = pod else { return false };
-    pod_condition(pod, TARGET).is_some_and(|condition| condition.reason == REASON)
+    pod_condition(pod, CONDITION_TYPE).is_some_and(|condition| condition.reason == CONDITION_REASON)
 }
 
 /// Decides the first write of an eviction: adds the condition and charges the budget.
-fn announce(object: &Object, how: &DeleteOptions, moment: &Moment) -> Result<Decided, Error> {
+fn mark_evicted(object: &Object, delete_options: &DeleteOptions, context: &DecisionContext) -> Result<Decision, Error> {
     let Object::Pod(pod) = object else { return Err(Error::not_found(Kind::Pod, &object.meta().name)) };
     // Check the deletion first, so that a failing delete does not use up the budget.
-    admission::delete(object, how, moment.now)?;
-    let beside = charged_budget(pod, moment)?.into_iter().collect();
-    let mut announced = pod.as_ref().clone();
+    admission::delete(object, delete_options, context.now)?;
+    let related = charged_budget(pod, context)?.into_iter().collect();
+    let mut marked = pod.as_ref().clone();
     let condition = PodCondition {
-        r#type: TARGET.to_owned(),
+        r#type: CONDITION_TYPE.to_owned(),
         status: "True".to_owned(),
-        reason: REASON.to_owned(),
+        reason: CONDITION_REASON.to_owned(),
         message: "Eviction API: evicting".to_owned(),
         ..PodCondition::default()
     };
-    set_pod_condition(&mut announced, condition, moment.now);
-    Ok(Decided { fate: Fate::Store(Box::new(announced.into())), beside })
+    set_pod_condition(&mut marked, condition, context.now);
+    Ok(Decision { action: ObjectAction::Store(Box::new(marked.into())), related })
 }
 
 /// Returns the pod's budget before and after the eviction, or `None` if no budget is charged.
-fn charged_budget(pod: &Pod, moment: &Moment) -> Result<Option<(Object, Object)>, Error> {
+fn charged_budget(pod: &Pod, context: &DecisionContext) -> Result<Option<(Object, Object)>, Error> {
     // Kubernetes: pending, terminal and terminating pods do not count against a budget.
     if !is_pod_active(pod) || pod.status.phase == "Pending" {
         return Ok(None);
     }
-    let Some(budget) = budget_of(pod, &moment.state)? else { return Ok(None) };
-    let Some(status) = disruption::evict(&budget, pod, moment.now)? else { return Ok(None) };
+    let Some(budget) = budget_of(pod, &context.state)? else { return Ok(None) };
+    let Some(status) = disruption::evict(&budget, pod, context.now)? else { return Ok(None) };
     let mut charged = PodDisruptionBudget { status, ..budget.clone() };
     charged.metadata.resource_version.clear();
     Ok(Some((budget.into(), charged.into())))

@@ -8,51 +8,52 @@ use squall_api::kinds::last_seen;
 use squall_api::{Error, Kind, Object};
 use uuid::Uuid;
 
-use super::repeated::Attempt;
-use super::transaction::{Draft, Written, at, removal};
+use super::dedup::Attempt;
+use super::transaction::{TransactionDraft, WriteOutcome, compare_revision, removal};
 use super::{Registry, decode_stored};
-use crate::front::fairness::turn;
+use crate::front::fairness::acquire_turn;
 use crate::keys;
 use crate::request::WriteOptions;
 use crate::store::{Revision, State};
 
 /// How long an event is kept after it was last seen, as in Kubernetes.
-const LIFETIME: SignedDuration = SignedDuration::from_hours(1);
+const EVENT_TTL: SignedDuration = SignedDuration::from_hours(1);
 /// The number of events to scan before yielding to other work.
-const STEP: usize = 500;
+const BATCH_SIZE: usize = 500;
 
 impl Registry {
     /// Removes expired events if this member is the leader. Returns the number removed.
     pub async fn expire_events(&self, now: Timestamp) -> Result<usize, Error> {
         let mut removed = 0_usize;
-        if !self.leads() {
+        if !self.is_leader() {
             return Ok(removed);
         }
         let state = self.member().view().state();
         let mut start = String::new();
-        while let Some((expired, next)) = step(&state, &start, now) {
+        while let Some((expired, next)) = scan_batch(&state, &start, now) {
             let removals = expired.into_iter().map(|event| self.expire(event));
             for outcome in join_all(removals).await {
                 removed = removed.saturating_add(usize::from(outcome?));
             }
             start = next;
             // Yield to other work.
-            drop(turn().await);
+            drop(acquire_turn().await);
         }
         Ok(removed)
     }
 
     /// Removes an event unless it was updated after it was read. Returns whether it was removed.
-    async fn expire(&self, Expired { key, event, revision }: Expired) -> Result<bool, Error> {
-        let change = Draft { compares: vec![at(&key, revision)], writes: removal(&key, &event) };
+    async fn expire(&self, ExpiredEvent { key, event, revision }: ExpiredEvent) -> Result<bool, Error> {
+        let change =
+            TransactionDraft { compares: vec![compare_revision(&key, revision)], writes: removal(&key, &event) };
         let id = Uuid::new_v4().into_bytes();
         let written = self.write(change, id, Attempt::Change(0), &WriteOptions::default()).await?;
-        Ok(matches!(written, Written::At(_)))
+        Ok(matches!(written, WriteOutcome::Applied(_)))
     }
 }
 
 /// An event that has expired.
-struct Expired {
+struct ExpiredEvent {
     key: String,
     event: Object,
     /// The revision at which the event was read.
@@ -60,14 +61,18 @@ struct Expired {
 }
 
 /// Scans one batch of events from key `start`. Returns the expired events and the next start key, or `None` at the end.
-fn step(state: &State, start: &str, now: Timestamp) -> Option<(Vec<Expired>, String)> {
+fn scan_batch(state: &State, start: &str, now: Timestamp) -> Option<(Vec<ExpiredEvent>, String)> {
     let events = keys::collection(Kind::Event, "");
     let (mut expired, mut last) = (Vec::new(), None);
-    for (key, entry) in state.range_from(&events, start).take(STEP) {
+    for (key, entry) in state.range_from(&events, start).take(BATCH_SIZE) {
         last = Some(key);
         match decode_stored(Kind::Event, entry) {
             Ok(Object::Event(event)) if has_expired(&event, now) => {
-                expired.push(Expired { key: key.to_owned(), event: (*event).into(), revision: entry.mod_revision });
+                expired.push(ExpiredEvent {
+                    key: key.to_owned(),
+                    event: (*event).into(),
+                    revision: entry.mod_revision,
+                });
             }
             Ok(_) => {}
             Err(error) => tracing::warn!(key, %error, "an event cannot be read"),
@@ -82,9 +87,9 @@ fn has_expired(event: &Event, now: Timestamp) -> bool {
     let created = event.metadata.creation_timestamp.timestamp();
     let series = event.series.as_ref().map(|series| series.last_observed_time.timestamp());
     let seen =
-        series.into_iter().chain([last_seen(event).timestamp()]).filter(|seen| seen.duration_since(now) <= LIFETIME);
+        series.into_iter().chain([last_seen(event).timestamp()]).filter(|seen| seen.duration_since(now) <= EVENT_TTL);
     let last = seen.chain([created]).max().unwrap_or(created);
-    now.duration_since(last) > LIFETIME
+    now.duration_since(last) > EVENT_TTL
 }
 
 #[cfg(test)]
@@ -93,7 +98,7 @@ mod tests {
     use squall_api::metav1::v1::Time;
 
     #[test]
-    fn an_event_expires_an_hour_after_it_was_seen_last() {
+    fn event_expires_one_hour_after_last_seen() {
         let at = |second| Timestamp::from_second(second).unwrap();
         let event = |created, seen| {
             let mut event = Event { last_timestamp: Time::from_timestamp(at(seen)), ..Event::default() };

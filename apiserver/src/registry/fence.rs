@@ -8,27 +8,27 @@ use crate::keys;
 use crate::store::{Compare, Target, Write};
 
 /// Returns the election that a Lease records. Node heartbeats are not elections.
-fn of(object: &Object) -> Option<Election> {
+fn election_of(object: &Object) -> Option<Election> {
     let Object::Lease(lease) = object else { return None };
     (lease.metadata.namespace != "kube-node-lease").then(|| election(lease))
 }
 
 /// Returns the write that records a Lease's election, if the election changed. A renewal is not a new election.
-pub(super) fn put(old: Option<&Object>, new: &Object) -> Option<Write> {
-    of(new)
-        .filter(|won| old.and_then(of).as_ref() != Some(won))
-        .map(|won| Write { key: key(&won), value: Some(value(&won)) })
+pub(super) fn record_election(old: Option<&Object>, new: &Object) -> Option<Write> {
+    election_of(new)
+        .filter(|current| old.and_then(election_of).as_ref() != Some(current))
+        .map(|current| Write { key: key(&current), value: Some(value(&current)) })
 }
 
 /// Returns the comparison that requires `current` to be the latest election.
-pub(super) fn holds(won: &Election) -> Compare {
-    Compare { key: key(won), target: Target::Value(value(won)) }
+pub(super) fn require_latest(current: &Election) -> Compare {
+    Compare { key: key(current), target: Target::Value(value(current)) }
 }
 
-fn key(won: &Election) -> String {
-    keys::fence(&won.namespace, &won.lease)
+fn key(current: &Election) -> String {
+    keys::fence(&current.namespace, &current.lease)
 }
 
-fn value(won: &Election) -> Bytes {
-    format!("{}/{}", won.transitions, won.holder).into()
+fn value(current: &Election) -> Bytes {
+    format!("{}/{}", current.transitions, current.holder).into()
 }

@@ -35,7 +35,7 @@ pub struct VersionOptions<'a> {
 impl VersionOptions<'_> {
     /// Applies the defaults for a watch. Kubernetes: a watch without a specific revision starts with all objects
     /// (`SetListOptionsDefaults`).
-    fn of_watch(self) -> Self {
+    fn with_watch_defaults(self) -> Self {
         match (self.version, self.matching, self.send_initial_events) {
             ("" | "0", "", None) => Self { matching: NOT_OLDER, send_initial_events: Some(true), ..self },
             _ => self,
@@ -48,7 +48,7 @@ const NOT_OLDER: &str = "NotOlderThan";
 
 impl Freshness {
     /// Returns the freshness for a get: an empty version means the most recent, and "0" means any.
-    pub fn of_get(version: &str) -> Result<Self, Error> {
+    pub fn for_get(version: &str) -> Result<Self, Error> {
         match version {
             "" => Ok(Self::MostRecent),
             "0" => Ok(Self::Any),
@@ -57,15 +57,15 @@ impl Freshness {
     }
 
     /// Returns the freshness for the first page of a list. A limit of 0 means no limit.
-    pub fn of_list(options: &VersionOptions<'_>, limit: usize) -> Result<Self, Error> {
-        refuse(list_errors(options))?;
+    pub fn for_list(options: &VersionOptions<'_>, limit: usize) -> Result<Self, Error> {
+        reject_if_invalid(list_errors(options))?;
         match (options.version, options.matching) {
-            ("" | "0", _) => Self::of_get(options.version),
+            ("" | "0", _) => Self::for_get(options.version),
             (text, EXACT) => parse_resource_version(text).map(Self::Exact),
             // Kubernetes: the first page of a paginated list is served at exactly this revision, like the following
             // pages.
             (text, "") if limit > 0 => parse_resource_version(text).map(Self::Exact),
-            (text, _) => Self::of_get(text),
+            (text, _) => Self::for_get(text),
         }
     }
 }
@@ -83,10 +83,10 @@ pub enum WatchStart {
 
 impl WatchStart {
     /// Reads the start from the options of a watch.
-    pub fn of(options: &VersionOptions<'_>) -> Result<Self, Error> {
-        let options = options.of_watch();
-        refuse(watch_errors(&options))?;
-        Ok(match (options.send_initial_events, Freshness::of_get(options.version)?) {
+    pub fn from_options(options: &VersionOptions<'_>) -> Result<Self, Error> {
+        let options = options.with_watch_defaults();
+        reject_if_invalid(watch_errors(&options))?;
+        Ok(match (options.send_initial_events, Freshness::for_get(options.version)?) {
             (Some(true), freshness) => Self::Initial(freshness),
             (_, Freshness::NotOlderThan(revision)) => Self::After(revision),
             (_, freshness) => Self::Now(freshness),
@@ -94,7 +94,7 @@ impl WatchStart {
     }
 }
 
-fn refuse(errors: Errors) -> Result<(), Error> {
+fn reject_if_invalid(errors: Errors) -> Result<(), Error> {
     if errors.is_empty() { Ok(()) } else { Err(Error::invalid_request("meta.k8s.io", "ListOptions", &errors)) }
 }
 
@@ -146,9 +146,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_meaning_of_a_resource_version_in_a_list() {
+    fn list_resource_version_semantics() {
         let list = |version, matching, limit| {
-            Freshness::of_list(&VersionOptions { version, matching, ..VersionOptions::default() }, limit)
+            Freshness::for_list(&VersionOptions { version, matching, ..VersionOptions::default() }, limit)
         };
         for (version, matching, limit, expected) in [
             ("", "", 0, Freshness::MostRecent),
@@ -172,9 +172,14 @@ mod tests {
     }
 
     #[test]
-    fn every_meaning_of_a_resource_version_in_a_watch() {
+    fn watch_resource_version_semantics() {
         let watch = |version, matching, send_initial_events| {
-            WatchStart::of(&VersionOptions { version, matching, send_initial_events, ..VersionOptions::default() })
+            WatchStart::from_options(&VersionOptions {
+                version,
+                matching,
+                send_initial_events,
+                ..VersionOptions::default()
+            })
         };
         for (version, matching, initial, expected) in [
             ("", "", None, WatchStart::Initial(Freshness::MostRecent)),
@@ -191,8 +196,8 @@ mod tests {
             assert!(watch("7", matching, initial).is_err(), "{matching:?} {initial:?}");
         }
         let continued = |version| VersionOptions { version, continue_token: "x", ..VersionOptions::default() };
-        let refused = WatchStart::of(&continued("0")).unwrap_err().to_string();
-        assert!(refused.contains("resourceVersionMatch is forbidden when continue is provided"), "{refused}");
-        assert_eq!(WatchStart::of(&continued("7")).unwrap(), WatchStart::After(7));
+        let rejected = WatchStart::from_options(&continued("0")).unwrap_err().to_string();
+        assert!(rejected.contains("resourceVersionMatch is forbidden when continue is provided"), "{rejected}");
+        assert_eq!(WatchStart::from_options(&continued("7")).unwrap(), WatchStart::After(7));
     }
 }

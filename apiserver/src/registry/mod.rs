@@ -10,18 +10,19 @@
 //! detects a lost quorum.
 
 mod accounts;
+mod background;
 mod bootstrap;
 mod change;
-mod chores;
 mod classes;
 mod contact;
+mod dedup;
+mod default_roles;
 mod definitions;
 mod delete;
 mod establishing;
 mod evict;
 mod expiry;
 mod fence;
-mod first_roles;
 mod freshness;
 mod grants;
 mod ownership;
@@ -29,7 +30,6 @@ mod page;
 mod pinned;
 mod quota;
 mod read;
-mod repeated;
 mod service;
 mod stored;
 mod tokens;
@@ -54,26 +54,26 @@ use crate::journal::Journal;
 use crate::keys;
 use crate::platform::{Clock, Network};
 use crate::raft::{Member, ProposeError};
-use crate::request::{ResourceRef, Served};
+use crate::request::{ResourceRef, ServedKind};
 use crate::tokens::Tokens;
 
-pub use classes::kept;
-pub use contact::out_of_touch;
+pub use classes::list_schema_defined;
+pub use contact::contact_lost_error;
 pub use definitions::definition_key;
 pub use freshness::{Freshness, VersionOptions, WatchStart};
 pub use page::Continuation;
 pub use read::{ListOptions, Listing, Selection};
-pub use stored::{any, any_len, decode, decode_stored};
-pub use tokens::Unproven;
-pub use write::{Reply, create_on_update, in_place};
+pub use stored::{decode, decode_stored, encoded_any_len, stored_to_any};
+pub use tokens::TokenError;
+pub use write::{Reply, create_on_update, default_name_and_namespace};
 
 /// Time limit of a request.
-const DEADLINE: Duration = Duration::from_secs(10);
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
 /// How long to wait for a revision that this member has not reached yet.
-const REVISION_PATIENCE: Duration = Duration::from_secs(3);
+const REVISION_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// Converts an object to another version of its kind. It is a callback because the registry itself calls no webhooks.
-pub type Converter = fn(Registry, Object, Served) -> BoxFuture<'static, Result<Object, Error>>;
+pub type Converter = fn(Registry, Object, ServedKind) -> BoxFuture<'static, Result<Object, Error>>;
 
 /// The objects of a cluster, as one member serves them. Clones share the same objects.
 #[derive(Clone)]
@@ -97,16 +97,16 @@ struct Inner {
     /// The cluster's CA (PEM), which is published in a ConfigMap in every namespace.
     ca: Option<String>,
     /// Whether all initial objects are known to have been created.
-    begun: AtomicBool,
+    is_bootstrapped: AtomicBool,
     /// Whether this member has already ensured that a StorageClass exists.
     has_storage: AtomicBool,
     /// Whether this member has applied everything that was committed before it started.
     is_caught_up: AtomicBool,
-    quota_turn: quota::Turn,
-    grants: grants::Known,
-    definitions: definitions::Known,
+    quota_lock: quota::QuotaLock,
+    grants: grants::GrantsCache,
+    definitions: definitions::DefinitionCache,
     contact: contact::Contact,
-    pinned: pinned::Pinned,
+    pinned: pinned::PinnedStates,
 }
 
 impl Registry {
@@ -127,14 +127,14 @@ impl Registry {
                 service_range,
                 clock,
                 ca,
-                begun: AtomicBool::new(false),
+                is_bootstrapped: AtomicBool::new(false),
                 has_storage: AtomicBool::new(false),
                 is_caught_up: AtomicBool::new(false),
-                quota_turn: quota::Turn::default(),
-                grants: grants::Known::default(),
-                definitions: definitions::Known::default(),
+                quota_lock: quota::QuotaLock::default(),
+                grants: grants::GrantsCache::default(),
+                definitions: definitions::DefinitionCache::default(),
                 contact: contact::Contact::default(),
-                pinned: pinned::Pinned::default(),
+                pinned: pinned::PinnedStates::default(),
             }),
             heavy: None,
             tokens: None,
@@ -237,7 +237,7 @@ impl Registry {
     }
 
     fn deadline(&self) -> Instant {
-        later(Instant::now(), DEADLINE)
+        later(Instant::now(), REQUEST_TIMEOUT)
     }
 }
 

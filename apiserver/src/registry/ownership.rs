@@ -7,7 +7,7 @@ use squall_api::{Object, apply};
 use crate::request::{Ownership, ResourceRef, WriteOptions};
 
 /// Records the field manager as the owner of the changed fields, unless ownership is already recorded.
-pub(super) fn note_owner(
+pub(super) fn record_owner(
     old: Option<&Object>,
     new: &mut Object,
     resource: &ResourceRef,
@@ -15,7 +15,7 @@ pub(super) fn note_owner(
     now: Timestamp,
 ) {
     match options.ownership {
-        Ownership::Noted => {}
+        Ownership::AlreadyRecorded => {}
         Ownership::Changed => {
             let (name, subresource) = (options.field_manager.as_str(), resource.subresource.as_str());
             let manager = apply::Manager { name, subresource, now: Time::from_timestamp(now) };

@@ -19,7 +19,8 @@ pub struct Continuation {
     start: String,
     /// The number of remaining objects. Counting them for each page would make a list quadratic.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    left: Option<usize>,
+    #[serde(rename = "left")]
+    remaining: Option<usize>,
 }
 
 impl Continuation {
@@ -27,25 +28,25 @@ impl Continuation {
     #[must_use]
     pub fn after(key: &str, revision: Revision) -> Self {
         // The smallest key that is greater than `key`.
-        Self { v: VERSION.to_owned(), rv: revision, start: format!("{key}\0"), left: None }
+        Self { v: VERSION.to_owned(), rv: revision, start: format!("{key}\0"), remaining: None }
     }
 
     /// Sets the number of remaining objects.
     #[must_use]
-    pub fn leaving(self, left: Option<usize>) -> Self {
-        Self { left, ..self }
+    pub fn with_remaining(self, remaining: Option<usize>) -> Self {
+        Self { remaining, ..self }
     }
 
     /// Returns the number of remaining objects, if they have been counted.
     #[must_use]
-    pub fn left(&self) -> Option<usize> {
-        self.left
+    pub fn remaining(&self) -> Option<usize> {
+        self.remaining
     }
 
     /// Returns a continuation at the same key, in the most recent state instead of the original revision.
     #[must_use]
     pub fn inconsistent(&self) -> Self {
-        Self { rv: 0, left: None, ..self.clone() }
+        Self { rv: 0, remaining: None, ..self.clone() }
     }
 
     /// Returns the revision; `None` for the most recent one.
@@ -70,9 +71,9 @@ impl Continuation {
     pub fn parse(token: &str) -> Result<Self, Error> {
         let invalid = |problem: &str| Error::bad_request(format!("continue key is not valid: {problem}"));
         let bytes = URL_SAFE_NO_PAD.decode(token).map_err(|error| invalid(&error.to_string()))?;
-        let read: Self = serde_json::from_slice(&bytes).map_err(|error| invalid(&error.to_string()))?;
-        match read.v.as_str() {
-            VERSION => Ok(read),
+        let parsed: Self = serde_json::from_slice(&bytes).map_err(|error| invalid(&error.to_string()))?;
+        match parsed.v.as_str() {
+            VERSION => Ok(parsed),
             other => Err(invalid(&format!("server does not recognize this encoded version {other:?}"))),
         }
     }
@@ -83,11 +84,11 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_token_reads_back_and_nonsense_is_refused() {
+    fn continue_token_round_trips_and_rejects_garbage() {
         let page = Continuation::after("default/kubia", 42);
-        let read = Continuation::parse(&page.token()).unwrap();
-        assert_eq!((read.revision(), read.start()), (Some(42), "default/kubia\0"));
-        assert_eq!(Continuation::parse(&read.inconsistent().token()).unwrap().revision(), None);
+        let parsed = Continuation::parse(&page.token()).unwrap();
+        assert_eq!((parsed.revision(), parsed.start()), (Some(42), "default/kubia\0"));
+        assert_eq!(Continuation::parse(&parsed.inconsistent().token()).unwrap().revision(), None);
         for bad in ["", "x", "e30", "eyJ2IjoieCIsInJ2IjoxLCJzdGFydCI6IiJ9"] {
             assert!(Continuation::parse(bad).is_err(), "{bad}");
         }

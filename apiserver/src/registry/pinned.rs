@@ -12,27 +12,27 @@ use tokio::time::Instant;
 use crate::store::{Revision, State};
 
 /// The minimum number of keys for a state to be pinned. Smaller lists finish long before their revision is compacted.
-const LARGE: usize = 5_000;
+const MIN_PINNED_KEYS: usize = 5_000;
 /// The maximum number of pinned states. The least recently used one is evicted.
-const MOST: usize = 4;
+const MAX_PINNED_STATES: usize = 4;
 /// How long a state stays pinned after its first page. This matches Kubernetes' compaction interval.
-const KEPT: Duration = Duration::from_secs(300);
+const PIN_TTL: Duration = Duration::from_secs(300);
 
 /// The pinned states with the time of their first page, least recently used first.
 #[derive(Default)]
-pub struct Pinned(Mutex<VecDeque<(Arc<State>, Instant)>>);
+pub struct PinnedStates(Mutex<VecDeque<(Arc<State>, Instant)>>);
 
-impl Pinned {
+impl PinnedStates {
     /// Pins a state for a list that has more pages.
     pub fn pin(&self, state: &Arc<State>, now: Instant) {
-        if state.len() < LARGE {
+        if state.len() < MIN_PINNED_KEYS {
             return;
         }
         let mut states = self.0.lock();
-        let known = states.iter().position(|(known, _)| known.revision() == state.revision());
-        let pinned = known.and_then(|place| states.remove(place)).unwrap_or_else(|| (state.clone(), now));
+        let existing = states.iter().position(|(existing, _)| existing.revision() == state.revision());
+        let pinned = existing.and_then(|index| states.remove(index)).unwrap_or_else(|| (state.clone(), now));
         states.push_back(pinned);
-        if states.len() > MOST {
+        if states.len() > MAX_PINNED_STATES {
             states.pop_front();
         }
     }
@@ -44,7 +44,7 @@ impl Pinned {
 
     /// Drops the states that have been pinned for [`PIN_TTL`].
     pub fn expire(&self, now: Instant) {
-        self.0.lock().retain(|(_, since)| now.saturating_duration_since(*since) < KEPT);
+        self.0.lock().retain(|(_, since)| now.saturating_duration_since(*since) < PIN_TTL);
     }
 }
 
@@ -54,20 +54,20 @@ mod tests {
     use crate::store::Entry;
 
     #[test]
-    fn the_lists_that_go_on_keep_their_states_for_a_time() {
+    fn pinned_states_are_evicted_by_lru_and_ttl() {
         let mut large = State::default();
-        for key in 0..LARGE {
+        for key in 0..MIN_PINNED_KEYS {
             large
                 .restore_entry(key.to_string().into(), Entry { value: "".into(), create_revision: 1, mod_revision: 1 });
         }
-        let (pinned, start) = (Pinned::default(), Instant::now());
-        let kept = || (1..=6).filter(|revision| pinned.get(*revision).is_some()).collect::<Vec<_>>();
+        let (pinned, start) = (PinnedStates::default(), Instant::now());
+        let pinned_revisions = || (1..=6).filter(|revision| pinned.get(*revision).is_some()).collect::<Vec<_>>();
         for (second, revision) in (0..).zip([1, 2, 3, 4, 1, 5]) {
             pinned.pin(&Arc::new(large.before(revision, &[])), start + Duration::from_secs(second));
         }
         pinned.pin(&Arc::new(State::at_revision(6)), start);
-        assert_eq!(kept(), [1, 3, 4, 5]);
-        pinned.expire(start + KEPT);
-        assert_eq!(kept(), [3, 4, 5]);
+        assert_eq!(pinned_revisions(), [1, 3, 4, 5]);
+        pinned.expire(start + PIN_TTL);
+        assert_eq!(pinned_revisions(), [3, 4, 5]);
     }
 }

@@ -12,8 +12,8 @@ use squall_api::error::Reason;
 use squall_api::{Error, Kind, Object};
 use tokio::sync::{Mutex, OwnedMutexGuard};
 
-use super::change::{Job, Start};
-use super::transaction::{Draft, at, put, revision_of};
+use super::change::{ChangeRequest, ReadFrom};
+use super::transaction::{TransactionDraft, compare_revision, put, revision_of};
 use super::{Freshness, Registry, decode_stored};
 use crate::admission;
 use crate::keys;
@@ -22,13 +22,13 @@ use crate::store::State;
 
 /// Serializes the writes that count against a quota. Otherwise they would all compare the same quota revision, and only
 /// one could succeed.
-pub(super) type Turn = Arc<Mutex<()>>;
+pub(super) type QuotaLock = Arc<Mutex<()>>;
 
 /// The charges of a change.
 pub(super) struct Charges {
     quotas: Vec<Charge>,
     /// Held until the change is written.
-    _turn: Option<OwnedMutexGuard<()>>,
+    _guard: Option<OwnedMutexGuard<()>>,
 }
 
 struct Charge {
@@ -38,10 +38,10 @@ struct Charge {
 
 impl Charges {
     /// Adds the quotas to a change, after its own comparisons.
-    pub(super) fn add_to(&self, change: &mut Draft) -> Result<(), Error> {
+    pub(super) fn add_to(&self, change: &mut TransactionDraft) -> Result<(), Error> {
         for Charge { read, charged } in &self.quotas {
             let key = keys::object(Kind::ResourceQuota, &read.meta().namespace, &read.meta().name);
-            change.compares.push(at(&key, revision_of(read)?));
+            change.compares.push(compare_revision(&key, revision_of(read)?));
             change.writes.push(put(&key, charged));
         }
         Ok(())
@@ -58,18 +58,18 @@ impl Registry {
         try_number: usize,
     ) -> Result<Charges, Error> {
         let now = self.now();
-        let own = || charges(&self.member().view().state(), old, new, now);
+        let local_charges = || charges(&self.member().view().state(), old, new, now);
         // Most changes affect no quota and need not take the lock.
-        if matches!(own(), Ok(quotas) if quotas.is_empty()) {
-            return Ok(Charges { quotas: Vec::new(), _turn: None });
+        if matches!(local_charges(), Ok(quotas) if quotas.is_empty()) {
+            return Ok(Charges { quotas: Vec::new(), _guard: None });
         }
-        let turn = Some(self.inner.quota_turn.clone().lock_owned().await);
+        let guard = Some(self.inner.quota_lock.clone().lock_owned().await);
         // Local state may accept the change, but only the most recent state may reject it.
-        if let (0, Ok(quotas)) = (try_number, own()) {
-            return Ok(Charges { quotas, _turn: turn });
+        if let (0, Ok(quotas)) = (try_number, local_charges()) {
+            return Ok(Charges { quotas, _guard: guard });
         }
         let quotas = charges(self.state(Freshness::MostRecent).await?.as_ref(), old, new, now)?;
-        Ok(Charges { quotas, _turn: turn })
+        Ok(Charges { quotas, _guard: guard })
     }
 
     /// Computes a ResourceQuota's status immediately if its spec is new or changed.
@@ -85,7 +85,7 @@ impl Registry {
     }
 
     /// Recounts every quota if this member is the leader.
-    pub async fn keep_quotas(&self) -> Result<(), Error> {
+    pub async fn recount_quotas(&self) -> Result<(), Error> {
         let status = self.member().status();
         if status.leader != Some(status.id) {
             return Ok(());
@@ -97,10 +97,11 @@ impl Registry {
             }
             let meta = &quota.metadata;
             let whole = ResourceRef::object(Kind::ResourceQuota, &meta.namespace, &meta.name);
-            let resource = whole.part(Subresource::Status);
+            let resource = whole.with_subresource(Subresource::Status);
             let options = WriteOptions::default();
-            let job = Job { resource: &resource, options: &options, start: Start::Own, version: "" };
-            let counted = self.change_part(&job, |old| match old {
+            let request =
+                ChangeRequest { resource: &resource, options: &options, read_from: ReadFrom::Local, version: "" };
+            let counted = self.change_existing(&request, |old| match old {
                 // The state is at least as recent as the quota. The comparison detects concurrent charges.
                 Object::ResourceQuota(old) => self.recounted(old, None).map(Object::from),
                 other => Ok(other.clone()),
@@ -114,12 +115,12 @@ impl Registry {
     }
 
     /// Recounts the quota from the objects in its namespace, plus `extra`, which is not stored yet.
-    fn recounted(&self, quota: &ResourceQuota, and: Option<Object>) -> Result<ResourceQuota, Error> {
+    fn recounted(&self, quota: &ResourceQuota, extra: Option<Object>) -> Result<ResourceQuota, Error> {
         let state = self.member().view().state();
         let definitions = self.definitions();
         let custom = definitions.iter().filter_map(|definition| definition.storage());
         let kinds = Kind::all_stored().chain(custom.map(|version| Kind::Custom(version.kind())));
-        let mut objects: Vec<Object> = and.into_iter().collect();
+        let mut objects: Vec<Object> = extra.into_iter().collect();
         for kind in kinds.filter(|kind| kind.info().is_namespaced() && admission::may_count(quota, *kind)) {
             for (_, entry) in state.range(&keys::collection(kind, &quota.metadata.namespace)) {
                 objects.push(decode_stored(kind, entry)?);

@@ -13,21 +13,21 @@ use tokio::time::Instant;
 
 use super::freshness::{Freshness, VersionOptions};
 use super::page::Continuation;
-use super::{REVISION_PATIENCE, Registry, any, decode_stored};
-use crate::front::fairness::turn;
+use super::{REVISION_TIMEOUT, Registry, decode_stored, stored_to_any};
+use crate::front::fairness::acquire_turn;
 use crate::journal::Journal;
-use crate::request::{ResourceRef, Served, Subresource};
+use crate::request::{ResourceRef, ServedKind, Subresource};
 use crate::store::{Entry, Revision, State, Term};
 use crate::{keys, scan};
 
 /// The number of objects that a list scans before it yields.
-const TURN_ENTRIES: usize = 1_000;
+const ENTRIES_PER_TURN: usize = 1_000;
 
 /// The objects of a collection that a request selects.
 #[derive(Debug, Clone)]
 pub struct Selection {
     /// Kind of the selected objects.
-    pub served: Served,
+    pub served: ServedKind,
     /// The name of the collection, such as `deployments.apps`.
     collection: String,
     /// The common key prefix of the collection.
@@ -47,13 +47,13 @@ impl Selection {
             fields.require("metadata.name", &resource.name);
         }
         let mut sample = Object::decode(kind, &[])?;
-        sample.follow(resource.version.as_ref());
+        sample.attach_version(resource.version.as_ref());
         if let Some(field) = fields.unsupported(&sample) {
             return Err(Error::bad_request(format!("field label not supported: {field}")));
         }
         let name = fields.equalities().find(|(field, _)| *field == "metadata.name").map(|(_, name)| name);
-        let is_in_one_place = !kind.info().is_namespaced() || !resource.namespace.is_empty();
-        let only_key = name.filter(|_| is_in_one_place).map(|name| keys::object(kind, &resource.namespace, name));
+        let is_single_scope = !kind.info().is_namespaced() || !resource.namespace.is_empty();
+        let only_key = name.filter(|_| is_single_scope).map(|name| keys::object(kind, &resource.namespace, name));
         Ok(Self {
             served: resource.served(),
             collection: kind.info().plural_group(),
@@ -91,9 +91,9 @@ impl Selection {
 
     /// Whether a stored object has to be converted before its fields can be compared.
     fn needs_conversion(&self, value: &[u8]) -> bool {
-        let is_inside = |name: &str| scan::find(self.served.kind, name).is_none();
+        let needs_decoding = |name: &str| scan::find(self.served.kind, name).is_none();
         self.served.version.as_ref().is_some_and(|version| version.webhook().is_some())
-            && self.fields.fields().any(is_inside)
+            && self.fields.fields().any(needs_decoding)
             && scan::version(value).is_ok_and(|version| version != self.served.kind.info().version)
     }
 
@@ -117,7 +117,7 @@ impl Selection {
         let of_label = |(key, values): (&str, &[String])| {
             values.iter().map(|value| Term::label(&self.collection, key, value)).collect()
         };
-        let labels = self.labels.sought().map(of_label);
+        let labels = self.labels.indexable_requirements().map(of_label);
         let indexed = |name: &str| scan::find(self.served.kind, name).is_some_and(|field| field.indexed);
         let fields = self.fields.equalities().filter(|(name, _)| indexed(name));
         labels.chain(fields.map(|(name, value)| vec![Term::field(&self.collection, name, value)])).collect()
@@ -134,14 +134,14 @@ pub struct ListOptions<'a> {
     /// The list is truncated when its objects exceed this size.
     pub max_bytes: usize,
     /// Whether to read revisions from the journal that the store no longer has.
-    pub reaches_back: bool,
+    pub allow_journal_history: bool,
 }
 
 /// The selected objects of a collection, as they are stored.
 #[derive(Debug)]
 pub struct Listing {
     /// The kind of the objects, with the schema used to read them.
-    pub served: Served,
+    pub served: ServedKind,
     /// Revision of the state that was read.
     pub revision: Revision,
     /// Selected objects in key order.
@@ -177,22 +177,23 @@ impl Registry {
     }
 
     async fn listed_state(&self, freshness: Freshness, options: &ListOptions<'_>) -> Result<Arc<State>, Error> {
-        let (Freshness::Exact(revision), Some(journal), true) = (freshness, self.journal(), options.reaches_back)
+        let (Freshness::Exact(revision), Some(journal), true) =
+            (freshness, self.journal(), options.allow_journal_history)
         else {
             return self.state(freshness).await;
         };
         // In a replay, the journal continues past the store's revision.
         if self.is_read_only() && revision > self.member().view().state().revision() {
-            return Self::past(journal, revision).await;
+            return Self::state_from_journal(journal, revision).await;
         }
         match self.state(freshness).await {
-            Err(error) if error.is(Reason::Expired) => Self::past(journal, revision).await,
+            Err(error) if error.is(Reason::Expired) => Self::state_from_journal(journal, revision).await,
             state => state,
         }
     }
 
     /// Returns an earlier state from the journal.
-    async fn past(journal: &Journal, revision: Revision) -> Result<Arc<State>, Error> {
+    async fn state_from_journal(journal: &Journal, revision: Revision) -> Result<Arc<State>, Error> {
         let state = journal.state_at(revision).await;
         let state = state.map_err(|error| Error::internal(format!("reading the journal: {error}")))?;
         state.ok_or_else(Error::expired_list)
@@ -201,7 +202,7 @@ impl Registry {
     /// Waits until this member has reached a revision.
     pub async fn wait_for_revision(&self, revision: Revision) -> Result<(), Error> {
         let mut reached = self.member().view().watch_revision();
-        let deadline = later(Instant::now(), REVISION_PATIENCE);
+        let deadline = later(Instant::now(), REVISION_TIMEOUT);
         match tokio::time::timeout_at(deadline, reached.wait_for(|reached| *reached >= revision)).await {
             Ok(Ok(_)) => Ok(()),
             _ => Err(Error::too_large_resource_version(revision, self.member().view().state().revision())),
@@ -211,16 +212,16 @@ impl Registry {
     /// Returns an object or its scale.
     pub async fn get(&self, resource: &ResourceRef, resource_version: &str) -> Result<Any, Error> {
         let key = resource.key()?;
-        let state = self.state(Freshness::of_get(resource_version)?).await?;
-        Self::confirm(&state, &resource.served())?;
+        let state = self.state(Freshness::for_get(resource_version)?).await?;
+        Self::check_definition_current(&state, &resource.served())?;
         let entry = state.get(&key).ok_or_else(|| Error::not_found(resource.kind, &resource.name))?;
         match &resource.subresource {
             Subresource::Whole | Subresource::Status | Subresource::Approval | Subresource::EphemeralContainers => {
-                Ok(any(resource, &entry.value, entry.mod_revision))
+                Ok(stored_to_any(resource, &entry.value, entry.mod_revision))
             }
             Subresource::Scale => {
                 let object = decode_stored(resource, entry)?;
-                super::write::scale_any(&mut self.in_version(object, &resource.served()).await?)
+                super::write::scale_any(&mut self.convert_to(object, &resource.served()).await?)
             }
             Subresource::Binding
             | Subresource::Eviction
@@ -229,14 +230,14 @@ impl Registry {
             | Subresource::Log
             | Subresource::Streams(_)
             | Subresource::Proxy(_)
-            | Subresource::Unknown(_) => Err(resource.refuses("get")),
+            | Subresource::Unknown(_) => Err(resource.unsupported_verb("get")),
         }
     }
 
     /// Lists a collection.
     pub async fn list(&self, selection: &Selection, options: &ListOptions<'_>) -> Result<Listing, Error> {
-        let (state, start, left) = self.list_state(selection, options).await?;
-        Self::confirm(&state, &selection.served)?;
+        let (state, start, remaining) = self.list_state(selection, options).await?;
+        Self::check_definition_current(&state, &selection.served)?;
         let mut listing = Listing {
             served: selection.served.clone(),
             revision: state.revision(),
@@ -249,17 +250,17 @@ impl Registry {
         let mut range = selection.candidates(&state, &start);
         let mut last = "";
         // Take a turn only now, because getting the state may have waited for a quorum.
-        let (mut this_turn, mut looked_at) = (turn().await, 0usize);
+        let (mut turn, mut scanned) = (acquire_turn().await, 0usize);
         while let Some((key, entry)) = range.next() {
-            looked_at = looked_at.saturating_add(1);
-            if looked_at.is_multiple_of(TURN_ENTRIES) {
-                drop(this_turn);
-                this_turn = turn().await;
+            scanned = scanned.saturating_add(1);
+            if scanned.is_multiple_of(ENTRIES_PER_TURN) {
+                drop(turn);
+                turn = acquire_turn().await;
             }
             let is_selected = if selection.needs_conversion(&entry.value) {
-                drop(this_turn);
+                drop(turn);
                 let is_selected = self.selects(selection, &entry.value).await?;
-                this_turn = turn().await;
+                turn = acquire_turn().await;
                 is_selected
             } else {
                 selection.matches(&entry.value)?
@@ -269,10 +270,10 @@ impl Registry {
             }
             if listing.entries.len() == limit || (bytes > options.max_bytes && !listing.entries.is_empty()) {
                 let after = last.strip_prefix(&selection.prefix).unwrap_or(last);
-                let counted = left.map(|left| left.saturating_sub(listing.entries.len()));
+                let counted = remaining.map(|remaining| remaining.saturating_sub(listing.entries.len()));
                 listing.remaining =
                     selection.is_everything().then(|| counted.unwrap_or_else(|| range.count().saturating_add(1)));
-                listing.next = Some(Continuation::after(after, state.revision()).leaving(listing.remaining));
+                listing.next = Some(Continuation::after(after, state.revision()).with_remaining(listing.remaining));
                 self.inner.pinned.pin(&state, Instant::now());
                 break;
             }
@@ -280,7 +281,7 @@ impl Registry {
             listing.entries.push(entry.clone());
             last = key;
         }
-        drop(this_turn);
+        drop(turn);
         Ok(listing)
     }
 
@@ -290,7 +291,7 @@ impl Registry {
             return selection.matches(value);
         }
         let object = super::decode(&selection.served, value, 0)?;
-        let object = self.in_version(object, &selection.served).await?;
+        let object = self.convert_to(object, &selection.served).await?;
         Ok(selection.labels.matches(&object.meta().labels) && selection.fields.matches(&object))
     }
 
@@ -301,7 +302,7 @@ impl Registry {
         options: &ListOptions<'_>,
     ) -> Result<(Arc<State>, String, Option<usize>), Error> {
         let versions = &options.versions;
-        let freshness = Freshness::of_list(versions, options.limit)?;
+        let freshness = Freshness::for_list(versions, options.limit)?;
         if versions.continue_token.is_empty() {
             return Ok((self.listed_state(freshness, options).await?, selection.prefix.clone(), None));
         }
@@ -311,14 +312,14 @@ impl Registry {
         let page = Continuation::parse(versions.continue_token)?;
         let start = format!("{}{}", selection.prefix, page.start());
         if let Some(state) = page.revision().and_then(|revision| self.inner.pinned.get(revision)) {
-            return Ok((state, start, page.left()));
+            return Ok((state, start, page.remaining()));
         }
         let freshness = page.revision().map_or(Freshness::MostRecent, Freshness::Exact);
         let state = self.listed_state(freshness, options).await.map_err(|error| match error.is(Reason::Expired) {
             true => Error::expired_continue(&page.inconsistent().token()),
             false => error,
         })?;
-        Ok((state, start, page.left()))
+        Ok((state, start, page.remaining()))
     }
 }
 
@@ -330,29 +331,29 @@ mod tests {
     use squall_api::core::v1::Pod;
 
     /// Returns pod `number`, with labels and fields derived from `variant`.
-    fn pod(number: usize, of: usize) -> Object {
+    fn pod(number: usize, variant: usize) -> Object {
         let mut pod = Pod::default();
         pod.metadata.name = format!("pod-{number}");
-        pod.metadata.namespace = if of.is_multiple_of(2) { "default" } else { "other" }.to_owned();
+        pod.metadata.namespace = if variant.is_multiple_of(2) { "default" } else { "other" }.to_owned();
         let mut label = |key: &str, value: &str| pod.metadata.labels.insert(key.to_owned(), value.to_owned());
-        match of / 2 % 3 {
+        match variant / 2 % 3 {
             0 => drop(label("app", "a")),
             1 => drop(label("app", "b")),
             _ => {}
         }
-        match of / 6 % 3 {
+        match variant / 6 % 3 {
             0 => drop(label("tier", "")),
             1 => drop(label("tier", "7")),
             _ => {}
         }
-        ["", "node-0"][of / 18 % 2].clone_into(&mut pod.spec.node_name);
-        ["Pending", "Running"][of / 36 % 2].clone_into(&mut pod.status.phase);
+        ["", "node-0"][variant / 18 % 2].clone_into(&mut pod.spec.node_name);
+        ["Pending", "Running"][variant / 36 % 2].clone_into(&mut pod.status.phase);
         pod.into()
     }
 
-    fn write(store: &mut Store, object: &Object, stays: bool) {
+    fn write(store: &mut Store, object: &Object, exists: bool) {
         let key = keys::object(Kind::Pod, &object.meta().namespace, &object.meta().name);
-        let write = Write { key, value: stays.then(|| object.encode().into()) };
+        let write = Write { key, value: exists.then(|| object.encode().into()) };
         let id = u128::try_from(store.changes.len()).unwrap().to_le_bytes();
         store.apply(Transaction {
             request_id: id,
@@ -384,19 +385,19 @@ mod tests {
                     .filter(|(_, entry)| selection.matches(&entry.value).unwrap())
                     .map(|(key, _)| key)
                     .collect();
-                let wanted = |entry: &Entry| {
+                let is_selected = |entry: &Entry| {
                     let object = decode_stored(Kind::Pod, entry).unwrap();
                     selection.labels.matches(&object.meta().labels) && selection.fields.matches(&object)
                 };
                 let range = state.range(&selection.prefix);
-                let expected: Vec<&str> = range.filter(|(_, entry)| wanted(entry)).map(|(key, _)| key).collect();
+                let expected: Vec<&str> = range.filter(|(_, entry)| is_selected(entry)).map(|(key, _)| key).collect();
                 assert_eq!(found, expected, "{labels} {fields}");
             }
         }
     }
 
     #[test]
-    fn the_index_finds_what_looking_at_each_object_would() {
+    fn index_lookup_matches_full_scan() {
         let mut store = Store::default();
         for number in 0..72 {
             write(&mut store, &pod(number, number), true);
@@ -417,20 +418,20 @@ mod tests {
     }
 
     #[test]
-    fn few_objects_are_looked_at_for_few_that_are_wanted() {
+    fn index_limits_the_number_of_candidates() {
         let mut store = Store::default();
         for number in 0..72 {
             write(&mut store, &pod(number, if number == 5 { 0 } else { 1 + number / 36 * 36 }), true);
         }
         let resource = ResourceRef::collection(Kind::Pod, "");
-        let looked_at = |labels: &str, fields: &str| {
+        let scanned = |labels: &str, fields: &str| {
             let selection = Selection::parse(&resource, labels, fields).unwrap();
             selection.candidates(&store.state, "").count()
         };
-        assert_eq!(looked_at("", ""), 72);
-        assert_eq!(looked_at("app=a", "status.phase=Running"), 36);
-        assert_eq!(looked_at("app=nosuch,app=a", ""), 0);
-        assert_eq!(looked_at("app in (nosuch,a)", "status.phase=Succeeded"), 0);
-        assert_eq!(looked_at("!app", ""), 72);
+        assert_eq!(scanned("", ""), 72);
+        assert_eq!(scanned("app=a", "status.phase=Running"), 36);
+        assert_eq!(scanned("app=nosuch,app=a", ""), 0);
+        assert_eq!(scanned("app in (nosuch,a)", "status.phase=Succeeded"), 0);
+        assert_eq!(scanned("!app", ""), 72);
     }
 }

@@ -9,34 +9,33 @@ use squall_api::{Error, Kind, Object};
 use squall_process::identity::Caller;
 
 use super::{Freshness, Registry, decode_stored};
-use crate::authorization::accounts_in;
+use crate::authorization::service_account_groups;
 use crate::keys;
 use crate::request::ResourceRef;
 use crate::store::State;
-use crate::tokens::{Account, Bound, Claims, ISSUER, Reference, Tokens};
+use crate::tokens::{Account, BoundObject, Claims, ISSUER, Reference, Tokens};
 
 /// The default, minimum and maximum token lifetime, in seconds (Kubernetes: at most 2^32).
-const HOUR: i64 = 3_600;
-const LEAST: i64 = 600;
-const MOST: i64 = 1 << 32;
+const DEFAULT_EXPIRATION_SECONDS: i64 = 3_600;
+const MIN_EXPIRATION_SECONDS: i64 = 600;
+const MAX_EXPIRATION_SECONDS: i64 = 1 << 32;
 
 /// How long a token stays valid after its account or bound object is marked for deletion but held by finalizers.
-const AFTER_DELETION: SignedDuration = SignedDuration::from_secs(60);
+const DELETION_GRACE_PERIOD: SignedDuration = SignedDuration::from_secs(60);
 
 /// Why a token could not be authenticated.
 #[derive(Debug)]
-pub enum Unproven {
+pub enum TokenError {
     /// The token is not valid.
-    Refused(&'static str),
+    Invalid(&'static str),
     /// This member could not verify the token.
     Failed(Error),
 }
 
 impl Registry {
     fn tokens(&self) -> Result<&Tokens, Error> {
-        let without =
-            || Error::unavailable("this apiserver has no key for tokens: start it with --service-account-key");
-        self.tokens.as_deref().ok_or_else(without)
+        let no_key = || Error::unavailable("this apiserver has no key for tokens: start it with --service-account-key");
+        self.tokens.as_deref().ok_or_else(no_key)
     }
 
     /// Issues a service account token.
@@ -50,7 +49,7 @@ impl Registry {
     ) -> Result<TokenRequest, Error> {
         let (namespace, name) = (resource.namespace.as_str(), resource.name.as_str());
         let spec = &mut request.spec;
-        let seconds = *spec.expiration_seconds.get_or_insert(HOUR);
+        let seconds = *spec.expiration_seconds.get_or_insert(DEFAULT_EXPIRATION_SECONDS);
         validate(seconds)?;
         if spec.audiences.is_empty() {
             spec.audiences.push(ISSUER.to_owned());
@@ -59,11 +58,11 @@ impl Registry {
         let account =
             account_of(&state, namespace, name).ok_or_else(|| Error::not_found(Kind::ServiceAccount, name))?;
         let bound = match &mut spec.bound_object_ref {
-            Some(reference) => Some(bound(&state, &account, reference)?),
+            Some(reference) => Some(resolve_bound_object(&state, &account, reference)?),
             None => None,
         };
         if let Some(node) = node
-            && !matches!(&bound, Some(Bound::Pod(pod)) if is_on(&state, namespace, &pod.name, node))
+            && !matches!(&bound, Some(BoundObject::Pod(pod)) if is_pod_on_node(&state, namespace, &pod.name, node))
         {
             let detail = format!("node {node:?} can only request tokens that are bound to a pod on it");
             return Err(Error::forbidden(Kind::ServiceAccount, name, &detail));
@@ -77,19 +76,19 @@ impl Registry {
     }
 
     /// Authenticates a token, and returns its service account as a caller together with its claims.
-    pub async fn caller_of_token(&self, token: &str, audiences: &[&str]) -> Result<(Caller, Claims), Unproven> {
-        let (tokens, now) = (self.tokens().map_err(Unproven::Failed)?, self.now());
-        let claims = tokens.check(token, audiences, now).map_err(Unproven::Refused)?;
-        let own = self.member().view().state();
-        if !is_alive(&own, &claims, now) {
+    pub async fn authenticate_token(&self, token: &str, audiences: &[&str]) -> Result<(Caller, Claims), TokenError> {
+        let (tokens, now) = (self.tokens().map_err(TokenError::Failed)?, self.now());
+        let claims = tokens.verify(token, audiences, now).map_err(TokenError::Invalid)?;
+        let local = self.member().view().state();
+        if !is_alive(&local, &claims, now) {
             // Local state may be stale, so check the most recent state before rejecting.
-            let recent = self.state(Freshness::MostRecent).await.map_err(Unproven::Failed)?;
+            let recent = self.state(Freshness::MostRecent).await.map_err(TokenError::Failed)?;
             if !is_alive(&recent, &claims, now) {
-                return Err(Unproven::Refused("the token's service account or bound object no longer exists"));
+                return Err(TokenError::Invalid("the token's service account or bound object no longer exists"));
             }
         }
         let Account { namespace, uid, .. } = claims.account();
-        let groups = accounts_in(&namespace);
+        let groups = service_account_groups(&namespace);
         let caller = Caller::new(&claims.sub, &groups.each_ref().map(String::as_str)).with_uid(&uid);
         Ok((caller, claims))
     }
@@ -98,10 +97,10 @@ impl Registry {
 fn validate(seconds: i64) -> Result<(), Error> {
     let path = Path::new("spec").child("expirationSeconds");
     let mut errors = Errors::default();
-    if seconds < LEAST {
+    if seconds < MIN_EXPIRATION_SECONDS {
         errors.invalid(&path, &seconds, "may not specify a duration less than 10 minutes");
     }
-    if seconds > MOST {
+    if seconds > MAX_EXPIRATION_SECONDS {
         errors.invalid(&path, &seconds, "may not specify a duration larger than 2^32 seconds");
     }
     if errors.is_empty() {
@@ -122,7 +121,11 @@ fn account_of(state: &State, namespace: &str, name: &str) -> Option<Account> {
 }
 
 /// Resolves the object to bind a token to, and fills in the UID of `reference`.
-fn bound(state: &State, account: &Account, reference: &mut BoundObjectReference) -> Result<Bound, Error> {
+fn resolve_bound_object(
+    state: &State,
+    account: &Account,
+    reference: &mut BoundObjectReference,
+) -> Result<BoundObject, Error> {
     let kind = match (reference.api_version.as_str(), reference.kind.as_str()) {
         ("v1" | "", "Pod") => Kind::Pod,
         ("v1" | "", "Secret") => Kind::Secret,
@@ -156,33 +159,33 @@ fn bound(state: &State, account: &Account, reference: &mut BoundObjectReference)
     reference.u_id.clone_from(&uid);
     let found = Reference { name: reference.name.clone(), uid };
     Ok(match kind {
-        Kind::Pod => Bound::Pod(found),
-        Kind::Secret => Bound::Secret(found),
-        _ => Bound::Node(found),
+        Kind::Pod => BoundObject::Pod(found),
+        Kind::Secret => BoundObject::Secret(found),
+        _ => BoundObject::Node(found),
     })
 }
 
-fn is_on(state: &State, namespace: &str, pod: &str, node: &str) -> bool {
+fn is_pod_on_node(state: &State, namespace: &str, pod: &str, node: &str) -> bool {
     matches!(read(state, Kind::Pod, namespace, pod), Some(Object::Pod(pod)) if pod.spec.node_name == node)
 }
 
 /// Returns whether a token's service account and bound object still exist.
 fn is_alive(state: &State, claims: &Claims, now: Timestamp) -> bool {
     let account = claims.account();
-    let lives = |object: &Object| {
+    let is_live = |object: &Object| {
         let deleted = object.meta().deletion_timestamp.as_ref().map(Time::timestamp);
-        deleted.is_none_or(|deleted| now.duration_since(deleted) < AFTER_DELETION)
+        deleted.is_none_or(|deleted| now.duration_since(deleted) < DELETION_GRACE_PERIOD)
     };
-    let is_there = |kind, namespace: &str, reference: &Reference| {
+    let exists = |kind, namespace: &str, reference: &Reference| {
         let found = read(state, kind, namespace, &reference.name);
-        found.is_some_and(|object| object.meta().uid == reference.uid && lives(&object))
+        found.is_some_and(|object| object.meta().uid == reference.uid && is_live(&object))
     };
-    let own = Reference { name: account.name.clone(), uid: account.uid.clone() };
-    is_there(Kind::ServiceAccount, &account.namespace, &own)
+    let account_ref = Reference { name: account.name.clone(), uid: account.uid.clone() };
+    exists(Kind::ServiceAccount, &account.namespace, &account_ref)
         && match claims.bound() {
             None => true,
-            Some(Bound::Pod(pod)) => is_there(Kind::Pod, &account.namespace, &pod),
-            Some(Bound::Secret(secret)) => is_there(Kind::Secret, &account.namespace, &secret),
-            Some(Bound::Node(node)) => is_there(Kind::Node, "", &node),
+            Some(BoundObject::Pod(pod)) => exists(Kind::Pod, &account.namespace, &pod),
+            Some(BoundObject::Secret(secret)) => exists(Kind::Secret, &account.namespace, &secret),
+            Some(BoundObject::Node(node)) => exists(Kind::Node, "", &node),
         }
 }

@@ -3,63 +3,63 @@
 use bytes::Bytes;
 use prost::Message;
 use squall_api::author::Author;
-use squall_api::decode::Expected;
+use squall_api::decode::ExpectedKind;
 use squall_api::{Error, Kind, Object};
 use squall_process::faults::mutants::Mutant;
 
-use super::repeated::Attempt;
+use super::dedup::Attempt;
 use super::{Registry, decode_stored, fence};
 use crate::admission;
 use crate::request::WriteOptions;
 use crate::store::{Compare, Outcome, RequestId, Revision, State, Target, Transaction, Write};
 
 /// A transaction under construction.
-pub(super) struct Draft {
+pub(super) struct TransactionDraft {
     pub(super) compares: Vec<Compare>,
     pub(super) writes: Vec<Write>,
 }
 
 /// The result of a write.
-pub(super) enum Written {
-    At(Revision),
+pub(super) enum WriteOutcome {
+    Applied(Revision),
     /// The comparison at this index failed.
-    Refused(usize),
+    CompareFailed(usize),
 }
 
 impl Registry {
     /// Proposes a change. `attempt` distinguishes repeated decisions within one request.
     pub(super) async fn write(
         &self,
-        change: Draft,
+        change: TransactionDraft,
         id: RequestId,
         attempt: Attempt,
         options: &WriteOptions,
-    ) -> Result<Written, Error> {
+    ) -> Result<WriteOutcome, Error> {
         if self.is_read_only() {
             return Err(Error::bad_request("this is the replay of a journal: nothing in it can be changed"));
         }
         if options.dry_run {
             let state = self.member().view().state();
-            let refused = change.compares.iter().position(|compare| !state.holds(compare));
-            return Ok(refused.map_or(Written::At(state.revision()), Written::Refused));
+            let failed = change.compares.iter().position(|compare| !state.holds(compare));
+            return Ok(failed.map_or(WriteOutcome::Applied(state.revision()), WriteOutcome::CompareFailed));
         }
-        let Draft { mut compares, writes } = change;
+        let TransactionDraft { mut compares, writes } = change;
         // The fence comparison comes last.
-        let election = compares.len();
+        let fence_index = compares.len();
         if Mutant::NoConflicts.is_on() {
             compares.iter_mut().for_each(|compare| forget_revision(compare, self.member().view().state().as_ref()));
         }
         if !Mutant::NoFencing.is_on() {
-            compares.extend(options.fence.as_ref().map(fence::holds));
+            compares.extend(options.fence.as_ref().map(fence::require_latest));
         }
         let author = self.author(options).encode_to_vec().into();
         let transaction = Transaction { request_id: attempt.transaction_id(id), compares, writes, author };
         match self.member().propose(transaction, self.deadline()).await? {
-            Outcome::Applied(revision) => Ok(Written::At(revision)),
-            Outcome::Refused(place, _) if place == election => {
+            Outcome::Applied(revision) => Ok(WriteOutcome::Applied(revision)),
+            Outcome::CompareFailed(position, _) if position == fence_index => {
                 Err(Error::forbidden(Kind::Lease, "", "the writer is no longer the elected leader"))
             }
-            Outcome::Refused(place, _) => Ok(Written::Refused(place)),
+            Outcome::CompareFailed(position, _) => Ok(WriteOutcome::CompareFailed(position)),
         }
     }
 
@@ -75,7 +75,7 @@ impl Registry {
 
     /// Returns the object as it is stored. It is read back because a retried request must see what its first attempt
     /// wrote, and because a transaction's revision is not that of its first write. `value` is the encoded object.
-    pub(super) fn as_written(
+    pub(super) fn read_back(
         &self,
         key: &str,
         new: Object,
@@ -87,16 +87,16 @@ impl Registry {
         match (state.get(key), options.dry_run) {
             // The common case needs no decoding. A custom object does, because its CRD may have gained defaults.
             (Some(entry), false) if value == Some(&entry.value) && new.version().is_none() => {
-                Ok(versioned(new, entry.mod_revision))
+                Ok(with_resource_version(new, entry.mod_revision))
             }
             (Some(entry), false) => {
-                let rules = self.rules_in(&state, new.kind(), new.version());
-                decode_stored(Expected { kind: new.kind(), version: rules.as_ref() }, entry)
+                let schema = self.schema_in(&state, new.kind(), new.version());
+                decode_stored(ExpectedKind { kind: new.kind(), version: schema.as_ref() }, entry)
             }
             // Kubernetes: a dry run returns the resource version of the object that it would replace.
-            (entry, true) => Ok(versioned(new, entry.map_or(0, |entry| entry.mod_revision))),
+            (entry, true) => Ok(with_resource_version(new, entry.map_or(0, |entry| entry.mod_revision))),
             // Already deleted.
-            (None, false) => Ok(versioned(new, revision)),
+            (None, false) => Ok(with_resource_version(new, revision)),
         }
     }
 }
@@ -112,7 +112,7 @@ fn forget_revision(compare: &mut Compare, state: &State) {
 }
 
 /// Requires that a key was last written at a revision; 0 requires that it does not exist.
-pub(super) fn at(key: &str, revision: Revision) -> Compare {
+pub(super) fn compare_revision(key: &str, revision: Revision) -> Compare {
     Compare { key: key.to_owned(), target: Target::ModRevision(revision) }
 }
 
@@ -134,7 +134,7 @@ pub(super) fn removal(key: &str, object: &Object) -> Vec<Write> {
 }
 
 /// Returns the object with its resource version set, or cleared for revision 0.
-pub(super) fn versioned(mut object: Object, revision: Revision) -> Object {
+pub(super) fn with_resource_version(mut object: Object, revision: Revision) -> Object {
     object.meta_mut().resource_version = if revision == 0 { String::new() } else { revision.to_string() };
     object
 }

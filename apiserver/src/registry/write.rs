@@ -8,15 +8,15 @@ use squall_api::autoscaling::v1::Scale;
 use squall_api::core::v1::Binding;
 use squall_api::decode::Decoded;
 use squall_api::error::Reason;
-use squall_api::meta::other_uid;
+use squall_api::meta::uid_mismatch;
 use squall_api::metav1::v1::Time;
 use squall_api::patch::Patch;
 use squall_api::{Error, Kind, Object};
 use squall_proto::TYPE_PREFIX;
 
-use super::change::{Changed, Decided, Job, Start};
+use super::change::{ChangeOutcome, ChangeRequest, Decision, ReadFrom};
 use super::{Freshness, Registry, decode_stored};
-use crate::admission::{self, Birth};
+use crate::admission::{self, CreateContext};
 use crate::keys;
 use crate::request::{Ownership, ResourceRef, Subresource, WriteOptions};
 
@@ -34,7 +34,7 @@ pub struct Reply {
 }
 
 impl Reply {
-    pub(super) fn of(object: &Object, warnings: Vec<String>) -> Self {
+    pub(super) fn new(object: &Object, warnings: Vec<String>) -> Self {
         Self { object: object.to_any(), warnings, deleted: false, created: false }
     }
 }
@@ -48,25 +48,30 @@ impl Registry {
         options: &WriteOptions,
     ) -> Result<Reply, Error> {
         if !resource.subresource.is_whole() {
-            return Err(resource.refuses("create"));
+            return Err(resource.unsupported_verb("create"));
         }
         if resource.version.as_ref().is_some_and(|version| version.is_terminating()) {
             return Err(Error::terminating_definition(resource.kind));
         }
         let Decoded { mut object, mut warnings } = decoded;
-        in_namespace(&mut object, &resource.namespace)?;
+        default_namespace(&mut object, &resource.namespace)?;
         self.check_namespace(&object).await?;
         self.admit(&mut object, &options.caller).await?;
         let named = ResourceRef::object(resource.kind, &resource.namespace, &object.meta().name);
-        let job = Job { resource: &named, options, start: Start::Nothing, version: "" };
-        let created = self.change(&job, |_, moment| {
-            let birth = Birth { uid: moment.uid.clone(), now: moment.now, seed: moment.seed, dry_run: options.dry_run };
-            Ok(admission::create(object.clone(), &birth)?.into())
+        let request = ChangeRequest { resource: &named, options, read_from: ReadFrom::None, version: "" };
+        let created = self.change(&request, |_, context| {
+            let create_context = CreateContext {
+                uid: context.uid.clone(),
+                now: context.now,
+                seed: context.seed,
+                dry_run: options.dry_run,
+            };
+            Ok(admission::create(object.clone(), &create_context)?.into())
         });
         match created.await {
-            Ok(Changed { object, .. }) => {
+            Ok(ChangeOutcome { object, .. }) => {
                 warnings.extend(object.warnings(None));
-                Ok(Reply { created: true, ..Reply::of(&object, warnings) })
+                Ok(Reply { created: true, ..Reply::new(&object, warnings) })
             }
             // No attempt found a free name.
             Err(error) if error.is(Reason::Conflict) && object.meta().name.is_empty() => {
@@ -85,30 +90,30 @@ impl Registry {
     ) -> Result<Reply, Error> {
         let mut new = decoded;
         let (object, mut warnings) = (&mut new.object, Vec::new());
-        in_place(object, resource)?;
+        default_name_and_namespace(object, resource)?;
         let version = object.meta().resource_version.clone();
-        let job = Job { resource, options, start: Start::Own, version: &version };
-        let result = self.change_part(&job, |old| {
-            let stored = store_part(resource, "update", new.clone(), old)?;
-            warnings = stored.warnings;
-            Ok(stored.object)
+        let request = ChangeRequest { resource, options, read_from: ReadFrom::Local, version: &version };
+        let result = self.change_existing(&request, |old| {
+            let admitted = admit_update(resource, "update", new.clone(), old)?;
+            warnings = admitted.warnings;
+            Ok(admitted.object)
         });
         match result.await {
             Err(error) if error.is(Reason::NotFound) => {
                 create_on_update(resource, &new.object, error)?;
-                may_create(options)?;
+                authorize_create(options)?;
                 new.object.meta_mut().resource_version.clear();
                 Box::pin(self.create(resource, new, options)).await
             }
-            other => other.map(|object| Reply::of(&object, warnings)),
+            other => other.map(|object| Reply::new(&object, warnings)),
         }
     }
 
     /// Applies a patch to an object, its status or its scale.
     pub async fn patch(&self, resource: &ResourceRef, patch: &Patch, options: &WriteOptions) -> Result<Reply, Error> {
         let mut warnings = Vec::new();
-        let job = Job { resource, options, start: Start::Own, version: "" };
-        let patched = self.change_part(&job, |old| {
+        let request = ChangeRequest { resource, options, read_from: ReadFrom::Local, version: "" };
+        let patched = self.change_existing(&request, |old| {
             if resource.subresource == Subresource::Scale {
                 return patch_scale(old, patch);
             }
@@ -116,12 +121,12 @@ impl Registry {
             if decoded.object.meta().resource_version != old.meta().resource_version {
                 return Err(Error::modified(old.kind(), &old.meta().name));
             }
-            let stored = store_part(resource, "patch", decoded, old)?;
-            warnings = stored.warnings;
-            Ok(stored.object)
+            let admitted = admit_update(resource, "patch", decoded, old)?;
+            warnings = admitted.warnings;
+            Ok(admitted.object)
         });
         let object = patched.await?;
-        reply_of_part(resource, object, warnings)
+        reply_for(resource, object, warnings)
     }
 
     /// Sets the number of replicas.
@@ -131,9 +136,10 @@ impl Registry {
         scale: &Scale,
         options: &WriteOptions,
     ) -> Result<Reply, Error> {
-        let job = Job { resource, options, start: Start::Own, version: &scale.metadata.resource_version };
-        let object = self.change_part(&job, |old| admission::set_scale(old, scale.spec.replicas)).await?;
-        reply_of_part(resource, object, Vec::new())
+        let request =
+            ChangeRequest { resource, options, read_from: ReadFrom::Local, version: &scale.metadata.resource_version };
+        let object = self.change_existing(&request, |old| admission::set_scale(old, scale.spec.replicas)).await?;
+        reply_for(resource, object, Vec::new())
     }
 
     /// Applies a configuration to an object and creates the object if it is missing.
@@ -144,24 +150,24 @@ impl Registry {
         on_conflict: OnConflict,
         options: &WriteOptions,
     ) -> Result<Reply, Error> {
-        let noted = WriteOptions { ownership: Ownership::Noted, ..options.clone() };
+        let write_options = WriteOptions { ownership: Ownership::AlreadyRecorded, ..options.clone() };
         let manager = |now| (options.field_manager.as_str(), resource.subresource.as_str(), Time::from_timestamp(now));
         let mut warnings = Vec::new();
-        let job = Job { resource, options: &noted, start: Start::Own, version: "" };
-        let applied = self.change(&job, |old, moment| {
-            let old = stored(old, resource)?;
-            let decoded = admission::apply(old, config, manager(moment.now), on_conflict, options.validation)?;
-            let stored = store_part(resource, "apply", decoded, old)?;
-            warnings = stored.warnings;
-            Ok(stored.object.into())
+        let request = ChangeRequest { resource, options: &write_options, read_from: ReadFrom::Local, version: "" };
+        let applied = self.change(&request, |old, context| {
+            let old = require_existing(old, resource)?;
+            let decoded = admission::apply(old, config, manager(context.now), on_conflict, options.validation)?;
+            let admitted = admit_update(resource, "apply", decoded, old)?;
+            warnings = admitted.warnings;
+            Ok(admitted.object.into())
         });
         match applied.await {
             Err(error) if error.is(Reason::NotFound) && resource.subresource.is_whole() => {
-                may_create(options)?;
-                let decoded = admission::apply_to_nothing(resource, config, manager(self.now()), options.validation)?;
-                self.create(resource, decoded, &noted).await
+                authorize_create(options)?;
+                let decoded = admission::apply_create(resource, config, manager(self.now()), options.validation)?;
+                self.create(resource, decoded, &write_options).await
             }
-            other => other.map(|changed| Reply::of(&changed.object, warnings)),
+            other => other.map(|changed| Reply::new(&changed.object, warnings)),
         }
     }
 
@@ -173,16 +179,16 @@ impl Registry {
         on_conflict: OnConflict,
         options: &WriteOptions,
     ) -> Result<Reply, Error> {
-        let noted = WriteOptions { ownership: Ownership::Noted, ..options.clone() };
-        let job = Job { resource, options: &noted, start: Start::Own, version: "" };
-        let applied = self.change(&job, |old, moment| {
-            let old = stored(old, resource)?;
-            let config = admission::config_of_scale(old, scale);
-            let manager = (options.field_manager.as_str(), "scale", Time::from_timestamp(moment.now));
+        let write_options = WriteOptions { ownership: Ownership::AlreadyRecorded, ..options.clone() };
+        let request = ChangeRequest { resource, options: &write_options, read_from: ReadFrom::Local, version: "" };
+        let applied = self.change(&request, |old, context| {
+            let old = require_existing(old, resource)?;
+            let config = admission::config_from_scale(old, scale);
+            let manager = (options.field_manager.as_str(), "scale", Time::from_timestamp(context.now));
             let decoded = admission::apply(old, &config, manager, on_conflict, options.validation)?;
             Ok(admission::update(decoded.object, old)?.into())
         });
-        reply_of_part(resource, applied.await?.object, Vec::new())
+        reply_for(resource, applied.await?.object, Vec::new())
     }
 
     /// Binds a pod to a node.
@@ -194,22 +200,28 @@ impl Registry {
     ) -> Result<Reply, Error> {
         admission::check_binding(resource, binding)?;
         let mut binding = binding.clone();
-        self.add_place(&binding.target.name, &mut binding.metadata.labels)?;
-        let job = Job { resource, options, start: Start::Own, version: &binding.metadata.resource_version };
-        let bound = self.change(&job, |old, moment| match stored(old, resource)? {
-            Object::Pod(pod) => Ok(Object::from(admission::bound(pod, &binding, moment.now)?).into()),
-            _ => Err(resource.refuses("create")),
+        self.add_topology_labels(&binding.target.name, &mut binding.metadata.labels)?;
+        let request = ChangeRequest {
+            resource,
+            options,
+            read_from: ReadFrom::Local,
+            version: &binding.metadata.resource_version,
+        };
+        let bound = self.change(&request, |old, context| match require_existing(old, resource)? {
+            Object::Pod(pod) => Ok(Object::from(admission::apply_binding(pod, &binding, context.now)?).into()),
+            _ => Err(resource.unsupported_verb("create")),
         });
-        Ok(Reply::of(&bound.await?.object, Vec::new()))
+        Ok(Reply::new(&bound.await?.object, Vec::new()))
     }
 
     /// Changes an existing object with `decide`, and returns the result.
-    pub(super) async fn change_part(
+    pub(super) async fn change_existing(
         &self,
-        job: &Job<'_>,
+        request: &ChangeRequest<'_>,
         mut decide: impl FnMut(&Object) -> Result<Object, Error>,
     ) -> Result<Object, Error> {
-        let changed = self.change(job, |old, _| decide(stored(old, job.resource)?).map(Decided::from));
+        let changed =
+            self.change(request, |old, _| decide(require_existing(old, request.resource)?).map(Decision::from));
         Ok(changed.await?.object)
     }
 
@@ -233,11 +245,11 @@ impl Registry {
 }
 
 /// Returns the stored object, or `NotFound` if there is none.
-pub(super) fn stored<'a>(old: Option<&'a Object>, resource: &ResourceRef) -> Result<&'a Object, Error> {
+pub(super) fn require_existing<'a>(old: Option<&'a Object>, resource: &ResourceRef) -> Result<&'a Object, Error> {
     old.ok_or_else(|| Error::not_found(resource.kind, &resource.name))
 }
 
-fn in_namespace(object: &mut Object, namespace: &str) -> Result<(), Error> {
+fn default_namespace(object: &mut Object, namespace: &str) -> Result<(), Error> {
     let meta = object.meta_mut();
     if meta.namespace.is_empty() {
         namespace.clone_into(&mut meta.namespace);
@@ -249,8 +261,8 @@ fn in_namespace(object: &mut Object, namespace: &str) -> Result<(), Error> {
 }
 
 /// Defaults an object's namespace and name from the request path. Fails if they conflict with it.
-pub fn in_place(object: &mut Object, resource: &ResourceRef) -> Result<(), Error> {
-    in_namespace(object, &resource.namespace)?;
+pub fn default_name_and_namespace(object: &mut Object, resource: &ResourceRef) -> Result<(), Error> {
+    default_namespace(object, &resource.namespace)?;
     let name = &mut object.meta_mut().name;
     if name.is_empty() {
         resource.name.clone_into(name);
@@ -265,8 +277,8 @@ pub fn in_place(object: &mut Object, resource: &ResourceRef) -> Result<(), Error
 }
 
 /// Kubernetes: an update or apply that creates the object also needs the `create` permission.
-fn may_create(options: &WriteOptions) -> Result<(), Error> {
-    options.no_creation.clone().map_or(Ok(()), Err)
+fn authorize_create(options: &WriteOptions) -> Result<(), Error> {
+    options.create_denied.clone().map_or(Ok(()), Err)
 }
 
 /// Checks whether a PUT may create a missing object. Kubernetes allows that for some kinds, unless the object has a
@@ -276,12 +288,12 @@ pub fn create_on_update(resource: &ResourceRef, new: &Object, missing: Error) ->
     match resource.subresource.is_whole() && resource.kind.info().create_on_update {
         false => Err(missing),
         true if meta.uid.is_empty() => Ok(()),
-        true => Err(other_uid(resource.kind, meta, &meta.uid, "")),
+        true => Err(uid_mismatch(resource.kind, meta, &meta.uid, "")),
     }
 }
 
 /// Returns the object to store when `new` replaces the part of `old` that the resource names, and all warnings.
-fn store_part(resource: &ResourceRef, verb: &str, new: Decoded, old: &Object) -> Result<Decoded, Error> {
+fn admit_update(resource: &ResourceRef, verb: &str, new: Decoded, old: &Object) -> Result<Decoded, Error> {
     let Decoded { object: new, mut warnings } = new;
     let object = match resource.subresource {
         Subresource::Whole => {
@@ -300,16 +312,16 @@ fn store_part(resource: &ResourceRef, verb: &str, new: Decoded, old: &Object) ->
         | Subresource::Log
         | Subresource::Streams(_)
         | Subresource::Proxy(_)
-        | Subresource::Unknown(_) => Err(resource.refuses(verb)),
+        | Subresource::Unknown(_) => Err(resource.unsupported_verb(verb)),
     };
     Ok(Decoded { object: object?, warnings })
 }
 
-fn reply_of_part(resource: &ResourceRef, mut object: Object, warnings: Vec<String>) -> Result<Reply, Error> {
+fn reply_for(resource: &ResourceRef, mut object: Object, warnings: Vec<String>) -> Result<Reply, Error> {
     if resource.subresource == Subresource::Scale {
         return Ok(Reply { object: scale_any(&mut object)?, warnings, deleted: false, created: false });
     }
-    Ok(Reply::of(&object, warnings))
+    Ok(Reply::new(&object, warnings))
 }
 
 fn patch_scale(old: &Object, patch: &Patch) -> Result<Object, Error> {

@@ -8,7 +8,7 @@ mod served;
 mod subresource;
 
 pub use options::{Ownership, WriteOptions};
-pub use percent::decoded;
+pub use percent::percent_decode;
 pub use resource::ResourceRef;
-pub use served::{BuiltIn, Kinds, Served};
-pub use subresource::{Inlet, Subresource};
+pub use served::{BuiltInKinds, KindResolver, ServedKind};
+pub use subresource::{StreamKind, Subresource};

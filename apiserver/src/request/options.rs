@@ -27,7 +27,7 @@ pub struct WriteOptions {
     pub field_manager: String,
     /// The error to return if the write would create the object. Set if the caller may update the object but not create
     /// it.
-    pub no_creation: Option<Error>,
+    pub create_denied: Option<Error>,
     /// The UID for a created object. The server generates one if it is missing.
     pub uid: Option<Uuid>,
     /// Whether the write still has to record its owner.
@@ -41,5 +41,5 @@ pub enum Ownership {
     #[default]
     Changed,
     /// Ownership is already recorded, or the write changes no user-owned fields.
-    Noted,
+    AlreadyRecorded,
 }

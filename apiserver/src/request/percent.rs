@@ -1,7 +1,7 @@
 //! The percent-encoding of URLs.
 
 /// Decodes the percent-encoding of a path segment or of a header's name. Returns `None` if it is not UTF-8.
-pub fn decoded(part: &str) -> Option<String> {
+pub fn percent_decode(part: &str) -> Option<String> {
     let mut bytes = Vec::with_capacity(part.len());
     let mut rest = part.bytes();
     while let Some(byte) = rest.next() {

@@ -2,12 +2,12 @@
 
 use std::sync::Arc;
 
-use squall_api::decode::Expected;
+use squall_api::decode::ExpectedKind;
 use squall_api::kinds::Version;
 use squall_api::{Error, Kind};
 use squall_proto::squall::api::v1 as proto;
 
-use super::{Served, Subresource};
+use super::{ServedKind, Subresource};
 use crate::keys;
 
 /// The collection or object of a request.
@@ -25,7 +25,7 @@ pub struct ResourceRef {
     pub version: Option<Arc<Version>>,
 }
 
-impl<'a> From<&'a ResourceRef> for Expected<'a> {
+impl<'a> From<&'a ResourceRef> for ExpectedKind<'a> {
     fn from(resource: &'a ResourceRef) -> Self {
         Self { kind: resource.kind, version: resource.version.as_ref() }
     }
@@ -52,19 +52,19 @@ impl ResourceRef {
 
     /// Refers to another subresource of the same object.
     #[must_use]
-    pub fn part(&self, subresource: Subresource) -> Self {
+    pub fn with_subresource(&self, subresource: Subresource) -> Self {
         Self { subresource, ..self.clone() }
     }
 
     /// Returns the kind with its CRD version.
     #[must_use]
-    pub fn served(&self) -> Served {
-        Served { kind: self.kind, version: self.version.clone() }
+    pub fn served(&self) -> ServedKind {
+        ServedKind { kind: self.kind, version: self.version.clone() }
     }
 
     /// Parses a request's resource. `served` is the result of looking up its kind.
-    pub fn parse(resource: proto::Resource, served: Option<Served>) -> Result<Self, Error> {
-        let Served { kind, version } =
+    pub fn parse(resource: proto::Resource, served: Option<ServedKind>) -> Result<Self, Error> {
+        let ServedKind { kind, version } =
             served.ok_or_else(|| Error::bad_request("the server could not find the requested resource"))?;
         if !kind.info().is_namespaced() && !resource.namespace.is_empty() {
             return Err(Error::bad_request(format!("{} are not namespaced", kind.info().plural)));
@@ -86,7 +86,7 @@ impl ResourceRef {
 
     /// Returns the error for a verb that this subresource does not support.
     #[must_use]
-    pub fn refuses(&self, verb: &str) -> Error {
+    pub fn unsupported_verb(&self, verb: &str) -> Error {
         Error::method_not_allowed(verb, &format!("{}/{}", self.kind.info().plural, self.subresource.as_str()))
     }
 }

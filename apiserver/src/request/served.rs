@@ -4,38 +4,38 @@ use std::sync::Arc;
 
 use serde_json::Value;
 use squall_api::Kind;
-use squall_api::decode::Expected;
+use squall_api::decode::ExpectedKind;
 use squall_api::kinds::Version;
 use squall_api::table::{self, Column};
 
 /// A kind and, for a custom kind, its CRD version.
 #[derive(Debug, Clone)]
-pub struct Served {
+pub struct ServedKind {
     /// The built-in or custom kind.
     pub kind: Kind,
     /// The CRD version of a custom kind, with its schema.
     pub version: Option<Arc<Version>>,
 }
 
-impl From<Kind> for Served {
+impl From<Kind> for ServedKind {
     fn from(kind: Kind) -> Self {
         Self { kind, version: None }
     }
 }
 
-impl From<Arc<Version>> for Served {
+impl From<Arc<Version>> for ServedKind {
     fn from(version: Arc<Version>) -> Self {
         Self { kind: Kind::Custom(version.kind()), version: Some(version) }
     }
 }
 
-impl<'a> From<&'a Served> for Expected<'a> {
-    fn from(served: &'a Served) -> Self {
+impl<'a> From<&'a ServedKind> for ExpectedKind<'a> {
+    fn from(served: &'a ServedKind) -> Self {
         Self { kind: served.kind, version: served.version.as_ref() }
     }
 }
 
-impl Served {
+impl ServedKind {
     /// Returns the kind of a list of objects.
     #[must_use]
     pub fn list_kind(&self) -> String {
@@ -59,17 +59,17 @@ impl Served {
 }
 
 /// Looks up kinds by group, version and plural.
-pub trait Kinds {
+pub trait KindResolver {
     /// Returns the kind with this plural in a version of a group, if it is served.
-    fn find(&self, group: &str, version: &str, plural: &str) -> Option<Served>;
+    fn find(&self, group: &str, version: &str, plural: &str) -> Option<ServedKind>;
 }
 
 /// Looks up built-in kinds only.
 #[derive(Debug, Clone, Copy)]
-pub struct BuiltIn;
+pub struct BuiltInKinds;
 
-impl Kinds for BuiltIn {
-    fn find(&self, group: &str, version: &str, plural: &str) -> Option<Served> {
-        Kind::served(group, version, plural).map(Served::from)
+impl KindResolver for BuiltInKinds {
+    fn find(&self, group: &str, version: &str, plural: &str) -> Option<ServedKind> {
+        Kind::served(group, version, plural).map(ServedKind::from)
     }
 }

@@ -28,7 +28,7 @@ pub enum Subresource {
     /// The log of a pod.
     Log,
     /// A streaming connection to a pod.
-    Streams(Inlet),
+    Streams(StreamKind),
     /// A path that a pod or a service serves, without its leading slash.
     Proxy(String),
     /// A subresource that the kind does not have. Every verb rejects it.
@@ -37,13 +37,13 @@ pub enum Subresource {
 
 /// The type of a streaming connection to a pod.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Inlet {
+pub enum StreamKind {
     /// Runs a new command.
-    Command,
+    Exec,
     /// Attaches to the main process of a container.
-    Process,
+    Attach,
     /// Forwards the pod's ports.
-    Ports,
+    PortForward,
 }
 
 impl Subresource {
@@ -54,16 +54,16 @@ impl Subresource {
             (_, "") => Self::Whole,
             (Kind::Custom(_), "status") if version.is_some_and(Version::has_status) => Self::Status,
             (Kind::Custom(_), "scale") if version.is_some_and(|version| version.scale().is_some()) => Self::Scale,
-            (kind, "status") if kind.has_part("status") => Self::Status,
-            (kind, "scale") if kind.has_part("scale") => Self::Scale,
-            (kind, "approval") if kind.has_part("approval") => Self::Approval,
+            (kind, "status") if kind.has_subresource("status") => Self::Status,
+            (kind, "scale") if kind.has_subresource("scale") => Self::Scale,
+            (kind, "approval") if kind.has_subresource("approval") => Self::Approval,
             (Kind::Pod, "binding") => Self::Binding,
             (Kind::Pod, "ephemeralcontainers") => Self::EphemeralContainers,
             (Kind::Pod, "eviction") => Self::Eviction,
             (Kind::Pod, "log") => Self::Log,
-            (Kind::Pod, "exec") => Self::Streams(Inlet::Command),
-            (Kind::Pod, "attach") => Self::Streams(Inlet::Process),
-            (Kind::Pod, "portforward") => Self::Streams(Inlet::Ports),
+            (Kind::Pod, "exec") => Self::Streams(StreamKind::Exec),
+            (Kind::Pod, "attach") => Self::Streams(StreamKind::Attach),
+            (Kind::Pod, "portforward") => Self::Streams(StreamKind::PortForward),
             (Kind::Namespace, "finalize") => Self::Finalize,
             (Kind::ServiceAccount, "token") => Self::Token,
             (Kind::Pod | Kind::Service, text) => match text.strip_prefix("proxy") {
@@ -95,9 +95,9 @@ impl Subresource {
             Self::Finalize => "finalize",
             Self::Token => "token",
             Self::Log => "log",
-            Self::Streams(Inlet::Command) => "exec",
-            Self::Streams(Inlet::Process) => "attach",
-            Self::Streams(Inlet::Ports) => "portforward",
+            Self::Streams(StreamKind::Exec) => "exec",
+            Self::Streams(StreamKind::Attach) => "attach",
+            Self::Streams(StreamKind::PortForward) => "portforward",
             Self::Proxy(_) => "proxy",
             Self::Unknown(name) => name,
         }
@@ -109,9 +109,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_part_of_every_kind_is_known_by_its_name() {
+    fn every_subresource_parses_by_name() {
         for kind in Kind::ALL {
-            for part in kind.parts() {
+            for part in kind.subresources() {
                 let parsed = Subresource::parse(*kind, None, part.name);
                 assert!(!matches!(parsed, Subresource::Unknown(_)), "{kind:?} {}", part.name);
                 assert_eq!(parsed.as_str(), part.name);
@@ -120,7 +120,7 @@ mod tests {
     }
 
     #[test]
-    fn a_part_of_another_kind_is_unknown() {
+    fn subresource_of_another_kind_is_unknown() {
         for (kind, text) in [
             (Kind::Node, "log"),
             (Kind::Pod, "finalize"),

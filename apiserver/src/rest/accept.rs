@@ -63,13 +63,13 @@ impl Encoding {
 
 /// One media range of an `Accept` header.
 #[derive(Debug)]
-pub struct Range<'a> {
+pub struct MediaRange<'a> {
     /// Type without parameters, such as "application/json".
     pub media_type: &'a str,
     parameters: Vec<(&'a str, &'a str)>,
 }
 
-impl<'a> Range<'a> {
+impl<'a> MediaRange<'a> {
     fn parse(text: &'a str) -> Self {
         let mut parts = text.split(';').map(str::trim);
         let media_type = parts.next().unwrap_or_default();
@@ -90,10 +90,14 @@ impl<'a> Range<'a> {
 
 /// Returns the types that a client accepts, best first.
 #[must_use]
-pub fn ranges(headers: &HeaderMap) -> Vec<Range<'_>> {
+pub fn ranges(headers: &HeaderMap) -> Vec<MediaRange<'_>> {
     let texts = headers.get_all(ACCEPT).into_iter().filter_map(|value| value.to_str().ok());
-    let mut ranges: Vec<Range<'_>> =
-        texts.flat_map(|text| text.split(',')).map(str::trim).filter(|t| !t.is_empty()).map(Range::parse).collect();
+    let mut ranges: Vec<MediaRange<'_>> = texts
+        .flat_map(|text| text.split(','))
+        .map(str::trim)
+        .filter(|t| !t.is_empty())
+        .map(MediaRange::parse)
+        .collect();
     ranges.sort_by(|one, other| other.quality().total_cmp(&one.quality()));
     ranges
 }
@@ -107,7 +111,7 @@ impl Format {
         }
         ranges
             .iter()
-            .find_map(Self::of)
+            .find_map(Self::from_range)
             .ok_or_else(|| Error::not_acceptable(&Encoding::ALL.map(Encoding::content_type)))
     }
 
@@ -116,12 +120,12 @@ impl Format {
         let is_text = |format: &Self| format.encoding != Encoding::Protobuf;
         ranges(headers)
             .iter()
-            .filter_map(Self::of)
+            .filter_map(Self::from_range)
             .find(is_text)
             .ok_or_else(|| Error::not_acceptable(&[Encoding::Json, Encoding::Yaml].map(Encoding::content_type)))
     }
 
-    fn of(range: &Range<'_>) -> Option<Self> {
+    fn from_range(range: &MediaRange<'_>) -> Option<Self> {
         let encoding = Encoding::parse(range.media_type)?;
         let shape = match range.parameter("as") {
             "" => Shape::Objects,
@@ -150,7 +154,7 @@ mod tests {
     }
 
     #[test]
-    fn the_first_that_can_be_given_is_given() {
+    fn first_supported_accept_type_is_chosen() {
         for (accept, expected) in [
             ("*/*", (Encoding::Json, Shape::Objects)),
             ("application/yaml", (Encoding::Yaml, Shape::Objects)),

@@ -12,17 +12,17 @@ use super::accept::Format;
 use super::path::{self, Target};
 use super::proxy;
 use super::query::Query;
-use crate::authorization::acting;
+use crate::authorization::effective_caller;
 use crate::registry::Continuation;
-use crate::request::BuiltIn;
+use crate::request::BuiltInKinds;
 use crate::streams::decode_spdy;
 
 /// Parses the path and parameters of a URL. Returns whether the path resolves to a target.
 pub fn url(bytes: &[u8]) -> Result<bool, Error> {
     let uri = Uri::try_from(bytes).map_err(|error| Error::bad_request(error.to_string()))?;
-    let named = match path::parse(uri.path(), &BuiltIn) {
+    let is_resolved = match path::parse(uri.path(), &BuiltInKinds) {
         None => false,
-        Some(Target::Objects(resource)) => !resource.name.is_empty() || !proxy::is_meant(&resource),
+        Some(Target::Objects(resource)) => !resource.name.is_empty() || !proxy::is_proxy(&resource),
         Some(Target::Bindings(_) | Target::Review(_) | Target::Metrics(_)) => true,
     };
     let query = Query::parse(&uri)?;
@@ -33,8 +33,8 @@ pub fn url(bytes: &[u8]) -> Result<bool, Error> {
         assert_eq!(Continuation::parse(&page.token()).ok().as_ref(), Some(&page));
     }
     query.write(&HeaderMap::new())?;
-    query.deleting()?;
-    Ok(named)
+    query.delete_request()?;
+    Ok(is_resolved)
 }
 
 /// Parses headers, given as one `name:value` per line.
@@ -47,7 +47,7 @@ pub fn headers(bytes: &[u8]) -> Result<(), Error> {
             headers.append(name, value);
         }
     }
-    acting(Caller::server(), &headers, |_| true)?;
+    effective_caller(Caller::server(), &headers, |_| true)?;
     Query::default().write(&headers)?;
     Format::negotiate(&headers).map(drop)
 }

@@ -8,20 +8,20 @@ use axum::response::Response;
 use http::header::{ACCEPT, CONTENT_TYPE};
 use http::{HeaderMap, HeaderValue, StatusCode, Uri};
 use serde_json::{Value, json};
-use squall_api::kinds::{Definition, Part, Version, version_rank};
+use squall_api::kinds::{Definition, Subresource, Version, version_rank};
 use squall_api::{Error, Kind, KindInfo, metrics};
 
-use super::Rest;
+use super::RestState;
 use super::accept::{Encoding, ranges};
-use super::encode::Writer;
+use super::encode::ResponseWriter;
 use super::failure::Failure;
-use super::objects::Head;
+use super::objects::RequestHead;
 
 /// Verbs that every kind supports.
 const VERBS: [&str; 8] = ["create", "delete", "deletecollection", "get", "list", "patch", "update", "watch"];
 
 /// A resource that is served but never stored: a review, a binding or metrics.
-struct Question {
+struct VirtualResource {
     group: &'static str,
     version: &'static str,
     plural: &'static str,
@@ -30,34 +30,34 @@ struct Question {
     verbs: &'static [&'static str],
 }
 
-const fn question(group: &'static str, plural: &'static str, kind: &'static str) -> Question {
-    Question { group, version: "v1", plural, kind, is_namespaced: false, verbs: &["create"] }
+const fn create_only(group: &'static str, plural: &'static str, kind: &'static str) -> VirtualResource {
+    VirtualResource { group, version: "v1", plural, kind, is_namespaced: false, verbs: &["create"] }
 }
 
-const fn measured(plural: &'static str, kind: &'static str) -> Question {
-    Question { version: metrics::VERSION, verbs: &["get", "list"], ..question(metrics::GROUP, plural, kind) }
+const fn metrics_resource(plural: &'static str, kind: &'static str) -> VirtualResource {
+    VirtualResource { version: metrics::VERSION, verbs: &["get", "list"], ..create_only(metrics::GROUP, plural, kind) }
 }
 
-impl Question {
+impl VirtualResource {
     /// Returns the singular name, which is empty for metrics, as with metrics-server.
     fn singular(&self) -> String {
         if self.group == metrics::GROUP { String::new() } else { self.kind.to_lowercase() }
     }
 }
 
-const QUESTIONS: [Question; 9] = [
-    Question { is_namespaced: true, ..question("", "bindings", "Binding") },
-    question("authentication.k8s.io", "selfsubjectreviews", "SelfSubjectReview"),
-    question("authentication.k8s.io", "tokenreviews", "TokenReview"),
-    Question {
+const VIRTUAL_RESOURCES: [VirtualResource; 9] = [
+    VirtualResource { is_namespaced: true, ..create_only("", "bindings", "Binding") },
+    create_only("authentication.k8s.io", "selfsubjectreviews", "SelfSubjectReview"),
+    create_only("authentication.k8s.io", "tokenreviews", "TokenReview"),
+    VirtualResource {
         is_namespaced: true,
-        ..question("authorization.k8s.io", "localsubjectaccessreviews", "LocalSubjectAccessReview")
+        ..create_only("authorization.k8s.io", "localsubjectaccessreviews", "LocalSubjectAccessReview")
     },
-    question("authorization.k8s.io", "selfsubjectaccessreviews", "SelfSubjectAccessReview"),
-    question("authorization.k8s.io", "selfsubjectrulesreviews", "SelfSubjectRulesReview"),
-    question("authorization.k8s.io", "subjectaccessreviews", "SubjectAccessReview"),
-    measured("nodes", "NodeMetrics"),
-    Question { is_namespaced: true, ..measured("pods", "PodMetrics") },
+    create_only("authorization.k8s.io", "selfsubjectaccessreviews", "SelfSubjectAccessReview"),
+    create_only("authorization.k8s.io", "selfsubjectrulesreviews", "SelfSubjectRulesReview"),
+    create_only("authorization.k8s.io", "subjectaccessreviews", "SubjectAccessReview"),
+    metrics_resource("nodes", "NodeMetrics"),
+    VirtualResource { is_namespaced: true, ..metrics_resource("pods", "PodMetrics") },
 ];
 
 /// A snapshot of the served kinds: the built-in kinds and the established CRDs.
@@ -66,15 +66,15 @@ struct Catalog {
 }
 
 /// A kind in the catalog, in one version.
-struct Listed {
+struct CatalogEntry {
     info: &'static KindInfo,
     singular: String,
     short_names: Vec<String>,
     categories: Vec<String>,
-    parts: Vec<Part>,
+    subresources: Vec<Subresource>,
 }
 
-impl Listed {
+impl CatalogEntry {
     fn of_built_in(kind: Kind) -> Self {
         let info = kind.info();
         let mut categories: Vec<String> = info.in_all.then(|| "all".to_owned()).into_iter().collect();
@@ -86,7 +86,7 @@ impl Listed {
             singular: info.singular.to_owned(),
             short_names: info.short_names.iter().map(|name| (*name).to_owned()).collect(),
             categories,
-            parts: kind.parts(),
+            subresources: kind.subresources(),
         }
     }
 
@@ -97,12 +97,12 @@ impl Listed {
             singular: names.singular.clone(),
             short_names: names.short_names.clone(),
             categories: names.categories.clone(),
-            parts: version.parts(),
+            subresources: version.subresources(),
         }
     }
 
     /// Adds the short names and categories to a discovery entry.
-    fn name(&self, entry: &mut Value) {
+    fn add_aliases(&self, entry: &mut Value) {
         if !self.short_names.is_empty() {
             entry["shortNames"] = json!(self.short_names);
         }
@@ -115,7 +115,7 @@ impl Listed {
 impl Catalog {
     /// Returns the groups other than the core group, sorted.
     fn groups(&self) -> Vec<&str> {
-        let built_in = Kind::ALL.iter().map(|kind| kind.info().group).chain(QUESTIONS.iter().map(|q| q.group));
+        let built_in = Kind::ALL.iter().map(|kind| kind.info().group).chain(VIRTUAL_RESOURCES.iter().map(|q| q.group));
         let custom = self.definitions.iter().filter(|d| d.served().next().is_some()).map(|d| d.group());
         let groups: BTreeSet<&str> = built_in.chain(custom).filter(|group| !group.is_empty()).collect();
         groups.into_iter().collect()
@@ -128,8 +128,8 @@ impl Catalog {
             in_group.flat_map(|definition| definition.served()).map(|v| v.kind().info().version.to_owned()).collect();
         let built_in = Kind::ALL.iter().map(|kind| kind.info()).filter(|info| info.group == group);
         versions.extend(built_in.map(|info| info.version.to_owned()));
-        let questions = QUESTIONS.iter().filter(|question| question.group == group);
-        versions.extend(questions.map(|question| question.version.to_owned()));
+        let virtual_resources = VIRTUAL_RESOURCES.iter().filter(|resource| resource.group == group);
+        versions.extend(virtual_resources.map(|resource| resource.version.to_owned()));
         versions.sort_by(|one, other| version_rank(other).cmp(&version_rank(one)));
         versions.dedup();
         versions
@@ -137,14 +137,15 @@ impl Catalog {
 
     /// Returns the kinds of a version of a group, sorted by name, because clients show them in the order of the
     /// response.
-    fn kinds(&self, group: &str, version: &str) -> Vec<Listed> {
-        let is_here = |info: &KindInfo| info.group == group && info.version == version;
-        let built_in = Kind::ALL.iter().filter(|kind| is_here(kind.info())).map(|kind| Listed::of_built_in(*kind));
+    fn kinds(&self, group: &str, version: &str) -> Vec<CatalogEntry> {
+        let in_group_version = |info: &KindInfo| info.group == group && info.version == version;
+        let built_in =
+            Kind::ALL.iter().filter(|kind| in_group_version(kind.info())).map(|kind| CatalogEntry::of_built_in(*kind));
         let custom = self.definitions.iter().flat_map(|definition| {
-            let served = definition.served().filter(|version| is_here(version.kind().info()));
-            served.map(move |version| Listed::of_version(definition, version))
+            let served = definition.served().filter(|version| in_group_version(version.kind().info()));
+            served.map(move |version| CatalogEntry::of_version(definition, version))
         });
-        let mut kinds: Vec<Listed> = built_in.chain(custom).collect();
+        let mut kinds: Vec<CatalogEntry> = built_in.chain(custom).collect();
         kinds.sort_by_key(|listed| listed.info.plural);
         kinds
     }
@@ -164,9 +165,9 @@ impl Catalog {
                 "name": info.plural, "singularName": listed.singular, "namespaced": info.is_namespaced(),
                 "kind": info.kind, "verbs": VERBS,
             });
-            listed.name(&mut entry);
+            listed.add_aliases(&mut entry);
             resources.push(entry);
-            for part in &listed.parts {
+            for part in &listed.subresources {
                 let mut entry = json!({
                     "name": format!("{}/{}", info.plural, part.name), "singularName": "",
                     "namespaced": info.is_namespaced(), "kind": part.kind, "verbs": part.verbs,
@@ -178,10 +179,10 @@ impl Catalog {
                 resources.push(entry);
             }
         }
-        resources.extend(questions_of(group, version).map(|question| {
-            json!({"name": question.plural, "singularName": question.singular(),
-                "namespaced": question.is_namespaced,
-                "kind": question.kind, "verbs": question.verbs})
+        resources.extend(virtual_resources_in(group, version).map(|resource| {
+            json!({"name": resource.plural, "singularName": resource.singular(),
+                "namespaced": resource.is_namespaced,
+                "kind": resource.kind, "verbs": resource.verbs})
         }));
         resources.sort_by(|one, other| one["name"].as_str().cmp(&other["name"].as_str()));
         resources
@@ -196,9 +197,9 @@ impl Catalog {
     fn aggregated_version(&self, group: &str, version: &str) -> Value {
         let response =
             |group: &str, version: &str, kind: &str| json!({"group": group, "version": version, "kind": kind});
-        let resource = |listed: Listed| {
+        let resource = |listed: CatalogEntry| {
             let info = listed.info;
-            let part = |part: &Part| {
+            let part = |part: &Subresource| {
                 let version = if part.group == info.group { version } else { "v1" };
                 let response = response(part.group, version, part.kind);
                 json!({"subresource": part.name, "responseKind": response, "verbs": part.verbs})
@@ -209,24 +210,24 @@ impl Catalog {
                 "scope": if info.is_namespaced() { "Namespaced" } else { "Cluster" },
                 "singularResource": listed.singular,
                 "verbs": VERBS,
-                "subresources": listed.parts.iter().map(part).collect::<Vec<_>>(),
+                "subresources": listed.subresources.iter().map(part).collect::<Vec<_>>(),
             });
-            listed.name(&mut entry);
+            listed.add_aliases(&mut entry);
             entry
         };
         let mut resources: Vec<Value> = self.kinds(group, version).into_iter().map(resource).collect();
-        resources.extend(questions_of(group, version).map(|question| {
-            json!({"resource": question.plural, "responseKind": response(group, version, question.kind),
-                "scope": if question.is_namespaced { "Namespaced" } else { "Cluster" },
-                "singularResource": question.singular(), "verbs": question.verbs})
+        resources.extend(virtual_resources_in(group, version).map(|virtual_resource| {
+            json!({"resource": virtual_resource.plural, "responseKind": response(group, version, virtual_resource.kind),
+                "scope": if virtual_resource.is_namespaced { "Namespaced" } else { "Cluster" },
+                "singularResource": virtual_resource.singular(), "verbs": virtual_resource.verbs})
         }));
         json!({"version": version, "resources": resources, "freshness": "Current"})
     }
 }
 
-fn questions_of(group: &str, version: &str) -> impl Iterator<Item = &'static Question> {
+fn virtual_resources_in(group: &str, version: &str) -> impl Iterator<Item = &'static VirtualResource> {
     let (group, version) = (group.to_owned(), version.to_owned());
-    QUESTIONS.iter().filter(move |question| question.group == group && question.version == version)
+    VIRTUAL_RESOURCES.iter().filter(move |resource| resource.group == group && resource.version == version)
 }
 
 /// Returns the version of aggregated discovery, if the client prefers it to the legacy lists.
@@ -242,7 +243,7 @@ fn aggregated_version(headers: &HeaderMap) -> Option<&'static str> {
     }
 }
 
-impl Rest {
+impl RestState {
     fn catalog(&self) -> Catalog {
         Catalog { definitions: self.registry.definitions() }
     }
@@ -250,19 +251,19 @@ impl Rest {
     /// Waits until this member knows every custom kind.
     pub(super) async fn catch_up(&self, uri: &Uri, headers: &HeaderMap) -> Result<(), Failure> {
         let caught_up = self.registry.catch_up().await;
-        caught_up.map_err(|error| Failure::to(uri, headers, error))
+        caught_up.map_err(|error| Failure::new(uri, headers, error))
     }
 
-    fn writer(&self, request: &Request) -> Result<Writer, Failure> {
+    fn writer(&self, request: &Request) -> Result<ResponseWriter, Failure> {
         self.writer_for(request, request.headers().clone())
     }
 
     /// Creates the writer of a response to these headers.
-    fn writer_for(&self, request: &Request, headers: HeaderMap) -> Result<Writer, Failure> {
-        self.permit(request)?;
+    fn writer_for(&self, request: &Request, headers: HeaderMap) -> Result<ResponseWriter, Failure> {
+        self.authorize(request)?;
         let handlers = self.handlers(request.extensions(), request.headers());
-        let head = handlers.and_then(|handlers| Head::read(handlers, request.uri(), headers));
-        head.map(|head| head.writer).map_err(|error| Failure::to(request.uri(), request.headers(), error))
+        let head = handlers.and_then(|handlers| RequestHead::read(handlers, request.uri(), headers));
+        head.map(|head| head.writer).map_err(|error| Failure::new(request.uri(), request.headers(), error))
     }
 
     fn discovery(&self, request: &Request, groups: &[&str], list: &Value) -> Result<Response, Failure> {
@@ -286,7 +287,7 @@ impl Rest {
 }
 
 /// `/`: the list of served paths.
-pub(super) async fn paths(State(rest): State<Rest>, request: Request) -> Result<Response, Failure> {
+pub(super) async fn paths(State(rest): State<RestState>, request: Request) -> Result<Response, Failure> {
     let mut paths: Vec<String> = [
         "/api",
         "/api/v1",
@@ -312,13 +313,13 @@ pub(super) async fn paths(State(rest): State<Rest>, request: Request) -> Result<
 }
 
 /// `/api`.
-pub(super) async fn core(State(rest): State<Rest>, request: Request) -> Result<Response, Failure> {
+pub(super) async fn core(State(rest): State<RestState>, request: Request) -> Result<Response, Failure> {
     let list = json!({"kind": "APIVersions", "versions": ["v1"], "serverAddressByClientCIDRs": []});
     rest.discovery(&request, &[""], &list)
 }
 
 /// `/apis`.
-pub(super) async fn groups(State(rest): State<Rest>, request: Request) -> Result<Response, Failure> {
+pub(super) async fn groups(State(rest): State<RestState>, request: Request) -> Result<Response, Failure> {
     rest.catch_up(request.uri(), request.headers()).await?;
     let catalog = rest.catalog();
     let names = catalog.groups();
@@ -329,7 +330,7 @@ pub(super) async fn groups(State(rest): State<Rest>, request: Request) -> Result
 
 /// `/apis/GROUP`.
 pub(super) async fn group(
-    State(rest): State<Rest>,
+    State(rest): State<RestState>,
     Path(group): Path<String>,
     request: Request,
 ) -> Result<Response, Failure> {
@@ -340,34 +341,34 @@ pub(super) async fn group(
     let mut object = catalog.group_object(&group);
     object["kind"] = json!("APIGroup");
     object["apiVersion"] = json!("v1");
-    if known { Ok(writer.value(&object, StatusCode::OK)?) } else { Err(nowhere(&request)) }
+    if known { Ok(writer.value(&object, StatusCode::OK)?) } else { Err(not_found(&request)) }
 }
 
 /// `/api/v1`.
-pub(super) async fn core_resources(State(rest): State<Rest>, request: Request) -> Result<Response, Failure> {
+pub(super) async fn core_resources(State(rest): State<RestState>, request: Request) -> Result<Response, Failure> {
     resource_list(&rest, "", "v1", &request)
 }
 
 /// `/apis/GROUP/VERSION`.
 pub(super) async fn group_resources(
-    State(rest): State<Rest>,
+    State(rest): State<RestState>,
     Path((group, version)): Path<(String, String)>,
     request: Request,
 ) -> Result<Response, Failure> {
     rest.catch_up(request.uri(), request.headers()).await?;
     let known = !group.is_empty() && rest.catalog().versions(&group).contains(&version);
-    if known { resource_list(&rest, &group, &version, &request) } else { Err(nowhere(&request)) }
+    if known { resource_list(&rest, &group, &version, &request) } else { Err(not_found(&request)) }
 }
 
-fn resource_list(rest: &Rest, group: &str, version: &str, request: &Request) -> Result<Response, Failure> {
+fn resource_list(rest: &RestState, group: &str, version: &str, request: &Request) -> Result<Response, Failure> {
     let group_version = if group.is_empty() { version.to_owned() } else { format!("{group}/{version}") };
     let list = json!({"kind": "APIResourceList", "apiVersion": "v1", "groupVersion": group_version,
         "resources": rest.catalog().resources(group, version)});
     Ok(rest.writer(request)?.value(&list, StatusCode::OK)?)
 }
 
-fn nowhere(request: &Request) -> Failure {
-    Failure::to(request.uri(), request.headers(), Error::no_such_path())
+fn not_found(request: &Request) -> Failure {
+    Failure::new(request.uri(), request.headers(), Error::no_such_path())
 }
 
 #[cfg(test)]
@@ -379,7 +380,7 @@ mod tests {
     }
 
     #[test]
-    fn a_group_has_the_versions_of_its_kinds() {
+    fn group_lists_versions_of_its_kinds() {
         assert_eq!(built_in().versions("apps"), ["v1"]);
         assert_eq!(built_in().versions("autoscaling"), ["v2", "v1"]);
         assert_eq!(built_in().versions("metrics.k8s.io"), ["v1beta1"]);
@@ -387,7 +388,7 @@ mod tests {
     }
 
     #[test]
-    fn resources_are_listed_with_their_parts() {
+    fn resources_are_listed_with_subresources() {
         let names: Vec<String> = built_in()
             .resources("apps", "v1")
             .iter()
@@ -413,7 +414,7 @@ mod tests {
     }
 
     #[test]
-    fn the_aggregated_form_is_given_when_it_is_asked_for_first() {
+    fn aggregated_discovery_is_used_when_accepted_first() {
         let mut headers = HeaderMap::new();
         let accept = "application/json;g=apidiscovery.k8s.io;v=v2;as=APIGroupDiscoveryList,application/json";
         headers.insert(ACCEPT, accept.parse().unwrap());

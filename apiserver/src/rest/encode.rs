@@ -24,7 +24,7 @@ use super::accept::{Encoding, Format, Shape};
 use super::table;
 use crate::handlers::PROTOBUF_MAGIC;
 use crate::handlers::TOKEN_REQUEST;
-use crate::request::Served;
+use crate::request::ServedKind;
 
 /// The tag of field 2, length-delimited: `raw` in `Unknown`.
 const RAW: u8 = 2 << 3 | 2;
@@ -40,7 +40,7 @@ pub enum Layout {
 
 /// Writes the responses to one client.
 #[derive(Debug, Clone)]
-pub struct Writer {
+pub struct ResponseWriter {
     /// Encoding and shape.
     pub format: Format,
     /// Layout of JSON.
@@ -52,17 +52,17 @@ pub struct Writer {
 }
 
 /// The `kind` and `apiVersion` of a value.
-struct Typing<'a> {
+struct TypeInfo<'a> {
     kind: &'a str,
     api_version: &'a str,
 }
 
 /// Encodes a `Status` as JSON.
 pub fn status_json(status: &Status, layout: Layout) -> Vec<u8> {
-    let text = typed(status, &Typing { kind: "Status", api_version: "v1" });
+    let text = to_typed_json(status, &TypeInfo { kind: "Status", api_version: "v1" });
     match layout {
         Layout::Compact => text,
-        Layout::Indented => laid_out(&text),
+        Layout::Indented => indent_json(&text),
     }
 }
 
@@ -71,14 +71,14 @@ pub fn success(status: Status) -> Status {
     Status { status: "Success".to_owned(), ..status }
 }
 
-fn typed(value: &impl Serialize, typing: &Typing<'_>) -> Vec<u8> {
-    with_type(typing.kind, typing.api_version, &serde_json::to_vec(value).unwrap_or_default())
+fn to_typed_json(value: &impl Serialize, type_info: &TypeInfo<'_>) -> Vec<u8> {
+    with_type(type_info.kind, type_info.api_version, &serde_json::to_vec(value).unwrap_or_default())
 }
 
-impl Writer {
+impl ResponseWriter {
     /// Configures the writer for objects of this kind. As in Kubernetes, custom objects have no protobuf encoding, so a
     /// client that prefers protobuf gets its next accepted type.
-    pub fn serve(&mut self, served: &Served, headers: &HeaderMap) -> Result<(), Error> {
+    pub fn set_kind(&mut self, served: &ServedKind, headers: &HeaderMap) -> Result<(), Error> {
         if served.kind.is_custom() && self.format.encoding == Encoding::Protobuf {
             self.format = Format::negotiate_text(headers)?;
         }
@@ -100,9 +100,9 @@ impl Writer {
         let info = object.kind().info();
         match self.format.shape {
             Shape::Table => {
-                object.follow(self.version.as_ref());
-                let served = Served { kind: object.kind(), version: self.version.clone() };
-                let table = table::of_objects(&served, &[object], self.include, jiff::Timestamp::now());
+                object.attach_version(self.version.as_ref());
+                let served = ServedKind { kind: object.kind(), version: self.version.clone() };
+                let table = table::from_objects(&served, &[object], self.include, jiff::Timestamp::now());
                 self.value(&table, code)
             }
             Shape::Metadata => {
@@ -110,7 +110,7 @@ impl Writer {
                 self.message(&partial, "PartialObjectMetadata", "meta.k8s.io/v1", code)
             }
             Shape::Objects if self.format.encoding == Encoding::Protobuf => {
-                Ok(self.respond(in_envelope(&any.value, info.kind, &info.api_version()), code))
+                Ok(self.respond(wrap_in_envelope(&any.value, info.kind, &info.api_version()), code))
             }
             Shape::Objects => self.text(object.to_json_text(Typed::Yes), code),
         }
@@ -131,8 +131,8 @@ impl Writer {
         code: StatusCode,
     ) -> Result<Response, Error> {
         match self.format.encoding {
-            Encoding::Protobuf => Ok(self.respond(in_envelope(&message.encode_to_vec(), kind, api_version), code)),
-            Encoding::Json | Encoding::Yaml => self.text(typed(message, &Typing { kind, api_version }), code),
+            Encoding::Protobuf => Ok(self.respond(wrap_in_envelope(&message.encode_to_vec(), kind, api_version), code)),
+            Encoding::Json | Encoding::Yaml => self.text(to_typed_json(message, &TypeInfo { kind, api_version }), code),
         }
     }
 
@@ -148,7 +148,7 @@ impl Writer {
                 let value: Value = serde_json::from_slice(&json).map_err(Error::internal)?;
                 manifest::to_yaml(&value).into_bytes()
             }
-            _ if self.layout == Layout::Indented => laid_out(&json),
+            _ if self.layout == Layout::Indented => indent_json(&json),
             _ => [json.as_slice(), b"\n"].concat(),
         };
         Ok(self.respond(text, code))
@@ -174,7 +174,7 @@ impl Writer {
 }
 
 /// Wraps a message in Kubernetes' protobuf envelope.
-pub fn in_envelope(raw: &[u8], kind: &str, api_version: &str) -> Vec<u8> {
+pub fn wrap_in_envelope(raw: &[u8], kind: &str, api_version: &str) -> Vec<u8> {
     let mut bytes = envelope_head(raw.len(), kind, api_version);
     bytes.extend(raw);
     bytes
@@ -191,7 +191,7 @@ pub fn envelope_head(length: usize, kind: &str, api_version: &str) -> Vec<u8> {
 }
 
 /// Indents JSON with two spaces per level. The input must be valid.
-pub fn laid_out(json: &[u8]) -> Vec<u8> {
+pub fn indent_json(json: &[u8]) -> Vec<u8> {
     let mut out = Vec::with_capacity(json.len().saturating_mul(2));
     let (mut depth, mut quoted, mut escaped, mut opened) = (0_usize, false, false, false);
     let line = |out: &mut Vec<u8>, depth: usize| {
@@ -236,18 +236,18 @@ mod tests {
     use super::*;
 
     #[test]
-    fn json_is_laid_out_as_serde_does_it() {
+    fn indent_json_matches_serde_pretty() {
         let text = r#"{"a":{},"b":[1,[],"x,{:\"}"],"c":{"d":null,"e":"\\"}}"#;
         let value: Value = serde_json::from_str(text).unwrap();
         assert_eq!(
-            String::from_utf8(laid_out(text.as_bytes())).unwrap(),
+            String::from_utf8(indent_json(text.as_bytes())).unwrap(),
             serde_json::to_string_pretty(&value).unwrap()
         );
     }
 
     #[test]
-    fn an_envelope_can_be_opened() {
-        let bytes = in_envelope(b"\x0a\x00", "Pod", "v1");
+    fn protobuf_envelope_round_trips() {
+        let bytes = wrap_in_envelope(b"\x0a\x00", "Pod", "v1");
         let unknown = Unknown::decode(bytes.strip_prefix(PROTOBUF_MAGIC).unwrap()).unwrap();
         assert_eq!((unknown.type_meta.kind.as_str(), unknown.raw.as_slice()), ("Pod", &b"\x0a\x00"[..]));
     }

@@ -6,9 +6,9 @@ use http::{HeaderMap, HeaderValue, StatusCode, Uri};
 use squall_api::Error;
 
 use super::accept::{Encoding, Format, Shape};
-use super::encode::{Layout, Writer};
+use super::encode::{Layout, ResponseWriter};
 use super::table::Include;
-use crate::handlers::is_lost;
+use crate::handlers::is_lost_response;
 
 /// An error to send to a client.
 #[derive(Debug)]
@@ -16,19 +16,19 @@ pub struct Failure {
     /// Sent as a `Status` object.
     pub error: Error,
     /// The format of the response.
-    pub form: Form,
+    pub format: StatusFormat,
 }
 
 /// The format in which a client receives a `Status`.
 #[derive(Debug, Clone, Copy)]
-pub struct Form {
+pub struct StatusFormat {
     encoding: Encoding,
     layout: Layout,
 }
 
-impl Form {
+impl StatusFormat {
     /// Returns the format that a request accepts. Falls back to JSON if it accepts no supported format.
-    pub fn of(uri: &Uri, headers: &HeaderMap) -> Self {
+    pub fn negotiate(uri: &Uri, headers: &HeaderMap) -> Self {
         let encoding = Format::negotiate(headers).map_or(Encoding::Json, |format| format.encoding);
         Self { encoding, layout: layout(uri, headers) }
     }
@@ -36,25 +36,25 @@ impl Form {
 
 impl Failure {
     /// Creates the error response for a request.
-    pub fn to(uri: &Uri, headers: &HeaderMap, error: Error) -> Self {
-        Self { error, form: Form::of(uri, headers) }
+    pub fn new(uri: &Uri, headers: &HeaderMap, error: Error) -> Self {
+        Self { error, format: StatusFormat::negotiate(uri, headers) }
     }
 }
 
 impl From<Error> for Failure {
     fn from(error: Error) -> Self {
-        Self { error, form: Form { encoding: Encoding::Json, layout: Layout::Compact } }
+        Self { error, format: StatusFormat { encoding: Encoding::Json, layout: Layout::Compact } }
     }
 }
 
 impl IntoResponse for Failure {
     fn into_response(self) -> Response {
-        if is_lost(&self.error) {
-            return broken_off();
+        if is_lost_response(&self.error) {
+            return aborted_response();
         }
         let status = &self.error.status;
-        let Form { encoding, layout } = self.form;
-        let writer = Writer {
+        let StatusFormat { encoding, layout } = self.format;
+        let writer = ResponseWriter {
             format: Format { encoding, shape: Shape::Objects },
             layout,
             include: Include::None,
@@ -73,15 +73,16 @@ impl IntoResponse for Failure {
 }
 
 /// Returns a response that aborts its connection or stream before any data is sent.
-fn broken_off() -> Response {
-    let nothing = futures_util::stream::iter([Err::<Vec<u8>, _>(std::io::Error::other("the response was dropped"))]);
-    (StatusCode::GATEWAY_TIMEOUT, axum::body::Body::from_stream(nothing)).into_response()
+fn aborted_response() -> Response {
+    let failing_body =
+        futures_util::stream::iter([Err::<Vec<u8>, _>(std::io::Error::other("the response was dropped"))]);
+    (StatusCode::GATEWAY_TIMEOUT, axum::body::Body::from_stream(failing_body)).into_response()
 }
 
 /// Returns the JSON layout for a client: indented with `pretty=true`, and for curl, Wget and browsers.
 pub fn layout(uri: &Uri, headers: &HeaderMap) -> Layout {
-    let asked = uri.query().unwrap_or_default().split('&').find_map(|pair| pair.strip_prefix("pretty="));
-    let indented = match asked {
+    let pretty = uri.query().unwrap_or_default().split('&').find_map(|pair| pair.strip_prefix("pretty="));
+    let indented = match pretty {
         Some(value) => !matches!(value, "false" | "0"),
         None => {
             let agent = headers.get(USER_AGENT).and_then(|agent| agent.to_str().ok()).unwrap_or_default();
@@ -99,7 +100,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn an_error_has_the_form_that_was_asked_for() {
+    async fn error_uses_accepted_encoding() {
         for (accept, content_type, start) in [
             ("application/json", "application/json", &b"{"[..]),
             ("application/vnd.kubernetes.protobuf", "application/vnd.kubernetes.protobuf", b"k8s\0"),
@@ -109,7 +110,7 @@ mod tests {
         ] {
             let mut headers = HeaderMap::new();
             headers.insert(ACCEPT, HeaderValue::from_static(accept));
-            let failure = Failure::to(&Uri::from_static("/apis"), &headers, Error::no_such_path());
+            let failure = Failure::new(&Uri::from_static("/apis"), &headers, Error::no_such_path());
             let response = failure.into_response();
             assert_eq!(response.status(), StatusCode::NOT_FOUND);
             assert_eq!(response.headers()[CONTENT_TYPE], content_type, "{accept}");

@@ -12,7 +12,7 @@ use squall_api::Error;
 use squall_api::timing::later;
 use tokio::time::Instant;
 
-use super::Rest;
+use super::RestState;
 use super::failure::Failure;
 use super::query::Query;
 use crate::registry::Registry;
@@ -27,20 +27,20 @@ const GO_ARCH: &str = match std::env::consts::ARCH.as_bytes() {
     _ => std::env::consts::ARCH,
 };
 /// A member is not ready if no quorum responds within this time.
-const PATIENCE: Duration = Duration::from_secs(1);
+const READY_TIMEOUT: Duration = Duration::from_secs(1);
 
-impl Rest {
+impl RestState {
     /// Returns an error if the caller may not read the path.
-    pub(super) fn permit(&self, request: &Request) -> Result<(), Failure> {
+    pub(super) fn authorize(&self, request: &Request) -> Result<(), Failure> {
         self.handlers(request.extensions(), request.headers())
             .and_then(|handlers| handlers.authorize_path(request.uri().path()))
-            .map_err(|error| Failure::to(request.uri(), request.headers(), error))
+            .map_err(|error| Failure::new(request.uri(), request.headers(), error))
     }
 }
 
 /// `/version`.
-pub(super) async fn version(State(rest): State<Rest>, request: Request) -> Result<Json<Value>, Failure> {
-    rest.permit(&request)?;
+pub(super) async fn version(State(rest): State<RestState>, request: Request) -> Result<Json<Value>, Failure> {
+    rest.authorize(&request)?;
     Ok(Json(json!({
         "major": MAJOR,
         "minor": MINOR,
@@ -64,13 +64,13 @@ enum Check {
     /// The store can commit.
     Etcd,
     /// The initial objects exist.
-    FirstObjects,
+    Bootstrap,
 }
 
 /// The liveness checks.
-const LIVE: [Check; 2] = [Check::Ping, Check::Log];
+const LIVENESS_CHECKS: [Check; 2] = [Check::Ping, Check::Log];
 /// The readiness checks.
-const READY: [Check; 4] = [Check::Ping, Check::Log, Check::Etcd, Check::FirstObjects];
+const READINESS_CHECKS: [Check; 4] = [Check::Ping, Check::Log, Check::Etcd, Check::Bootstrap];
 
 impl Check {
     const fn name(self) -> &'static str {
@@ -78,20 +78,20 @@ impl Check {
             Self::Ping => "ping",
             Self::Log => "log",
             Self::Etcd => "etcd",
-            Self::FirstObjects => "poststarthook/rbac/bootstrap-roles",
+            Self::Bootstrap => "poststarthook/rbac/bootstrap-roles",
         }
     }
 
     /// Runs the check. The error describes the failure.
-    async fn make(self, registry: &Registry) -> Result<(), String> {
+    async fn run(self, registry: &Registry) -> Result<(), String> {
         match self {
             Self::Ping | Self::Log => Ok(()),
             Self::Etcd => {
-                let deadline = later(Instant::now(), PATIENCE);
+                let deadline = later(Instant::now(), READY_TIMEOUT);
                 registry.member().read_barrier(deadline).await.map_err(|error| format!("{error:#}"))
             }
-            Self::FirstObjects if registry.has_begun() => Ok(()),
-            Self::FirstObjects => Err("the initial objects do not exist yet".to_owned()),
+            Self::Bootstrap if registry.is_bootstrapped() => Ok(()),
+            Self::Bootstrap => Err("the initial objects do not exist yet".to_owned()),
         }
     }
 }
@@ -123,15 +123,15 @@ fn summary(
     }
 }
 
-async fn answer(rest: &Rest, request: Request, checks: &[Check]) -> Result<Response, Failure> {
-    rest.permit(&request)?;
+async fn run_checks(rest: &RestState, request: Request, checks: &[Check]) -> Result<Response, Failure> {
+    rest.authorize(&request)?;
     let query = Query::parse(request.uri())?;
     let excluded: Vec<&str> = query.all("exclude").collect();
     let mut results = Vec::new();
     for check in checks {
         let result = match excluded.contains(&check.name()) {
             true => None,
-            false => Some(check.make(&rest.registry).await),
+            false => Some(check.run(&rest.registry).await),
         };
         results.push((*check, result));
     }
@@ -140,26 +140,26 @@ async fn answer(rest: &Rest, request: Request, checks: &[Check]) -> Result<Respo
 }
 
 /// `/healthz` and `/livez`: whether the process is alive.
-pub(super) async fn live(State(rest): State<Rest>, request: Request) -> Result<Response, Failure> {
-    answer(&rest, request, &LIVE).await
+pub(super) async fn live(State(rest): State<RestState>, request: Request) -> Result<Response, Failure> {
+    run_checks(&rest, request, &LIVENESS_CHECKS).await
 }
 
 /// `/readyz`: whether the member can commit and the initial objects exist.
-pub(super) async fn ready(State(rest): State<Rest>, request: Request) -> Result<Response, Failure> {
-    answer(&rest, request, &READY).await
+pub(super) async fn ready(State(rest): State<RestState>, request: Request) -> Result<Response, Failure> {
+    run_checks(&rest, request, &READINESS_CHECKS).await
 }
 
 /// `/livez/ping` and similar paths: a single check.
-pub(super) async fn one(
-    State(rest): State<Rest>,
+pub(super) async fn single_check(
+    State(rest): State<RestState>,
     Path(name): Path<String>,
     request: Request,
 ) -> Result<Response, Failure> {
-    rest.permit(&request)?;
-    let Some(check) = READY.into_iter().find(|check| check.name() == name) else {
-        return Err(Failure::to(request.uri(), request.headers(), Error::no_such_path()));
+    rest.authorize(&request)?;
+    let Some(check) = READINESS_CHECKS.into_iter().find(|check| check.name() == name) else {
+        return Err(Failure::new(request.uri(), request.headers(), Error::no_such_path()));
     };
-    Ok(match check.make(&rest.registry).await {
+    Ok(match check.run(&rest.registry).await {
         Ok(()) => "ok".into_response(),
         Err(problem) => {
             (StatusCode::INTERNAL_SERVER_ERROR, format!("internal server error: {problem}\n")).into_response()
@@ -168,8 +168,8 @@ pub(super) async fn one(
 }
 
 /// `/metrics`, in the format that Prometheus reads.
-pub(super) async fn metrics(State(rest): State<Rest>, request: Request) -> Result<Response, Failure> {
-    rest.permit(&request)?;
+pub(super) async fn metrics(State(rest): State<RestState>, request: Request) -> Result<Response, Failure> {
+    rest.authorize(&request)?;
     let text = rest.registry.member().metrics_text().map_err(|error| Error::internal(format!("{error:#}")))?;
     let content_type = "application/openmetrics-text; version=1.0.0; charset=utf-8";
     Ok(([(CONTENT_TYPE, content_type)], text).into_response())
@@ -180,15 +180,15 @@ mod tests {
     use super::*;
 
     #[test]
-    fn checks_are_listed_on_request_and_when_one_fails() {
+    fn checks_are_listed_when_verbose_or_failed() {
         let good = [(Check::Ping, Some(Ok(()))), (Check::Etcd, Some(Ok(())))];
         let bad = [(Check::Ping, Some(Ok(()))), (Check::Etcd, Some(Err("no quorum".to_owned())))];
-        let left_out = [(Check::Ping, Some(Ok(()))), (Check::Etcd, None)];
+        let with_excluded = [(Check::Ping, Some(Ok(()))), (Check::Etcd, None)];
         for (results, excluded, verbose, code, text) in [
             (&good, &[][..], false, 200, "ok"),
             (&good, &[], true, 200, "[+]ping ok\n[+]etcd ok\nreadyz check passed\n"),
             (&bad, &[], false, 500, "[+]ping ok\n[-]etcd failed: no quorum\nreadyz check failed\n"),
-            (&left_out, &["etcd"], true, 200, "[+]ping ok\n[+]etcd excluded: ok\nreadyz check passed\n"),
+            (&with_excluded, &["etcd"], true, 200, "[+]ping ok\n[+]etcd excluded: ok\nreadyz check passed\n"),
             (
                 &good,
                 &["x"],

@@ -18,12 +18,12 @@ use tokio::runtime::Handle;
 use tokio::sync::mpsc;
 
 use super::accept::{Encoding, Shape};
-use super::encode::{Writer, envelope_head};
+use super::encode::{ResponseWriter, envelope_head};
 use super::table;
-use crate::front::fairness::{AnswerBytes, turn};
+use crate::front::fairness::{ResponseBytes, acquire_turn};
 use crate::heavy::HEAVY_BYTES;
-use crate::registry::{Listing, any, any_len, decode_stored};
-use crate::request::Served;
+use crate::registry::{Listing, decode_stored, encoded_any_len, stored_to_any};
+use crate::request::ServedKind;
 use crate::store::Entry;
 
 /// The size at which a batch is sent.
@@ -45,18 +45,18 @@ fn list_meta(listing: &Listing) -> ListMeta {
 
 /// Responds to a list request. A list with large objects is encoded on the heavy-work thread, and reserves more of the
 /// caller's byte budget.
-pub fn respond(listing: Listing, writer: &Writer, heavy: Option<&Handle>) -> Result<Response, Error> {
+pub fn respond(listing: Listing, writer: &ResponseWriter, heavy: Option<&Handle>) -> Result<Response, Error> {
     let largest = listing.entries.iter().map(|entry| entry.value.len()).max().unwrap_or(0);
     let heavy = heavy.filter(|_| largest >= HEAVY_BYTES);
-    let mut response = written(listing, writer, heavy)?;
+    let mut response = encode_list(listing, writer, heavy)?;
     if largest >= BATCH_BYTES {
         // One object is being encoded while another waits to be sent, and JSON is about twice the stored size.
-        response.extensions_mut().insert(AnswerBytes(largest.saturating_mul(4)));
+        response.extensions_mut().insert(ResponseBytes(largest.saturating_mul(4)));
     }
     Ok(response)
 }
 
-fn written(listing: Listing, writer: &Writer, heavy: Option<&Handle>) -> Result<Response, Error> {
+fn encode_list(listing: Listing, writer: &ResponseWriter, heavy: Option<&Handle>) -> Result<Response, Error> {
     let meta = list_meta(&listing);
     let served = listing.served;
     let entries = VecDeque::from(listing.entries);
@@ -77,11 +77,11 @@ fn written(listing: Listing, writer: &Writer, heavy: Option<&Handle>) -> Result<
                 }
             };
             if writer.is_plain_json() {
-                return Ok(writer.stream(pieces(head, entries, tail, b",", item, heavy), StatusCode::OK));
+                return Ok(writer.stream(stream_batches(head, entries, tail, b",", item, heavy), StatusCode::OK));
             }
             let mut text = head;
-            for (place, entry) in entries.iter().enumerate() {
-                text.extend(if place == 0 { &b""[..] } else { &b","[..] });
+            for (index, entry) in entries.iter().enumerate() {
+                text.extend(if index == 0 { &b""[..] } else { &b","[..] });
                 text.extend(item(entry)?);
             }
             text.extend(tail);
@@ -91,7 +91,7 @@ fn written(listing: Listing, writer: &Writer, heavy: Option<&Handle>) -> Result<
 }
 
 /// Returns the text before and after the items.
-fn json_frame(served: &Served, meta: &ListMeta, shape: Shape) -> Result<(Vec<u8>, Vec<u8>), Error> {
+fn json_frame(served: &ServedKind, meta: &ListMeta, shape: Shape) -> Result<(Vec<u8>, Vec<u8>), Error> {
     let info = served.kind.info();
     let meta = serde_json::to_value(meta).map_err(Error::internal)?;
     let head = match shape {
@@ -115,30 +115,30 @@ fn json_frame(served: &Served, meta: &ListMeta, shape: Shape) -> Result<(Vec<u8>
 /// Streams a list in batches. A separate task encodes the next batch once the previous one has been taken. The task
 /// waits for turns instead of the body, because the body is not polled while the client is not reading, and would hold
 /// its turn.
-fn pieces(
+fn stream_batches(
     head: Vec<u8>,
     entries: VecDeque<Entry>,
     tail: Vec<u8>,
-    between: &'static [u8],
+    separator: &'static [u8],
     item: impl Fn(&Entry) -> Result<Vec<u8>, Error> + Send + 'static,
     heavy: Option<&Handle>,
 ) -> Body {
-    let mut batches = Batches { entries, tail, between, item };
+    let mut batches = Batches { entries, tail, separator, item };
     let (sender, receiver) = mpsc::channel(1);
     let work = async move {
-        let mut piece = head;
+        let mut chunk = head;
         // `reserve` fails once the client has disconnected.
-        while let Ok(place) = sender.reserve().await {
-            let this_turn = turn().await;
-            let written = batches.write(piece);
-            drop(this_turn);
+        while let Ok(permit) = sender.reserve().await {
+            let turn = acquire_turn().await;
+            let result = batches.write(chunk);
+            drop(turn);
             // An error aborts the response, so the client notices that the list is incomplete.
-            let is_last = batches.entries.is_empty() || written.is_err();
-            place.send(written.map_err(std::io::Error::other));
+            let is_last = batches.entries.is_empty() || result.is_err();
+            permit.send(result.map_err(std::io::Error::other));
             if is_last {
                 return;
             }
-            piece = Vec::new();
+            chunk = Vec::new();
         }
     };
     match heavy {
@@ -152,27 +152,27 @@ fn pieces(
 struct Batches<F> {
     entries: VecDeque<Entry>,
     tail: Vec<u8>,
-    between: &'static [u8],
+    separator: &'static [u8],
     item: F,
 }
 
 impl<F: Fn(&Entry) -> Result<Vec<u8>, Error>> Batches<F> {
     /// Appends the next objects to `chunk`, and the tail after the last object. The first chunk starts with the list's
     /// head; later chunks start empty.
-    fn write(&mut self, mut piece: Vec<u8>) -> Result<Bytes, Error> {
-        let mut is_first = !piece.is_empty();
-        while piece.len() < BATCH_BYTES
+    fn write(&mut self, mut chunk: Vec<u8>) -> Result<Bytes, Error> {
+        let mut is_first = !chunk.is_empty();
+        while chunk.len() < BATCH_BYTES
             && let Some(entry) = self.entries.pop_front()
         {
             if !std::mem::take(&mut is_first) {
-                piece.extend(self.between);
+                chunk.extend(self.separator);
             }
-            piece.extend((self.item)(&entry)?);
+            chunk.extend((self.item)(&entry)?);
         }
         if self.entries.is_empty() {
-            piece.extend(&self.tail);
+            chunk.extend(&self.tail);
         }
-        Ok(piece.into())
+        Ok(chunk.into())
     }
 }
 
@@ -181,22 +181,22 @@ fn protobuf(
     kind: Kind,
     meta: &ListMeta,
     entries: VecDeque<Entry>,
-    writer: &Writer,
+    writer: &ResponseWriter,
     heavy: Option<&Handle>,
 ) -> Response {
     let info = kind.info();
     let meta = meta.encode_to_vec();
     let framed = |length: usize| encoded_len_varint(length as u64).saturating_add(1).saturating_add(length);
-    let items = entries.iter().map(|entry| framed(any_len(&entry.value, entry.mod_revision)));
+    let items = entries.iter().map(|entry| framed(encoded_any_len(&entry.value, entry.mod_revision)));
     let length = items.fold(framed(meta.len()), usize::saturating_add);
     let mut head = envelope_head(length, &format!("{}List", info.kind), &info.api_version());
     put_framed(METADATA, &meta, &mut head);
     let item = move |entry: &Entry| {
         let mut framed = Vec::new();
-        put_framed(ITEMS, &any(kind, &entry.value, entry.mod_revision).value, &mut framed);
+        put_framed(ITEMS, &stored_to_any(kind, &entry.value, entry.mod_revision).value, &mut framed);
         Ok(framed)
     };
-    let body = pieces(head, entries, Vec::new(), b"", item, heavy);
+    let body = stream_batches(head, entries, Vec::new(), b"", item, heavy);
     writer.stream(body, StatusCode::OK)
 }
 
@@ -207,10 +207,10 @@ fn put_framed(tag: u8, content: &[u8], out: &mut Vec<u8>) {
 }
 
 /// Responds to a `deletecollection` request with the deleted objects.
-pub fn removed(served: &Served, objects: &[Object], writer: &Writer) -> Result<Response, Error> {
+pub fn respond_deleted(served: &ServedKind, objects: &[Object], writer: &ResponseWriter) -> Result<Response, Error> {
     let (mut text, tail) = json_frame(served, &ListMeta::default(), Shape::Objects)?;
-    for (place, object) in objects.iter().enumerate() {
-        text.extend(if place == 0 { &b""[..] } else { &b","[..] });
+    for (index, object) in objects.iter().enumerate() {
+        text.extend(if index == 0 { &b""[..] } else { &b","[..] });
         text.extend(object.to_json_text(Typed::No));
     }
     text.extend(tail);

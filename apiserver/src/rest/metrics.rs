@@ -9,7 +9,7 @@ use squall_api::quantity::{Milli, binary, decimal};
 use squall_api::{Error, duration};
 
 use super::accept::{Encoding, Format, Shape};
-use super::objects::Head;
+use super::objects::RequestHead;
 use super::table::Include;
 use crate::handlers::Handlers;
 use crate::request::ResourceRef;
@@ -20,7 +20,7 @@ pub async fn serve(handlers: Handlers, resource: ResourceRef, request: Request) 
     if !matches!(parts.method, Method::GET | Method::HEAD) {
         return Err(Error::no_such_method());
     }
-    let mut head = Head::read(handlers.clone(), &parts.uri, parts.headers)?;
+    let mut head = RequestHead::read(handlers.clone(), &parts.uri, parts.headers)?;
     if head.writer.format.encoding == Encoding::Protobuf {
         // Clients that prefer protobuf also accept JSON.
         head.writer.format = Format::negotiate_text(&head.headers)?;
@@ -31,18 +31,18 @@ pub async fn serve(handlers: Handlers, resource: ResourceRef, request: Request) 
     let (labels, fields) = (head.query.text("labelSelector"), head.query.text("fieldSelector"));
     let metrics = handlers.metrics(&resource, labels, fields).await?;
     let kind = format!("{}Metrics", resource.kind.info().kind);
-    let answer = match (head.writer.format.shape, metrics.as_slice()) {
+    let body = match (head.writer.format.shape, metrics.as_slice()) {
         (Shape::Table, metrics) => table(&kind, metrics, head.writer.include),
-        (Shape::Metadata, [one]) if !resource.name.is_empty() => partial(one),
+        (Shape::Metadata, [item]) if !resource.name.is_empty() => partial(item),
         (Shape::Metadata, metrics) => {
             let items: Vec<Value> = metrics.iter().map(partial).collect();
             json!({"kind": "PartialObjectMetadataList", "apiVersion": "meta.k8s.io/v1", "metadata": {}, "items": items})
         }
-        (Shape::Objects, [one]) if !resource.name.is_empty() => object(&kind, one),
+        (Shape::Objects, [item]) if !resource.name.is_empty() => object(&kind, item),
         (Shape::Objects, metrics) => json!({"kind": format!("{kind}List"), "apiVersion": format!("{GROUP}/{VERSION}"),
             "metadata": {}, "items": metrics}),
     };
-    head.writer.value(&answer, StatusCode::OK)
+    head.writer.value(&body, StatusCode::OK)
 }
 
 fn object(kind: &str, metrics: &Metrics) -> Value {
@@ -67,16 +67,16 @@ fn table(kind: &str, metrics: &[Metrics], include: Include) -> Value {
         columns.extend(resources.iter().map(|name| column(name, "quantity")));
         columns.push(column("Window", "duration"));
     }
-    let row = |one: &Metrics| {
-        let total = one.total();
+    let row = |item: &Metrics| {
+        let total = item.total();
         let amount = |name: &&str| amount(name, total.get(name).copied().unwrap_or_default());
-        let mut cells = vec![one.metadata.name.clone()];
+        let mut cells = vec![item.metadata.name.clone()];
         cells.extend(resources.iter().map(amount));
-        cells.push(duration::format(one.window));
+        cells.push(duration::format(item.window));
         match include {
             Include::None => json!({"cells": cells}),
-            Include::Metadata => json!({"cells": cells, "object": partial(one)}),
-            Include::Object => json!({"cells": cells, "object": object(kind, one)}),
+            Include::Metadata => json!({"cells": cells, "object": partial(item)}),
+            Include::Object => json!({"cells": cells, "object": object(kind, item)}),
         }
     };
     let rows: Vec<Value> = metrics.iter().map(row).collect();
@@ -100,7 +100,7 @@ mod tests {
     }
 
     #[test]
-    fn a_table_has_the_resources_as_columns() {
+    fn table_has_one_column_per_resource() {
         let table = table("PodMetrics", &[pod()], Include::None);
         let names: Vec<&Value> =
             table["columnDefinitions"].as_array().unwrap().iter().map(|column| &column["name"]).collect();
@@ -110,7 +110,7 @@ mod tests {
     }
 
     #[test]
-    fn an_object_says_its_type() {
+    fn metrics_object_has_kind_and_api_version() {
         let object = object("PodMetrics", &pod());
         assert_eq!((&object["kind"], &object["apiVersion"]), (&json!("PodMetrics"), &json!("metrics.k8s.io/v1beta1")));
         assert_eq!(object["containers"][0], json!({"name": "web", "usage": {"cpu": "12m", "memory": "20Mi"}}));

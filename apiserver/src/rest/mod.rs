@@ -8,11 +8,11 @@ mod accept;
 mod command;
 pub mod decoders;
 mod discovery;
+mod document_cache;
 mod encode;
 mod failure;
 mod forward;
 mod health;
-mod kept;
 mod list;
 mod metrics;
 mod objects;
@@ -25,7 +25,7 @@ mod table;
 mod watch;
 mod websocket;
 
-pub(crate) use failure::{Failure, Form};
+pub(crate) use failure::{Failure, StatusFormat};
 
 use std::sync::Arc;
 
@@ -40,25 +40,25 @@ use squall_process::identity::Caller;
 use crate::authorization::Verb;
 use crate::handlers::Handlers;
 use crate::registry::{Freshness, Registry};
-use crate::request::{Inlet, Subresource};
-use kept::Kept;
+use crate::request::{StreamKind, Subresource};
+use document_cache::DocumentCache;
 
 /// Maximum request size (Kubernetes: 3 MiB).
 pub(crate) const MAX_REQUEST_BYTES: usize = 3 << 20;
 
 /// The state that all routes share.
 #[derive(Clone)]
-struct Rest {
+struct RestState {
     registry: Registry,
     /// The cached OpenAPI documents of custom kinds.
-    documents: Arc<Kept>,
+    documents: Arc<DocumentCache>,
 }
 
-impl Rest {
+impl RestState {
     /// Returns the handlers of the caller, or of the impersonated user.
     fn handlers(&self, extensions: &Extensions, headers: &HeaderMap) -> Result<Handlers, Error> {
         let caller = extensions.get().cloned().unwrap_or_else(Caller::anonymous);
-        Handlers::new(self.registry.clone(), caller).acting(headers)
+        Handlers::new(self.registry.clone(), caller).for_request(headers)
     }
 }
 
@@ -70,9 +70,9 @@ pub fn router(registry: Registry) -> Router {
         .route("/healthz", get(health::live))
         .route("/livez", get(health::live))
         .route("/readyz", get(health::ready))
-        .route("/healthz/{*check}", get(health::one))
-        .route("/livez/{*check}", get(health::one))
-        .route("/readyz/{*check}", get(health::one))
+        .route("/healthz/{*check}", get(health::single_check))
+        .route("/livez/{*check}", get(health::single_check))
+        .route("/readyz/{*check}", get(health::single_check))
         .route("/metrics", get(health::metrics))
         .route("/", get(discovery::paths))
         .route("/api", get(discovery::core))
@@ -89,25 +89,25 @@ pub fn router(registry: Registry) -> Router {
         .route("/openapi/v3", get(openapi::v3))
         .route("/openapi/v3/{*path}", get(openapi::v3_document))
         .fallback(fallback)
-        .with_state(Rest { registry, documents: Arc::default() })
+        .with_state(RestState { registry, documents: Arc::default() })
 }
 
 /// Serves objects, and rejects unknown paths.
-async fn fallback(State(rest): State<Rest>, request: Request) -> Response {
-    let form = Form::of(request.uri(), request.headers());
-    let result = answer(&rest, request).await;
-    result.unwrap_or_else(|error| Failure { error, form }.into_response())
+async fn fallback(State(rest): State<RestState>, request: Request) -> Response {
+    let format = StatusFormat::negotiate(request.uri(), request.headers());
+    let result = dispatch(&rest, request).await;
+    result.unwrap_or_else(|error| Failure { error, format }.into_response())
 }
 
-async fn answer(rest: &Rest, request: Request) -> Result<Response, Error> {
+async fn dispatch(rest: &RestState, request: Request) -> Result<Response, Error> {
     let handlers = rest.handlers(request.extensions(), request.headers())?;
     let path = request.uri().path().to_owned();
-    match find(&handlers, &path).await? {
-        Some(path::Target::Objects(resource)) if proxy::is_meant(&resource) => {
+    match resolve_target(&handlers, &path).await? {
+        Some(path::Target::Objects(resource)) if proxy::is_proxy(&resource) => {
             proxy::serve(&handlers, &resource, request).await
         }
         Some(path::Target::Objects(resource)) => match resource.subresource {
-            Subresource::Streams(inlet) => {
+            Subresource::Streams(stream_kind) => {
                 let verbs: &[Verb] = match *request.method() {
                     // Kubernetes: a WebSocket starts with a GET, but still needs the `create` permission.
                     Method::GET => &[Verb::Get, Verb::Create],
@@ -115,12 +115,12 @@ async fn answer(rest: &Rest, request: Request) -> Result<Response, Error> {
                     _ => return Err(Error::no_such_method()),
                 };
                 verbs.iter().try_for_each(|verb| handlers.authorize(*verb, &resource))?;
-                match inlet {
-                    Inlet::Ports => forward::serve(handlers, resource, request).await,
-                    Inlet::Command | Inlet::Process => command::serve(handlers, resource, request).await,
+                match stream_kind {
+                    StreamKind::PortForward => forward::serve(handlers, resource, request).await,
+                    StreamKind::Exec | StreamKind::Attach => command::serve(handlers, resource, request).await,
                 }
             }
-            _ if websocket::is_meant(&resource, &request) => websocket::serve(handlers, resource, request).await,
+            _ if websocket::is_requested(&resource, &request) => websocket::serve(handlers, resource, request).await,
             _ => objects::serve(handlers, resource, request).await,
         },
         Some(path::Target::Bindings(namespace)) => objects::bind(handlers, &namespace, request).await,
@@ -132,7 +132,7 @@ async fn answer(rest: &Rest, request: Request) -> Result<Response, Error> {
 
 /// Resolves the target of a path. Retries on the most recent state, because this member may not have applied a new CRD
 /// yet.
-async fn find(handlers: &Handlers, path: &str) -> Result<Option<path::Target>, Error> {
+async fn resolve_target(handlers: &Handlers, path: &str) -> Result<Option<path::Target>, Error> {
     let registry = handlers.registry();
     let mut parts = path.split('/').skip(1);
     match path::parse(path, registry) {

@@ -15,28 +15,28 @@ use squall_api::metav1::v1::{DeleteOptions, Status, StatusDetails};
 use squall_api::{Error, Object};
 
 use super::accept::{Encoding, Format};
-use super::encode::{Writer, success};
+use super::encode::{ResponseWriter, success};
 use super::failure::layout;
 use super::query::{Query, dry_run};
 use super::{MAX_REQUEST_BYTES, list, table, watch};
 use crate::authorization::Verb;
-use crate::handlers::{Body, Deleting, Handlers, LogQuery, PatchBody, WatchQuery};
+use crate::handlers::{Body, DeleteRequest, Handlers, LogQuery, PatchBody, WatchQuery};
 use crate::registry::Reply;
 use crate::request::{ResourceRef, Subresource, WriteOptions};
 
 /// The parsed head of a request.
-pub(super) struct Head {
+pub(super) struct RequestHead {
     handlers: Handlers,
     pub(super) query: Query,
     pub(super) headers: HeaderMap,
-    pub(super) writer: Writer,
+    pub(super) writer: ResponseWriter,
 }
 
-impl Head {
+impl RequestHead {
     /// Parses the head of a request.
     pub(super) fn read(handlers: Handlers, uri: &Uri, headers: HeaderMap) -> Result<Self, Error> {
         let query = Query::parse(uri)?;
-        let writer = Writer {
+        let writer = ResponseWriter {
             format: Format::negotiate(&headers)?,
             layout: layout(uri, &headers),
             include: table::Include::parse(query.text("includeObject"))?,
@@ -54,7 +54,7 @@ impl Head {
     /// Reads the body in the encoding that the client declares.
     pub(super) async fn body(&self, body: axum::body::Body) -> Result<Body, Error> {
         let encoding = Encoding::parse(self.content_type()).ok_or_else(Error::unsupported_media_type)?;
-        let bytes = whole(body).await?;
+        let bytes = read_body(body).await?;
         Ok(match encoding {
             Encoding::Json => Body::Json(bytes),
             Encoding::Yaml => Body::Yaml(bytes),
@@ -62,34 +62,34 @@ impl Head {
         })
     }
 
-    fn answer(&self, reply: &Reply) -> Result<Response, Error> {
+    fn respond(&self, reply: &Reply) -> Result<Response, Error> {
         let code = if reply.created { StatusCode::CREATED } else { StatusCode::OK };
         let mut response = self.writer.object(&reply.object, code)?;
-        warn(&mut response, &reply.warnings);
+        add_warnings(&mut response, &reply.warnings);
         Ok(response)
     }
 }
 
 /// The timeout for receiving a whole body.
-const BODY_PATIENCE: Duration = Duration::from_secs(30);
+const BODY_TIMEOUT: Duration = Duration::from_secs(30);
 /// The timeout for the next chunk of a body.
-const PIECE_PATIENCE: Duration = Duration::from_secs(10);
+const CHUNK_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// How much of an oversized body is read and discarded, because most clients read the response only after sending it.
 const DISCARDED_BYTES: usize = 4 * MAX_REQUEST_BYTES;
 
 /// Reads the body of a request, up to the maximum size.
-async fn whole(body: axum::body::Body) -> Result<Bytes, Error> {
-    tokio::time::timeout(BODY_PATIENCE, collect(body)).await.map_err(|_| late())?
+async fn read_body(body: axum::body::Body) -> Result<Bytes, Error> {
+    tokio::time::timeout(BODY_TIMEOUT, collect(body)).await.map_err(|_| body_timeout_error())?
 }
 
-fn late() -> Error {
+fn body_timeout_error() -> Error {
     Error::timeout("the request body did not arrive in time")
 }
 
 async fn collect(mut body: axum::body::Body) -> Result<Bytes, Error> {
     let (mut bytes, mut length) = (BytesMut::new(), 0_usize);
-    while let Some(frame) = tokio::time::timeout(PIECE_PATIENCE, body.frame()).await.map_err(|_| late())? {
+    while let Some(frame) = tokio::time::timeout(CHUNK_TIMEOUT, body.frame()).await.map_err(|_| body_timeout_error())? {
         let frame = frame.map_err(|error| Error::bad_request(format!("reading the request body: {error}")))?;
         let Ok(data) = frame.into_data() else { continue };
         length = length.saturating_add(data.len());
@@ -104,29 +104,29 @@ async fn collect(mut body: axum::body::Body) -> Result<Bytes, Error> {
 
 /// The maximum total length of all warnings, in characters. If they exceed it, each is truncated to the second limit
 /// (Kubernetes: 4,096 and 256).
-const ALL_WARNINGS: usize = 4_096;
-const EACH_WARNING: usize = 256;
+const MAX_TOTAL_WARNING_CHARS: usize = 4_096;
+const MAX_WARNING_CHARS: usize = 256;
 
 /// Returns the warnings that fit in the response headers, truncated if necessary.
-fn fitting(warnings: &[String]) -> Vec<String> {
+fn truncate_warnings(warnings: &[String]) -> Vec<String> {
     let total: usize = warnings.iter().map(|warning| warning.chars().count()).sum();
-    if total <= ALL_WARNINGS {
+    if total <= MAX_TOTAL_WARNING_CHARS {
         return warnings.to_vec();
     }
-    let mut left = ALL_WARNINGS;
-    let shortened = warnings.iter().map(|warning| warning.chars().take(EACH_WARNING).collect::<String>());
+    let mut remaining = MAX_TOTAL_WARNING_CHARS;
+    let shortened = warnings.iter().map(|warning| warning.chars().take(MAX_WARNING_CHARS).collect::<String>());
     let fits = |warning: &String| {
         let length = warning.chars().count();
-        let fits = length <= left;
-        left = left.saturating_sub(length);
+        let fits = length <= remaining;
+        remaining = remaining.saturating_sub(length);
         fits
     };
     shortened.take_while(fits).collect()
 }
 
 /// Adds warnings as `Warning` headers, as Kubernetes does.
-fn warn(response: &mut Response, warnings: &[String]) {
-    for warning in fitting(warnings) {
+fn add_warnings(response: &mut Response, warnings: &[String]) {
+    for warning in truncate_warnings(warnings) {
         let escaped = warning.replace('\\', "\\\\").replace('"', "\\\"");
         if let Ok(value) = HeaderValue::from_str(&format!("299 - \"{escaped}\"")) {
             response.headers_mut().append(WARNING, value);
@@ -139,14 +139,14 @@ pub async fn serve(handlers: Handlers, resource: ResourceRef, request: Request) 
     let (parts, body) = request.into_parts();
     let collection = resource.name.is_empty();
     // Authorize before reading the body, so that unauthorized callers cannot make the server read one.
-    if let Some(verb) = written(&parts.method, collection) {
-        handlers.permit(verb, &resource).await?;
+    if let Some(verb) = write_verb(&parts.method, collection) {
+        handlers.authorize_tapped(verb, &resource).await?;
     }
     if let Subresource::Unknown(part) = &resource.subresource {
-        return Err(Error::no_such_part(resource.kind, &resource.name, part));
+        return Err(Error::no_such_subresource(resource.kind, &resource.name, part));
     }
-    let mut head = Head::read(handlers, &parts.uri, parts.headers)?;
-    head.writer.serve(&resource.served(), &head.headers)?;
+    let mut head = RequestHead::read(handlers, &parts.uri, parts.headers)?;
+    head.writer.set_kind(&resource.served(), &head.headers)?;
     match parts.method {
         Method::GET | Method::HEAD if collection => head.list_or_watch(&resource).await,
         Method::GET | Method::HEAD if head.query.flag("watch") && resource.subresource.is_whole() => {
@@ -173,14 +173,14 @@ pub async fn bind(handlers: Handlers, namespace: &str, request: Request) -> Resu
         return Err(Error::no_such_method());
     }
     handlers.authorize_binding(namespace)?;
-    let head = Head::read(handlers, &parts.uri, parts.headers)?;
+    let head = RequestHead::read(handlers, &parts.uri, parts.headers)?;
     let options = head.query.write(&head.headers)?;
     head.handlers.bind(namespace, head.body(body).await?, options).await?;
     head.created()
 }
 
 /// Returns the verb of a request that has a body.
-fn written(method: &Method, collection: bool) -> Option<Verb> {
+fn write_verb(method: &Method, collection: bool) -> Option<Verb> {
     match *method {
         Method::POST => Some(Verb::Create),
         Method::PUT => Some(Verb::Update),
@@ -191,7 +191,7 @@ fn written(method: &Method, collection: bool) -> Option<Verb> {
     }
 }
 
-impl Head {
+impl RequestHead {
     async fn list_or_watch(&self, resource: &ResourceRef) -> Result<Response, Error> {
         if self.query.flag("watch") {
             return self.watch(resource).await;
@@ -233,7 +233,7 @@ impl Head {
         let options = self.query.write(&self.headers)?;
         let reply = self.handlers.create(resource, self.body(body).await?, options).await?;
         if resource.subresource.is_whole() || resource.subresource == Subresource::Token {
-            return self.answer(&reply);
+            return self.respond(&reply);
         }
         self.created()
     }
@@ -246,7 +246,7 @@ impl Head {
     async fn update(&self, resource: &ResourceRef, body: axum::body::Body) -> Result<Response, Error> {
         let options = self.query.write(&self.headers)?;
         let reply = self.handlers.update(resource, self.body(body).await?, options).await?;
-        self.answer(&reply)
+        self.respond(&reply)
     }
 
     async fn patch(&self, resource: &ResourceRef, body: axum::body::Body) -> Result<Response, Error> {
@@ -258,18 +258,18 @@ impl Head {
         }
         let body = PatchBody {
             content_type,
-            bytes: whole(body).await?,
+            bytes: read_body(body).await?,
             on_conflict: OnConflict::of(self.query.flag("force")),
         };
         let reply = self.handlers.patch(resource, body, options).await?;
-        self.answer(&reply)
+        self.respond(&reply)
     }
 
     async fn delete(&self, resource: &ResourceRef, body: axum::body::Body) -> Result<Response, Error> {
-        let (how, options) = self.deleting(body).await?;
-        let reply = self.handlers.delete(resource, &how, options).await?;
+        let (delete_request, options) = self.read_delete_options(body).await?;
+        let reply = self.handlers.delete(resource, &delete_request, options).await?;
         if !reply.deleted || resource.kind.is_returned_when_deleted() {
-            return self.answer(&reply);
+            return self.respond(&reply);
         }
         let object = Object::from_any(&reply.object)?;
         let info = resource.kind.info();
@@ -284,29 +284,29 @@ impl Head {
     }
 
     async fn delete_collection(&self, resource: &ResourceRef, body: axum::body::Body) -> Result<Response, Error> {
-        let (how, options) = self.deleting(body).await?;
-        let deleted = self.handlers.delete_collection(resource, &self.query.list()?, &how, options).await?;
-        list::removed(&resource.served(), &deleted, &self.writer)
+        let (delete_request, options) = self.read_delete_options(body).await?;
+        let deleted = self.handlers.delete_collection(resource, &self.query.list()?, &delete_request, options).await?;
+        list::respond_deleted(&resource.served(), &deleted, &self.writer)
     }
 
     /// Reads the delete options from the body, falling back to the query parameters.
-    async fn deleting(&self, body: axum::body::Body) -> Result<(Deleting, WriteOptions), Error> {
+    async fn read_delete_options(&self, body: axum::body::Body) -> Result<(DeleteRequest, WriteOptions), Error> {
         let mut options = WriteOptions { validation: FieldValidation::Ignore, ..self.query.write(&self.headers)? };
         let given: DeleteOptions = self.body(body).await?.message("meta.v1.DeleteOptions")?;
-        let mut how = self.query.deleting()?;
+        let mut delete_request = self.query.delete_request()?;
         options.dry_run |= dry_run(given.dry_run.iter().map(String::as_str))?;
-        how.options.grace_period = given.grace_period_seconds.or(how.options.grace_period);
+        delete_request.options.grace_period = given.grace_period_seconds.or(delete_request.options.grace_period);
         if let Some(policy) = given.propagation_policy {
-            how.options.propagation = policy;
+            delete_request.options.propagation = policy;
         } else if let Some(orphan) = given.orphan_dependents {
             // The older form of the propagation policy.
-            how.options.propagation = if orphan { "Orphan" } else { "Background" }.to_owned();
+            delete_request.options.propagation = if orphan { "Orphan" } else { "Background" }.to_owned();
         }
         if let Some(preconditions) = given.preconditions {
-            how.options.uid = preconditions.uid.unwrap_or_default();
-            how.version = preconditions.resource_version.unwrap_or_default();
+            delete_request.options.uid = preconditions.uid.unwrap_or_default();
+            delete_request.version = preconditions.resource_version.unwrap_or_default();
         }
-        Ok((how, options))
+        Ok((delete_request, options))
     }
 }
 
@@ -315,13 +315,15 @@ mod tests {
     use super::*;
 
     #[test]
-    fn warnings_fit_into_the_head_of_a_response() {
+    fn warnings_are_truncated_to_header_limit() {
         let few = ["unknown field \"a\"".to_owned(), "x".repeat(4_000)];
-        assert_eq!(fitting(&few), few);
+        assert_eq!(truncate_warnings(&few), few);
         let many: Vec<String> = (0..10_000).map(|number| format!("unknown field \"é{number}\"")).collect();
-        let fitted = fitting(&many);
-        assert!(fitted.len() > 100 && fitted.iter().map(|warning| warning.chars().count()).sum::<usize>() <= 4_096);
+        let truncated = truncate_warnings(&many);
+        assert!(
+            truncated.len() > 100 && truncated.iter().map(|warning| warning.chars().count()).sum::<usize>() <= 4_096
+        );
         let long = vec!["é".repeat(5_000)];
-        assert_eq!(fitting(&long)[0].chars().count(), 256);
+        assert_eq!(truncate_warnings(&long)[0].chars().count(), 256);
     }
 }

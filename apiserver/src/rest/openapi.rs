@@ -15,14 +15,14 @@ use squall_api::kinds::{Definition, Version};
 use squall_api::openapi::{self, Custom};
 use squall_api::{Error, Kind, Object};
 
-use super::Rest;
+use super::RestState;
 use super::accept::ranges;
 use super::failure::Failure;
 use crate::keys;
 use crate::registry::decode_stored;
 
 /// The protobuf encoding of the v2 document, which clients use for speed. It only has the built-in kinds.
-const V2: &str = "application/com.github.proto-openapi.spec.v2.v1.0+protobuf";
+const V2_PROTOBUF: &str = "application/com.github.proto-openapi.spec.v2.v1.0+protobuf";
 
 static V2_DOCUMENT: LazyLock<Bytes> = LazyLock::new(|| openapi::v2().encode_to_vec().into());
 
@@ -40,7 +40,7 @@ static V3_DOCUMENTS: LazyLock<Vec<(String, Value, Bytes)>> = LazyLock::new(|| {
 /// The custom kind versions in each document, by document path: `apis/stable.example.com/v1`.
 type Documents = BTreeMap<String, Vec<(Arc<Definition>, Arc<Version>)>>;
 
-impl Rest {
+impl RestState {
     fn custom_documents(&self) -> Documents {
         let mut documents = Documents::new();
         for definition in self.registry.definitions() {
@@ -56,7 +56,7 @@ impl Rest {
     /// it.
     fn custom_document(&self, kinds: &[(Arc<Definition>, Arc<Version>)]) -> Value {
         let state = self.registry.member().view().state();
-        let of = |(definition, version): &(Arc<Definition>, Arc<Version>)| {
+        let load = |(definition, version): &(Arc<Definition>, Arc<Version>)| {
             let name = format!("{}.{}", definition.names().plural, definition.group());
             let entry = state.get(&keys::object(Kind::CustomResourceDefinition, "", &name))?;
             match decode_stored(Kind::CustomResourceDefinition, entry) {
@@ -64,7 +64,7 @@ impl Rest {
                 Ok(_) | Err(_) => None,
             }
         };
-        let found: Vec<(Box<CustomResourceDefinition>, Arc<Version>)> = kinds.iter().filter_map(of).collect();
+        let found: Vec<(Box<CustomResourceDefinition>, Arc<Version>)> = kinds.iter().filter_map(load).collect();
         let kinds: Vec<Custom<'_>> = found.iter().map(|(definition, version)| Custom { definition, version }).collect();
         openapi::custom(&kinds)
     }
@@ -77,20 +77,20 @@ fn hash_of(kinds: &[(Arc<Definition>, Arc<Version>)]) -> u32 {
 }
 
 /// `/openapi/v2`.
-pub(super) async fn v2(State(rest): State<Rest>, request: Request) -> Result<Response, Failure> {
-    rest.permit(&request)?;
+pub(super) async fn v2(State(rest): State<RestState>, request: Request) -> Result<Response, Failure> {
+    rest.authorize(&request)?;
     rest.catch_up(request.uri(), request.headers()).await?;
     // Older clients write "@" for the dot before the version.
-    let is_binary = ranges(request.headers()).iter().any(|range| range.media_type.replace('@', ".") == V2);
+    let is_binary = ranges(request.headers()).iter().any(|range| range.media_type.replace('@', ".") == V2_PROTOBUF);
     if is_binary {
-        return Ok(([(CONTENT_TYPE, V2)], V2_DOCUMENT.clone()).into_response());
+        return Ok(([(CONTENT_TYPE, V2_PROTOBUF)], V2_DOCUMENT.clone()).into_response());
     }
     let custom = rest.custom_documents();
     let hash = custom
         .iter()
         .fold(0u32, |hash, (path, kinds)| hash.rotate_left(1) ^ hash_of(kinds) ^ crc32fast::hash(path.as_bytes()));
     let tag = format!("\"{hash:08X}\"");
-    if is_known(request.headers(), &tag) {
+    if matches_etag(request.headers(), &tag) {
         return Ok((StatusCode::NOT_MODIFIED, [(ETAG, tag)]).into_response());
     }
     let builder = rest.clone();
@@ -104,14 +104,14 @@ pub(super) async fn v2(State(rest): State<Rest>, request: Request) -> Result<Res
 }
 
 /// Returns whether the client's `If-None-Match` header matches this ETag.
-fn is_known(headers: &HeaderMap, tag: &str) -> bool {
+fn matches_etag(headers: &HeaderMap, tag: &str) -> bool {
     let known = headers.get(IF_NONE_MATCH).and_then(|value| value.to_str().ok()).unwrap_or_default();
-    known.split(',').any(|one| one.trim().trim_start_matches("W/") == tag)
+    known.split(',').any(|candidate| candidate.trim().trim_start_matches("W/") == tag)
 }
 
 /// `/openapi/v3`: the list of documents.
-pub(super) async fn v3(State(rest): State<Rest>, request: Request) -> Result<Response, Failure> {
-    rest.permit(&request)?;
+pub(super) async fn v3(State(rest): State<RestState>, request: Request) -> Result<Response, Failure> {
+    rest.authorize(&request)?;
     rest.catch_up(request.uri(), request.headers()).await?;
     // A client's cached document stays valid as long as the hash is the same.
     let url = |path: &str, hash: u32| json!({"serverRelativeURL": format!("/openapi/v3/{path}?hash={hash:08X}")});
@@ -126,11 +126,11 @@ pub(super) async fn v3(State(rest): State<Rest>, request: Request) -> Result<Res
 
 /// `/openapi/v3/apis/apps/v1`: one of the documents.
 pub(super) async fn v3_document(
-    State(rest): State<Rest>,
+    State(rest): State<RestState>,
     Path(path): Path<String>,
     request: Request,
 ) -> Result<Response, Failure> {
-    rest.permit(&request)?;
+    rest.authorize(&request)?;
     rest.catch_up(request.uri(), request.headers()).await?;
     let built_in = V3_DOCUMENTS.iter().find(|(known, ..)| *known == path);
     let text = match built_in {

@@ -2,8 +2,8 @@
 
 use squall_api::Kind;
 
-use crate::handlers::measured;
-use crate::request::{Kinds, ResourceRef, Served, Subresource, decoded};
+use crate::handlers::metrics_kind;
+use crate::request::{KindResolver, ResourceRef, ServedKind, Subresource, percent_decode};
 
 /// The target of a path.
 #[derive(Debug, Clone)]
@@ -37,63 +37,63 @@ pub enum Review {
 
 /// Parses a path. Returns `None` if it does not resolve to a target.
 #[must_use]
-pub fn parse(path: &str, kinds: &impl Kinds) -> Option<Target> {
-    let parts: Vec<String> = path.strip_prefix('/')?.split('/').map(decoded).collect::<Option<_>>()?;
+pub fn parse(path: &str, kinds: &impl KindResolver) -> Option<Target> {
+    let parts: Vec<String> = path.strip_prefix('/')?.split('/').map(percent_decode).collect::<Option<_>>()?;
     let parts: Vec<&str> = parts.iter().map(String::as_str).collect();
-    let (group, version, rest) = match parts.as_slice() {
-        ["api", version, rest @ ..] => ("", *version, rest),
-        ["apis", group, version, rest @ ..] => (*group, *version, rest),
+    let (group, version, segments) = match parts.as_slice() {
+        ["api", version, segments @ ..] => ("", *version, segments),
+        ["apis", group, version, segments @ ..] => (*group, *version, segments),
         _ => return None,
     };
     // Kubernetes ignores a trailing slash, except in a proxied path.
-    let rest = match rest {
-        [rest @ .., ""] if !rest.contains(&"proxy") => rest,
-        rest => rest,
+    let segments = match segments {
+        [segments @ .., ""] if !segments.contains(&"proxy") => segments,
+        segments => segments,
     };
-    if let ("", "v1", ["namespaces", namespace, "bindings"]) = (group, version, rest) {
+    if let ("", "v1", ["namespaces", namespace, "bindings"]) = (group, version, segments) {
         return Some(Target::Bindings((*namespace).to_owned()));
     }
-    if let Some(review) = review(group, version, rest) {
+    if let Some(review) = review(group, version, segments) {
         return Some(Target::Review(review));
     }
-    if let Some(resource) = metrics(group, version, rest) {
+    if let Some(resource) = metrics(group, version, segments) {
         return Some(Target::Metrics(resource));
     }
-    let (namespace, rest) = match rest {
+    let (namespace, segments) = match segments {
         // "namespaces" is itself a collection: at most a subresource follows its objects.
         ["namespaces", namespace, plural, more @ ..]
             if !namespace.is_empty() && kinds.find(group, version, plural).is_some() =>
         {
             (*namespace, [&[*plural][..], more].concat())
         }
-        rest => ("", rest.to_vec()),
+        segments => ("", segments.to_vec()),
     };
-    let Served { kind, version } = kinds.find(group, version, rest.first()?)?;
-    let (name, part) = match rest.get(1..)? {
+    let ServedKind { kind, version } = kinds.find(group, version, segments.first()?)?;
+    let (name, part) = match segments.get(1..)? {
         [] => ("", String::new()),
         [name] => (*name, String::new()),
         [name, part @ ..] => (*name, part.join("/")),
     };
     // An unknown subresource of a namespace is treated as a namespaced collection that does not exist.
     let subresource = Subresource::parse(kind, version.as_deref(), &part);
-    if kind == Kind::Namespace && !part.is_empty() && kind.parts().iter().all(|known| known.name != part) {
+    if kind == Kind::Namespace && !part.is_empty() && kind.subresources().iter().all(|known| known.name != part) {
         return None;
     }
-    let placed = match (kind.info().is_namespaced(), namespace, name) {
+    let is_scope_valid = match (kind.info().is_namespaced(), namespace, name) {
         (true, "", "") | (false, "", _) => true,
         (true, namespace, _) => !namespace.is_empty(),
         (false, _, _) => false,
     };
     // Only the path of a collection has no name.
-    if !placed || (name.is_empty() && rest.len() > 1) {
+    if !is_scope_valid || (name.is_empty() && segments.len() > 1) {
         return None;
     }
     let (namespace, name) = (namespace.to_owned(), name.to_owned());
     Some(Target::Objects(ResourceRef { kind, namespace, name, subresource, version }))
 }
 
-fn review(group: &str, version: &str, rest: &[&str]) -> Option<Review> {
-    match (group, version, rest) {
+fn review(group: &str, version: &str, segments: &[&str]) -> Option<Review> {
+    match (group, version, segments) {
         ("authorization.k8s.io", "v1", ["selfsubjectaccessreviews"]) => Some(Review::Access),
         ("authorization.k8s.io", "v1", ["selfsubjectrulesreviews"]) => Some(Review::Rules),
         ("authorization.k8s.io", "v1", ["subjectaccessreviews"]) => Some(Review::AccessOfOthers),
@@ -106,20 +106,20 @@ fn review(group: &str, version: &str, rest: &[&str]) -> Option<Review> {
     }
 }
 
-fn metrics(group: &str, version: &str, rest: &[&str]) -> Option<ResourceRef> {
-    let (namespace, plural, name) = match rest {
+fn metrics(group: &str, version: &str, segments: &[&str]) -> Option<ResourceRef> {
+    let (namespace, plural, name) = match segments {
         ["namespaces", namespace, plural] => (*namespace, *plural, ""),
         ["namespaces", namespace, plural, name] => (*namespace, *plural, *name),
         [plural] => ("", *plural, ""),
         [plural, name] => ("", *plural, *name),
         _ => return None,
     };
-    let kind = measured(group, version, plural)?;
-    let is_whole = rest.iter().all(|part| !part.is_empty());
+    let kind = metrics_kind(group, version, plural)?;
+    let is_complete = segments.iter().all(|part| !part.is_empty());
     // Pods are namespaced, and nodes are not.
-    let is_placed =
+    let is_scope_valid =
         if kind.info().is_namespaced() { !namespace.is_empty() || name.is_empty() } else { namespace.is_empty() };
-    (is_whole && is_placed).then(|| ResourceRef::object(kind, namespace, name))
+    (is_complete && is_scope_valid).then(|| ResourceRef::object(kind, namespace, name))
 }
 
 #[cfg(test)]
@@ -133,8 +133,8 @@ mod tests {
         }
     }
 
-    fn named(path: &str) -> Option<String> {
-        match parse(path, &crate::request::BuiltIn)? {
+    fn describe(path: &str) -> Option<String> {
+        match parse(path, &crate::request::BuiltInKinds)? {
             Target::Objects(r) => {
                 Some(format!("{} {:?} {:?} {:?}", r.kind.info().kind, r.namespace, r.name, part(&r.subresource)))
             }
@@ -145,7 +145,7 @@ mod tests {
     }
 
     #[test]
-    fn paths_name_objects_collections_and_parts() {
+    fn paths_resolve_to_objects_collections_and_subresources() {
         for (path, expected) in [
             ("/api/v1/pods", "Pod \"\" \"\" \"\""),
             ("/api/v1/namespaces/default/pods", "Pod \"default\" \"\" \"\""),
@@ -168,12 +168,12 @@ mod tests {
             ("/apis/apps/v1/namespaces/a/deployments/b/scale/", "Deployment \"a\" \"b\" \"scale\""),
             ("/api/v1/namespaces/default/pods/x/proxy/a/", "Pod \"default\" \"x\" \"proxy/a/\""),
         ] {
-            assert_eq!(named(path).as_deref(), Some(expected), "{path}");
+            assert_eq!(describe(path).as_deref(), Some(expected), "{path}");
         }
     }
 
     #[test]
-    fn other_paths_lead_nowhere() {
+    fn invalid_paths_do_not_resolve() {
         for path in [
             "",
             "/",
@@ -195,7 +195,7 @@ mod tests {
             "/api/v1/pods/%ff",
             "/api/v1/pods%",
         ] {
-            assert_eq!(named(path), None, "{path}");
+            assert_eq!(describe(path), None, "{path}");
         }
     }
 }

@@ -23,12 +23,12 @@ use crate::registry::decode_stored;
 use crate::request::{ResourceRef, Subresource};
 
 /// Timeout of a connection to a pod.
-const PATIENCE: Duration = Duration::from_secs(5);
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 /// The label that links an EndpointSlice to its service.
 const SERVICE_NAME: &str = "kubernetes.io/service-name";
 
 /// Headers that are not forwarded to a pod.
-static PRIVATE: [HeaderName; 9] =
+static STRIPPED_HEADERS: [HeaderName; 9] =
     [HOST, CONNECTION, TRANSFER_ENCODING, TE, TRAILER, UPGRADE, AUTHORIZATION, PROXY_AUTHORIZATION, COOKIE];
 
 /// The parts of a name before `proxy`: `http:kubia:8080`.
@@ -48,7 +48,7 @@ impl<'a> Destination<'a> {
 }
 
 /// Returns whether the resource is a `proxy` subresource.
-pub fn is_meant(resource: &ResourceRef) -> bool {
+pub fn is_proxy(resource: &ResourceRef) -> bool {
     Destination::parse(resource).is_some()
 }
 
@@ -56,7 +56,7 @@ pub fn is_meant(resource: &ResourceRef) -> bool {
 pub async fn serve(handlers: &Handlers, resource: &ResourceRef, request: Request) -> Result<Response, Error> {
     let Some(destination) = Destination::parse(resource) else { return Err(Error::no_such_path()) };
     let object = ResourceRef::object(resource.kind, &resource.namespace, destination.name);
-    handlers.authorize(verb_of(request.method()), &object.part(Subresource::Proxy(String::new())))?;
+    handlers.authorize(verb_of(request.method()), &object.with_subresource(Subresource::Proxy(String::new())))?;
     let object = Object::from_any(&handlers.registry().get(&object, "").await?)?;
     let (address, port) = match object {
         Object::Pod(pod) => pod_address(&pod, destination.port)?,
@@ -64,7 +64,7 @@ pub async fn serve(handlers: &Handlers, resource: &ResourceRef, request: Request
         _ => return Err(Error::no_such_path()),
     };
     let query = request.uri().query().map(|query| format!("?{query}")).unwrap_or_default();
-    let target = format!("http://{address}:{port}/{}{query}", raw_rest(request.uri().path()));
+    let target = format!("http://{address}:{port}/{}{query}", proxied_path(request.uri().path()));
     let uri: Uri = target.parse().map_err(|error| Error::bad_request(format!("{target}: {error}")))?;
     let pod: Ipv4Addr = address.parse().map_err(|error| Error::unavailable(format!("{address}: {error}")))?;
     if !handlers.registry().may_be_pod(pod) {
@@ -72,41 +72,42 @@ pub async fn serve(handlers: &Handlers, resource: &ResourceRef, request: Request
     }
     let (mut parts, body) = request.into_parts();
     parts.uri = uri;
-    keep_private(&mut parts.headers);
+    strip_private_headers(&mut parts.headers);
     parts.version = http::Version::HTTP_11;
     let forwarded = Request::from_parts(parts, body);
-    let mut answer =
-        ask(handlers.registry().network().gateway(), (pod, port).into(), forwarded).await.map_err(|error| {
+    let mut response = send_request(handlers.registry().network().gateway(), (pod, port).into(), forwarded)
+        .await
+        .map_err(|error| {
             let reason = std::error::Error::source(&error).map_or_else(|| error.to_string(), ToString::to_string);
             Error::unavailable(format!("error trying to reach service: {reason}"))
         })?;
     for name in [CONNECTION, TRANSFER_ENCODING] {
-        answer.headers_mut().remove(name);
+        response.headers_mut().remove(name);
     }
-    Ok(answer)
+    Ok(response)
 }
 
 /// Returns the path after `proxy/`, still percent-encoded: `/api/v1/namespaces/NAMESPACE/pods/NAME/proxy/PATH`.
-fn raw_rest(path: &str) -> &str {
+fn proxied_path(path: &str) -> &str {
     path.splitn(9, '/').nth(8).unwrap_or_default()
 }
 
 /// Removes hop-by-hop headers, and the headers that identify the caller, which a pod must not see.
-fn keep_private(headers: &mut HeaderMap) {
+fn strip_private_headers(headers: &mut HeaderMap) {
     let named = headers.get_all(CONNECTION).iter().filter_map(|value| value.to_str().ok());
     let named: Vec<HeaderName> =
         named.flat_map(|names| names.split(',')).filter_map(|name| name.trim().parse().ok()).collect();
     let impersonation = headers.keys().filter(|name| name.as_str().starts_with("impersonate-")).cloned();
     let private: Vec<HeaderName> = named.into_iter().chain(impersonation).collect();
-    for name in PRIVATE.iter().chain(&private) {
+    for name in STRIPPED_HEADERS.iter().chain(&private) {
         headers.remove(name);
     }
 }
 
 /// Sends a request over a new connection.
-async fn ask(gateway: Gateway, pod: SocketAddr, request: Request) -> Result<Response, LegacyError> {
+async fn send_request(gateway: Gateway, pod: SocketAddr, request: Request) -> Result<Response, LegacyError> {
     let connector = tower::service_fn(move |_: Uri| {
-        let dialling = tokio::time::timeout(PATIENCE, gateway.dial(pod));
+        let dialling = tokio::time::timeout(CONNECT_TIMEOUT, gateway.dial(pod));
         Box::pin(async move { Ok::<_, io::Error>(TokioIo::new(dialling.await??)) })
     });
     let client = Client::builder(TokioExecutor::new()).pool_max_idle_per_host(0).build(connector);
@@ -159,10 +160,10 @@ async fn service_address(handlers: &Handlers, service: &Service, port: &str) -> 
         let serving = slice.endpoints.iter().filter(|endpoint| endpoint.conditions.ready != Some(false));
         ready.extend(serving.flat_map(|endpoint| endpoint.addresses.first()).map(|address| (address.clone(), port)));
     }
-    let place = fastrand::usize(..ready.len().max(1));
+    let index = fastrand::usize(..ready.len().max(1));
     ready
         .into_iter()
-        .nth(place)
+        .nth(index)
         .ok_or_else(|| Error::unavailable(format!("no endpoints available for service {:?}", meta.name)))
 }
 
@@ -172,33 +173,37 @@ mod tests {
     use squall_api::core::v1::{Container, ContainerPort};
 
     fn resource(name: &str, subresource: &str) -> ResourceRef {
-        ResourceRef::object(Kind::Pod, "default", name).part(Subresource::parse(Kind::Pod, None, subresource))
+        ResourceRef::object(Kind::Pod, "default", name).with_subresource(Subresource::parse(
+            Kind::Pod,
+            None,
+            subresource,
+        ))
     }
 
     #[test]
-    fn a_path_keeps_its_encoding() {
-        for (path, rest) in [
+    fn proxied_path_keeps_percent_encoding() {
+        for (path, expected) in [
             ("/api/v1/namespaces/a/pods/x/proxy", ""),
             ("/api/v1/namespaces/a/pods/x/proxy/", ""),
             ("/api/v1/namespaces/a/pods/x:80/proxy/a%2Fb//c%20d/", "a%2Fb//c%20d/"),
         ] {
-            assert_eq!(raw_rest(path), rest, "{path}");
+            assert_eq!(proxied_path(path), expected, "{path}");
         }
     }
 
     #[test]
-    fn nothing_that_identifies_the_caller_is_forwarded() {
+    fn credentials_and_hop_by_hop_headers_are_stripped() {
         let mut headers = HeaderMap::new();
         for name in ["authorization", "cookie", "impersonate-user", "impersonate-extra-a", "x-hop", "host", "x-app"] {
             headers.insert(HeaderName::from_static(name), "x".parse().unwrap());
         }
         headers.insert(CONNECTION, "close, X-Hop".parse().unwrap());
-        keep_private(&mut headers);
+        strip_private_headers(&mut headers);
         assert_eq!(headers.keys().map(HeaderName::as_str).collect::<Vec<_>>(), ["x-app"]);
     }
 
     #[test]
-    fn a_destination_has_a_name_and_a_port() {
+    fn destination_parses_name_and_port() {
         for (name, subresource, expected) in [
             ("x", "proxy", Some(("x", ""))),
             ("x:8080", "proxy/a/b", Some(("x", "8080"))),
@@ -213,7 +218,7 @@ mod tests {
     }
 
     #[test]
-    fn a_port_is_a_number_a_name_or_the_first_there_is() {
+    fn pod_port_resolves_by_number_name_or_default() {
         let mut pod = Pod::default();
         pod.status.pod_ip = "127.0.0.9".to_owned();
         let ip = || "127.0.0.9".to_owned();

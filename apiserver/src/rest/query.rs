@@ -7,11 +7,11 @@ use squall_api::decode::FieldValidation;
 use squall_api::field::{Errors, Path};
 
 use crate::admission::DeleteOptions;
-use crate::handlers::{Deleting, ListQuery, WatchQuery};
+use crate::handlers::{DeleteRequest, ListQuery, WatchQuery};
 use crate::request::WriteOptions;
 
 /// Kubernetes: maximum length of a field manager's name.
-const MAX_MANAGER: usize = 128;
+const MAX_FIELD_MANAGER_LEN: usize = 128;
 
 /// The parameters of a URL, in order.
 #[derive(Debug, Clone, Default)]
@@ -67,7 +67,7 @@ impl Query {
             continue_token: self.text("continue").to_owned(),
             send_initial_events: self.optional_flag("sendInitialEvents"),
             // Kubernetes clients rely on getting 410 Expired for a compacted revision.
-            reaches_back: false,
+            allow_journal_history: false,
         })
     }
 
@@ -86,11 +86,13 @@ impl Query {
     /// Returns the options of a write.
     pub fn write(&self, headers: &HeaderMap) -> Result<WriteOptions, Error> {
         let manager = match self.text("fieldManager") {
-            "" => manager_of(headers),
+            "" => default_field_manager(headers),
             named => named.to_owned(),
         };
-        if manager.len() > MAX_MANAGER {
-            return Err(Error::bad_request(format!("fieldManager: may not be more than {MAX_MANAGER} bytes")));
+        if manager.len() > MAX_FIELD_MANAGER_LEN {
+            return Err(Error::bad_request(format!(
+                "fieldManager: may not be more than {MAX_FIELD_MANAGER_LEN} bytes"
+            )));
         }
         Ok(WriteOptions {
             validation: FieldValidation::parse(self.text("fieldValidation"))?,
@@ -101,8 +103,8 @@ impl Query {
     }
 
     /// Returns the options of a delete.
-    pub fn deleting(&self) -> Result<Deleting, Error> {
-        Ok(Deleting {
+    pub fn delete_request(&self) -> Result<DeleteRequest, Error> {
+        Ok(DeleteRequest {
             options: DeleteOptions {
                 grace_period: self.number("gracePeriodSeconds")?,
                 propagation: self.text("propagationPolicy").to_owned(),
@@ -128,10 +130,10 @@ pub fn dry_run<'a>(values: impl Iterator<Item = &'a str>) -> Result<bool, Error>
 }
 
 /// Kubernetes: the default field manager is the first word of the user agent, or "unknown" without one.
-fn manager_of(headers: &HeaderMap) -> String {
+fn default_field_manager(headers: &HeaderMap) -> String {
     let agent = headers.get(USER_AGENT).and_then(|agent| agent.to_str().ok()).unwrap_or_default();
-    let word = agent.split('/').next().unwrap_or_default();
-    let name: String = word.chars().filter(|c| !c.is_control()).take(MAX_MANAGER).collect();
+    let product = agent.split('/').next().unwrap_or_default();
+    let name: String = product.chars().filter(|c| !c.is_control()).take(MAX_FIELD_MANAGER_LEN).collect();
     if name.is_empty() { "unknown".to_owned() } else { name }
 }
 
@@ -144,7 +146,7 @@ mod tests {
     }
 
     #[test]
-    fn parameters_are_read_as_kubernetes_reads_them() {
+    fn parameters_parse_as_in_kubernetes() {
         let query =
             query("labelSelector=a%3Db%2Cc&limit=5&watch&allowWatchBookmarks=true&pretty=0&sendInitialEvents=false");
         let list = query.list().unwrap();
@@ -153,7 +155,7 @@ mod tests {
     }
 
     #[test]
-    fn bad_parameters_are_refused() {
+    fn invalid_parameters_are_rejected() {
         assert!(query("limit=many").list().is_err());
         let headers = HeaderMap::new();
         assert!(query("dryRun=All").write(&headers).unwrap().dry_run);
@@ -162,7 +164,7 @@ mod tests {
     }
 
     #[test]
-    fn a_field_manager_is_named_or_known_by_the_user_agent() {
+    fn field_manager_defaults_to_user_agent() {
         let mut headers = HeaderMap::new();
         headers.insert(USER_AGENT, "kubectl/v1.32.0 (linux/amd64)".parse().unwrap());
         assert_eq!(query("").write(&headers).unwrap().field_manager, "kubectl");

@@ -15,11 +15,11 @@ use squall_api::authorization::v1::{
 use squall_process::identity::Caller;
 
 use super::accept::{Encoding, Shape};
-use super::objects::Head;
+use super::objects::RequestHead;
 use super::path::Review;
 use crate::authorization::{Action, Target, Verb};
 use crate::handlers::Handlers;
-use crate::registry::Unproven;
+use crate::registry::TokenError;
 use crate::tokens::ISSUER;
 
 const AUTHORIZATION: &str = "authorization.k8s.io";
@@ -30,8 +30,8 @@ pub async fn serve(handlers: Handlers, review: Review, request: Request) -> Resu
     if parts.method != Method::POST {
         return Err(Error::no_such_method());
     }
-    permit(&handlers, &review)?;
-    let head = Head::read(handlers.clone(), &parts.uri, parts.headers)?;
+    authorize_review(&handlers, &review)?;
+    let head = RequestHead::read(handlers.clone(), &parts.uri, parts.headers)?;
     let body = head.body(body).await?;
     if head.writer.format.shape != Shape::Objects {
         // Kubernetes: a review cannot be returned as a table or as partial metadata.
@@ -41,40 +41,40 @@ pub async fn serve(handlers: Handlers, review: Review, request: Request) -> Resu
     let writer = &head.writer;
     match review {
         Review::Access => {
-            let asked: SelfSubjectAccessReview = body.message("authorization.v1.SelfSubjectAccessReview")?;
-            let answer = own_access(&handlers, asked);
-            writer.message(&answer, "SelfSubjectAccessReview", &access, StatusCode::CREATED)
+            let requested: SelfSubjectAccessReview = body.message("authorization.v1.SelfSubjectAccessReview")?;
+            let reviewed = review_self_access(&handlers, requested);
+            writer.message(&reviewed, "SelfSubjectAccessReview", &access, StatusCode::CREATED)
         }
         Review::Rules => {
-            let asked = body.message("authorization.v1.SelfSubjectRulesReview")?;
-            writer.message(&rules(&handlers, asked)?, "SelfSubjectRulesReview", &access, StatusCode::CREATED)
+            let requested = body.message("authorization.v1.SelfSubjectRulesReview")?;
+            writer.message(&rules(&handlers, requested)?, "SelfSubjectRulesReview", &access, StatusCode::CREATED)
         }
         Review::AccessOfOthers => {
-            let mut asked: SubjectAccessReview = body.message("authorization.v1.SubjectAccessReview")?;
-            asked.status = others_access(&handlers, &asked.spec)?;
-            writer.message(&asked, "SubjectAccessReview", &access, StatusCode::CREATED)
+            let mut requested: SubjectAccessReview = body.message("authorization.v1.SubjectAccessReview")?;
+            requested.status = review_subject_access(&handlers, &requested.spec)?;
+            writer.message(&requested, "SubjectAccessReview", &access, StatusCode::CREATED)
         }
         Review::LocalAccess(namespace) => {
-            let asked = body.message("authorization.v1.LocalSubjectAccessReview")?;
-            let answer = local_access(&handlers, asked, &namespace)?;
-            writer.message(&answer, "LocalSubjectAccessReview", &access, StatusCode::CREATED)
+            let requested = body.message("authorization.v1.LocalSubjectAccessReview")?;
+            let reviewed = review_local_access(&handlers, requested, &namespace)?;
+            writer.message(&reviewed, "LocalSubjectAccessReview", &access, StatusCode::CREATED)
         }
         Review::Subject => {
             writer.message(&subject(&handlers), "SelfSubjectReview", "authentication.k8s.io/v1", StatusCode::CREATED)
         }
         Review::Token => {
-            let mut asked: TokenReview = body.message("authentication.v1.TokenReview")?;
-            asked.status = token(&handlers, &asked.spec).await?;
-            writer.message(&asked, "TokenReview", "authentication.k8s.io/v1", StatusCode::CREATED)
+            let mut requested: TokenReview = body.message("authentication.v1.TokenReview")?;
+            requested.status = token(&handlers, &requested.spec).await?;
+            writer.message(&requested, "TokenReview", "authentication.k8s.io/v1", StatusCode::CREATED)
         }
     }
 }
 
 /// Authorizes a review. Any authenticated caller may review itself; reviews of others need a permission.
-fn permit(handlers: &Handlers, review: &Review) -> Result<(), Error> {
+fn authorize_review(handlers: &Handlers, review: &Review) -> Result<(), Error> {
     let (group, resource, namespace) = match review {
         Review::Access | Review::Rules | Review::Subject => {
-            return if handlers.caller().is_known() { Ok(()) } else { Err(Error::unauthorized()) };
+            return if handlers.caller().is_authenticated() { Ok(()) } else { Err(Error::unauthorized()) };
         }
         Review::AccessOfOthers => (AUTHORIZATION, "subjectaccessreviews", ""),
         Review::LocalAccess(namespace) => (AUTHORIZATION, "localsubjectaccessreviews", namespace.as_str()),
@@ -84,14 +84,17 @@ fn permit(handlers: &Handlers, review: &Review) -> Result<(), Error> {
     handlers.authorize_action(&Action { verb: Verb::Create.as_str(), target })
 }
 
-fn own_access(handlers: &Handlers, mut asked: SelfSubjectAccessReview) -> SelfSubjectAccessReview {
-    let (resource, path) = (&asked.spec.resource_attributes, &asked.spec.non_resource_attributes);
-    asked.status = access(handlers, handlers.caller(), resource.as_ref(), path.as_ref());
-    asked
+fn review_self_access(handlers: &Handlers, mut requested: SelfSubjectAccessReview) -> SelfSubjectAccessReview {
+    let (resource, path) = (&requested.spec.resource_attributes, &requested.spec.non_resource_attributes);
+    requested.status = access(handlers, handlers.caller(), resource.as_ref(), path.as_ref());
+    requested
 }
 
 /// Reviews another user's access. Kubernetes requires exactly one of a resource and a path, and a user or groups.
-fn others_access(handlers: &Handlers, spec: &SubjectAccessReviewSpec) -> Result<SubjectAccessReviewStatus, Error> {
+fn review_subject_access(
+    handlers: &Handlers,
+    spec: &SubjectAccessReviewSpec,
+) -> Result<SubjectAccessReviewStatus, Error> {
     let (resource, path) = (spec.resource_attributes.as_ref(), spec.non_resource_attributes.as_ref());
     if resource.is_some() == path.is_some() {
         return Err(Error::bad_request(
@@ -106,21 +109,21 @@ fn others_access(handlers: &Handlers, spec: &SubjectAccessReviewSpec) -> Result<
     Ok(access(handlers, &caller, resource, path))
 }
 
-fn local_access(
+fn review_local_access(
     handlers: &Handlers,
-    mut asked: LocalSubjectAccessReview,
+    mut requested: LocalSubjectAccessReview,
     namespace: &str,
 ) -> Result<LocalSubjectAccessReview, Error> {
-    if asked.spec.non_resource_attributes.is_some() {
+    if requested.spec.non_resource_attributes.is_some() {
         return Err(Error::bad_request("spec.nonResourceAttributes: must not be set in a local review"));
     }
-    let resource = asked.spec.resource_attributes.as_ref();
+    let resource = requested.spec.resource_attributes.as_ref();
     if resource.is_some_and(|resource| resource.namespace != namespace) {
         let detail = format!("spec.resourceAttributes.namespace must match the namespace: {namespace}");
         return Err(Error::bad_request(detail));
     }
-    asked.status = others_access(handlers, &asked.spec)?;
-    Ok(asked)
+    requested.status = review_subject_access(handlers, &requested.spec)?;
+    Ok(requested)
 }
 
 fn access(
@@ -130,7 +133,7 @@ fn access(
     path: Option<&NonResourceAttributes>,
 ) -> SubjectAccessReviewStatus {
     let (verb, target) = match (resource, path) {
-        (Some(resource), _) => (resource.verb.as_str(), of_resource(resource)),
+        (Some(resource), _) => (resource.verb.as_str(), resource_target(resource)),
         (None, Some(path)) => (path.verb.as_str(), Target::Path(&path.path)),
         (None, None) => ("", Target::Path("")),
     };
@@ -138,7 +141,7 @@ fn access(
     SubjectAccessReviewStatus { allowed: review.allowed, reason: review.reason, ..SubjectAccessReviewStatus::default() }
 }
 
-fn of_resource(resource: &ResourceAttributes) -> Target<'_> {
+fn resource_target(resource: &ResourceAttributes) -> Target<'_> {
     Target::Resource {
         group: &resource.group,
         resource: &resource.resource,
@@ -148,12 +151,12 @@ fn of_resource(resource: &ResourceAttributes) -> Target<'_> {
     }
 }
 
-fn rules(handlers: &Handlers, mut asked: SelfSubjectRulesReview) -> Result<SelfSubjectRulesReview, Error> {
-    if asked.spec.namespace.is_empty() {
+fn rules(handlers: &Handlers, mut requested: SelfSubjectRulesReview) -> Result<SelfSubjectRulesReview, Error> {
+    if requested.spec.namespace.is_empty() {
         return Err(Error::bad_request("no namespace on request"));
     }
     let (paths, resources): (Vec<_>, Vec<_>) =
-        handlers.rules(&asked.spec.namespace).into_iter().partition(|rule| !rule.non_resource_urls.is_empty());
+        handlers.rules(&requested.spec.namespace).into_iter().partition(|rule| !rule.non_resource_urls.is_empty());
     let resource_rules = resources.into_iter().map(|rule| ResourceRule {
         verbs: rule.verbs,
         api_groups: rule.api_groups,
@@ -162,12 +165,12 @@ fn rules(handlers: &Handlers, mut asked: SelfSubjectRulesReview) -> Result<SelfS
     });
     let non_resource_rules =
         paths.into_iter().map(|rule| NonResourceRule { verbs: rule.verbs, non_resource_urls: rule.non_resource_urls });
-    asked.status = SubjectRulesReviewStatus {
+    requested.status = SubjectRulesReviewStatus {
         resource_rules: resource_rules.collect(),
         non_resource_rules: non_resource_rules.collect(),
         ..SubjectRulesReviewStatus::default()
     };
-    Ok(asked)
+    Ok(requested)
 }
 
 fn subject(handlers: &Handlers) -> SelfSubjectReview {
@@ -189,10 +192,10 @@ async fn token(handlers: &Handlers, spec: &TokenReviewSpec) -> Result<TokenRevie
     if spec.token.is_empty() {
         return Err(Error::bad_request("token is required for TokenReview in authentication"));
     }
-    let own = [ISSUER];
+    let default_audiences = [ISSUER];
     let audiences: Vec<&str> = spec.audiences.iter().map(String::as_str).collect();
-    let asked: &[&str] = if audiences.is_empty() { &own } else { &audiences };
-    Ok(match handlers.registry().caller_of_token(&spec.token, asked).await {
+    let accepted_audiences: &[&str] = if audiences.is_empty() { &default_audiences } else { &audiences };
+    Ok(match handlers.registry().authenticate_token(&spec.token, accepted_audiences).await {
         Ok((caller, claims)) => TokenReviewStatus {
             authenticated: true,
             user: UserInfo {
@@ -203,12 +206,16 @@ async fn token(handlers: &Handlers, spec: &TokenReviewSpec) -> Result<TokenRevie
                     .collect(),
                 ..user_info(&caller)
             },
-            audiences: claims.aud.into_iter().filter(|audience| asked.contains(&audience.as_str())).collect(),
+            audiences: claims
+                .aud
+                .into_iter()
+                .filter(|audience| accepted_audiences.contains(&audience.as_str()))
+                .collect(),
             error: String::new(),
         },
-        Err(Unproven::Refused(reason)) => {
+        Err(TokenError::Invalid(reason)) => {
             TokenReviewStatus { error: reason.to_owned(), ..TokenReviewStatus::default() }
         }
-        Err(Unproven::Failed(error)) => return Err(error),
+        Err(TokenError::Failed(error)) => return Err(error),
     })
 }

@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 use squall_api::table::printer_cell;
 use squall_api::{Error, Object};
 
-use crate::request::Served;
+use crate::request::ServedKind;
 
 /// Which part of an object its row includes (`includeObject`).
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
@@ -43,7 +43,7 @@ impl Include {
 }
 
 /// Returns a table of objects.
-pub fn of_objects(served: &Served, objects: &[Object], include: Include, now: Timestamp) -> Value {
+pub fn from_objects(served: &ServedKind, objects: &[Object], include: Include, now: Timestamp) -> Value {
     let rows = objects.iter().map(|object| row(object, include, now)).collect();
     let version = match objects {
         [object] => object.meta().resource_version.clone(),
@@ -53,7 +53,7 @@ pub fn of_objects(served: &Served, objects: &[Object], include: Include, now: Ti
 }
 
 /// Returns a table of rows.
-pub fn table(served: &Served, metadata: &Value, rows: Vec<Value>, headings: Headings) -> Value {
+pub fn table(served: &ServedKind, metadata: &Value, rows: Vec<Value>, headings: Headings) -> Value {
     let columns = match headings {
         Headings::Shown => served.columns(),
         Headings::Hidden => Vec::new(),
@@ -82,7 +82,7 @@ fn cells(object: &Object, now: Timestamp) -> Vec<Value> {
     match object.version().map(|version| version.columns()) {
         Some(columns) if !columns.is_empty() => {
             let types = std::iter::once("string").chain(columns.iter().map(|column| column.column.r#type.as_str()));
-            texts.zip(types).map(|(text, of)| printer_cell(text, of)).collect()
+            texts.zip(types).map(|(text, column_type)| printer_cell(text, column_type)).collect()
         }
         _ => object.kind().columns().iter().zip(texts).map(|(column, text)| column.cell(text)).collect(),
     }
@@ -100,11 +100,11 @@ mod tests {
     use squall_api::apps::v1::ReplicaSet;
 
     #[test]
-    fn numbers_are_numbers_and_names_are_names() {
+    fn table_cells_have_column_types() {
         let mut set = ReplicaSet::default();
         set.metadata.name = "kubia".to_owned();
         set.spec.replicas = Some(3);
-        let table = of_objects(&Kind::ReplicaSet.into(), &[set.into()], Include::Metadata, Timestamp::UNIX_EPOCH);
+        let table = from_objects(&Kind::ReplicaSet.into(), &[set.into()], Include::Metadata, Timestamp::UNIX_EPOCH);
         assert_eq!(table["columnDefinitions"][0]["format"], "name");
         assert_eq!(table["columnDefinitions"][1]["type"], "integer");
         assert_eq!(table["columnDefinitions"][5]["priority"], 1);

@@ -16,59 +16,59 @@ use squall_api::runtime::RawExtension;
 use squall_api::{Error, Object};
 
 use super::accept::{Encoding, Shape};
-use super::encode::{Layout, Writer, in_envelope, status_json};
+use super::encode::{Layout, ResponseWriter, status_json, wrap_in_envelope};
 use super::table::{self, Headings};
-use crate::front::fairness::AnswerBytes;
+use crate::front::fairness::ResponseBytes;
 use crate::handlers::Watch;
-use crate::registry::{any, decode};
-use crate::request::Served;
+use crate::registry::{decode, stored_to_any};
+use crate::request::ServedKind;
 use crate::store::Revision;
-use crate::watch::{Event, Fate};
+use crate::watch::{Event, EventType};
 
 /// The bytes reserved for a watch, which is usually idle. A larger event makes its own reservation (`flow_control.rs`).
-const IDLE: AnswerBytes = AnswerBytes(1 << 10);
+const IDLE_WATCH_BYTES: ResponseBytes = ResponseBytes(1 << 10);
 /// Annotation of the bookmark that ends the initial events.
 const INITIAL_EVENTS_END: &str = "k8s.io/initial-events-end";
 
 /// Encodes the events of one watch.
-struct Lines {
-    served: Served,
-    writer: Writer,
+struct EventEncoder {
+    served: ServedKind,
+    writer: ResponseWriter,
     /// Whether the next table contains column definitions.
     headings: Headings,
 }
 
 /// Responds to a watch request.
-pub fn respond(watcher: Watch, writer: &Writer) -> Result<Response, Error> {
-    let lines = Lines { served: watcher.served().clone(), writer: writer.clone(), headings: Headings::Shown };
-    let events = stream::unfold(Some((watcher, lines)), |rest| async move {
-        let (mut watcher, mut lines) = rest?;
+pub fn respond(watcher: Watch, writer: &ResponseWriter) -> Result<Response, Error> {
+    let encoder = EventEncoder { served: watcher.served().clone(), writer: writer.clone(), headings: Headings::Shown };
+    let events = stream::unfold(Some((watcher, encoder)), |state| async move {
+        let (mut watcher, mut encoder) = state?;
         match watcher.next().await {
             Ok(Some(events)) => {
-                let texts: Result<Vec<Vec<u8>>, Error> = events.iter().map(|event| lines.event(event)).collect();
+                let texts: Result<Vec<Vec<u8>>, Error> = events.iter().map(|event| encoder.event(event)).collect();
                 match texts {
-                    Ok(texts) => Some((Bytes::from(texts.concat()), Some((watcher, lines)))),
-                    Err(error) => Some((last_event(&error, lines.writer.format.encoding), None)),
+                    Ok(texts) => Some((Bytes::from(texts.concat()), Some((watcher, encoder)))),
+                    Err(error) => Some((error_event(&error, encoder.writer.format.encoding), None)),
                 }
             }
             Ok(None) => None,
-            Err(error) => Some((last_event(&error, lines.writer.format.encoding), None)),
+            Err(error) => Some((error_event(&error, encoder.writer.format.encoding), None)),
         }
     });
-    stream_of(Body::from_stream(events.map(Ok::<_, std::convert::Infallible>)), writer)
+    stream_response(Body::from_stream(events.map(Ok::<_, std::convert::Infallible>)), writer)
 }
 
 /// Responds to a watch whose revision has been compacted. Kubernetes reports this as an `ERROR` event.
-pub fn expired(error: &Error, writer: &Writer) -> Result<Response, Error> {
-    stream_of(Body::from(last_event(error, writer.format.encoding)), writer)
+pub fn expired(error: &Error, writer: &ResponseWriter) -> Result<Response, Error> {
+    stream_response(Body::from(error_event(error, writer.format.encoding)), writer)
 }
 
-fn stream_of(events: Body, writer: &Writer) -> Result<Response, Error> {
+fn stream_response(events: Body, writer: &ResponseWriter) -> Result<Response, Error> {
     if writer.format.encoding == Encoding::Yaml {
         return Err(Error::not_acceptable(&[Encoding::Json.content_type(), Encoding::Protobuf.content_type()]));
     }
     let mut response = writer.stream(events, StatusCode::OK);
-    response.extensions_mut().insert(IDLE);
+    response.extensions_mut().insert(IDLE_WATCH_BYTES);
     if writer.format.encoding == Encoding::Protobuf {
         let framed = HeaderValue::from_static("application/vnd.kubernetes.protobuf;stream=watch");
         response.headers_mut().insert(CONTENT_TYPE, framed);
@@ -76,28 +76,28 @@ fn stream_of(events: Body, writer: &Writer) -> Result<Response, Error> {
     Ok(response)
 }
 
-impl Lines {
+impl EventEncoder {
     fn event(&mut self, event: &Event) -> Result<Vec<u8>, Error> {
         match event {
-            Event::Object { fate, value, revision } => {
-                let word = match fate {
-                    Fate::Added => "ADDED",
-                    Fate::Modified => "MODIFIED",
-                    Fate::Deleted => "DELETED",
+            Event::Object { event_type, value, revision } => {
+                let type_name = match event_type {
+                    EventType::Added => "ADDED",
+                    EventType::Modified => "MODIFIED",
+                    EventType::Deleted => "DELETED",
                 };
-                self.object(word, value, *revision)
+                self.object(type_name, value, *revision)
             }
             Event::Bookmark { revision, initial_events_end } => self.bookmark(*revision, *initial_events_end),
         }
     }
 
-    fn object(&mut self, word: &str, value: &[u8], revision: Revision) -> Result<Vec<u8>, Error> {
+    fn object(&mut self, type_name: &str, value: &[u8], revision: Revision) -> Result<Vec<u8>, Error> {
         let info = self.served.kind.info();
         if self.writer.format.encoding == Encoding::Protobuf {
-            let bytes = any(&self.served, value, revision).value;
-            return Ok(frame(word, in_envelope(&bytes, info.kind, &info.api_version())));
+            let bytes = stored_to_any(&self.served, value, revision).value;
+            return Ok(frame(type_name, wrap_in_envelope(&bytes, info.kind, &info.api_version())));
         }
-        Ok(line(word, &self.json(&decode(&self.served, value, revision)?)?))
+        Ok(line(type_name, &self.json(&decode(&self.served, value, revision)?)?))
     }
 
     fn json(&mut self, object: &Object) -> Result<Vec<u8>, Error> {
@@ -124,7 +124,7 @@ impl Lines {
         }
         match (self.writer.format.encoding, self.writer.format.shape) {
             (Encoding::Protobuf, _) => {
-                Ok(frame("BOOKMARK", in_envelope(&object.encode(), info.kind, &info.api_version())))
+                Ok(frame("BOOKMARK", wrap_in_envelope(&object.encode(), info.kind, &info.api_version())))
             }
             (_, Shape::Objects) => Ok(line("BOOKMARK", &object.to_json_text(Typed::Yes))),
             (_, Shape::Metadata) => Ok(line("BOOKMARK", table::partial(&object).to_string().as_bytes())),
@@ -139,20 +139,20 @@ impl Lines {
 }
 
 /// Encodes the last event of a watch that cannot continue.
-fn last_event(error: &Error, encoding: Encoding) -> Bytes {
+fn error_event(error: &Error, encoding: Encoding) -> Bytes {
     match encoding {
-        Encoding::Protobuf => frame("ERROR", in_envelope(&error.status.encode_to_vec(), "Status", "v1")).into(),
+        Encoding::Protobuf => frame("ERROR", wrap_in_envelope(&error.status.encode_to_vec(), "Status", "v1")).into(),
         Encoding::Json | Encoding::Yaml => line("ERROR", &status_json(&error.status, Layout::Compact)).into(),
     }
 }
 
-fn line(word: &str, object: &[u8]) -> Vec<u8> {
-    [b"{\"type\":\"", word.as_bytes(), b"\",\"object\":", object, b"}\n"].concat()
+fn line(type_name: &str, object: &[u8]) -> Vec<u8> {
+    [b"{\"type\":\"", type_name.as_bytes(), b"\",\"object\":", object, b"}\n"].concat()
 }
 
 /// Encodes a protobuf event. As in Kubernetes, a four-byte length precedes it.
-fn frame(word: &str, object: Vec<u8>) -> Vec<u8> {
-    let event = WatchEvent { r#type: word.to_owned(), object: RawExtension { raw: object } }.encode_to_vec();
+fn frame(type_name: &str, object: Vec<u8>) -> Vec<u8> {
+    let event = WatchEvent { r#type: type_name.to_owned(), object: RawExtension { raw: object } }.encode_to_vec();
     let length = u32::try_from(event.len()).unwrap_or(u32::MAX).to_be_bytes();
     [&length[..], &event].concat()
 }
@@ -168,13 +168,13 @@ mod tests {
     use super::*;
     use crate::handlers::PROTOBUF_MAGIC;
 
-    fn writer(encoding: Encoding) -> Writer {
+    fn writer(encoding: Encoding) -> ResponseWriter {
         let format = Format { encoding, shape: Shape::Objects };
-        Writer { format, layout: Layout::Compact, include: Include::None, version: None }
+        ResponseWriter { format, layout: Layout::Compact, include: Include::None, version: None }
     }
 
     #[tokio::test]
-    async fn an_expired_watch_says_so_in_the_form_of_the_request() {
+    async fn expired_watch_sends_error_event_in_requested_encoding() {
         let error = Error::expired(3, 7);
         let json = expired(&error, &writer(Encoding::Json)).unwrap();
         let text = json.into_body().collect().await.unwrap().to_bytes();

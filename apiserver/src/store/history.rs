@@ -89,7 +89,7 @@ impl History {
     }
 
     /// Sets the size limit. It takes effect when the next changes are added.
-    pub fn keep(&mut self, max_bytes: usize) {
+    pub fn set_max_bytes(&mut self, max_bytes: usize) {
         self.max_bytes = max_bytes;
     }
 
@@ -116,9 +116,9 @@ impl History {
         let start = self.changes.partition_point(|change| change.revision <= revision);
         let mut bytes = 0usize;
         let within = self.changes.range(start..).take(limit.count).take_while(|change| {
-            let begins_within = bytes < limit.bytes;
+            let is_within_limit = bytes < limit.bytes;
             bytes = bytes.saturating_add(change.bytes());
-            begins_within
+            is_within_limit
         });
         Ok(within.cloned().collect())
     }
@@ -140,7 +140,7 @@ mod tests {
     }
 
     #[test]
-    fn changes_come_in_order_and_without_a_gap() {
+    fn changes_are_returned_in_order_without_gaps() {
         let mut history = History::new(10, 1 << 20);
         history.extend((11..=20).map(change));
         let revisions = |after, count| {
@@ -159,7 +159,7 @@ mod tests {
     }
 
     #[test]
-    fn a_history_continues_from_its_last_changes() {
+    fn history_resumes_from_its_tail() {
         let mut history = History::new(10, 1 << 20);
         history.extend((11..=20).map(change));
         let tail = history.tail(3 * change(11).bytes());
@@ -171,7 +171,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_dropped_is_reported_as_expired() {
+    fn compacted_revision_is_reported() {
         let size = change(1).bytes();
         let mut history = History::new(0, 3 * size);
         history.extend((1..=5).map(change));
@@ -180,11 +180,11 @@ mod tests {
     }
 
     #[test]
-    fn a_limit_that_grows_keeps_more() {
+    fn larger_limit_retains_more_changes() {
         let size = change(1).bytes();
         let mut history = History::new(0, size);
         history.extend((1..=5).map(change));
-        history.keep(3 * size);
+        history.set_max_bytes(3 * size);
         history.extend((6..=9).map(change));
         assert_eq!(history.after(5, Limit::NONE), Err(6));
         assert_eq!(history.after(6, Limit::NONE).unwrap().len(), 3);

@@ -14,7 +14,7 @@ use squall_api::Kind;
 use crate::scan;
 
 /// The input of a term's hash: collection, `LABEL` or `FIELD`, name and value.
-type Meaning<'a> = (&'a str, &'a str, &'a str, &'a str);
+type TermSource<'a> = (&'a str, &'a str, &'a str, &'a str);
 
 const LABEL: &str = "label";
 const FIELD: &str = "field";
@@ -27,19 +27,19 @@ impl Term {
     /// Returns the term for a label with this key and value.
     #[must_use]
     pub fn label(collection: &str, key: &str, value: &str) -> Self {
-        Self::of((collection, LABEL, key, value))
+        Self::from_source((collection, LABEL, key, value))
     }
 
     /// Returns the term for a field with this value.
     #[must_use]
     pub fn field(collection: &str, name: &str, value: &str) -> Self {
-        Self::of((collection, FIELD, name, value))
+        Self::from_source((collection, FIELD, name, value))
     }
 
-    fn of(meaning: Meaning<'_>) -> Self {
+    fn from_source(source: TermSource<'_>) -> Self {
         // The hash is the same in every process, but nothing depends on that: indexes are not stored.
         let mut hasher = DefaultHasher::new();
-        meaning.hash(&mut hasher);
+        source.hash(&mut hasher);
         Self(hasher.finish())
     }
 }
@@ -52,18 +52,18 @@ pub(super) struct Index {
 
 impl Index {
     /// Updates the index after a change of the value at a key.
-    pub(super) fn change(&mut self, key: &Arc<str>, old: Option<&[u8]>, new: Option<&[u8]>) {
+    pub(super) fn update(&mut self, key: &Arc<str>, old: Option<&[u8]>, new: Option<&[u8]>) {
         let Some((collection, kind)) = collection_of(key) else { return };
-        let (old, new) = (meanings(collection, kind, old), meanings(collection, kind, new));
+        let (old, new) = (term_sources(collection, kind, old), term_sources(collection, kind, new));
         if old == new {
             return;
         }
-        let [old, new] = [old, new].map(|meanings| meanings.into_iter().map(Term::of).collect::<BTreeSet<_>>());
-        for gone in old.difference(&new) {
-            self.keys.remove(&(*gone, key.clone()));
+        let [old, new] = [old, new].map(|sources| sources.into_iter().map(Term::from_source).collect::<BTreeSet<_>>());
+        for removed in old.difference(&new) {
+            self.keys.remove(&(*removed, key.clone()));
         }
-        for come in new.difference(&old) {
-            self.keys.insert((*come, key.clone()));
+        for added in new.difference(&old) {
+            self.keys.insert((*added, key.clone()));
         }
     }
 
@@ -86,7 +86,7 @@ impl Index {
         // Advance all iterators in lockstep. The first to end has the fewest keys.
         let fewest = loop {
             match counters.iter_mut().position(|counter| counter.next().is_none()) {
-                Some(place) => break place,
+                Some(position) => break position,
                 None if counters.is_empty() => return BTreeSet::new(),
                 None => {}
             }
@@ -96,7 +96,7 @@ impl Index {
 }
 
 /// Returns the term sources of an object. An undecodable object has none, because reading it fails anyway.
-fn meanings<'a>(collection: &'a str, kind: Option<Kind>, value: Option<&'a [u8]>) -> Vec<Meaning<'a>> {
+fn term_sources<'a>(collection: &'a str, kind: Option<Kind>, value: Option<&'a [u8]>) -> Vec<TermSource<'a>> {
     let mut sources = Vec::new();
     let Some(value) = value else { return sources };
     let _ = scan::for_each_label(value, |key, value| sources.push((collection, LABEL, key, value)));

@@ -5,7 +5,7 @@
 
 mod history;
 mod index;
-mod news;
+mod notifier;
 mod requests;
 #[cfg(test)]
 mod scratch;
@@ -15,7 +15,7 @@ mod view;
 
 pub use history::{Change, History, Limit};
 pub use index::Term;
-pub use requests::Requests;
+pub use requests::RecentRequests;
 #[cfg(test)]
 pub(crate) use scratch::Store;
 pub use state::{Entry, State};

@@ -8,17 +8,17 @@ use std::collections::{HashMap, VecDeque};
 use super::transaction::{Outcome, RequestId};
 
 /// Number of remembered transactions.
-const REMEMBERED: usize = 16_384;
+const MAX_REQUESTS: usize = 16_384;
 
 /// The outcomes of the last transactions.
 #[derive(Debug, Clone, Default)]
-pub struct Requests {
+pub struct RecentRequests {
     outcomes: HashMap<RequestId, Outcome>,
     /// Oldest first.
     order: VecDeque<RequestId>,
 }
 
-impl Requests {
+impl RecentRequests {
     /// Returns the outcome of a transaction, if it is still remembered.
     #[must_use]
     pub fn outcome(&self, id: &RequestId) -> Option<Outcome> {
@@ -29,7 +29,7 @@ impl Requests {
     pub fn remember(&mut self, id: RequestId, outcome: Outcome) {
         self.outcomes.insert(id, outcome);
         self.order.push_back(id);
-        if self.order.len() > REMEMBERED
+        if self.order.len() > MAX_REQUESTS
             && let Some(oldest) = self.order.pop_front()
         {
             self.outcomes.remove(&oldest);
@@ -47,17 +47,17 @@ mod tests {
     use super::*;
 
     #[test]
-    fn requests_are_forgotten_in_order() {
+    fn oldest_request_is_evicted_first() {
         let id = |number: usize| {
             let mut id = [0; 16];
             id[..8].copy_from_slice(&number.to_le_bytes());
             id
         };
-        let mut requests = Requests::default();
-        for number in 0..=REMEMBERED {
+        let mut requests = RecentRequests::default();
+        for number in 0..=MAX_REQUESTS {
             requests.remember(id(number), Outcome::Applied(number as u64));
         }
-        assert_eq!(requests.iter().count(), REMEMBERED);
+        assert_eq!(requests.iter().count(), MAX_REQUESTS);
         assert_eq!(requests.outcome(&id(0)), None);
         assert_eq!(requests.iter().next(), Some((&id(1), Outcome::Applied(1))));
     }

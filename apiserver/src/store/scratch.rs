@@ -1,12 +1,12 @@
 //! A state with its requests and changes, for tests.
 
-use super::{Change, Outcome, Requests, State, Transaction};
+use super::{Change, Outcome, RecentRequests, State, Transaction};
 
 /// A store that records every change.
 #[derive(Default)]
 pub(crate) struct Store {
     pub(crate) state: State,
-    pub(crate) requests: Requests,
+    pub(crate) requests: RecentRequests,
     pub(crate) changes: Vec<Change>,
 }
 

@@ -8,7 +8,7 @@ use imbl::OrdMap;
 
 use super::history::Change;
 use super::index::{Index, Term};
-use super::requests::Requests;
+use super::requests::RecentRequests;
 use super::transaction::{Compare, Outcome, Revision, Target, Transaction, Write};
 
 /// A value and the revisions at which it was written.
@@ -71,13 +71,18 @@ impl State {
     }
 
     /// Applies a transaction. A duplicate changes nothing and returns the original outcome.
-    pub fn apply(&mut self, transaction: Transaction, requests: &mut Requests, changes: &mut Vec<Change>) -> Outcome {
+    pub fn apply(
+        &mut self,
+        transaction: Transaction,
+        requests: &mut RecentRequests,
+        changes: &mut Vec<Change>,
+    ) -> Outcome {
         if let Some(outcome) = requests.outcome(&transaction.request_id) {
             return outcome;
         }
         let failed = transaction.compares.iter().position(|compare| !self.holds(compare));
         let outcome = match failed {
-            Some(place) => Outcome::Refused(place, self.revision),
+            Some(position) => Outcome::CompareFailed(position, self.revision),
             None => {
                 for write in transaction.writes {
                     changes.extend(self.write(write, &transaction.author));
@@ -158,12 +163,12 @@ impl State {
     fn insert(&mut self, key: Arc<str>, entry: Entry) {
         let new = entry.value.clone();
         let old = self.entries.insert(key.clone(), entry);
-        self.index.change(&key, old.as_ref().map(|old| &*old.value), Some(&new));
+        self.index.update(&key, old.as_ref().map(|old| &*old.value), Some(&new));
     }
 
     fn remove(&mut self, key: &Arc<str>) {
         let old = self.entries.remove(key);
-        self.index.change(key, old.as_ref().map(|old| &*old.value), None);
+        self.index.update(key, old.as_ref().map(|old| &*old.value), None);
     }
 
     /// Returns, in key order, a superset of the entries in a range that have one term from each group. Without groups,
@@ -228,10 +233,10 @@ mod tests {
     }
 
     #[test]
-    fn a_transaction_happens_wholly_or_not_at_all() {
+    fn transaction_is_atomic() {
         let mut store = Store::default();
         assert_eq!(store.apply(put(1, "a", "1", vec![at("a", 0)])), Outcome::Applied(1));
-        assert_eq!(store.apply(put(2, "a", "2", vec![at("a", 0)])), Outcome::Refused(0, 1));
+        assert_eq!(store.apply(put(2, "a", "2", vec![at("a", 0)])), Outcome::CompareFailed(0, 1));
         assert_eq!(store.apply(put(3, "a", "2", vec![at("b", 0), at("a", 1)])), Outcome::Applied(2));
         let value = Compare { key: "a".to_owned(), target: Target::Value(Bytes::from("2")) };
         assert_eq!(store.apply(put(4, "b", "x", vec![value])), Outcome::Applied(3));
@@ -240,7 +245,7 @@ mod tests {
     }
 
     #[test]
-    fn a_repeated_request_is_applied_once() {
+    fn duplicate_request_is_applied_once() {
         let mut store = Store::default();
         for _ in 0..3 {
             assert_eq!(store.apply(put(1, "a", "1", vec![at("a", 0)])), Outcome::Applied(1));
@@ -249,7 +254,7 @@ mod tests {
     }
 
     #[test]
-    fn the_hash_tells_states_apart_and_does_not_depend_on_the_way() {
+    fn hash_depends_on_contents_only() {
         let (mut one, mut two) = (Store::default(), Store::default());
         one.apply(put(1, "a", "1", Vec::new()));
         two.apply(put(1, "a", "1", Vec::new()));
@@ -264,7 +269,7 @@ mod tests {
     }
 
     #[test]
-    fn changes_can_be_undone() {
+    fn before_undoes_changes() {
         let mut store = Store::default();
         store.apply(put(1, "a", "1", Vec::new()));
         store.apply(put(2, "b", "1", Vec::new()));
@@ -279,7 +284,7 @@ mod tests {
     }
 
     #[test]
-    fn ranges_are_by_prefix_and_in_order() {
+    fn range_filters_by_prefix_in_key_order() {
         let mut store = Store::default();
         for (id, key) in ["b/1", "a/2", "a/1", "a0", "b/2"].into_iter().enumerate() {
             store.apply(put(u8::try_from(id).unwrap(), key, "x", Vec::new()));

@@ -56,7 +56,8 @@ pub enum Outcome {
     /// All writes happened. Holds the revision of the last one.
     Applied(Revision),
     /// Nothing happened because the comparison at this index failed. Also holds the store's revision at that time.
-    Refused(usize, Revision),
+    #[serde(rename = "Refused")]
+    CompareFailed(usize, Revision),
 }
 
 impl Outcome {
@@ -65,7 +66,7 @@ impl Outcome {
     pub const fn applied(self) -> Option<Revision> {
         match self {
             Self::Applied(revision) => Some(revision),
-            Self::Refused(..) => None,
+            Self::CompareFailed(..) => None,
         }
     }
 
@@ -73,7 +74,7 @@ impl Outcome {
     #[must_use]
     pub const fn revision(self) -> Revision {
         match self {
-            Self::Applied(revision) | Self::Refused(_, revision) => revision,
+            Self::Applied(revision) | Self::CompareFailed(_, revision) => revision,
         }
     }
 }

@@ -10,8 +10,8 @@ use parking_lot::{Mutex, MutexGuard};
 use tokio::sync::watch;
 
 use super::history::{Change, History, Limit};
-use super::news::{self, News};
-use super::requests::Requests;
+use super::notifier::{self, CollectionNotifier};
+use super::requests::RecentRequests;
 use super::state::State;
 use super::transaction::Revision;
 use crate::keys;
@@ -23,50 +23,50 @@ const HISTORY_BYTES: usize = 16 << 20;
 /// Additional history per key, because a large cluster changes more while a list is being read.
 const HISTORY_BYTES_PER_KEY: usize = 512;
 /// The size of the changes after which idle watches are woken to catch up.
-const PACE_BYTES: usize = HISTORY_BYTES / 8;
+const CATCH_UP_BYTES: usize = HISTORY_BYTES / 8;
 
 /// The latest state, the latest changes, and a signal for new ones. Only the state machine writes it.
 #[derive(Debug)]
 pub struct View {
     state: ArcSwap<State>,
     history: Mutex<History>,
-    requests: Mutex<Requests>,
+    requests: Mutex<RecentRequests>,
     recent_hashes: Mutex<VecDeque<(Revision, u64)>>,
     revision: watch::Sender<Revision>,
-    news: News,
+    notifier: CollectionNotifier,
     /// The revision of the last change to anything except a Lease.
     activity: watch::Sender<Revision>,
     /// Incremented after every [`CATCH_UP_BYTES`] of changes, long before the history drops them.
-    pace: watch::Sender<u64>,
-    unpaced: AtomicUsize,
+    catch_up: watch::Sender<u64>,
+    bytes_since_catch_up: AtomicUsize,
     applied_index: watch::Sender<u64>,
 }
 
 impl View {
     /// Creates a view of a state and the last changes that led to it.
     #[must_use]
-    pub fn new(state: State, requests: Requests, changes: Vec<Change>, applied_index: u64) -> Self {
+    pub fn new(state: State, requests: RecentRequests, changes: Vec<Change>, applied_index: u64) -> Self {
         Self {
             requests: Mutex::new(requests),
             recent_hashes: Mutex::default(),
             history: Mutex::new(History::resumed(changes, state.revision(), HISTORY_BYTES)),
             revision: watch::Sender::new(state.revision()),
-            news: News::default(),
+            notifier: CollectionNotifier::default(),
             activity: watch::Sender::new(state.revision()),
-            pace: watch::Sender::default(),
-            unpaced: AtomicUsize::new(0),
+            catch_up: watch::Sender::default(),
+            bytes_since_catch_up: AtomicUsize::new(0),
             applied_index: watch::Sender::new(applied_index),
             state: ArcSwap::from_pointee(state),
         }
     }
 
     /// Returns the remembered requests. Only the state machine changes them.
-    pub fn requests(&self) -> MutexGuard<'_, Requests> {
+    pub fn requests(&self) -> MutexGuard<'_, RecentRequests> {
         self.requests.lock()
     }
 
     /// Records the checksum of the state after a transaction.
-    pub fn note_hash(&self, state: &State) {
+    pub fn record_hash(&self, state: &State) {
         let mut recent = self.recent_hashes.lock();
         if recent.len() == RECENT_HASHES {
             recent.pop_front();
@@ -127,14 +127,14 @@ impl View {
     /// Once a revision is visible in the state, every change up to it has already been reported here.
     #[must_use]
     pub fn watch_collection(&self, key: &str) -> watch::Receiver<Revision> {
-        self.news.follow(key, || self.history().newest())
+        self.notifier.subscribe(key, || self.history().newest())
     }
 
     /// Returns a receiver that periodically wakes idle watches. They then advance to the current revision, and so never
     /// fall behind the history.
     #[must_use]
-    pub fn watch_pace(&self) -> watch::Receiver<u64> {
-        self.pace.subscribe()
+    pub fn watch_catch_up(&self) -> watch::Receiver<u64> {
+        self.catch_up.subscribe()
     }
 
     /// Returns a receiver of the index of the last applied log entry.
@@ -147,23 +147,23 @@ impl View {
     pub fn publish(&self, state: State, changes: Vec<Change>, applied_index: u64) {
         let revision = state.revision();
         // Update the history and the notifier before the state: a reader that sees the revision must find its changes.
-        let reported: Vec<(Arc<str>, Revision)> = changes.iter().filter_map(news::of).collect();
+        let reported: Vec<(Arc<str>, Revision)> = changes.iter().filter_map(notifier::notification_for).collect();
         let bytes = changes.iter().map(Change::bytes).fold(0, usize::saturating_add);
         {
             let mut history = self.history();
-            history.keep(HISTORY_BYTES.max(state.len().saturating_mul(HISTORY_BYTES_PER_KEY)));
+            history.set_max_bytes(HISTORY_BYTES.max(state.len().saturating_mul(HISTORY_BYTES_PER_KEY)));
             history.extend(changes);
         }
-        self.news.notify(&reported);
+        self.notifier.notify(&reported);
         self.state.store(Arc::new(state));
         self.revision.send_replace(revision);
         if let Some((_, revision)) = reported.iter().rfind(|(key, _)| !key.starts_with(keys::LEASES)) {
             self.activity.send_replace(*revision);
         }
         self.applied_index.send_replace(applied_index);
-        if self.unpaced.fetch_add(bytes, Ordering::Relaxed).saturating_add(bytes) >= PACE_BYTES {
-            self.unpaced.store(0, Ordering::Relaxed);
-            self.pace.send_modify(|pace| *pace = pace.wrapping_add(1));
+        if self.bytes_since_catch_up.fetch_add(bytes, Ordering::Relaxed).saturating_add(bytes) >= CATCH_UP_BYTES {
+            self.bytes_since_catch_up.store(0, Ordering::Relaxed);
+            self.catch_up.send_modify(|catch_up| *catch_up = catch_up.wrapping_add(1));
         }
     }
 
@@ -174,11 +174,11 @@ impl View {
     }
 
     /// Publishes a complete state from a snapshot, with the last changes that led to it.
-    pub fn replace(&self, state: State, requests: Requests, changes: Vec<Change>, applied_index: u64) {
+    pub fn replace(&self, state: State, requests: RecentRequests, changes: Vec<Change>, applied_index: u64) {
         *self.requests() = requests;
         *self.history() = History::resumed(changes, state.revision(), HISTORY_BYTES);
         let revision = state.revision();
-        self.news.notify_all(revision);
+        self.notifier.notify_all(revision);
         self.publish(state, Vec::new(), applied_index);
         self.activity.send_replace(revision);
     }

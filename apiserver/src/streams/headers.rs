@@ -8,10 +8,10 @@ use super::Headers;
 use super::spdy::Malformed;
 
 /// Maximum length of the headers of a stream.
-const MOST_BYTES: usize = 16 << 10;
+const MAX_HEADER_BYTES: usize = 16 << 10;
 
 /// The first part of the dictionary. Each word is prefixed with its length.
-const WORDS: &str = "options,head,post,put,delete,trace,accept,accept-charset,accept-encoding,accept-language,\
+const DICTIONARY_WORDS: &str = "options,head,post,put,delete,trace,accept,accept-charset,accept-encoding,accept-language,\
     accept-ranges,age,allow,authorization,cache-control,connection,content-base,content-encoding,content-language,\
     content-length,content-location,content-md5,content-range,content-type,date,etag,expect,expires,from,host,if-match,\
     if-modified-since,if-none-match,if-range,if-unmodified-since,last-modified,location,max-forwards,pragma,\
@@ -19,7 +19,7 @@ const WORDS: &str = "options,head,post,put,delete,trace,accept,accept-charset,ac
     user-agent,vary,via,warning,www-authenticate,method,get,status,200 OK,version,HTTP/1.1,url,public,set-cookie,\
     keep-alive,origin";
 /// The second part of the dictionary.
-const TEXT: &str = "100101201202205206300302303304305306307402405406407408409410411412413414415416417502504505203 \
+const DICTIONARY_TAIL: &str = "100101201202205206300302303304305306307402405406407408409410411412413414415416417502504505203 \
     Non-Authoritative Information204 No Content301 Moved Permanently400 Bad Request401 Unauthorized403 Forbidden404 Not \
     Found500 Internal Server Error501 Not Implemented503 Service UnavailableJan Feb Mar Apr May Jun Jul Aug Sept Oct Nov \
     Dec 00:00:00 Mon, Tue, Wed, Thu, Fri, Sat, Sun, GMTchunked,text/html,image/png,image/jpg,image/gif,application/xml,\
@@ -27,8 +27,8 @@ const TEXT: &str = "100101201202205206300302303304305306307402405406407408409410
     iso-8859-1,utf-,*,enq=0.";
 
 static DICTIONARY: LazyLock<Vec<u8>> = LazyLock::new(|| {
-    let words = WORDS.split(',').flat_map(|word| [&length(word)[..], word.as_bytes()].concat());
-    words.chain(TEXT.bytes()).collect()
+    let words = DICTIONARY_WORDS.split(',').flat_map(|word| [&length(word)[..], word.as_bytes()].concat());
+    words.chain(DICTIONARY_TAIL.bytes()).collect()
 });
 
 fn length(text: &str) -> [u8; 4] {
@@ -51,7 +51,7 @@ impl Reader {
 
     fn decompress(&mut self, block: &[u8]) -> Result<Vec<u8>, Malformed> {
         let too_long = || Malformed("headers of more than 16 KiB");
-        let mut text = Vec::with_capacity(MOST_BYTES);
+        let mut text = Vec::with_capacity(MAX_HEADER_BYTES);
         let start = self.0.total_in();
         loop {
             let read = usize::try_from(self.0.total_in().saturating_sub(start)).map_err(|_| too_long())?;
@@ -103,21 +103,21 @@ fn word(rest: &mut &[u8]) -> Option<String> {
 /// An empty header list as two stored (uncompressed) zlib blocks: one with the header count, and an empty one as the
 /// sync marker. Each block starts with its length and the inverted length. A real compressor would use 300 KiB per
 /// connection.
-const NOTHING: [u8; 14] = [0, 4, 0, !4, !0, 0, 0, 0, 0, 0, 0, 0, !0, !0];
+const EMPTY_HEADERS: [u8; 14] = [0, 4, 0, !4, !0, 0, 0, 0, 0, 0, 0, 0, !0, !0];
 
 /// Writes the header blocks of a connection, which are all empty.
 #[derive(Debug, Default)]
 pub struct Writer {
-    has_begun: bool,
+    has_written_header: bool,
 }
 
 impl Writer {
     /// Returns an empty header block.
-    pub fn nothing(&mut self) -> Vec<u8> {
+    pub fn empty_block(&mut self) -> Vec<u8> {
         // The first block is preceded by the zlib header.
-        let head: &[u8] = if self.has_begun { &[] } else { &[0x78, 0x01] };
-        self.has_begun = true;
-        [head, &NOTHING].concat()
+        let head: &[u8] = if self.has_written_header { &[] } else { &[0x78, 0x01] };
+        self.has_written_header = true;
+        [head, &EMPTY_HEADERS].concat()
     }
 }
 
@@ -144,14 +144,14 @@ mod tests {
     }
 
     #[test]
-    fn the_dictionary_is_that_of_the_protocol() {
+    fn dictionary_matches_spdy_checksum() {
         // The Adler-32 checksum by which zlib identifies the dictionary.
         let checksum = Compress::new(Compression::best(), true).set_dictionary(&DICTIONARY).ok();
         assert_eq!((DICTIONARY.len(), checksum), (1_423, Some(0xe3c6_a7c2)));
     }
 
     #[test]
-    fn headers_are_read_one_after_another() {
+    fn consecutive_header_blocks_decompress() {
         let (mut client, mut reader) = (client(), Reader::new());
         for port in ["80", "8080", "80"] {
             let block = block(&mut client, &[("Streamtype", "data"), ("port", port)]);
@@ -161,15 +161,15 @@ mod tests {
     }
 
     #[test]
-    fn an_answer_has_no_headers() {
+    fn reply_header_blocks_are_empty() {
         let (mut writer, mut reader) = (Writer::default(), Reader::new());
         for _ in 0..3 {
-            assert!(reader.read(&writer.nothing()).unwrap().is_empty());
+            assert!(reader.read(&writer.empty_block()).unwrap().is_empty());
         }
     }
 
     #[test]
-    fn headers_that_are_broken_or_huge_are_refused() {
+    fn malformed_or_oversized_headers_are_rejected() {
         let bomb = block(&mut client(), &[("a", &"x".repeat(1 << 20))]);
         assert!(bomb.len() < 8_192);
         assert!(Reader::new().read(&bomb).is_err());

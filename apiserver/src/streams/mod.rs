@@ -15,18 +15,18 @@ use std::time::Duration;
 use bytes::Bytes;
 use tokio::sync::mpsc;
 
-pub use channels::goodbye;
+pub use channels::normal_close;
 pub use spdy::decode as decode_spdy;
 pub use upgrade::{Upgrade, is_websocket, websocket};
 
 /// The number of chunks that may be queued in each direction.
-pub const WAITING: usize = 16;
+pub const QUEUE_CAPACITY: usize = 16;
 /// The maximum length of a queued chunk.
-const PIECE: usize = 16 << 10;
+const MAX_CHUNK_BYTES: usize = 16 << 10;
 /// An idle connection is pinged after this long, to detect a client that has disappeared.
-const SILENCE: Duration = Duration::from_secs(30);
+const PING_INTERVAL: Duration = Duration::from_secs(30);
 /// How long a client has to read the end of its streams before the connection is closed.
-const PARTING: Duration = Duration::from_secs(1);
+const CLOSE_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The ID of a stream. SPDY clients choose it; in a WebSocket it is the channel number.
 pub type StreamId = u32;
@@ -36,7 +36,7 @@ pub type Headers = BTreeMap<String, String>;
 
 /// An event from the client.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Received {
+pub enum InboundEvent {
     /// The client opened a stream.
     Opened(StreamId, Headers),
     /// Data on a stream.
@@ -47,7 +47,7 @@ pub enum Received {
 
 /// An event for the client.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Sent {
+pub enum OutboundEvent {
     /// Data on a stream.
     Data(StreamId, Bytes),
     /// The server closes its side of a stream.
@@ -58,7 +58,7 @@ pub enum Sent {
 /// disconnects.
 pub struct Streams {
     /// Events from the client.
-    pub received: mpsc::Receiver<Received>,
+    pub received: mpsc::Receiver<InboundEvent>,
     /// Events for the client.
-    pub sent: mpsc::Sender<Sent>,
+    pub sent: mpsc::Sender<OutboundEvent>,
 }

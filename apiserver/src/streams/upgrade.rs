@@ -16,37 +16,37 @@ use squall_api::Error;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::sync::mpsc;
 
-use super::channels::{self, Form};
-use super::{PARTING, PIECE, Streams, WAITING, spdy};
-use crate::front::fairness::{Room, Seat};
+use super::channels::{self, ChannelFormat};
+use super::{CLOSE_TIMEOUT, MAX_CHUNK_BYTES, QUEUE_CAPACITY, Streams, spdy};
+use crate::front::fairness::{ByteReservation, Seat};
 
 /// The header in which SPDY clients list their stream protocols.
 const STREAM_PROTOCOL: &str = "x-stream-protocol-version";
 /// The SPDY protocol name. It is also the prefix of the WebSocket subprotocols that tunnel SPDY.
 const SPDY: &str = "SPDY/3.1";
 /// The maximum length of a message. Clients send chunks of 32 KiB.
-const MOST_MESSAGE: usize = 1 << 20;
+const MAX_MESSAGE_BYTES: usize = 1 << 20;
 /// The bytes reserved for the queued chunks in both directions.
-const ROOM: usize = 2 * WAITING * PIECE;
+const RESERVED_BYTES: usize = 2 * QUEUE_CAPACITY * MAX_CHUNK_BYTES;
 
 /// Returns whether a client requests a WebSocket.
 pub fn is_websocket(headers: &HeaderMap) -> bool {
-    asks_for(headers, "websocket")
+    requests_upgrade(headers, "websocket")
 }
 
-fn asks_for(headers: &HeaderMap, protocol: &str) -> bool {
+fn requests_upgrade(headers: &HeaderMap, protocol: &str) -> bool {
     headers.get(UPGRADE).is_some_and(|value| value.as_bytes().eq_ignore_ascii_case(protocol.as_bytes()))
 }
 
 /// A negotiated connection upgrade.
 pub struct Upgrade {
     protocol: &'static str,
-    way: Way,
+    transport: Transport,
     /// The seat and byte reservation, held while the streams are open.
-    share: Option<(Arc<Seat>, Room)>,
+    share: Option<(Arc<Seat>, ByteReservation)>,
 }
 
-enum Way {
+enum Transport {
     WebSocket(WebSocketUpgrade),
     Spdy(OnUpgrade),
 }
@@ -54,21 +54,22 @@ enum Way {
 impl Upgrade {
     /// Negotiates the protocol. `web` and `spdy` list the supported WebSocket and SPDY protocols, the preferred one
     /// first.
-    pub async fn choose(parts: &mut Parts, web: &[&'static str], spdy: &[&'static str]) -> Result<Self, Error> {
+    pub async fn negotiate(parts: &mut Parts, web: &[&'static str], spdy: &[&'static str]) -> Result<Self, Error> {
         let seat: Option<Arc<Seat>> = parts.extensions.get().cloned();
-        let room = |seat: Arc<Seat>| seat.room(ROOM).map(|room| (seat, room));
+        let reserve = |seat: Arc<Seat>| seat.reserve(RESERVED_BYTES).map(|reserve| (seat, reserve));
         let too_many = || Error::too_many_requests("too many streams are open, please try again later");
-        let share = seat.map(|seat| room(seat).ok_or_else(too_many)).transpose()?;
+        let share = seat.map(|seat| reserve(seat).ok_or_else(too_many)).transpose()?;
         if is_websocket(&parts.headers) {
-            let (protocol, upgrade) = speaking(parts, web).await?;
-            return Ok(Self { protocol, way: Way::WebSocket(upgrade), share });
+            let (protocol, upgrade) = negotiate_websocket(parts, web).await?;
+            return Ok(Self { protocol, transport: Transport::WebSocket(upgrade), share });
         }
-        let connection = asks_for(&parts.headers, SPDY).then(|| parts.extensions.remove::<OnUpgrade>()).flatten();
+        let connection =
+            requests_upgrade(&parts.headers, SPDY).then(|| parts.extensions.remove::<OnUpgrade>()).flatten();
         let connection = connection.ok_or_else(|| Error::bad_request("Upgrade request required"))?;
-        let wanted = parts.headers.get_all(STREAM_PROTOCOL).iter().filter_map(|value| value.to_str().ok());
-        let wanted: Vec<&str> = wanted.flat_map(|names| names.split(',')).map(str::trim).collect();
-        let protocol = agreed(&wanted, spdy)?;
-        Ok(Self { protocol, way: Way::Spdy(connection), share })
+        let requested = parts.headers.get_all(STREAM_PROTOCOL).iter().filter_map(|value| value.to_str().ok());
+        let requested: Vec<&str> = requested.flat_map(|names| names.split(',')).map(str::trim).collect();
+        let protocol = select_protocol(&requested, spdy)?;
+        Ok(Self { protocol, transport: Transport::Spdy(connection), share })
     }
 
     /// Returns the name of the protocol; empty if the client requested none.
@@ -78,7 +79,7 @@ impl Upgrade {
 
     /// Returns whether the client opens the streams, and identifies each in its headers.
     pub fn has_headers(&self) -> bool {
-        matches!(self.way, Way::Spdy(_)) || self.protocol.starts_with(SPDY)
+        matches!(self.transport, Transport::Spdy(_)) || self.protocol.starts_with(SPDY)
     }
 
     /// Returns the upgrade response, and runs `session` on the upgraded connection.
@@ -87,26 +88,31 @@ impl Upgrade {
         F: FnOnce(Streams) -> Session,
         Session: Future<Output = ()> + Send + 'static,
     {
-        let (receiving, received) = mpsc::channel(WAITING);
-        let (sending, sent) = mpsc::channel(WAITING);
+        let (receiving, received) = mpsc::channel(QUEUE_CAPACITY);
+        let (sending, sent) = mpsc::channel(QUEUE_CAPACITY);
         let (session, protocol, share) = (session(Streams { received, sent: sending }), self.protocol, self.share);
-        match self.way {
-            Way::WebSocket(upgrade) => upgrade.on_upgrade(move |socket| async move {
+        match self.transport {
+            Transport::WebSocket(upgrade) => upgrade.on_upgrade(move |socket| async move {
                 let _share = share;
                 if protocol.starts_with(SPDY) {
-                    let (near, far) = tokio::io::duplex(PIECE);
-                    let carrying = spdy::carry(near, receiving, sent);
-                    told(tokio::join!(session, carrying, tunnel(socket, far)).1);
+                    let (near, far) = tokio::io::duplex(MAX_CHUNK_BYTES);
+                    let relay = spdy::relay(near, receiving, sent);
+                    log_failure(tokio::join!(session, relay, tunnel(socket, far)).1);
                 } else {
-                    tokio::join!(session, channels::carry(socket, Form::of(protocol), receiving, sent));
+                    tokio::join!(
+                        session,
+                        channels::relay(socket, ChannelFormat::for_protocol(protocol), receiving, sent)
+                    );
                 }
             }),
-            Way::Spdy(upgrade) => {
+            Transport::Spdy(upgrade) => {
                 tokio::spawn(async move {
                     let _share = share;
                     match upgrade.await {
                         Ok(connection) => {
-                            told(tokio::join!(session, spdy::carry(TokioIo::new(connection), receiving, sent)).1);
+                            log_failure(
+                                tokio::join!(session, spdy::relay(TokioIo::new(connection), receiving, sent)).1,
+                            );
                         }
                         Err(error) => tracing::debug!(%error, "connection upgrade failed"),
                     }
@@ -125,20 +131,23 @@ impl Upgrade {
     }
 }
 
-fn told(ended: std::io::Result<()>) {
-    if let Err(error) = ended {
+fn log_failure(result: std::io::Result<()>) {
+    if let Err(error) = result {
         tracing::debug!(%error, "streaming connection failed");
     }
 }
 
 /// Accepts a WebSocket with the first supported protocol that the client requests.
-async fn speaking(parts: &mut Parts, known: &[&'static str]) -> Result<(&'static str, WebSocketUpgrade), Error> {
+async fn negotiate_websocket(
+    parts: &mut Parts,
+    supported: &[&'static str],
+) -> Result<(&'static str, WebSocketUpgrade), Error> {
     let upgrade = websocket(parts).await?;
     if upgrade.requested_protocols().next().is_none() {
-        return Ok((agreed(&[], known)?, upgrade));
+        return Ok((select_protocol(&[], supported)?, upgrade));
     }
-    let is_named = |known: &&str| upgrade.requested_protocols().any(|name| name.as_bytes() == known.as_bytes());
-    let protocol = known.iter().copied().find(is_named).ok_or_else(|| not_spoken(known))?;
+    let is_named = |supported: &&str| upgrade.requested_protocols().any(|name| name.as_bytes() == supported.as_bytes());
+    let protocol = supported.iter().copied().find(is_named).ok_or_else(|| unsupported_protocol(supported))?;
     Ok((protocol, upgrade.protocols([protocol])))
 }
 
@@ -146,22 +155,26 @@ async fn speaking(parts: &mut Parts, known: &[&'static str]) -> Result<(&'static
 pub async fn websocket(parts: &mut Parts) -> Result<WebSocketUpgrade, Error> {
     let upgrade = WebSocketUpgrade::from_request_parts(parts, &()).await;
     let upgrade = upgrade.map_err(|rejection| Error::bad_request(rejection.body_text()))?;
-    Ok(upgrade.max_message_size(MOST_MESSAGE).max_frame_size(MOST_MESSAGE).read_buffer_size(PIECE).write_buffer_size(0))
+    Ok(upgrade
+        .max_message_size(MAX_MESSAGE_BYTES)
+        .max_frame_size(MAX_MESSAGE_BYTES)
+        .read_buffer_size(MAX_CHUNK_BYTES)
+        .write_buffer_size(0))
 }
 
 /// Returns the first requested protocol that is supported. Kubernetes: a client that requests none gets the oldest
 /// protocol, whose name is empty.
-fn agreed(wanted: &[&str], known: &[&'static str]) -> Result<&'static str, Error> {
-    if wanted.is_empty() && known.contains(&"") {
+fn select_protocol(requested: &[&str], supported: &[&'static str]) -> Result<&'static str, Error> {
+    if requested.is_empty() && supported.contains(&"") {
         return Ok("");
     }
-    let mut both = wanted.iter().filter_map(|wanted| known.iter().find(|known| *known == wanted));
-    both.next().copied().ok_or_else(|| not_spoken(known))
+    let mut both = requested.iter().filter_map(|requested| supported.iter().find(|supported| *supported == requested));
+    both.next().copied().ok_or_else(|| unsupported_protocol(supported))
 }
 
-fn not_spoken(known: &[&str]) -> Error {
-    let known: Vec<&str> = known.iter().copied().filter(|name| !name.is_empty()).collect();
-    Error::bad_request(format!("requested protocol(s) are not supported; supports [{}]", known.join(" ")))
+fn unsupported_protocol(supported: &[&str]) -> Error {
+    let supported: Vec<&str> = supported.iter().copied().filter(|name| !name.is_empty()).collect();
+    Error::bad_request(format!("requested protocol(s) are not supported; supports [{}]", supported.join(" ")))
 }
 
 /// Tunnels SPDY bytes in WebSocket messages until either side closes the connection.
@@ -178,20 +191,20 @@ async fn tunnel(socket: WebSocket, spdy: tokio::io::DuplexStream) {
         drop(writer.shutdown().await);
     });
     let sending = async {
-        let mut piece = vec![0; PIECE];
-        while let Ok(length @ 1..) = reader.read(&mut piece).await {
-            let bytes = piece.get(..length).unwrap_or_default().to_vec();
+        let mut chunk = vec![0; MAX_CHUNK_BYTES];
+        while let Ok(length @ 1..) = reader.read(&mut chunk).await {
+            let bytes = chunk.get(..length).unwrap_or_default().to_vec();
             if messages.send(Message::binary(bytes)).await.is_err() {
                 return;
             }
         }
-        drop(messages.send(channels::goodbye()).await);
+        drop(messages.send(channels::normal_close()).await);
     };
     tokio::select! {
         () = &mut receiving => return,
         () = sending => {}
     }
-    drop(tokio::time::timeout(PARTING, receiving).await);
+    drop(tokio::time::timeout(CLOSE_TIMEOUT, receiving).await);
 }
 
 #[cfg(test)]
@@ -199,12 +212,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn both_sides_speak_the_first_protocol_that_they_share() {
-        let known = ["v5", "v4", ""];
-        assert_eq!(agreed(&["v9", "v4", "v5"], &known), Ok("v4"));
-        assert_eq!(agreed(&[], &known), Ok(""));
-        assert!(agreed(&[], &["v5"]).is_err());
-        let refused = agreed(&["v9"], &known).unwrap_err().to_string();
-        assert_eq!(refused, "requested protocol(s) are not supported; supports [v5 v4]");
+    fn first_supported_requested_protocol_is_selected() {
+        let supported = ["v5", "v4", ""];
+        assert_eq!(select_protocol(&["v9", "v4", "v5"], &supported), Ok("v4"));
+        assert_eq!(select_protocol(&[], &supported), Ok(""));
+        assert!(select_protocol(&[], &["v5"]).is_err());
+        let rejected = select_protocol(&["v9"], &supported).unwrap_err().to_string();
+        assert_eq!(rejected, "requested protocol(s) are not supported; supports [v5 v4]");
     }
 }

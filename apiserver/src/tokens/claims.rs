@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 use super::ISSUER;
-use crate::authorization::ACCOUNT;
+use crate::authorization::SERVICE_ACCOUNT_PREFIX;
 
 /// The claims of a token.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -22,7 +22,7 @@ pub struct Claims {
     pub jti: String,
     /// The service account and the bound object.
     #[serde(rename = "kubernetes.io")]
-    pub kubernetes: Private,
+    pub kubernetes: KubernetesClaims,
     /// The start of validity, in Unix seconds.
     pub nbf: i64,
     /// The user name of the account.
@@ -31,7 +31,7 @@ pub struct Claims {
 
 /// The Kubernetes-specific claims.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Private {
+pub struct KubernetesClaims {
     /// The namespace of the account.
     pub namespace: String,
     /// The account.
@@ -69,7 +69,7 @@ pub struct Account {
 
 /// The object that a token is bound to. Deleting the object invalidates the token.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Bound {
+pub enum BoundObject {
     /// A pod that runs as the account.
     Pod(Reference),
     /// A Secret in the account's namespace.
@@ -81,16 +81,22 @@ pub enum Bound {
 impl Claims {
     /// Creates the claims of a token that is issued at `now` and valid for `seconds`.
     #[must_use]
-    pub fn new(account: &Account, bound: Option<Bound>, audiences: Vec<String>, now: Timestamp, seconds: i64) -> Self {
+    pub fn new(
+        account: &Account,
+        bound: Option<BoundObject>,
+        audiences: Vec<String>,
+        now: Timestamp,
+        seconds: i64,
+    ) -> Self {
         let now = now.as_second();
         let Account { namespace, name, uid } = account.clone();
-        let sub = format!("{ACCOUNT}{namespace}:{name}");
+        let sub = format!("{SERVICE_ACCOUNT_PREFIX}{namespace}:{name}");
         let serviceaccount = Reference { name, uid };
-        let mut kubernetes = Private { namespace, serviceaccount, pod: None, secret: None, node: None };
+        let mut kubernetes = KubernetesClaims { namespace, serviceaccount, pod: None, secret: None, node: None };
         match bound {
-            Some(Bound::Pod(pod)) => kubernetes.pod = Some(pod),
-            Some(Bound::Secret(secret)) => kubernetes.secret = Some(secret),
-            Some(Bound::Node(node)) => kubernetes.node = Some(node),
+            Some(BoundObject::Pod(pod)) => kubernetes.pod = Some(pod),
+            Some(BoundObject::Secret(secret)) => kubernetes.secret = Some(secret),
+            Some(BoundObject::Node(node)) => kubernetes.node = Some(node),
             None => {}
         }
         Self {
@@ -108,28 +114,32 @@ impl Claims {
     /// Returns the token's service account.
     #[must_use]
     pub fn account(&self) -> Account {
-        let Private { namespace, serviceaccount: Reference { name, uid }, .. } = self.kubernetes.clone();
+        let KubernetesClaims { namespace, serviceaccount: Reference { name, uid }, .. } = self.kubernetes.clone();
         Account { namespace, name, uid }
     }
 
     /// Returns the extra user attributes that Kubernetes reports for a token: its ID, and its bound pod or node.
     #[must_use]
     pub fn extra(&self) -> Vec<(String, String)> {
-        let of = |kind: &str, reference: &Option<Reference>| {
+        let attributes_of = |kind: &str, reference: &Option<Reference>| {
             let parts = reference.iter().flat_map(|found| [("name", &found.name), ("uid", &found.uid)]);
             parts.map(|(part, value)| (format!("{kind}-{part}"), value.clone())).collect::<Vec<_>>()
         };
         let id = ("credential-id".to_owned(), format!("JTI={}", self.jti));
-        let all = of("pod", &self.kubernetes.pod).into_iter().chain(of("node", &self.kubernetes.node)).chain([id]);
+        let all = attributes_of("pod", &self.kubernetes.pod)
+            .into_iter()
+            .chain(attributes_of("node", &self.kubernetes.node))
+            .chain([id]);
         all.map(|(name, value)| (format!("authentication.kubernetes.io/{name}"), value)).collect()
     }
 
     /// Returns the object that the token is bound to.
     #[must_use]
-    pub fn bound(&self) -> Option<Bound> {
-        let of = &self.kubernetes;
-        let pod = of.pod.clone().map(Bound::Pod);
-        pod.or_else(|| of.secret.clone().map(Bound::Secret)).or_else(|| of.node.clone().map(Bound::Node))
+    pub fn bound(&self) -> Option<BoundObject> {
+        let private = &self.kubernetes;
+        let pod = private.pod.clone().map(BoundObject::Pod);
+        pod.or_else(|| private.secret.clone().map(BoundObject::Secret))
+            .or_else(|| private.node.clone().map(BoundObject::Node))
     }
 }
 
@@ -138,9 +148,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_token_tells_its_id_and_who_has_it() {
+    fn extra_contains_credential_id_and_bound_pod() {
         let account = Account { namespace: "n".to_owned(), name: "a".to_owned(), uid: "1".to_owned() };
-        let pod = Bound::Pod(Reference { name: "p".to_owned(), uid: "2".to_owned() });
+        let pod = BoundObject::Pod(Reference { name: "p".to_owned(), uid: "2".to_owned() });
         let claims = Claims::new(&account, Some(pod), Vec::new(), Timestamp::UNIX_EPOCH, 60);
         let found: Vec<String> = claims.extra().into_iter().map(|(name, value)| format!("{name}={value}")).collect();
         let expected = ["pod-name=p".to_owned(), "pod-uid=2".to_owned(), format!("credential-id=JTI={}", claims.jti)];

@@ -9,29 +9,29 @@ use jsonwebtoken::{Algorithm, DecodingKey, EncodingKey, Header, Validation};
 use ring::rand::SystemRandom;
 use ring::signature::{ECDSA_P256_SHA256_FIXED_SIGNING, EcdsaKeyPair, KeyPair};
 
-pub use claims::{Account, Bound, Claims, Reference};
+pub use claims::{Account, BoundObject, Claims, Reference};
 
 /// The issuer of all tokens, and their default audience (Kubernetes' default).
 pub const ISSUER: &str = "https://kubernetes.default.svc.cluster.local";
 /// The tolerated clock skew between members, in seconds.
-const LEEWAY: i64 = 10;
+const LEEWAY_SECONDS: i64 = 10;
 /// The maximum length of a token.
-const LONGEST: usize = 16 << 10;
+const MAX_TOKEN_BYTES: usize = 16 << 10;
 
 /// Signs and verifies tokens.
 pub struct Tokens {
     signing: EncodingKey,
-    checking: DecodingKey,
+    verifying: DecodingKey,
 }
 
 impl Tokens {
     /// Loads a P-256 key in PKCS #8 DER format.
-    pub fn of_key(pkcs8: &[u8]) -> anyhow::Result<Self> {
+    pub fn from_key(pkcs8: &[u8]) -> anyhow::Result<Self> {
         let pair = EcdsaKeyPair::from_pkcs8(&ECDSA_P256_SHA256_FIXED_SIGNING, pkcs8, &SystemRandom::new());
         let pair = pair.map_err(anyhow::Error::msg).context("reading the service account signing key")?;
         Ok(Self {
             signing: EncodingKey::from_ec_der(pkcs8),
-            checking: DecodingKey::from_ec_der(pair.public_key().as_ref()),
+            verifying: DecodingKey::from_ec_der(pair.public_key().as_ref()),
         })
     }
 
@@ -42,22 +42,22 @@ impl Tokens {
 
     /// Returns a token's claims if it is signed with the cluster's key, currently valid, and meant for one of
     /// `audiences`.
-    pub fn check(&self, token: &str, audiences: &[&str], now: Timestamp) -> Result<Claims, &'static str> {
-        if token.len() > LONGEST {
+    pub fn verify(&self, token: &str, audiences: &[&str], now: Timestamp) -> Result<Claims, &'static str> {
+        if token.len() > MAX_TOKEN_BYTES {
             return Err("the token is too long");
         }
-        let mut rules = Validation::new(Algorithm::ES256);
+        let mut validation = Validation::new(Algorithm::ES256);
         // Times are compared with the cluster's clock, below.
-        (rules.validate_exp, rules.validate_nbf, rules.validate_aud) = (false, false, false);
-        rules.set_issuer(&[ISSUER]);
-        rules.set_required_spec_claims(&["exp", "iss", "sub"]);
-        let decoded = jsonwebtoken::decode::<Claims>(token, &self.checking, &rules);
+        (validation.validate_exp, validation.validate_nbf, validation.validate_aud) = (false, false, false);
+        validation.set_issuer(&[ISSUER]);
+        validation.set_required_spec_claims(&["exp", "iss", "sub"]);
+        let decoded = jsonwebtoken::decode::<Claims>(token, &self.verifying, &validation);
         let claims = decoded.map_err(|_| "the token was not issued by this cluster")?.claims;
         let now = now.as_second();
-        if claims.exp <= now.saturating_sub(LEEWAY) {
+        if claims.exp <= now.saturating_sub(LEEWAY_SECONDS) {
             return Err("the token has expired");
         }
-        if claims.nbf > now.saturating_add(LEEWAY) {
+        if claims.nbf > now.saturating_add(LEEWAY_SECONDS) {
             return Err("the token is not valid yet");
         }
         let is_for = |audience: &&str| claims.aud.iter().any(|of_token| of_token == audience);
@@ -74,7 +74,7 @@ mod tests {
 
     fn tokens() -> Tokens {
         let key = EcdsaKeyPair::generate_pkcs8(&ECDSA_P256_SHA256_FIXED_SIGNING, &SystemRandom::new()).unwrap();
-        Tokens::of_key(key.as_ref()).unwrap()
+        Tokens::from_key(key.as_ref()).unwrap()
     }
 
     fn claims() -> Claims {
@@ -87,32 +87,32 @@ mod tests {
     }
 
     #[test]
-    fn a_token_says_whose_it_is_until_it_expires() {
+    fn token_is_valid_for_its_audience_until_it_expires() {
         let tokens = tokens();
         let token = tokens.sign(&claims()).unwrap();
-        let read = tokens.check(&token, &[ISSUER], at(1_500)).unwrap();
+        let read = tokens.verify(&token, &[ISSUER], at(1_500)).unwrap();
         assert_eq!((read.sub.as_str(), read.account().uid.as_str()), ("system:serviceaccount:a:robot", "u"));
-        assert_eq!(tokens.check(&token, &[ISSUER], at(1_611)), Err("the token has expired"));
-        assert_eq!(tokens.check(&token, &[ISSUER], at(900)), Err("the token is not valid yet"));
-        assert_eq!(tokens.check(&token, &["vault"], at(1_500)), Err("the token is for a different audience"));
+        assert_eq!(tokens.verify(&token, &[ISSUER], at(1_611)), Err("the token has expired"));
+        assert_eq!(tokens.verify(&token, &[ISSUER], at(900)), Err("the token is not valid yet"));
+        assert_eq!(tokens.verify(&token, &["vault"], at(1_500)), Err("the token is for a different audience"));
     }
 
     #[test]
-    fn a_token_of_another_key_or_of_no_key_is_refused() {
+    fn forged_or_malformed_token_is_rejected() {
         let (ours, theirs) = (tokens(), tokens());
         let token = theirs.sign(&claims()).unwrap();
-        assert!(ours.check(&token, &[ISSUER], at(1_500)).is_err());
+        assert!(ours.verify(&token, &[ISSUER], at(1_500)).is_err());
         let good = ours.sign(&claims()).unwrap();
         let parts: Vec<&str> = good.split('.').collect();
         let unsigned = format!("{}.{}.", "eyJhbGciOiJub25lIiwidHlwIjoiSldUIn0", parts[1]);
         let other_claims = format!("{}.{}.{}", parts[0], token.split('.').nth(1).unwrap(), parts[2]);
-        for bad in [unsigned.as_str(), &other_claims, "", "a.b.c", "..", &"x".repeat(LONGEST + 1)] {
-            assert!(ours.check(bad, &[ISSUER], at(1_500)).is_err(), "{bad:.40}");
+        for bad in [unsigned.as_str(), &other_claims, "", "a.b.c", "..", &"x".repeat(MAX_TOKEN_BYTES + 1)] {
+            assert!(ours.verify(bad, &[ISSUER], at(1_500)).is_err(), "{bad:.40}");
         }
     }
 
     #[test]
-    fn what_is_no_key_is_refused() {
-        assert!(Tokens::of_key(b"nonsense").is_err());
+    fn invalid_key_is_rejected() {
+        assert!(Tokens::from_key(b"nonsense").is_err());
     }
 }

@@ -15,20 +15,20 @@ use tokio::time::Instant;
 
 use crate::conversion::convert_entries;
 use crate::keys;
-use crate::registry::{Freshness, Registry, Selection, WatchStart, definition_key, out_of_touch};
-use crate::request::Served;
+use crate::registry::{Freshness, Registry, Selection, WatchStart, contact_lost_error, definition_key};
+use crate::request::ServedKind;
 use crate::store::{Change, Entry, Limit, Revision};
 
 /// The maximum batch read from the history and sent at once. It bounds the memory that a slow client holds.
-const BATCH: Limit = Limit { count: 256, bytes: 16 << 10 };
+const BATCH_LIMIT: Limit = Limit { count: 256, bytes: 16 << 10 };
 /// Maximum number of open watches of a member.
-const WATCHES: i64 = 16_384;
+const MAX_WATCHES: i64 = 16_384;
 /// Interval of bookmarks, for clients that request them.
 const BOOKMARK_INTERVAL: Duration = Duration::from_secs(5);
 
 /// The type of a watch event.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Fate {
+pub enum EventType {
     /// The object is new, or now matches the selectors.
     Added,
     /// The object has changed.
@@ -43,7 +43,7 @@ pub enum Event {
     /// A changed object, as it is stored.
     Object {
         /// The type of the event.
-        fate: Fate,
+        event_type: EventType,
         /// Current value, or the last one if the object is gone.
         value: Bytes,
         /// Revision of the change.
@@ -72,17 +72,17 @@ pub struct Watcher {
     registry: Registry,
     selection: Selection,
     /// The revision of the last change that may be relevant to this watch.
-    own: watch::Receiver<Revision>,
+    relevant: watch::Receiver<Revision>,
     /// The revisions of the last namespace change and the last election. Every watch sends a bookmark after these.
-    awaited: [watch::Receiver<Revision>; 2],
+    barriers: [watch::Receiver<Revision>; 2],
     /// Notified when idle watches must catch up.
-    pace: watch::Receiver<u64>,
+    catch_up: watch::Receiver<u64>,
     /// Becomes true when the member loses contact with the others.
     lost: watch::Receiver<bool>,
     /// Everything up to this revision has been read.
     position: Revision,
     /// Everything up to this revision has been sent.
-    told: Revision,
+    last_sent: Revision,
     bookmarks: bool,
     /// When the next bookmark is due.
     bookmark_at: Instant,
@@ -90,7 +90,7 @@ pub struct Watcher {
     deadline: Instant,
     initial: VecDeque<Event>,
     /// The requested version, if objects must be converted to it.
-    shown_as: Option<Served>,
+    convert_to: Option<ServedKind>,
 }
 
 impl Drop for Watcher {
@@ -108,35 +108,35 @@ impl Watcher {
         bookmarks: bool,
         deadline: Instant,
     ) -> Result<Self, Error> {
-        if registry.member().metrics().watchers.get() >= WATCHES {
+        if registry.member().metrics().watchers.get() >= MAX_WATCHES {
             return Err(Error::too_many_requests("too many watches are open, please try again later"));
         }
         let (view, lost) = (registry.member().view(), registry.contact_lost());
         // A custom kind must also see changes to its CRD, which is in another collection.
-        let own = match &selection.served.version {
+        let relevant = match &selection.served.version {
             Some(_) => view.watch_activity(),
             None => view.watch_collection(&selection.prefix),
         };
-        let awaited = [keys::NAMESPACES, keys::FENCES].map(|prefix| view.watch_collection(prefix));
-        let pace = view.watch_pace();
+        let barriers = [keys::NAMESPACES, keys::FENCES].map(|prefix| view.watch_collection(prefix));
+        let catch_up = view.watch_catch_up();
         if *lost.borrow() {
-            return Err(out_of_touch());
+            return Err(contact_lost_error());
         }
         registry.member().metrics().watchers.inc();
         let mut watcher = Self {
             registry,
             selection,
-            own,
-            awaited,
-            pace,
+            relevant,
+            barriers,
+            catch_up,
             lost,
             position: 0,
-            told: 0,
+            last_sent: 0,
             bookmarks,
             bookmark_at: later(Instant::now(), BOOKMARK_INTERVAL),
             deadline,
             initial: VecDeque::new(),
-            shown_as: None,
+            convert_to: None,
         };
         match start {
             WatchStart::Initial(freshness) => watcher.list(freshness).await?,
@@ -148,18 +148,18 @@ impl Watcher {
                 watcher.changes()?;
             }
         }
-        watcher.told = watcher.position;
+        watcher.last_sent = watcher.position;
         Ok(watcher)
     }
 
     async fn list(&mut self, freshness: Freshness) -> Result<(), Error> {
         let state = self.registry.state(freshness).await?;
-        Registry::confirm(&state, &self.selection.served)?;
+        Registry::check_definition_current(&state, &self.selection.served)?;
         self.position = state.revision();
         for (_, entry) in self.selection.candidates(&state, "") {
             if self.registry.selects(&self.selection, &entry.value).await? {
                 self.initial.push_back(Event::Object {
-                    fate: Fate::Added,
+                    event_type: EventType::Added,
                     value: entry.value.clone(),
                     revision: entry.mod_revision,
                 });
@@ -173,24 +173,24 @@ impl Watcher {
 
     fn next_initial(&mut self) -> Vec<Event> {
         let mut bytes = 0;
-        let within = self.initial.iter().take(BATCH.count).take_while(|event| {
-            let begins_within = bytes < BATCH.bytes;
+        let within = self.initial.iter().take(BATCH_LIMIT.count).take_while(|event| {
+            let is_within_limit = bytes < BATCH_LIMIT.bytes;
             bytes = bytes.saturating_add(event.bytes());
-            begins_within
+            is_within_limit
         });
         let count = within.count();
         self.initial.drain(..count).collect()
     }
 
     fn changes(&self) -> Result<Vec<Change>, Error> {
-        let changes = self.registry.member().view().changes_after(self.position, BATCH);
+        let changes = self.registry.member().view().changes_after(self.position, BATCH_LIMIT);
         changes.map_err(|oldest| Error::expired(self.position, oldest))
     }
 
     /// Converts objects to `served` before they are returned.
     #[must_use]
-    pub fn shown_as(mut self, served: Served) -> Self {
-        self.shown_as = Some(served);
+    pub fn convert_to(mut self, served: ServedKind) -> Self {
+        self.convert_to = Some(served);
         self
     }
 
@@ -202,20 +202,20 @@ impl Watcher {
 
     /// Returns the kind of the watched objects, as the client sees them.
     #[must_use]
-    pub fn served(&self) -> &Served {
-        self.shown_as.as_ref().unwrap_or(&self.selection.served)
+    pub fn served(&self) -> &ServedKind {
+        self.convert_to.as_ref().unwrap_or(&self.selection.served)
     }
 
     /// Waits for the next events and returns them, never an empty list. Returns `None` when the watch has ended.
     pub async fn next(&mut self) -> Result<Option<Vec<Event>>, Error> {
         let events = self.next_stored().await?;
-        match (events, &self.shown_as) {
+        match (events, &self.convert_to) {
             (Some(events), Some(to)) => self.converted(events, to).await.map(Some),
             (events, _) => Ok(events),
         }
     }
 
-    async fn converted(&self, mut events: Vec<Event>, to: &Served) -> Result<Vec<Event>, Error> {
+    async fn converted(&self, mut events: Vec<Event>, to: &ServedKind) -> Result<Vec<Event>, Error> {
         let entry = |event: &Event| match event {
             Event::Object { value, revision, .. } => {
                 Some(Entry { value: value.clone(), create_revision: *revision, mod_revision: *revision })
@@ -239,7 +239,7 @@ impl Watcher {
             return Ok(Some(self.next_initial()));
         }
         while Instant::now() < self.deadline {
-            if self.has_no_news() {
+            if self.skip_if_unchanged() {
                 if let Some(bookmark) = self.wait().await? {
                     return Ok(Some(vec![bookmark]));
                 }
@@ -250,17 +250,17 @@ impl Watcher {
             })?;
             let mut events = Vec::new();
             for change in &changes {
-                if self.replaces_rules(change) {
+                if self.replaces_definition(change) {
                     // Kubernetes also ends the watch when the CRD changes. The client restarts it with the new schema.
                     self.deadline = Instant::now();
                     return Ok((!events.is_empty()).then_some(events));
                 }
                 self.position = change.revision;
                 if let Some(event) = self.event(change).await? {
-                    self.told = change.revision;
+                    self.last_sent = change.revision;
                     events.push(event);
                 }
-                if is_awaited(change) {
+                if is_barrier(change) {
                     self.bookmark_at = Instant::now();
                 }
             }
@@ -278,16 +278,16 @@ impl Watcher {
 
     /// Returns whether nothing relevant to this watch has changed. If so, advances to the current revision without
     /// reading the history.
-    fn has_no_news(&mut self) -> bool {
+    fn skip_if_unchanged(&mut self) -> bool {
         // Read the revision first: every change up to it has already been notified. Later changes are seen on the next
         // call.
         let current = self.registry.member().view().state().revision();
-        let awaited = self.awaited.each_mut().map(|awaited| *awaited.borrow_and_update());
-        let own = *self.own.borrow_and_update();
-        if self.selection.served.version.is_some() || own > self.position {
+        let barriers = self.barriers.each_mut().map(|barriers| *barriers.borrow_and_update());
+        let relevant = *self.relevant.borrow_and_update();
+        if self.selection.served.version.is_some() || relevant > self.position {
             return false;
         }
-        if awaited.into_iter().any(|awaited| awaited > self.position) {
+        if barriers.into_iter().any(|barriers| barriers > self.position) {
             self.bookmark_at = Instant::now();
         }
         self.position = self.position.max(current);
@@ -295,7 +295,7 @@ impl Watcher {
     }
 
     /// Returns whether a change replaces the CRD of the watched kind.
-    fn replaces_rules(&self, change: &Change) -> bool {
+    fn replaces_definition(&self, change: &Change) -> bool {
         let served = &self.selection.served;
         served
             .version
@@ -306,25 +306,25 @@ impl Watcher {
     /// Waits for a change, or until a bookmark is due. The last bookmark comes when the watch ends.
     async fn wait(&mut self) -> Result<Option<Event>, Error> {
         let due = self.bookmark_at.min(self.deadline);
-        let [namespaces, elections] = &mut self.awaited;
+        let [namespaces, elections] = &mut self.barriers;
         let changed = tokio::select! {
-            changed = self.own.changed() => Some(changed),
+            changed = self.relevant.changed() => Some(changed),
             changed = namespaces.changed() => Some(changed),
             changed = elections.changed() => Some(changed),
-            changed = self.pace.changed() => Some(changed),
-            _ = self.lost.wait_for(|lost| *lost) => return Err(out_of_touch()),
+            changed = self.catch_up.changed() => Some(changed),
+            _ = self.lost.wait_for(|lost| *lost) => return Err(contact_lost_error()),
             () = tokio::time::sleep_until(due) => None,
         };
         if let Some(changed) = changed {
             return changed.map(|()| None).map_err(|_| Error::unavailable("the apiserver is shutting down"));
         }
         self.bookmark_at = later(Instant::now(), BOOKMARK_INTERVAL);
-        let news = self.bookmarks && self.position > self.told;
-        self.told = self.position;
-        Ok(news.then_some(Event::Bookmark { revision: self.position, initial_events_end: false }))
+        let should_send = self.bookmarks && self.position > self.last_sent;
+        self.last_sent = self.position;
+        Ok(should_send.then_some(Event::Bookmark { revision: self.position, initial_events_end: false }))
     }
 
-    async fn shows(&self, value: Option<&Bytes>) -> Result<bool, Error> {
+    async fn matches(&self, value: Option<&Bytes>) -> Result<bool, Error> {
         match value {
             Some(value) => self.registry.selects(&self.selection, value).await,
             None => Ok(false),
@@ -337,24 +337,24 @@ impl Watcher {
             return Ok(None);
         }
         let previous = change.previous.as_ref().map(|entry| &entry.value);
-        let (before, after) = (self.shows(previous).await?, self.shows(change.value.as_ref()).await?);
-        let (fate, value) = match (before, after) {
+        let (before, after) = (self.matches(previous).await?, self.matches(change.value.as_ref()).await?);
+        let (event_type, value) = match (before, after) {
             (false, false) => return Ok(None),
-            (false, true) => (Fate::Added, change.value.as_ref()),
-            (true, true) => (Fate::Modified, change.value.as_ref()),
-            (true, false) => (Fate::Deleted, previous),
+            (false, true) => (EventType::Added, change.value.as_ref()),
+            (true, true) => (EventType::Modified, change.value.as_ref()),
+            (true, false) => (EventType::Deleted, previous),
         };
         if let Some(tracer) = tracer() {
-            tracer.watched(change.revision, vec![("collection", self.selection.prefix.clone())]);
+            tracer.record_delivery(change.revision, vec![("collection", self.selection.prefix.clone())]);
         }
-        Ok(value.map(|value| Event::Object { fate, value: value.clone(), revision: change.revision }))
+        Ok(value.map(|value| Event::Object { event_type, value: value.clone(), revision: change.revision }))
     }
 }
 
 /// Returns whether controllers wait for all their watches to pass this change, in which case every watch sends a
 /// bookmark immediately. A new leader must see all writes of its predecessors before it acts, and a namespace can only
 /// be removed once it is known to be empty.
-fn is_awaited(change: &Change) -> bool {
+fn is_barrier(change: &Change) -> bool {
     let is_election = || {
         change.key.starts_with(keys::FENCES)
             && change.previous.as_ref().map(|entry| &entry.value) != change.value.as_ref()

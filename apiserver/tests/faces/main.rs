@@ -44,18 +44,18 @@ const NAME: &str = "kubia";
 impl Call {
     async fn over_rest(&self, server: &Server, plural: &str) -> Value {
         let collection = format!("/apis/apps/v1/namespaces/rest/{plural}");
-        let one = format!("{collection}/{NAME}");
+        let object_path = format!("{collection}/{NAME}");
         let json = "application/json";
-        let (_, answer) = match self {
+        let (_, response) = match self {
             Self::Create(object) => server.http("POST", &collection, json, object.to_string()).await,
-            Self::Update(object) => server.http("PUT", &one, json, object.to_string()).await,
-            Self::Patch(content_type, patch) => server.http("PATCH", &one, content_type, patch.clone()).await,
+            Self::Update(object) => server.http("PUT", &object_path, json, object.to_string()).await,
+            Self::Patch(content_type, patch) => server.http("PATCH", &object_path, content_type, patch.clone()).await,
             Self::Delete => {
-                server.http("DELETE", &one, json, json!({"propagationPolicy": "Background"}).to_string()).await
+                server.http("DELETE", &object_path, json, json!({"propagationPolicy": "Background"}).to_string()).await
             }
-            Self::Get => server.http("GET", &one, json, Body::empty()).await,
+            Self::Get => server.http("GET", &object_path, json, Body::empty()).await,
         };
-        answer
+        response
     }
 
     async fn over_grpc(&self, server: &Server, plural: &str) -> Value {
@@ -74,7 +74,7 @@ impl Call {
         };
         let options = None;
         let grpc = &server.grpc;
-        let answer = match self.clone() {
+        let response = match self.clone() {
             Self::Create(object) => {
                 let manifest = manifest(&object);
                 grpc.create(as_server(proto::CreateRequest { resource: resource(""), manifest, options })).await
@@ -99,7 +99,7 @@ impl Call {
                 grpc.get(as_server(proto::GetRequest { resource: resource(NAME), ..Default::default() })).await
             }
         };
-        match answer {
+        match response {
             Ok(reply) => {
                 let reply = reply.into_inner();
                 match reply.deleted {
@@ -120,16 +120,16 @@ impl Call {
 }
 
 /// Removes the fields that differ from one object to another.
-fn comparable(mut answer: Value) -> Value {
-    if answer.get("status") == Some(&json!("Success")) {
+fn comparable(mut response: Value) -> Value {
+    if response.get("status") == Some(&json!("Success")) {
         return json!({"status": "Success"});
     }
     for field in ["uid", "resourceVersion", "creationTimestamp", "namespace", "managedFields"] {
-        if let Some(metadata) = answer["metadata"].as_object_mut() {
+        if let Some(metadata) = response["metadata"].as_object_mut() {
             metadata.remove(field);
         }
     }
-    let text = answer.to_string().replace("/grpc/", "/NAMESPACE/").replace("/rest/", "/NAMESPACE/");
+    let text = response.to_string().replace("/grpc/", "/NAMESPACE/").replace("/rest/", "/NAMESPACE/");
     serde_json::from_str(&text).unwrap()
 }
 
@@ -184,7 +184,7 @@ fn call() -> impl Strategy<Value = Call> {
 }
 
 #[test]
-fn the_same_request_by_grpc_and_by_rest_gives_the_same() {
+fn grpc_and_rest_give_the_same_result() {
     let runtime = tokio::runtime::Runtime::new().unwrap();
     let server = runtime.block_on(Server::start());
     let config = ProptestConfig { cases: 60, failure_persistence: None, ..ProptestConfig::default() };
@@ -203,7 +203,7 @@ fn the_same_request_by_grpc_and_by_rest_gives_the_same() {
 }
 
 #[tokio::test]
-async fn whatever_comes_in_is_answered() {
+async fn malformed_requests_get_status_responses() {
     let server = Server::start().await;
     let path = "/api/v1/namespaces/rest/configmaps";
     let deep = format!("{}1{}", "{\"a\":".repeat(10_000), "}".repeat(10_000));
@@ -223,8 +223,8 @@ async fn whatever_comes_in_is_answered() {
     ];
     for (content_type, body, expected) in cases {
         let size = body.len();
-        let (code, answer) = server.http("POST", path, content_type, body).await;
-        assert_eq!((code, &answer["kind"]), (expected, &json!("Status")), "{content_type}, {size} bytes: {answer}");
+        let (code, response) = server.http("POST", path, content_type, body).await;
+        assert_eq!((code, &response["kind"]), (expected, &json!("Status")), "{content_type}, {size} bytes: {response}");
     }
     for (method, path, expected) in [
         ("GET", "/api/v1/pods?limit=many", 400),
@@ -236,15 +236,15 @@ async fn whatever_comes_in_is_answered() {
         ("TRACE", "/api/v1/pods", 405),
         ("GET", "/api/v1/namespaces/rest/pods/%ff", 404),
     ] {
-        let (code, answer) = server.http(method, path, "application/json", Body::empty()).await;
-        assert_eq!(code, expected, "{method} {path}: {answer}");
+        let (code, response) = server.http(method, path, "application/json", Body::empty()).await;
+        assert_eq!(code, expected, "{method} {path}: {response}");
     }
     let (code, _) = server.http("GET", "/api/v1/pods", "", Body::empty()).await;
     assert_eq!(code, 200, "the server still responds");
 }
 
 #[tokio::test]
-async fn a_list_in_pages_is_of_one_revision() {
+async fn paginated_list_has_one_revision() {
     let server = Server::start().await;
     let path = "/api/v1/namespaces/rest/configmaps";
     for number in 0..7 {
@@ -275,15 +275,15 @@ async fn a_list_in_pages_is_of_one_revision() {
 }
 
 #[tokio::test]
-async fn an_event_is_forgotten_an_hour_after_it_was_seen_last() {
+async fn event_expires_one_hour_after_last_seen() {
     let server = Server::start().await;
     let path = "/api/v1/namespaces/rest/events";
     let event = json!({
         "metadata": {"name": "old"}, "reason": "Seen", "type": "Normal",
         "involvedObject": {"kind": "Pod", "name": "x", "namespace": "rest"},
     });
-    let (code, answer) = server.http("POST", path, "application/json", event.to_string()).await;
-    assert_eq!(code, 201, "{answer}");
+    let (code, response) = server.http("POST", path, "application/json", event.to_string()).await;
+    assert_eq!(code, 201, "{response}");
     let after = |minutes| Timestamp::now() + jiff::SignedDuration::from_mins(minutes);
     assert_eq!(server.registry.expire_events(after(59)).await.unwrap(), 0);
     assert_eq!(server.http("GET", &format!("{path}/old"), "", Body::empty()).await.0, 200);
@@ -292,13 +292,17 @@ async fn an_event_is_forgotten_an_hour_after_it_was_seen_last() {
 }
 
 /// Sends writes in one call. Returns the outcome of each: the object's name, or the error.
-async fn written(server: &Server, caller: Caller, operations: Vec<proto::Operation>) -> Vec<Result<String, String>> {
+async fn write_batch(
+    server: &Server,
+    caller: Caller,
+    operations: Vec<proto::Operation>,
+) -> Vec<Result<String, String>> {
     let operations = operations.iter().map(|operation| operation.encode_to_vec().into()).collect();
     let mut request = tonic::Request::new(proto::WriteRequest { operations });
     request.extensions_mut().insert(caller);
     let replies = server.grpc.write(request).await.unwrap().into_inner().map(Result::unwrap).collect::<Vec<_>>().await;
     let mut outcomes: Vec<_> = replies.into_iter().map(|reply| (reply.place, reply.outcome.unwrap())).collect();
-    outcomes.sort_by_key(|(place, _)| *place);
+    outcomes.sort_by_key(|(index, _)| *index);
     let text = |outcome| match outcome {
         Outcome::Reply(reply) => Ok(Object::from_any(&reply.object.unwrap()).unwrap().meta().name.clone()),
         Outcome::Failure(failure) => Err(failure.message),
@@ -307,7 +311,7 @@ async fn written(server: &Server, caller: Caller, operations: Vec<proto::Operati
 }
 
 #[tokio::test]
-async fn writes_in_one_call_have_an_outcome_each() {
+async fn batched_writes_have_individual_outcomes() {
     let server = Server::start().await;
     let create = |plural: &str, name: &str| {
         let resource = proto::Resource {
@@ -322,11 +326,11 @@ async fn writes_in_one_call_have_an_outcome_each() {
         proto::Operation { write: Some(Write::Create(request)), impersonation: None }
     };
     let operations = vec![create("configmaps", "a"), create("configmaps", "B"), create("configmaps", "c")];
-    let outcomes = written(&server, Caller::server(), operations).await;
+    let outcomes = write_batch(&server, Caller::server(), operations).await;
     assert_eq!((&outcomes[0], &outcomes[2]), (&Ok("a".to_owned()), &Ok("c".to_owned())));
     assert!(outcomes[1].as_ref().unwrap_err().contains("ConfigMap \"B\" is invalid"), "{outcomes:?}");
     assert_eq!(
-        written(&server, Caller::server(), vec![create("configmaps", "a")]).await,
+        write_batch(&server, Caller::server(), vec![create("configmaps", "a")]).await,
         [Err("configmaps \"a\" already exists".to_owned())]
     );
 
@@ -335,13 +339,14 @@ async fn writes_in_one_call_have_an_outcome_each() {
         let (user, groups) = (format!("system:node:{name}"), vec!["system:nodes".to_owned()]);
         proto::Operation { impersonation: Some(proto::Impersonation { user, groups }), ..create("nodes", name) }
     };
-    let crowd = || Caller::new("system:node-crowd:0..2", &["system:node-crowds"]);
-    let outcomes = written(&server, crowd(), vec![node("node-1"), node("node-2"), create("nodes", "node-0")]).await;
+    let multi_node = || Caller::new("system:node-crowd:0..2", &["system:node-crowds"]);
+    let outcomes =
+        write_batch(&server, multi_node(), vec![node("node-1"), node("node-2"), create("nodes", "node-0")]).await;
     assert_eq!(outcomes[0], Ok("node-1".to_owned()));
     assert!(outcomes[1].as_ref().unwrap_err().contains("cannot impersonate resource \"users\""), "{outcomes:?}");
     assert!(outcomes[2].as_ref().unwrap_err().contains("cannot create resource \"nodes\""), "{outcomes:?}");
 
     let many = proto::WriteRequest { operations: vec![Bytes::new(); 257] };
-    let refused = server.grpc.write(as_server(many)).await.err().unwrap();
-    assert!(refused.message().contains("at most 256 writes"), "{refused}");
+    let rejected = server.grpc.write(as_server(many)).await.err().unwrap();
+    assert!(rejected.message().contains("at most 256 writes"), "{rejected}");
 }

@@ -15,7 +15,7 @@ use serde_json::{Value, json};
 use squall_apiserver::admission::Range;
 use squall_apiserver::grpc::ObjectsService;
 use squall_apiserver::platform::{LocalDisk, Network};
-use squall_apiserver::raft::{Config, DataFolder, LogLimits, Member, Origin};
+use squall_apiserver::raft::{Config, DataDirectory, LogLimits, Member, Origin};
 use squall_apiserver::registry::Registry;
 use squall_apiserver::rest;
 use squall_process::identity::Caller;
@@ -24,9 +24,9 @@ use tonic::transport::{Channel, Endpoint, Error};
 use tower::ServiceExt;
 
 /// A network with no other hosts.
-struct Nobody;
+struct EmptyNetwork;
 
-impl Network for Nobody {
+impl Network for EmptyNetwork {
     fn channel(&self, endpoint: Endpoint) -> Result<Channel, Error> {
         Ok(endpoint.connect_lazy())
     }
@@ -45,17 +45,17 @@ pub struct Server {
     pub registry: Registry,
     rest: axum::Router,
     pub grpc: ObjectsService,
-    _folder: TempDir,
+    _dir: TempDir,
 }
 
 impl Server {
     pub async fn start() -> Self {
-        let folder = tempfile::tempdir().unwrap();
-        let network: Arc<dyn Network> = Arc::new(Nobody);
+        let dir = tempfile::tempdir().unwrap();
+        let network: Arc<dyn Network> = Arc::new(EmptyNetwork);
         let config = Config {
             id: 1,
-            folder: DataFolder::open(Arc::new(LocalDisk), folder.path(), 1, Origin::New).unwrap(),
-            founders: BTreeMap::from([(1, "https://127.0.0.1:1".to_owned())]),
+            dir: DataDirectory::open(Arc::new(LocalDisk), dir.path(), 1, Origin::New).unwrap(),
+            initial_members: BTreeMap::from([(1, "https://127.0.0.1:1".to_owned())]),
             network: network.clone(),
             link_port: None,
             heartbeat: Duration::from_millis(50),
@@ -69,7 +69,7 @@ impl Server {
             tokio::task::yield_now().await;
         }
         let (rest, grpc) = (rest::router(registry.clone()), ObjectsService::new(registry.clone()));
-        let server = Self { registry, rest, grpc, _folder: folder };
+        let server = Self { registry, rest, grpc, _dir: dir };
         for name in ["grpc", "rest"] {
             let namespace = json!({"metadata": {"name": name}});
             server.http("POST", "/api/v1/namespaces", "application/json", namespace.to_string()).await;
@@ -86,9 +86,9 @@ impl Server {
 
     /// Returns the status code and the body of a response.
     pub async fn http(&self, method: &str, path: &str, content_type: &str, body: impl Into<Body>) -> (u16, Value) {
-        let answer = self.send(method, path, content_type, body).await;
-        let code = answer.status().as_u16();
-        let bytes = answer.into_body().collect().await.unwrap().to_bytes();
+        let response = self.send(method, path, content_type, body).await;
+        let code = response.status().as_u16();
+        let bytes = response.into_body().collect().await.unwrap().to_bytes();
         (code, serde_json::from_slice(&bytes).unwrap_or(Value::Null))
     }
 }

@@ -21,18 +21,23 @@ use crate::runtime::Key;
 /// The pod must be ready for `min_ready`. `ready_for` is how long it has been ready, if the controller observed the
 /// transition. Each pod has its own deadline (in Kubernetes issue 108266, all pods were checked when the first was due,
 /// and never again).
-pub fn until_available(pod: &Pod, watched: Option<Duration>, needed: Duration, now: Timestamp) -> Option<Duration> {
+pub fn until_available(
+    pod: &Pod,
+    ready_for: Option<Duration>,
+    min_ready: Duration,
+    now: Timestamp,
+) -> Option<Duration> {
     let ready = pod_condition(pod, "Ready").filter(|condition| condition.status == "True")?;
-    let by_its_word = || now.duration_since(ready.last_transition_time.timestamp());
+    let reported_ready_for = || now.duration_since(ready.last_transition_time.timestamp());
     // A node clock that runs ahead must not make the pod wait longer than `min_ready`.
-    let passed =
-        watched.unwrap_or_else(|| Duration::try_from(by_its_word().max(SignedDuration::ZERO)).unwrap_or_default());
-    Some(needed.saturating_sub(passed))
+    let elapsed = ready_for
+        .unwrap_or_else(|| Duration::try_from(reported_ready_for().max(SignedDuration::ZERO)).unwrap_or_default());
+    Some(min_ready.saturating_sub(elapsed))
 }
 
 /// Tracks the last observed readiness of each owner's pods.
 #[derive(Default)]
-pub struct Seen {
+pub struct ReadinessTracker {
     owners: Mutex<HashMap<Key, HashMap<String, State>>>,
 }
 
@@ -46,18 +51,18 @@ enum State {
     Ready(Time, Instant),
 }
 
-impl Seen {
+impl ReadinessTracker {
     /// Records the readiness of an owner's pods. Returns how long each pod has been ready, by UID, for the pods that
     /// were observed becoming ready.
-    pub fn look<'a>(&self, owner: &Key, pods: impl Iterator<Item = &'a Pod>) -> HashMap<String, Duration> {
+    pub fn observe<'a>(&self, owner: &Key, pods: impl Iterator<Item = &'a Pod>) -> HashMap<String, Duration> {
         let mut owners = self.owners.lock();
         let before = owners.get(owner);
         let now = Instant::now();
         let states: HashMap<String, State> = pods
             .map(|pod| {
                 let uid = &pod.metadata.uid;
-                let known = before.map(|pods| pods.get(uid).copied());
-                (uid.clone(), next(known, ready_since(pod), now))
+                let previous = before.map(|pods| pods.get(uid).copied());
+                (uid.clone(), next_state(previous, ready_since(pod), now))
             })
             .collect();
         let ready_for = states.iter().filter_map(|(uid, state)| match state {
@@ -82,8 +87,8 @@ fn ready_since(pod: &Pod) -> Option<Time> {
 
 /// Returns the new state of a pod. `previous` is its last state; the outer `None` means that the owner has not been
 /// observed before.
-fn next(known: Option<Option<State>>, ready: Option<Time>, now: Instant) -> State {
-    match (known, ready) {
+fn next_state(previous: Option<Option<State>>, ready: Option<Time>, now: Instant) -> State {
+    match (previous, ready) {
         (_, None) => State::NotReady,
         (None, Some(since)) => State::ReadyBefore(since),
         (Some(Some(state @ (State::ReadyBefore(before) | State::Ready(before, _)))), Some(since))
@@ -114,25 +119,25 @@ mod tests {
     }
 
     #[test]
-    fn what_we_saw_is_measured_by_our_clock() {
-        let (seen, owner) = (Seen::default(), Key::new("default", "kubia"));
-        let look = |ready| seen.look(&owner, std::iter::once(&pod(ready))).get("p").copied();
-        assert_eq!(look(None), None);
-        let first = look(Some(1)).unwrap();
+    fn observed_transition_uses_controller_clock() {
+        let (tracker, owner) = (ReadinessTracker::default(), Key::new("default", "kubia"));
+        let observe = |ready| tracker.observe(&owner, std::iter::once(&pod(ready))).get("p").copied();
+        assert_eq!(observe(None), None);
+        let first = observe(Some(1)).unwrap();
         assert!(first < Duration::from_secs(60), "the node's clock must be ignored");
-        assert!(look(Some(1)).unwrap() >= first);
-        assert!(look(Some(2)).is_some(), "the pod was unready between observations");
-        assert_eq!(look(None), None);
+        assert!(observe(Some(1)).unwrap() >= first);
+        assert!(observe(Some(2)).is_some(), "the pod was unready between observations");
+        assert_eq!(observe(None), None);
     }
 
     #[test]
-    fn what_was_before_us_is_the_nodes_word() {
-        let (seen, owner) = (Seen::default(), Key::new("default", "kubia"));
-        let look = |ready| seen.look(&owner, std::iter::once(&pod(ready))).get("p").copied();
-        assert_eq!(look(Some(1)), None);
-        assert_eq!(look(Some(1)), None);
-        assert!(look(Some(5)).is_some());
-        seen.forget(&owner);
-        assert_eq!(look(Some(5)), None);
+    fn unobserved_transition_uses_node_timestamp() {
+        let (tracker, owner) = (ReadinessTracker::default(), Key::new("default", "kubia"));
+        let observe = |ready| tracker.observe(&owner, std::iter::once(&pod(ready))).get("p").copied();
+        assert_eq!(observe(Some(1)), None);
+        assert_eq!(observe(Some(1)), None);
+        assert!(observe(Some(5)).is_some());
+        tracker.forget(&owner);
+        assert_eq!(observe(Some(5)), None);
     }
 }

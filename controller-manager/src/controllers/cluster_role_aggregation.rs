@@ -82,7 +82,7 @@ mod tests {
     }
 
     #[test]
-    fn a_role_has_the_rules_of_those_that_it_selects_each_once() {
+    fn aggregated_role_has_selected_rules_without_duplicates() {
         let selector = |label: &str| LabelSelector {
             match_labels: [(label.to_owned(), "true".to_owned())].into(),
             ..LabelSelector::default()
@@ -96,6 +96,10 @@ mod tests {
         let Object::ClusterRole(updated) = *updated else { panic!("expected a ClusterRole") };
         let resources: Vec<&str> = updated.rules.iter().map(|rule| rule.resources[0].as_str()).collect();
         assert_eq!(resources, ["pods", "jobs"]);
-        assert_eq!(plan(&Observed { role: Arc::new(role_of(updated.rules.clone())), others }), None, "a second plan must be empty");
+        assert_eq!(
+            plan(&Observed { role: Arc::new(role_of(updated.rules.clone())), others }),
+            None,
+            "a second plan must be empty"
+        );
     }
 }

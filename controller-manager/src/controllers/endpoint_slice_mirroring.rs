@@ -14,14 +14,14 @@ use crate::runtime::{Action, CachedKind, Caches, Controller, Key, ObjectChange, 
 
 const MANAGER: &str = "endpointslicemirroring-controller.k8s.io";
 /// Endpoints with this label are not mirrored, because their author manages the slices.
-const SKIP: &str = "endpointslice.kubernetes.io/skip-mirror";
+const SKIP_MIRROR_LABEL: &str = "endpointslice.kubernetes.io/skip-mirror";
 /// Endpoints with this annotation are leader election locks of older clients.
-const LOCK: &str = "control-plane.alpha.kubernetes.io/leader";
+const LEADER_ANNOTATION: &str = "control-plane.alpha.kubernetes.io/leader";
 /// Annotations that apply only to the Endpoints and are not copied.
-const OWN: [&str; 2] =
+const UNCOPIED_ANNOTATIONS: [&str; 2] =
     ["kubectl.kubernetes.io/last-applied-configuration", "endpoints.kubernetes.io/last-change-trigger-time"];
 /// Maximum number of addresses of a subset (Kubernetes: `--mirroring-max-endpoints-per-subset`).
-const MOST: usize = 1_000;
+const MAX_ENDPOINTS_PER_SUBSET: usize = 1_000;
 
 /// Keeps mirrored EndpointSlices up to date.
 pub struct EndpointSliceMirroringController;
@@ -38,12 +38,13 @@ impl Controller for EndpointSliceMirroringController {
     const NAME: &'static str = "endpoint-slice-mirroring-controller";
 
     fn keys(&self, change: &ObjectChange, _: &Caches) -> Vec<Key> {
-        let named = || change.both().map(|meta| Key::new(&meta.namespace, &meta.name));
+        let named = || change.old_and_new().map(|meta| Key::new(&meta.namespace, &meta.name));
         match change.kind {
             CachedKind::Endpoints | CachedKind::Service => named().collect(),
             CachedKind::EndpointSlice => {
-                let ours = change.both().filter(|meta| meta.labels.get(MANAGED_BY).is_some_and(|by| by == MANAGER));
-                ours.filter_map(|meta| Some(Key::new(&meta.namespace, meta.labels.get(SERVICE_NAME)?))).collect()
+                let mirrors =
+                    change.old_and_new().filter(|meta| meta.labels.get(MANAGED_BY).is_some_and(|by| by == MANAGER));
+                mirrors.filter_map(|meta| Some(Key::new(&meta.namespace, meta.labels.get(SERVICE_NAME)?))).collect()
             }
             _ => Vec::new(),
         }
@@ -56,7 +57,11 @@ impl Controller for EndpointSliceMirroringController {
             .iter()
             .filter(|slice| is_mirror(slice))
             .filter_map(|slice| Some(Key::new(&slice.metadata.namespace, slice.metadata.labels.get(SERVICE_NAME)?)));
-        endpoints.iter().map(|one| Key::new(&one.metadata.namespace, &one.metadata.name)).chain(of_slices).collect()
+        endpoints
+            .iter()
+            .map(|object| Key::new(&object.metadata.namespace, &object.metadata.name))
+            .chain(of_slices)
+            .collect()
     }
 
     fn observe(&self, caches: &Caches, key: &Key, _: Option<&str>) -> Option<Observed> {
@@ -83,31 +88,32 @@ fn plan(observed: &Observed) -> Vec<Action> {
         |service: &Arc<Service>| service.spec.selector.is_empty() && service.metadata.deletion_timestamp.is_none();
     let is_mirrored = |endpoints: &&Arc<Endpoints>| {
         let meta = &endpoints.metadata;
-        meta.labels.get(SKIP).is_none_or(|skip| skip != "true")
-            && !meta.annotations.contains_key(LOCK)
+        meta.labels.get(SKIP_MIRROR_LABEL).is_none_or(|skip| skip != "true")
+            && !meta.annotations.contains_key(LEADER_ANNOTATION)
             && meta.deletion_timestamp.is_none()
     };
     let mirrored = observed.endpoints.as_ref().filter(is_mirrored);
     let mirrored = mirrored.filter(|_| observed.service.as_ref().is_some_and(has_no_selector));
-    let mut left: Vec<&Arc<EndpointSlice>> = observed.slices.iter().collect();
+    let mut remaining: Vec<&Arc<EndpointSlice>> = observed.slices.iter().collect();
     let mut actions = Vec::new();
-    for wanted in mirrored.map(|endpoints| slices(endpoints)).unwrap_or_default() {
-        let same =
-            |slice: &&Arc<EndpointSlice>| (&slice.ports, &slice.address_type) == (&wanted.ports, &wanted.address_type);
-        let Some(at) = left.iter().position(same) else {
-            actions.push(Action::Create(Box::new(wanted.into())));
+    for desired in mirrored.map(|endpoints| slices(endpoints)).unwrap_or_default() {
+        let same = |slice: &&Arc<EndpointSlice>| {
+            (&slice.ports, &slice.address_type) == (&desired.ports, &desired.address_type)
+        };
+        let Some(at) = remaining.iter().position(same) else {
+            actions.push(Action::Create(Box::new(desired.into())));
             continue;
         };
-        let stored = left.swap_remove(at);
+        let stored = remaining.swap_remove(at);
         let mut changed = stored.as_ref().clone();
-        changed.metadata.labels = wanted.metadata.labels;
-        changed.metadata.annotations = wanted.metadata.annotations;
-        changed.endpoints = wanted.endpoints;
+        changed.metadata.labels = desired.metadata.labels;
+        changed.metadata.annotations = desired.metadata.annotations;
+        changed.endpoints = desired.endpoints;
         if changed != **stored {
             actions.push(Action::Update(Box::new(changed.into())));
         }
     }
-    actions.extend(left.into_iter().map(|slice| Action::Delete {
+    actions.extend(remaining.into_iter().map(|slice| Action::Delete {
         kind: Kind::EndpointSlice,
         namespace: slice.metadata.namespace.clone(),
         name: slice.metadata.name.clone(),
@@ -124,14 +130,14 @@ fn slices(endpoints: &Endpoints) -> Vec<EndpointSlice> {
         let ports = ports(subset);
         let ready = subset.addresses.iter().map(|address| (address, true));
         let all = ready.chain(subset.not_ready_addresses.iter().map(|address| (address, false)));
-        for (address, is_ready) in all.take(MOST) {
+        for (address, is_ready) in all.take(MAX_ENDPOINTS_PER_SUBSET) {
             let family = if address.ip.contains(':') { "IPv6" } else { "IPv4" };
             let same = |slice: &&mut EndpointSlice| slice.address_type == family && slice.ports == ports;
             let endpoint = endpoint(address, is_ready);
             match slices.iter_mut().find(same) {
                 Some(slice) => slice.endpoints.push(endpoint),
                 None => {
-                    let mut slice = empty(endpoints, family);
+                    let mut slice = empty_slice(endpoints, family);
                     (slice.ports, slice.endpoints) = (ports.clone(), vec![endpoint]);
                     slices.push(slice);
                 }
@@ -141,7 +147,7 @@ fn slices(endpoints: &Endpoints) -> Vec<EndpointSlice> {
     slices
 }
 
-fn empty(endpoints: &Endpoints, family: &str) -> EndpointSlice {
+fn empty_slice(endpoints: &Endpoints, family: &str) -> EndpointSlice {
     let mut slice = EndpointSlice { address_type: family.to_owned(), ..EndpointSlice::default() };
     let (meta, from) = (&mut slice.metadata, &endpoints.metadata);
     meta.generate_name = format!("{}-", from.name);
@@ -150,7 +156,7 @@ fn empty(endpoints: &Endpoints, family: &str) -> EndpointSlice {
     meta.labels.insert(SERVICE_NAME.to_owned(), from.name.clone());
     meta.labels.insert(MANAGED_BY.to_owned(), MANAGER.to_owned());
     meta.annotations.clone_from(&from.annotations);
-    meta.annotations.retain(|key, _| !OWN.contains(&key.as_str()));
+    meta.annotations.retain(|key, _| !UNCOPIED_ANNOTATIONS.contains(&key.as_str()));
     meta.owner_references.push(meta::controller_reference(endpoints));
     slice
 }
@@ -189,7 +195,7 @@ mod tests {
         let mut endpoints = Endpoints::default();
         "e".clone_into(&mut endpoints.metadata.name);
         endpoints.metadata.labels.insert("app".to_owned(), "e".to_owned());
-        endpoints.metadata.annotations.insert(OWN[0].to_owned(), "{}".to_owned());
+        endpoints.metadata.annotations.insert(UNCOPIED_ANNOTATIONS[0].to_owned(), "{}".to_owned());
         let address = |ip: &str| EndpointAddress { ip: ip.to_owned(), ..EndpointAddress::default() };
         let port = squall_api::core::v1::EndpointPort { port: 80, ..Default::default() };
         endpoints.subsets.push(EndpointSubset {
@@ -209,11 +215,11 @@ mod tests {
     }
 
     #[test]
-    fn endpoints_of_a_service_without_a_selector_are_mirrored_once() {
+    fn selectorless_service_endpoints_are_mirrored_once() {
         let mut observed = observed();
         let slices = created(plan(&observed));
         let shape = |slice: &Arc<EndpointSlice>| {
-            let ready = slice.endpoints.iter().map(|one| (one.addresses[0].clone(), one.conditions.ready));
+            let ready = slice.endpoints.iter().map(|object| (object.addresses[0].clone(), object.conditions.ready));
             (slice.address_type.clone(), ready.collect::<Vec<_>>())
         };
         let ip = |ip: &str, ready| (ip.to_owned(), Some(ready));
@@ -230,7 +236,7 @@ mod tests {
     }
 
     #[test]
-    fn a_mirror_follows_its_endpoints_and_goes_with_them() {
+    fn mirror_is_updated_and_deleted_with_its_endpoints() {
         let mut observed = observed();
         observed.slices = created(plan(&observed));
         let endpoints = Arc::make_mut(observed.endpoints.as_mut().unwrap());
@@ -250,19 +256,19 @@ mod tests {
             change(&mut observed);
             observed
         };
-        assert!(deletes(&with(|it| it.endpoints = None)));
-        assert!(deletes(&with(|it| it.service = None)));
-        assert!(deletes(&with(|it| {
-            let service = Arc::make_mut(it.service.as_mut().unwrap());
+        assert!(deletes(&with(|state| state.endpoints = None)));
+        assert!(deletes(&with(|state| state.service = None)));
+        assert!(deletes(&with(|state| {
+            let service = Arc::make_mut(state.service.as_mut().unwrap());
             service.spec.selector.insert("app".to_owned(), "e".to_owned());
         })));
-        assert!(deletes(&with(|it| {
-            let endpoints = Arc::make_mut(it.endpoints.as_mut().unwrap());
-            endpoints.metadata.labels.insert(SKIP.to_owned(), "true".to_owned());
+        assert!(deletes(&with(|state| {
+            let endpoints = Arc::make_mut(state.endpoints.as_mut().unwrap());
+            endpoints.metadata.labels.insert(SKIP_MIRROR_LABEL.to_owned(), "true".to_owned());
         })));
-        assert!(deletes(&with(|it| {
-            let endpoints = Arc::make_mut(it.endpoints.as_mut().unwrap());
-            endpoints.metadata.annotations.insert(LOCK.to_owned(), "{}".to_owned());
+        assert!(deletes(&with(|state| {
+            let endpoints = Arc::make_mut(state.endpoints.as_mut().unwrap());
+            endpoints.metadata.annotations.insert(LEADER_ANNOTATION.to_owned(), "{}".to_owned());
         })));
     }
 }

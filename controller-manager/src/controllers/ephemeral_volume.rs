@@ -6,7 +6,7 @@ use std::sync::Arc;
 use jiff::Timestamp;
 use squall_api::Kind;
 use squall_api::core::v1::{PersistentVolumeClaim, Pod, Volume};
-use squall_api::happening::{EventType, Happening, ObjectId};
+use squall_api::event_record::{EventRecord, EventType, ObjectId};
 use squall_api::kinds::OneKind;
 use squall_api::meta::{controller_of, controller_reference};
 
@@ -25,7 +25,7 @@ pub struct Observed {
 }
 
 /// Returns the ephemeral volumes of a pod, each with the name of its claim.
-fn ephemeral(pod: &Pod) -> impl Iterator<Item = (&Volume, String)> {
+fn ephemeral_volumes(pod: &Pod) -> impl Iterator<Item = (&Volume, String)> {
     let volumes = pod.spec.volumes.iter().filter(|volume| volume.volume_source.ephemeral.is_some());
     volumes.map(move |volume| (volume, format!("{}-{}", pod.metadata.name, volume.name)))
 }
@@ -34,34 +34,34 @@ impl Controller for EphemeralVolumeController {
     type Observed = Observed;
     const NAME: &'static str = "ephemeral_volume";
 
-    fn kept(&self) -> Vec<Kind> {
+    fn schema_defined_kinds(&self) -> Vec<Kind> {
         vec![PersistentVolumeClaim::kind()]
     }
 
     fn keys(&self, change: &ObjectChange, caches: &Caches) -> Vec<Key> {
         let Some(meta) = change.latest() else { return Vec::new() };
-        let is_gone = change.new.is_none();
+        let is_deleted = change.new.is_none();
         let name = match change.kind {
-            CachedKind::Pod if !is_gone => &meta.name,
-            CachedKind::Untyped(kind) if is_gone && kind == PersistentVolumeClaim::kind() => {
+            CachedKind::Pod if !is_deleted => &meta.name,
+            CachedKind::Untyped(kind) if is_deleted && kind == PersistentVolumeClaim::kind() => {
                 let Some(owner) = controller_of(meta) else { return Vec::new() };
                 &owner.name
             }
             _ => return Vec::new(),
         };
-        let pod = caches.pods.get(&meta.namespace, name).filter(|pod| ephemeral(pod).next().is_some());
+        let pod = caches.pods.get(&meta.namespace, name).filter(|pod| ephemeral_volumes(pod).next().is_some());
         pod.map(|_| Key::new(&meta.namespace, name)).into_iter().collect()
     }
 
     fn all_keys(&self, caches: &Caches) -> Vec<Key> {
         let pods = caches.pods.all();
-        let pods = pods.iter().filter(|pod| ephemeral(pod).next().is_some());
+        let pods = pods.iter().filter(|pod| ephemeral_volumes(pod).next().is_some());
         pods.map(|pod| Key::new(&pod.metadata.namespace, &pod.metadata.name)).collect()
     }
 
     fn observe(&self, caches: &Caches, key: &Key, failure: Option<&str>) -> Option<Observed> {
         let pod = caches.pods.get(&key.namespace, &key.name)?;
-        let claims = ephemeral(&pod).filter_map(|(_, name)| caches.kept(&key.namespace, &name)).collect();
+        let claims = ephemeral_volumes(&pod).filter_map(|(_, name)| caches.get_as(&key.namespace, &name)).collect();
         Some(Observed { pod, claims, failure: failure.map(str::to_owned) })
     }
 
@@ -75,14 +75,14 @@ fn plan(Observed { pod, claims, failure }: &Observed) -> Plan {
     if pod.metadata.deletion_timestamp.is_some() {
         return Plan::default();
     }
-    for (volume, name) in ephemeral(pod) {
+    for (volume, name) in ephemeral_volumes(pod) {
         let found = claims.iter().find(|claim| claim.metadata.name == name);
         let problem = match found {
             Some(claim) => check_owner(pod, claim).err(),
             None => failure.as_ref().map(|failure| format!("create PVC {name}: {failure}")),
         };
         if let Some(problem) = problem {
-            actions.push(Action::Record(Happening {
+            actions.push(Action::Record(EventRecord {
                 object: ObjectId::of(pod.as_ref()),
                 event_type: EventType::Warning,
                 reason: "FailedBinding",
@@ -114,13 +114,15 @@ mod tests {
     use serde_json::json;
 
     #[test]
-    fn a_pod_gets_a_claim_for_each_ephemeral_volume_and_no_other() {
+    fn claim_is_created_only_for_ephemeral_volumes() {
         let template = json!({"metadata": {"labels": {"a": "b"}}, "spec": {"storageClassName": "fast"}});
         let pod: Pod = serde_json::from_value(json!({"metadata": {"name": "p", "namespace": "n", "uid": "u"},
             "spec": {"volumes": [{"name": "v", "ephemeral": {"volumeClaimTemplate": template}}, {"name": "w", "emptyDir": {}}]}}))
         .unwrap();
         let mut observed = Observed { pod: Arc::new(pod), claims: Vec::new(), failure: None };
-        let Some(Action::Create(object)) = plan(&observed).actions.pop() else { unreachable!("expected a claim to be created") };
+        let Some(Action::Create(object)) = plan(&observed).actions.pop() else {
+            unreachable!("expected a claim to be created")
+        };
         let claim = PersistentVolumeClaim::try_from(*object).unwrap();
         assert_eq!((claim.metadata.name.as_str(), claim.metadata.labels["a"].as_str()), ("p-v", "b"));
         assert_eq!(claim.spec.storage_class_name.as_deref(), Some("fast"));

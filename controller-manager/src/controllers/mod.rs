@@ -34,10 +34,10 @@ use squall_process::Timing;
 use crate::runtime::{Caches, Handle, start};
 
 /// Starts a controller. Dropping the handle stops it.
-pub type Start = fn(&Caches, &Client, Timing) -> Handle;
+pub type StartFn = fn(&Caches, &Client, Timing) -> Handle;
 
 /// All controllers, by their names in kube-controller-manager.
-const CONTROLLERS: &[(&str, Start)] = &[
+const CONTROLLERS: &[(&str, StartFn)] = &[
     ("deployment-controller", |caches, client, timing| {
         start(deployment::DeploymentController { timing }, caches, client.clone())
     }),
@@ -108,22 +108,24 @@ const CONTROLLERS: &[(&str, Start)] = &[
 ];
 
 /// A controller whose work is done by the apiservers. Its name is still accepted for compatibility.
-const MOVED: &str = "customresourcedefinition-controller";
+const MOVED_CONTROLLER: &str = "customresourcedefinition-controller";
 
 /// Returns the controllers selected by `patterns`: a name, `*` for all controllers, or `-NAME` to exclude a controller.
 /// Fails if a pattern names an unknown controller.
-pub fn chosen(words: &[String]) -> Result<Vec<Start>, String> {
-    let is_known = |word: &str| ["*", MOVED].contains(&word) || CONTROLLERS.iter().any(|(name, _)| *name == word);
-    if let Some(unknown) = words.iter().find(|word| !is_known(word.strip_prefix('-').unwrap_or(word))) {
+pub fn select(patterns: &[String]) -> Result<Vec<StartFn>, String> {
+    let is_known = |pattern: &str| {
+        ["*", MOVED_CONTROLLER].contains(&pattern) || CONTROLLERS.iter().any(|(name, _)| *name == pattern)
+    };
+    if let Some(unknown) = patterns.iter().find(|pattern| !is_known(pattern.strip_prefix('-').unwrap_or(pattern))) {
         let names: Vec<&str> = CONTROLLERS.iter().map(|(name, _)| *name).collect();
         return Err(format!("{unknown:?} is not in the list of known controllers: {}", names.join(", ")));
     }
-    let is_chosen = |name: &str| {
+    let is_selected = |name: &str| {
         // As in Kubernetes, the first pattern that names a controller takes precedence.
-        let word = words.iter().find(|word| word.strip_prefix('-').unwrap_or(word) == name);
-        word.map_or_else(|| words.iter().any(|word| word == "*"), |word| word == name)
+        let pattern = patterns.iter().find(|pattern| pattern.strip_prefix('-').unwrap_or(pattern) == name);
+        pattern.map_or_else(|| patterns.iter().any(|pattern| pattern == "*"), |pattern| pattern == name)
     };
-    Ok(CONTROLLERS.iter().filter(|(name, _)| is_chosen(name)).map(|(_, start)| *start).collect())
+    Ok(CONTROLLERS.iter().filter(|(name, _)| is_selected(name)).map(|(_, start)| *start).collect())
 }
 
 #[cfg(test)]
@@ -131,17 +133,21 @@ mod tests {
     use super::*;
 
     #[test]
-    fn words_choose_controllers_as_in_kubernetes() {
-        let count = |words: &[&str]| {
-            let words: Vec<String> = words.iter().map(|word| (*word).to_owned()).collect();
-            chosen(&words).map(|chosen| chosen.len())
+    fn controller_selection_matches_kubernetes() {
+        let count = |patterns: &[&str]| {
+            let patterns: Vec<String> = patterns.iter().map(|pattern| (*pattern).to_owned()).collect();
+            select(&patterns).map(|selected| selected.len())
         };
         let all = CONTROLLERS.len();
         assert_eq!(count(&["*"]), Ok(all));
         assert_eq!(count(&["*", "-scheduler"]), Ok(all - 1));
         assert_eq!(count(&["scheduler", "namespace-controller"]), Ok(2));
         assert_eq!(count(&["-scheduler"]), Ok(0));
-        assert_eq!(count(&["customresourcedefinition-controller", "scheduler"]), Ok(1), "a name from an earlier release");
+        assert_eq!(
+            count(&["customresourcedefinition-controller", "scheduler"]),
+            Ok(1),
+            "a name from an earlier release"
+        );
         assert!(count(&["*", "-other"]).unwrap_err().starts_with("\"-other\" is not in the list of known controllers"));
     }
 }

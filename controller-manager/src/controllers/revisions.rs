@@ -10,7 +10,7 @@ use squall_api::labels::Selector;
 use squall_api::metav1::v1::ObjectMeta;
 use squall_api::{hash, meta};
 
-use crate::runtime::ownership::{Claim, claim, settle};
+use crate::runtime::ownership::{Claim, claim, claim_action};
 use crate::runtime::{Action, Caches};
 
 /// Maximum length of the owner's name within a revision's name.
@@ -39,7 +39,7 @@ pub struct Snapshot<'a, K> {
 
 /// The revision of the current template.
 #[derive(Debug, Clone, PartialEq)]
-pub struct Present {
+pub struct CurrentRevision {
     /// The revision, as it is after the action.
     pub revision: ControllerRevision,
     /// The collision count after the action.
@@ -52,26 +52,26 @@ pub struct Present {
 impl<K: OneKind> Snapshot<'_, K> {
     /// Finds or creates the revision of the template. `own` holds the owner's revisions, sorted. `others` holds
     /// revisions whose names could collide with a new revision.
-    pub fn present(&self, own: &[ControllerRevision], others: &[ControllerRevision]) -> Present {
+    pub fn current_revision(&self, own: &[ControllerRevision], others: &[ControllerRevision]) -> CurrentRevision {
         let collisions = self.collisions;
         let number = next_number(own);
         let data = data_of(self.template);
         let same = own.iter().rposition(|revision| same_data(&revision.data, &data));
         let newest = own.last();
-        match same.and_then(|place| own.get(place)) {
+        match same.and_then(|index| own.get(index)) {
             Some(same) if Some(same) != newest => {
                 let revision = ControllerRevision { revision: number, ..same.clone() };
                 let action = Some(Action::Update(Box::new(revision.clone().into())));
-                Present { revision, collisions, action }
+                CurrentRevision { revision, collisions, action }
             }
             None if newest.is_none_or(|newest| !restores(newest, self.template)) => self.create(number, own, others),
-            _ => Present { revision: newest.cloned().unwrap_or_default(), collisions, action: None },
+            _ => CurrentRevision { revision: newest.cloned().unwrap_or_default(), collisions, action: None },
         }
     }
 
     /// Creates a revision, incrementing the collision count until its name is free. As in Kubernetes, an existing
     /// revision with the same name and data is reused, regardless of its owner.
-    fn create(&self, number: i64, own: &[ControllerRevision], others: &[ControllerRevision]) -> Present {
+    fn create(&self, number: i64, own: &[ControllerRevision], others: &[ControllerRevision]) -> CurrentRevision {
         let mut collisions = self.collisions;
         loop {
             let revision = self.build(number, collisions);
@@ -79,10 +79,10 @@ impl<K: OneKind> Snapshot<'_, K> {
             match own.iter().chain(others).find(has_name) {
                 None => {
                     let action = Some(Action::Create(Box::new(revision.clone().into())));
-                    return Present { revision, collisions, action };
+                    return CurrentRevision { revision, collisions, action };
                 }
                 Some(taken) if same_data(&taken.data, &revision.data) => {
-                    return Present { revision: taken.clone(), collisions, action: None };
+                    return CurrentRevision { revision: taken.clone(), collisions, action: None };
                 }
                 Some(_) => collisions = Some(collisions.unwrap_or(0).saturating_add(1)),
             }
@@ -111,30 +111,30 @@ impl<K: OneKind> Snapshot<'_, K> {
 /// Returns the revisions that may be relevant to an owner: its own revisions, orphaned revisions in its namespace, and
 /// revisions whose names could collide with a new revision. Filters before converting, because a namespace can have
 /// many unrelated revisions.
-pub fn near(caches: &Caches, owner: &ObjectMeta) -> Vec<ControllerRevision> {
+pub fn relevant(caches: &Caches, owner: &ObjectMeta) -> Vec<ControllerRevision> {
     let prefix = format!("{}-", owner.name);
-    let concerns = |meta: &ObjectMeta| match meta::controller_of(meta) {
+    let is_relevant = |meta: &ObjectMeta| match meta::controller_of(meta) {
         Some(controller) => controller.uid == owner.uid || meta.name.starts_with(&prefix),
         None => true,
     };
     let cache = caches.untyped.cache(ControllerRevision::kind());
     let all = cache.map(|cache| cache.in_namespace(&owner.namespace)).unwrap_or_default();
-    let near = all.iter().filter(|revision| concerns(revision.meta()));
-    near.filter_map(|revision| ControllerRevision::try_from(revision.0.clone()).ok()).collect()
+    let relevant = all.iter().filter(|revision| is_relevant(revision.meta()));
+    relevant.filter_map(|revision| ControllerRevision::try_from(revision.0.clone()).ok()).collect()
 }
 
 /// Returns an owner's revisions, sorted, and the actions that adopt matching orphans.
 pub fn owned<K: OneKind>(
     owner: &K,
     selector: &Selector,
-    seen: &[ControllerRevision],
+    candidates: &[ControllerRevision],
 ) -> (Vec<ControllerRevision>, Vec<Action>) {
     let claims = |revision: &ControllerRevision| claim(owner.meta(), selector, &revision.metadata);
-    let mut kept: Vec<ControllerRevision> =
-        seen.iter().filter(|revision| claims(revision) == Claim::Keep).cloned().collect();
-    sort(&mut kept);
-    let orphans = seen.iter().filter(|revision| claims(revision) == Claim::Adopt);
-    (kept, orphans.filter_map(|revision| settle(Claim::Adopt, owner, revision)).collect())
+    let mut owned_revisions: Vec<ControllerRevision> =
+        candidates.iter().filter(|revision| claims(revision) == Claim::Keep).cloned().collect();
+    sort(&mut owned_revisions);
+    let orphans = candidates.iter().filter(|revision| claims(revision) == Claim::Adopt);
+    (owned_revisions, orphans.filter_map(|revision| claim_action(Claim::Adopt, owner, revision)).collect())
 }
 
 /// Sorts revisions from oldest to newest.
@@ -153,7 +153,7 @@ pub fn next_number(sorted: &[ControllerRevision]) -> i64 {
 
 /// Deletes the oldest of the `sorted` revisions that exceed `limit`. A revision that is in use is kept, and a newer
 /// revision is deleted instead.
-pub fn forget(
+pub fn prune(
     sorted: &[&ControllerRevision],
     limit: Option<i32>,
     is_in_use: impl Fn(&ControllerRevision) -> bool,
@@ -187,15 +187,19 @@ mod tests {
         set
     }
 
-    fn present(set: &StatefulSet, own: &[ControllerRevision], others: &[ControllerRevision]) -> Present {
+    fn current_revision(
+        set: &StatefulSet,
+        own: &[ControllerRevision],
+        others: &[ControllerRevision],
+    ) -> CurrentRevision {
         let template = &set.spec.template;
         let collisions = set.status.collision_count;
-        Snapshot { owner: set, template, naming: Naming::ByData, collisions }.present(own, others)
+        Snapshot { owner: set, template, naming: Naming::ByData, collisions }.current_revision(own, others)
     }
 
     /// Applies each sequence of templates and checks the revision numbers, listed in order of creation.
     #[test]
-    fn an_earlier_template_becomes_the_newest_revision_again() {
+    fn rollback_to_earlier_template_renumbers_revision() {
         for (templates, numbers) in [
             (&["a"][..], &[1][..]),
             (&["a", "a"], &[1]),
@@ -207,13 +211,13 @@ mod tests {
             for template in templates {
                 let mut own = created.clone();
                 sort(&mut own);
-                match present(&set(template), &own, &[]).action {
+                match current_revision(&set(template), &own, &[]).action {
                     Some(Action::Create(object)) => created.push((*object).try_into().unwrap()),
                     Some(Action::Update(object)) => {
                         let changed = ControllerRevision::try_from(*object).unwrap();
                         let same = |old: &ControllerRevision| old.metadata.name == changed.metadata.name;
-                        let place = created.iter().position(same).unwrap();
-                        created[place] = changed;
+                        let index = created.iter().position(same).unwrap();
+                        created[index] = changed;
                     }
                     None => {}
                     other => unreachable!("{other:?}"),
@@ -225,27 +229,31 @@ mod tests {
     }
 
     #[test]
-    fn a_revision_belongs_to_its_owner_and_has_its_labels() {
+    fn revision_has_owner_reference_and_labels() {
         for (naming, label) in [(Naming::ByData, HASH_LABEL), (Naming::ByTemplate, REVISION_LABEL)] {
             let mut set = set("a");
             set.metadata.name = "x".repeat(230);
             let snapshot = Snapshot { owner: &set, template: &set.spec.template, naming, collisions: None };
-            let made = snapshot.present(&[], &[]).revision.metadata;
-            let hash = &made.labels[label];
-            assert_eq!(made.name, format!("{}-{hash}", "x".repeat(223)));
-            assert_eq!(made.labels["app"], "db");
-            assert_eq!(meta::controller_of(&made).unwrap().uid, "me");
+            let metadata = snapshot.current_revision(&[], &[]).revision.metadata;
+            let hash = &metadata.labels[label];
+            assert_eq!(metadata.name, format!("{}-{hash}", "x".repeat(223)));
+            assert_eq!(metadata.labels["app"], "db");
+            assert_eq!(meta::controller_of(&metadata).unwrap().uid, "me");
         }
     }
 
     #[test]
-    fn a_name_that_other_data_has_is_avoided() {
+    fn name_collision_increments_collision_count() {
         let set = set("a");
-        let first = present(&set, &[], &[]);
+        let first = current_revision(&set, &[], &[]);
         let mut other = first.revision.clone();
-        assert_eq!(present(&set, &[], &[other.clone()]).action, None, "a revision with the same data is reused");
+        assert_eq!(
+            current_revision(&set, &[], &[other.clone()]).action,
+            None,
+            "a revision with the same data is reused"
+        );
         other.data = RawExtension { raw: b"{}".to_vec() };
-        let second = present(&set, &[], &[other]);
+        let second = current_revision(&set, &[], &[other]);
         assert_eq!((first.collisions, second.collisions), (None, Some(1)));
         assert_ne!(first.revision.metadata.name, second.revision.metadata.name);
     }
@@ -253,31 +261,34 @@ mod tests {
     /// Kubernetes issue 61998: the controller alternated between two revisions with the same data, and the pods rolled
     /// forever.
     #[test]
-    fn of_two_equal_revisions_always_the_same_one_counts() {
+    fn duplicate_revisions_are_resolved_deterministically() {
         let set = set("a");
-        let first = present(&set, &[], &[]).revision;
-        let mut twin = first.clone();
-        twin.metadata.name.push('x');
-        let mut both = [twin.clone(), first];
+        let first = current_revision(&set, &[], &[]).revision;
+        let mut duplicate = first.clone();
+        duplicate.metadata.name.push('x');
+        let mut both = [duplicate.clone(), first];
         sort(&mut both);
-        assert_eq!(present(&set, &both, &[]), Present { revision: twin, collisions: None, action: None });
+        assert_eq!(
+            current_revision(&set, &both, &[]),
+            CurrentRevision { revision: duplicate, collisions: None, action: None }
+        );
     }
 
     #[test]
-    fn revisions_without_an_owner_are_adopted() {
+    fn orphaned_revisions_are_adopted() {
         let selector = Selector::parse("app=db").unwrap();
         let set = set("a");
-        let mine = present(&set, &[], &[]).revision;
-        let (mut orphan, mut strange) = (mine.clone(), mine.clone());
+        let own = current_revision(&set, &[], &[]).revision;
+        let (mut orphan, mut foreign) = (own.clone(), own.clone());
         orphan.metadata.owner_references.clear();
-        strange.metadata.owner_references[0].uid = "other".to_owned();
-        let (kept, adopted) = owned(&set, &selector, &[orphan, strange, mine.clone()]);
-        assert_eq!(kept, [mine]);
+        foreign.metadata.owner_references[0].uid = "other".to_owned();
+        let (owned_revisions, adopted) = owned(&set, &selector, &[orphan, foreign, own.clone()]);
+        assert_eq!(owned_revisions, [own]);
         assert!(matches!(&adopted[..], [Action::SetOwners { owners, .. }] if owners[0].uid == "me"));
     }
 
     #[test]
-    fn the_oldest_idle_revisions_are_forgotten() {
+    fn oldest_unused_revisions_are_pruned() {
         let revision = |name: &str| {
             let mut revision = ControllerRevision::default();
             revision.metadata.name = name.to_owned();
@@ -293,8 +304,8 @@ mod tests {
             (None, "", &[]),
             (Some(-1), "", &[]),
         ] {
-            let gone = forget(&sorted, limit, |revision| revision.metadata.name == used);
-            let names = gone.iter().map(|action| match action {
+            let deletions = prune(&sorted, limit, |revision| revision.metadata.name == used);
+            let names = deletions.iter().map(|action| match action {
                 Action::Delete { name, .. } => name.as_str(),
                 other => unreachable!("{other:?}"),
             });

@@ -7,7 +7,7 @@ use squall_api::timing::left;
 use squall_api::{Kind, meta};
 use squall_process::Timing;
 
-use super::cron_job::{finished, start_of};
+use super::cron_job::{finished_condition, scheduled_time};
 use crate::runtime::{Action, CachedKind, Caches, Controller, Key, ObjectChange, Plan};
 
 /// Deletes finished Jobs after their TTL.
@@ -20,7 +20,7 @@ pub struct Observed {
     job: Job,
     /// Whether the Job's CronJob has not recorded it yet. If the Job were deleted now, the CronJob would create it
     /// again.
-    is_news: bool,
+    is_unrecorded: bool,
 }
 
 impl Controller for TtlAfterFinishedController {
@@ -28,7 +28,7 @@ impl Controller for TtlAfterFinishedController {
     const NAME: &'static str = "ttl-after-finished-controller";
     const WORKERS: usize = 5;
 
-    fn kept(&self) -> Vec<Kind> {
+    fn schema_defined_kinds(&self) -> Vec<Kind> {
         vec![Job::kind(), CronJob::kind()]
     }
 
@@ -40,15 +40,15 @@ impl Controller for TtlAfterFinishedController {
     }
 
     fn all_keys(&self, caches: &Caches) -> Vec<Key> {
-        caches.kept_keys(Job::kind())
+        caches.untyped_keys(Job::kind())
     }
 
     fn observe(&self, caches: &Caches, key: &Key, _: Option<&str>) -> Option<Observed> {
-        let job: Job = caches.kept(&key.namespace, &key.name)?;
+        let job: Job = caches.get_as(&key.namespace, &key.name)?;
         job.spec.ttl_seconds_after_finished?;
         let owner = meta::controller_of(&job.metadata).filter(|owner| owner.kind == "CronJob");
-        let cron_job = owner.and_then(|owner| caches.kept::<CronJob>(&key.namespace, &owner.name));
-        Some(Observed { is_news: cron_job.is_some_and(|cron_job| is_news(&job, &cron_job)), job })
+        let cron_job = owner.and_then(|owner| caches.get_as::<CronJob>(&key.namespace, &owner.name));
+        Some(Observed { is_unrecorded: cron_job.is_some_and(|cron_job| is_unrecorded(&job, &cron_job)), job })
     }
 
     fn plan(&self, observed: Observed, now: Timestamp) -> Plan {
@@ -56,27 +56,29 @@ impl Controller for TtlAfterFinishedController {
     }
 }
 
-fn is_news(job: &Job, cron_job: &CronJob) -> bool {
+fn is_unrecorded(job: &Job, cron_job: &CronJob) -> bool {
     let last = cron_job.status.last_schedule_time.map(|time| time.timestamp());
     let is_own = meta::controller_of(&job.metadata).is_some_and(|owner| owner.uid == cron_job.metadata.uid);
-    is_own && start_of(&job.metadata, &cron_job.metadata.name).is_some_and(|start| Some(start) > last)
+    is_own && scheduled_time(&job.metadata, &cron_job.metadata.name).is_some_and(|start| Some(start) > last)
 }
 
-fn plan(Observed { job, is_news }: Observed, timing: &Timing, now: Timestamp) -> Plan {
-    let end = finished(&job).map(|end| end.last_transition_time).filter(|time| !time.is_zero());
-    let (Some(ttl), Some(end), None) = (job.spec.ttl_seconds_after_finished, end, job.metadata.deletion_timestamp)
+fn plan(Observed { job, is_unrecorded }: Observed, timing: &Timing, now: Timestamp) -> Plan {
+    let finished_at =
+        finished_condition(&job).map(|finished_at| finished_at.last_transition_time).filter(|time| !time.is_zero());
+    let (Some(ttl), Some(finished_at), None) =
+        (job.spec.ttl_seconds_after_finished, finished_at, job.metadata.deletion_timestamp)
     else {
         return Plan::default();
     };
-    let mut wait = left(timing.seconds(ttl.into()), end.timestamp(), now);
-    if is_news {
+    let mut wait = left(timing.seconds(ttl.into()), finished_at.timestamp(), now);
+    if is_unrecorded {
         wait = wait.max(timing.seconds(1));
     }
     if wait.is_zero() {
         // Do not delete the Job if its TTL was changed in the meantime.
         return Plan::of(vec![Action::DeleteUnchanged { object: Box::new(job.into()), propagation: "Foreground" }]);
     }
-    Plan { wake_after: Some(wait), ..Plan::default() }
+    Plan { requeue_after: Some(wait), ..Plan::default() }
 }
 
 #[cfg(test)]
@@ -90,11 +92,11 @@ mod tests {
         Timestamp::from_second(second).unwrap()
     }
 
-    fn job(ttl: Option<i32>, end: &str, second: i64) -> Job {
+    fn job(ttl: Option<i32>, condition_type: &str, second: i64) -> Job {
         let mut job = Job::default();
         job.spec.ttl_seconds_after_finished = ttl;
         job.status.conditions.push(JobCondition {
-            r#type: end.to_owned(),
+            r#type: condition_type.to_owned(),
             status: "True".to_owned(),
             last_transition_time: Time { seconds: second, nanos: 0 },
             ..JobCondition::default()
@@ -103,9 +105,9 @@ mod tests {
     }
 
     #[test]
-    fn a_finished_job_is_deleted_when_its_time_is_over() {
+    fn finished_job_is_deleted_after_ttl() {
         let seconds = |seconds| Some(Duration::from_secs(seconds));
-        for (ttl, end, now, is_news, expected) in [
+        for (ttl, condition_type, now, is_unrecorded, expected) in [
             (Some(30), "Complete", 129, false, seconds(1)),
             (Some(30), "Complete", 130, false, None),
             (Some(30), "Failed", 500, false, None),
@@ -114,18 +116,19 @@ mod tests {
             // The clock that recorded the finish time is ahead.
             (Some(30), "Complete", 90, false, seconds(40)),
         ] {
-            let plan = plan(Observed { job: job(ttl, end, 100), is_news }, &Timing::KUBERNETES, at(now));
-            assert_eq!(plan.wake_after, expected, "{ttl:?} {end} {now}");
+            let plan =
+                plan(Observed { job: job(ttl, condition_type, 100), is_unrecorded }, &Timing::KUBERNETES, at(now));
+            assert_eq!(plan.requeue_after, expected, "{ttl:?} {condition_type} {now}");
             assert_eq!(plan.actions.len(), usize::from(expected.is_none()));
         }
-        for stays in [job(None, "Complete", 100), job(Some(0), "Suspended", 100), job(Some(0), "Complete", 0)] {
-            let plan = plan(Observed { job: stays, is_news: false }, &Timing::KUBERNETES, at(500));
+        for retained in [job(None, "Complete", 100), job(Some(0), "Suspended", 100), job(Some(0), "Complete", 0)] {
+            let plan = plan(Observed { job: retained, is_unrecorded: false }, &Timing::KUBERNETES, at(500));
             assert_eq!(plan, Plan::default());
         }
     }
 
     #[test]
-    fn a_job_waits_until_its_cron_job_has_noted_it() {
+    fn job_is_kept_until_cron_job_records_it() {
         let mut cron_job = CronJob::default();
         cron_job.metadata.name = "tick".to_owned();
         cron_job.metadata.uid = "c".to_owned();
@@ -134,13 +137,13 @@ mod tests {
         job.metadata.owner_references.push(meta::controller_reference(&cron_job));
         let scheduled = "batch.kubernetes.io/cronjob-scheduled-timestamp".to_owned();
         job.metadata.annotations.insert(scheduled, at(120).to_string());
-        assert!(is_news(&job, &cron_job));
+        assert!(is_unrecorded(&job, &cron_job));
         cron_job.status.last_schedule_time = Some(Time { seconds: 60, nanos: 0 });
-        assert!(is_news(&job, &cron_job));
+        assert!(is_unrecorded(&job, &cron_job));
         cron_job.status.last_schedule_time = Some(Time { seconds: 120, nanos: 0 });
-        assert!(!is_news(&job, &cron_job));
+        assert!(!is_unrecorded(&job, &cron_job));
         cron_job.metadata.uid = "another".to_owned();
         cron_job.status.last_schedule_time = None;
-        assert!(!is_news(&job, &cron_job));
+        assert!(!is_unrecorded(&job, &cron_job));
     }
 }

@@ -20,7 +20,7 @@ pub struct Observed {
 }
 
 /// Returns the VolumeAttachment kind.
-pub fn attachments() -> Option<Kind> {
+pub fn attachment_kind() -> Option<Kind> {
     Kind::find("storage.k8s.io", "volumeattachments")
 }
 
@@ -28,14 +28,14 @@ impl Controller for VolumeAttacher {
     type Observed = Observed;
     const NAME: &'static str = "volume-attacher";
 
-    fn kept(&self) -> Vec<Kind> {
-        [attachments(), Volume::kind()].into_iter().flatten().collect()
+    fn schema_defined_kinds(&self) -> Vec<Kind> {
+        [attachment_kind(), Volume::kind()].into_iter().flatten().collect()
     }
 
     fn keys(&self, change: &ObjectChange, caches: &Caches) -> Vec<Key> {
         let Some(meta) = &change.new else { return Vec::new() };
         match change.kind {
-            CachedKind::Untyped(kind) if Some(kind) == attachments() => vec![Key::new("", &meta.name)],
+            CachedKind::Untyped(kind) if Some(kind) == attachment_kind() => vec![Key::new("", &meta.name)],
             // An attachment can be observed before its volume.
             CachedKind::Untyped(kind) if Some(kind) == Volume::kind() => self.all_keys(caches),
             _ => Vec::new(),
@@ -43,17 +43,17 @@ impl Controller for VolumeAttacher {
     }
 
     fn all_keys(&self, caches: &Caches) -> Vec<Key> {
-        attachments().map(|kind| caches.kept_keys(kind)).unwrap_or_default()
+        attachment_kind().map(|kind| caches.untyped_keys(kind)).unwrap_or_default()
     }
 
     fn observe(&self, caches: &Caches, key: &Key, _: Option<&str>) -> Option<Observed> {
-        let attachment = caches.find(CachedKind::Untyped(attachments()?), "", &key.name)?;
-        let Object::Kept(kept) = &attachment else { return None };
-        let is_attached = kept.at("status.attached").and_then(Value::as_bool) == Some(true);
-        if is_attached || kept.metadata.deletion_timestamp.is_some() {
+        let attachment = caches.find(CachedKind::Untyped(attachment_kind()?), "", &key.name)?;
+        let Object::Kept(fields) = &attachment else { return None };
+        let is_attached = fields.at("status.attached").and_then(Value::as_bool) == Some(true);
+        if is_attached || fields.metadata.deletion_timestamp.is_some() {
             return None;
         }
-        let volume = kept.at("spec.source.persistentVolumeName")?.as_str()?;
+        let volume = fields.at("spec.source.persistentVolumeName")?.as_str()?;
         let volume = caches.find(CachedKind::Untyped(Volume::kind()?), "", volume)?;
         let Object::Kept(volume) = &volume else { return None };
         let handle = volume.at("spec.csi.volumeHandle")?.as_str()?.to_owned();
@@ -76,10 +76,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_attachment_is_made_at_once() {
+    fn attachment_is_completed_immediately() {
         let json = json!({"metadata": {"name": "a"}, "spec": {"attacher": "d", "nodeName": "node-0",
             "source": {"persistentVolumeName": "v"}}});
-        let attachment = Object::from_json(attachments().unwrap(), json).unwrap();
+        let attachment = Object::from_json(attachment_kind().unwrap(), json).unwrap();
         let plan = VolumeAttacher.plan(Observed { attachment, handle: "h".to_owned() }, Timestamp::UNIX_EPOCH);
         let [Action::UpdateStatus(written)] = plan.actions.as_slice() else { unreachable!("{plan:?}") };
         let Object::Kept(written) = written.as_ref() else { unreachable!("{written:?}") };

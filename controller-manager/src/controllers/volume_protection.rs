@@ -15,10 +15,10 @@ use super::persistent_volume::pods::{check_owner, claims};
 use super::persistent_volume::volume::Volume;
 use crate::runtime::{Action, CachedKind, Caches, Controller, Key, ObjectChange, Plan};
 
-const OF_CLAIMS: &str = "kubernetes.io/pvc-protection";
-const OF_VOLUMES: &str = "kubernetes.io/pv-protection";
+const PVC_PROTECTION: &str = "kubernetes.io/pvc-protection";
+const PV_PROTECTION: &str = "kubernetes.io/pv-protection";
 /// Delay before retrying when the pod cache may lag behind the claim cache.
-const SOON: Duration = Duration::from_millis(200);
+const CACHE_SYNC_RETRY: Duration = Duration::from_millis(200);
 
 /// Protects claims.
 pub struct ClaimProtection;
@@ -31,16 +31,16 @@ pub struct Observed {
     object: Object,
     /// The protection finalizer for the object's kind.
     finalizer: &'static str,
-    use_of_it: Use,
+    usage: Usage,
 }
 
 /// Whether an object is in use.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Use {
+enum Usage {
     /// The object is in use, or is not being deleted.
-    Some,
+    InUse,
     /// The object is not in use.
-    None,
+    Unused,
     /// The caches are too stale to decide.
     Unknown,
 }
@@ -49,7 +49,7 @@ impl Controller for ClaimProtection {
     type Observed = Observed;
     const NAME: &'static str = "pvc-protection-controller";
 
-    fn kept(&self) -> Vec<Kind> {
+    fn schema_defined_kinds(&self) -> Vec<Kind> {
         vec![PersistentVolumeClaim::kind()]
     }
 
@@ -60,30 +60,30 @@ impl Controller for ClaimProtection {
             return new.map(|meta| Key::new(&meta.namespace, &meta.name)).into_iter().collect();
         }
         // A deleted pod may have been the last user of a claim, even if a new pod already has its name.
-        let is_going = |old: &&ObjectMeta| {
+        let is_terminating = |old: &&ObjectMeta| {
             change.kind == CachedKind::Pod
                 && new.is_none_or(|new| new.deletion_timestamp.is_some() || new.uid != old.uid)
         };
-        let Some((pod, claims)) = old.filter(is_going).zip(caches.untyped.cache(kind)) else { return Vec::new() };
+        let Some((pod, claims)) = old.filter(is_terminating).zip(caches.untyped.cache(kind)) else { return Vec::new() };
         let all = claims.in_namespace(&pod.namespace);
         let waiting = all.iter().map(|claim| claim.meta()).filter(|meta| meta.deletion_timestamp.is_some());
         waiting.map(|meta| Key::new(&meta.namespace, &meta.name)).collect()
     }
 
     fn all_keys(&self, caches: &Caches) -> Vec<Key> {
-        caches.kept_keys(PersistentVolumeClaim::kind())
+        caches.untyped_keys(PersistentVolumeClaim::kind())
     }
 
     fn observe(&self, caches: &Caches, key: &Key, _: Option<&str>) -> Option<Observed> {
-        let claim: PersistentVolumeClaim = caches.kept(&key.namespace, &key.name)?;
-        let use_of_it = if claim.metadata.deletion_timestamp.is_some() {
+        let claim: PersistentVolumeClaim = caches.get_as(&key.namespace, &key.name)?;
+        let usage = if claim.metadata.deletion_timestamp.is_some() {
             let written = parse_resource_version(&claim.metadata.resource_version).unwrap_or_default();
             let pods = caches.pods.in_namespace(&key.namespace);
-            of_claim(&claim, pods.iter().map(AsRef::as_ref), caches.reached(CachedKind::Pod) >= written)
+            claim_usage(&claim, pods.iter().map(AsRef::as_ref), caches.reached(CachedKind::Pod) >= written)
         } else {
-            Use::Some
+            Usage::InUse
         };
-        Some(Observed { object: claim.into(), finalizer: OF_CLAIMS, use_of_it })
+        Some(Observed { object: claim.into(), finalizer: PVC_PROTECTION, usage })
     }
 
     fn plan(&self, observed: Observed, _: Timestamp) -> Plan {
@@ -95,7 +95,7 @@ impl Controller for VolumeProtection {
     type Observed = Observed;
     const NAME: &'static str = "pv-protection-controller";
 
-    fn kept(&self) -> Vec<Kind> {
+    fn schema_defined_kinds(&self) -> Vec<Kind> {
         Volume::kind().into_iter().collect()
     }
 
@@ -105,13 +105,13 @@ impl Controller for VolumeProtection {
     }
 
     fn all_keys(&self, caches: &Caches) -> Vec<Key> {
-        Volume::kind().map(|kind| caches.kept_keys(kind)).unwrap_or_default()
+        Volume::kind().map(|kind| caches.untyped_keys(kind)).unwrap_or_default()
     }
 
     fn observe(&self, caches: &Caches, key: &Key, _: Option<&str>) -> Option<Observed> {
         let volume = find_volume(caches, &key.name)?;
-        let use_of_it = if volume.phase == "Bound" { Use::Some } else { Use::None };
-        Some(Observed { object: volume.object().clone(), finalizer: OF_VOLUMES, use_of_it })
+        let usage = if volume.phase == "Bound" { Usage::InUse } else { Usage::Unused };
+        Some(Observed { object: volume.object().clone(), finalizer: PV_PROTECTION, usage })
     }
 
     fn plan(&self, observed: Observed, _: Timestamp) -> Plan {
@@ -121,15 +121,15 @@ impl Controller for VolumeProtection {
 
 /// Returns whether any pod uses a terminating claim. `cache_synced` is whether the pod cache has caught up with the
 /// claim's deletion.
-fn of_claim<'a>(claim: &PersistentVolumeClaim, pods: impl Iterator<Item = &'a Pod>, is_complete: bool) -> Use {
-    let mut found = Use::None;
+fn claim_usage<'a>(claim: &PersistentVolumeClaim, pods: impl Iterator<Item = &'a Pod>, cache_synced: bool) -> Usage {
+    let mut found = Usage::Unused;
     for pod in pods.filter(|pod| uses(pod, claim)) {
         if !pod.spec.node_name.is_empty() {
-            return Use::Some;
+            return Usage::InUse;
         }
         // An unscheduled pod may already have a node that the stale cache does not show.
-        if !is_complete {
-            found = Use::Unknown;
+        if !cache_synced {
+            found = Usage::Unknown;
         }
     }
     found
@@ -139,25 +139,25 @@ fn uses(pod: &Pod, claim: &PersistentVolumeClaim) -> bool {
     let meta = &pod.metadata;
     // As in Kubernetes, ignore a force-deleted pod for its ephemeral claim. Its kubelet is finished with it, and the
     // pod's deletion may be waiting for the claim.
-    let is_over = meta.deletion_timestamp.is_some() && meta.deletion_grace_period_seconds == Some(0);
+    let is_shut_down = meta.deletion_timestamp.is_some() && meta.deletion_grace_period_seconds == Some(0);
     claims(pod).any(|used| {
-        used.name == claim.metadata.name && (!used.is_ephemeral || (!is_over && check_owner(pod, claim).is_ok()))
+        used.name == claim.metadata.name && (!used.is_ephemeral || (!is_shut_down && check_owner(pod, claim).is_ok()))
     })
 }
 
 fn plan(observed: Observed) -> Plan {
-    let Observed { mut object, finalizer, use_of_it } = observed;
+    let Observed { mut object, finalizer, usage } = observed;
     let meta = object.meta();
     let is_protected = meta.finalizers.iter().any(|name| name == finalizer);
-    let action = match (meta.deletion_timestamp.is_some(), is_protected, use_of_it) {
-        (true, true, Use::None) => Action::DropFinalizer {
+    let action = match (meta.deletion_timestamp.is_some(), is_protected, usage) {
+        (true, true, Usage::Unused) => Action::DropFinalizer {
             kind: object.kind(),
             namespace: meta.namespace.clone(),
             name: meta.name.clone(),
             uid: meta.uid.clone(),
             finalizer,
         },
-        (true, true, Use::Unknown) => return Plan { wake_after: Some(SOON), ..Plan::default() },
+        (true, true, Usage::Unknown) => return Plan { requeue_after: Some(CACHE_SYNC_RETRY), ..Plan::default() },
         // The apiserver adds the finalizer to new objects. This object predates that.
         (false, false, _) => {
             object.meta_mut().finalizers.push(finalizer.to_owned());
@@ -178,48 +178,48 @@ mod tests {
     }
 
     #[test]
-    fn the_finalizer_goes_with_the_last_use() {
-        let (none, own) = (json!([]), json!([OF_CLAIMS]));
-        for (is_going, finalizers, use_of_it, expected) in [
-            (false, &none, Use::Some, "added"),
-            (false, &own, Use::Some, ""),
-            (true, &own, Use::Some, ""),
-            (true, &own, Use::None, "dropped"),
-            (true, &own, Use::Unknown, "later"),
-            (true, &none, Use::None, ""),
+    fn finalizer_is_removed_after_last_use() {
+        let (none, own) = (json!([]), json!([PVC_PROTECTION]));
+        for (is_terminating, finalizers, usage, expected) in [
+            (false, &none, Usage::InUse, "added"),
+            (false, &own, Usage::InUse, ""),
+            (true, &own, Usage::InUse, ""),
+            (true, &own, Usage::Unused, "dropped"),
+            (true, &own, Usage::Unknown, "later"),
+            (true, &none, Usage::Unused, ""),
         ] {
             let mut claim = claim(json!({"metadata": {"name": "c", "finalizers": finalizers}}));
-            claim.metadata.deletion_timestamp = is_going.then(Default::default);
-            let plan = plan(Observed { object: claim.into(), finalizer: OF_CLAIMS, use_of_it });
+            claim.metadata.deletion_timestamp = is_terminating.then(Default::default);
+            let plan = plan(Observed { object: claim.into(), finalizer: PVC_PROTECTION, usage });
             let done = match plan.actions.first() {
-                Some(Action::Update(object)) if object.meta().finalizers == [OF_CLAIMS] => "added",
-                Some(Action::DropFinalizer { finalizer: OF_CLAIMS, .. }) => "dropped",
-                None if plan.wake_after.is_some() => "later",
+                Some(Action::Update(object)) if object.meta().finalizers == [PVC_PROTECTION] => "added",
+                Some(Action::DropFinalizer { finalizer: PVC_PROTECTION, .. }) => "dropped",
+                None if plan.requeue_after.is_some() => "later",
                 None => "",
                 Some(other) => unreachable!("{other:?}"),
             };
-            assert_eq!(done, expected, "{is_going} {finalizers} {use_of_it:?}");
+            assert_eq!(done, expected, "{is_terminating} {finalizers} {usage:?}");
         }
     }
 
     /// Kubernetes issue 76703: a claim was deleted although a pod had just been scheduled, because the cache was stale.
     #[test]
-    fn a_claim_is_used_by_pods_that_have_a_node() {
+    fn claim_is_in_use_only_by_scheduled_pods() {
         let own = claim(json!({"metadata": {"name": "p-v", "ownerReferences":
             [{"apiVersion": "v1", "kind": "Pod", "name": "p", "uid": "u", "controller": true}]}}));
         let named = json!([{"name": "v", "persistentVolumeClaim": {"claimName": "p-v"}}]);
         let ephemeral = json!([{"name": "v", "ephemeral": {"volumeClaimTemplate": {"spec": {}}}}]);
-        for (node, uid, volumes, is_complete, expected) in [
-            ("a", "x", &named, true, Use::Some),
-            ("", "x", &named, true, Use::None),
-            ("", "x", &named, false, Use::Unknown),
-            ("a", "x", &json!([]), false, Use::None),
-            ("a", "u", &ephemeral, true, Use::Some),
-            ("a", "x", &ephemeral, true, Use::None),
+        for (node, uid, volumes, cache_synced, expected) in [
+            ("a", "x", &named, true, Usage::InUse),
+            ("", "x", &named, true, Usage::Unused),
+            ("", "x", &named, false, Usage::Unknown),
+            ("a", "x", &json!([]), false, Usage::Unused),
+            ("a", "u", &ephemeral, true, Usage::InUse),
+            ("a", "x", &ephemeral, true, Usage::Unused),
         ] {
             let json = json!({"metadata": {"name": "p", "uid": uid}, "spec": {"nodeName": node, "volumes": volumes}});
             let pod: Pod = serde_json::from_value(json.clone()).unwrap();
-            assert_eq!(of_claim(&own, [&pod].into_iter(), is_complete), expected, "{json}");
+            assert_eq!(claim_usage(&own, [&pod].into_iter(), cache_synced), expected, "{json}");
         }
     }
 }

@@ -9,49 +9,49 @@ use super::persistent_volume::pods;
 
 /// A key of the index. Each variant maps to a different kind of object.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
-pub enum Used {
+pub enum IndexKey {
     /// A claim's namespace and name. Maps to the pods that use the claim.
     Claim(String, String),
     /// A volume name. Maps to its VolumeAttachments.
     Volume(String),
     /// A volume's unique driver name. Maps to the nodes that list it as attached.
-    Listed(String),
+    AttachedName(String),
     /// A node name. Maps to the volumes that have an attachment to the node.
     Node(String),
 }
 
 /// Object names by key. Entries can be stale, because deleted objects are removed lazily.
 #[derive(Debug, Default)]
-pub struct Users(HashMap<Used, BTreeSet<String>>);
+pub struct VolumeIndex(HashMap<IndexKey, BTreeSet<String>>);
 
-impl Users {
+impl VolumeIndex {
     /// Adds an object name under a key.
-    pub fn add(&mut self, used: Used, name: &str) {
-        self.0.entry(used).or_default().insert(name.to_owned());
+    pub fn add(&mut self, key: IndexKey, name: &str) {
+        self.0.entry(key).or_default().insert(name.to_owned());
     }
 
     /// Indexes a pod under each of its claims.
     pub fn add_pod(&mut self, pod: &Pod) {
         for claim in pods::claims(pod) {
-            self.add(Used::Claim(pod.metadata.namespace.clone(), claim.name), &pod.metadata.name);
+            self.add(IndexKey::Claim(pod.metadata.namespace.clone(), claim.name), &pod.metadata.name);
         }
     }
 
     /// Indexes a node under each volume that it lists as attached.
     pub fn add_node(&mut self, node: &Node) {
         for attached in &node.status.volumes_attached {
-            self.add(Used::Listed(attached.name.clone()), &node.metadata.name);
+            self.add(IndexKey::AttachedName(attached.name.clone()), &node.metadata.name);
         }
     }
 
     /// Returns the objects under a key. `find` looks up an object by name; names for which it returns `None` are
     /// removed from the index.
-    pub fn of<T>(&mut self, used: &Used, mut find: impl FnMut(&str) -> Option<T>) -> Vec<T> {
-        let Some(names) = self.0.get_mut(used) else { return Vec::new() };
+    pub fn lookup<T>(&mut self, key: &IndexKey, mut find: impl FnMut(&str) -> Option<T>) -> Vec<T> {
+        let Some(names) = self.0.get_mut(key) else { return Vec::new() };
         let mut found = Vec::new();
-        names.retain(|name| find(name).map(|one| found.push(one)).is_some());
+        names.retain(|name| find(name).map(|object| found.push(object)).is_some());
         if names.is_empty() {
-            self.0.remove(used);
+            self.0.remove(key);
         }
         found
     }
@@ -62,12 +62,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn who_is_gone_is_forgotten() {
-        let (mut users, volume) = (Users::default(), Used::Volume("v".to_owned()));
-        ["a", "b"].iter().for_each(|name| users.add(volume.clone(), name));
-        assert_eq!(users.of(&volume, |name| (name != "a").then(|| name.to_owned())), ["b"]);
-        assert_eq!(users.of(&volume, |name| Some(name.to_owned())), ["b"]);
-        assert_eq!(users.of(&volume, |_| None::<()>), []);
-        assert!(users.0.is_empty());
+    fn deleted_objects_are_removed_on_lookup() {
+        let (mut index, volume) = (VolumeIndex::default(), IndexKey::Volume("v".to_owned()));
+        ["a", "b"].iter().for_each(|name| index.add(volume.clone(), name));
+        assert_eq!(index.lookup(&volume, |name| (name != "a").then(|| name.to_owned())), ["b"]);
+        assert_eq!(index.lookup(&volume, |name| Some(name.to_owned())), ["b"]);
+        assert_eq!(index.lookup(&volume, |_| None::<()>), []);
+        assert!(index.0.is_empty());
     }
 }

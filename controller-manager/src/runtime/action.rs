@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use squall_api::core::v1::Pod;
-use squall_api::happening::{EventType, Happening, ObjectId};
+use squall_api::event_record::{EventRecord, EventType, ObjectId};
 use squall_api::metav1::v1::OwnerReference;
 use squall_api::{Kind, Object};
 
@@ -18,7 +18,7 @@ pub enum Action {
         /// The object, with `generateName`.
         object: Box<Object>,
         /// The event to record on success; the name is appended to its message.
-        created: Happening,
+        created: EventRecord,
     },
     /// Update the object. Conflicts if it has changed since it was read.
     Update(Box<Object>),
@@ -54,7 +54,7 @@ pub enum Action {
         propagation: &'static str,
     },
     /// Force-delete the pod with this UID, without waiting for its kubelet. Succeeds if it is already deleted.
-    DeleteNow {
+    ForceDelete {
         /// Namespace of the pod.
         namespace: String,
         /// Name of the pod.
@@ -100,29 +100,29 @@ pub enum Action {
         owners: Vec<OwnerReference>,
     },
     /// Perform the actions in batches that double in size (Kubernetes: slow start). Stops after a batch with an error.
-    Together(Vec<Action>),
+    SlowStart(Vec<Action>),
     /// Perform the actions sequentially. Stops at the first error.
-    InOrder(Vec<Action>),
+    Sequential(Vec<Action>),
     /// Perform all actions concurrently, even if some fail. Fails with the first error.
-    AtOnce(Vec<Action>),
+    Concurrent(Vec<Action>),
     /// Perform an action, and record an event about it.
     WithEvent {
         /// The action to perform.
         action: Box<Action>,
         /// The event to record on success.
-        done: Happening,
+        done: EventRecord,
         /// The event to record on failure; the error is appended to its message.
-        failed: Option<Happening>,
+        failed: Option<EventRecord>,
     },
     /// Record an event.
-    Record(Happening),
+    Record(EventRecord),
 }
 
 impl Action {
     /// Returns the action that deletes a pod and records the usual events on the pod's owner.
     #[must_use]
     pub fn delete_pod(owner: &ObjectId, pod: &Pod) -> Self {
-        let event = |event_type, reason, message| Happening { object: owner.clone(), event_type, reason, message };
+        let event = |event_type, reason, message| EventRecord { object: owner.clone(), event_type, reason, message };
         Self::WithEvent {
             action: Box::new(Self::Delete {
                 kind: Kind::Pod,
@@ -151,10 +151,10 @@ impl Action {
             Self::Delete { kind, .. } | Self::DropFinalizer { kind, .. } | Self::DeleteAll { kind, .. } => {
                 kinds.insert(*kind);
             }
-            Self::DeleteNow { .. } | Self::Bind { .. } => {
+            Self::ForceDelete { .. } | Self::Bind { .. } => {
                 kinds.insert(Kind::Pod);
             }
-            Self::Together(actions) | Self::InOrder(actions) | Self::AtOnce(actions) => {
+            Self::SlowStart(actions) | Self::Sequential(actions) | Self::Concurrent(actions) => {
                 actions.iter().for_each(|action| action.collect_kinds(kinds));
             }
             Self::WithEvent { action, .. } => action.collect_kinds(kinds),
@@ -169,9 +169,9 @@ pub struct Plan {
     /// The actions, in execution order.
     pub actions: Vec<Action>,
     /// The requeue delay. A change can trigger the next reconciliation sooner.
-    pub wake_after: Option<Duration>,
+    pub requeue_after: Option<Duration>,
     /// Minimum time until the next reconciliation, so that an expensive reconciliation handles several changes at once.
-    pub rest: Duration,
+    pub cooldown: Duration,
 }
 
 impl Plan {
@@ -182,7 +182,7 @@ impl Plan {
     }
 
     /// Requests a reconciliation after this delay, unless an earlier one is already requested.
-    pub fn wake(&mut self, after: Duration) {
-        self.wake_after = Some(self.wake_after.map_or(after, |earlier| earlier.min(after)));
+    pub fn requeue(&mut self, after: Duration) {
+        self.requeue_after = Some(self.requeue_after.map_or(after, |earlier| earlier.min(after)));
     }
 }

@@ -57,9 +57,9 @@ impl ObjectChange {
 }
 
 macro_rules! caches {
-    (@cache Pod) => { Cache::grouped(|pod: &Pod| &pod.spec.node_name).transformed(as_read) };
-    (@cache ConfigMap) => { Cache::new().transformed(metadata_of) };
-    (@cache Secret) => { Cache::new().transformed(metadata_of) };
+    (@cache Pod) => { Cache::grouped(|pod: &Pod| &pod.spec.node_name).transformed(strip_pod) };
+    (@cache ConfigMap) => { Cache::new().transformed(strip_to_metadata) };
+    (@cache Secret) => { Cache::new().transformed(strip_to_metadata) };
     (@cache $kind:ident) => { Cache::new() };
     (cached: { $($field:ident: $kind:ident),* $(,)? }, uncached: { $($uncached:ident),* $(,)? } $(,)?) => {
         /// A kind that has a cache. Controllers cannot read other kinds.
@@ -119,15 +119,15 @@ macro_rules! caches {
             /// Creates empty caches.
             #[must_use]
             pub fn new() -> Self {
-                Self { $($field: caches!(@cache $kind),)* untyped: UntypedCaches::new(), graph: Graph::default(), changes: broadcast::Sender::new(CHANGES) }
+                Self { $($field: caches!(@cache $kind),)* untyped: UntypedCaches::new(), graph: Graph::default(), changes: broadcast::Sender::new(CHANGE_BUFFER_SIZE) }
             }
 
             /// Watches all collections. Returns only on an error that a retry cannot fix.
             pub async fn follow(&self, client: &Client) -> Error {
                 let mut all: Vec<BoxFuture<'_, Error>> =
-                    vec![$(self.follow_one(CachedKind::$kind, &self.$field, client).boxed()),*];
-                all.push(self.follow_kept(client).boxed());
-                all.push(self.follow_customs(client).boxed());
+                    vec![$(self.watch_kind(CachedKind::$kind, &self.$field, client).boxed()),*];
+                all.push(self.watch_schema_defined(client).boxed());
+                all.push(self.watch_custom_resources(client).boxed());
                 first_of(all).await
             }
 
@@ -176,13 +176,13 @@ macro_rules! caches {
             /// Returns the metadata of the objects of a kind that are being deleted, without cloning the other objects.
             #[must_use]
             pub fn going(&self, kind: CachedKind) -> Vec<ObjectMeta> {
-                let is_going = |meta: &&ObjectMeta| meta.deletion_timestamp.is_some();
+                let is_terminating = |meta: &&ObjectMeta| meta.deletion_timestamp.is_some();
                 match kind {
                     $(CachedKind::$kind => {
-                        self.$field.all().iter().map(|object| &object.metadata).filter(is_going).cloned().collect()
+                        self.$field.all().iter().map(|object| &object.metadata).filter(is_terminating).cloned().collect()
                     })*
                     CachedKind::Untyped(kind) => {
-                        self.untyped.all(kind).iter().map(|object| object.meta()).filter(is_going).cloned().collect()
+                        self.untyped.all(kind).iter().map(|object| object.meta()).filter(is_terminating).cloned().collect()
                     }
                 }
             }
@@ -215,17 +215,17 @@ macro_rules! caches {
 /// data. The executor updates them with a patch.
 pub(super) const METADATA_ONLY: [Kind; 2] = [Kind::ConfigMap, Kind::Secret];
 
-fn metadata_of<K: Meta + Default>(mut whole: K) -> K {
-    let mut kept = K::default();
-    let metadata = std::mem::take(whole.meta_mut());
+fn strip_to_metadata<K: Meta + Default>(mut full: K) -> K {
+    let mut stripped = K::default();
+    let metadata = std::mem::take(full.meta_mut());
     // Drop the annotations, because kubectl stores a copy of all data in one of them.
-    *kept.meta_mut() = ObjectMeta { annotations: Default::default(), managed_fields: Vec::new(), ..metadata };
-    kept
+    *stripped.meta_mut() = ObjectMeta { annotations: Default::default(), managed_fields: Vec::new(), ..metadata };
+    stripped
 }
 
 /// Strips the fields of a pod that only its kubelet reads. The status is kept in full, because controllers write it
 /// back. The executor updates the other fields with a patch.
-fn as_read(mut pod: Pod) -> Pod {
+fn strip_pod(mut pod: Pod) -> Pod {
     let (spec, status) = (&mut pod.spec, &mut pod.status);
     for container in spec.containers.iter_mut().chain(&mut spec.init_containers) {
         let Container { name, image, mut ports, resources, restart_policy, .. } = std::mem::take(container);
@@ -244,7 +244,7 @@ fn as_read(mut pod: Pod) -> Pod {
 }
 
 /// Number of changes that a controller can lag behind before it must reconcile all keys.
-const CHANGES: usize = 16_384;
+const CHANGE_BUFFER_SIZE: usize = 16_384;
 
 caches! {
     cached: {
@@ -282,7 +282,7 @@ impl Caches {
 
     /// Returns the revisions of the caches that rollout decisions depend on.
     #[must_use]
-    pub fn shown(&self) -> Shown {
+    pub fn revisions(&self) -> Shown {
         Shown {
             pods: self.pods.reached_revision(),
             replica_sets: self.replica_sets.reached_revision(),
@@ -292,13 +292,17 @@ impl Caches {
         }
     }
 
-    pub(super) async fn follow_one<K>(&self, kind: CachedKind, cache: &Cache<K>, client: &Client) -> Error
+    pub(super) async fn watch_kind<K>(&self, kind: CachedKind, cache: &Cache<K>, client: &Client) -> Error
     where
         K: Meta + TryFrom<Object, Error = Kind> + Send + Sync + 'static,
     {
         let meta = |object: Option<Arc<K>>| object.map(|object| SharedMeta(object));
         let publish = |change: Change<K>| {
-            self.graph.note(kind, change.old.as_ref().map(|old| old.meta()), change.new.as_ref().map(|new| new.meta()));
+            self.graph.record_change(
+                kind,
+                change.old.as_ref().map(|old| old.meta()),
+                change.new.as_ref().map(|new| new.meta()),
+            );
             let change = ObjectChange { kind, old: meta(change.old), new: meta(change.new) };
             // On a standby replica, no controller is subscribed.
             drop(self.changes.send(change));
@@ -320,16 +324,16 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_cached_pod_has_what_controllers_read_and_its_whole_status() {
+    fn cached_pod_keeps_controller_fields_and_full_status() {
         let read = json!({"name": "c", "image": "i", "ports": [{"containerPort": 80}], "restartPolicy": "Always",
             "resources": {"requests": {"cpu": "1"}}});
-        let mut whole = read.clone();
-        (whole["env"], whole["args"]) = (json!([{"name": "A", "value": "b"}]), json!(["x"]));
+        let mut full = read.clone();
+        (full["env"], full["args"]) = (json!([{"name": "A", "value": "b"}]), json!(["x"]));
         let pod = |container: &Value| {
             let spec = json!({"initContainers": [container], "containers": [container], "volumes": [{"name": "v"}]});
             let status = json!({"containerStatuses": [{"name": "c", "imageID": "d"}]});
             serde_json::from_value::<Pod>(json!({"spec": spec, "status": status})).unwrap()
         };
-        assert_eq!(as_read(pod(&whole)), pod(&read));
+        assert_eq!(strip_pod(pod(&full)), pod(&read));
     }
 }

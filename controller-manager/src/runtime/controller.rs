@@ -17,11 +17,11 @@ use tokio::time::Instant;
 
 use super::action::{Action, Plan};
 use super::caches::{CachedKind, Caches, ObjectChange};
-use super::executor::{Executor, Written};
+use super::executor::{Executor, WrittenRevisions};
 use super::queue::{Attempt, Key, Queue};
 
 /// After a full resync, pause for this multiple of the time that the resync took.
-const REST_AFTER_ALL: u32 = 10;
+const RESYNC_COOLDOWN_FACTOR: u32 = 10;
 
 /// A controller, which maps changes to keys, observes the state of a key, and plans actions from that state.
 pub trait Controller: Send + Sync + 'static {
@@ -35,7 +35,7 @@ pub trait Controller: Send + Sync + 'static {
 
     /// Returns the schema-defined kinds that [`Self::observe`] reads. Reconciliation starts only after their caches
     /// have caught up with the typed caches.
-    fn kept(&self) -> Vec<Kind> {
+    fn schema_defined_kinds(&self) -> Vec<Kind> {
         Vec::new()
     }
 
@@ -66,47 +66,47 @@ pub struct Handle {
 /// Starts a controller that writes through this client.
 pub fn start<C: Controller>(controller: C, caches: &Caches, client: Client) -> Handle {
     let (recorder, recording) = Recorder::new(client.clone(), C::NAME, "");
-    let running = Arc::new(Running {
+    let runner = Arc::new(Runner {
         controller,
         caches: caches.clone(),
         queue: Queue::default(),
         executor: Executor::new(client, recorder),
-        memory: Mutex::default(),
+        key_states: Mutex::default(),
     });
     let mut tasks = JoinSet::new();
     tasks.spawn(recording);
-    tasks.spawn(running.clone().listen());
+    tasks.spawn(runner.clone().watch_changes());
     for _ in 0..C::WORKERS {
-        tasks.spawn(running.clone().work());
+        tasks.spawn(runner.clone().run_worker());
     }
     Handle { _tasks: tasks }
 }
 
-struct Running<C> {
+struct Runner<C> {
     controller: C,
     caches: Caches,
     queue: Queue,
     executor: Executor,
-    memory: Mutex<HashMap<Key, Memory>>,
+    key_states: Mutex<HashMap<Key, KeyState>>,
 }
 
 /// State kept for a key between two reconciliations.
 #[derive(Default)]
-struct Memory {
-    written: Written,
+struct KeyState {
+    written: WrittenRevisions,
     failure: Option<String>,
     /// The kinds that have a write with an unknown outcome.
     uncertain: BTreeSet<CachedKind>,
 }
 
-impl<C: Controller> Running<C> {
+impl<C: Controller> Runner<C> {
     /// Turns changes into queued keys. Queues all keys after missed changes.
-    async fn listen(self: Arc<Self>) {
+    async fn watch_changes(self: Arc<Self>) {
         // The typed caches contain all writes of previous leaders, but the schema-defined caches may lag behind.
         // Waiting for the lowest typed revision is enough. The highest would add seconds, because Leases change
         // constantly and an idle cache catches up late.
         let revision = CachedKind::ALL.iter().map(|kind| self.caches.reached(*kind)).min().unwrap_or_default();
-        for kind in self.controller.kept() {
+        for kind in self.controller.schema_defined_kinds() {
             self.caches.wait_for(CachedKind::Untyped(kind), revision).await;
         }
         let mut changes = self.caches.changes();
@@ -122,7 +122,7 @@ impl<C: Controller> Running<C> {
                     let start = Instant::now();
                     self.add_all();
                     // Pause so that repeated resyncs do not themselves cause the lag.
-                    tokio::time::sleep(start.elapsed().saturating_mul(REST_AFTER_ALL)).await;
+                    tokio::time::sleep(start.elapsed().saturating_mul(RESYNC_COOLDOWN_FACTOR)).await;
                 }
                 Err(RecvError::Closed) => return,
             }
@@ -133,11 +133,11 @@ impl<C: Controller> Running<C> {
         self.controller.all_keys(&self.caches).into_iter().for_each(|key| self.queue.add(key));
     }
 
-    async fn work(self: Arc<Self>) {
+    async fn run_worker(self: Arc<Self>) {
         loop {
             let key = self.queue.next().await;
-            let (attempt, rest) = self.reconcile(&key).await;
-            self.queue.done(key, attempt, rest);
+            let (attempt, cooldown) = self.reconcile(&key).await;
+            self.queue.done(key, attempt, cooldown);
         }
     }
 
@@ -146,51 +146,51 @@ impl<C: Controller> Running<C> {
         let Ok(failure) = self.catch_up(key).await else { return (Attempt::Failed, Duration::ZERO) };
         self.controller.prepare(&self.caches, key, self.executor.client()).await;
         // Read the cache revisions before observing, so that they are a lower bound on what the plan saw.
-        let shown = self.caches.shown();
+        let revisions = self.caches.revisions();
         let observed = self.controller.observe(&self.caches, key, failure.as_deref());
         let Some(observed) = observed else { return (Attempt::Succeeded, Duration::ZERO) };
         let plan = self.controller.plan(observed, squall_process::faults::now());
-        if let Some(after) = plan.wake_after {
+        if let Some(after) = plan.requeue_after {
             self.queue.add_after(key.clone(), after);
         }
         let attempt =
-            if plan.actions.is_empty() { Attempt::Succeeded } else { self.act(key, plan.actions, shown).await };
-        (attempt, plan.rest)
+            if plan.actions.is_empty() { Attempt::Succeeded } else { self.execute(key, plan.actions, revisions).await };
+        (attempt, plan.cooldown)
     }
 
     /// Waits until the caches contain all previous writes for the key, so that no plan uses state older than the
     /// controller's own last write. Returns the error of the previous reconciliation, if it failed.
     async fn catch_up(&self, key: &Key) -> Result<Option<String>, Error> {
-        let mut memory = self.remembered(key);
+        let mut key_states = self.take_state(key);
         if Mutant::StaleReads.is_on() {
-            return Ok(memory.failure);
+            return Ok(key_states.failure);
         }
-        if !memory.uncertain.is_empty() {
+        if !key_states.uncertain.is_empty() {
             // A write that got no response may have been applied, so wait for the store's current revision.
             match self.executor.revision().await {
-                Ok(revision) => memory.written.extend(memory.uncertain.iter().map(|kind| (*kind, revision))),
+                Ok(revision) => key_states.written.extend(key_states.uncertain.iter().map(|kind| (*kind, revision))),
                 Err(error) => {
                     tracing::debug!(controller = C::NAME, %key, %error, "failed to get the current revision after an uncertain write");
-                    self.remember(key, memory);
+                    self.save_state(key, key_states);
                     return Err(error);
                 }
             }
         }
-        for (kind, revision) in &memory.written {
+        for (kind, revision) in &key_states.written {
             self.caches.wait_for(*kind, *revision).await;
         }
-        Ok(memory.failure)
+        Ok(key_states.failure)
     }
 
-    async fn act(&self, key: &Key, actions: Vec<Action>, shown: Shown) -> Attempt {
+    async fn execute(&self, key: &Key, actions: Vec<Action>, revisions: Shown) -> Attempt {
         tracing::debug!(controller = C::NAME, %key, actions = actions.len(), "executing plan");
         let mut kinds = BTreeSet::new();
         actions.iter().for_each(|action| action.collect_kinds(&mut kinds));
-        let mut written = Written::new();
-        let result = self.executor.shown(shown).perform(actions, &mut written).await;
+        let mut written = WrittenRevisions::new();
+        let result = self.executor.with_cache_revisions(revisions).perform(actions, &mut written).await;
         let uncertain = match &result {
             // Uncached kinds are never read, so there is nothing to wait for.
-            Err(error) if !is_definite(error) => kinds.into_iter().filter_map(CachedKind::of).collect(),
+            Err(error) if !is_rejection(error) => kinds.into_iter().filter_map(CachedKind::of).collect(),
             Err(_) | Ok(()) => BTreeSet::new(),
         };
         // A conflict with another writer is retried without being reported as a failure.
@@ -200,27 +200,27 @@ impl<C: Controller> Running<C> {
             tracing::debug!(controller = C::NAME, %key, failure, "will retry");
         }
         if !written.is_empty() || failure.is_some() {
-            self.remember(key, Memory { written, failure, uncertain });
+            self.save_state(key, KeyState { written, failure, uncertain });
         }
         if result.is_ok() { Attempt::Succeeded } else { Attempt::Failed }
     }
 
-    fn remember(&self, key: &Key, memory: Memory) {
-        self.memory.lock().insert(key.clone(), memory);
+    fn save_state(&self, key: &Key, key_states: KeyState) {
+        self.key_states.lock().insert(key.clone(), key_states);
     }
 
-    fn remembered(&self, key: &Key) -> Memory {
-        self.memory.lock().remove(key).unwrap_or_default()
+    fn take_state(&self, key: &Key) -> KeyState {
+        self.key_states.lock().remove(key).unwrap_or_default()
     }
 }
 
 /// Returns whether a failed write is known not to have been applied.
-fn is_definite(error: &Error) -> bool {
+fn is_rejection(error: &Error) -> bool {
     use Reason::{
         AlreadyExists, BadRequest, Conflict, Forbidden, Invalid, MethodNotAllowed, NotFound, TooManyRequests,
         Unauthorized,
     };
-    let refusals = [
+    let rejections = [
         AlreadyExists,
         BadRequest,
         Conflict,
@@ -231,12 +231,12 @@ fn is_definite(error: &Error) -> bool {
         TooManyRequests,
         Unauthorized,
     ];
-    error.reason().is_some_and(|reason| refusals.contains(&reason))
+    error.reason().is_some_and(|reason| rejections.contains(&reason))
 }
 
 impl ObjectChange {
     /// Iterates over the old and the new metadata, skipping whichever is absent.
-    pub fn both(&self) -> impl Iterator<Item = &ObjectMeta> {
+    pub fn old_and_new(&self) -> impl Iterator<Item = &ObjectMeta> {
         self.old.as_deref().into_iter().chain(self.new.as_deref())
     }
 }
@@ -274,36 +274,36 @@ mod tests {
     /// Kubernetes issue 129795 and cluster-api issue 13649: a controller whose watch lagged behind its writes created
     /// objects twice.
     #[tokio::test(start_paused = true)]
-    async fn nothing_is_decided_before_the_cache_shows_the_last_write() {
+    async fn reconcile_waits_until_cache_contains_last_write() {
         let client =
             Client::connect(&["http://127.0.0.1:1".to_owned()], Arc::new(|endpoint| Ok(endpoint.connect_lazy())))
                 .unwrap();
         let (recorder, _) = Recorder::new(client.clone(), "counting", "");
         let caches = Caches::new();
-        let running = Running {
+        let runner = Runner {
             controller: Counting,
             caches: caches.clone(),
             queue: Queue::default(),
             executor: Executor::new(client, recorder),
-            memory: Mutex::default(),
+            key_states: Mutex::default(),
         };
         let key = Key::new("default", "kubia");
-        running.remember(&key, Memory { written: HashMap::from([(CachedKind::Pod, 10)]), ..Memory::default() });
-        let reconciling = running.reconcile(&key);
+        runner.save_state(&key, KeyState { written: HashMap::from([(CachedKind::Pod, 10)]), ..KeyState::default() });
+        let reconciling = runner.reconcile(&key);
         tokio::pin!(reconciling);
         let minutes = Duration::from_secs(600);
         assert!(tokio::time::timeout(minutes, &mut reconciling).await.is_err(), "the wait must not time out");
         let mut pod = Pod::default();
         pod.metadata.name = "kubia-1".to_owned();
-        caches.pods.show(pod, 10);
+        caches.pods.insert_for_test(pod, 10);
         assert_eq!(reconciling.await.0, Attempt::Succeeded);
     }
 
     #[test]
-    fn only_a_refusal_is_known_not_to_have_written() {
-        assert!(is_definite(&Error::Api(squall_api::Error::bad_request("no"))));
-        assert!(!is_definite(&Error::Config(String::new())));
+    fn only_rejection_is_known_not_to_be_applied() {
+        assert!(is_rejection(&Error::Api(squall_api::Error::bad_request("no"))));
+        assert!(!is_rejection(&Error::Config(String::new())));
         let lost = Error::Unreachable { endpoints: vec![], reason: String::new(), refused: false };
-        assert!(!is_definite(&lost));
+        assert!(!is_rejection(&lost));
     }
 }

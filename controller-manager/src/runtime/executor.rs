@@ -6,7 +6,7 @@ use std::collections::HashMap;
 use futures_util::future::{BoxFuture, FutureExt, join_all};
 use serde_json::{Map, json};
 use squall_api::autoscaling::v1::Scale;
-use squall_api::happening::{EventType, Happening};
+use squall_api::event_record::{EventRecord, EventType};
 use squall_api::meta::parse_resource_version;
 use squall_api::patch::STRATEGIC;
 use squall_api::{Kind, Object};
@@ -17,10 +17,10 @@ use super::action::Action;
 use super::caches::{CachedKind, METADATA_ONLY};
 
 /// The field manager for replica counts that a controller sets (Kubernetes: the user agent).
-const MANAGER: &str = "kube-controller-manager";
+const FIELD_MANAGER: &str = "kube-controller-manager";
 
 /// The highest revision written, by kind.
-pub type Written = HashMap<CachedKind, u64>;
+pub type WrittenRevisions = HashMap<CachedKind, u64>;
 
 /// Performs the actions of a controller.
 #[derive(Clone)]
@@ -38,8 +38,8 @@ impl Executor {
 
     /// Returns an executor whose writes carry the cache revisions that the plan was based on.
     #[must_use]
-    pub fn shown(&self, shown: Shown) -> Self {
-        Self { client: self.client.shown(shown), ..self.clone() }
+    pub fn with_cache_revisions(&self, revisions: Shown) -> Self {
+        Self { client: self.client.based_on(revisions), ..self.clone() }
     }
 
     /// Returns the executor's client.
@@ -56,26 +56,26 @@ impl Executor {
     }
 
     /// Performs the actions in order. Stops at the first error.
-    pub async fn perform(&self, actions: Vec<Action>, written: &mut Written) -> Result<(), Error> {
+    pub async fn perform(&self, actions: Vec<Action>, written: &mut WrittenRevisions) -> Result<(), Error> {
         for action in actions {
-            self.act(action, written).await?;
+            self.execute(action, written).await?;
         }
         Ok(())
     }
 
-    fn act<'a>(&'a self, action: Action, written: &'a mut Written) -> BoxFuture<'a, Result<(), Error>> {
+    fn execute<'a>(&'a self, action: Action, written: &'a mut WrittenRevisions) -> BoxFuture<'a, Result<(), Error>> {
         async move {
             match action {
-                Action::Record(happening) => self.recorder.record(happening),
-                Action::Together(actions) => self.slow_start(actions, written).await?,
-                Action::InOrder(actions) => self.perform(actions, written).await?,
-                Action::AtOnce(actions) => self.at_once(actions, written).await?,
-                Action::WithEvent { action, done, failed } => match self.act(*action, written).await {
+                Action::Record(event) => self.recorder.record(event),
+                Action::SlowStart(actions) => self.slow_start(actions, written).await?,
+                Action::Sequential(actions) => self.perform(actions, written).await?,
+                Action::Concurrent(actions) => self.concurrently(actions, written).await?,
+                Action::WithEvent { action, done, failed } => match self.execute(*action, written).await {
                     Ok(()) => self.recorder.record(done),
                     Err(error) => {
                         if let Some(failed) = failed {
                             let message = format!("{}{error}", failed.message);
-                            self.recorder.record(Happening { message, ..failed });
+                            self.recorder.record(EventRecord { message, ..failed });
                         }
                         return Err(error);
                     }
@@ -84,7 +84,7 @@ impl Executor {
                 Action::Scale { object, replicas } => self.scale(&object, replicas, written).await?,
                 other => {
                     if let Some(reply) = self.write(other).await? {
-                        note(&reply, written)?;
+                        record_reply(&reply, written)?;
                     }
                 }
             }
@@ -94,43 +94,48 @@ impl Executor {
     }
 
     /// Performs the actions in batches of 1, 2, 4, 8 and so on, until a batch fails.
-    async fn slow_start(&self, actions: Vec<Action>, written: &mut Written) -> Result<(), Error> {
-        let mut rest = actions.into_iter().peekable();
+    async fn slow_start(&self, actions: Vec<Action>, written: &mut WrittenRevisions) -> Result<(), Error> {
+        let mut remaining = actions.into_iter().peekable();
         let mut size = 1;
-        while rest.peek().is_some() {
-            let batch: Vec<Action> = rest.by_ref().take(size).collect();
-            self.at_once(batch, written).await?;
+        while remaining.peek().is_some() {
+            let batch: Vec<Action> = remaining.by_ref().take(size).collect();
+            self.concurrently(batch, written).await?;
             size = size.saturating_mul(2);
         }
         Ok(())
     }
 
-    async fn at_once(&self, actions: Vec<Action>, written: &mut Written) -> Result<(), Error> {
+    async fn concurrently(&self, actions: Vec<Action>, written: &mut WrittenRevisions) -> Result<(), Error> {
         let results = join_all(actions.into_iter().map(|action| async move {
-            let mut written = Written::new();
-            let result = self.act(action, &mut written).await;
+            let mut written = WrittenRevisions::new();
+            let result = self.execute(action, &mut written).await;
             (result, written)
         }))
         .await;
         let mut first_error = Ok(());
-        for (result, each) in results {
-            each.into_iter().for_each(|(kind, revision)| reached(written, kind, revision));
+        for (result, revisions) in results {
+            revisions.into_iter().for_each(|(kind, revision)| record_revision(written, kind, revision));
             first_error = first_error.and(result);
         }
         first_error
     }
 
-    async fn create_named(&self, object: Object, mut created: Happening, written: &mut Written) -> Result<(), Error> {
+    async fn create_named(
+        &self,
+        object: Object,
+        mut created: EventRecord,
+        written: &mut WrittenRevisions,
+    ) -> Result<(), Error> {
         let collection = ResourceRef::collection(object.kind(), &object.meta().namespace);
         match self.client.create(&collection, manifest(&object), Default::default()).await {
             Ok(reply) => {
                 created.message.push_str(&reply.object()?.meta().name);
                 self.recorder.record(created);
-                note(&reply, written)
+                record_reply(&reply, written)
             }
             Err(error) => {
                 let message = format!("Error creating: {error}");
-                self.recorder.record(Happening {
+                self.recorder.record(EventRecord {
                     event_type: EventType::Warning,
                     reason: "FailedCreate",
                     message,
@@ -141,58 +146,63 @@ impl Executor {
         }
     }
 
-    async fn scale(&self, object: &Object, replicas: i32, written: &mut Written) -> Result<(), Error> {
+    async fn scale(&self, object: &Object, replicas: i32, written: &mut WrittenRevisions) -> Result<(), Error> {
         let mut scale = Scale::default();
         scale.metadata.name.clone_from(&object.meta().name);
         scale.metadata.namespace.clone_from(&object.meta().namespace);
         scale.metadata.resource_version.clone_from(&object.meta().resource_version);
         scale.spec.replicas = replicas;
         let resource = ResourceRef::object(object.kind(), &scale.metadata.namespace, &scale.metadata.name);
-        let scaled = self.client.with_field_manager(MANAGER).set_scale(&resource, &scale).await?;
+        let scaled = self.client.with_field_manager(FIELD_MANAGER).set_scale(&resource, &scale).await?;
         let revision = parse_resource_version(&scaled.metadata.resource_version)?;
         if let Some(kind) = CachedKind::of(object.kind()) {
-            reached(written, kind, revision);
+            record_revision(written, kind, revision);
         }
         Ok(())
     }
 
     async fn write(&self, action: Action) -> Result<Option<Reply>, Error> {
-        let place = |object: &Object| ResourceRef::object(object.kind(), &object.meta().namespace, &object.meta().name);
+        let resource_ref =
+            |object: &Object| ResourceRef::object(object.kind(), &object.meta().namespace, &object.meta().name);
         let reply = match action {
             Action::Create(object) => {
                 let collection = ResourceRef::collection(object.kind(), &object.meta().namespace);
                 self.client.create(&collection, manifest(&object), Default::default()).await
             }
-            Action::Update(object) => self.update(&place(&object), &object).await,
+            Action::Update(object) => self.update(&resource_ref(&object), &object).await,
             Action::UpdateStatus(object) => {
-                self.client.update(&place(&object).part("status"), manifest(&object), Default::default()).await
+                self.client
+                    .update(&resource_ref(&object).subresource("status"), manifest(&object), Default::default())
+                    .await
             }
             Action::Finalize(object) => {
-                self.client.update(&place(&object).part("finalize"), manifest(&object), Default::default()).await
+                self.client
+                    .update(&resource_ref(&object).subresource("finalize"), manifest(&object), Default::default())
+                    .await
             }
             Action::SetOwners { mut object, owners } => {
                 object.meta_mut().owner_references = owners;
-                self.update(&place(&object), &object).await
+                self.update(&resource_ref(&object), &object).await
             }
             Action::Delete { kind, namespace, name, uid, propagation } => {
-                let how = DeleteRequest { propagation_policy: propagation.to_owned(), ..Default::default() };
-                return self.delete(&ResourceRef::object(kind, &namespace, &name), uid, how).await;
+                let request = DeleteRequest { propagation_policy: propagation.to_owned(), ..Default::default() };
+                return self.delete(&ResourceRef::object(kind, &namespace, &name), uid, request).await;
             }
             Action::DeleteUnchanged { object, propagation } => {
-                let how = DeleteRequest {
+                let request = DeleteRequest {
                     propagation_policy: propagation.to_owned(),
                     precondition_uid: object.meta().uid.clone(),
                     precondition_resource_version: object.meta().resource_version.clone(),
                     ..Default::default()
                 };
-                return match self.client.delete(&place(&object), how).await {
+                return match self.client.delete(&resource_ref(&object), request).await {
                     Err(error) if error.is_not_found() => Ok(None),
                     other => other.map(Some),
                 };
             }
-            Action::DeleteNow { namespace, name, uid } => {
-                let how = DeleteRequest { grace_period_seconds: Some(0), ..Default::default() };
-                return self.delete(&ResourceRef::object(Kind::Pod, &namespace, &name), uid, how).await;
+            Action::ForceDelete { namespace, name, uid } => {
+                let request = DeleteRequest { grace_period_seconds: Some(0), ..Default::default() };
+                return self.delete(&ResourceRef::object(Kind::Pod, &namespace, &name), uid, request).await;
             }
             Action::DropFinalizer { kind, namespace, name, uid, finalizer } => {
                 return self.drop_finalizer(&ResourceRef::object(kind, &namespace, &name), &uid, finalizer).await;
@@ -206,9 +216,9 @@ impl Executor {
                 let pod = pods.bind(&name, &node).await?;
                 return Ok(Some(Reply { object: Object::from(pod).to_any(), warnings: Vec::new(), deleted: false }));
             }
-            Action::Together(_)
-            | Action::InOrder(_)
-            | Action::AtOnce(_)
+            Action::SlowStart(_)
+            | Action::Sequential(_)
+            | Action::Concurrent(_)
             | Action::WithEvent { .. }
             | Action::Record(_)
             | Action::CreateNamed { .. }
@@ -224,14 +234,14 @@ impl Executor {
         if !is_pod && !METADATA_ONLY.contains(&object.kind()) {
             return self.client.update(resource, manifest(object), Default::default()).await;
         }
-        let whole = object.to_json();
+        let full = object.to_json();
         let changed = ["resourceVersion", "labels", "ownerReferences", "finalizers"]
-            .map(|field| (field.to_owned(), whole["metadata"][field].clone()));
+            .map(|field| (field.to_owned(), full["metadata"][field].clone()));
         let mut patch = json!({"metadata": Map::from_iter(changed)});
         if is_pod {
             // The StatefulSet controller tries to correct a pod's volumes. As in Kubernetes, the apiserver rejects
             // that.
-            patch["spec"] = json!({"volumes": whole["spec"]["volumes"]});
+            patch["spec"] = json!({"volumes": full["spec"]["volumes"]});
         }
         self.client.patch(resource, &patch, Default::default()).await
     }
@@ -240,8 +250,8 @@ impl Executor {
         self.client.delete_collection(collection, Default::default()).await?;
         match self.client.list(collection, "", "", "").await?.1.len() {
             0 => Ok(()),
-            left => {
-                let detail = format!("{} has {left} resource instances", collection.kind.info().plural_group());
+            remaining => {
+                let detail = format!("{} has {remaining} resource instances", collection.kind.info().plural_group());
                 Err(squall_api::Error::conflict(Kind::Namespace, &collection.namespace, &detail).into())
             }
         }
@@ -256,8 +266,13 @@ impl Executor {
         }
     }
 
-    async fn delete(&self, resource: &ResourceRef, uid: String, how: DeleteRequest) -> Result<Option<Reply>, Error> {
-        match self.client.delete(resource, DeleteRequest { precondition_uid: uid, ..how }).await {
+    async fn delete(
+        &self,
+        resource: &ResourceRef,
+        uid: String,
+        request: DeleteRequest,
+    ) -> Result<Option<Reply>, Error> {
+        match self.client.delete(resource, DeleteRequest { precondition_uid: uid, ..request }).await {
             // The name is unused or belongs to a different object, so the target is already deleted.
             Err(error) if error.is(Reason::NotFound) || error.is(Reason::Conflict) => Ok(None),
             other => other.map(Some),
@@ -265,15 +280,15 @@ impl Executor {
     }
 }
 
-fn note(reply: &Reply, written: &mut Written) -> Result<(), Error> {
+fn record_reply(reply: &Reply, written: &mut WrittenRevisions) -> Result<(), Error> {
     // Uncached kinds are never read, so there is nothing to wait for.
     if let Some(kind) = Kind::of_type_url(&reply.object.type_url).and_then(CachedKind::of) {
-        reached(written, kind, reply.revision()?);
+        record_revision(written, kind, reply.revision()?);
     }
     Ok(())
 }
 
-fn reached(written: &mut Written, kind: CachedKind, revision: u64) {
-    let reached = written.entry(kind).or_default();
-    *reached = revision.max(*reached);
+fn record_revision(written: &mut WrittenRevisions, kind: CachedKind, revision: u64) {
+    let highest = written.entry(kind).or_default();
+    *highest = revision.max(*highest);
 }

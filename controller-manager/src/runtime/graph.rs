@@ -9,7 +9,7 @@ use squall_api::metav1::v1::ObjectMeta;
 use super::caches::CachedKind;
 
 /// Number of deleted UIDs to remember, so that their dependents are recognized as garbage immediately.
-const REMEMBERED: usize = 65_536;
+const MAX_DELETED_UIDS: usize = 65_536;
 
 /// Kind, namespace and name of an object.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, PartialOrd, Ord)]
@@ -32,11 +32,11 @@ impl ObjectRef {
 
 /// What the graph knows about a UID.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Known {
+pub enum Lookup {
     /// The object exists, with this kind and name.
-    At(ObjectRef),
+    Found(ObjectRef),
     /// The object was deleted.
-    Gone,
+    Deleted,
     /// The object has never been observed. Either it was deleted, or the caches lag behind.
     Unseen,
 }
@@ -52,9 +52,9 @@ struct State {
     alive: HashMap<String, ObjectRef>,
     /// Dependents by the UID of their owner, whether or not the owner exists.
     dependents: HashMap<String, BTreeSet<ObjectRef>>,
-    gone: HashSet<String>,
+    deleted: HashSet<String>,
     /// The UIDs in `deleted`, oldest first.
-    gone_in_order: VecDeque<String>,
+    deletion_order: VecDeque<String>,
 }
 
 impl Graph {
@@ -63,7 +63,7 @@ impl Graph {
     }
 
     /// Records a change, given the metadata of an object before and after.
-    pub fn note(&self, kind: CachedKind, old: Option<&ObjectMeta>, new: Option<&ObjectMeta>) {
+    pub fn record_change(&self, kind: CachedKind, old: Option<&ObjectMeta>, new: Option<&ObjectMeta>) {
         if old.zip(new).is_some_and(|(old, new)| old.uid == new.uid && old.owner_references == new.owner_references) {
             return;
         }
@@ -74,7 +74,7 @@ impl Graph {
                 state.remove_dependent(&owner.uid, &object);
             }
             if new.is_none_or(|new| new.uid != old.uid) {
-                state.bury(&old.uid);
+                state.mark_deleted(&old.uid);
             }
         }
         if let Some(new) = new {
@@ -98,12 +98,12 @@ impl Graph {
 
     /// Looks up the object with this UID.
     #[must_use]
-    pub fn find(&self, uid: &str) -> Known {
+    pub fn find(&self, uid: &str) -> Lookup {
         let state = self.state();
         match state.alive.get(uid) {
-            Some(object) => Known::At(object.clone()),
-            None if state.gone.contains(uid) => Known::Gone,
-            None => Known::Unseen,
+            Some(object) => Lookup::Found(object.clone()),
+            None if state.deleted.contains(uid) => Lookup::Deleted,
+            None => Lookup::Unseen,
         }
     }
 
@@ -130,15 +130,15 @@ impl State {
         }
     }
 
-    fn bury(&mut self, uid: &str) {
+    fn mark_deleted(&mut self, uid: &str) {
         self.alive.remove(uid);
-        if self.gone.insert(uid.to_owned()) {
-            self.gone_in_order.push_back(uid.to_owned());
+        if self.deleted.insert(uid.to_owned()) {
+            self.deletion_order.push_back(uid.to_owned());
         }
-        if self.gone_in_order.len() > REMEMBERED
-            && let Some(oldest) = self.gone_in_order.pop_front()
+        if self.deletion_order.len() > MAX_DELETED_UIDS
+            && let Some(oldest) = self.deletion_order.pop_front()
         {
-            self.gone.remove(&oldest);
+            self.deleted.remove(&oldest);
         }
     }
 }
@@ -159,31 +159,31 @@ mod tests {
     }
 
     #[test]
-    fn an_owner_is_there_gone_or_unseen() {
+    fn owner_is_found_deleted_or_unseen() {
         let graph = Graph::default();
         let (owner, pod) = (meta("a", &[]), meta("p", &["a-uid"]));
-        graph.note(CachedKind::Pod, None, Some(&pod));
-        assert_eq!(graph.find("a-uid"), Known::Unseen);
-        graph.note(CachedKind::ReplicaSet, None, Some(&owner));
-        assert_eq!(graph.find("a-uid"), Known::At(ObjectRef::of(CachedKind::ReplicaSet, &owner)));
+        graph.record_change(CachedKind::Pod, None, Some(&pod));
+        assert_eq!(graph.find("a-uid"), Lookup::Unseen);
+        graph.record_change(CachedKind::ReplicaSet, None, Some(&owner));
+        assert_eq!(graph.find("a-uid"), Lookup::Found(ObjectRef::of(CachedKind::ReplicaSet, &owner)));
         assert_eq!(graph.dependents("a-uid"), [ObjectRef::of(CachedKind::Pod, &pod)]);
-        graph.note(CachedKind::ReplicaSet, Some(&owner), None);
-        assert_eq!(graph.find("a-uid"), Known::Gone);
+        graph.record_change(CachedKind::ReplicaSet, Some(&owner), None);
+        assert_eq!(graph.find("a-uid"), Lookup::Deleted);
         let adopted = ObjectMeta { owner_references: meta("p", &["b-uid"]).owner_references, ..pod.clone() };
-        graph.note(CachedKind::Pod, Some(&pod), Some(&adopted));
+        graph.record_change(CachedKind::Pod, Some(&pod), Some(&adopted));
         assert!(graph.dependents("a-uid").is_empty());
         assert_eq!(graph.owned().len(), 1);
-        graph.note(CachedKind::Pod, Some(&adopted), None);
+        graph.record_change(CachedKind::Pod, Some(&adopted), None);
         assert!(graph.owned().is_empty());
     }
 
     #[test]
-    fn another_object_of_the_same_name_is_another() {
+    fn recreated_object_has_distinct_identity() {
         let graph = Graph::default();
         let (first, second) = (meta("a", &[]), ObjectMeta { uid: "second".to_owned(), ..meta("a", &[]) });
-        graph.note(CachedKind::ReplicaSet, None, Some(&first));
-        graph.note(CachedKind::ReplicaSet, Some(&first), Some(&second));
-        assert_eq!(graph.find("a-uid"), Known::Gone);
-        assert!(matches!(graph.find("second"), Known::At(_)));
+        graph.record_change(CachedKind::ReplicaSet, None, Some(&first));
+        graph.record_change(CachedKind::ReplicaSet, Some(&first), Some(&second));
+        assert_eq!(graph.find("a-uid"), Lookup::Deleted);
+        assert!(matches!(graph.find("second"), Lookup::Found(_)));
     }
 }

@@ -6,7 +6,7 @@
 mod action;
 mod caches;
 mod controller;
-mod customs;
+mod custom_resources;
 mod executor;
 mod graph;
 pub mod ownership;
@@ -16,7 +16,7 @@ mod untyped;
 pub use action::{Action, Plan};
 pub use caches::{CachedKind, Caches, ObjectChange};
 pub use controller::{Controller, Handle, start};
-pub use customs::served;
-pub use graph::{Known, ObjectRef};
+pub use custom_resources::served_kinds;
+pub use graph::{Lookup, ObjectRef};
 pub use queue::Key;
 pub use untyped::Untyped;

@@ -24,20 +24,20 @@ pub enum Claim {
 #[must_use]
 pub fn claim(owner: &ObjectMeta, selector: &Selector, object: &ObjectMeta) -> Claim {
     let selected = selector.matches(&object.labels);
-    let leaving = owner.deletion_timestamp.is_some();
+    let owner_terminating = owner.deletion_timestamp.is_some();
     match meta::controller_of(object) {
         Some(controller) if controller.uid != owner.uid => Claim::Ignore,
         Some(_) if selected => Claim::Keep,
-        Some(_) if leaving => Claim::Keep,
+        Some(_) if owner_terminating => Claim::Keep,
         Some(_) => Claim::Release,
-        None if selected && !leaving && object.deletion_timestamp.is_none() => Claim::Adopt,
+        None if selected && !owner_terminating && object.deletion_timestamp.is_none() => Claim::Adopt,
         None => Claim::Ignore,
     }
 }
 
 /// Returns the action that adopts or releases the object, if the claim requires one.
 #[must_use]
-pub fn settle<O: OneKind, K: Meta + Clone>(claim: Claim, owner: &O, object: &K) -> Option<Action>
+pub fn claim_action<O: OneKind, K: Meta + Clone>(claim: Claim, owner: &O, object: &K) -> Option<Action>
 where
     Object: From<K>,
 {
@@ -70,9 +70,9 @@ mod tests {
     }
 
     #[test]
-    fn claims_follow_the_table_of_kubernetes() {
+    fn claim_decisions_match_kubernetes() {
         let selector = Selector::parse("app=kubia").unwrap();
-        for (leaving, owner, label, deleting, expected) in [
+        for (owner_terminating, owner, label, deleting, expected) in [
             (false, "other", "kubia", false, Claim::Ignore),
             (false, "me", "kubia", false, Claim::Keep),
             (false, "me", "x", false, Claim::Release),
@@ -82,11 +82,11 @@ mod tests {
             (true, "", "kubia", false, Claim::Ignore),
             (false, "", "x", false, Claim::Ignore),
         ] {
-            let me = ObjectMeta { uid: "me".to_owned(), ..object("", "", leaving) };
+            let me = ObjectMeta { uid: "me".to_owned(), ..object("", "", owner_terminating) };
             assert_eq!(
                 claim(&me, &selector, &object(owner, label, deleting)),
                 expected,
-                "{leaving} {owner} {label} {deleting}"
+                "{owner_terminating} {owner} {label} {deleting}"
             );
         }
     }

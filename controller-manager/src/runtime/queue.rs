@@ -11,9 +11,9 @@ use tokio::sync::Notify;
 use tokio::time::Instant;
 
 /// Backoff after the first failure (Kubernetes: 5 ms, doubled each time).
-const FIRST_WAIT: Duration = Duration::from_millis(5);
+const INITIAL_BACKOFF: Duration = Duration::from_millis(5);
 /// Maximum backoff. Kubernetes waits up to 1,000 s, too long for a local lab.
-const LONGEST_WAIT: Duration = Duration::from_secs(10);
+const MAX_BACKOFF: Duration = Duration::from_secs(10);
 
 /// Identifies an object to reconcile, by namespace and name.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, PartialOrd, Ord)]
@@ -50,7 +50,7 @@ pub enum Attempt {
 #[derive(Debug, Default)]
 pub struct Queue {
     state: Mutex<State>,
-    more: Notify,
+    notify: Notify,
 }
 
 #[derive(Debug, Default)]
@@ -58,36 +58,36 @@ struct State {
     ready: VecDeque<Key>,
     queued: HashSet<Key>,
     /// Keys that a worker is processing.
-    busy: HashSet<Key>,
+    processing: HashSet<Key>,
     /// Keys that were added again while they were being processed.
-    again: HashSet<Key>,
+    dirty: HashSet<Key>,
     waiting: BTreeSet<(Instant, Key)>,
     /// When each waiting key is due: the earliest of the requested times.
     due: HashMap<Key, Instant>,
     failures: HashMap<Key, u32>,
     /// The end of each key's cooldown. A key is not handed out before then.
-    resting: HashMap<Key, Instant>,
+    cooldown_until: HashMap<Key, Instant>,
 }
 
 impl State {
     fn add(&mut self, key: Key) {
-        if let Some(until) = self.resting.get(&key) {
+        if let Some(until) = self.cooldown_until.get(&key) {
             if *until > Instant::now() {
                 let until = *until;
-                self.wait(key, until);
+                self.schedule(key, until);
                 return;
             }
-            self.resting.remove(&key);
+            self.cooldown_until.remove(&key);
         }
-        if self.busy.contains(&key) {
-            self.again.insert(key);
+        if self.processing.contains(&key) {
+            self.dirty.insert(key);
         } else if self.queued.insert(key.clone()) {
             self.ready.push_back(key);
         }
     }
 
     /// Schedules a key for this time, unless it is already scheduled earlier.
-    fn wait(&mut self, key: Key, at: Instant) {
+    fn schedule(&mut self, key: Key, at: Instant) {
         match self.due.get(&key) {
             Some(due) if *due <= at => return,
             Some(due) => {
@@ -122,14 +122,14 @@ impl Queue {
         state.add(key);
         // Most changes affect a key that is already queued, so avoid needless wakeups.
         if waiting(&state) != before {
-            self.more.notify_one();
+            self.notify.notify_one();
         }
     }
 
     /// Queues a key after a delay.
     pub fn add_after(&self, key: Key, after: Duration) {
-        self.state().wait(key, later(Instant::now(), after));
-        self.more.notify_one();
+        self.state().schedule(key, later(Instant::now(), after));
+        self.notify.notify_one();
     }
 
     /// Waits for the next key. The caller must call [`Self::done`] after processing it.
@@ -140,9 +140,9 @@ impl Queue {
                 state.wake_due(Instant::now());
                 if let Some(key) = state.ready.pop_front() {
                     state.queued.remove(&key);
-                    state.busy.insert(key.clone());
+                    state.processing.insert(key.clone());
                     if !state.ready.is_empty() {
-                        self.more.notify_one();
+                        self.notify.notify_one();
                     }
                     return key;
                 }
@@ -150,35 +150,35 @@ impl Queue {
             };
             match due {
                 Some(due) => {
-                    tokio::select! { () = tokio::time::sleep_until(due) => {}, () = self.more.notified() => {} }
+                    tokio::select! { () = tokio::time::sleep_until(due) => {}, () = self.notify.notified() => {} }
                 }
-                None => self.more.notified().await,
+                None => self.notify.notified().await,
             }
         }
     }
 
     /// Marks a key as processed, and requeues it with backoff after a failure. The key is not handed out again within
     /// `cooldown`.
-    pub fn done(&self, key: Key, attempt: Attempt, rest: Duration) {
+    pub fn done(&self, key: Key, attempt: Attempt, cooldown: Duration) {
         let mut state = self.state();
-        state.busy.remove(&key);
-        if !rest.is_zero() {
-            state.resting.insert(key.clone(), later(Instant::now(), rest));
+        state.processing.remove(&key);
+        if !cooldown.is_zero() {
+            state.cooldown_until.insert(key.clone(), later(Instant::now(), cooldown));
         }
         match attempt {
             Attempt::Succeeded => drop(state.failures.remove(&key)),
             Attempt::Failed => {
                 let failures = state.failures.entry(key.clone()).or_default();
-                let wait = FIRST_WAIT.saturating_mul(1 << (*failures).min(20)).min(LONGEST_WAIT);
+                let backoff = INITIAL_BACKOFF.saturating_mul(1 << (*failures).min(20)).min(MAX_BACKOFF);
                 *failures = failures.saturating_add(1);
-                state.wait(key.clone(), later(Instant::now(), wait));
+                state.schedule(key.clone(), later(Instant::now(), backoff));
             }
         }
-        if state.again.remove(&key) {
+        if state.dirty.remove(&key) {
             state.add(key);
         }
         drop(state);
-        self.more.notify_one();
+        self.notify.notify_one();
     }
 }
 
@@ -191,7 +191,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_key_is_queued_once_and_comes_again_if_it_changed_meanwhile() {
+    async fn key_is_deduplicated_and_requeued_if_added_while_processing() {
         let queue = Queue::default();
         queue.add(key("a"));
         queue.add(key("a"));
@@ -208,7 +208,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn failures_wait_longer_each_time() {
+    async fn backoff_doubles_after_each_failure() {
         let queue = Queue::default();
         queue.add(key("a"));
         let mut waits = Vec::new();
@@ -222,7 +222,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_key_that_rests_comes_once_when_it_has_rested() {
+    async fn key_is_delivered_once_after_cooldown() {
         let queue = Queue::default();
         queue.add(key("a"));
         queue.next().await;
@@ -237,7 +237,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_key_waits_once_for_the_earliest_moment() {
+    async fn delayed_key_is_delivered_once_at_earliest_time() {
         let queue = Queue::default();
         for seconds in [9, 5, 7] {
             queue.add_after(key("a"), Duration::from_secs(seconds));
@@ -250,7 +250,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_key_can_be_asked_for_later() {
+    async fn add_after_delays_key() {
         let queue = Queue::default();
         queue.add_after(key("a"), Duration::from_secs(5));
         let start = Instant::now();

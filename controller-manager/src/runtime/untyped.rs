@@ -43,7 +43,7 @@ pub struct UntypedCaches(Arc<RwLock<BTreeMap<Kind, Cache<Untyped>>>>);
 impl UntypedCaches {
     /// Creates an empty cache for each schema-defined kind.
     pub(super) fn new() -> Self {
-        let caches = kept().map(|kind| (kind, Cache::new())).collect();
+        let caches = schema_defined_kinds().map(|kind| (kind, Cache::new())).collect();
         Self(Arc::new(RwLock::new(caches)))
     }
 
@@ -84,13 +84,13 @@ impl UntypedCaches {
 impl Caches {
     /// Returns an object of a schema-defined kind, converted to `K`.
     #[must_use]
-    pub fn kept<K: OneKind + TryFrom<Object>>(&self, namespace: &str, name: &str) -> Option<K> {
+    pub fn get_as<K: OneKind + TryFrom<Object>>(&self, namespace: &str, name: &str) -> Option<K> {
         typed(&self.untyped.cache(K::kind())?.get(namespace, name)?)
     }
 
     /// Returns the objects of a schema-defined kind in a namespace, converted to `K` and sorted by name.
     #[must_use]
-    pub fn kept_in<K: OneKind + TryFrom<Object>>(&self, namespace: &str) -> Vec<K> {
+    pub fn list_as<K: OneKind + TryFrom<Object>>(&self, namespace: &str) -> Vec<K> {
         let cache = self.untyped.cache(K::kind());
         cache.map(|cache| cache.in_namespace(namespace)).unwrap_or_default().iter().filter_map(typed).collect()
     }
@@ -98,14 +98,14 @@ impl Caches {
     /// Returns the objects of a schema-defined kind that the owner with `uid` controls, converted to `K`. An empty UID
     /// selects the objects without a controller.
     #[must_use]
-    pub fn kept_by<K: OneKind + TryFrom<Object>>(&self, uid: &str) -> Vec<K> {
+    pub fn controlled_by_as<K: OneKind + TryFrom<Object>>(&self, uid: &str) -> Vec<K> {
         let cache = self.untyped.cache(K::kind());
         cache.map(|cache| cache.controlled_by(uid)).unwrap_or_default().iter().filter_map(typed).collect()
     }
 
     /// Returns the keys of all objects of a schema-defined kind.
     #[must_use]
-    pub fn kept_keys(&self, kind: Kind) -> Vec<Key> {
+    pub fn untyped_keys(&self, kind: Kind) -> Vec<Key> {
         let key = |object: &Arc<Untyped>| Key::new(&object.meta().namespace, &object.meta().name);
         self.untyped.all(kind).iter().map(key).collect()
     }
@@ -115,21 +115,21 @@ fn typed<K: TryFrom<Object>>(object: &Arc<Untyped>) -> Option<K> {
     K::try_from(object.0.clone()).ok()
 }
 
-fn kept() -> impl Iterator<Item = Kind> {
+fn schema_defined_kinds() -> impl Iterator<Item = Kind> {
     Kind::all_stored().filter(|kind| matches!(kind, Kind::Kept(_)))
 }
 
 impl Caches {
     /// Watches the schema-defined kinds. The watches start after all typed caches have synced, so that they do not
     /// delay startup. Returns only on an error that a retry cannot fix.
-    pub(super) async fn follow_kept(&self, client: &Client) -> Error {
+    pub(super) async fn watch_schema_defined(&self, client: &Client) -> Error {
         self.complete().await;
         let follow = |kind| async move {
             match self.untyped.cache(kind) {
-                Some(cache) => self.follow_one(CachedKind::Untyped(kind), &cache, client).await,
+                Some(cache) => self.watch_kind(CachedKind::Untyped(kind), &cache, client).await,
                 None => pending().await,
             }
         };
-        first_of(kept().map(|kind| follow(kind).boxed()).collect()).await
+        first_of(schema_defined_kinds().map(|kind| follow(kind).boxed()).collect()).await
     }
 }

@@ -10,9 +10,9 @@ use squall_proto::rbac::v1::PolicyRule;
 pub const ALL: &str = "*";
 /// The maximum number of single permissions in a role that is checked for escalation. This is ten times the size of the
 /// largest known roles.
-const MOST: usize = 10_000;
+const MAX_PERMISSIONS: usize = 10_000;
 /// The maximum number of comparisons between single permissions and rule entries for one request.
-const WORK: usize = 20_000_000;
+const MAX_COMPARISONS: usize = 20_000_000;
 
 /// The target of a request: a resource or a non-resource path.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -35,7 +35,7 @@ pub enum Request<'a> {
 /// Whether a rule permits a verb on a request.
 #[must_use]
 pub fn permits(rule: &PolicyRule, verb: &str, request: Request<'_>) -> bool {
-    let has = |list: &[String], word: &str| list.iter().any(|item| item == ALL || item == word);
+    let has = |list: &[String], entry: &str| list.iter().any(|item| item == ALL || item == entry);
     if !has(&rule.verbs, verb) {
         return false;
     }
@@ -49,10 +49,14 @@ pub fn permits(rule: &PolicyRule, verb: &str, request: Request<'_>) -> bool {
     }
 }
 
-fn covers_resource(pattern: &str, resource: &str, part: &str) -> bool {
+fn covers_resource(pattern: &str, resource: &str, subresource: &str) -> bool {
     match pattern.split_once('/') {
-        None => pattern == ALL || (pattern == resource && part.is_empty()),
-        Some((of, part_of)) => !part.is_empty() && part_of == part && (of == ALL || of == resource),
+        None => pattern == ALL || (pattern == resource && subresource.is_empty()),
+        Some((pattern_resource, pattern_subresource)) => {
+            !subresource.is_empty()
+                && pattern_subresource == subresource
+                && (pattern_resource == ALL || pattern_resource == resource)
+        }
     }
 }
 
@@ -70,7 +74,7 @@ pub fn break_down(rules: &[PolicyRule]) -> Option<Vec<PolicyRule>> {
         let objects = objects.saturating_mul(rule.resource_names.len().max(1));
         rule.verbs.len().saturating_mul(objects.saturating_add(rule.non_resource_urls.len()))
     };
-    if rules.iter().fold(0, |sum: usize, rule| sum.saturating_add(size(rule))) > MOST {
+    if rules.iter().fold(0, |sum: usize, rule| sum.saturating_add(size(rule))) > MAX_PERMISSIONS {
         return None;
     }
     let mut single = Vec::new();
@@ -82,12 +86,12 @@ pub fn break_down(rules: &[PolicyRule]) -> Option<Vec<PolicyRule>> {
             single.extend(urls.map(|url| PolicyRule { non_resource_urls: one(url), ..of_verb.clone() }));
             for group in &rule.api_groups {
                 for resource in &rule.resources {
-                    let of = PolicyRule { api_groups: one(group), resources: one(resource), ..of_verb.clone() };
+                    let permission = PolicyRule { api_groups: one(group), resources: one(resource), ..of_verb.clone() };
                     let names = rule.resource_names.iter();
-                    let named = names.map(|name| PolicyRule { resource_names: one(name), ..of.clone() });
+                    let named = names.map(|name| PolicyRule { resource_names: one(name), ..permission.clone() });
                     single.extend(named);
                     if rule.resource_names.is_empty() {
-                        single.push(of);
+                        single.push(permission);
                     }
                 }
             }
@@ -100,32 +104,32 @@ pub fn break_down(rules: &[PolicyRule]) -> Option<Vec<PolicyRule>> {
 /// compares each permission with each entry of the owner's rules.
 #[must_use]
 pub fn uncovered(owner: &[PolicyRule], single: Vec<PolicyRule>) -> Option<Vec<PolicyRule>> {
-    let words = |rule: &PolicyRule| {
+    let entry_count = |rule: &PolicyRule| {
         let lists = [&rule.verbs, &rule.api_groups, &rule.resources, &rule.resource_names, &rule.non_resource_urls];
         lists.iter().fold(0, |sum: usize, list| sum.saturating_add(list.len()))
     };
-    let held = owner.iter().fold(0, |sum: usize, rule| sum.saturating_add(words(rule)));
-    if held.saturating_mul(single.len()) > WORK {
+    let held = owner.iter().fold(0, |sum: usize, rule| sum.saturating_add(entry_count(rule)));
+    if held.saturating_mul(single.len()) > MAX_COMPARISONS {
         return None;
     }
-    Some(single.into_iter().filter(|wanted| !owner.iter().any(|held| covers(held, wanted))).collect())
+    Some(single.into_iter().filter(|requested| !owner.iter().any(|held| covers(held, requested))).collect())
 }
 
 /// Returns whether the rule `held` covers the single permission `requested`.
-fn covers(held: &PolicyRule, wanted: &PolicyRule) -> bool {
-    let has_all = |list: &[String], words: &[String]| {
-        list.iter().any(|item| item == ALL) || words.iter().all(|word| list.contains(word))
+fn covers(held: &PolicyRule, requested: &PolicyRule) -> bool {
+    let has_all = |list: &[String], entries: &[String]| {
+        list.iter().any(|item| item == ALL) || entries.iter().all(|entry| list.contains(entry))
     };
-    let resources = wanted.resources.iter().all(|resource| {
-        let any_part = resource.split_once('/').map(|(_, part)| format!("*/{part}"));
-        held.resources.iter().any(|item| item == ALL || item == resource || Some(item) == any_part.as_ref())
+    let resources = requested.resources.iter().all(|resource| {
+        let wildcard = resource.split_once('/').map(|(_, part)| format!("*/{part}"));
+        held.resources.iter().any(|item| item == ALL || item == resource || Some(item) == wildcard.as_ref())
     });
     let names = held.resource_names.is_empty()
-        || (!wanted.resource_names.is_empty()
-            && wanted.resource_names.iter().all(|name| held.resource_names.contains(name)));
-    let urls = wanted.non_resource_urls.iter();
-    has_all(&held.verbs, &wanted.verbs)
-        && has_all(&held.api_groups, &wanted.api_groups)
+        || (!requested.resource_names.is_empty()
+            && requested.resource_names.iter().all(|name| held.resource_names.contains(name)));
+    let urls = requested.non_resource_urls.iter();
+    has_all(&held.verbs, &requested.verbs)
+        && has_all(&held.api_groups, &requested.api_groups)
         && resources
         && names
         && urls.clone().all(|url| held.non_resource_urls.iter().any(|pattern| covers_path(pattern, url)))
@@ -135,19 +139,19 @@ fn covers(held: &PolicyRule, wanted: &PolicyRule) -> bool {
 #[must_use]
 pub fn compact(single: Vec<PolicyRule>) -> Vec<PolicyRule> {
     let mut joined: Vec<PolicyRule> = Vec::new();
-    let (mut places, mut seen) = (HashMap::new(), HashSet::new());
+    let (mut indexes, mut seen) = (HashMap::new(), HashSet::new());
     for rule in single {
         if !rule.non_resource_urls.is_empty() {
             joined.push(rule);
             continue;
         }
         let key = (rule.api_groups.clone(), rule.resources.clone(), rule.resource_names.clone());
-        let place = *places.entry(key).or_insert_with(|| {
+        let index = *indexes.entry(key).or_insert_with(|| {
             joined.push(PolicyRule { verbs: Vec::new(), ..rule.clone() });
             joined.len().saturating_sub(1)
         });
-        if let Some(found) = joined.get_mut(place) {
-            found.verbs.extend(rule.verbs.into_iter().filter(|verb| seen.insert((place, verb.clone()))));
+        if let Some(found) = joined.get_mut(index) {
+            found.verbs.extend(rule.verbs.into_iter().filter(|verb| seen.insert((index, verb.clone()))));
         }
     }
     joined
@@ -164,8 +168,8 @@ pub fn text(rule: &PolicyRule) -> String {
         ("Verbs", &rule.verbs),
     ];
     let mut text = String::new();
-    for (name, words) in parts.iter().filter(|(_, words)| !words.is_empty()) {
-        let quoted: Vec<String> = words.iter().map(|word| format!("{word:?}")).collect();
+    for (name, entries) in parts.iter().filter(|(_, entries)| !entries.is_empty()) {
+        let quoted: Vec<String> = entries.iter().map(|entry| format!("{entry:?}")).collect();
         let comma = if text.is_empty() { "" } else { ", " };
         // Writing to a string does not fail.
         write!(text, "{comma}{name}:[{}]", quoted.join(" ")).unwrap_or_default();
@@ -177,11 +181,11 @@ pub fn text(rule: &PolicyRule) -> String {
 #[must_use]
 pub fn resource_text(rule: &PolicyRule) -> String {
     let Some(resource) = rule.resources.first() else { return String::new() };
-    let (name, part) = resource.split_once('/').unwrap_or((resource, ""));
+    let (name, subresource) = resource.split_once('/').unwrap_or((resource, ""));
     let group = rule.api_groups.first().filter(|group| !group.is_empty());
     let group = group.map(|group| format!(".{group}")).unwrap_or_default();
-    let part = if part.is_empty() { String::new() } else { format!("/{part}") };
-    format!("{name}{group}{part}")
+    let subresource = if subresource.is_empty() { String::new() } else { format!("/{subresource}") };
+    format!("{name}{group}{subresource}")
 }
 
 #[cfg(test)]
@@ -189,44 +193,50 @@ mod tests {
     use super::*;
 
     fn rule(verbs: &str, groups: &str, resources: &str, names: &str, urls: &str) -> PolicyRule {
-        let words = |text: &str| -> Vec<String> {
-            text.split(' ').filter(|word| !word.is_empty()).map(|word| word.replace('-', "")).collect()
+        let entries = |text: &str| -> Vec<String> {
+            text.split(' ').filter(|entry| !entry.is_empty()).map(|entry| entry.replace('-', "")).collect()
         };
         PolicyRule {
-            verbs: words(verbs),
-            api_groups: words(groups),
-            resources: words(resources),
-            resource_names: words(names),
-            non_resource_urls: words(urls),
+            verbs: entries(verbs),
+            api_groups: entries(groups),
+            resources: entries(resources),
+            resource_names: entries(names),
+            non_resource_urls: entries(urls),
         }
     }
 
-    fn of<'a>(group: &'a str, resource: &'a str, name: &'a str) -> Request<'a> {
+    fn resource_request<'a>(group: &'a str, resource: &'a str, name: &'a str) -> Request<'a> {
         let (resource, part) = resource.split_once('/').unwrap_or((resource, ""));
         Request::Resource { group, resource, part, name }
     }
 
     #[test]
-    fn rules_permit_what_they_name() {
+    fn permits_matches_verbs_resources_names_and_paths() {
         let pods = rule("get", "-", "pods", "", "");
-        assert!(permits(&pods, "get", of("", "pods", "a")) && permits(&pods, "get", of("", "pods", "")));
+        assert!(
+            permits(&pods, "get", resource_request("", "pods", "a"))
+                && permits(&pods, "get", resource_request("", "pods", ""))
+        );
         for (verb, request) in [
-            ("list", of("", "pods", "")),
-            ("get", of("apps", "pods", "")),
-            ("get", of("", "pods/log", "a")),
-            ("get", of("", "services", "")),
+            ("list", resource_request("", "pods", "")),
+            ("get", resource_request("apps", "pods", "")),
+            ("get", resource_request("", "pods/log", "a")),
+            ("get", resource_request("", "services", "")),
             ("get", Request::Path("/pods")),
         ] {
             assert!(!permits(&pods, verb, request), "{verb} {request:?}");
         }
         let scales = rule("*", "*", "*/scale deployments/status", "a", "");
-        assert!(permits(&scales, "update", of("x", "things/scale", "a")));
-        assert!(permits(&scales, "get", of("apps", "deployments/status", "a")));
-        assert!(!permits(&scales, "get", of("apps", "deployments", "a")));
-        assert!(!permits(&scales, "get", of("apps", "deployments/scale", "b")), "another name");
-        assert!(!permits(&scales, "list", of("apps", "deployments/scale", "")), "a collection has no name");
+        assert!(permits(&scales, "update", resource_request("x", "things/scale", "a")));
+        assert!(permits(&scales, "get", resource_request("apps", "deployments/status", "a")));
+        assert!(!permits(&scales, "get", resource_request("apps", "deployments", "a")));
+        assert!(!permits(&scales, "get", resource_request("apps", "deployments/scale", "b")), "another name");
+        assert!(
+            !permits(&scales, "list", resource_request("apps", "deployments/scale", "")),
+            "a collection has no name"
+        );
         let all = rule("*", "*", "*", "", "*");
-        assert!(permits(&all, "use", of("x", "y/z", "")) && permits(&all, "get", Request::Path("/x")));
+        assert!(permits(&all, "use", resource_request("x", "y/z", "")) && permits(&all, "get", Request::Path("/x")));
         let paths = rule("get", "", "", "", "/healthz /logs/*");
         assert!(permits(&paths, "get", Request::Path("/healthz")) && permits(&paths, "get", Request::Path("/logs/a")));
         assert!(
@@ -235,9 +245,9 @@ mod tests {
     }
 
     #[test]
-    fn uncovered_permissions_are_named() {
-        let missing = |held: &[PolicyRule], wanted: PolicyRule| -> Vec<String> {
-            compact(uncovered(held, break_down(&[wanted]).unwrap()).unwrap()).iter().map(text).collect()
+    fn uncovered_lists_missing_permissions() {
+        let missing = |held: &[PolicyRule], requested: PolicyRule| -> Vec<String> {
+            compact(uncovered(held, break_down(&[requested]).unwrap()).unwrap()).iter().map(text).collect()
         };
         let held = [
             rule("get list", "-", "pods pods/log", "", ""),
@@ -261,13 +271,16 @@ mod tests {
     }
 
     #[test]
-    fn a_role_that_explodes_is_not_compared() {
-        let words = |count: usize| (0..count).map(|n| n.to_string()).collect::<Vec<_>>().join(" ");
-        let (some, many) = (words(400), words(20_000));
+    fn oversized_role_is_not_compared() {
+        let entries = |count: usize| (0..count).map(|n| n.to_string()).collect::<Vec<_>>().join(" ");
+        let (some, many) = (entries(400), entries(20_000));
         assert!(break_down(&[rule(&some, &some, &some, "", "")]).is_none());
         assert!(break_down(&[rule(&many, "", "", "", &many)]).is_none(), "paths too");
-        let single = break_down(&[rule(&words(9_000), "-", "pods", "", "")]).unwrap();
-        assert!(uncovered(&[rule("get", "-", "pods", &many, "")], single.clone()).is_none(), "the owner's rules count toward the limit");
+        let single = break_down(&[rule(&entries(9_000), "-", "pods", "", "")]).unwrap();
+        assert!(
+            uncovered(&[rule("get", "-", "pods", &many, "")], single.clone()).is_none(),
+            "the owner's rules count toward the limit"
+        );
         assert_eq!(compact(single)[0].verbs.len(), 9_000);
     }
 }

@@ -29,17 +29,17 @@ pub fn validate_endpoint(text: &str, path: &Path, errors: &mut Errors) {
         errors.invalid(path, &text, "must be a valid IP address");
         return;
     };
-    let (is_local, is_local_group) = match address {
+    let (is_link_local, is_link_local_multicast) = match address {
         IpAddr::V4(address) => (address.is_link_local(), address.octets().starts_with(&[224, 0, 0])),
         IpAddr::V6(address) => (address.is_unicast_link_local(), address.segments()[0] & 0xff0f == 0xff02),
     };
     if address.is_unspecified() {
         errors.invalid(path, &text, &format!("may not be unspecified ({text})"));
     }
-    if is_local {
+    if is_link_local {
         errors.invalid(path, &text, "may not be in the link-local range (169.254.0.0/16, fe80::/10)");
     }
-    if is_local_group {
+    if is_link_local_multicast {
         errors.invalid(path, &text, "may not be in the link-local multicast range (224.0.0.0/24, ff02::/10)");
     }
 }
@@ -65,12 +65,12 @@ impl Range {
     /// Returns whether `other` is a strictly smaller range within this one.
     #[must_use]
     pub fn strictly_contains(&self, other: &Self) -> bool {
-        let differ = match (self.first, other.first) {
+        let common_bits = match (self.first, other.first) {
             (IpAddr::V4(one), IpAddr::V4(other)) => (one.to_bits() ^ other.to_bits()).leading_zeros(),
             (IpAddr::V6(one), IpAddr::V6(other)) => (one.to_bits() ^ other.to_bits()).leading_zeros(),
             _ => return false,
         };
-        differ >= self.length && self.length < other.length
+        common_bits >= self.length && self.length < other.length
     }
 }
 
@@ -80,11 +80,11 @@ pub fn validate_range(text: &str, path: &Path, errors: &mut Errors) -> Option<bo
         errors.invalid(path, &text, "must be a valid CIDR value, (e.g. 10.9.8.0/24 or 2001:db8::/64)");
         return None;
     };
-    let beyond = match address {
+    let has_host_bits = match address {
         IpAddr::V4(address) => address.to_bits() & u32::MAX.checked_shr(length).unwrap_or(0) != 0,
         IpAddr::V6(address) => address.to_bits() & u128::MAX.checked_shr(length).unwrap_or(0) != 0,
     };
-    if beyond {
+    if has_host_bits {
         errors.invalid(path, &text, "must not have bits set beyond the prefix length");
     }
     Some(address.is_ipv6())
@@ -95,7 +95,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_part_of_a_range_is_smaller() {
+    fn strictly_contains_requires_smaller_range() {
         let contains =
             |whole: &str, part: &str| Range::parse(whole).unwrap().strictly_contains(&Range::parse(part).unwrap());
         assert!(contains("10.0.0.0/8", "10.1.0.0/16") && contains("0.0.0.0/0", "1.2.3.4/32"));
@@ -104,7 +104,7 @@ mod tests {
     }
 
     #[test]
-    fn a_range_has_no_bits_beyond_its_length() {
+    fn range_with_host_bits_is_invalid() {
         let problems = |text: &str| {
             let mut errors = Errors::default();
             validate_range(text, &Path::new("a"), &mut errors);

@@ -16,7 +16,7 @@ pub fn human(seconds: i64) -> String {
     const HOUR: i64 = 60 * MINUTE;
     const DAY: i64 = 24 * HOUR;
     const YEAR: i64 = 365 * DAY;
-    let two = |big: i64, big_name: char, small: i64, small_name: char| match small {
+    let two_units = |big: i64, big_name: char, small: i64, small_name: char| match small {
         0 => format!("{big}{big_name}"),
         small => format!("{big}{big_name}{small}{small_name}"),
     };
@@ -24,13 +24,13 @@ pub fn human(seconds: i64) -> String {
         ..-1 => "<invalid>".to_owned(),
         -1..0 => "0s".to_owned(),
         0..120 => format!("{seconds}s"),
-        120..600 => two(seconds / MINUTE, 'm', seconds % MINUTE, 's'),
+        120..600 => two_units(seconds / MINUTE, 'm', seconds % MINUTE, 's'),
         600..10_800 => format!("{}m", seconds / MINUTE),
-        10_800..28_800 => two(seconds / HOUR, 'h', seconds % HOUR / MINUTE, 'm'),
+        10_800..28_800 => two_units(seconds / HOUR, 'h', seconds % HOUR / MINUTE, 'm'),
         28_800..172_800 => format!("{}h", seconds / HOUR),
-        172_800..691_200 => two(seconds / DAY, 'd', seconds % DAY / HOUR, 'h'),
+        172_800..691_200 => two_units(seconds / DAY, 'd', seconds % DAY / HOUR, 'h'),
         691_200..63_072_000 => format!("{}d", seconds / DAY),
-        63_072_000..252_288_000 => two(seconds / YEAR, 'y', seconds % YEAR / DAY, 'd'),
+        63_072_000..252_288_000 => two_units(seconds / YEAR, 'y', seconds % YEAR / DAY, 'd'),
         _ => format!("{}y", seconds / YEAR),
     }
 }
@@ -40,7 +40,7 @@ mod tests {
     use super::human;
 
     #[test]
-    fn ages_read_as_in_kubectl() {
+    fn human_duration_matches_kubectl() {
         for (seconds, text) in [
             (-5, "<invalid>"),
             (-1, "0s"),

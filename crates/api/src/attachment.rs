@@ -2,10 +2,10 @@
 
 use serde_json::Value;
 
-use crate::kinds::KeptObject;
+use crate::kinds::SchemaDefinedObject;
 
 /// The CSI drivers whose volumes need no attachment (Kubernetes: `attachRequired: false` in their `CSIDriver`).
-const SHARED: [&str; 8] = [
+const NO_ATTACH_DRIVERS: [&str; 8] = [
     "blob.csi.azure.com",
     "efs.csi.aws.com",
     "file.csi.azure.com",
@@ -20,12 +20,12 @@ const SHARED: [&str; 8] = [
 #[must_use]
 pub fn attaches(provisioner: &str) -> bool {
     // CSI driver names contain no slash.
-    !provisioner.is_empty() && !provisioner.contains('/') && !SHARED.contains(&provisioner)
+    !provisioner.is_empty() && !provisioner.contains('/') && !NO_ATTACH_DRIVERS.contains(&provisioner)
 }
 
 /// Returns the name of a persistent volume in a node's status, or `None` if the volume needs no attachment.
 #[must_use]
-pub fn attached_name(volume: &KeptObject) -> Option<String> {
+pub fn attached_name(volume: &SchemaDefinedObject) -> Option<String> {
     let text = |path: &str| volume.at(path).and_then(Value::as_str);
     let (driver, handle) = text("spec.csi.driver").zip(text("spec.csi.volumeHandle"))?;
     attaches(driver).then(|| name_of(driver, handle))
@@ -45,7 +45,7 @@ mod tests {
     use crate::{Kind, Object};
 
     #[test]
-    fn disks_are_attached_and_shares_are_not() {
+    fn block_volumes_need_attachment_and_file_shares_do_not() {
         let name = |spec: Value| {
             let kind = Kind::find("", "persistentvolumes").unwrap();
             let object = Object::from_json(kind, json!({"metadata": {"name": "v"}, "spec": spec})).unwrap();

@@ -20,9 +20,9 @@ pub struct ConfigSource<'a> {
 /// Returns the sources that a container reads: first through its volumes, then through its environment.
 #[must_use]
 pub fn config_sources<'a>(pod: &'a Pod, container: &'a Container) -> Vec<ConfigSource<'a>> {
-    let mut sources = through_volumes(pod, container);
+    let mut sources = volume_sources(pod, container);
     for from in &container.env_from {
-        let of = |is_secret, name, optional: Option<bool>| ConfigSource {
+        let new_source = |is_secret, name, optional: Option<bool>| ConfigSource {
             is_secret,
             name,
             key: "",
@@ -31,11 +31,11 @@ pub fn config_sources<'a>(pod: &'a Pod, container: &'a Container) -> Vec<ConfigS
         };
         let map = from.config_map_ref.as_ref();
         let secret = from.secret_ref.as_ref();
-        sources.extend(map.map(|map| of(false, &map.local_object_reference.name, map.optional)));
-        sources.extend(secret.map(|secret| of(true, &secret.local_object_reference.name, secret.optional)));
+        sources.extend(map.map(|map| new_source(false, &map.local_object_reference.name, map.optional)));
+        sources.extend(secret.map(|secret| new_source(true, &secret.local_object_reference.name, secret.optional)));
     }
     for from in container.env.iter().filter_map(|variable| variable.value_from.as_ref()) {
-        let of = |is_secret, name, key, optional: Option<bool>| ConfigSource {
+        let new_source = |is_secret, name, key, optional: Option<bool>| ConfigSource {
             is_secret,
             name,
             key,
@@ -44,13 +44,14 @@ pub fn config_sources<'a>(pod: &'a Pod, container: &'a Container) -> Vec<ConfigS
         };
         let map = from.config_map_key_ref.as_ref();
         let secret = from.secret_key_ref.as_ref();
-        sources.extend(map.map(|map| of(false, &map.local_object_reference.name, &map.key, map.optional)));
-        sources.extend(secret.map(|from| of(true, &from.local_object_reference.name, &from.key, from.optional)));
+        sources.extend(map.map(|map| new_source(false, &map.local_object_reference.name, &map.key, map.optional)));
+        sources
+            .extend(secret.map(|from| new_source(true, &from.local_object_reference.name, &from.key, from.optional)));
     }
     sources
 }
 
-fn through_volumes<'a>(pod: &'a Pod, container: &'a Container) -> Vec<ConfigSource<'a>> {
+fn volume_sources<'a>(pod: &'a Pod, container: &'a Container) -> Vec<ConfigSource<'a>> {
     let mounted = |name: &str| container.volume_mounts.iter().any(|mount| mount.name == name);
     let mut sources = Vec::new();
     for volume in pod.spec.volumes.iter().filter(|volume| mounted(&volume.name)) {
@@ -94,7 +95,7 @@ mod tests {
     use serde_json::json;
 
     #[test]
-    fn every_way_to_read_is_found() {
+    fn config_sources_finds_volume_and_env_references() {
         let json = json!({"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "p"}, "spec": {
             "containers": [{"name": "c", "image": "x",
                 "volumeMounts": [{"name": "a", "mountPath": "/a"}, {"name": "both", "mountPath": "/b"}],
@@ -107,12 +108,12 @@ mod tests {
                 {"name": "both", "projected": {"sources": [{"configMap": {"name": "p1"}}, {"secret": {"name": "p2"}}]}}]}});
         let pod = Pod::try_from(Object::from_json(Kind::Pod, json).unwrap()).unwrap();
         let found = config_sources(&pod, &pod.spec.containers[0]);
-        let told: Vec<String> = found
+        let formatted: Vec<String> = found
             .iter()
             .map(|s| format!("{} {} {:?} {:?} {}", s.name, s.is_secret, s.key, s.volume, s.is_optional))
             .collect();
         assert_eq!(
-            told,
+            formatted,
             [
                 r#"files false "f" "a" false"#,
                 r#"p1 false "" "both" false"#,

@@ -65,7 +65,7 @@ mod tests {
         let json = json!({"metadata": {"labels": {"app": "foo"}, "annotations": {"test": "value"}},
             "spec": {"containers": [container]}});
         let mut template = PodTemplateSpec::deserialize(json).unwrap();
-        template.spec.containers[0].command.retain(|word| !word.is_empty());
+        template.spec.containers[0].command.retain(|arg| !arg.is_empty());
         set_spec_defaults(&mut template.spec);
         template
     }
@@ -76,7 +76,7 @@ mod tests {
 
     /// The StatefulSet and its revision name come from Kubernetes' compatibility test for 1.34.
     #[test]
-    fn the_data_and_its_hash_are_those_of_kubernetes() {
+    fn data_and_hash_match_kubernetes() {
         let expected = r#"{"spec":{"template":{"$patch":"replace","metadata":{"annotations":{"test":"value"},"labels":{"app":"foo"}},"spec":{"containers":[{"image":"test","imagePullPolicy":"Always","name":"test","resources":{},"terminationMessagePath":"/dev/termination-log","terminationMessagePolicy":"File"}],"dnsPolicy":"ClusterFirst","restartPolicy":"Always","schedulerName":"default-scheduler","securityContext":{},"terminationGracePeriodSeconds":30}}}}"#;
         let data = data_of(&template(""));
         assert_eq!(String::from_utf8(data.raw.clone()).unwrap(), expected);
@@ -85,7 +85,7 @@ mod tests {
     }
 
     #[test]
-    fn a_template_is_restored_as_it_was() {
+    fn template_round_trips_through_revision() {
         let template = template("a < b && c > d");
         let data = data_of(&template);
         assert!(String::from_utf8_lossy(&data.raw).contains(r"a \u003c b \u0026\u0026 c \u003e d"));
@@ -98,7 +98,7 @@ mod tests {
     }
 
     #[test]
-    fn a_default_that_is_younger_than_a_revision_makes_no_other_template() {
+    fn restores_ignores_newer_defaults() {
         let template = template("");
         let mut older = template.clone();
         older.spec.scheduler_name.clear();

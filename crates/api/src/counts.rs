@@ -22,7 +22,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn sums_end_at_the_largest_number() {
+    fn total_saturates() {
         assert_eq!(total([1, 2, 3]), 6);
         assert_eq!(total([i32::MAX, 1]), i32::MAX);
         assert_eq!(total([i32::MIN, -1]), i32::MIN);

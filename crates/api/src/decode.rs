@@ -56,7 +56,7 @@ pub struct Decoded {
 
 /// Why JSON is not a valid object of a kind.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Refusal {
+pub enum DecodeError {
     /// A value is of the wrong type.
     Mismatch {
         /// The message of Go's JSON decoder.
@@ -70,7 +70,7 @@ pub enum Refusal {
     Value(String),
 }
 
-impl fmt::Display for Refusal {
+impl fmt::Display for DecodeError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Mismatch { text, .. } | Self::Value(text) => f.write_str(text),
@@ -81,7 +81,7 @@ impl fmt::Display for Refusal {
 
 /// Replaces an empty `managedFields` list with a list of one empty entry. Both forms reset the field managers, but a
 /// decoded object cannot distinguish an empty list from a missing list.
-fn keep_empty_owners(json: &mut Value) {
+fn preserve_empty_managed_fields(json: &mut Value) {
     if let Some(Value::Array(owners)) = json.pointer_mut("/metadata/managedFields")
         && owners.is_empty()
     {
@@ -90,7 +90,7 @@ fn keep_empty_owners(json: &mut Value) {
 }
 
 /// Returns Go's name for the type of a JSON value.
-pub(crate) const fn word_of(json: &Value) -> &'static str {
+pub(crate) const fn go_json_type(json: &Value) -> &'static str {
     match json {
         Value::Null => "null",
         Value::Bool(_) => "bool",
@@ -118,14 +118,14 @@ impl Object {
 
 /// The kind that an object must have and, for a custom resource, the definition of its version.
 #[derive(Debug, Clone, Copy)]
-pub struct Expected<'a> {
+pub struct ExpectedKind<'a> {
     /// The kind.
     pub kind: Kind,
     /// The version of a custom kind. If it is `None`, no field is treated as unknown.
     pub version: Option<&'a Arc<Version>>,
 }
 
-impl From<Kind> for Expected<'_> {
+impl From<Kind> for ExpectedKind<'_> {
     fn from(kind: Kind) -> Self {
         Self { kind, version: None }
     }
@@ -133,7 +133,7 @@ impl From<Kind> for Expected<'_> {
 
 /// Decodes a complete object of the expected kind.
 pub fn from_json<'a>(
-    expected: impl Into<Expected<'a>>,
+    expected: impl Into<ExpectedKind<'a>>,
     json: Value,
     validation: FieldValidation,
 ) -> Result<Decoded, Error> {
@@ -142,18 +142,18 @@ pub fn from_json<'a>(
 
 /// Like [`from_json`], for input that contained the duplicate fields in `duplicates`.
 pub fn from_json_with<'a>(
-    expected: impl Into<Expected<'a>>,
+    expected: impl Into<ExpectedKind<'a>>,
     json: Value,
     duplicates: &[String],
     validation: FieldValidation,
 ) -> Result<Decoded, Error> {
     let expected = expected.into();
     let info = expected.kind.info();
-    read_with(expected, json, duplicates, validation).map_err(|refusal| match (&refusal, expected.kind) {
+    read_with(expected, json, duplicates, validation).map_err(|error| match (&error, expected.kind) {
         // Kubernetes decodes custom resources as unstructured objects.
-        (Refusal::Strict(_), Kind::Custom(_)) => Error::bad_request(refusal.to_string()),
+        (DecodeError::Strict(_), Kind::Custom(_)) => Error::bad_request(error.to_string()),
         _ => Error::bad_request(format!(
-            "{} in version {:?} cannot be handled as a {}: {refusal}",
+            "{} in version {:?} cannot be handled as a {}: {error}",
             info.kind, info.version, info.kind
         )),
     })
@@ -161,33 +161,33 @@ pub fn from_json_with<'a>(
 
 /// Returns the paths of the fields that the kind does not have.
 #[must_use]
-pub fn unknown_fields<'a>(expected: impl Into<Expected<'a>>, json: &Value) -> Vec<String> {
+pub fn unknown_fields<'a>(expected: impl Into<ExpectedKind<'a>>, json: &Value) -> Vec<String> {
     let mut walk = Walk::default();
-    walk.whole(&mut json.clone(), expected.into());
+    walk.root(&mut json.clone(), expected.into());
     walk.unknown
 }
 
 /// Decodes an object of this kind.
 pub fn read<'a>(
-    expected: impl Into<Expected<'a>>,
+    expected: impl Into<ExpectedKind<'a>>,
     json: Value,
     validation: FieldValidation,
-) -> Result<Decoded, Refusal> {
+) -> Result<Decoded, DecodeError> {
     read_with(expected.into(), json, &[], validation)
 }
 
 fn read_with(
-    Expected { kind, version }: Expected<'_>,
+    ExpectedKind { kind, version }: ExpectedKind<'_>,
     mut json: Value,
     duplicates: &[String],
     validation: FieldValidation,
-) -> Result<Decoded, Refusal> {
+) -> Result<Decoded, DecodeError> {
     if kind == Kind::CustomResourceDefinition {
-        check_objects([&json]).map_err(Refusal::Value)?;
+        check_objects([&json]).map_err(DecodeError::Value)?;
     }
-    keep_empty_owners(&mut json);
+    preserve_empty_managed_fields(&mut json);
     let mut walk = Walk::default();
-    walk.whole(&mut json, Expected { kind, version });
+    walk.root(&mut json, ExpectedKind { kind, version });
     if let Some(mismatch) = walk.mismatch {
         return Err(mismatch);
     }
@@ -195,16 +195,16 @@ fn read_with(
     let unknown = walk.unknown.iter().map(|path| format!("unknown field {path:?}"));
     let warnings: Vec<String> = unknown.chain(duplicates).collect();
     if validation == FieldValidation::Strict && !warnings.is_empty() {
-        return Err(Refusal::Strict(warnings));
+        return Err(DecodeError::Strict(warnings));
     }
-    let mut object = Object::from_json(kind, json).map_err(|error| Refusal::Value(error.to_string()))?;
-    object.follow(version);
+    let mut object = Object::from_json(kind, json).map_err(|error| DecodeError::Value(error.to_string()))?;
+    object.attach_version(version);
     let warnings = if validation == FieldValidation::Ignore { Vec::new() } else { warnings };
     Ok(Decoded { object, warnings })
 }
 
 /// Replaces a null in a list or map with the zero value of its type, as Kubernetes does.
-fn fill(json: &mut Value, field: &'static Field) {
+fn replace_null(json: &mut Value, field: &'static Field) {
     if !json.is_null() {
         return;
     }
@@ -222,11 +222,11 @@ fn fill(json: &mut Value, field: &'static Field) {
 struct Walk {
     unknown: Vec<String>,
     /// The first value of the wrong type.
-    mismatch: Option<Refusal>,
+    mismatch: Option<DecodeError>,
 }
 
 impl Walk {
-    fn whole(&mut self, json: &mut Value, Expected { kind, version }: Expected<'_>) {
+    fn root(&mut self, json: &mut Value, ExpectedKind { kind, version }: ExpectedKind<'_>) {
         if kind.is_custom() {
             self.custom_object(json, version);
         } else if let Some(message) = Message::find(kind.info().message) {
@@ -252,7 +252,7 @@ impl Walk {
             return;
         }
         let Value::Object(fields) = json else {
-            return self.mismatched(json, message.short_name(), path, &go_type(message.name));
+            return self.record_mismatch(json, message.short_name(), path, &go_type(message.name));
         };
         for (key, value) in fields.iter_mut() {
             // An embedded object may also have a type, such as a claim template in a StatefulSet.
@@ -285,7 +285,7 @@ impl Walk {
             _ => return,
         };
         if let Err(error) = checked {
-            self.mismatch.get_or_insert_with(|| Refusal::Value(format!("{}: {error}", dotted(path))));
+            self.mismatch.get_or_insert_with(|| DecodeError::Value(format!("{}: {error}", dotted(path))));
         }
     }
 
@@ -297,7 +297,7 @@ impl Walk {
                 for (index, item) in items.iter_mut().enumerate() {
                     let name = path.pop().unwrap_or_default();
                     path.push(format!("{name}[{index}]"));
-                    fill(item, field);
+                    replace_null(item, field);
                     self.value(item, field, message, path);
                     path.pop();
                     path.push(name);
@@ -306,16 +306,16 @@ impl Walk {
             (Shape::Map, Value::Object(entries)) => {
                 for (key, item) in entries {
                     path.push(key.clone());
-                    fill(item, field);
+                    replace_null(item, field);
                     self.value(item, field, message, path);
                     path.pop();
                 }
             }
             (Shape::List, other) => {
-                self.mismatched(other, message.short_name(), path, &format!("[]{}", kind_name(field)));
+                self.record_mismatch(other, message.short_name(), path, &format!("[]{}", kind_name(field)));
             }
             (Shape::Map, other) => {
-                self.mismatched(other, message.short_name(), path, &format!("map[string]{}", kind_name(field)));
+                self.record_mismatch(other, message.short_name(), path, &format!("map[string]{}", kind_name(field)));
             }
         }
     }
@@ -331,7 +331,7 @@ impl Walk {
                     _ => Some("expected a base64 string".to_owned()),
                 };
                 if let Some(problem) = problem {
-                    self.mismatch.get_or_insert_with(|| Refusal::Value(format!("{}: {problem}", dotted(path))));
+                    self.mismatch.get_or_insert_with(|| DecodeError::Value(format!("{}: {problem}", dotted(path))));
                 }
                 return;
             }
@@ -341,14 +341,14 @@ impl Walk {
             ValueKind::Double => json.is_number(),
         };
         if !fits && !json.is_null() {
-            self.mismatched(json, message.short_name(), path, &kind_name(field));
+            self.record_mismatch(json, message.short_name(), path, &kind_name(field));
         }
     }
 
-    fn mismatched(&mut self, json: &Value, structure: &str, path: &[String], expected: &str) {
+    fn record_mismatch(&mut self, json: &Value, structure: &str, path: &[String], expected: &str) {
         let found = match json {
             Value::Number(number) if expected.starts_with("int") => format!("number {number}"),
-            other => word_of(other).to_owned(),
+            other => go_json_type(other).to_owned(),
         };
         let text = format!(
             "json: cannot unmarshal {found} into Go struct field {structure}.{} of type {expected}",
@@ -360,7 +360,7 @@ impl Walk {
             structure if structure.contains('.') => format!("cannot restore struct from: {found}"),
             simple => format!("unrecognized type: {simple}"),
         };
-        self.mismatch.get_or_insert(Refusal::Mismatch { text, found_in });
+        self.mismatch.get_or_insert(DecodeError::Mismatch { text, found_in });
     }
 }
 
@@ -395,16 +395,16 @@ mod tests {
     use serde_json::json;
     use squall_proto::json::MAX_OBJECTS;
 
-    fn refusal(json: Value) -> String {
+    fn error(json: Value) -> String {
         from_json(Kind::Deployment, json, FieldValidation::Strict).unwrap_err().to_string()
     }
 
     #[test]
-    fn unknown_fields_are_named() {
+    fn unknown_fields_are_reported() {
         let json =
             json!({"kind": "Deployment", "spec": {"replicaz": 3, "template": {"spec": {"containers": [{"nam": 1}]}}}});
         assert_eq!(
-            refusal(json.clone()),
+            error(json.clone()),
             "Deployment in version \"v1\" cannot be handled as a Deployment: strict decoding error: unknown field \
              \"spec.replicaz\", unknown field \"spec.template.spec.containers[0].nam\""
         );
@@ -413,19 +413,19 @@ mod tests {
     }
 
     #[test]
-    fn a_value_of_the_wrong_type_is_told_in_gos_words() {
+    fn wrong_type_reports_go_error_message() {
         assert_eq!(
-            refusal(json!({"spec": {"replicas": "three"}})),
+            error(json!({"spec": {"replicas": "three"}})),
             "Deployment in version \"v1\" cannot be handled as a Deployment: json: cannot unmarshal string into Go struct \
              field DeploymentSpec.spec.replicas of type int32"
         );
-        assert!(refusal(json!({"spec": {"replicas": 1e12}})).contains("of type int32"));
-        assert!(refusal(json!({"spec": []})).contains("cannot unmarshal array"));
-        assert!(refusal(json!({"metadata": {"labels": ["a"]}})).contains("of type map[string]string"));
+        assert!(error(json!({"spec": {"replicas": 1e12}})).contains("of type int32"));
+        assert!(error(json!({"spec": []})).contains("cannot unmarshal array"));
+        assert!(error(json!({"metadata": {"labels": ["a"]}})).contains("of type map[string]string"));
     }
 
     #[test]
-    fn a_null_in_a_map_or_a_list_reads_as_nothing_of_its_type() {
+    fn null_in_map_or_list_decodes_as_zero_value() {
         let json = json!({"metadata": {"labels": {"a": null}}, "spec": {
             "nodeSelector": {"a": null}, "containers": [{"name": "a", "args": [null], "ports": [null],
             "resources": {"limits": {"cpu": null}}}]}});
@@ -436,16 +436,16 @@ mod tests {
     }
 
     #[test]
-    fn a_definition_of_very_many_schemas_is_refused_before_it_has_its_types() {
+    fn crd_with_too_many_schemas_is_rejected_before_decoding() {
         let many: Map<String, Value> = (0..MAX_OBJECTS).map(|n| (n.to_string(), json!({}))).collect();
         let schema = json!({"openAPIV3Schema": {"type": "object", "properties": many}});
         let definition = json!({"spec": {"versions": [{"name": "v1", "schema": schema}]}});
-        let refused = from_json(Kind::CustomResourceDefinition, definition, FieldValidation::Warn).unwrap_err();
-        assert!(refused.to_string().contains("at most 100000 objects"), "{refused}");
+        let rejected = from_json(Kind::CustomResourceDefinition, definition, FieldValidation::Warn).unwrap_err();
+        assert!(rejected.to_string().contains("at most 100000 objects"), "{rejected}");
     }
 
     #[test]
-    fn inlined_fields_and_nulls_are_known() {
+    fn inlined_fields_and_nulls_are_accepted() {
         let json = json!({"metadata": {"creationTimestamp": null}, "spec": {"template": {"spec": {
             "volumes": [{"name": "a", "emptyDir": {}}],
             "containers": [{"name": "a", "livenessProbe": {"httpGet": {"port": "http"}, "periodSeconds": 1}}]}}}});

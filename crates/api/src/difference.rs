@@ -14,7 +14,7 @@ pub struct Difference {
 }
 
 /// The fields that can identify the elements of a list, in order of preference.
-const NAMES: [&str; 5] = ["name", "type", "uid", "ip", "containerPort"];
+const LIST_KEYS: [&str; 5] = ["name", "type", "uid", "ip", "containerPort"];
 
 /// Returns the fields in which two values differ, sorted by name. List elements with a key field are matched by that
 /// key. Other lists are compared as a whole.
@@ -39,16 +39,17 @@ fn compare(found: &mut Vec<Difference>, path: &str, before: Option<&Value>, afte
                 compare(found, &format!("{path}{dot}{key}"), before.get(key), after.get(key));
             }
         }
-        (Some(Value::Array(before)), Some(Value::Array(after))) if let Some(name) = naming(before, after) => {
-            let find =
-                |list: &[Value], wanted: &Value| list.iter().position(|element| element.get(name) == Some(wanted));
+        (Some(Value::Array(before)), Some(Value::Array(after))) if let Some(name) = list_key(before, after) => {
+            let find = |list: &[Value], key_value: &Value| {
+                list.iter().position(|element| element.get(name) == Some(key_value))
+            };
             for element in before {
-                let same = element.get(name).and_then(|wanted| after.get(find(after, wanted)?));
-                compare(found, &format!("{path}[{}]", shown(element, name)), Some(element), same);
+                let same = element.get(name).and_then(|key_value| after.get(find(after, key_value)?));
+                compare(found, &format!("{path}[{}]", key_text(element, name)), Some(element), same);
             }
             for element in after {
-                if element.get(name).is_some_and(|wanted| find(before, wanted).is_none()) {
-                    compare(found, &format!("{path}[{}]", shown(element, name)), None, Some(element));
+                if element.get(name).is_some_and(|key_value| find(before, key_value).is_none()) {
+                    compare(found, &format!("{path}[{}]", key_text(element, name)), None, Some(element));
                 }
             }
         }
@@ -57,18 +58,18 @@ fn compare(found: &mut Vec<Difference>, path: &str, before: Option<&Value>, afte
 }
 
 /// Returns a field that is present in every element and unique within each list.
-fn naming(before: &[Value], after: &[Value]) -> Option<&'static str> {
-    let is_naming = |name: &&str| {
+fn list_key(before: &[Value], after: &[Value]) -> Option<&'static str> {
+    let is_key = |name: &&str| {
         [before, after].into_iter().all(|list| {
             let names: Vec<&Value> = list.iter().filter_map(|element| element.get(*name)).collect();
-            let is_new = |place: usize| names.get(..place).is_some_and(|earlier| !earlier.contains(&names[place]));
+            let is_new = |index: usize| names.get(..index).is_some_and(|earlier| !earlier.contains(&names[index]));
             names.len() == list.len() && (0..names.len()).all(is_new)
         })
     };
-    NAMES.into_iter().find(is_naming)
+    LIST_KEYS.into_iter().find(is_key)
 }
 
-fn shown(element: &Value, name: &str) -> String {
+fn key_text(element: &Value, name: &str) -> String {
     match element.get(name) {
         Some(Value::String(text)) => text.clone(),
         Some(other) => other.to_string(),
@@ -82,24 +83,24 @@ mod tests {
 
     use super::*;
 
-    fn told(before: Value, after: Value) -> Vec<String> {
+    fn diff_lines(before: Value, after: Value) -> Vec<String> {
         let text = |value: &Option<Value>| value.as_ref().map_or("-".to_owned(), Value::to_string);
-        let tell = |found: Difference| format!("{}: {} {}", found.path, text(&found.before), text(&found.after));
-        differences(&before, &after).into_iter().map(tell).collect()
+        let format_line = |found: Difference| format!("{}: {} {}", found.path, text(&found.before), text(&found.after));
+        differences(&before, &after).into_iter().map(format_line).collect()
     }
 
     #[test]
-    fn fields_are_told_by_their_paths() {
+    fn differences_are_reported_by_path() {
         let before = json!({"spec": {"replicas": 3, "paused": true, "args": ["a"]}, "kind": "x"});
         let after = json!({"spec": {"replicas": 5, "args": ["a", "b"], "new": {"a": 1}}, "kind": "x"});
         let expected =
             [r#"spec.args: ["a"] ["a","b"]"#, r#"spec.new: - {"a":1}"#, "spec.paused: true -", "spec.replicas: 3 5"];
-        assert_eq!(told(before, after), expected);
-        assert_eq!(told(json!({"a": 1}), json!({"a": 1})), [""; 0]);
+        assert_eq!(diff_lines(before, after), expected);
+        assert_eq!(diff_lines(json!({"a": 1}), json!({"a": 1})), [""; 0]);
     }
 
     #[test]
-    fn named_elements_are_compared_with_their_namesakes() {
+    fn list_elements_are_matched_by_key() {
         let condition = |kind: &str, status: &str| json!({"type": kind, "status": status});
         let before = json!({"conditions": [condition("Ready", "False"), condition("Old", "True")]});
         let after = json!({"conditions": [condition("New", "True"), condition("Ready", "True")]});
@@ -108,8 +109,8 @@ mod tests {
             r#"conditions[Old]: {"status":"True","type":"Old"} -"#,
             r#"conditions[New]: - {"status":"True","type":"New"}"#,
         ];
-        assert_eq!(told(before, after), expected);
+        assert_eq!(diff_lines(before, after), expected);
         let twice = json!([{"name": "a", "v": 1}, {"name": "a", "v": 2}]);
-        assert_eq!(told(twice, json!([])).len(), 1, "a field with duplicate values is not a key");
+        assert_eq!(diff_lines(twice, json!([])).len(), 1, "a field with duplicate values is not a key");
     }
 }

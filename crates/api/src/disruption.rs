@@ -19,14 +19,14 @@ use crate::meta::controller_of;
 use crate::timing::left;
 use crate::{Error, Kind, Object};
 
-const ALLOWED: &str = "DisruptionAllowed";
+const DISRUPTION_ALLOWED: &str = "DisruptionAllowed";
 const SYNC_FAILED: &str = "SyncFailed";
 /// How long a pod in `disruptedPods` counts as disrupted while it has not been deleted (Kubernetes: `DeletionTimeout`).
-const ANNOUNCED: Duration = Duration::from_secs(2 * 60);
+const DELETION_TIMEOUT: Duration = Duration::from_secs(2 * 60);
 /// The maximum size of `disruptedPods`. Further evictions wait for the controller (Kubernetes: `MaxDisruptedPodSize`).
-const MOST_ANNOUNCED: usize = 2_000;
+const MAX_DISRUPTED_PODS: usize = 2_000;
 /// The retry delay for an eviction that arrives before the controller has processed the budget.
-const SOON: i32 = 10;
+const RETRY_AFTER_SECONDS: i32 = 10;
 
 /// The computed counts of a `PodDisruptionBudget`.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -68,7 +68,7 @@ impl Budget {
     /// Returns the time until the first entry of `disrupted` expires, or `None` if there are no entries.
     #[must_use]
     pub fn recount_after(&self, now: Timestamp) -> Option<Duration> {
-        self.disrupted.values().map(|time| left(ANNOUNCED, time.timestamp(), now)).min()
+        self.disrupted.values().map(|time| left(DELETION_TIMEOUT, time.timestamp(), now)).min()
     }
 }
 
@@ -80,10 +80,10 @@ fn set_allowed(status: &mut PodDisruptionBudgetStatus, now: Timestamp) {
 }
 
 fn set_condition(status: &mut PodDisruptionBudgetStatus, value: &str, reason: &str, message: String, now: Timestamp) {
-    let before = status.conditions.iter_mut().find(|condition| condition.r#type == ALLOWED);
+    let before = status.conditions.iter_mut().find(|condition| condition.r#type == DISRUPTION_ALLOWED);
     let since = before.as_ref().filter(|condition| condition.status == value);
     let condition = Condition {
-        r#type: ALLOWED.to_owned(),
+        r#type: DISRUPTION_ALLOWED.to_owned(),
         status: value.to_owned(),
         observed_generation: status.observed_generation,
         last_transition_time: since.map_or_else(|| Time::from_timestamp(now), |found| found.last_transition_time),
@@ -99,9 +99,9 @@ fn set_condition(status: &mut PodDisruptionBudgetStatus, value: &str, reason: &s
 /// Returns the status of a budget that could not be computed: no disruptions are allowed, and a condition gives the
 /// reason.
 #[must_use]
-pub fn failed(budget: &PodDisruptionBudget, why: String, now: Timestamp) -> PodDisruptionBudgetStatus {
+pub fn failed(budget: &PodDisruptionBudget, reason: String, now: Timestamp) -> PodDisruptionBudgetStatus {
     let mut status = PodDisruptionBudgetStatus { disruptions_allowed: 0, ..budget.status.clone() };
-    set_condition(&mut status, "False", SYNC_FAILED, why, now);
+    set_condition(&mut status, "False", SYNC_FAILED, reason, now);
     status
 }
 
@@ -132,7 +132,7 @@ pub struct Scale {
 
 /// The total desired replicas of the controllers of a set of pods.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
-pub struct Wanted {
+pub struct ExpectedScale {
     /// The sum of the controllers' scales.
     pub pods: i32,
     /// Whether some pods have no controller. Such pods are not counted.
@@ -145,10 +145,10 @@ pub struct Wanted {
 /// # Errors
 ///
 /// Fails with a user-facing message if a controller has no scale or no longer exists.
-pub fn wanted<'a>(
+pub fn expected_scale<'a>(
     pods: impl Iterator<Item = &'a Pod>,
     mut find: impl FnMut(&str, &OwnerReference) -> Result<Option<Scale>, String>,
-) -> Result<Wanted, String> {
+) -> Result<ExpectedScale, String> {
     let (mut scales, mut known, mut has_unmanaged) = (BTreeMap::new(), HashSet::new(), false);
     for pod in pods {
         let Some(owner) = controller_of(&pod.metadata) else {
@@ -161,7 +161,7 @@ pub fn wanted<'a>(
             scales.insert(scale.uid, scale.replicas);
         }
     }
-    Ok(Wanted { pods: total(scales.into_values()), has_unmanaged })
+    Ok(ExpectedScale { pods: total(scales.into_values()), has_unmanaged })
 }
 
 /// Returns the object whose scale applies to a controller's pods. For a ReplicaSet that a Deployment controls, this is
@@ -172,9 +172,9 @@ pub fn scaled(
     find: impl Fn(&str, &OwnerReference) -> Option<Object>,
 ) -> Option<Object> {
     let found = find(namespace, owner)?;
-    let above =
-        controller_of(found.meta()).filter(|above| found.kind() == Kind::ReplicaSet && above.kind == "Deployment");
-    Some(above.and_then(|above| find(namespace, above)).unwrap_or(found))
+    let parent =
+        controller_of(found.meta()).filter(|parent| found.kind() == Kind::ReplicaSet && parent.kind == "Deployment");
+    Some(parent.and_then(|parent| find(namespace, parent)).unwrap_or(found))
 }
 
 /// Returns the total desired replicas of the pods' controllers, counting missing controllers as 0. Use
@@ -188,7 +188,7 @@ pub fn expected<'a>(
         let replicas = found.as_mut().and_then(Object::replicas_mut).and_then(|replicas| *replicas).unwrap_or(0);
         Ok(Some(Scale { uid: found.map_or_else(String::new, |found| found.meta().uid.clone()), replicas }))
     };
-    wanted(pods, scale).map_or(0, |wanted| wanted.pods)
+    expected_scale(pods, scale).map_or(0, |expected_scale| expected_scale.pods)
 }
 
 /// Computes the budget for its pods. `expected` is the total desired replicas of their controllers, and is used only if
@@ -206,7 +206,7 @@ pub fn budget<'a>(
         if pod.metadata.deletion_timestamp.is_some() {
             continue;
         }
-        match announced(budget, pod, now) {
+        match disruption_time(budget, pod, now) {
             Some(time) => drop(disrupted.insert(pod.metadata.name.clone(), time)),
             None => healthy = healthy.saturating_add(usize::from(is_pod_ready(pod))),
         }
@@ -223,17 +223,17 @@ pub fn budget<'a>(
 }
 
 /// Returns the pod's time in `status.disruptedPods`, or `None` if the pod is not listed or the entry has expired.
-fn announced(budget: &PodDisruptionBudget, pod: &Pod, now: Timestamp) -> Option<Time> {
+fn disruption_time(budget: &PodDisruptionBudget, pod: &Pod, now: Timestamp) -> Option<Time> {
     let time = budget.status.disrupted_pods.get(&pod.metadata.name)?;
-    Some(*time).filter(|time| !left(ANNOUNCED, time.timestamp(), now).is_zero())
+    Some(*time).filter(|time| !left(DELETION_TIMEOUT, time.timestamp(), now).is_zero())
 }
 
-fn amount(amount: &IntOrString, of: i32) -> i32 {
+fn amount(amount: &IntOrString, whole: i32) -> i32 {
     let percent = amount.as_str().and_then(|text| text.strip_suffix('%')).and_then(|digits| digits.parse::<i64>().ok());
     match (amount.as_int(), percent) {
         (Some(number), _) => number,
         (None, Some(percent)) => {
-            let hundredths = i64::from(of).saturating_mul(percent).saturating_add(99);
+            let hundredths = i64::from(whole).saturating_mul(percent).saturating_add(99);
             i32::try_from(hundredths.div_euclid(100)).unwrap_or(i32::MAX)
         }
         (None, None) => 0,
@@ -261,18 +261,18 @@ pub fn evict(
     }
     if status.observed_generation < budget.metadata.generation {
         let mut error =
-            Error::disruption_refused(format!("The disruption budget {name} is still being processed by the server."));
+            Error::eviction_rejected(format!("The disruption budget {name} is still being processed by the server."));
         if let Some(details) = &mut error.status.details {
-            details.retry_after_seconds = SOON;
+            details.retry_after_seconds = RETRY_AFTER_SECONDS;
         }
         return Err(error);
     }
-    if status.disrupted_pods.len() > MOST_ANNOUNCED {
+    if status.disrupted_pods.len() > MAX_DISRUPTED_PODS {
         let detail = "DisruptedPods map too big - too many evictions not confirmed by PDB controller";
         return Err(Error::forbidden(Kind::PodDisruptionBudget, name, detail));
     }
     if status.disruptions_allowed <= 0 {
-        return Err(Error::disruption_refused(refusal(name, status)));
+        return Err(Error::eviction_rejected(rejection_cause(name, status)));
     }
     let mut charged = status.clone();
     charged.disruptions_allowed = charged.disruptions_allowed.saturating_sub(1);
@@ -284,10 +284,10 @@ pub fn evict(
 }
 
 /// Returns the reason that a budget allows no disruptions.
-fn refusal(name: &str, status: &PodDisruptionBudgetStatus) -> String {
+fn rejection_cause(name: &str, status: &PodDisruptionBudgetStatus) -> String {
     let (desired, healthy) = (status.desired_healthy, status.current_healthy);
-    let said = status.conditions.iter().find(|condition| condition.r#type == ALLOWED);
-    match said.filter(|condition| condition.status == "False" && !condition.message.is_empty()) {
+    let condition = status.conditions.iter().find(|condition| condition.r#type == DISRUPTION_ALLOWED);
+    match condition.filter(|condition| condition.status == "False" && !condition.message.is_empty()) {
         Some(Condition { reason, message, .. }) if reason == SYNC_FAILED => {
             format!(
                 "The disruption budget {name} does not allow evicting pods currently because it failed sync: {message}"

@@ -11,7 +11,7 @@ use serde_json::{Map, Value};
 pub fn from_slice(bytes: &[u8]) -> Result<(Value, Vec<String>), serde_json::Error> {
     let found = RefCell::default();
     let mut deserializer = serde_json::Deserializer::from_slice(bytes);
-    let value = Cursor { place: &Place::Root, found: &found }.deserialize(&mut deserializer)?;
+    let value = Cursor { location: &FieldPath::Root, found: &found }.deserialize(&mut deserializer)?;
     deserializer.end()?;
     Ok((value, found.into_inner()))
 }
@@ -21,31 +21,31 @@ const MAX_REPORTED: usize = 64;
 
 /// A position in the document.
 struct Cursor<'a> {
-    place: &'a Place<'a>,
+    location: &'a FieldPath<'a>,
     found: &'a RefCell<Vec<String>>,
 }
 
 /// A field path, as a linked list from the last segment to the root.
-enum Place<'a> {
+enum FieldPath<'a> {
     Root,
-    Field(&'a Place<'a>, &'a str),
-    Item(&'a Place<'a>, usize),
+    Field(&'a FieldPath<'a>, &'a str),
+    Item(&'a FieldPath<'a>, usize),
 }
 
-impl Place<'_> {
+impl FieldPath<'_> {
     /// Writes the path: `spec.containers[0].name`.
     fn write(&self, path: &mut String) {
         match self {
             Self::Root => {}
-            Self::Field(before, name) => {
-                before.write(path);
+            Self::Field(parent, name) => {
+                parent.write(path);
                 if !path.is_empty() {
                     path.push('.');
                 }
                 path.push_str(name);
             }
-            Self::Item(before, index) => {
-                before.write(path);
+            Self::Item(parent, index) => {
+                parent.write(path);
                 path.push_str(&format!("[{index}]"));
             }
         }
@@ -98,8 +98,8 @@ impl<'de> Visitor<'de> for Cursor<'_> {
     fn visit_seq<A: SeqAccess<'de>>(self, mut items: A) -> Result<Value, A::Error> {
         let mut list = Vec::new();
         loop {
-            let place = Place::Item(self.place, list.len());
-            match items.next_element_seed(Cursor { place: &place, found: self.found })? {
+            let location = FieldPath::Item(self.location, list.len());
+            match items.next_element_seed(Cursor { location: &location, found: self.found })? {
                 Some(item) => list.push(item),
                 None => break,
             }
@@ -110,13 +110,13 @@ impl<'de> Visitor<'de> for Cursor<'_> {
     fn visit_map<A: MapAccess<'de>>(self, mut entries: A) -> Result<Value, A::Error> {
         let mut fields = Map::new();
         while let Some(key) = entries.next_key::<String>()? {
-            let place = Place::Field(self.place, &key);
+            let location = FieldPath::Field(self.location, &key);
             if fields.contains_key(&key) && self.found.borrow().len() < MAX_REPORTED {
                 let mut path = String::new();
-                place.write(&mut path);
+                location.write(&mut path);
                 self.found.borrow_mut().push(path);
             }
-            let value = entries.next_value_seed(Cursor { place: &place, found: self.found })?;
+            let value = entries.next_value_seed(Cursor { location: &location, found: self.found })?;
             fields.insert(key, value);
         }
         Ok(Value::Object(fields))
@@ -129,7 +129,7 @@ mod tests {
     use serde_json::json;
 
     #[test]
-    fn the_last_of_several_counts_and_all_are_told() {
+    fn last_duplicate_wins_and_all_are_reported() {
         let text = br#"{"a": 1, "b": [{"c": 1, "c": -2, "d": null}], "a": "x", "e": 1.5, "f": true}"#;
         let (value, duplicates) = from_slice(text).unwrap();
         assert_eq!(value, json!({"a": "x", "b": [{"c": -2, "d": null}], "e": 1.5, "f": true}));

@@ -15,7 +15,7 @@ const UNITS: [(&str, u64); 6] = [
 ];
 
 /// The longest duration in Go, about 292 years.
-const LONGEST: u64 = i64::MAX.unsigned_abs();
+const MAX_NANOS: u64 = i64::MAX.unsigned_abs();
 
 /// Parses a Go duration: a sequence of numbers with units. A bare `0` is allowed.
 pub fn parse(text: &str) -> Result<Duration, String> {
@@ -27,14 +27,14 @@ pub fn parse(text: &str) -> Result<Duration, String> {
     let mut sum = 0_u64;
     while !rest.is_empty() {
         let number_end = rest.find(|c: char| !c.is_ascii_digit() && c != '.').ok_or_else(invalid)?;
-        let (number, unit_on) = rest.split_at(number_end);
-        let unit_end = unit_on.find(|c: char| c.is_ascii_digit() || c == '.').unwrap_or(unit_on.len());
-        let (unit, after) = unit_on.split_at(unit_end);
+        let (number, from_unit) = rest.split_at(number_end);
+        let unit_end = from_unit.find(|c: char| c.is_ascii_digit() || c == '.').unwrap_or(from_unit.len());
+        let (unit, after) = from_unit.split_at(unit_end);
         let (_, length) = UNITS.iter().find(|(name, _)| *name == unit).ok_or_else(invalid)?;
         sum = nanoseconds(number, *length).and_then(|part| sum.checked_add(part)).ok_or_else(invalid)?;
         rest = after;
     }
-    if text.is_empty() || sum > LONGEST { Err(invalid()) } else { Ok(Duration::from_nanos(sum)) }
+    if text.is_empty() || sum > MAX_NANOS { Err(invalid()) } else { Ok(Duration::from_nanos(sum)) }
 }
 
 /// Converts a decimal number of units to nanoseconds. The result is exact for whole numbers.
@@ -81,7 +81,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn durations_are_written_as_in_go() {
+    fn format_matches_go() {
         for (millis, text) in [
             (0, "0s"),
             (150, "150ms"),
@@ -96,7 +96,7 @@ mod tests {
     }
 
     #[test]
-    fn durations_add_up() {
+    fn parse_sums_units_and_rejects_invalid_input() {
         assert_eq!(parse("1m30s"), Ok(Duration::from_secs(90)));
         assert_eq!(parse("250ms"), Ok(Duration::from_millis(250)));
         assert_eq!(parse("0"), Ok(Duration::ZERO));

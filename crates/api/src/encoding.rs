@@ -2,30 +2,30 @@
 //! encodings, but replaces invalid bytes. Squall rejects them and reports the line and the likely encoding.
 
 /// The BOM of little-endian UTF-16.
-const LITTLE: &[u8] = &[0xff, 0xfe];
+const UTF16_LE_BOM: &[u8] = &[0xff, 0xfe];
 /// The BOM of big-endian UTF-16.
-const BIG: &[u8] = &[0xfe, 0xff];
+const UTF16_BE_BOM: &[u8] = &[0xfe, 0xff];
 /// The optional BOM of UTF-8, which is ignored.
-const MARK: char = '\u{feff}';
+const UTF8_BOM: char = '\u{feff}';
 /// The hint at the end of every error.
-const REMEDY: &str = "save the file as UTF-8";
+const HINT: &str = "save the file as UTF-8";
 
 /// Decodes the bytes of a file. The error names the likely encoding and suggests a fix.
 pub fn text(bytes: Vec<u8>) -> Result<String, String> {
-    if let Some(rest) = bytes.strip_prefix(LITTLE) {
+    if let Some(rest) = bytes.strip_prefix(UTF16_LE_BOM) {
         return utf16(rest, u16::from_le_bytes);
     }
-    if let Some(rest) = bytes.strip_prefix(BIG) {
+    if let Some(rest) = bytes.strip_prefix(UTF16_BE_BOM) {
         return utf16(rest, u16::from_be_bytes);
     }
     if let [0, 1..=u8::MAX, ..] | [1..=u8::MAX, 0, ..] = bytes.as_slice() {
-        return Err(format!("the file is probably UTF-16 without a byte order mark: {REMEDY}"));
+        return Err(format!("the file is probably UTF-16 without a byte order mark: {HINT}"));
     }
     let text = String::from_utf8(bytes).map_err(|error| {
         let valid = error.utf8_error().valid_up_to();
-        refusal(error.as_bytes(), valid)
+        invalid_utf8_message(error.as_bytes(), valid)
     })?;
-    Ok(text.strip_prefix(MARK).map(str::to_owned).unwrap_or(text))
+    Ok(text.strip_prefix(UTF8_BOM).map(str::to_owned).unwrap_or(text))
 }
 
 fn utf16(bytes: &[u8], unit: fn([u8; 2]) -> u16) -> Result<String, String> {
@@ -33,21 +33,21 @@ fn utf16(bytes: &[u8], unit: fn([u8; 2]) -> u16) -> Result<String, String> {
     let text: Result<String, _> = char::decode_utf16(pairs.iter().map(|pair| unit(*pair))).collect();
     match text {
         Ok(text) if rest.is_empty() => Ok(text),
-        _ => Err(format!("the file has a UTF-16 byte order mark but is not valid UTF-16: {REMEDY}")),
+        _ => Err(format!("the file has a UTF-16 byte order mark but is not valid UTF-16: {HINT}")),
     }
 }
 
 /// Describes the first byte that is not valid UTF-8.
-fn refusal(bytes: &[u8], valid: usize) -> String {
+fn invalid_utf8_message(bytes: &[u8], valid: usize) -> String {
     let (before, after) = bytes.split_at_checked(valid).unwrap_or((bytes, &[]));
     let line = before.iter().filter(|byte| **byte == b'\n').count().saturating_add(1);
     let byte = after.first().copied().unwrap_or_default();
-    format!("line {line} has the byte 0x{byte:02x}, which is not UTF-8 but probably {}: {REMEDY}", likely(after))
+    format!("line {line} has the byte 0x{byte:02x}, which is not UTF-8 but probably {}: {HINT}", guess_encoding(after))
 }
 
 /// Guesses the encoding of non-UTF-8 text. In Western languages, accented letters occur alone or in pairs, while other
 /// scripts have whole words of non-ASCII bytes.
-fn likely(bytes: &[u8]) -> &'static str {
+fn guess_encoding(bytes: &[u8]) -> &'static str {
     /// The bytes that are undefined in Windows-1252.
     const UNDEFINED: [u8; 5] = [0x81, 0x8d, 0x8f, 0x90, 0x9d];
     let is_western = |run: &[u8]| run.len() <= 2 && !run.iter().any(|byte| UNDEFINED.contains(byte));
@@ -63,7 +63,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_text_is_the_same_however_it_was_saved() {
+    fn text_decodes_utf8_and_utf16() {
         let text_of = |bytes: &[u8]| text(bytes.to_vec());
         for sample in ["", "a", "name: café\r\nemoji: 🦀\n", "이름: 쿠비아"] {
             let units: Vec<u16> = sample.encode_utf16().collect();
@@ -72,8 +72,8 @@ mod tests {
             for bytes in [
                 sample.as_bytes().to_vec(),
                 [b"\xef\xbb\xbf", sample.as_bytes()].concat(),
-                [LITTLE, &little].concat(),
-                [BIG, &big].concat(),
+                [UTF16_LE_BOM, &little].concat(),
+                [UTF16_BE_BOM, &big].concat(),
             ] {
                 assert_eq!(text_of(&bytes).as_deref(), Ok(sample), "{bytes:?}");
             }
@@ -81,7 +81,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_text_is_refused_with_its_line_and_its_likely_name() {
+    fn invalid_text_reports_line_and_likely_encoding() {
         for (bytes, expected) in [
             (&b"a: 1\nb: caf\xe9\n"[..], "line 2 has the byte 0xe9, which is not UTF-8 but probably Windows-1252:"),
             (b"it\x92s \x93so\x94", "line 1 has the byte 0x92, which is not UTF-8 but probably Windows-1252:"),
@@ -95,7 +95,7 @@ mod tests {
             (b"\xff\xfe\0\xd8a\0", "the file has a UTF-16 byte order mark but is not valid UTF-16"),
         ] {
             let problem = text(bytes.to_vec()).unwrap_err();
-            assert!(problem.starts_with(expected) && problem.ends_with(REMEDY), "{problem}");
+            assert!(problem.starts_with(expected) && problem.ends_with(HINT), "{problem}");
         }
     }
 }

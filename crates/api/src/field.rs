@@ -89,7 +89,7 @@ impl Problem {
         }
     }
 
-    const fn words(self) -> &'static str {
+    const fn description(self) -> &'static str {
         match self {
             Self::Required => "Required value",
             Self::Invalid | Self::TypeInvalid => "Invalid value",
@@ -157,7 +157,7 @@ impl Errors {
 
     /// Reports an invalid value.
     pub fn invalid(&mut self, path: &Path, value: &impl Serialize, detail: &str) {
-        self.push(path, Problem::Invalid, self.shown(value), detail);
+        self.push(path, Problem::Invalid, self.format_value(value), detail);
     }
 
     /// Like [`Errors::invalid`], for a value that is already formatted.
@@ -167,12 +167,12 @@ impl Errors {
 
     /// Reports a value of the wrong type.
     pub fn type_invalid(&mut self, path: &Path, value: &impl Serialize, detail: &str) {
-        self.push(path, Problem::TypeInvalid, self.shown(value), detail);
+        self.push(path, Problem::TypeInvalid, self.format_value(value), detail);
     }
 
     /// Reports a value that is not among the supported values.
     pub fn not_supported(&mut self, path: &Path, value: &impl Serialize, allowed: &[&str]) {
-        self.not_supported_text(path, self.shown(value).unwrap_or_default(), allowed);
+        self.not_supported_text(path, self.format_value(value).unwrap_or_default(), allowed);
     }
 
     /// Like [`Errors::not_supported`], for a value that is already formatted.
@@ -215,9 +215,9 @@ impl Errors {
     }
 
     /// Reports a list that is longer than allowed.
-    pub fn too_many(&mut self, path: &Path, count: usize, most: usize) {
-        let items = if most == 1 { "item" } else { "items" };
-        let detail = format!("must have at most {most} {items}");
+    pub fn too_many(&mut self, path: &Path, count: usize, max: usize) {
+        let items = if max == 1 { "item" } else { "items" };
+        let detail = format!("must have at most {max} {items}");
         self.push(path, Problem::TooMany, Some(count.to_string()), &detail);
     }
 
@@ -248,7 +248,7 @@ impl Errors {
     /// Appends the errors of `other`.
     pub fn append(&mut self, other: Self) {
         for error in other.0 {
-            self.keep(error);
+            self.push_unique(error);
         }
     }
 
@@ -286,7 +286,7 @@ impl Errors {
 
     /// Reports a value that occurs twice.
     pub fn duplicate(&mut self, path: &Path, value: &impl Serialize) {
-        self.push(path, Problem::Duplicate, self.shown(value), "");
+        self.push(path, Problem::Duplicate, self.format_value(value), "");
     }
 
     /// Like [`Errors::duplicate`], for a value that is already formatted.
@@ -296,7 +296,7 @@ impl Errors {
 
     /// Like [`Errors::duplicate`], with a reason.
     pub fn duplicate_because(&mut self, path: &Path, value: &impl Serialize, detail: &str) {
-        self.push(path, Problem::Duplicate, self.shown(value), detail);
+        self.push(path, Problem::Duplicate, self.format_value(value), detail);
     }
 
     /// Reports a value that is longer than allowed.
@@ -312,7 +312,7 @@ impl Errors {
     }
 
     /// Formats a value for an error, unless the error list is full. Formatting many large values is expensive.
-    fn shown(&self, value: &impl Serialize) -> Option<String> {
+    fn format_value(&self, value: &impl Serialize) -> Option<String> {
         (!self.is_full()).then(|| json(value))
     }
 
@@ -324,15 +324,15 @@ impl Errors {
         if self.is_full() {
             return;
         }
-        let mut message = problem.words().to_owned();
+        let mut message = problem.description().to_owned();
         for part in value.as_deref().into_iter().chain((!detail.is_empty()).then_some(detail)) {
             message.push_str(": ");
             message.push_str(part);
         }
-        self.keep(FieldError { path: path.clone(), problem, message });
+        self.push_unique(FieldError { path: path.clone(), problem, message });
     }
 
-    fn keep(&mut self, error: FieldError) {
+    fn push_unique(&mut self, error: FieldError) {
         if !self.is_full() && !self.0.contains(&error) {
             self.0.push(error);
         }

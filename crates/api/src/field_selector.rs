@@ -114,7 +114,7 @@ mod tests {
     }
 
     #[test]
-    fn equal_terms_count_once_and_too_many_are_refused() {
+    fn terms_are_deduplicated_and_limited() {
         let same = vec!["metadata.name=a"; 100_000].join(",");
         let selector = FieldSelector::parse(&format!("{same},metadata.name!=b,spec.nodeName=n")).unwrap();
         assert_eq!(selector.fields().collect::<Vec<_>>(), ["metadata.name", "spec.nodeName"]);

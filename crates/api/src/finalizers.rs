@@ -10,7 +10,7 @@ const FOREGROUND: &str = "foregroundDeletion";
 
 /// Which names the finalizers of a kind may have.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Names {
+pub enum AllowedNames {
     /// Only Kubernetes' standard finalizers and fully qualified names.
     Known,
     /// Any valid name.
@@ -18,13 +18,13 @@ pub enum Names {
 }
 
 /// Validates the finalizers of an object.
-pub fn validate(names: Names, finalizers: &[String], path: &Path, errors: &mut Errors) {
+pub fn validate(names: AllowedNames, finalizers: &[String], path: &Path, errors: &mut Errors) {
     for (index, finalizer) in finalizers.iter().enumerate() {
         match names {
-            Names::Any => {
+            AllowedNames::Any => {
                 validate_name(finalizer, path, errors);
             }
-            Names::Known => validate_one(finalizer, path, &path.index(index), errors),
+            AllowedNames::Known => validate_one(finalizer, path, &path.index(index), errors),
         }
     }
     let has = |name: &str| finalizers.iter().any(|finalizer| finalizer == name);
@@ -34,10 +34,10 @@ pub fn validate(names: Names, finalizers: &[String], path: &Path, errors: &mut E
 }
 
 /// Validates a finalizer. A malformed name is reported at `path`, and an unknown unqualified name at `item_path`.
-pub fn validate_one(finalizer: &str, path: &Path, place: &Path, errors: &mut Errors) {
+pub fn validate_one(finalizer: &str, path: &Path, item_path: &Path, errors: &mut Errors) {
     let is_name = validate_name(finalizer, path, errors);
     if is_name && !finalizer.contains('/') && !STANDARD_FINALIZERS.contains(&finalizer) {
-        errors.invalid(place, &finalizer, "name is neither a standard finalizer name nor is it fully qualified");
+        errors.invalid(item_path, &finalizer, "name is neither a standard finalizer name nor is it fully qualified");
     }
 }
 
@@ -54,7 +54,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_known_names_have_no_group() {
+    fn unqualified_finalizer_must_be_standard() {
         let problems = |names, name: &str| {
             let mut errors = Errors::default();
             validate(names, &[name.to_owned()], &Path::new("metadata.finalizers"), &mut errors);
@@ -66,8 +66,8 @@ mod tests {
             ("customresourcecleanup.apiextensions.k8s.io", 1, 0),
             ("a b", 1, 1),
         ] {
-            assert_eq!(problems(Names::Known, name), known, "{name}");
-            assert_eq!(problems(Names::Any, name), any, "{name}");
+            assert_eq!(problems(AllowedNames::Known, name), known, "{name}");
+            assert_eq!(problems(AllowedNames::Any, name), any, "{name}");
         }
     }
 }

@@ -13,8 +13,8 @@ use regex::{Regex, RegexBuilder};
 const MAX_COUNT: u32 = 1000;
 
 /// Compiles a pattern. Matching takes linear time. Fails if the compiled program exceeds `size` bytes.
-pub fn compiled(pattern: &str, size: usize) -> Result<Regex, String> {
-    RegexBuilder::new(&translated(pattern)?).size_limit(size).build().map_err(|error| error.to_string())
+pub fn compile(pattern: &str, size: usize) -> Result<Regex, String> {
+    RegexBuilder::new(&translate(pattern)?).size_limit(size).build().map_err(|error| error.to_string())
 }
 
 /// The state of a translation.
@@ -34,39 +34,39 @@ enum Escaped {
 }
 
 /// Translates a Go pattern to an equivalent pattern for the `regex` crate.
-fn translated(pattern: &str) -> Result<String, String> {
-    let mut this = Translator { rest: pattern.chars().peekable(), out: String::with_capacity(pattern.len()) };
+fn translate(pattern: &str) -> Result<String, String> {
+    let mut translator = Translator { rest: pattern.chars().peekable(), out: String::with_capacity(pattern.len()) };
     // Whether the previous token was a repetition operator. Go rejects two in a row.
     let mut repeated = false;
-    while let Some(next) = this.rest.next() {
+    while let Some(next) = translator.rest.next() {
         let repeats = match next {
             '\\' => {
-                match this.escaped()? {
-                    Escaped::Literal(literal) => this.literal(literal),
-                    Escaped::Class(class) => this.out.push_str(&format!("[{class}]")),
-                    Escaped::Other(other) => this.out.push_str(&other),
+                match translator.escaped()? {
+                    Escaped::Literal(literal) => translator.literal(literal),
+                    Escaped::Class(class) => translator.out.push_str(&format!("[{class}]")),
+                    Escaped::Other(other) => translator.out.push_str(&other),
                 }
                 false
             }
             '[' => {
-                this.class()?;
+                translator.class()?;
                 false
             }
             '(' => {
-                this.group()?;
+                translator.group()?;
                 false
             }
             '*' | '+' | '?' => {
-                this.out.push(next);
+                translator.out.push(next);
                 true
             }
-            '{' => this.count()?,
+            '{' => translator.count()?,
             '}' | ']' => {
-                this.literal(next);
+                translator.literal(next);
                 false
             }
             other => {
-                this.out.push(other);
+                translator.out.push(other);
                 false
             }
         };
@@ -74,13 +74,13 @@ fn translated(pattern: &str) -> Result<String, String> {
             if repeated {
                 return Err("invalid nested repetition operator".to_owned());
             }
-            if let Some(lazy) = this.rest.next_if_eq(&'?') {
-                this.out.push(lazy);
+            if let Some(lazy) = translator.rest.next_if_eq(&'?') {
+                translator.out.push(lazy);
             }
         }
         repeated = repeats;
     }
-    Ok(this.out)
+    Ok(translator.out)
 }
 
 impl Translator<'_> {
@@ -232,8 +232,8 @@ impl Translator<'_> {
 
     /// Copies a named class such as `[:alpha:]`, if one follows. Returns whether it did.
     fn named(&mut self) -> bool {
-        let longest = "[:^xdigit:]".len();
-        let text: String = self.rest.clone().take(longest).collect();
+        let max_len = "[:^xdigit:]".len();
+        let text: String = self.rest.clone().take(max_len).collect();
         let Some((name, _)) = text.strip_prefix(':').and_then(|text| text.split_once(":]")) else { return false };
         self.out.push_str(&format!("[:{name}:]"));
         // Skip the name, both colons and the closing bracket.
@@ -258,25 +258,25 @@ impl Translator<'_> {
     /// Translates a repetition count after its opening brace, or else writes the brace as a literal. Returns whether it
     /// was a count.
     fn count(&mut self) -> Result<bool, String> {
-        let longest = "1000,1000}".len();
-        let text: String = self.rest.clone().take(longest).collect();
+        let max_len = "1000,1000}".len();
+        let text: String = self.rest.clone().take(max_len).collect();
         let numbers = text.split_once('}').map(|(count, _)| count.split_once(',').unwrap_or((count, count)));
         let number = |text: &str| text.parse::<u32>().ok().filter(|_| text.bytes().all(|digit| digit.is_ascii_digit()));
-        let Some((Some(least), most)) = numbers.map(|(least, most)| (number(least), most)) else {
+        let Some((Some(min), max)) = numbers.map(|(min, max)| (number(min), max)) else {
             self.literal('{');
             return Ok(false);
         };
-        let most = match most {
-            "" => least,
-            most => match number(most) {
-                Some(most) => most,
+        let max = match max {
+            "" => min,
+            max => match number(max) {
+                Some(max) => max,
                 None => {
                     self.literal('{');
                     return Ok(false);
                 }
             },
         };
-        if least > most || most > MAX_COUNT {
+        if min > max || max > MAX_COUNT {
             return Err("invalid repeat count".to_owned());
         }
         self.out.push('{');
@@ -291,7 +291,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn patterns_mean_what_they_mean_in_go() {
+    fn pattern_semantics_match_go() {
         for (pattern, matching, other) in [
             (r"^\d+$", "123", "١٢٣"),
             (r"^\w+$", "az_09", "é"),
@@ -320,14 +320,14 @@ mod tests {
             (r"^(?P<a>x)(?:y)(z)$", "xyz", "xy"),
             (r"^a+?b*?$", "aab", "c"),
         ] {
-            let regex = compiled(pattern, 1 << 17).unwrap_or_else(|error| panic!("{pattern}: {error}"));
+            let regex = compile(pattern, 1 << 17).unwrap_or_else(|error| panic!("{pattern}: {error}"));
             assert!(regex.is_match(matching), "{pattern} is {regex}, which does not match {matching:?}");
             assert!(!regex.is_match(other), "{pattern} is {regex}, which matches {other:?}");
         }
     }
 
     #[test]
-    fn what_go_refuses_is_refused() {
+    fn patterns_that_go_rejects_are_rejected() {
         for pattern in [
             "a**",
             "a{2}{3}",
@@ -354,12 +354,12 @@ mod tests {
             r"\xg",
             r"\é",
         ] {
-            assert!(compiled(pattern, 1 << 17).is_err(), "{pattern}");
+            assert!(compile(pattern, 1 << 17).is_err(), "{pattern}");
         }
     }
 
     #[test]
-    fn no_pattern_panics_and_none_grows_beyond_its_length() {
+    fn random_patterns_never_panic_and_translate_in_linear_size() {
         let mut random = fastrand::Rng::with_seed(1);
         let parts = [
             "\\", "[", "]", "^", "-", "{", "}", "1", ",", "(", "?", ":", "p", "L", "d", "Q", "E", "a", "é", "*", "&",
@@ -367,9 +367,9 @@ mod tests {
         ];
         for _ in 0..20_000 {
             let pattern: String = (0..random.usize(..12)).map(|_| parts[random.usize(..parts.len())]).collect();
-            if let Ok(text) = translated(&pattern) {
+            if let Ok(text) = translate(&pattern) {
                 assert!(text.len() <= 40 * pattern.len().max(1), "{pattern}: {text}");
-                drop(compiled(&pattern, 1 << 14));
+                drop(compile(&pattern, 1 << 14));
             }
         }
     }

@@ -32,7 +32,7 @@ pub fn pod_template_hash(template: &PodTemplateSpec, collisions: Option<i32>) ->
         bytes.extend(count.cast_unsigned().to_le_bytes());
         bytes.extend([0; 4]);
     }
-    encoded(bytes.iter().fold(FNV_OFFSET, |hash, byte| (hash ^ u32::from(*byte)).wrapping_mul(FNV_PRIME)))
+    safe_encode(bytes.iter().fold(FNV_OFFSET, |hash, byte| (hash ^ u32::from(*byte)).wrapping_mul(FNV_PRIME)))
 }
 
 /// Returns the hash of a ControllerRevision's data, which is part of its name. Kubernetes uses FNV-1 here, not FNV-1a.
@@ -40,10 +40,10 @@ pub fn pod_template_hash(template: &PodTemplateSpec, collisions: Option<i32>) ->
 pub fn data_hash(data: &[u8], collisions: i32) -> String {
     let count = collisions.to_string().into_bytes();
     let bytes = data.iter().chain(&count);
-    encoded(bytes.fold(FNV_OFFSET, |hash, byte| hash.wrapping_mul(FNV_PRIME) ^ u32::from(*byte)))
+    safe_encode(bytes.fold(FNV_OFFSET, |hash, byte| hash.wrapping_mul(FNV_PRIME) ^ u32::from(*byte)))
 }
 
-fn encoded(hash: u32) -> String {
+fn safe_encode(hash: u32) -> String {
     let digits = hash.to_string().into_bytes();
     let letters = digits.into_iter().filter_map(|digit| ALPHABET.get(usize::from(digit).checked_rem(ALPHABET.len())?));
     letters.copied().map(char::from).collect()
@@ -152,10 +152,10 @@ fn spec(spec: &PodSpec) -> String {
         .add("HostIPC", "bool", spec.host_ipc)
         .pointer("ShareProcessNamespace", "bool", spec.share_process_namespace.as_ref(), display)
         .pointer("SecurityContext", "v1.PodSecurityContext", spec.security_context.as_deref(), security);
-    rest_of_spec(fields, spec).finish()
+    remaining_spec_fields(fields, spec).finish()
 }
 
-fn rest_of_spec(fields: Fields, spec: &PodSpec) -> Fields {
+fn remaining_spec_fields(fields: Fields, spec: &PodSpec) -> Fields {
     fields
         .list("ImagePullSecrets", "v1.LocalObjectReference", &spec.image_pull_secrets, |secret| {
             Fields::default().text("Name", &secret.name).finish()
@@ -329,7 +329,7 @@ mod tests {
 
     /// The ReplicaSet names that Kubernetes 1.18 produced for the examples in *Kubernetes in Action*.
     #[test]
-    fn the_hashes_are_those_of_the_chapter() {
+    fn hashes_match_kubernetes_1_18() {
         for (image, name, ready, hash) in [
             ("luksa/kubia:v1", "kubia", false, "59d857b444"),
             ("luksa/kubia:v2", "kubia", false, "7d5c456ffc"),
@@ -343,7 +343,7 @@ mod tests {
     }
 
     #[test]
-    fn a_collision_gives_another_hash() {
+    fn collision_count_changes_hash() {
         let template = kubia("luksa/kubia:v1", "kubia", false);
         assert_ne!(pod_template_hash(&template, Some(1)), pod_template_hash(&template, None));
         assert_ne!(pod_template_hash(&template, Some(1)), pod_template_hash(&template, Some(2)));

@@ -29,8 +29,8 @@ impl Path {
         let text = text.trim();
         let from_root = text.starts_with('$');
         let rest = text.trim_start_matches(['$', '@']);
-        let standard = format!("${}", standard(rest)?);
-        let path = JsonPath::parse(&standard).map_err(|error| format!("unrecognized path {text:?}: {error}"))?;
+        let translated = format!("${}", to_rfc9535(rest)?);
+        let path = JsonPath::parse(&translated).map_err(|error| format!("unrecognized path {text:?}: {error}"))?;
         Ok(Self { path, from_root })
     }
 
@@ -71,7 +71,7 @@ pub fn is_simple(text: &str) -> bool {
 }
 
 /// Translates a path from kubectl's syntax to RFC 9535, without the `$`.
-fn standard(text: &str) -> Result<String, String> {
+fn to_rfc9535(text: &str) -> Result<String, String> {
     let mut out = String::new();
     let mut rest = text;
     while let Some(first) = rest.chars().next() {
@@ -90,10 +90,10 @@ fn standard(text: &str) -> Result<String, String> {
                 rest = after;
             }
             '[' => {
-                let end = closing(rest).ok_or("unterminated array")?;
+                let end = closing_bracket(rest).ok_or("unterminated array")?;
                 let inner = &rest[1..end];
                 match inner.strip_prefix("?(").and_then(|inner| inner.strip_suffix(')')) {
-                    Some(filter) => out.push_str(&format!("[?{}]", standard_filter(filter)?)),
+                    Some(filter) => out.push_str(&format!("[?{}]", filter_to_rfc9535(filter)?)),
                     None => out.push_str(&format!("[{inner}]")),
                 }
                 rest = rest.get(end.saturating_add(1)..).unwrap_or_default();
@@ -105,14 +105,14 @@ fn standard(text: &str) -> Result<String, String> {
 }
 
 /// Translates the paths in a filter (`@.name`), and copies the rest.
-fn standard_filter(filter: &str) -> Result<String, String> {
+fn filter_to_rfc9535(filter: &str) -> Result<String, String> {
     let mut out = String::new();
     let mut rest = filter;
     while let Some(at) = outside_quotes(rest).find(|(_, character)| *character == '@').map(|(at, _)| at) {
         out.push_str(&rest[..at]);
         let path = rest.get(at.saturating_add(1)..).unwrap_or_default();
         let end = path.find([' ', '=', '!', '<', '>', ')', '&', '|']).unwrap_or(path.len());
-        out.push_str(&format!("@{}", standard(&path[..end])?));
+        out.push_str(&format!("@{}", to_rfc9535(&path[..end])?));
         rest = &path[end..];
     }
     Ok(out + rest)
@@ -137,7 +137,7 @@ fn quoted(name: &str) -> String {
 }
 
 /// Returns the position of the bracket that closes the leading bracket.
-fn closing(text: &str) -> Option<usize> {
+fn closing_bracket(text: &str) -> Option<usize> {
     let (mut depth, mut quote) = (0usize, None);
     for (at, character) in text.char_indices() {
         match (quote, character) {
@@ -174,18 +174,19 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_path_that_multiplies_work_is_not_simple() {
+    fn is_simple_rejects_superlinear_paths() {
         for simple in [".a.b", ".status.conditions[?(@.type==\"a,b:[?(\")].status", ".a[0].b[*].c", "..name", "{.a}"] {
             assert!(is_simple(simple), "{simple}");
         }
-        for not in [".a[?@[?@.b]]", ".a[0,0]", ".a[:]", ".a[?($.b)]", "..a..b", ".a[*][*][*]", ".a[?(@.a==1||@.b==2)]"]
+        for complex in
+            [".a[?@[?@.b]]", ".a[0,0]", ".a[:]", ".a[?($.b)]", "..a..b", ".a[*][*][*]", ".a[?(@.a==1||@.b==2)]"]
         {
-            assert!(!is_simple(not), "{not}");
+            assert!(!is_simple(complex), "{complex}");
         }
     }
 
     #[test]
-    fn paths_are_read_in_kubectls_notation() {
+    fn parses_kubectl_notation() {
         assert!(Path::relaxed("").is_err());
         assert_eq!(Path::relaxed("metadata.name").unwrap().find(&json!({"metadata": {"name": 3}})), [&json!(3)]);
         let value = json!({"status": {"conditions": [{"type": "Ready", "status": "True"}]}, "a.b": 1});

@@ -89,7 +89,7 @@ impl Selector {
     }
 
     /// Returns the requirements that a label index can serve, as a key and its allowed values.
-    pub fn sought(&self) -> impl Iterator<Item = (&str, &[String])> {
+    pub fn indexable_requirements(&self) -> impl Iterator<Item = (&str, &[String])> {
         self.0.iter().filter_map(|Requirement { key, operator }| match operator {
             Operator::In(values) => Some((key.as_str(), values.as_slice())),
             // These operators are rare, and an index of all keys would cost each write more than it saves.
@@ -341,7 +341,7 @@ mod tests {
     }
 
     #[test]
-    fn bad_selectors_are_refused_in_kubernetes_words() {
+    fn invalid_selectors_report_kubernetes_messages() {
         assert_eq!(Selector::parse("a=b=c").unwrap_err(), "found '=', expected: ',' or 'end of string'");
         assert_eq!(
             Selector::parse("a b c").unwrap_err(),
@@ -353,14 +353,14 @@ mod tests {
     }
 
     #[test]
-    fn the_text_form_reads_back() {
+    fn text_form_round_trips() {
         for text in ["app=kubia,deployment=d1", "a in (b,c)", "!a", "a,b!=c", "n>3"] {
             assert_eq!(Selector::parse(text).unwrap().to_string(), text);
         }
     }
 
     #[test]
-    fn no_selector_matches_nothing_and_an_empty_one_everything() {
+    fn nil_selector_matches_nothing_and_empty_matches_everything() {
         assert!(Selector::from_label_selector(None).is_none());
         assert!(Selector::from_label_selector(Some(&LabelSelector::default())).unwrap().is_everything());
     }

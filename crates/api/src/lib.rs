@@ -3,6 +3,7 @@
 //! This crate has no I/O, async code or clock: times and random sources are arguments. The server and `ctl` share it,
 //! so that both apply the same rules.
 
+#![warn(missing_docs)]
 // This crate reads untrusted numbers, so unchecked arithmetic is allowed only in tests.
 #![cfg_attr(not(test), warn(clippy::arithmetic_side_effects))]
 
@@ -25,16 +26,17 @@ pub mod duplicates;
 pub mod duration;
 pub mod encoding;
 pub mod error;
+pub mod event_record;
 pub mod field;
 pub mod field_selector;
 mod finalizers;
 mod go_regex;
-pub mod happening;
 pub mod hash;
 pub mod jsonpath;
 pub mod kinds;
 pub mod labels;
 pub mod limits;
+pub mod location;
 pub mod manifest;
 pub mod meta;
 pub mod metrics;
@@ -42,7 +44,6 @@ pub mod names;
 pub mod node_affinity;
 pub mod openapi;
 pub mod patch;
-pub mod place;
 pub mod policy_expressions;
 pub mod quantity;
 pub mod revision;

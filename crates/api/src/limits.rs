@@ -58,8 +58,8 @@ impl Limits {
 
 /// Resolves a number or a percentage of `total` to a pod count, rounding up.
 #[must_use]
-pub fn rounded_up(amount: &IntOrString, of: i32) -> i32 {
-    resolve(amount, of, Round::Up)
+pub fn rounded_up(amount: &IntOrString, total: i32) -> i32 {
+    resolve(amount, total, Round::Up)
 }
 
 enum Round {
@@ -67,18 +67,18 @@ enum Round {
     Down,
 }
 
-fn resolve(amount: &IntOrString, of: i32, round: Round) -> i32 {
+fn resolve(amount: &IntOrString, total: i32, round: Round) -> i32 {
     let percent = amount.as_str().and_then(|text| text.strip_suffix('%')).and_then(|digits| digits.parse::<i64>().ok());
     match (amount.as_int(), percent) {
         (Some(number), _) => number,
         (None, None) => 0,
         (None, Some(percent)) => {
-            let hundredths = percent.saturating_mul(of.into());
+            let hundredths = percent.saturating_mul(total.into());
             let number = match round {
                 Round::Up => hundredths.saturating_add(99) / 100,
                 Round::Down => hundredths / 100,
             };
-            i32::try_from(number).unwrap_or(i32::MAX.saturating_sub(of))
+            i32::try_from(number).unwrap_or(i32::MAX.saturating_sub(total))
         }
     }
 }

@@ -5,7 +5,7 @@ use std::fmt;
 use serde::de::DeserializeOwned;
 use serde_json::{Map, Value};
 
-use crate::place::Place;
+use crate::location::SourceLocation;
 use crate::yaml;
 
 /// The maximum file size. A bundle of large CRDs is about 4 MiB. Larger files are rejected without being parsed.
@@ -14,11 +14,11 @@ const MAX_BYTES: usize = 16 << 20;
 /// Parses the documents of a file: YAML separated by `---`, or concatenated JSON. Each item of a `List` counts as a
 /// document. The last of several duplicate keys wins, as in kubectl. The error does not contain the file's name.
 pub fn documents(text: &str) -> Result<Vec<Value>, String> {
-    Ok(placed(text)?.into_iter().map(|(value, _)| value).collect())
+    Ok(located_documents(text)?.into_iter().map(|(value, _)| value).collect())
 }
 
 /// Like [`documents`], but also returns the location of each document in the file.
-pub fn placed(text: &str) -> Result<Vec<(Value, Place)>, String> {
+pub fn located_documents(text: &str) -> Result<Vec<(Value, SourceLocation)>, String> {
     if text.len() > MAX_BYTES {
         return Err(too_large());
     }
@@ -41,7 +41,7 @@ pub struct SyntaxError {
 /// Like [`located_documents`], but continues after a document that cannot be parsed. The line of an error counts from
 /// the start of the file, whereas kubectl's messages count from the start of the document.
 #[must_use]
-pub fn placed_leniently(text: &str) -> (Vec<(Value, Place)>, Vec<SyntaxError>) {
+pub fn located_documents_lenient(text: &str) -> (Vec<(Value, SourceLocation)>, Vec<SyntaxError>) {
     if text.len() > MAX_BYTES {
         return (Vec::new(), vec![SyntaxError { line: 1, message: too_large() }]);
     }
@@ -66,12 +66,12 @@ struct Section<'a> {
 }
 
 impl Section<'_> {
-    fn parse(&self) -> Result<Vec<(Value, Place)>, String> {
-        let values = in_a_row(self.text)?;
-        let place = Place::of(self.text, self.first_line, values.len());
+    fn parse(&self) -> Result<Vec<(Value, SourceLocation)>, String> {
+        let values = parse_concatenated(self.text)?;
+        let location = SourceLocation::of(self.text, self.first_line, values.len());
         let mut documents = Vec::new();
         for value in values.into_iter().filter(|value| !value.is_null()) {
-            flatten(value, &place, &mut documents)?;
+            flatten(value, &location, &mut documents)?;
         }
         Ok(documents)
     }
@@ -79,8 +79,8 @@ impl Section<'_> {
     /// Finds the line of the error that [`Self::parse`] returned.
     fn locate(&self, message: String) -> SyntaxError {
         let Err(error) = yaml::to_json(self.text) else { return SyntaxError { line: self.first_line, message } };
-        let Mistake { place, text } = Mistake::of(&error);
-        let offset = place.map_or(0, |(line, _)| line.saturating_sub(1));
+        let ParseError { position, text } = ParseError::of(&error);
+        let offset = position.map_or(0, |(line, _)| line.saturating_sub(1));
         SyntaxError { line: self.first_line.saturating_add(offset), message: format!("invalid YAML: {text}") }
     }
 }
@@ -99,31 +99,31 @@ pub fn parse(text: &str) -> Result<Value, String> {
 
 /// An error from deserializing a file, with its position.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Mistake {
+pub struct ParseError {
     /// The line and the column, if they are known.
-    place: Option<(u64, u64)>,
+    position: Option<(u64, u64)>,
     text: String,
 }
 
-impl Mistake {
+impl ParseError {
     fn of(error: &serde_saphyr::Error) -> Self {
         let error = error.without_snippet();
         let text = error.to_string();
         let text = text.split(" at line ").next().unwrap_or_default().lines().next().unwrap_or_default().to_owned();
-        Self { place: error.location().map(|at| (at.line(), at.column())), text }
+        Self { position: error.location().map(|at| (at.line(), at.column())), text }
     }
 
     /// Formats the error with a file name: `hosts.yaml:3:5: unknown field`.
     #[must_use]
     pub fn in_file(&self, file: &str) -> String {
-        format!("{file}:{}{self}", if self.place.is_some() { "" } else { " " })
+        format!("{file}:{}{self}", if self.position.is_some() { "" } else { " " })
     }
 }
 
-impl fmt::Display for Mistake {
+impl fmt::Display for ParseError {
     /// `3:5: unknown field`.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        if let Some((line, column)) = self.place {
+        if let Some((line, column)) = self.position {
             write!(f, "{line}:{column}: ")?;
         }
         f.write_str(&self.text)
@@ -131,19 +131,19 @@ impl fmt::Display for Mistake {
 }
 
 /// Deserializes one of Squall's own files, such as a scenario. Accepts the same syntax as manifests.
-pub fn typed<T: DeserializeOwned>(text: &str) -> Result<T, Mistake> {
-    if let Some(text) = comma_too_many(text) {
-        return Err(Mistake { place: None, text });
+pub fn typed<T: DeserializeOwned>(text: &str) -> Result<T, ParseError> {
+    if let Some(text) = find_trailing_comma(text) {
+        return Err(ParseError { position: None, text });
     }
     yaml::read(text).or_else(|error| {
         // Manifests may also contain `3.0` for 3, and duplicate keys.
         let plain = parse(text).ok().and_then(|value| yaml::read(&value.to_string()).ok());
-        plain.ok_or_else(|| Mistake::of(&error))
+        plain.ok_or_else(|| ParseError::of(&error))
     })
 }
 
 /// Parses the text between two separators: concatenated JSON documents, one YAML document, or both in that order.
-fn in_a_row(text: &str) -> Result<Vec<Value>, String> {
+fn parse_concatenated(text: &str) -> Result<Vec<Value>, String> {
     if !text.trim_start().starts_with('{') {
         return Ok(vec![parse(text)?]);
     }
@@ -157,7 +157,7 @@ fn in_a_row(text: &str) -> Result<Vec<Value>, String> {
             }
             Err(error) => {
                 let rest = text.get(stream.byte_offset()..).unwrap_or_default();
-                values.push(not_json(text, rest, &error)?);
+                values.push(parse_yaml_fallback(text, rest, &error)?);
                 break;
             }
         }
@@ -166,8 +166,8 @@ fn in_a_row(text: &str) -> Result<Vec<Value>, String> {
 }
 
 /// Parses the remaining text after a JSON error. It may be YAML, whose flow mappings also start with `{`.
-fn not_json(text: &str, rest: &str, error: &serde_json::Error) -> Result<Value, String> {
-    if let Some(problem) = comma(text, error) {
+fn parse_yaml_fallback(text: &str, rest: &str, error: &serde_json::Error) -> Result<Value, String> {
+    if let Some(problem) = trailing_comma_message(text, error) {
         return Err(problem);
     }
     let is_meant_as_json = rest.trim_start().strip_prefix('{').is_some_and(|inner| inner.trim_start().starts_with('"'));
@@ -175,15 +175,15 @@ fn not_json(text: &str, rest: &str, error: &serde_json::Error) -> Result<Value, 
 }
 
 /// Returns an error message if a JSON text has a trailing comma.
-fn comma_too_many(text: &str) -> Option<String> {
+fn find_trailing_comma(text: &str) -> Option<String> {
     let is_json = text.trim_start().starts_with('{');
     // Parse into a `Value`, because ignored values are not checked for trailing commas.
-    serde_json::from_str::<Value>(text).err().filter(|_| is_json).and_then(|error| comma(text, &error))
+    serde_json::from_str::<Value>(text).err().filter(|_| is_json).and_then(|error| trailing_comma_message(text, &error))
 }
 
 /// Returns kubectl's message if `error` is about a trailing comma. kubectl rejects such a comma in JSON, although it is
 /// valid in YAML.
-fn comma(text: &str, error: &serde_json::Error) -> Option<String> {
+fn trailing_comma_message(text: &str, error: &serde_json::Error) -> Option<String> {
     if !error.to_string().starts_with("trailing comma") {
         return None;
     }
@@ -253,26 +253,30 @@ fn sections(text: &str) -> Vec<Result<Section<'_>, SyntaxError>> {
     sections
 }
 
-fn flatten(value: Value, place: &Place, documents: &mut Vec<(Value, Place)>) -> Result<(), String> {
+fn flatten(
+    value: Value,
+    location: &SourceLocation,
+    documents: &mut Vec<(Value, SourceLocation)>,
+) -> Result<(), String> {
     let Value::Object(mut fields) = value else {
         return Err("error converting YAML to JSON: the document is not an object".to_owned());
     };
-    let word = |field: &str| fields.get(field).and_then(Value::as_str).unwrap_or_default().to_owned();
-    let (api_version, kind) = (word("apiVersion"), word("kind"));
+    let str_field = |field: &str| fields.get(field).and_then(Value::as_str).unwrap_or_default().to_owned();
+    let (api_version, kind) = (str_field("apiVersion"), str_field("kind"));
     match (kind.strip_suffix("List"), fields.remove("items")) {
-        (Some(kind), Some(Value::Array(items))) => (0..)
-            .zip(items)
-            .try_for_each(|(number, item)| flatten(of_list(item, &api_version, kind), &place.item(number), documents)),
+        (Some(kind), Some(Value::Array(items))) => (0..).zip(items).try_for_each(|(number, item)| {
+            flatten(with_list_kind(item, &api_version, kind), &location.item(number), documents)
+        }),
         (_, items) => {
             fields.extend(items.map(|items| ("items".to_owned(), items)));
-            documents.push((Value::Object(fields), place.clone()));
+            documents.push((Value::Object(fields), location.clone()));
             Ok(())
         }
     }
 }
 
 /// Sets the kind of an item of a typed list such as `ConfigMapList`, whose items may omit it.
-fn of_list(mut item: Value, api_version: &str, kind: &str) -> Value {
+fn with_list_kind(mut item: Value, api_version: &str, kind: &str) -> Value {
     if let Some(fields) = item.as_object_mut()
         && !kind.is_empty()
         && !fields.contains_key("kind")
@@ -292,12 +296,12 @@ pub fn meta<'a>(manifest: &'a Value, field: &str) -> &'a str {
 
 /// Returns the annotations of a manifest, and creates them if there are none.
 pub fn annotations_mut(manifest: &mut Value) -> Option<&mut Map<String, Value>> {
-    let metadata = filled(manifest.as_object_mut()?.entry("metadata").or_insert(Value::Null));
-    filled(metadata.as_object_mut()?.entry("annotations").or_insert(Value::Null)).as_object_mut()
+    let metadata = object_if_null(manifest.as_object_mut()?.entry("metadata").or_insert(Value::Null));
+    object_if_null(metadata.as_object_mut()?.entry("annotations").or_insert(Value::Null)).as_object_mut()
 }
 
 /// Replaces null by an empty object: `annotations:` without a value is null.
-fn filled(value: &mut Value) -> &mut Value {
+fn object_if_null(value: &mut Value) -> &mut Value {
     if value.is_null() {
         *value = Value::Object(Map::new());
     }
@@ -311,7 +315,7 @@ mod tests {
 
     /// The expected values are those of `sigs.k8s.io/yaml`.
     #[test]
-    fn numbers_are_those_of_yaml_1_1() {
+    fn numbers_follow_yaml_1_1() {
         for (text, expected) in [
             ("0400", json!(256)),
             ("0o17", json!(15)),
@@ -330,7 +334,7 @@ mod tests {
     }
 
     #[test]
-    fn annotations_that_are_null_are_none() {
+    fn annotations_mut_replaces_null() {
         let mut manifest = json!({"metadata": {"annotations": null}});
         annotations_mut(&mut manifest).unwrap().insert("a".to_owned(), "b".into());
         assert_eq!(manifest, json!({"metadata": {"annotations": {"a": "b"}}}));
@@ -338,7 +342,7 @@ mod tests {
     }
 
     #[test]
-    fn documents_and_lists_are_taken_apart() {
+    fn documents_and_lists_are_split() {
         let text = "# a comment\nkind: A\n---\n---\nkind: List\nitems:\n- kind: B\n- kind: C\n---\n{\"kind\": \"D\"}\n";
         let kinds: Vec<Value> = documents(text).unwrap().iter().map(|d| d["kind"].clone()).collect();
         assert_eq!(kinds, [json!("A"), json!("B"), json!("C"), json!("D")]);
@@ -346,18 +350,18 @@ mod tests {
 
     #[test]
     fn lenient_parsing_continues_and_counts_lines_from_the_start_of_the_file() {
-        let (documents, errors) = placed_leniently("kind: A\n---\nkind: B\na: b: c\n---\nkind: C\n---\n- 1\n");
-        assert_eq!(documents.iter().map(|(_, place)| place.line("")).collect::<Vec<_>>(), [1, 6]);
+        let (documents, errors) = located_documents_lenient("kind: A\n---\nkind: B\na: b: c\n---\nkind: C\n---\n- 1\n");
+        assert_eq!(documents.iter().map(|(_, location)| location.line("")).collect::<Vec<_>>(), [1, 6]);
         assert_eq!(errors.iter().map(|error| error.line).collect::<Vec<_>>(), [4, 8]);
     }
 
     #[test]
-    fn of_duplicate_keys_the_last_wins() {
+    fn last_duplicate_key_wins() {
         assert_eq!(documents("a: 1\na: 2\n").unwrap(), [json!({"a": 2})]);
     }
 
     #[test]
-    fn bad_yaml_is_refused() {
+    fn invalid_yaml_is_rejected() {
         for bad in ["a: b: c", "- 1", "just text", "a: [1", "\t"] {
             assert!(documents(bad).is_err() || documents(bad).unwrap().is_empty(), "{bad:?}");
         }
@@ -366,7 +370,7 @@ mod tests {
 
     /// The expected results are those of kubectl: the number of objects, or the start of its message.
     #[test]
-    fn documents_are_those_that_kubectl_reads() {
+    fn documents_match_kubectl() {
         const A: &str = r#"{"kind": "A", "port": 80.0}"#;
         for (text, expected) in [
             (format!("{A}{A}\n\n{A}"), Ok(3)),
@@ -385,9 +389,9 @@ mod tests {
             match (documents(&text), expected) {
                 (Ok(read), Ok(count)) => {
                     assert_eq!(read.len(), count, "{text}");
-                    let of_list = |value: &Value| value.get("apiVersion").is_none_or(|version| version == "v1");
-                    let is_whole = |value: &Value| value["kind"] == "A" && value["port"].as_i64() == Some(80);
-                    assert!(read.iter().all(|value| is_whole(value) && of_list(value)), "{text}: {read:?}");
+                    let with_list_kind = |value: &Value| value.get("apiVersion").is_none_or(|version| version == "v1");
+                    let is_complete = |value: &Value| value["kind"] == "A" && value["port"].as_i64() == Some(80);
+                    assert!(read.iter().all(|value| is_complete(value) && with_list_kind(value)), "{text}: {read:?}");
                 }
                 (Err(problem), Err(start)) => assert!(problem.starts_with(start), "{text}: {problem}"),
                 (read, _) => panic!("{text}: {read:?}"),
@@ -396,7 +400,7 @@ mod tests {
     }
 
     #[test]
-    fn files_of_our_own_take_the_forms_of_manifests() {
+    fn typed_accepts_manifest_syntax() {
         type File = std::collections::BTreeMap<String, u16>;
         for text in ["a: 1\nb: 010", r#"{"a": 1.0, "b": 8}"#, "a: 2\na: 1\nb: 8", "---\na: 1\nb: 8\n"] {
             assert_eq!(typed::<File>(text), Ok(File::from([("a".to_owned(), 1), ("b".to_owned(), 8)])), "{text}");

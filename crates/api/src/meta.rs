@@ -4,13 +4,13 @@ use squall_proto::meta::v1::{ObjectMeta, OwnerReference};
 
 use crate::error::Error;
 use crate::field::{Errors, Path};
-use crate::finalizers::Names;
+use crate::finalizers::AllowedNames;
 use crate::kinds::{Kind, OneKind, Scope};
 use crate::{annotations, finalizers, names};
 
 /// The API groups whose finalizers may have any name, as for custom kinds. Kubernetes validates these groups without
 /// its core rules.
-const FREE_GROUPS: [&str; 2] = ["admissionregistration.k8s.io", "apiextensions.k8s.io"];
+const ANY_FINALIZER_GROUPS: [&str; 2] = ["admissionregistration.k8s.io", "apiextensions.k8s.io"];
 
 /// Validates the metadata of an object that is created or changed.
 pub fn validate(kind: Kind, meta: &ObjectMeta, errors: &mut Errors) {
@@ -38,8 +38,8 @@ pub fn validate(kind: Kind, meta: &ObjectMeta, errors: &mut Errors) {
     crate::labels::validate(&meta.labels, &path.child("labels"), errors);
     annotations::validate(&meta.annotations, &path.child("annotations"), errors);
     validate_owners(meta, &path.child("ownerReferences"), errors);
-    let is_free = kind.is_custom() || FREE_GROUPS.contains(&info.group);
-    let finalizer_names = if is_free { Names::Any } else { Names::Known };
+    let allows_any_finalizer = kind.is_custom() || ANY_FINALIZER_GROUPS.contains(&info.group);
+    let finalizer_names = if allows_any_finalizer { AllowedNames::Any } else { AllowedNames::Known };
     finalizers::validate(finalizer_names, &meta.finalizers, &path.child("finalizers"), errors);
 }
 
@@ -67,19 +67,19 @@ fn validate_owners(meta: &ObjectMeta, path: &Path, errors: &mut Errors) {
 
 /// Rejects a change of the uid. An empty uid in the new metadata is allowed.
 pub fn validate_update(kind: Kind, new: &ObjectMeta, old: &ObjectMeta) -> Result<(), Error> {
-    if new.uid.is_empty() || new.uid == old.uid { Ok(()) } else { Err(other_uid(kind, old, &new.uid, &old.uid)) }
+    if new.uid.is_empty() || new.uid == old.uid { Ok(()) } else { Err(uid_mismatch(kind, old, &new.uid, &old.uid)) }
 }
 
 /// Returns the error for an update whose UID differs from the stored UID. `stored` is empty if no object has that name.
 #[must_use]
-pub fn other_uid(kind: Kind, of: &ObjectMeta, requested: &str, stored: &str) -> Error {
-    let place = [kind.info().plural, &of.namespace, &of.name].into_iter().filter(|part| !part.is_empty());
+pub fn uid_mismatch(kind: Kind, meta: &ObjectMeta, requested: &str, stored: &str) -> Error {
+    let key_parts = [kind.info().plural, &meta.namespace, &meta.name].into_iter().filter(|part| !part.is_empty());
     let detail = format!(
         "StorageError: invalid object, Code: 4, Key: /registry/{}, ResourceVersion: 0, AdditionalErrorMsg: Precondition failed: \
          UID in precondition: {requested}, UID in object meta: {stored}",
-        place.collect::<Vec<_>>().join("/")
+        key_parts.collect::<Vec<_>>().join("/")
     );
-    Error::conflict(kind, &of.name, &detail)
+    Error::conflict(kind, &meta.name, &detail)
 }
 
 /// Copies the fields that a writer cannot change from the stored object.

@@ -61,7 +61,7 @@ mod tests {
     use serde_json::json;
 
     #[test]
-    fn metrics_have_kubernetes_form() {
+    fn metrics_json_matches_kubernetes() {
         let pod = json!({
             "metadata": {"name": "web", "namespace": "default", "creationTimestamp": "2026-01-02T03:04:05Z"},
             "timestamp": "2026-01-02T03:04:05Z", "window": "15s",

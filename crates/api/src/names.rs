@@ -2,12 +2,12 @@
 
 use std::net::IpAddr;
 
-const SUBDOMAIN: &str = r"[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*";
-const LABEL: &str = "[a-z0-9]([-a-z0-9]*[a-z0-9])?";
-const LABEL_WITH_UNDERSCORE: &str = "_?[a-z0-9]([-_a-z0-9]*[a-z0-9])?";
-const LABEL_1035: &str = "[a-z]([-a-z0-9]*[a-z0-9])?";
-const QUALIFIED: &str = "([A-Za-z0-9][-A-Za-z0-9_.]*)?[A-Za-z0-9]";
-const VALUE: &str = "(([A-Za-z0-9][-A-Za-z0-9_.]*)?[A-Za-z0-9])?";
+const SUBDOMAIN_REGEX: &str = r"[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*";
+const LABEL_REGEX: &str = "[a-z0-9]([-a-z0-9]*[a-z0-9])?";
+const UNDERSCORE_LABEL_REGEX: &str = "_?[a-z0-9]([-_a-z0-9]*[a-z0-9])?";
+const DNS1035_LABEL_REGEX: &str = "[a-z]([-a-z0-9]*[a-z0-9])?";
+const QUALIFIED_NAME_REGEX: &str = "([A-Za-z0-9][-A-Za-z0-9_.]*)?[A-Za-z0-9]";
+const LABEL_VALUE_REGEX: &str = "(([A-Za-z0-9][-A-Za-z0-9_.]*)?[A-Za-z0-9])?";
 
 /// A name validator. It returns the problems with a name, or an empty list if the name is valid.
 pub type Rule = fn(&str) -> Vec<String>;
@@ -28,7 +28,7 @@ fn alphanumeric(c: char) -> bool {
 }
 
 /// Whether the text is not empty, starts and ends with `edge`, and consists of `edge` and `inner` characters.
-fn shaped(text: &str, edge: fn(char) -> bool, inner: &[char]) -> bool {
+fn matches_shape(text: &str, edge: fn(char) -> bool, inner: &[char]) -> bool {
     text.starts_with(edge) && text.ends_with(edge) && text.chars().all(|c| edge(c) || inner.contains(&c))
 }
 
@@ -39,14 +39,14 @@ fn too_long(text: &str, limit: usize) -> Option<String> {
 /// Checks a DNS-1123 subdomain, 253 bytes at most: the names of most kinds.
 #[must_use]
 pub fn dns1123_subdomain(name: &str) -> Vec<String> {
-    let shape = name.split('.').all(|part| shaped(part, lower, &['-']));
-    let wrong = (!shape).then(|| {
+    let shape = name.split('.').all(|part| matches_shape(part, lower, &['-']));
+    let violation = (!shape).then(|| {
         format!(
             "a lowercase RFC 1123 subdomain must consist of lower case alphanumeric characters, '-' or '.', and must start \
-             and end with an alphanumeric character (e.g. 'example.com', regex used for validation is '{SUBDOMAIN}')"
+             and end with an alphanumeric character (e.g. 'example.com', regex used for validation is '{SUBDOMAIN_REGEX}')"
         )
     });
-    too_long(name, 253).into_iter().chain(wrong).collect()
+    too_long(name, 253).into_iter().chain(violation).collect()
 }
 
 /// Checks a DNS-1123 label, 63 bytes at most: the names of namespaces and containers.
@@ -55,27 +55,27 @@ pub fn dns1123_label(name: &str) -> Vec<String> {
     if name.contains('.') && name.len() <= 253 && dns1123_subdomain(name).is_empty() {
         return too_long(name, 63).into_iter().chain(["must not contain dots".to_owned()]).collect();
     }
-    let wrong = (!shaped(name, lower, &['-'])).then(|| {
+    let violation = (!matches_shape(name, lower, &['-'])).then(|| {
         format!(
             "a lowercase RFC 1123 label must consist of lower case alphanumeric characters or '-', and must start and end \
-             with an alphanumeric character (e.g. 'my-name',  or '123-abc', regex used for validation is '{LABEL}')"
+             with an alphanumeric character (e.g. 'my-name',  or '123-abc', regex used for validation is '{LABEL_REGEX}')"
         )
     });
-    too_long(name, 63).into_iter().chain(wrong).collect()
+    too_long(name, 63).into_iter().chain(violation).collect()
 }
 
 /// Checks a DNS-1035 label, 63 bytes at most: the names of services.
 #[must_use]
 pub fn dns1035_label(name: &str) -> Vec<String> {
-    let shape = shaped(name, lower, &['-']) && name.starts_with(|c: char| c.is_ascii_lowercase());
-    let wrong = (!shape).then(|| {
+    let shape = matches_shape(name, lower, &['-']) && name.starts_with(|c: char| c.is_ascii_lowercase());
+    let violation = (!shape).then(|| {
         format!(
             "a DNS-1035 label must consist of lower case alphanumeric characters or '-', start with an alphabetic character, \
              and end with an alphanumeric character (e.g. 'my-name',  or 'abc-123', regex used for validation is \
-             '{LABEL_1035}')"
+             '{DNS1035_LABEL_REGEX}')"
         )
     });
-    too_long(name, 63).into_iter().chain(wrong).collect()
+    too_long(name, 63).into_iter().chain(violation).collect()
 }
 
 /// Checks the key of a label or an annotation: an optional DNS prefix and a name.
@@ -85,7 +85,7 @@ pub fn qualified_name(key: &str) -> Vec<String> {
         Some((prefix, name)) => (Some(prefix), name),
         None => (None, key),
     };
-    let mut wrong = Vec::new();
+    let mut problems = Vec::new();
     if name.contains('/') {
         return vec![qualified_message(
             "a qualified name must consist of",
@@ -93,27 +93,27 @@ pub fn qualified_name(key: &str) -> Vec<String> {
         )];
     }
     match prefix {
-        Some("") => wrong.push("prefix part must be non-empty".to_owned()),
+        Some("") => problems.push("prefix part must be non-empty".to_owned()),
         Some(prefix) => {
-            wrong.extend(dns1123_subdomain(prefix).into_iter().map(|problem| format!("prefix part {problem}")));
+            problems.extend(dns1123_subdomain(prefix).into_iter().map(|problem| format!("prefix part {problem}")));
         }
         None => {}
     }
     if name.is_empty() {
-        wrong.push("name part must be non-empty".to_owned());
+        problems.push("name part must be non-empty".to_owned());
     } else if let Some(problem) = too_long(name, 63) {
-        wrong.push(format!("name part {problem}"));
+        problems.push(format!("name part {problem}"));
     }
-    if !shaped(name, alphanumeric, &['-', '_', '.']) {
-        wrong.push(qualified_message("name part must consist of", ""));
+    if !matches_shape(name, alphanumeric, &['-', '_', '.']) {
+        problems.push(qualified_message("name part must consist of", ""));
     }
-    wrong
+    problems
 }
 
 fn qualified_message(head: &str, tail: &str) -> String {
     format!(
         "{head} alphanumeric characters, '-', '_' or '.', and must start and end with an alphanumeric character (e.g. \
-         'MyName',  or 'my.name',  or '123-abc', regex used for validation is '{QUALIFIED}'){tail}"
+         'MyName',  or 'my.name',  or '123-abc', regex used for validation is '{QUALIFIED_NAME_REGEX}'){tail}"
     )
 }
 
@@ -130,58 +130,58 @@ pub fn path_segment(name: &str) -> Vec<String> {
 /// Checks the value of a label.
 #[must_use]
 pub fn label_value(value: &str) -> Vec<String> {
-    let wrong = (!value.is_empty() && !shaped(value, alphanumeric, &['-', '_', '.'])).then(|| {
+    let violation = (!value.is_empty() && !matches_shape(value, alphanumeric, &['-', '_', '.'])).then(|| {
         format!(
             "a valid label must be an empty string or consist of alphanumeric characters, '-', '_' or '.', and must start \
              and end with an alphanumeric character (e.g. 'MyValue',  or 'my_value',  or '12345', regex used for validation \
-             is '{VALUE}')"
+             is '{LABEL_VALUE_REGEX}')"
         )
     });
-    too_long(value, 63).into_iter().chain(wrong).collect()
+    too_long(value, 63).into_iter().chain(violation).collect()
 }
 
 /// Checks the name of a port: at most 15 of `a-z`, `0-9` and `-`, with a letter, without `--` and without `-` at either
 /// end.
 #[must_use]
 pub fn port_name(name: &str) -> Vec<String> {
-    let mut wrong = Vec::new();
+    let mut problems = Vec::new();
     if name.len() > 15 {
-        wrong.push("must be no more than 15 characters".to_owned());
+        problems.push("must be no more than 15 characters".to_owned());
     }
     if !name.chars().all(|c| lower(c) || c == '-') {
-        wrong.push("must contain only alpha-numeric characters (a-z, 0-9), and hyphens (-)".to_owned());
+        problems.push("must contain only alpha-numeric characters (a-z, 0-9), and hyphens (-)".to_owned());
     }
     if !name.contains(|c: char| c.is_ascii_lowercase()) {
-        wrong.push("must contain at least one letter (a-z)".to_owned());
+        problems.push("must contain at least one letter (a-z)".to_owned());
     }
     if name.contains("--") {
-        wrong.push("must not contain consecutive hyphens".to_owned());
+        problems.push("must not contain consecutive hyphens".to_owned());
     }
     if name.starts_with('-') || name.ends_with('-') {
-        wrong.push("must not begin or end with a hyphen".to_owned());
+        problems.push("must not begin or end with a hyphen".to_owned());
     }
-    wrong
+    problems
 }
 
 /// Checks a DNS-1123 subdomain that may also contain underscores, as for a pod's search domains.
 #[must_use]
 pub fn dns1123_subdomain_with_underscore(name: &str) -> Vec<String> {
-    let is_part = |part: &str| shaped(part.strip_prefix('_').unwrap_or(part), lower, &['-', '_']);
-    let wrong = (!name.split('.').all(is_part)).then(|| {
+    let is_part = |part: &str| matches_shape(part.strip_prefix('_').unwrap_or(part), lower, &['-', '_']);
+    let violation = (!name.split('.').all(is_part)).then(|| {
         format!(
             "a lowercase RFC 1123 subdomain must consist of lower case alphanumeric characters, '_', '-' or '.', and must \
              start and end with an alphanumeric character (e.g. 'example.com', regex used for validation is \
-             '{LABEL_WITH_UNDERSCORE}(\\.{LABEL_WITH_UNDERSCORE})*')"
+             '{UNDERSCORE_LABEL_REGEX}(\\.{UNDERSCORE_LABEL_REGEX})*')"
         )
     });
-    too_long(name, 253).into_iter().chain(wrong).collect()
+    too_long(name, 253).into_iter().chain(violation).collect()
 }
 
 /// Checks the key of a config map or a secret, 253 bytes at most.
 #[must_use]
 pub fn config_key(key: &str) -> Vec<String> {
     let is_key = !key.is_empty() && key.chars().all(|c| alphanumeric(c) || "-._".contains(c));
-    let wrong = (!is_key).then(|| {
+    let violation = (!is_key).then(|| {
         "a valid config key must consist of alphanumeric characters, '-', '_' or '.' (e.g. 'key.name',  or \
          'KEY_NAME',  or 'key-name', regex used for validation is '[-._a-zA-Z0-9]+')"
             .to_owned()
@@ -192,7 +192,7 @@ pub fn config_key(key: &str) -> Vec<String> {
         _ if key.starts_with("..") => Some("must not start with '..'"),
         _ => None,
     };
-    too_long(key, 253).into_iter().chain(wrong).chain(dots.map(str::to_owned)).collect()
+    too_long(key, 253).into_iter().chain(violation).chain(dots.map(str::to_owned)).collect()
 }
 
 /// Checks the name of an environment variable: printable ASCII without `=`.
@@ -202,17 +202,17 @@ pub fn environment_variable(name: &str) -> Vec<String> {
         return vec!["environment variable name must be non-empty".to_owned()];
     }
     let is_valid = name.chars().all(|c| (' '..='~').contains(&c) && c != '=');
-    let wrong = "a valid environment variable name must consist only of printable ASCII characters other than '='";
-    (!is_valid).then(|| wrong.to_owned()).into_iter().collect()
+    let violation = "a valid environment variable name must consist only of printable ASCII characters other than '='";
+    (!is_valid).then(|| violation.to_owned()).into_iter().collect()
 }
 
 /// Checks the name of an HTTP header: letters, digits and `-`.
 #[must_use]
 pub fn http_header(name: &str) -> Vec<String> {
     let is_valid = !name.is_empty() && name.chars().all(|c| alphanumeric(c) || c == '-');
-    let wrong = "a valid HTTP header must consist of alphanumeric characters or '-' (e.g. 'X-Header-Name', regex used for \
+    let violation = "a valid HTTP header must consist of alphanumeric characters or '-' (e.g. 'X-Header-Name', regex used for \
                  validation is '[-A-Za-z0-9]+')";
-    (!is_valid).then(|| wrong.to_owned()).into_iter().collect()
+    (!is_valid).then(|| violation.to_owned()).into_iter().collect()
 }
 
 /// Checks the name of an `IPAddress`, which is the address in its canonical form.
@@ -231,14 +231,14 @@ pub fn ip_address(name: &str) -> Vec<String> {
 #[must_use]
 pub fn wildcard_subdomain(name: &str) -> Vec<String> {
     let is_valid = name.strip_prefix("*.").is_some_and(|rest| dns1123_subdomain(rest).is_empty());
-    let wrong = (!is_valid).then(|| {
+    let violation = (!is_valid).then(|| {
         format!(
             "a wildcard DNS-1123 subdomain must start with '*.', followed by a valid DNS subdomain, which must consist of \
              lower case alphanumeric characters, '-' or '.' and end with an alphanumeric character (e.g. '*.example.com', \
-             regex used for validation is '\\*\\.{SUBDOMAIN}')"
+             regex used for validation is '\\*\\.{SUBDOMAIN_REGEX}')"
         )
     });
-    too_long(name, 253).into_iter().chain(wrong).collect()
+    too_long(name, 253).into_iter().chain(violation).collect()
 }
 
 #[cfg(test)]
@@ -246,7 +246,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn names_follow_the_rules_of_dns() {
+    fn dns_name_rules() {
         for good in ["a", "kubia", "kubia-v1", "a.b-c.d", "0a"] {
             assert!(dns1123_subdomain(good).is_empty(), "{good}");
         }

@@ -3,7 +3,7 @@
 use squall_proto::core::v1::{Node, NodeSelector, NodeSelectorRequirement, NodeSelectorTerm, PodSpec};
 
 /// The only node field that `matchFields` supports.
-const NAME: &str = "metadata.name";
+const NAME_FIELD: &str = "metadata.name";
 
 /// Returns whether a pod may run on a node: its node selector and one of its required terms must match.
 #[must_use]
@@ -23,7 +23,7 @@ fn required(spec: &PodSpec) -> Option<&[NodeSelectorTerm]> {
 pub fn matches(term: &NodeSelectorTerm, node: &Node) -> bool {
     let empty = term.match_expressions.is_empty() && term.match_fields.is_empty();
     let label = |key: &str| node.metadata.labels.get(key).map(String::as_str);
-    let field = |key: &str| (key == NAME).then_some(node.metadata.name.as_str());
+    let field = |key: &str| (key == NAME_FIELD).then_some(node.metadata.name.as_str());
     !empty
         && term.match_expressions.iter().all(|requirement| holds(requirement, label(&requirement.key)))
         && term.match_fields.iter().all(|requirement| holds(requirement, field(&requirement.key)))
@@ -45,8 +45,11 @@ fn holds(requirement: &NodeSelectorRequirement, value: Option<&str>) -> bool {
 
 /// Restricts a pod to one node by replacing its required node affinity terms.
 pub fn pin(spec: &mut PodSpec, node: &str) {
-    let name =
-        NodeSelectorRequirement { key: NAME.to_owned(), operator: "In".to_owned(), values: vec![node.to_owned()] };
+    let name = NodeSelectorRequirement {
+        key: NAME_FIELD.to_owned(),
+        operator: "In".to_owned(),
+        values: vec![node.to_owned()],
+    };
     let term = NodeSelectorTerm { match_fields: vec![name], ..NodeSelectorTerm::default() };
     let affinity = spec.affinity.get_or_insert_default().node_affinity.get_or_insert_default();
     affinity.required_during_scheduling_ignored_during_execution =
@@ -57,7 +60,7 @@ pub fn pin(spec: &mut PodSpec, node: &str) {
 #[must_use]
 pub fn pinned_to(spec: &PodSpec) -> Option<&str> {
     let mut fields = required(spec)?.iter().flat_map(|term| &term.match_fields);
-    let name = fields.find(|field| field.key == NAME && field.operator == "In")?;
+    let name = fields.find(|field| field.key == NAME_FIELD && field.operator == "In")?;
     match name.values.as_slice() {
         [only] => Some(only),
         _ => None,
@@ -69,7 +72,7 @@ pub fn pinned_to(spec: &PodSpec) -> Option<&str> {
 pub fn named(spec: &PodSpec) -> Option<Vec<&str>> {
     let mut names = Vec::new();
     for term in required(spec)? {
-        let field = term.match_fields.iter().find(|field| field.key == NAME && field.operator == "In")?;
+        let field = term.match_fields.iter().find(|field| field.key == NAME_FIELD && field.operator == "In")?;
         names.extend(field.values.iter().map(String::as_str));
     }
     Some(names)
@@ -85,7 +88,7 @@ mod tests {
     }
 
     #[test]
-    fn requirements_hold_as_in_kubernetes() {
+    fn requirements_match_as_in_kubernetes() {
         for (key, operator, values, expected) in [
             ("disk", "In", json!(["ssd", "hdd"]), true),
             ("disk", "In", json!(["hdd"]), false),
@@ -105,14 +108,14 @@ mod tests {
     }
 
     #[test]
-    fn nodes_are_named_only_if_no_term_allows_others() {
-        let by_name = |names: &[&str]| json!({"matchFields": [{"key": NAME, "operator": "In", "values": names}]});
+    fn named_requires_node_names_in_every_term() {
+        let by_name = |names: &[&str]| json!({"matchFields": [{"key": NAME_FIELD, "operator": "In", "values": names}]});
         let by_label = json!({"matchExpressions": [{"key": "disk", "operator": "Exists"}]});
         for (terms, expected) in [
             (json!([by_name(&["a"])]), Some(vec!["a"])),
             (json!([by_name(&["a"]), by_name(&["b", "c"])]), Some(vec!["a", "b", "c"])),
             (json!([by_name(&["a"]), by_label]), None),
-            (json!([{"matchFields": [{"key": NAME, "operator": "NotIn", "values": ["a"]}]}]), None),
+            (json!([{"matchFields": [{"key": NAME_FIELD, "operator": "NotIn", "values": ["a"]}]}]), None),
         ] {
             let required = json!({"requiredDuringSchedulingIgnoredDuringExecution": {"nodeSelectorTerms": terms}});
             let spec = json!({"affinity": {"nodeAffinity": required}});
@@ -122,7 +125,7 @@ mod tests {
     }
 
     #[test]
-    fn a_pinned_pod_goes_to_its_node_alone() {
+    fn pinned_pod_is_allowed_only_on_its_node() {
         let terms = json!({"nodeSelectorTerms": [{"matchExpressions": [{"key": "gpu", "operator": "Exists"}]}]});
         let affinity = json!({"nodeAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": terms}});
         for spec in [json!({}), json!({"affinity": affinity}), json!({"affinity": {"podAffinity": {}}})] {

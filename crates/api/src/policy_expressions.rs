@@ -20,9 +20,9 @@ pub const NAMESPACE: &str = "namespaceObject";
 pub const VARIABLES: &str = "variables";
 
 /// The prefix of the types that a mutation uses to build its fields: `Object.spec{replicas: 1}`.
-const OBJECTS: &str = "Object";
+const OBJECT_TYPE: &str = "Object";
 /// The type of the operations of a JSON patch.
-const OPERATIONS: &str = "JSONPatch";
+const JSON_PATCH_TYPE: &str = "JSONPatch";
 
 /// The environment of an expression, which determines the variables available besides the objects and the request.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
@@ -38,7 +38,7 @@ pub enum Scope {
 
 /// The required result type of an expression.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
-pub enum Wanted {
+pub enum ResultType {
     /// A boolean.
     Condition,
     /// A string.
@@ -49,14 +49,14 @@ pub enum Wanted {
 
 /// Checks a new expression, whose static type must be the expected type. Expressions that use the policy's variables
 /// are exempt, because the types of those variables are unknown here.
-pub fn check(text: &str, scope: Scope, wanted: Wanted) -> Result<(), String> {
-    let program = compile(text, scope, wanted)?;
-    let (is_right, name) = match wanted {
-        Wanted::Condition => (program.is_condition(), "bool"),
-        Wanted::Text => (program.is_text(), "string"),
-        Wanted::Any => (true, ""),
+pub fn check(text: &str, scope: Scope, result_type: ResultType) -> Result<(), String> {
+    let program = compile(text, scope, result_type)?;
+    let (type_matches, name) = match result_type {
+        ResultType::Condition => (program.is_condition(), "bool"),
+        ResultType::Text => (program.is_text(), "string"),
+        ResultType::Any => (true, ""),
     };
-    if is_right || program.uses(VARIABLES) {
+    if type_matches || program.uses(VARIABLES) {
         Ok(())
     } else {
         Err(format!("must evaluate to {name} but got {}", program.kind()))
@@ -64,10 +64,10 @@ pub fn check(text: &str, scope: Scope, wanted: Wanted) -> Result<(), String> {
 }
 
 /// Compiles an expression. The error is the detail text for a field error.
-pub fn compile(text: &str, scope: Scope, wanted: Wanted) -> Result<Program, String> {
-    let mut variables = vec![Variable::any(OBJECT), Variable::any(OLD_OBJECT), Variable::of(REQUEST, &ASKED)];
+pub fn compile(text: &str, scope: Scope, result_type: ResultType) -> Result<Program, String> {
+    let mut variables = vec![Variable::any(OBJECT), Variable::any(OLD_OBJECT), Variable::of(REQUEST, &REQUEST_TYPE)];
     variables.push(Variable::any(NAMESPACE));
-    if wanted != Wanted::Text {
+    if result_type != ResultType::Text {
         // As in Kubernetes, message expressions get no authorizer, so that a rejection reveals nothing about
         // permissions.
         variables.extend(Variable::authorizer());
@@ -75,19 +75,19 @@ pub fn compile(text: &str, scope: Scope, wanted: Wanted) -> Result<Program, Stri
     if let Scope::Policy { has_params } = scope {
         variables.push(Variable::any(VARIABLES));
         variables.extend(has_params.then(|| Variable::any(PARAMS)));
-        variables.extend([Variable::messages(OBJECTS), Variable::messages(OPERATIONS)]);
+        variables.extend([Variable::messages(OBJECT_TYPE), Variable::messages(JSON_PATCH_TYPE)]);
     }
     let program = Program::compile(text, variables).map_err(|problem| format!("compilation failed: {problem}"))?;
-    let wrong = |name: &str| Err(format!("must evaluate to {name} but got {}", program.kind()));
-    match wanted {
-        Wanted::Condition if !program.is_condition() && !program.is_any() => wrong("bool"),
-        Wanted::Text if !program.is_text() && !program.is_any() => wrong("string"),
+    let type_error = |name: &str| Err(format!("must evaluate to {name} but got {}", program.kind()));
+    match result_type {
+        ResultType::Condition if !program.is_condition() && !program.is_any() => type_error("bool"),
+        ResultType::Text if !program.is_text() && !program.is_any() => type_error("string"),
         _ => Ok(program),
     }
 }
 
 /// The type of the `request` variable.
-static ASKED: LazyLock<Arc<Declaration>> = LazyLock::new(|| {
+static REQUEST_TYPE: LazyLock<Arc<Declaration>> = LazyLock::new(|| {
     let text = || declared(Shape::String);
     let list = |of: Arc<Declaration>| declared(Shape::List(of, ListKind::Atomic));
     let kind = object([("group", text()), ("version", text()), ("kind", text())]);
@@ -130,52 +130,57 @@ mod tests {
     use super::*;
 
     #[test]
-    fn expressions_use_what_their_place_gives_them() {
+    fn check_enforces_scope_and_result_type() {
         let policy = |has_params| Scope::Policy { has_params };
-        for (text, scope, wanted, expected) in [
-            ("object.spec.replicas <= 5", Scope::Webhook, Wanted::Condition, ""),
+        for (text, scope, result_type, expected) in [
+            ("object.spec.replicas <= 5", Scope::Webhook, ResultType::Condition, ""),
             (
                 "request.namespace == 'a' && request.userInfo.groups.exists(g, g == 'b')",
                 Scope::Webhook,
-                Wanted::Condition,
+                ResultType::Condition,
                 "",
             ),
-            ("!(request.resource.group == 'a') || has(object.metadata.labels)", Scope::Webhook, Wanted::Condition, ""),
-            ("variables.x > 1", policy(false), Wanted::Condition, ""),
-            ("variables.x", policy(false), Wanted::Condition, ""),
-            ("variables.x > 1", Scope::Webhook, Wanted::Condition, "undeclared reference to 'variables'"),
-            ("object.spec.replicas <= params.most", policy(true), Wanted::Condition, ""),
+            (
+                "!(request.resource.group == 'a') || has(object.metadata.labels)",
+                Scope::Webhook,
+                ResultType::Condition,
+                "",
+            ),
+            ("variables.x > 1", policy(false), ResultType::Condition, ""),
+            ("variables.x", policy(false), ResultType::Condition, ""),
+            ("variables.x > 1", Scope::Webhook, ResultType::Condition, "undeclared reference to 'variables'"),
+            ("object.spec.replicas <= params.most", policy(true), ResultType::Condition, ""),
             (
                 "object.spec.replicas <= params.most",
                 policy(false),
-                Wanted::Condition,
+                ResultType::Condition,
                 "undeclared reference to 'params'",
             ),
-            ("request.nothing == 1", Scope::Webhook, Wanted::Condition, "undefined field 'nothing'"),
-            ("object.spec.paused", policy(false), Wanted::Condition, "must evaluate to bool but got dyn"),
-            ("1", policy(false), Wanted::Condition, "must evaluate to bool but got int"),
-            ("authorizer.requestResource.check('get').allowed()", Scope::Webhook, Wanted::Condition, ""),
-            ("authorizer.group('').resource('pods').check('get').allowed()", policy(true), Wanted::Condition, ""),
+            ("request.nothing == 1", Scope::Webhook, ResultType::Condition, "undefined field 'nothing'"),
+            ("object.spec.paused", policy(false), ResultType::Condition, "must evaluate to bool but got dyn"),
+            ("1", policy(false), ResultType::Condition, "must evaluate to bool but got int"),
+            ("authorizer.requestResource.check('get').allowed()", Scope::Webhook, ResultType::Condition, ""),
+            ("authorizer.group('').resource('pods').check('get').allowed()", policy(true), ResultType::Condition, ""),
             (
                 "authorizer.path('/').check('get').reason()",
                 policy(true),
-                Wanted::Text,
+                ResultType::Text,
                 "undeclared reference to 'authorizer'",
             ),
-            ("[3, 1].sortBy(x, -x)[0] == 3", Scope::Webhook, Wanted::Condition, ""),
-            ("'a' + string(object.spec.replicas)", policy(false), Wanted::Text, ""),
-            ("1 + 1", policy(false), Wanted::Text, "must evaluate to string"),
-            ("object.spec", policy(false), Wanted::Any, ""),
-            ("Object{spec: Object.spec{replicas: 1 + 1}}", policy(false), Wanted::Any, ""),
+            ("[3, 1].sortBy(x, -x)[0] == 3", Scope::Webhook, ResultType::Condition, ""),
+            ("'a' + string(object.spec.replicas)", policy(false), ResultType::Text, ""),
+            ("1 + 1", policy(false), ResultType::Text, "must evaluate to string"),
+            ("object.spec", policy(false), ResultType::Any, ""),
+            ("Object{spec: Object.spec{replicas: 1 + 1}}", policy(false), ResultType::Any, ""),
             (
                 "[JSONPatch{op: 'add', path: '/a/' + jsonpatch.escapeKey('b/c'), value: 1}]",
                 policy(false),
-                Wanted::Any,
+                ResultType::Any,
                 "",
             ),
-            ("Other{a: 1}", policy(false), Wanted::Any, "undeclared reference to 'Other'"),
+            ("Other{a: 1}", policy(false), ResultType::Any, "undeclared reference to 'Other'"),
         ] {
-            let found = check(text, scope, wanted).err().unwrap_or_default();
+            let found = check(text, scope, result_type).err().unwrap_or_default();
             assert!(found.contains(expected) && found.is_empty() == expected.is_empty(), "{text}: {found}");
         }
     }

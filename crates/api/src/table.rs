@@ -95,8 +95,8 @@ pub fn printer_definition(column: &CustomResourceColumnDefinition) -> Value {
 
 /// Converts a text to a cell of a printer column with the given type. An empty text becomes null.
 #[must_use]
-pub fn printer_cell(text: String, of: &str) -> Value {
-    match of {
+pub fn printer_cell(text: String, column_type: &str) -> Value {
+    match column_type {
         _ if text.is_empty() => Value::Null,
         "integer" => text.parse::<i64>().map_or(Value::String(text), Value::from),
         "number" => text.parse::<f64>().map_or(Value::String(text), Value::from),

@@ -27,13 +27,13 @@ pub fn left(span: Duration, since: Timestamp, now: Timestamp) -> Duration {
 }
 
 /// The maximum wait that is added to an instant.
-const LONGEST_WAIT: Duration = Duration::from_secs(365 * 24 * 3_600);
+const MAX_WAIT: Duration = Duration::from_secs(365 * 24 * 3_600);
 
 /// Adds `wait`, capped at one year, to an instant of the local clock.
 #[must_use]
 #[expect(clippy::arithmetic_side_effects, reason = "no system clock is within a year of overflowing")]
 pub fn later<T: Add<Duration, Output = T>>(start: T, wait: Duration) -> T {
-    start + wait.min(LONGEST_WAIT)
+    start + wait.min(MAX_WAIT)
 }
 
 /// Converts seconds in an object to real time, using the divisor annotation of `node`. Without the annotation, seconds
@@ -50,7 +50,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn no_number_from_outside_overflows() {
+    fn extreme_values_do_not_overflow() {
         let numbers = [i64::MIN, i64::MIN + 1, -1, 0, 1, 30, i64::MAX - 1, i64::MAX];
         let times = [Timestamp::MIN, Timestamp::UNIX_EPOCH, Timestamp::MAX];
         for seconds in numbers {

@@ -5,7 +5,7 @@ use std::net::IpAddr;
 use crate::field::Path;
 
 /// The maximum number of warnings for an object. More would not fit into the response headers.
-const MOST: usize = 100;
+const MAX_WARNINGS: usize = 100;
 
 /// The warnings about an object.
 #[derive(Debug, Default)]
@@ -14,12 +14,12 @@ pub struct Warnings(Vec<String>);
 impl Warnings {
     /// Adds a warning about a field.
     pub fn at(&mut self, path: &Path, text: &str) {
-        self.say(format!("{path}: {text}"));
+        self.push(format!("{path}: {text}"));
     }
 
     /// Adds a warning.
-    pub fn say(&mut self, text: String) {
-        if self.0.len() < MOST {
+    pub fn push(&mut self, text: String) {
+        if self.0.len() < MAX_WARNINGS {
             self.0.push(text);
         }
     }

@@ -14,8 +14,8 @@ const NOW: &str = "2026-11-23T21:35:07Z";
 /// Describes the first object of a section. The other objects are its related objects.
 fn described(part: &str) -> String {
     let mut objects = manifest::documents(part).unwrap().into_iter().map(|json| {
-        let word = |field: &str| json[field].as_str().unwrap().to_owned();
-        let kind = Kind::of_manifest(&word("apiVersion"), &word("kind")).unwrap();
+        let str_field = |field: &str| json[field].as_str().unwrap().to_owned();
+        let kind = Kind::of_manifest(&str_field("apiVersion"), &str_field("kind")).unwrap();
         let mut object = Object::from_json(kind, json).unwrap();
         object.set_defaults();
         object

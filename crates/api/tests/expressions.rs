@@ -23,21 +23,21 @@ fn comparable(text: &str) -> String {
     replaced(&text, r"(?s)Syntax error: .*", "Syntax error")
 }
 
-fn theirs(errors: &Value) -> Vec<String> {
+fn expected_errors(errors: &Value) -> Vec<String> {
     let mut texts: Vec<String> =
         errors.as_array().into_iter().flatten().map(|text| comparable(text.as_str().unwrap())).collect();
     texts.sort();
     texts
 }
 
-fn ours(errors: &Errors) -> Vec<String> {
+fn actual_errors(errors: &Errors) -> Vec<String> {
     let mut texts: Vec<String> = errors.iter().map(|error| comparable(&error.to_string())).collect();
     texts.sort();
     texts
 }
 
 /// Expands a case. Most cases give only a rule and use the common schema and value.
-fn whole(case: &Value, common: &Value) -> Value {
+fn expand(case: &Value, common: &Value) -> Value {
     let mut case = case.clone();
     if let Some(rule) = case.get("rule").cloned() {
         let mut spec = common["spec"].clone();
@@ -50,7 +50,7 @@ fn whole(case: &Value, common: &Value) -> Value {
     case
 }
 
-fn judged(case: &Value) -> (Vec<String>, Vec<String>) {
+fn evaluate(case: &Value) -> (Vec<String>, Vec<String>) {
     let props = serde_json::from_value(case["schema"].clone()).unwrap();
     let path = Path::new("spec").child("validation").child("openAPIV3Schema");
     let (mut definition, mut errors) = (Errors::default(), Errors::default());
@@ -60,22 +60,23 @@ fn judged(case: &Value) -> (Vec<String>, Vec<String>) {
     {
         check_rules(new, case.get("old"), &compile(&props).unwrap(), &Path::default(), &mut errors);
     }
-    (ours(&definition), ours(&errors))
+    (actual_errors(&definition), actual_errors(&errors))
 }
 
 #[test]
-fn every_rule_is_judged_as_kubernetes_does() {
-    let mut wrong = Vec::new();
+fn cel_rules_match_kubernetes() {
+    let mut mismatches = Vec::new();
     let mut count = 0;
     let mut lines = CASES.lines();
     let common = serde_json::from_str(lines.next().unwrap()).unwrap();
     for line in lines {
-        let case = whole(&serde_json::from_str(line).unwrap(), &common);
+        let case = expand(&serde_json::from_str(line).unwrap(), &common);
         count += 1;
-        let (ours, theirs) = (judged(&case), (theirs(&case["definition"]), theirs(&case["errors"])));
-        if ours != theirs {
-            wrong.push(format!("{line}\nours:   {ours:#?}\ntheirs: {theirs:#?}\n"));
+        let (actual, expected) =
+            (evaluate(&case), (expected_errors(&case["definition"]), expected_errors(&case["errors"])));
+        if actual != expected {
+            mismatches.push(format!("{line}\nours:   {actual:#?}\ntheirs: {expected:#?}\n"));
         }
     }
-    assert!(count > 300 && wrong.is_empty(), "{} of {count} differ:\n{}", wrong.len(), wrong.join("\n"));
+    assert!(count > 300 && mismatches.is_empty(), "{} of {count} differ:\n{}", mismatches.len(), mismatches.join("\n"));
 }

@@ -65,9 +65,9 @@ impl Filler {
                 let mut object = self.object(&MESSAGES[index], depth + 1);
                 self.within.pop();
                 // An embedded object includes its kind.
-                if let Some(kept) = KEPT.iter().find(|kept| kept.message == index) {
-                    object.insert("apiVersion".to_owned(), kept.api_version().into());
-                    object.insert("kind".to_owned(), kept.kind.into());
+                if let Some(description) = KEPT.iter().find(|description| description.message == index) {
+                    object.insert("apiVersion".to_owned(), description.api_version().into());
+                    object.insert("kind".to_owned(), description.kind.into());
                 }
                 Value::Object(object)
             }
@@ -102,7 +102,7 @@ fn full(kind: Kind) -> (Value, usize) {
 }
 
 #[test]
-fn every_field_of_every_kind_survives_every_form() {
+fn every_field_round_trips_through_all_encodings() {
     for kind in Kind::ALL {
         let (json, filled) = full(*kind);
         assert!(filled > 15, "{kind:?} has only {filled} fields");
@@ -120,7 +120,7 @@ fn every_field_of_every_kind_survives_every_form() {
 }
 
 #[test]
-fn an_unknown_field_is_found_wherever_it_is() {
+fn unknown_field_is_reported_for_every_kind() {
     for kind in Kind::ALL {
         let (mut json, _) = full(*kind);
         json["metadata"]["noSuchField"] = json!(1);
@@ -130,7 +130,7 @@ fn an_unknown_field_is_found_wherever_it_is() {
 }
 
 #[test]
-fn an_unset_time_is_null_in_a_status_and_absent_in_metadata() {
+fn unset_time_is_null_in_status_and_absent_in_metadata() {
     let json =
         json!({"apiVersion": "v1", "kind": "Pod", "status": {"conditions": [{"type": "Ready", "status": "True"}]}});
     let pod = from_json(Kind::Pod, json, FieldValidation::Strict).unwrap().object.to_json();
@@ -198,16 +198,16 @@ fn every_field(kind: Kind) -> Value {
 }
 
 #[test]
-fn a_null_may_stand_in_every_place_and_an_error_names_its_field() {
-    let (mut places, mut errors) = (0, 0);
+fn null_is_accepted_everywhere_and_errors_name_field() {
+    let (mut checked, mut errors) = (0, 0);
     for kind in Kind::ALL {
-        let whole = every_field(*kind);
+        let document = every_field(*kind);
         let mut all = Vec::new();
-        pointers(&whole, "", &mut all);
+        pointers(&document, "", &mut all);
         for pointer in all {
-            places += 1;
+            checked += 1;
             let with = |value: Value| {
-                let mut json = whole.clone();
+                let mut json = document.clone();
                 *json.pointer_mut(&pointer).unwrap() = value;
                 from_json(*kind, json, FieldValidation::Ignore)
             };
@@ -223,5 +223,5 @@ fn a_null_may_stand_in_every_place_and_an_error_names_its_field() {
             }
         }
     }
-    assert!(places > 1_000 && errors > places / 2, "only {places} fields and {errors} errors");
+    assert!(checked > 1_000 && errors > checked / 2, "only {checked} fields and {errors} errors");
 }

@@ -45,7 +45,7 @@ fn comparable(text: &str) -> String {
 }
 
 /// Returns the errors of a definition with the case's schema or spec.
-fn of_definition(case: &Value) -> Vec<String> {
+fn definition_errors(case: &Value) -> Vec<String> {
     let mut spec = json!({"group": "example.com", "scope": "Namespaced",
         "names": {"plural": "widgets", "kind": "Widget"}});
     for (name, value) in case["spec"].as_object().into_iter().flatten() {
@@ -68,7 +68,7 @@ fn of_definition(case: &Value) -> Vec<String> {
 }
 
 /// Returns the stored value, the pruned fields and the errors for the case's value.
-fn of_value(case: &Value) -> (Value, Vec<String>, Vec<String>) {
+fn validate_value(case: &Value) -> (Value, Vec<String>, Vec<String>) {
     let schema = compile(&serde_json::from_value(case["schema"].clone()).unwrap()).unwrap();
     let prepared = |value: &Value| {
         let mut value = value.clone();
@@ -92,27 +92,27 @@ fn of_value(case: &Value) -> (Value, Vec<String>, Vec<String>) {
 }
 
 #[test]
-fn every_case_is_judged_as_kubernetes_does() {
-    let mut wrong = Vec::new();
+fn schema_cases_match_kubernetes() {
+    let mut mismatches = Vec::new();
     let mut count = 0;
     for line in CASES.lines() {
         let case: Value = serde_json::from_str(line).unwrap();
-        let says = &case["says"];
+        let expected = &case["says"];
         count += 1;
         let (ours, theirs) = match case.get("value") {
-            None => (format!("{:#?}", of_definition(&case)), format!("{:#?}", texts(&says["schemaErrors"]))),
+            None => (format!("{:#?}", definition_errors(&case)), format!("{:#?}", texts(&expected["schemaErrors"]))),
             Some(_) => {
-                let (value, unknown, errors) = of_value(&case);
-                let stored = says.get("value").cloned().unwrap_or(json!({}));
+                let (value, unknown, errors) = validate_value(&case);
+                let stored = expected.get("value").cloned().unwrap_or(json!({}));
                 (
                     format!("{value} {unknown:?} {errors:#?}"),
-                    format!("{stored} {:?} {:#?}", texts(&says["unknown"]), texts(&says["errors"])),
+                    format!("{stored} {:?} {:#?}", texts(&expected["unknown"]), texts(&expected["errors"])),
                 )
             }
         };
         if ours != theirs {
-            wrong.push(format!("{line}\nours:   {ours}\ntheirs: {theirs}\n"));
+            mismatches.push(format!("{line}\nours:   {ours}\ntheirs: {theirs}\n"));
         }
     }
-    assert!(count > 300 && wrong.is_empty(), "{} of {count} differ:\n{}", wrong.len(), wrong.join("\n"));
+    assert!(count > 300 && mismatches.is_empty(), "{} of {count} differ:\n{}", mismatches.len(), mismatches.join("\n"));
 }

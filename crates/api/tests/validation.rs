@@ -31,13 +31,13 @@ fn object(kind: Kind, parts: &Map<String, Value>) -> Object {
 }
 
 /// A defaulted object with its validation errors and warnings.
-struct Played {
+struct Outcome {
     object: Object,
     errors: Vec<String>,
     warnings: Vec<String>,
 }
 
-fn play(kind: Kind, case: &Map<String, Value>) -> Played {
+fn run_case(kind: Kind, case: &Map<String, Value>) -> Outcome {
     let mut errors = Errors::default();
     let mut new = object(kind, case);
     let defaulted = new.clone();
@@ -56,20 +56,20 @@ fn play(kind: Kind, case: &Map<String, Value>) -> Played {
     let mut warnings = if errors.is_empty() { new.warnings(old.as_ref()) } else { Vec::new() };
     // Drop Squall's warning about missing controllers, which Kubernetes does not have.
     warnings.retain(|warning| !warning.starts_with("Squall only keeps"));
-    Played { object: defaulted, errors, warnings }
+    Outcome { object: defaulted, errors, warnings }
 }
 
 /// Compares a case with its expected errors, warnings and defaults. Returns the first mismatch.
 fn compare(kind: Kind, case: &Map<String, Value>) -> Option<String> {
     let name = &case["case"];
-    let Played { object, errors, warnings } = play(kind, case);
+    let Outcome { object, errors, warnings } = run_case(kind, case);
     let texts = |key: &str| -> Vec<&str> {
         let texts = case.get(key).and_then(Value::as_array).into_iter().flatten();
         texts.map(|text| text.as_str().unwrap()).collect()
     };
-    for (said, expected) in [(errors, texts("errors")), (warnings, texts("warnings"))] {
-        if said != expected {
-            return Some(format!("{name}\n  expected {expected:#?}\n  got {said:#?}"));
+    for (actual, expected) in [(errors, texts("errors")), (warnings, texts("warnings"))] {
+        if actual != expected {
+            return Some(format!("{name}\n  expected {expected:#?}\n  got {actual:#?}"));
         }
     }
     let becomes = case.get("becomes")?.as_object().unwrap();
@@ -81,19 +81,19 @@ fn compare(kind: Kind, case: &Map<String, Value>) -> Option<String> {
 }
 
 #[test]
-fn every_case_is_answered_as_kubernetes_does() {
-    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../tests/validation");
-    let (mut count, mut wrong) = (0, Vec::new());
-    for entry in std::fs::read_dir(folder).unwrap() {
+fn validation_cases_match_kubernetes() {
+    let dir = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../tests/validation");
+    let (mut count, mut mismatches) = (0, Vec::new());
+    for entry in std::fs::read_dir(dir).unwrap() {
         let text = std::fs::read_to_string(entry.unwrap().path()).unwrap();
         for table in manifest::documents(&text).unwrap() {
             let kind = Kind::all_stored().find(|kind| kind.info().kind == table["kind"]).unwrap();
             for case in table["cases"].as_array().unwrap() {
                 count += 1;
-                wrong.extend(compare(kind, case.as_object().unwrap()));
+                mismatches.extend(compare(kind, case.as_object().unwrap()));
             }
         }
     }
-    assert!(wrong.is_empty(), "{} of {count} cases differ:\n{}", wrong.len(), wrong.join("\n"));
+    assert!(mismatches.is_empty(), "{} of {count} cases differ:\n{}", mismatches.len(), mismatches.join("\n"));
     assert!(count >= 400, "only {count} cases");
 }

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use squall_client::{Client, MemberStatus};
 
 /// Returns the status of all apiservers if they have the same state at the same revision.
-pub async fn agreed(client: &Client) -> Result<Vec<MemberStatus>, String> {
+pub async fn check_agreement(client: &Client) -> Result<Vec<MemberStatus>, String> {
     let mut statuses = Vec::new();
     for endpoint in client.endpoints() {
         statuses.push(client.member_status(&endpoint).await.map_err(|error| format!("{endpoint}: {error}"))?);
@@ -80,7 +80,7 @@ mod tests {
     }
 
     #[test]
-    fn members_are_compared_where_all_of_them_have_been() {
+    fn members_are_compared_at_common_revision() {
         let same = [member("a", &[(1, 10), (2, 20), (4, 40)]), member("b", &[(1, 10), (2, 20)])];
         let expected = Comparison::Same { revision: 2, hash: 20, members: 2 };
         assert_eq!(compare_at_common_revision(&same), Ok(expected));

@@ -6,30 +6,30 @@ use std::sync::atomic::AtomicU64;
 
 use anyhow::bail;
 use futures_util::future::join_all;
-use squall_client::{Client, PATIENCE};
-use squall_referee::evidence::Checked;
+use squall_client::{Client, WAIT_TIMEOUT};
+use squall_referee::evidence::CheckerResults;
 use tokio_util::sync::CancellationToken;
 
-use crate::clients::{self, KEYS_OF_A_WRITER, Others, Writer};
+use crate::clients::{self, KEYS_PER_WRITER, ReadClients, Writer};
 use crate::counter::Counter;
 use crate::ledger::Ledger;
 
 /// The number of clients that increment the counter.
-const COUNTING: usize = 3;
+const COUNTER_CLIENTS: usize = 3;
 
 /// The checking clients of a scenario and their records.
 pub struct Checkers {
     writers: usize,
-    others: Others,
+    others: ReadClients,
     ledger: RefCell<Ledger>,
     counter: Counter,
 }
 
 impl Checkers {
     /// Creates checkers with `writers` writers. Without writers, nothing is checked.
-    pub fn new(writers: usize, others: Others) -> Self {
-        let ledger = RefCell::new(Ledger::new(writers * KEYS_OF_A_WRITER));
-        Self { writers, others, counter: Counter::new(COUNTING), ledger }
+    pub fn new(writers: usize, others: ReadClients) -> Self {
+        let ledger = RefCell::new(Ledger::new(writers * KEYS_PER_WRITER));
+        Self { writers, others, counter: Counter::new(COUNTER_CLIENTS), ledger }
     }
 
     /// Returns the live counter of acknowledged writes.
@@ -38,42 +38,42 @@ impl Checkers {
     }
 
     /// Runs the clients until `cancel` is cancelled, and waits a limited time for their last responses.
-    pub async fn ask_at_most(&self, client: &Client, enough: CancellationToken) -> anyhow::Result<()> {
-        let over = enough.clone();
-        let too_late = async {
-            over.cancelled().await;
-            tokio::time::sleep(PATIENCE).await;
+    pub async fn run(&self, client: &Client, cancel: CancellationToken) -> anyhow::Result<()> {
+        let cancelled = cancel.clone();
+        let deadline = async {
+            cancelled.cancelled().await;
+            tokio::time::sleep(WAIT_TIMEOUT).await;
         };
         tokio::select! {
-            asked = self.ask(client, enough) => asked,
-            () = too_late => bail!("clients were still waiting for responses {PATIENCE:?} after the end"),
+            result = self.run_clients(client, cancel) => result,
+            () = deadline => bail!("clients were still waiting for responses {WAIT_TIMEOUT:?} after the end"),
         }
     }
 
-    async fn ask(&self, client: &Client, enough: CancellationToken) -> anyhow::Result<()> {
+    async fn run_clients(&self, client: &Client, cancel: CancellationToken) -> anyhow::Result<()> {
         if self.writers == 0 {
             return Ok(());
         }
         let writers: Vec<Writer> = clients::writers(client, self.writers).collect();
         let prepared = join_all(writers.iter().map(|writer| writer.prepare(&self.ledger))).await;
         prepared.into_iter().collect::<anyhow::Result<()>>()?;
-        let counting = self.counter.count(client, &enough);
-        let asking = clients::ask(client, writers, self.others, &self.ledger, enough.clone());
-        let (counted, ()) = tokio::join!(counting, asking);
+        let counting = self.counter.run(client, &cancel);
+        let requests = clients::run(client, writers, self.others, &self.ledger, cancel.clone());
+        let (counted, ()) = tokio::join!(counting, requests);
         counted
     }
 
     /// Reads all data back and compares it with the recorded responses.
-    pub async fn judge(self, client: &Client) -> anyhow::Result<Checked> {
+    pub async fn verify(self, client: &Client) -> anyhow::Result<CheckerResults> {
         if self.writers == 0 {
-            return Ok(Checked::default());
+            return Ok(CheckerResults::default());
         }
         clients::read_back(client, &self.ledger).await?;
         let mut ledger = self.ledger.into_inner();
         ledger.check_watches();
-        let (steps, problems) = self.counter.judge(client).await?;
+        let (steps, problems) = self.counter.verify(client).await?;
         problems.into_iter().for_each(|problem| ledger.violation(problem));
-        Ok(Checked {
+        Ok(CheckerResults {
             steps,
             acknowledged: ledger.acknowledged(),
             unknown: ledger.unknown,

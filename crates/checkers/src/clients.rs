@@ -15,17 +15,17 @@ use crate::ledger::{Ledger, Segment};
 use crate::marker::mark;
 
 /// The number of keys of each writer.
-pub const KEYS_OF_A_WRITER: usize = 4;
+pub const KEYS_PER_WRITER: usize = 4;
 /// The timeout for watches to deliver the last writes. It is longer than the bookmark interval.
-const SETTLE: Duration = Duration::from_secs(6);
+const WATCH_CATCH_UP_TIMEOUT: Duration = Duration::from_secs(6);
 const NAMESPACE: &str = "default";
-const VALUE: &str = "value";
+const VALUE_KEY: &str = "value";
 /// The pause between two reads of one reader.
 const READ_PAUSE: Duration = Duration::from_millis(2);
 /// How often the progress of watches is polled.
-const LOOK: Duration = Duration::from_millis(20);
+const POLL_INTERVAL: Duration = Duration::from_millis(20);
 /// The delay before a read or a marker write is retried.
-const RETRY: Duration = Duration::from_millis(50);
+const RETRY_DELAY: Duration = Duration::from_millis(50);
 
 fn name(key: usize) -> String {
     format!("soak-{key:06}")
@@ -38,12 +38,12 @@ fn key_of(name: &str) -> Option<usize> {
 fn map(key: usize, value: u64) -> ConfigMap {
     let mut map = ConfigMap::default();
     map.metadata.name = name(key);
-    map.data.insert(VALUE.to_owned(), value.to_string());
+    map.data.insert(VALUE_KEY.to_owned(), value.to_string());
     map
 }
 
 fn value_of(map: &ConfigMap) -> u64 {
-    map.data.get(VALUE).and_then(|text| text.parse().ok()).unwrap_or(0)
+    map.data.get(VALUE_KEY).and_then(|text| text.parse().ok()).unwrap_or(0)
 }
 
 fn revision_of(map: &ConfigMap) -> anyhow::Result<u64> {
@@ -54,8 +54,8 @@ fn revision_of(map: &ConfigMap) -> anyhow::Result<u64> {
 pub fn writers(client: &Client, count: usize) -> impl Iterator<Item = Writer> {
     let connections = client.endpoints().len();
     (0..count).map(move |number| Writer {
-        maps: Api::new(client.beginning_with(number % connections), NAMESPACE),
-        first_key: number * KEYS_OF_A_WRITER,
+        maps: Api::new(client.with_first_endpoint(number % connections), NAMESPACE),
+        first_key: number * KEYS_PER_WRITER,
     })
 }
 
@@ -67,64 +67,64 @@ pub struct Writer {
 
 /// The last known state of a key.
 #[derive(Debug, Clone, Copy)]
-struct Last {
+struct KeyState {
     revision: u64,
     value: u64,
 }
 
 impl Writer {
     fn keys(&self) -> std::ops::Range<usize> {
-        self.first_key..self.first_key + KEYS_OF_A_WRITER
+        self.first_key..self.first_key + KEYS_PER_WRITER
     }
 
     /// Creates the keys.
     pub async fn prepare(&self, ledger: &RefCell<Ledger>) -> anyhow::Result<()> {
         for key in self.keys() {
-            let made = self.maps.create(map(key, 0)).await?;
-            ledger.borrow_mut().wrote(key, revision_of(&made)?, 0);
+            let created = self.maps.create(map(key, 0)).await?;
+            ledger.borrow_mut().wrote(key, revision_of(&created)?, 0);
         }
         Ok(())
     }
 
     /// Writes the keys in turn until `done` is cancelled. Each write is conditional on the key's last revision.
     pub async fn run(self, ledger: &RefCell<Ledger>, done: CancellationToken) {
-        let mut lasts: Vec<Last> = Vec::new();
+        let mut states: Vec<KeyState> = Vec::new();
         for key in self.keys() {
-            lasts.push(Last { revision: ledger.borrow().floor(key), value: 0 });
+            states.push(KeyState { revision: ledger.borrow().floor(key), value: 0 });
         }
         while !done.is_cancelled() {
-            for (key, last) in self.keys().zip(&mut lasts) {
+            for (key, last) in self.keys().zip(&mut states) {
                 *last = self.write(key, *last, ledger).await;
             }
         }
     }
 
-    async fn write(&self, key: usize, last: Last, ledger: &RefCell<Ledger>) -> Last {
+    async fn write(&self, key: usize, last: KeyState, ledger: &RefCell<Ledger>) -> KeyState {
         let value = last.value + 1;
         let mut next = map(key, value);
         next.metadata.resource_version = last.revision.to_string();
-        let (refused, error) = match self.maps.update(next).await {
+        let (rejected, error) = match self.maps.update(next).await {
             Ok(stored) => match revision_of(&stored) {
                 Ok(revision) => {
                     ledger.borrow_mut().wrote(key, revision, value);
-                    return Last { revision, value };
+                    return KeyState { revision, value };
                 }
                 Err(error) => (false, format!("{error:#}")),
             },
             Err(error) => {
-                let open = error.is(Reason::ServiceUnavailable) || error.is(Reason::Timeout);
-                (matches!(error, Error::Api(_)) && !open, error.to_string())
+                let is_ambiguous = error.is(Reason::ServiceUnavailable) || error.is(Reason::Timeout);
+                (matches!(error, Error::Api(_)) && !is_ambiguous, error.to_string())
             }
         };
         // No other client writes this key, so a conflict means that an earlier write was lost or applied late.
-        let now = read_surely(&self.maps, key).await;
+        let now = read_with_retry(&self.maps, key).await;
         let mut ledger = ledger.borrow_mut();
-        ledger.unknown += u64::from(!refused);
-        let happened = now.value == value && now.revision > last.revision;
-        let did_not = now.value == last.value && now.revision == last.revision;
-        match (happened, did_not) {
+        ledger.unknown += u64::from(!rejected);
+        let was_applied = now.value == value && now.revision > last.revision;
+        let is_unchanged = now.value == last.value && now.revision == last.revision;
+        match (was_applied, is_unchanged) {
             (true, _) => ledger.wrote(key, now.revision, value),
-            (false, true) if !refused => {}
+            (false, true) if !rejected => {}
             _ => ledger.violation(format!(
                 "key {key} was {last:?}, a write of {value} failed with {error:?}, and the key is now {now:?}"
             )),
@@ -134,20 +134,20 @@ impl Writer {
 }
 
 /// Reads a key, retrying until the read succeeds.
-async fn read_surely(maps: &Api<ConfigMap>, key: usize) -> Last {
+async fn read_with_retry(maps: &Api<ConfigMap>, key: usize) -> KeyState {
     loop {
         if let Ok(map) = maps.get(&name(key)).await
             && let Ok(revision) = revision_of(&map)
         {
-            return Last { revision, value: value_of(&map) };
+            return KeyState { revision, value: value_of(&map) };
         }
-        tokio::time::sleep(RETRY).await;
+        tokio::time::sleep(RETRY_DELAY).await;
     }
 }
 
 /// The numbers of clients in addition to the writers.
 #[derive(Debug, Clone, Copy)]
-pub struct Others {
+pub struct ReadClients {
     /// The number of clients that read any key.
     pub readers: usize,
     /// The number of watches of all keys.
@@ -155,41 +155,41 @@ pub struct Others {
 }
 
 /// Runs all clients until `cancel` is cancelled, and then the watches until they have delivered the last writes.
-pub async fn ask(
+pub async fn run(
     client: &Client,
     writers: Vec<Writer>,
-    others: Others,
+    read_clients: ReadClients,
     ledger: &RefCell<Ledger>,
-    enough: CancellationToken,
+    cancel: CancellationToken,
 ) {
-    let told_enough = CancellationToken::new();
-    let writing = join_all(writers.into_iter().map(|writer| writer.run(ledger, enough.clone())));
-    let reading = join_all((0..others.readers).map(|_| read(client, ledger, enough.clone())));
-    let seen = RefCell::new(vec![0; others.watchers]);
-    let watches = (0..others.watchers).map(|place| watch(client, place, ledger, &seen, told_enough.clone()));
+    let stop_watches = CancellationToken::new();
+    let writing = join_all(writers.into_iter().map(|writer| writer.run(ledger, cancel.clone())));
+    let reading = join_all((0..read_clients.readers).map(|_| read(client, ledger, cancel.clone())));
+    let progress = RefCell::new(vec![0; read_clients.watchers]);
+    let watches = (0..read_clients.watchers).map(|index| watch(client, index, ledger, &progress, stop_watches.clone()));
     let watching = join_all(watches);
-    let asking = async {
+    let requests = async {
         tokio::join!(writing, reading);
         // The watches must deliver the last writes too.
-        drop(tokio::time::timeout(SETTLE, all_have_reached(client, &seen)).await);
-        told_enough.cancel();
+        drop(tokio::time::timeout(WATCH_CATCH_UP_TIMEOUT, wait_for_watches(client, &progress)).await);
+        stop_watches.cancel();
     };
-    tokio::join!(asking, watching);
+    tokio::join!(requests, watching);
 }
 
 /// Waits until every watch has reached the current revision.
-async fn all_have_reached(client: &Client, seen: &RefCell<Vec<u64>>) {
-    while let Err(error) = mark_and_wait(client, seen).await {
+async fn wait_for_watches(client: &Client, progress: &RefCell<Vec<u64>>) {
+    while let Err(error) = mark_and_wait(client, progress).await {
         // Retry indefinitely: the caller applies a timeout.
         drop(error);
-        tokio::time::sleep(RETRY).await;
+        tokio::time::sleep(RETRY_DELAY).await;
     }
 }
 
-async fn mark_and_wait(client: &Client, seen: &RefCell<Vec<u64>>) -> Result<(), Error> {
+async fn mark_and_wait(client: &Client, progress: &RefCell<Vec<u64>>) -> Result<(), Error> {
     let now = mark(client).await?;
-    while seen.borrow().iter().any(|reached| *reached < now) {
-        tokio::time::sleep(LOOK).await;
+    while progress.borrow().iter().any(|reached| *reached < now) {
+        tokio::time::sleep(POLL_INTERVAL).await;
     }
     Ok(())
 }
@@ -199,15 +199,15 @@ async fn read(client: &Client, ledger: &RefCell<Ledger>, done: CancellationToken
     let keys = ledger.borrow().keys();
     let members = client.endpoints().len();
     while !done.is_cancelled() {
-        let place = fastrand::usize(..members);
-        let maps: Api<ConfigMap> = Api::new(client.beginning_with(place), NAMESPACE);
+        let index = fastrand::usize(..members);
+        let maps: Api<ConfigMap> = Api::new(client.with_first_endpoint(index), NAMESPACE);
         let key = fastrand::usize(..keys);
         let floor = ledger.borrow().floor(key);
         // Without a response there is nothing to check.
         if let Ok(map) = maps.get(&name(key)).await
             && let Ok(revision) = revision_of(&map)
         {
-            ledger.borrow_mut().read(key, floor, revision, &format!("sent to apiserver-{place} first"));
+            ledger.borrow_mut().read(key, floor, revision, &format!("sent to apiserver-{index} first"));
         }
         tokio::time::sleep(READ_PAUSE).await;
     }
@@ -216,23 +216,25 @@ async fn read(client: &Client, ledger: &RefCell<Ledger>, done: CancellationToken
 /// Watches all keys until `done` is cancelled, connecting to the apiserver at `index` first.
 async fn watch(
     client: &Client,
-    place: usize,
+    index: usize,
     ledger: &RefCell<Ledger>,
-    seen: &RefCell<Vec<u64>>,
+    progress: &RefCell<Vec<u64>>,
     done: CancellationToken,
 ) {
-    let mut watch = Watch::new(client.beginning_with(place), Selection::all(Kind::ConfigMap));
+    let mut watch = Watch::new(client.with_first_endpoint(index), Selection::all(Kind::ConfigMap));
     let mut segment: Option<Segment> = None;
     loop {
-        seen.borrow_mut()[place] = segment.as_ref().map_or(0, Segment::end);
+        progress.borrow_mut()[index] = segment.as_ref().map_or(0, Segment::end);
         let event = tokio::select! {
             event = watch.next() => event,
             () = done.cancelled() => break,
         };
         match event {
             // A relist ends the previous segment. It delivers the current state, not the changes that led to it.
-            Ok(Event::Begin) => segment.take().into_iter().for_each(|whole| ledger.borrow_mut().watched_segment(whole)),
-            Ok(Event::Complete(revision)) => segment = Some(Segment::beginning_at(revision)),
+            Ok(Event::Begin) => {
+                segment.take().into_iter().for_each(|finished| ledger.borrow_mut().watched_segment(finished))
+            }
+            Ok(Event::Complete(revision)) => segment = Some(Segment::starting_at(revision)),
             Ok(Event::Progress(revision)) => segment.iter_mut().for_each(|segment| segment.reached(revision)),
             Ok(Event::Applied(object, revision)) => {
                 if let (Object::ConfigMap(map), Some(segment)) = (*object, &mut segment) {
@@ -255,7 +257,7 @@ async fn watch(
             }
         }
     }
-    segment.into_iter().for_each(|whole| ledger.borrow_mut().watched_segment(whole));
+    segment.into_iter().for_each(|finished| ledger.borrow_mut().watched_segment(finished));
 }
 
 /// Checks that every key is at least at the highest revision that any client has seen.

@@ -9,15 +9,15 @@ use std::time::{Duration, Instant};
 pub async fn closed_loop<C, A, F: Future<Output = (C, A)>>(
     mut client: C,
     pause: Duration,
-    goes_on: impl Fn() -> bool,
-    ask: impl Fn(C) -> F,
-    note: impl Fn(Instant, A),
+    should_continue: impl Fn() -> bool,
+    send: impl Fn(C) -> F,
+    record: impl Fn(Instant, A),
 ) {
-    while goes_on() {
+    while should_continue() {
         let start = Instant::now();
-        let answer;
-        (client, answer) = ask(client).await;
-        note(start, answer);
+        let response;
+        (client, response) = send(client).await;
+        record(start, response);
         if !pause.is_zero() {
             tokio::time::sleep(pause).await;
         }

@@ -16,10 +16,10 @@ use crate::ledger::Ledger;
 const GROUP: &str = "soak.example.com";
 const PLURAL: &str = "changelings";
 /// The delay before a request is retried.
-const RETRY: Duration = Duration::from_millis(50);
+const RETRY_DELAY: Duration = Duration::from_millis(50);
 
 /// The only client that changes the CRD, and what it knows of the CRD's state.
-struct Author {
+struct CrdClient {
     clients: Vec<Client>,
     kind: Kind,
     /// The number of the latest acknowledged schema, or 0 if there is none.
@@ -27,13 +27,13 @@ struct Author {
     /// The number of the latest schema that was sent.
     sent: u64,
     /// The number of attempted object creations.
-    made: u64,
-    used: Used,
+    created: u64,
+    stats: CrdStats,
 }
 
 /// The numbers of operations performed on the CRD.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub struct Used {
+pub struct CrdStats {
     /// The number of acknowledged schemas.
     pub schemas: u64,
     /// The number of objects that were written and read.
@@ -43,7 +43,7 @@ pub struct Used {
 }
 
 /// Changes and uses a CRD until `done` is cancelled.
-pub async fn change_a_kind(client: &Client, ledger: &RefCell<Ledger>, done: CancellationToken) -> Used {
+pub async fn churn_crd(client: &Client, ledger: &RefCell<Ledger>, done: CancellationToken) -> CrdStats {
     let name = CustomName {
         group: GROUP.to_owned(),
         version: "v1".to_owned(),
@@ -52,22 +52,28 @@ pub async fn change_a_kind(client: &Client, ledger: &RefCell<Ledger>, done: Canc
         singular: "changeling".to_owned(),
         is_namespaced: true,
     };
-    let Some(kind) = CustomKind::of(&name) else { return Used::default() };
-    let clients = (0..client.endpoints().len()).map(|place| client.beginning_with(place)).collect();
-    let mut author =
-        Author { clients, kind: Kind::Custom(kind), acknowledged: 0, sent: 0, made: 0, used: Used::default() };
+    let Some(kind) = CustomKind::of(&name) else { return CrdStats::default() };
+    let clients = (0..client.endpoints().len()).map(|index| client.with_first_endpoint(index)).collect();
+    let mut crd_client = CrdClient {
+        clients,
+        kind: Kind::Custom(kind),
+        acknowledged: 0,
+        sent: 0,
+        created: 0,
+        stats: CrdStats::default(),
+    };
     while !done.is_cancelled() {
         let violation = match fastrand::u8(..) {
-            _ if author.acknowledged == 0 => author.define().await,
-            0..30 => author.define().await,
-            30..40 => author.remove().await,
-            _ => author.use_it().await,
+            _ if crd_client.acknowledged == 0 => crd_client.define().await,
+            0..30 => crd_client.define().await,
+            30..40 => crd_client.remove().await,
+            _ => crd_client.create_and_read().await,
         };
         if let Some(violation) = violation {
             ledger.borrow_mut().violation(violation);
         }
     }
-    author.used
+    crd_client.stats
 }
 
 /// Returns the CRD versions for schema `number`. The schema defaults one field named after its number and prunes all
@@ -86,7 +92,7 @@ fn schema_of(object: &Object) -> Option<u64> {
     field.strip_prefix("by")?.parse().ok()
 }
 
-impl Author {
+impl CrdClient {
     /// Returns the client of a random member.
     fn client(&self) -> &Client {
         &self.clients[fastrand::usize(..self.clients.len())]
@@ -111,9 +117,9 @@ impl Author {
         match changed {
             Ok(()) => {
                 self.acknowledged = number;
-                self.used.schemas += 1;
+                self.stats.schemas += 1;
             }
-            Err(_) => tokio::time::sleep(RETRY).await,
+            Err(_) => tokio::time::sleep(RETRY_DELAY).await,
         }
         None
     }
@@ -137,24 +143,24 @@ impl Author {
         }
         let condition = |name: &str| json!({"type": name, "status": "True", "reason": "Accepted"});
         let status = json!({"status": {"conditions": [condition("NamesAccepted"), condition("Established")]}});
-        self.client().patch(&Self::definition().part("status"), &status, options()).await.map(drop)
+        self.client().patch(&Self::definition().subresource("status"), &status, options()).await.map(drop)
     }
 
     /// Creates an object through one random member and reads it through another.
-    async fn use_it(&mut self) -> Option<String> {
-        self.made += 1;
-        let (oldest, name) = (self.acknowledged, format!("it-{}", self.made));
+    async fn create_and_read(&mut self) -> Option<String> {
+        self.created += 1;
+        let (oldest, name) = (self.acknowledged, format!("it-{}", self.created));
         let object = Object::from_json(self.kind, json!({"metadata": {"name": name}, "spec": {}})).ok()?;
         let all = ResourceRef::collection(self.kind, "default");
         let created = self.client().create(&all, manifest(&object), WriteOptions::default()).await;
         let created = match created.and_then(|reply| reply.object()) {
             Ok(object) => object,
-            Err(error) => return missing("created", &error),
+            Err(error) => return not_found_violation("created", &error),
         };
         let read = self.client().get(&ResourceRef::object(self.kind, "default", &name), "").await;
         let read = match read.and_then(|any| Ok(Object::from_any(&any)?)) {
             Ok(object) => object,
-            Err(error) => return missing("read", &error),
+            Err(error) => return not_found_violation("read", &error),
         };
         for (verb, object) in [("created", created), ("read", read)] {
             let schema = schema_of(&object);
@@ -164,7 +170,7 @@ impl Author {
                 ));
             }
         }
-        self.used.objects += 1;
+        self.stats.objects += 1;
         None
     }
 
@@ -172,26 +178,26 @@ impl Author {
     async fn remove(&mut self) -> Option<String> {
         let all = ResourceRef::collection(self.kind, "default");
         let emptied = self.client().delete_collection(&all, WriteOptions::default()).await;
-        if emptied.is_err() || !self.forget().await {
+        if emptied.is_err() || !self.delete_definition().await {
             return None;
         }
         self.acknowledged = 0;
-        self.used.removals += 1;
+        self.stats.removals += 1;
         let object = Object::from_json(self.kind, json!({"metadata": {"name": "late"}, "spec": {}})).ok()?;
         let created = self.client().create(&all, manifest(&object), WriteOptions::default()).await;
         created.is_ok().then(|| "an object was created after its CRD was deleted".to_owned())
     }
 
     /// Deletes the CRD and removes its finalizer, because no controller runs here. Returns whether the CRD is gone.
-    async fn forget(&self) -> bool {
+    async fn delete_definition(&self) -> bool {
         let definition = Self::definition();
-        let kept = json!({"metadata": {"finalizers": null}});
+        let remove_finalizers = json!({"metadata": {"finalizers": null}});
         loop {
             let deleted = self.client().delete(&definition, DeleteRequest::default()).await;
-            let freed = self.client().patch(&definition, &kept, WriteOptions::default()).await;
-            match (deleted.err(), freed.err()) {
+            let patched = self.client().patch(&definition, &remove_finalizers, WriteOptions::default()).await;
+            match (deleted.err(), patched.err()) {
                 (Some(error), _) | (_, Some(error)) if error.is(Reason::NotFound) => return true,
-                _ => tokio::time::sleep(RETRY).await,
+                _ => tokio::time::sleep(RETRY_DELAY).await,
             }
         }
     }
@@ -199,6 +205,6 @@ impl Author {
 
 /// Returns a violation for a not-found error, because every member must serve an acknowledged CRD. Other errors are
 /// caused by faults.
-fn missing(verb: &str, error: &Error) -> Option<String> {
+fn not_found_violation(verb: &str, error: &Error) -> Option<String> {
     error.is(Reason::NotFound).then(|| format!("an object was not {verb}: {error}"))
 }

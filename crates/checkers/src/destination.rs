@@ -11,11 +11,11 @@ use bytes::Bytes;
 use http_body_util::{BodyExt, Empty};
 use hyper::Request;
 use hyper_util::rt::TokioIo;
-use squall_process::carried;
+use squall_process::privileged_ports;
 use tokio::net::{TcpSocket, TcpStream};
 
 /// The timeout of a request.
-const LIMIT: Duration = Duration::from_secs(5);
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Resolves the address for a request. Returns `None` if there is currently no address.
 type Resolve = Arc<dyn Fn() -> Option<SocketAddr> + Send + Sync>;
@@ -23,7 +23,7 @@ type Resolve = Arc<dyn Fn() -> Option<SocketAddr> + Send + Sync>;
 /// The error of a failed request.
 #[derive(Debug, thiserror::Error)]
 #[error("{problem:#}")]
-pub struct Lost {
+pub struct RequestError {
     /// The local and remote address of the connection, or `None` if no connection was established.
     pub connection: Option<(SocketAddr, SocketAddr)>,
     /// The error that the client saw.
@@ -51,21 +51,21 @@ impl Destination {
     }
 
     /// Sends one request on a new connection. Any status other than 2xx is an error.
-    pub async fn get(&self) -> Result<String, Lost> {
+    pub async fn get(&self) -> Result<String, RequestError> {
         let connection = OnceLock::new();
-        let answer = match tokio::time::timeout(LIMIT, self.exchange(&connection)).await {
-            Ok(answer) => answer,
-            Err(_) => Err(anyhow!("no answer within {LIMIT:?}")),
+        let response = match tokio::time::timeout(REQUEST_TIMEOUT, self.exchange(&connection)).await {
+            Ok(response) => response,
+            Err(_) => Err(anyhow!("no answer within {REQUEST_TIMEOUT:?}")),
         };
-        answer.map_err(|problem| Lost { connection: connection.into_inner(), problem })
+        response.map_err(|problem| RequestError { connection: connection.into_inner(), problem })
     }
 
     async fn exchange(&self, connection: &OnceLock<(SocketAddr, SocketAddr)>) -> anyhow::Result<String> {
         let address = (self.resolve)().with_context(|| format!("{} has no address", self.host))?;
-        let note = |own| {
-            connection.get_or_init(|| (own, address));
+        let on_local_address = |local| {
+            connection.get_or_init(|| (local, address));
         };
-        let stream = carried::connect_by(address, |address| connect(address, note)).await?;
+        let stream = privileged_ports::connect_with(address, |address| connect(address, on_local_address)).await?;
         let (mut sender, connection) = hyper::client::conn::http1::handshake(TokioIo::new(stream)).await?;
         let driver = tokio::spawn(connection);
         let request = Request::get(&self.path).header("host", &self.host).header("connection", "close");
@@ -83,12 +83,12 @@ impl Destination {
 ///
 /// A node may reset the connection before `connect` returns, and the error consumes the socket. A duplicate handle
 /// keeps the local address readable.
-async fn connect(address: SocketAddr, note: impl FnOnce(SocketAddr)) -> io::Result<TcpStream> {
+async fn connect(address: SocketAddr, on_local_address: impl FnOnce(SocketAddr)) -> io::Result<TcpStream> {
     let socket = if address.is_ipv4() { TcpSocket::new_v4() } else { TcpSocket::new_v6() }?;
-    let kept = std::net::TcpStream::from(socket.as_fd().try_clone_to_owned()?);
+    let duplicate = std::net::TcpStream::from(socket.as_fd().try_clone_to_owned()?);
     let connected = socket.connect(address).await;
     if connected.as_ref().err().is_none_or(|error| error.kind() == ErrorKind::ConnectionReset) {
-        note(kept.local_addr()?);
+        on_local_address(duplicate.local_addr()?);
     }
     connected
 }
@@ -101,7 +101,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn a_request_names_its_host_and_its_path() {
+    async fn request_uses_host_and_path() {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let address = listener.local_addr().unwrap();
         let serving = tokio::spawn(async move {
@@ -120,15 +120,15 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_connection_that_is_reset_at_once_is_known_by_its_address() {
+    async fn connect_reports_local_address_after_immediate_reset() {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
-        let mut noted = None;
-        let mut connecting = Box::pin(connect(listener.local_addr().unwrap(), |own| noted = Some(own)));
+        let mut local_address = None;
+        let mut connecting = Box::pin(connect(listener.local_addr().unwrap(), |local| local_address = Some(local)));
         assert!(futures_util::poll!(&mut connecting).is_pending());
         let (stream, from) = listener.accept().await.unwrap();
         stream.set_zero_linger().unwrap();
         drop(stream);
         drop(connecting.await);
-        assert_eq!(noted, Some(from));
+        assert_eq!(local_address, Some(from));
     }
 }

@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
 /// The maximum number of recorded violations.
-const KEPT: usize = 50;
+const MAX_VIOLATIONS: usize = 50;
 
 /// An acknowledged write.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -30,7 +30,7 @@ pub struct Segment {
 
 impl Segment {
     /// Creates a segment for a watch whose initial state is at `revision`.
-    pub fn beginning_at(revision: u64) -> Self {
+    pub fn starting_at(revision: u64) -> Self {
         Self { from: revision, to: revision, ..Self::default() }
     }
 
@@ -104,7 +104,7 @@ impl Ledger {
 
     /// Records a violation.
     pub fn violation(&mut self, text: String) {
-        if self.violations.len() < KEPT {
+        if self.violations.len() < MAX_VIOLATIONS {
             self.violations.push(text);
         }
     }
@@ -123,7 +123,7 @@ impl Ledger {
         if let Some(other) = self.writes.insert(revision, write).filter(|other| *other != write) {
             self.violation(format!("revision {revision} was acknowledged for {other:?} and for {write:?}"));
         }
-        self.shown(key, revision);
+        self.raise_floor(key, revision);
     }
 
     /// Returns the lowest revision that a read of `key` may return if it starts now.
@@ -132,18 +132,18 @@ impl Ledger {
     }
 
     /// Records a read that returned `revision` and started at `floor`. `source` describes where the read was sent.
-    pub fn read(&mut self, key: usize, floor: u64, revision: u64, whom: &str) {
+    pub fn read(&mut self, key: usize, floor: u64, revision: u64, source: &str) {
         self.reads += 1;
         if revision < floor {
             self.violation(format!(
-                "a read of key {key} returned revision {revision} after {floor} had been seen ({whom}, {:.3} s after the start)",
+                "a read of key {key} returned revision {revision} after {floor} had been seen ({source}, {:.3} s after the start)",
                 self.start.elapsed().as_secs_f64()
             ));
         }
-        self.shown(key, revision);
+        self.raise_floor(key, revision);
     }
 
-    fn shown(&mut self, key: usize, revision: u64) {
+    fn raise_floor(&mut self, key: usize, revision: u64) {
         self.floors[key] = self.floors[key].max(revision);
     }
 
@@ -187,7 +187,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn reads_may_not_go_back() {
+    fn read_of_older_revision_is_violation() {
         let mut ledger = Ledger::new(2);
         ledger.wrote(0, 5, 1);
         let floor = ledger.floor(0);
@@ -201,26 +201,26 @@ mod tests {
     }
 
     #[test]
-    fn watches_must_tell_of_every_write_in_their_time() {
-        let told = |events: &[(u64, u64)]| {
+    fn watch_must_deliver_every_write_in_its_range() {
+        let violations_for = |events: &[(u64, u64)]| {
             let mut ledger = Ledger::new(1);
             for (revision, value) in [(5, 1), (6, 2), (9, 3)] {
                 ledger.wrote(0, revision, value);
             }
-            let mut segment = Segment::beginning_at(5);
+            let mut segment = Segment::starting_at(5);
             events.iter().for_each(|(revision, value)| segment.event(*revision, 0, *value));
             ledger.watched_segment(segment);
             ledger.check_watches();
             ledger.violations
         };
-        assert_eq!(told(&[(6, 2), (9, 3)]), [""; 0]);
-        assert_eq!(told(&[(6, 2)]), [""; 0], "it ended before the last");
-        assert_eq!(told(&[(9, 3)]), ["a watch from 5 to 9 missed revision 6"]);
-        assert_eq!(told(&[(6, 7)]).len(), 1, "another value");
+        assert_eq!(violations_for(&[(6, 2), (9, 3)]), [""; 0]);
+        assert_eq!(violations_for(&[(6, 2)]), [""; 0], "it ended before the last");
+        assert_eq!(violations_for(&[(9, 3)]), ["a watch from 5 to 9 missed revision 6"]);
+        assert_eq!(violations_for(&[(6, 7)]).len(), 1, "another value");
     }
 
     #[test]
-    fn a_revision_belongs_to_one_write() {
+    fn two_writes_at_one_revision_are_violation() {
         let mut ledger = Ledger::new(2);
         ledger.wrote(0, 5, 1);
         ledger.wrote(0, 5, 1);
@@ -230,13 +230,13 @@ mod tests {
     }
 
     #[test]
-    fn a_watch_tells_of_each_change_once_and_in_order() {
-        for (revisions, wrong) in [(vec![6, 7, 9], 0), (vec![6, 6], 1), (vec![7, 6], 1), (vec![5], 1)] {
-            let (mut ledger, mut segment) = (Ledger::new(1), Segment::beginning_at(5));
+    fn watch_must_deliver_each_change_once_and_in_order() {
+        for (revisions, expected) in [(vec![6, 7, 9], 0), (vec![6, 6], 1), (vec![7, 6], 1), (vec![5], 1)] {
+            let (mut ledger, mut segment) = (Ledger::new(1), Segment::starting_at(5));
             revisions.iter().for_each(|revision| segment.event(*revision, 0, *revision));
             ledger.watched_segment(segment);
             ledger.check_watches();
-            assert_eq!(ledger.violations.len(), wrong, "{revisions:?}");
+            assert_eq!(ledger.violations.len(), expected, "{revisions:?}");
         }
     }
 }

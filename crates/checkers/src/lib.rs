@@ -21,5 +21,5 @@ pub mod service;
 pub mod traffic;
 
 pub use checkers::Checkers;
-pub use destination::{Destination, Lost};
-pub use recorder::{Recorder, Witness};
+pub use destination::{Destination, RequestError};
+pub use recorder::{Recorder, StateReader};

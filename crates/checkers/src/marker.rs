@@ -8,14 +8,14 @@ use squall_client::{Api, Client, Error, Reason};
 const NAMESPACE: &str = "default";
 const NAME: &str = "squall-marker";
 /// The maximum number of attempts when the write conflicts with another.
-const ATTEMPTS: usize = 5;
+const MAX_ATTEMPTS: usize = 5;
 
 /// Writes a marker and returns its revision. The marker is a Lease transition, because elections make watches report
 /// their progress.
 pub async fn mark(client: &Client) -> Result<u64, Error> {
     let leases: Api<Lease> = Api::new(client.clone(), NAMESPACE);
     let mut last = Error::Config("no marker write was attempted".to_owned());
-    for _ in 0..ATTEMPTS {
+    for _ in 0..MAX_ATTEMPTS {
         match write(&leases).await {
             Ok(lease) => return Ok(parse_resource_version(&lease.metadata.resource_version)?),
             Err(error) if error.is(Reason::Conflict) || error.is(Reason::AlreadyExists) => last = error,

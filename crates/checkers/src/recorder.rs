@@ -11,7 +11,7 @@ use squall_api::author::{Author, election};
 use squall_api::{Kind, Object};
 use squall_client::{Client, Error, Journal};
 use squall_process::journal::{Change as JournalChange, Player, Step, Value};
-use squall_referee::history::{Change, Fate, History, Subject, World};
+use squall_referee::history::{Change, ChangeType, History, Subject, World};
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 
@@ -21,16 +21,16 @@ use crate::marker::mark;
 static KINDS: LazyLock<BTreeMap<String, Kind>> =
     LazyLock::new(|| Subject::kinds().into_iter().map(|kind| (kind.info().plural_group(), kind)).collect());
 /// The namespace of the leader election Leases. Node Leases are not recorded.
-const ELECTIONS: &str = "kube-system";
+const ELECTION_NAMESPACE: &str = "kube-system";
 /// The timeout for the journal to reach a revision.
-const PATIENCE: Duration = Duration::from_secs(30);
+const JOURNAL_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Decodes the object at `key` as a client would have seen it at `revision`. Returns `None` if the object is not
 /// recorded.
-fn subject(key: &str, value: &Value, revision: u64) -> Result<Option<Subject>, squall_api::Error> {
+fn object(key: &str, value: &Value, revision: u64) -> Result<Option<Subject>, squall_api::Error> {
     let (collection, rest) = key.split_once('/').unwrap_or((key, ""));
     let Some(kind) = KINDS.get(collection).copied() else { return Ok(None) };
-    if kind == Kind::Lease && !rest.starts_with(ELECTIONS) {
+    if kind == Kind::Lease && !rest.starts_with(ELECTION_NAMESPACE) {
         return Ok(None);
     }
     let mut object = Object::decode(kind, &value.bytes)?;
@@ -45,32 +45,32 @@ pub struct Recorder {
     task: JoinSet<Error>,
     start: Instant,
     /// The revision after which the recording starts.
-    begin: u64,
+    start_revision: u64,
 }
 
 /// Read access to the latest state during the recording.
 #[derive(Clone)]
-pub struct Witness {
+pub struct StateReader {
     shared: Arc<Shared>,
 }
 
-impl Witness {
+impl StateReader {
     /// Calls `read` with the latest state.
-    pub fn look<T>(&self, look: impl FnOnce(&World) -> T) -> T {
-        look(&self.shared.recorded().latest)
+    pub fn with_state<T>(&self, read: impl FnOnce(&World) -> T) -> T {
+        read(&self.shared.recorded().latest)
     }
 
     /// Returns a receiver that is notified after each journal entry.
     #[must_use]
-    pub fn news(&self) -> watch::Receiver<u64> {
-        self.shared.news.subscribe()
+    pub fn updates(&self) -> watch::Receiver<u64> {
+        self.shared.updates.subscribe()
     }
 }
 
 struct Shared {
     recorded: Mutex<Recorded>,
     /// A counter that increases with each journal entry.
-    news: watch::Sender<u64>,
+    updates: watch::Sender<u64>,
 }
 
 #[derive(Default)]
@@ -88,35 +88,36 @@ struct Recorded {
 }
 
 impl Recorded {
-    fn take(&mut self, step: Step, player: &Player, at: Duration) -> Result<(), squall_api::Error> {
+    fn apply_step(&mut self, step: Step, player: &Player, at: Duration) -> Result<(), squall_api::Error> {
         match step {
             Step::Missing(revisions) => self.missing = Some(revisions),
             Step::State => {
                 for (key, value) in player.values() {
-                    if let Some(subject) = subject(key, value, value.mod_revision)? {
-                        let change = Change { revision: value.mod_revision, subject, fate: Fate::Stored, at };
+                    if let Some(object) = object(key, value, value.mod_revision)? {
+                        let change =
+                            Change { revision: value.mod_revision, object, change_type: ChangeType::Stored, at };
                         self.start.apply(&change);
                         self.latest.apply(&change);
                     }
                 }
             }
-            Step::Changed(written) => self.note(*written, at)?,
+            Step::Changed(change_entry) => self.record_change(*change_entry, at)?,
         }
         self.revision = player.revision();
         Ok(())
     }
 
-    fn note(&mut self, written: JournalChange, at: Duration) -> Result<(), squall_api::Error> {
-        let JournalChange { revision, key, previous, value, author } = written;
-        let fate = if value.is_some() { Fate::Stored } else { Fate::Removed };
+    fn record_change(&mut self, change_entry: JournalChange, at: Duration) -> Result<(), squall_api::Error> {
+        let JournalChange { revision, key, previous, value, author } = change_entry;
+        let change_type = if value.is_some() { ChangeType::Stored } else { ChangeType::Removed };
         let Some(value) = value.or(previous) else { return Ok(()) };
-        let found = subject(&key, &value, revision)?;
-        let found = found.filter(|subject| fate == Fate::Removed || !self.is_renewal(subject));
+        let found = object(&key, &value, revision)?;
+        let found = found.filter(|object| change_type == ChangeType::Removed || !self.is_renewal(object));
         if found.is_some() || author.elected.is_some() {
             self.authors.insert(revision, author);
         }
-        if let Some(subject) = found {
-            let change = Change { revision, subject, fate, at };
+        if let Some(object) = found {
+            let change = Change { revision, object, change_type, at };
             self.latest.apply(&change);
             self.changes.insert(revision, change);
         }
@@ -124,14 +125,14 @@ impl Recorded {
     }
 
     /// Returns whether `object` is a Lease of which only the renewal time changed.
-    fn is_renewal(&self, subject: &Subject) -> bool {
-        let Subject::Lease(lease) = subject else { return false };
+    fn is_renewal(&self, object: &Subject) -> bool {
+        let Subject::Lease(lease) = object else { return false };
         let known = self.latest.lease(&lease.metadata.namespace, &lease.metadata.name);
         known.is_some_and(|known| election(known) == election(lease))
     }
 
     /// Returns the last revision, or `None` until the journal has started. Fails if revisions are missing.
-    fn complete(&self) -> anyhow::Result<Option<u64>> {
+    fn last_revision(&self) -> anyhow::Result<Option<u64>> {
         if let Some(missing) = &self.missing {
             bail!("no apiserver's journal has the revisions {} to {}", missing.start(), missing.end());
         }
@@ -162,18 +163,20 @@ impl Shared {
 impl Recorder {
     /// Starts recording.
     pub async fn start(client: Client) -> anyhow::Result<Self> {
-        let shared = Arc::new(Shared { recorded: Mutex::default(), news: watch::Sender::new(0) });
+        let shared = Arc::new(Shared { recorded: Mutex::default(), updates: watch::Sender::new(0) });
         let (start, mut task) = (Instant::now(), JoinSet::new());
         task.spawn(record(client.journal(u64::MAX, true), shared.clone(), start));
-        let begin = mark(&client).await?;
-        let mut recorder = Self { client, shared, task, start, begin };
-        recorder.until_revision(begin).await?;
+        let start_revision = mark(&client).await?;
+        let mut recorder = Self { client, shared, task, start, start_revision };
+        recorder.until_revision(start_revision).await?;
         Ok(recorder)
     }
 
     async fn until_revision(&mut self, revision: u64) -> anyhow::Result<()> {
-        let reached = |recorded: &Recorded| Ok(recorded.complete()?.filter(|end| *end >= revision));
-        self.until_recorded(&format!("the journal to reach revision {revision}"), PATIENCE, reached).await.map(drop)
+        let reached = |recorded: &Recorded| Ok(recorded.last_revision()?.filter(|end| *end >= revision));
+        self.until_recorded(&format!("the journal to reach revision {revision}"), JOURNAL_TIMEOUT, reached)
+            .await
+            .map(drop)
     }
 
     /// Returns the latest state.
@@ -184,8 +187,8 @@ impl Recorder {
 
     /// Returns read access to the latest state.
     #[must_use]
-    pub fn witness(&self) -> Witness {
-        Witness { shared: self.shared.clone() }
+    pub fn reader(&self) -> StateReader {
+        StateReader { shared: self.shared.clone() }
     }
 
     /// Returns the start of the recording.
@@ -210,17 +213,17 @@ impl Recorder {
         limit: Duration,
         found: impl Fn(&Recorded) -> anyhow::Result<Option<T>>,
     ) -> anyhow::Result<T> {
-        let mut news = self.shared.news.subscribe();
+        let mut updates = self.shared.updates.subscribe();
         let wait = async {
             loop {
-                news.borrow_and_update();
+                updates.borrow_and_update();
                 let value = found(&self.shared.recorded())?;
                 if let Some(value) = value {
                     return Ok(value);
                 }
                 tokio::select! {
                     Some(ended) = self.task.join_next() => bail!("the recording ended: {ended:?}"),
-                    changed = news.changed() => changed.context("the recorder has stopped")?,
+                    changed = updates.changed() => changed.context("the recorder has stopped")?,
                 }
             }
         };
@@ -234,7 +237,7 @@ impl Recorder {
     pub async fn finish(&mut self) -> anyhow::Result<(RangeInclusive<u64>, History)> {
         let now = mark(&self.client).await?;
         self.until_revision(now).await?;
-        let range = self.begin..=now;
+        let range = self.start_revision..=now;
         ensure!(!range.is_empty(), "the history ends at revision {now}, before it began");
         let history = self.shared.recorded().history(range.clone());
         Ok((range, history))
@@ -244,16 +247,16 @@ impl Recorder {
 /// Follows the journal until it fails permanently.
 async fn record(mut journal: Journal, shared: Arc<Shared>, start: Instant) -> Error {
     loop {
-        let taken = match journal.next().await {
-            Ok(Some(step)) => shared.recorded().take(step, journal.player(), start.elapsed()),
+        let applied = match journal.next().await {
+            Ok(Some(step)) => shared.recorded().apply_step(step, journal.player(), start.elapsed()),
             // A followed journal ends only with an error.
             Ok(None) => continue,
             Err(error) => return error,
         };
-        if let Err(error) = taken {
+        if let Err(error) = applied {
             return error.into();
         }
-        shared.news.send_modify(|count| *count += 1);
+        shared.updates.send_modify(|count| *count += 1);
     }
 }
 
@@ -278,11 +281,11 @@ mod tests {
     }
 
     #[test]
-    fn a_history_has_the_changes_of_its_range_and_their_authors() {
+    fn history_has_changes_and_authors_of_its_range() {
         let mut recorded = Recorded::default();
         let by = |user: &str| Author { user: user.to_owned(), ..Author::default() };
         for (revision, uid) in [(3, "a"), (7, "b"), (9, "c"), (12, "d")] {
-            recorded.take(created(revision, uid, by(uid)), &Player::default(), Duration::ZERO).unwrap();
+            recorded.apply_step(created(revision, uid, by(uid)), &Player::default(), Duration::ZERO).unwrap();
         }
         let history = recorded.history(7..=9);
         assert_eq!(history.start.pods().count(), 2, "a and b were there when it began");
@@ -291,12 +294,12 @@ mod tests {
     }
 
     #[test]
-    fn revisions_that_no_journal_has_make_the_history_incomplete() {
+    fn missing_revisions_make_history_incomplete() {
         let mut recorded = Recorded::default();
-        recorded.take(Step::State, &Player::default(), Duration::ZERO).unwrap();
-        assert_eq!(recorded.complete().unwrap(), None);
-        recorded.take(Step::Missing(5..=9), &Player::default(), Duration::ZERO).unwrap();
-        let error = recorded.complete().unwrap_err().to_string();
+        recorded.apply_step(Step::State, &Player::default(), Duration::ZERO).unwrap();
+        assert_eq!(recorded.last_revision().unwrap(), None);
+        recorded.apply_step(Step::Missing(5..=9), &Player::default(), Duration::ZERO).unwrap();
+        let error = recorded.last_revision().unwrap_err().to_string();
         assert_eq!(error, "no apiserver's journal has the revisions 5 to 9");
     }
 }

@@ -26,14 +26,14 @@ pub fn frontend<'a>(service: &'a Service, port: Option<&str>) -> Result<Frontend
     if spec.r#type == "ExternalName" {
         return Err(format!("the service {name} is an alias for {}, which is outside the cluster", spec.external_name));
     }
-    let is_meant = |found: &&ServicePort| match port {
+    let is_selected = |found: &&ServicePort| match port {
         Some(port) => found.name == port || found.port.to_string() == port,
         None => found.protocol != "UDP",
     };
-    let Some(found) = spec.ports.iter().find(is_meant) else {
+    let Some(found) = spec.ports.iter().find(is_selected) else {
         let ports = spec.ports.iter().map(|port| format!("{} {}", port.port, port.name).trim_end().to_owned());
-        let (wanted, ports) = (port.unwrap_or("for TCP"), ports.collect::<Vec<_>>().join(", "));
-        return Err(format!("the service {name} has no port {wanted}; it has: {ports}"));
+        let (requested, ports) = (port.unwrap_or("for TCP"), ports.collect::<Vec<_>>().join(", "));
+        return Err(format!("the service {name} has no port {requested}; it has: {ports}"));
     };
     match spec.cluster_ip.as_str() {
         "None" => Ok(Frontend::Endpoints(found)),
@@ -78,7 +78,7 @@ mod tests {
     }
 
     #[test]
-    fn every_service_is_reached_where_a_client_in_the_cluster_reaches_it() {
+    fn frontend_resolves_every_service_type() {
         let found = |kind: &str, ip: &str, port: Option<&str>| match frontend(&service(kind, ip), port) {
             Ok(Frontend::Cluster(address)) => address.to_string(),
             Ok(Frontend::Endpoints(port)) => format!("endpoints by {}", port.name),

@@ -10,12 +10,12 @@ use parking_lot::Mutex;
 use tokio::task::JoinSet;
 
 use crate::closed_loop::closed_loop;
-use crate::destination::{Destination, Lost};
+use crate::destination::{Destination, RequestError};
 
 /// The default delay between a response and the client's next request.
-pub const PAUSE: Duration = Duration::from_millis(5);
+pub const DEFAULT_PAUSE: Duration = Duration::from_millis(5);
 /// The maximum number of failures whose errors are stored. Further failures are only counted.
-const KEPT_FAILURES: usize = 20;
+const MAX_STORED_FAILURES: usize = 20;
 
 /// The results of the requests.
 #[derive(Debug, Clone, Default)]
@@ -33,19 +33,19 @@ pub struct Tally {
 impl Tally {
     /// Returns the number of successful requests.
     #[must_use]
-    pub fn answered(&self) -> usize {
+    pub fn succeeded(&self) -> usize {
         self.by_version.values().sum()
     }
 
-    fn count(&mut self, answer: Result<String, Lost>, took: Duration) {
-        match answer {
+    fn count(&mut self, response: Result<String, RequestError>, duration: Duration) {
+        match response {
             Ok(body) => {
                 *self.by_version.entry(version_of(&body).to_owned()).or_default() += 1;
-                self.slowest = self.slowest.max(took);
+                self.slowest = self.slowest.max(duration);
             }
             Err(error) => {
                 self.failed += 1;
-                if self.failures.len() < KEPT_FAILURES {
+                if self.failures.len() < MAX_STORED_FAILURES {
                     self.failures.push(error.to_string());
                 }
             }
@@ -55,8 +55,8 @@ impl Tally {
 
 /// Returns the version in a response body, which is its third word.
 #[must_use]
-pub fn version_of(answer: &str) -> &str {
-    answer.split(' ').nth(2).unwrap_or_default()
+pub fn version_of(response: &str) -> &str {
+    response.split(' ').nth(2).unwrap_or_default()
 }
 
 /// One request and its result.
@@ -65,90 +65,90 @@ pub struct Request {
     /// When the request started.
     pub at: Instant,
     /// The time until the response or the error.
-    pub took: Duration,
+    pub duration: Duration,
     /// The response body or the error.
-    pub answer: Result<String, String>,
+    pub response: Result<String, String>,
     /// The local and remote address of the connection of a failed request, if it had one.
     pub connection: Option<(SocketAddr, SocketAddr)>,
 }
 
 /// Clients that send requests until they are stopped.
 pub struct Traffic {
-    book: Arc<Mutex<Book>>,
+    log: Arc<Mutex<RequestLog>>,
     clients: JoinSet<()>,
 }
 
 #[derive(Default)]
-struct Book {
+struct RequestLog {
     tally: Tally,
     /// Every request, if recording is enabled.
     requests: Option<Vec<Request>>,
     /// Whether the clients must stop sending requests.
-    is_over: bool,
+    is_stopped: bool,
 }
 
 impl Traffic {
     /// Starts `clients` clients that send requests to `to`.
     #[must_use]
     pub fn start(to: impl Into<Destination>, clients: usize) -> Self {
-        Self::begin(&to.into(), clients, PAUSE, Book::default())
+        Self::spawn(&to.into(), clients, DEFAULT_PAUSE, RequestLog::default())
     }
 
     /// Like [`Self::start`], but records every request and waits for `pause` after each response.
     #[must_use]
     pub fn recorded(to: impl Into<Destination>, clients: usize, pause: Duration) -> Self {
-        Self::begin(&to.into(), clients, pause, Book { requests: Some(Vec::new()), ..Book::default() })
+        Self::spawn(&to.into(), clients, pause, RequestLog { requests: Some(Vec::new()), ..RequestLog::default() })
     }
 
-    fn begin(to: &Destination, clients: usize, pause: Duration, book: Book) -> Self {
-        let book = Arc::new(Mutex::new(book));
+    fn spawn(to: &Destination, clients: usize, pause: Duration, log: RequestLog) -> Self {
+        let log = Arc::new(Mutex::new(log));
         let mut tasks = JoinSet::new();
         for _ in 0..clients {
-            let (to, read, write) = (to.clone(), book.clone(), book.clone());
+            let (to, read, write) = (to.clone(), log.clone(), log.clone());
             tasks.spawn(closed_loop(
                 to,
                 pause,
-                move || !read.lock().is_over,
+                move || !read.lock().is_stopped,
                 |to: Destination| async move {
-                    let answer = to.get().await;
-                    (to, answer)
+                    let response = to.get().await;
+                    (to, response)
                 },
-                move |at, answer| write.lock().note(at, answer),
+                move |at, response| write.lock().record(at, response),
             ));
         }
-        Self { book, clients: tasks }
+        Self { log, clients: tasks }
     }
 
     /// Returns the results so far.
     #[must_use]
     pub fn tally(&self) -> Tally {
-        self.book.lock().tally.clone()
+        self.log.lock().tally.clone()
     }
 
     /// Stops the clients after their current requests.
-    pub async fn end(self) -> Tally {
-        self.end_with_requests().await.0
+    pub async fn stop(self) -> Tally {
+        self.stop_with_requests().await.0
     }
 
     /// Like [`Self::stop`], but also returns every recorded request.
-    pub async fn end_with_requests(mut self) -> (Tally, Vec<Request>) {
-        self.book.lock().is_over = true;
+    pub async fn stop_with_requests(mut self) -> (Tally, Vec<Request>) {
+        self.log.lock().is_stopped = true;
         // Each request has its own timeout.
         while self.clients.join_next().await.is_some() {}
-        let mut book = self.book.lock();
-        (book.tally.clone(), book.requests.take().unwrap_or_default())
+        let mut log = self.log.lock();
+        (log.tally.clone(), log.requests.take().unwrap_or_default())
     }
 }
 
-impl Book {
-    fn note(&mut self, at: Instant, answer: Result<String, Lost>) {
-        let took = at.elapsed();
+impl RequestLog {
+    fn record(&mut self, at: Instant, response: Result<String, RequestError>) {
+        let duration = at.elapsed();
         if let Some(requests) = &mut self.requests {
-            let connection = answer.as_ref().err().and_then(|lost| lost.connection);
-            let answer = answer.as_ref().map(Clone::clone).map_err(ToString::to_string);
-            requests.push(Request { at, took, answer, connection });
+            let connection = response.as_ref().err().and_then(|error| error.connection);
+            let response = response.as_ref().map(Clone::clone).map_err(ToString::to_string);
+            requests.push(Request { at, duration, response, connection });
         }
-        self.tally.count(answer, took);
+        self.tally.count(response, duration);
     }
 }
 

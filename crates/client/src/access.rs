@@ -8,13 +8,13 @@ use squall_proto::squall::api::v1::{KindsRequest, Resource, ReviewRequest, Rules
 use tokio::time::Instant;
 use tonic::{Response, Status};
 
-use crate::bearer::Wire;
+use crate::bearer::AuthChannel;
 use crate::client::Client;
 use crate::error::Error;
 use crate::resource::ResourceRef;
-use crate::retry::retried;
+use crate::retry::with_retries;
 use crate::status::api_error;
-use crate::transport::{no_answer, unreachable};
+use crate::transport::{timed_out, unreachable_error};
 
 /// The result of a permission check.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -36,8 +36,8 @@ pub struct Identity {
 
 impl Client {
     /// Checks whether the user may perform a verb on a resource. The resource need not exist.
-    pub async fn can_i(&self, verb: &str, of: &ResourceRef, subresource: &str) -> Result<Review, Error> {
-        let resource = Resource { subresource: subresource.to_owned(), ..of.to_proto() };
+    pub async fn can_i(&self, verb: &str, target: &ResourceRef, subresource: &str) -> Result<Review, Error> {
+        let resource = Resource { subresource: subresource.to_owned(), ..target.to_proto() };
         self.review(ReviewRequest { verb: verb.to_owned(), resource: Some(resource), path: String::new() }).await
     }
 
@@ -51,7 +51,7 @@ impl Client {
     pub async fn kinds(&self, name: &str) -> Result<Vec<CustomResourceDefinition>, Error> {
         let request = KindsRequest { name: name.to_owned() };
         let reply = self
-            .ask_any(|mut access| {
+            .call_access(|mut access| {
                 let request = request.clone();
                 async move { access.kinds(request).await }
             })
@@ -61,7 +61,7 @@ impl Client {
 
     async fn review(&self, request: ReviewRequest) -> Result<Review, Error> {
         let reply = self
-            .ask_any(|mut access| {
+            .call_access(|mut access| {
                 let request = request.clone();
                 async move { access.review(request).await }
             })
@@ -73,7 +73,7 @@ impl Client {
     pub async fn my_rules(&self, namespace: &str) -> Result<Vec<PolicyRule>, Error> {
         let request = RulesRequest { namespace: namespace.to_owned() };
         let reply = self
-            .ask_any(|mut access| {
+            .call_access(|mut access| {
                 let request = request.clone();
                 async move { access.rules(request).await }
             })
@@ -83,31 +83,31 @@ impl Client {
 
     /// Returns the identity of the user.
     pub async fn who_am_i(&self) -> Result<Identity, Error> {
-        let reply = self.ask_any(|mut access| async move { access.who_am_i(WhoAmIRequest {}).await }).await?;
+        let reply = self.call_access(|mut access| async move { access.who_am_i(WhoAmIRequest {}).await }).await?;
         Ok(Identity { user: reply.user, groups: reply.groups })
     }
 
-    async fn ask_any<A, F>(&self, ask: impl Fn(AccessClient<Wire>) -> F) -> Result<A, Error>
+    async fn call_access<A, F>(&self, call: impl Fn(AccessClient<AuthChannel>) -> F) -> Result<A, Error>
     where
         F: Future<Output = Result<Response<A>, Status>>,
     {
-        retried(later(Instant::now(), self.deadline()), || self.ask_each(&ask)).await
+        with_retries(later(Instant::now(), self.deadline()), || self.try_each_apiserver(&call)).await
     }
 
     /// Tries each apiserver in turn until one responds.
-    async fn ask_each<A, F>(&self, ask: &impl Fn(AccessClient<Wire>) -> F) -> Result<A, Error>
+    async fn try_each_apiserver<A, F>(&self, call: &impl Fn(AccessClient<AuthChannel>) -> F) -> Result<A, Error>
     where
         F: Future<Output = Result<Response<A>, Status>>,
     {
-        let mut last = no_answer();
+        let mut last_status = timed_out();
         for (_, channel) in self.channels() {
-            match tokio::time::timeout(self.deadline(), ask(AccessClient::new(channel))).await {
+            match tokio::time::timeout(self.deadline(), call(AccessClient::new(channel))).await {
                 Ok(Ok(reply)) => return Ok(reply.into_inner()),
                 Ok(Err(status)) if !status.details().is_empty() => return Err(api_error(&status).into()),
-                Ok(Err(status)) => last = status,
+                Ok(Err(status)) => last_status = status,
                 Err(_) => {}
             }
         }
-        Err(unreachable(&self.endpoints(), &last))
+        Err(unreachable_error(&self.endpoints(), &last_status))
     }
 }

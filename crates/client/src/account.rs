@@ -23,7 +23,7 @@ impl Client {
             "spec": {"expirationSeconds": lifetime.as_secs()},
         });
         let manifest = Manifest { encoding: Some(Encoding::Json(request.to_string().into())) };
-        let account = ResourceRef::object(Kind::ServiceAccount, namespace, account).part("token");
+        let account = ResourceRef::object(Kind::ServiceAccount, namespace, account).subresource("token");
         let reply = self.create(&account, manifest, WriteOptions::default()).await?;
         let issued = TokenRequest::decode(reply.object.value.as_slice());
         Ok(issued.map_err(|error| squall_api::Error::internal(error.to_string()))?.status.token)

@@ -79,7 +79,7 @@ where
 
     /// Replaces the status of an object.
     pub async fn update_status(&self, object: K) -> Result<K, Error> {
-        let resource = self.object(&object.meta().name).part("status");
+        let resource = self.object(&object.meta().name).subresource("status");
         typed(self.client.update(&resource, manifest(&object.into()), proto::WriteOptions::default()).await?.object()?)
     }
 
@@ -89,11 +89,11 @@ where
     }
 
     /// Deletes an object. Returns its new state, or its last state if it is gone.
-    pub async fn delete(&self, name: &str, how: DeleteParams) -> Result<K, Error> {
+    pub async fn delete(&self, name: &str, params: DeleteParams) -> Result<K, Error> {
         let request = proto::DeleteRequest {
-            grace_period_seconds: how.grace_period,
-            propagation_policy: how.propagation,
-            precondition_uid: how.uid,
+            grace_period_seconds: params.grace_period,
+            propagation_policy: params.propagation,
+            precondition_uid: params.uid,
             ..Default::default()
         };
         typed(self.client.delete(&self.object(name), request).await?.object()?)
@@ -106,7 +106,7 @@ where
         let any =
             Any { type_url: format!("{TYPE_PREFIX}core.v1.Binding"), value: prost::Message::encode_to_vec(&binding) };
         let manifest = proto::Manifest { encoding: Some(proto::manifest::Encoding::Object(any)) };
-        let resource = self.object(name).part("binding");
+        let resource = self.object(name).subresource("binding");
         typed(self.client.create(&resource, manifest, proto::WriteOptions::default()).await?.object()?)
     }
 }

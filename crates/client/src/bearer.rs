@@ -9,7 +9,7 @@ use tonic::{Request, Status};
 use crate::error::Error;
 
 /// A gRPC channel that adds the bearer token to its requests.
-pub type Wire = InterceptedService<Channel, Bearer>;
+pub type AuthChannel = InterceptedService<Channel, Bearer>;
 
 /// An interceptor that sets the `authorization` header if there is a token.
 #[derive(Debug, Clone, Default)]
@@ -17,12 +17,13 @@ pub struct Bearer(Option<MetadataValue<Ascii>>);
 
 impl Bearer {
     /// Creates an interceptor for `token`. An empty token adds no header.
-    pub fn of(token: &str) -> Result<Self, Error> {
+    pub fn new(token: &str) -> Result<Self, Error> {
         if token.is_empty() {
             return Ok(Self::default());
         }
         let value = format!("Bearer {token}").parse::<MetadataValue<Ascii>>();
-        let mut value = value.map_err(|_| Error::Config("the token in the kubeconfig is not a valid header value".to_owned()))?;
+        let mut value =
+            value.map_err(|_| Error::Config("the token in the kubeconfig is not a valid header value".to_owned()))?;
         value.set_sensitive(true);
         Ok(Self(Some(value)))
     }

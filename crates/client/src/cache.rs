@@ -68,26 +68,26 @@ impl<K: Meta> Objects<K> {
 
     /// Replaces an object in place if its index keys are unchanged, which is the common case. Otherwise returns `None`.
     fn replace(&mut self, key: &Key, object: &Arc<K>) -> Option<Arc<K>> {
-        let here = self.by_key.get_mut(key)?;
+        let stored = self.by_key.get_mut(key)?;
         let (owner, group) = (owner(object.as_ref()), (self.group_of)(object));
-        if owner != self::owner(here.as_ref()) || group != (self.group_of)(here) {
+        if owner != self::owner(stored.as_ref()) || group != (self.group_of)(stored) {
             return None;
         }
         for index in [self.by_owner.get_mut(owner), self.by_group.get_mut(group)] {
             object.clone_into(index?.get_mut(key)?);
         }
-        Some(std::mem::replace(here, object.clone()))
+        Some(std::mem::replace(stored, object.clone()))
     }
 
     fn remove(&mut self, key: &Key) -> Option<Arc<K>> {
         let old = self.by_key.remove(key)?;
-        take_out(&mut self.by_owner, owner(old.as_ref()), key);
-        take_out(&mut self.by_group, (self.group_of)(&old), key);
+        remove_from_index(&mut self.by_owner, owner(old.as_ref()), key);
+        remove_from_index(&mut self.by_group, (self.group_of)(&old), key);
         Some(old)
     }
 }
 
-fn take_out<K>(index: &mut HashMap<String, BTreeMap<Key, Arc<K>>>, value: &str, key: &Key) {
+fn remove_from_index<K>(index: &mut HashMap<String, BTreeMap<Key, Arc<K>>>, value: &str, key: &Key) {
     if let Some(keys) = index.get_mut(value) {
         keys.remove(key);
         if keys.is_empty() {
@@ -105,7 +105,7 @@ fn typed<K: TryFrom<Object, Error = Kind>>(object: Object) -> Result<K, Error> {
 
 /// Frees the spare capacity that the decoder leaves in the lists of a pod. Only pods are numerous enough for this to
 /// matter.
-fn fitted(mut object: Object) -> Object {
+fn shrink_pod_lists(mut object: Object) -> Object {
     if let Object::Pod(pod) = &mut object {
         pod.metadata.owner_references.shrink_to_fit();
         pod.spec.containers.shrink_to_fit();
@@ -152,48 +152,54 @@ impl<K: Meta + TryFrom<Object, Error = Kind> + Send + Sync> Cache<K> {
         let mut watch = Watch::new(client, selection);
         let mut seen: Option<BTreeSet<Key>> = None;
         loop {
-            match watch.next().await.and_then(|event| self.take(event, &mut seen, &changed)) {
+            match watch.next().await.and_then(|event| self.apply_event(event, &mut seen, &changed)) {
                 Ok(()) => {}
                 Err(error) => return error,
             }
         }
     }
 
-    fn take(&self, event: Event, seen: &mut Option<BTreeSet<Key>>, changed: &impl Fn(Change<K>)) -> Result<(), Error> {
+    fn apply_event(
+        &self,
+        event: Event,
+        seen: &mut Option<BTreeSet<Key>>,
+        changed: &impl Fn(Change<K>),
+    ) -> Result<(), Error> {
         match event {
             Event::Begin => *seen = Some(BTreeSet::new()),
             Event::Applied(object, revision) => {
-                let new: Arc<K> = Arc::new((self.transform)(typed(fitted(*object))?));
+                let new: Arc<K> = Arc::new((self.transform)(typed(shrink_pod_lists(*object))?));
                 if let Some(seen) = seen {
                     seen.insert(key(new.as_ref()));
                 }
                 let old = self.write().insert(new.clone());
                 if seen.is_none() {
-                    self.reached(revision);
+                    self.advance_revision(revision);
                 }
                 changed(Change { old, new: Some(new) });
             }
             Event::Deleted(object, revision) => {
-                let gone: K = typed(*object)?;
-                let old = self.write().remove(&key(&gone));
+                let deleted: K = typed(*object)?;
+                let old = self.write().remove(&key(&deleted));
                 if seen.is_none() {
-                    self.reached(revision);
+                    self.advance_revision(revision);
                 }
-                changed(Change { old: old.or_else(|| Some(Arc::new(gone))), new: None });
+                changed(Change { old: old.or_else(|| Some(Arc::new(deleted))), new: None });
             }
             Event::Complete(revision) => {
-                let kept = seen.take().unwrap_or_default();
-                let gone: Vec<Key> = self.read().by_key.keys().filter(|key| !kept.contains(*key)).cloned().collect();
-                for key in gone {
+                let listed = seen.take().unwrap_or_default();
+                let deleted: Vec<Key> =
+                    self.read().by_key.keys().filter(|key| !listed.contains(*key)).cloned().collect();
+                for key in deleted {
                     let old = self.write().remove(&key);
                     changed(Change { old, new: None });
                 }
                 // Revision 0 means "not synced", but a list that precedes the first write is complete too.
-                self.reached(revision.max(1));
+                self.advance_revision(revision.max(1));
             }
             Event::Progress(revision) => {
                 if seen.is_none() {
-                    self.reached(revision);
+                    self.advance_revision(revision);
                 }
             }
         }
@@ -201,9 +207,9 @@ impl<K: Meta + TryFrom<Object, Error = Kind> + Send + Sync> Cache<K> {
     }
 
     /// Inserts one object as if the watch had delivered it at a revision. For tests of code that reads caches.
-    pub fn show(&self, object: K, revision: u64) {
+    pub fn insert_for_test(&self, object: K, revision: u64) {
         self.write().insert(Arc::new((self.transform)(object)));
-        self.reached(revision);
+        self.advance_revision(revision);
     }
 
     fn write(&self) -> parking_lot::RwLockWriteGuard<'_, Objects<K>> {
@@ -215,11 +221,11 @@ impl<K: Meta + TryFrom<Object, Error = Kind> + Send + Sync> Cache<K> {
     }
 
     /// Advances the revision. Must not be called during a relist, when the cache is incomplete.
-    fn reached(&self, revision: u64) {
-        self.inner.revision.send_if_modified(|reached| {
-            let further = revision > *reached;
-            *reached = revision.max(*reached);
-            further
+    fn advance_revision(&self, revision: u64) {
+        self.inner.revision.send_if_modified(|current| {
+            let advanced = revision > *current;
+            *current = revision.max(*current);
+            advanced
         });
     }
 
@@ -231,9 +237,9 @@ impl<K: Meta + TryFrom<Object, Error = Kind> + Send + Sync> Cache<K> {
 
     /// Waits until the cache is complete up to `revision`. Pass 1 to wait for the first sync.
     pub async fn wait_for(&self, revision: u64) {
-        let mut reached = self.inner.revision.subscribe();
+        let mut current = self.inner.revision.subscribe();
         // The sender lives as long as this cache.
-        drop(reached.wait_for(|reached| *reached >= revision).await);
+        drop(current.wait_for(|current| *current >= revision).await);
     }
 
     /// Returns the object with this name.
@@ -310,12 +316,12 @@ mod tests {
     }
 
     #[test]
-    fn a_new_beginning_removes_what_is_gone() {
+    fn relist_removes_deleted_objects() {
         let cache = Cache::<Pod>::new();
         let (mut seen, changes) = (None, std::cell::RefCell::new(Vec::new()));
         let mut take = |event| {
             cache
-                .take(event, &mut seen, &|change: Change<Pod>| {
+                .apply_event(event, &mut seen, &|change: Change<Pod>| {
                     changes.borrow_mut().push((change.old.is_some(), change.new.is_some()));
                 })
                 .unwrap();

@@ -19,26 +19,26 @@ use tonic::transport::{Certificate, ClientTlsConfig, Identity};
 use tonic::{Code, Request, Response, Status};
 use uuid::Uuid;
 
-use crate::bearer::{Bearer, Wire};
+use crate::bearer::{AuthChannel, Bearer};
 use crate::endpoints::{Connect, Endpoints, over_tls};
 use crate::error::Error;
 use crate::kubeconfig::ClusterEntry;
-use crate::retry::retried;
+use crate::retry::with_retries;
 use crate::status::api_error;
-use crate::together::Together;
 use crate::trace::Observer;
-use crate::transport::{from_transport, is_refused, no_answer, unreachable};
+use crate::transport::{is_connection_refused, is_transport_error, timed_out, unreachable_error};
+use crate::write_batch::WriteBatcher;
 
 /// The name in every apiserver's certificate.
 const SERVER_NAME: &str = "apiserver.squall";
 /// The default deadline of a call, including retries.
-const DEADLINE: Duration = Duration::from_secs(15);
+const DEFAULT_DEADLINE: Duration = Duration::from_secs(15);
 /// The deadline of a persistent client, which is effectively unlimited.
-const PERSISTENT: Duration = Duration::from_secs(24 * 60 * 60);
+const PERSISTENT_DEADLINE: Duration = Duration::from_secs(24 * 60 * 60);
 /// The longest timeout of one attempt at one apiserver.
-const ATTEMPT: Duration = Duration::from_secs(12);
+const MAX_ATTEMPT_TIMEOUT: Duration = Duration::from_secs(12);
 /// The delay between two rounds of attempts over all apiservers.
-const PAUSE: Duration = Duration::from_millis(50);
+const RETRY_DELAY: Duration = Duration::from_millis(50);
 /// The maximum size of a reply. Lists of many objects are large.
 const MAX_REPLY_BYTES: usize = 1 << 30;
 
@@ -47,7 +47,7 @@ const MAX_REPLY_BYTES: usize = 1 << 30;
 pub type Gate = Arc<dyn Fn(Kind, &str, &str) -> Pin<Box<dyn Future<Output = ()> + Send>> + Send + Sync>;
 
 /// A hook that delays a request or its response. It resolves when the message may proceed.
-pub type Passage = Arc<dyn Fn() -> Pin<Box<dyn Future<Output = ()> + Send>> + Send + Sync>;
+pub type RequestGate = Arc<dyn Fn() -> Pin<Box<dyn Future<Output = ()> + Send>> + Send + Sync>;
 
 /// A client of a cluster. Clones share their connections.
 #[derive(Clone)]
@@ -56,7 +56,7 @@ pub struct Client {
     /// Makes the server reject writes once another leader is elected.
     fence: Option<proto::Fence>,
     /// The revisions of the caches on which this client's writes are based.
-    shown: Option<Shown>,
+    based_on: Option<Shown>,
     /// The field manager recorded for writes. Empty means none.
     field_manager: &'static str,
     deadline: Duration,
@@ -65,9 +65,9 @@ pub struct Client {
     /// Delays the events of watches.
     gate: Option<Gate>,
     /// Delays requests and their responses.
-    passage: Option<Passage>,
+    request_gate: Option<RequestGate>,
     /// Batches writes that are ready at the same time.
-    pub(crate) together: Option<Arc<Together>>,
+    pub(crate) batcher: Option<Arc<WriteBatcher>>,
     /// The revision to read at, or `None` for the latest revision.
     pub(crate) revision: Option<u64>,
     /// The user that the client impersonates.
@@ -81,7 +81,7 @@ impl Client {
         if !entry.certificate.is_empty() {
             tls = tls.identity(Identity::from_pem(&entry.certificate, &entry.key));
         }
-        Self::with_bearer(&entry.endpoints, over_tls(tls, None), Bearer::of(&entry.token)?)
+        Self::with_bearer(&entry.endpoints, over_tls(tls, None), Bearer::new(&entry.token)?)
     }
 
     /// Creates a client for `endpoints` that opens its connections with `connect`.
@@ -90,17 +90,17 @@ impl Client {
     }
 
     fn with_bearer(endpoints: &[String], connect: Connect, bearer: Bearer) -> Result<Self, Error> {
-        let endpoints = Arc::new(Endpoints::new(endpoints, connect)?.showing(bearer));
+        let endpoints = Arc::new(Endpoints::new(endpoints, connect)?.with_bearer(bearer));
         Ok(Self {
             endpoints,
             fence: None,
-            shown: None,
+            based_on: None,
             field_manager: "",
-            deadline: DEADLINE,
+            deadline: DEFAULT_DEADLINE,
             observer: None,
             gate: None,
-            passage: None,
-            together: None,
+            request_gate: None,
+            batcher: None,
             revision: None,
             impersonation: None,
         })
@@ -108,8 +108,8 @@ impl Client {
 
     /// Returns a client that shares these connections and tries the endpoint at `index` first.
     #[must_use]
-    pub fn beginning_with(&self, place: usize) -> Self {
-        Self { endpoints: Arc::new(self.endpoints.beginning_with(place)), ..self.clone() }
+    pub fn with_first_endpoint(&self, index: usize) -> Self {
+        Self { endpoints: Arc::new(self.endpoints.starting_at(index)), ..self.clone() }
     }
 
     /// Returns a client whose writes carry `fence`, so that they are rejected once another leader is elected.
@@ -121,8 +121,8 @@ impl Client {
     /// Returns a client whose writes carry the cache revisions on which they are based. The journal records these
     /// revisions.
     #[must_use]
-    pub fn shown(&self, shown: Shown) -> Self {
-        Self { shown: Some(shown), ..self.clone() }
+    pub fn based_on(&self, based_on: Shown) -> Self {
+        Self { based_on: Some(based_on), ..self.clone() }
     }
 
     /// Returns a client whose writes record `field_manager` as the owner of the fields that they change.
@@ -143,7 +143,7 @@ impl Client {
     /// applies the first write when it resumes.
     #[must_use]
     pub fn persistent(&self) -> Self {
-        self.with_deadline(PERSISTENT)
+        self.with_deadline(PERSISTENT_DEADLINE)
     }
 
     /// Returns a client that reports each request to `observer`.
@@ -160,14 +160,14 @@ impl Client {
 
     /// Returns a client that waits for `gate` before it sends a request and before it returns a response.
     #[must_use]
-    pub fn passing(&self, passage: Passage) -> Self {
-        Self { passage: Some(passage), ..self.clone() }
+    pub fn with_request_gate(&self, gate: RequestGate) -> Self {
+        Self { request_gate: Some(gate), ..self.clone() }
     }
 
     /// Returns a client that batches concurrent writes into one request. Intended for write-heavy processes.
     #[must_use]
-    pub fn writing_together(&self) -> Self {
-        Self { together: Some(Arc::default()), ..self.clone() }
+    pub fn with_write_batching(&self) -> Self {
+        Self { batcher: Some(Arc::default()), ..self.clone() }
     }
 
     /// Returns a client that reads objects as they were at `revision`. The caller must be an administrator.
@@ -184,7 +184,7 @@ impl Client {
         Self { impersonation: Some(Arc::new(impersonation)), ..self.clone() }
     }
 
-    pub(crate) async fn pass_gate(&self, object: &Object) {
+    pub(crate) async fn wait_at_watch_gate(&self, object: &Object) {
         if let Some(gate) = &self.gate {
             gate(object.kind(), &object.meta().namespace, &object.meta().name).await;
         }
@@ -201,7 +201,7 @@ impl Client {
     }
 
     /// Returns the connections to all apiservers, starting with the apiserver that responded last.
-    pub(crate) fn channels(&self) -> Vec<(String, Wire)> {
+    pub(crate) fn channels(&self) -> Vec<(String, AuthChannel)> {
         self.endpoints.in_order()
     }
 
@@ -219,31 +219,31 @@ impl Client {
         &self,
         request: proto::WatchRequest,
     ) -> Result<(usize, tonic::Streaming<proto::WatchReply>), Error> {
-        let (place, mut client) = self.objects();
-        match tokio::time::timeout(ATTEMPT, client.watch(self.signed(request)?)).await {
-            Ok(Ok(stream)) => Ok((place, stream.into_inner())),
+        let (index, mut client) = self.objects();
+        match tokio::time::timeout(MAX_ATTEMPT_TIMEOUT, client.watch(self.new_request(request)?)).await {
+            Ok(Ok(stream)) => Ok((index, stream.into_inner())),
             Ok(Err(status)) => {
-                if from_transport(&status) {
-                    self.endpoints.leave(place);
-                    return Err(unreachable(&self.endpoints(), &status));
+                if is_transport_error(&status) {
+                    self.endpoints.fail_over(index);
+                    return Err(unreachable_error(&self.endpoints(), &status));
                 }
                 let error = api_error(&status);
                 if error.is(Reason::ServiceUnavailable) || error.is(Reason::Timeout) {
-                    self.endpoints.leave(place);
+                    self.endpoints.fail_over(index);
                 }
                 Err(error.into())
             }
             Err(_) => {
-                self.endpoints.leave(place);
-                Err(unreachable(&self.endpoints(), &Status::deadline_exceeded("no response in time")))
+                self.endpoints.fail_over(index);
+                Err(unreachable_error(&self.endpoints(), &Status::deadline_exceeded("no response in time")))
             }
         }
     }
 
     /// Switches away from the apiserver at `index`, unless another caller already has. A watch calls this when its
     /// stream breaks.
-    pub(crate) fn leave(&self, place: usize) {
-        self.endpoints.leave(place);
+    pub(crate) fn fail_over(&self, index: usize) {
+        self.endpoints.fail_over(index);
     }
 
     pub(crate) fn options(&self, options: proto::WriteOptions) -> proto::WriteOptions {
@@ -253,7 +253,7 @@ impl Client {
                 false => options.request_id,
             },
             fence: self.fence.clone().or(options.fence),
-            shown: self.shown.or(options.shown),
+            shown: self.based_on.or(options.shown),
             field_manager: match options.field_manager.is_empty() {
                 true => self.field_manager.to_owned(),
                 false => options.field_manager,
@@ -263,43 +263,45 @@ impl Client {
     }
 
     /// Returns the timeout of one attempt, which leaves time to try another apiserver.
-    fn attempt(&self) -> Duration {
+    fn attempt_timeout(&self) -> Duration {
         let share = if self.endpoints.len() > 1 {
-            self.deadline.min(DEADLINE).checked_div(2).unwrap_or_default()
+            self.deadline.min(DEFAULT_DEADLINE).checked_div(2).unwrap_or_default()
         } else {
             self.deadline
         };
-        share.min(ATTEMPT)
+        share.min(MAX_ATTEMPT_TIMEOUT)
     }
 
-    fn objects(&self) -> (usize, ObjectsClient<Wire>) {
-        let (place, channel) = self.endpoints.current();
-        (place, ObjectsClient::new(channel).max_decoding_message_size(MAX_REPLY_BYTES))
+    fn objects(&self) -> (usize, ObjectsClient<AuthChannel>) {
+        let (index, channel) = self.endpoints.current();
+        (index, ObjectsClient::new(channel).max_decoding_message_size(MAX_REPLY_BYTES))
     }
 
     /// Wraps a message in a request and adds the impersonation headers.
-    fn signed<Q>(&self, request: Q) -> Result<Request<Q>, Error> {
+    fn new_request<Q>(&self, request: Q) -> Result<Request<Q>, Error> {
         let mut request = Request::new(request);
         if let Some(proto::Impersonation { user, groups }) = self.impersonation.as_deref() {
-            let named = |name: &str| name.parse().map_err(|_| Error::Config(format!("{name:?} is not a valid user or group name")));
-            request.metadata_mut().insert("impersonate-user", named(user)?);
+            let header_value = |name: &str| {
+                name.parse().map_err(|_| Error::Config(format!("{name:?} is not a valid user or group name")))
+            };
+            request.metadata_mut().insert("impersonate-user", header_value(user)?);
             for group in groups {
-                request.metadata_mut().append("impersonate-group", named(group)?);
+                request.metadata_mut().append("impersonate-group", header_value(group)?);
             }
         }
         Ok(request)
     }
 
-    async fn pass(&self, deadline: Instant) -> Result<(), Error> {
-        let Some(passage) = &self.passage else { return Ok(()) };
-        let passed = tokio::time::timeout_at(deadline, passage()).await;
-        passed.map_err(|_| unreachable(&self.endpoints(), &no_answer()))
+    async fn wait_at_request_gate(&self, deadline: Instant) -> Result<(), Error> {
+        let Some(request_gate) = &self.request_gate else { return Ok(()) };
+        let passed = tokio::time::timeout_at(deadline, request_gate()).await;
+        passed.map_err(|_| unreachable_error(&self.endpoints(), &timed_out()))
     }
 
     pub(crate) async fn call<Q: Clone, A, F>(
         &self,
         request: Q,
-        call: impl Fn(ObjectsClient<Wire>, Request<Q>) -> F,
+        call: impl Fn(ObjectsClient<AuthChannel>, Request<Q>) -> F,
     ) -> Result<A, Error>
     where
         F: Future<Output = Result<Response<A>, Status>>,
@@ -311,13 +313,13 @@ impl Client {
     pub(crate) async fn call_at<Q: Clone, A, F>(
         &self,
         request: Q,
-        call: impl Fn(usize, ObjectsClient<Wire>, Request<Q>) -> F,
+        call: impl Fn(usize, ObjectsClient<AuthChannel>, Request<Q>) -> F,
     ) -> Result<A, Error>
     where
         F: Future<Output = Result<Response<A>, Status>>,
     {
         let deadline = later(Instant::now(), self.deadline);
-        retried(deadline, || self.call_before(deadline, &request, &call)).await
+        with_retries(deadline, || self.call_before(deadline, &request, &call)).await
     }
 
     /// Tries each apiserver in turn until one responds or the deadline passes. An apiserver without a quorum counts as
@@ -327,7 +329,7 @@ impl Client {
         &self,
         deadline: Instant,
         request: &Q,
-        call: &impl Fn(usize, ObjectsClient<Wire>, Request<Q>) -> F,
+        call: &impl Fn(usize, ObjectsClient<AuthChannel>, Request<Q>) -> F,
     ) -> Result<A, Error>
     where
         F: Future<Output = Result<Response<A>, Status>>,
@@ -335,19 +337,19 @@ impl Client {
         let (mut refused, mut lagging) = (0_usize, 0_usize);
         for attempt in 1.. {
             // Wait outside the attempt's timeout, so that the delay does not count against the apiserver.
-            self.pass(deadline).await?;
-            let (place, client) = self.objects();
-            let left = deadline.saturating_duration_since(Instant::now()).min(self.attempt());
-            let mut attempt_request = self.signed(request.clone())?;
-            attempt_request.set_timeout(left);
+            self.wait_at_request_gate(deadline).await?;
+            let (index, client) = self.objects();
+            let timeout = deadline.saturating_duration_since(Instant::now()).min(self.attempt_timeout());
+            let mut attempt_request = self.new_request(request.clone())?;
+            attempt_request.set_timeout(timeout);
             // Boxed because the future is several kilobytes, which every caller would otherwise have to move.
-            let answer = Box::pin(call(place, client, attempt_request));
-            let status = match tokio::time::timeout(left, answer).await {
+            let response = Box::pin(call(index, client, attempt_request));
+            let status = match tokio::time::timeout(timeout, response).await {
                 Ok(Ok(reply)) => {
-                    self.pass(deadline).await?;
+                    self.wait_at_request_gate(deadline).await?;
                     return Ok(reply.into_inner());
                 }
-                Ok(Err(status)) if !from_transport(&status) && status.code() != Code::Unavailable => {
+                Ok(Err(status)) if !is_transport_error(&status) && status.code() != Code::Unavailable => {
                     let error = api_error(&status);
                     lagging = lagging.saturating_add(usize::from(error.is(Reason::Timeout)));
                     if !error.is(Reason::Timeout) || lagging >= self.endpoints.len() {
@@ -356,16 +358,16 @@ impl Client {
                     status
                 }
                 Ok(Err(status)) => status,
-                Err(_) => no_answer(),
+                Err(_) => timed_out(),
             };
-            self.endpoints.leave(place);
-            refused = refused.saturating_add(usize::from(is_refused(&status)));
+            self.endpoints.fail_over(index);
+            refused = refused.saturating_add(usize::from(is_connection_refused(&status)));
             let all_refused = refused == attempt && attempt >= self.endpoints.len().saturating_mul(2);
             if Instant::now() >= deadline || all_refused {
-                return Err(unreachable(&self.endpoints(), &status));
+                return Err(unreachable_error(&self.endpoints(), &status));
             }
             if attempt.checked_rem(self.endpoints.len()) == Some(0) {
-                tokio::time::sleep(PAUSE.min(deadline.saturating_duration_since(Instant::now()))).await;
+                tokio::time::sleep(RETRY_DELAY.min(deadline.saturating_duration_since(Instant::now()))).await;
             }
         }
         Err(Error::Config("no attempt was made".to_owned()))

@@ -10,7 +10,7 @@ use squall_api::coordination::v1::{Lease, LeaseSpec};
 use squall_api::meta::parse_resource_version;
 use squall_api::metav1::v1::MicroTime;
 use squall_api::timing::later;
-use squall_process::until_beat;
+use squall_process::until_next_tick;
 use squall_proto::squall::api::v1::Fence;
 use tokio::sync::watch;
 use tokio::time::Instant;
@@ -43,7 +43,7 @@ pub struct ElectorConfig {
 impl ElectorConfig {
     /// Returns whether this candidate may acquire a Lease whose record it has seen unchanged for `unchanged`.
     /// client-go: `tryAcquireOrRenew`.
-    fn may_take(&self, record: &LeaseSpec, unchanged: Duration) -> bool {
+    fn may_acquire(&self, record: &LeaseSpec, unchanged: Duration) -> bool {
         let holder = record.holder_identity.as_deref().unwrap_or_default();
         holder.is_empty() || holder == self.identity || unchanged >= self.validity(record)
     }
@@ -53,20 +53,20 @@ impl ElectorConfig {
     fn validity(&self, record: &LeaseSpec) -> Duration {
         match record.lease_duration_seconds.unwrap_or(0) {
             // The record has only whole seconds. If they match, assume that the holder has the same configuration.
-            seconds if seconds == recorded(self.duration) => self.duration,
+            seconds if seconds == lease_seconds(self.duration) => self.duration,
             seconds => Duration::from_secs(u64::try_from(seconds).unwrap_or(0)),
         }
     }
 }
 
 /// Converts a duration to the whole seconds that a Lease stores.
-fn recorded(duration: Duration) -> i32 {
+fn lease_seconds(duration: Duration) -> i32 {
     i32::try_from(duration.as_secs()).unwrap_or(i32::MAX).max(1)
 }
 
 /// Renewal settings for an idle leader, which renews its Lease less often and for a longer duration.
 #[derive(Debug, Clone)]
-pub struct Rest {
+pub struct IdleRenewal {
     /// Whether the leader is idle.
     pub is_idle: watch::Receiver<bool>,
     /// The interval between renewals while idle.
@@ -91,7 +91,7 @@ pub struct Elector {
     leases: Cache<Lease>,
     /// The last observed record of the Lease, and when it was first observed.
     observed: Option<(LeaseSpec, Instant)>,
-    rest: Option<Rest>,
+    idle: Option<IdleRenewal>,
 }
 
 impl Elector {
@@ -101,15 +101,15 @@ impl Elector {
         // A write that takes longer than the Lease duration is useless.
         let client = client.with_deadline(config.duration);
         let api = Api::new(client, &config.namespace);
-        Self { config, api, leases, observed: None, rest: None }
+        Self { config, api, leases, observed: None, idle: None }
     }
 
     /// Enables slower renewals while the leader is idle. The settings are ignored unless their duration is longer than
     /// the normal Lease duration.
     #[must_use]
-    pub fn resting(self, rest: Option<Rest>) -> Self {
-        let rest = rest.filter(|rest| recorded(rest.duration) > recorded(self.config.duration));
-        Self { rest, ..self }
+    pub fn with_idle_renewal(self, idle: Option<IdleRenewal>) -> Self {
+        let idle = idle.filter(|idle| lease_seconds(idle.duration) > lease_seconds(self.config.duration));
+        Self { idle, ..self }
     }
 
     /// Returns the fence that the holder's writes carry.
@@ -127,15 +127,15 @@ impl Elector {
     pub async fn win(&mut self) -> Term {
         loop {
             let current = self.leases.get(&self.config.namespace, &self.config.name);
-            let may_take = match current.as_deref() {
+            let may_acquire = match current.as_deref() {
                 Some(lease) => {
                     let unchanged = self.observe(&lease.spec).elapsed();
-                    self.config.may_take(&lease.spec, unchanged)
+                    self.config.may_acquire(&lease.spec, unchanged)
                 }
                 None => true,
             };
-            if may_take {
-                match self.take(current.as_deref()).await {
+            if may_acquire {
+                match self.acquire(current.as_deref()).await {
                     Ok(term) => return term,
                     Err(error) => tracing::debug!(%error, "not elected"),
                 }
@@ -156,7 +156,7 @@ impl Elector {
         }
     }
 
-    async fn take(&self, current: Option<&Lease>) -> Result<Term, Error> {
+    async fn acquire(&self, current: Option<&Lease>) -> Result<Term, Error> {
         let transitions = current.map_or(0, |lease| lease.spec.lease_transitions.unwrap_or(0).saturating_add(1));
         let now = MicroTime::from_timestamp((self.config.clock)());
         let mut lease = current.cloned().unwrap_or_default();
@@ -164,7 +164,7 @@ impl Elector {
         lease.metadata.namespace.clone_from(&self.config.namespace);
         lease.spec = LeaseSpec {
             holder_identity: Some(self.config.identity.clone()),
-            lease_duration_seconds: Some(recorded(self.config.duration)),
+            lease_duration_seconds: Some(lease_seconds(self.config.duration)),
             acquire_time: Some(now),
             renew_time: Some(now),
             lease_transitions: Some(transitions),
@@ -200,16 +200,16 @@ impl Elector {
     /// Waits until the next renewal is due and returns the Lease duration to request. The idle period applies only
     /// after a confirmed renewal with the idle duration, and only while the leader stays idle.
     async fn next_renewal(&mut self, last: Option<&Lease>) -> Duration {
-        let beat = |period| tokio::time::sleep(until_beat(period, SystemTime::now()));
+        let next_tick = |period| tokio::time::sleep(until_next_tick(period, SystemTime::now()));
         let seconds = last.and_then(|lease| lease.spec.lease_duration_seconds);
-        match self.rest.as_mut().filter(|rest| seconds == Some(recorded(rest.duration))) {
-            Some(rest) => tokio::select! {
-                () = beat(rest.period) => {}
-                Ok(_) = rest.is_idle.wait_for(|is_idle| !is_idle) => {}
+        match self.idle.as_mut().filter(|idle| seconds == Some(lease_seconds(idle.duration))) {
+            Some(idle) => tokio::select! {
+                () = next_tick(idle.period) => {}
+                Ok(_) = idle.is_idle.wait_for(|is_idle| !is_idle) => {}
             },
-            None => beat(self.config.retry).await,
+            None => next_tick(self.config.retry).await,
         }
-        self.rest.as_ref().filter(|rest| *rest.is_idle.borrow()).map_or(self.config.duration, |rest| rest.duration)
+        self.idle.as_ref().filter(|idle| *idle.is_idle.borrow()).map_or(self.config.duration, |idle| idle.duration)
     }
 
     /// Renews the Lease, starting from the last written version or else from a fresh read. Returns `None` if another
@@ -219,15 +219,15 @@ impl Elector {
             Some(lease) => lease,
             None => self.api.get(&self.config.name).await?,
         };
-        if !self.is_mine(&lease, term) {
+        if !self.is_held_in_term(&lease, term) {
             return Ok(None);
         }
         lease.spec.renew_time = Some(MicroTime::from_timestamp((self.config.clock)()));
-        lease.spec.lease_duration_seconds = Some(recorded(duration));
+        lease.spec.lease_duration_seconds = Some(lease_seconds(duration));
         self.api.update(lease).await.map(Some)
     }
 
-    fn is_mine(&self, lease: &Lease, term: &Term) -> bool {
+    fn is_held_in_term(&self, lease: &Lease, term: &Term) -> bool {
         lease.spec.holder_identity.as_deref() == Some(&self.config.identity)
             && lease.spec.lease_transitions == Some(term.transitions)
     }
@@ -235,7 +235,7 @@ impl Elector {
     /// Releases the Lease, so that another candidate need not wait until it expires.
     pub async fn resign(&self, term: &Term) -> Result<(), Error> {
         let mut lease = self.api.get(&self.config.name).await?;
-        if self.is_mine(&lease, term) {
+        if self.is_held_in_term(&lease, term) {
             let now = MicroTime::from_timestamp((self.config.clock)());
             lease.spec = LeaseSpec {
                 holder_identity: Some(String::new()),
@@ -266,11 +266,11 @@ mod tests {
     }
 
     #[test]
-    fn a_lease_lasts_as_long_as_its_holder_says() {
+    fn lease_expires_after_holders_duration() {
         // Columns: the candidate's duration, the record's holder and seconds, and the milliseconds until the Lease may
         // be acquired.
         let (fast, slow) = (Duration::from_millis(1_500), Duration::from_secs(15));
-        for (own, holder, recorded, until) in [
+        for (own, holder, lease_seconds, until) in [
             (fast, "other", Some(15), Some(15_000)),
             (slow, "other", Some(1), Some(1_000)),
             (slow, "other", Some(60), Some(60_000)),
@@ -283,15 +283,15 @@ mod tests {
         ] {
             let record = LeaseSpec {
                 holder_identity: Some(holder.to_owned()),
-                lease_duration_seconds: recorded,
+                lease_duration_seconds: lease_seconds,
                 ..LeaseSpec::default()
             };
-            let may_take = |millis| config(own).may_take(&record, Duration::from_millis(millis));
+            let may_acquire = |millis| config(own).may_acquire(&record, Duration::from_millis(millis));
             let first = until.unwrap_or(0);
-            assert!(may_take(first), "{own:?} {holder:?} {recorded:?}");
-            assert!(first == 0 || !may_take(first - 1), "{own:?} {holder:?} {recorded:?}: too early");
+            assert!(may_acquire(first), "{own:?} {holder:?} {lease_seconds:?}");
+            assert!(first == 0 || !may_acquire(first - 1), "{own:?} {holder:?} {lease_seconds:?}: too early");
         }
-        let nobody = LeaseSpec { lease_duration_seconds: Some(15), ..LeaseSpec::default() };
-        assert!(config(slow).may_take(&nobody, Duration::ZERO));
+        let unheld = LeaseSpec { lease_duration_seconds: Some(15), ..LeaseSpec::default() };
+        assert!(config(slow).may_acquire(&unheld, Duration::ZERO));
     }
 }

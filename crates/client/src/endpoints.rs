@@ -11,24 +11,24 @@ use squall_api::discovery::v1::EndpointSlice;
 use tonic::transport::{Channel, ClientTlsConfig, Endpoint, Error as TransportError, Uri};
 use tower::Service as _;
 
-use crate::bearer::{Bearer, Wire};
+use crate::bearer::{AuthChannel, Bearer};
 use crate::client::Client;
 use crate::error::Error;
 use crate::watch::{Event, Selection, Watch};
 
 /// The connect timeout. It includes the TLS handshake, because the kernel accepts TCP connections for a frozen process.
-const CONNECT: Duration = Duration::from_secs(1);
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(1);
 const KEEPALIVE: Duration = Duration::from_secs(2);
 
 /// Creates a connection that connects on first use and reconnects whenever it breaks.
 pub type Connect = Arc<dyn Fn(Endpoint) -> Result<Channel, TransportError> + Send + Sync>;
 
 /// An address (`https://127.64.48.1:6443`) and its connection, which connects on first use.
-type Connected = (String, Channel);
+type Connection = (String, Channel);
 
 /// The known apiservers; never empty.
 pub struct Endpoints {
-    list: ArcSwap<Vec<Connected>>,
+    list: ArcSwap<Vec<Connection>>,
     /// The index of the apiserver that responded last.
     current: AtomicUsize,
     connect: Connect,
@@ -38,7 +38,7 @@ pub struct Endpoints {
 impl Endpoints {
     /// Starts with a random apiserver to spread the load.
     pub fn new(addresses: &[String], connect: Connect) -> Result<Self, Error> {
-        let list = addresses.iter().map(|address| connected(address, &connect)).collect::<Result<Vec<_>, _>>()?;
+        let list = addresses.iter().map(|address| new_connection(address, &connect)).collect::<Result<Vec<_>, _>>()?;
         if list.is_empty() {
             return Err(Error::Config("the kubeconfig lists no apiserver".to_owned()));
         }
@@ -47,14 +47,14 @@ impl Endpoints {
     }
 
     /// Sends this bearer token with each request.
-    pub fn showing(self, bearer: Bearer) -> Self {
+    pub fn with_bearer(self, bearer: Bearer) -> Self {
         Self { bearer, ..self }
     }
 
     /// Returns a copy that shares the connections and starts at `index`.
-    pub fn beginning_with(&self, place: usize) -> Self {
+    pub fn starting_at(&self, index: usize) -> Self {
         let list = ArcSwap::new(self.list.load_full());
-        Self { list, current: AtomicUsize::new(place), connect: self.connect.clone(), bearer: self.bearer.clone() }
+        Self { list, current: AtomicUsize::new(index), connect: self.connect.clone(), bearer: self.bearer.clone() }
     }
 
     pub fn addresses(&self) -> Vec<String> {
@@ -66,35 +66,36 @@ impl Endpoints {
     }
 
     /// Returns the index of the current apiserver, and its connection.
-    pub fn current(&self) -> (usize, Wire) {
+    pub fn current(&self) -> (usize, AuthChannel) {
         let list = self.list.load();
-        let place = self.current.load(Ordering::Relaxed).checked_rem(list.len()).unwrap_or(0);
-        (place, self.wire(&list[place].1))
+        let index = self.current.load(Ordering::Relaxed).checked_rem(list.len()).unwrap_or(0);
+        (index, self.authenticated(&list[index].1))
     }
 
     /// Returns all apiservers, starting with the apiserver that responded last.
-    pub fn in_order(&self) -> Vec<(String, Wire)> {
+    pub fn in_order(&self) -> Vec<(String, AuthChannel)> {
         let list = self.list.load();
         let current = self.current.load(Ordering::Relaxed).checked_rem(list.len()).unwrap_or(0);
-        let mut wires: Vec<_> = list.iter().map(|(address, channel)| (address.clone(), self.wire(channel))).collect();
-        wires.rotate_left(current);
-        wires
+        let mut channels: Vec<_> =
+            list.iter().map(|(address, channel)| (address.clone(), self.authenticated(channel))).collect();
+        channels.rotate_left(current);
+        channels
     }
 
-    fn wire(&self, channel: &Channel) -> Wire {
-        Wire::new(channel.clone(), self.bearer.clone())
+    fn authenticated(&self, channel: &Channel) -> AuthChannel {
+        AuthChannel::new(channel.clone(), self.bearer.clone())
     }
 
     /// Switches from the apiserver at `index` to the next, unless another caller already has.
-    pub fn leave(&self, place: usize) {
+    pub fn fail_over(&self, index: usize) {
         let len = self.len();
         // The list may have become shorter since the index was stored.
-        let turned = |current: usize| {
-            let is_current = current.checked_rem(len) == place.checked_rem(len);
-            place.saturating_add(1).checked_rem(len).filter(|_| is_current)
+        let advance = |current: usize| {
+            let is_current = current.checked_rem(len) == index.checked_rem(len);
+            index.saturating_add(1).checked_rem(len).filter(|_| is_current)
         };
         // No change means that another caller has switched.
-        let _ = self.current.fetch_update(Ordering::Relaxed, Ordering::Relaxed, turned);
+        let _ = self.current.fetch_update(Ordering::Relaxed, Ordering::Relaxed, advance);
     }
 
     /// Replaces the list of apiservers, unless the new list is empty. Existing connections are reused.
@@ -103,18 +104,20 @@ impl Endpoints {
         if addresses.is_empty() || old.iter().map(|(address, _)| address).eq(addresses) {
             return Ok(());
         }
-        let kept = |address: &String| old.iter().find(|(old, _)| old == address).cloned();
-        let list = addresses.iter().map(|address| kept(address).map_or_else(|| connected(address, &self.connect), Ok));
+        let existing = |address: &String| old.iter().find(|(old, _)| old == address).cloned();
+        let list = addresses
+            .iter()
+            .map(|address| existing(address).map_or_else(|| new_connection(address, &self.connect), Ok));
         self.list.store(Arc::new(list.collect::<Result<_, _>>()?));
         Ok(())
     }
 }
 
-fn connected(address: &str, connect: &Connect) -> Result<Connected, Error> {
+fn new_connection(address: &str, connect: &Connect) -> Result<Connection, Error> {
     let channel = || -> Result<Channel, TransportError> {
         connect(
             Endpoint::from_shared(address.to_owned())?
-                .connect_timeout(CONNECT)
+                .connect_timeout(CONNECT_TIMEOUT)
                 .http2_keep_alive_interval(KEEPALIVE)
                 .keep_alive_timeout(KEEPALIVE)
                 .keep_alive_while_idle(true),
@@ -132,14 +135,14 @@ pub fn over_tls(tls: ClientTlsConfig, link_port: Option<u16>) -> Connect {
         let endpoint = endpoint.tls_config(tls.clone())?;
         let Some(port) = link_port else { return Ok(endpoint.connect_with_connector_lazy(tcp())) };
         let linked = move |address: Uri| {
-            let connected = at_port(address, port).map(|address| tcp().call(address));
-            async move { connected.map_err(BoxError::from)?.await.map_err(BoxError::from) }
+            let connecting = with_port(address, port).map(|address| tcp().call(address));
+            async move { connecting.map_err(BoxError::from)?.await.map_err(BoxError::from) }
         };
         Ok(endpoint.connect_with_connector_lazy(tower::service_fn(linked)))
     })
 }
 
-fn at_port(address: Uri, port: u16) -> Result<Uri, http::Error> {
+fn with_port(address: Uri, port: u16) -> Result<Uri, http::Error> {
     let host = address.host().unwrap_or_default().to_owned();
     let mut parts = address.into_parts();
     parts.authority = Some(format!("{host}:{port}").parse()?);
@@ -197,7 +200,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn the_list_is_replaced_but_never_by_nothing() {
+    async fn replace_ignores_empty_list() {
         let endpoints = Endpoints::new(&list("a b c"), over_tls(ClientTlsConfig::new(), None)).unwrap();
         endpoints.current.store(2, Ordering::Relaxed);
         endpoints.replace(&list("b")).unwrap();
@@ -205,7 +208,7 @@ mod tests {
         endpoints.replace(&[]).unwrap();
         assert_eq!(endpoints.addresses(), list("b"));
         endpoints.replace(&list("b d")).unwrap();
-        endpoints.leave(endpoints.current().0);
+        endpoints.fail_over(endpoints.current().0);
         assert_eq!(endpoints.in_order().into_iter().map(|(address, _)| address).collect::<Vec<_>>(), list("d b"));
         assert!(Endpoints::new(&[], over_tls(ClientTlsConfig::new(), None)).is_err());
     }

@@ -8,34 +8,34 @@ use prost_types::Any;
 use squall_api::Object;
 use squall_api::core::v1::{Event, EventSource, ObjectReference};
 use squall_api::error::Reason;
-use squall_api::happening::Happening;
+use squall_api::event_record::EventRecord;
 use squall_api::metav1::v1::Time;
 use tokio::sync::mpsc;
 
 use crate::api::Api;
 use crate::client::Client;
-use crate::correlate::{Correlated, Correlator};
+use crate::correlate::{CorrelatedEvent, Correlator};
 use crate::error::Error;
 
 /// The capacity of the event queue. Kubernetes uses 1,000, but Squall can schedule a thousand pods at once.
-const QUEUE: usize = 16_384;
+const QUEUE_CAPACITY: usize = 16_384;
 /// The maximum capacity of a queue that many hosts share.
-const MOST_QUEUED: usize = 100_000;
+const MAX_QUEUE_CAPACITY: usize = 100_000;
 /// The maximum number of events in a batch.
-const BATCH: usize = 128;
+const MAX_BATCH_SIZE: usize = 128;
 /// How many events are remembered, so that a repetition increments a count instead of creating a new event.
-const REMEMBERED: usize = 4_096;
+const MAX_CACHED_EVENTS: usize = 4_096;
 
 /// A queued event with its source host and time.
-type Waiting = (Happening, Arc<str>, Timestamp);
+type QueuedEvent = (EventRecord, Arc<str>, Timestamp);
 
 /// Events by deduplication key. The values are boxed because an `Event` is large and a growing map moves its values.
-type Events = HashMap<Happening, Box<Event>>;
+type Events = HashMap<EventRecord, Box<Event>>;
 
 /// Records events. Clones share the queue.
 #[derive(Clone)]
 pub struct Recorder {
-    queue: mpsc::Sender<Waiting>,
+    queue: mpsc::Sender<QueuedEvent>,
     host: Arc<str>,
 }
 
@@ -54,7 +54,7 @@ impl Recorder {
         hosts: usize,
         host: &str,
     ) -> (Self, impl Future<Output = ()> + use<>) {
-        let (queue, receiver) = mpsc::channel(QUEUE.saturating_mul(hosts).min(MOST_QUEUED));
+        let (queue, receiver) = mpsc::channel(QUEUE_CAPACITY.saturating_mul(hosts).min(MAX_QUEUE_CAPACITY));
         (Self { queue, host: host.into() }, record_all(client, component, receiver))
     }
 
@@ -65,27 +65,27 @@ impl Recorder {
     }
 
     /// Queues an event; drops it if the queue is full.
-    pub fn record(&self, happening: Happening) {
-        if let Err(error) = self.queue.try_send((happening, self.host.clone(), Timestamp::now())) {
+    pub fn record(&self, record: EventRecord) {
+        if let Err(error) = self.queue.try_send((record, self.host.clone(), Timestamp::now())) {
             tracing::debug!(%error, "dropped an event");
         }
     }
 }
 
 /// Creates the queued events in batches. A repeated event increments the count of the earlier event.
-async fn record_all(client: Client, component: &'static str, mut receiver: mpsc::Receiver<Waiting>) {
-    let mut told = Events::new();
-    let (mut correlator, mut waiting) = (Correlator::default(), Vec::new());
-    while receiver.recv_many(&mut waiting, BATCH).await > 0 {
-        let mut new = Events::with_capacity(waiting.len());
-        for (happening, host, at) in waiting.drain(..) {
+async fn record_all(client: Client, component: &'static str, mut receiver: mpsc::Receiver<QueuedEvent>) {
+    let mut recorded = Events::new();
+    let (mut correlator, mut batch) = (Correlator::default(), Vec::new());
+    while receiver.recv_many(&mut batch, MAX_BATCH_SIZE).await > 0 {
+        let mut new = Events::with_capacity(batch.len());
+        for (record, host, at) in batch.drain(..) {
             let source = EventSource { component: component.to_owned(), host: host.to_string() };
-            let Some(Correlated { key, message }) = correlator.correlate(happening, at) else { continue };
+            let Some(CorrelatedEvent { key, message }) = correlator.correlate(record, at) else { continue };
             if let Some(event) = new.get_mut(&key) {
-                count(event, message, at);
-            } else if let Some(event) = told.get_mut(&key) {
-                count(event, message, at);
-                let Err(error) = repeat(&client, event).await else { continue };
+                add_occurrence(event, message, at);
+            } else if let Some(event) = recorded.get_mut(&key) {
+                add_occurrence(event, message, at);
+                let Err(error) = patch_repeated(&client, event).await else { continue };
                 // The earlier event has expired.
                 if error.is(Reason::NotFound) {
                     let message = event.message.clone();
@@ -94,28 +94,28 @@ async fn record_all(client: Client, component: &'static str, mut receiver: mpsc:
                 } else {
                     tracing::debug!(%error, "failed to update a repeated event");
                 }
-                told.remove(&key);
+                recorded.remove(&key);
             } else {
                 let event = event(&source, &key, message, at);
                 new.insert(key, event);
             }
         }
         record_new(&client, &new).await;
-        if told.len().saturating_add(new.len()) > REMEMBERED {
-            told.clear();
+        if recorded.len().saturating_add(new.len()) > MAX_CACHED_EVENTS {
+            recorded.clear();
         }
-        told.extend(new);
+        recorded.extend(new);
     }
 }
 
 /// Increments the count and sets the time and the message of the last occurrence.
-fn count(event: &mut Event, message: String, at: Timestamp) {
+fn add_occurrence(event: &mut Event, message: String, at: Timestamp) {
     event.count = event.count.saturating_add(1);
     event.message = message;
     event.last_timestamp = Time::from_timestamp(at);
 }
 
-async fn repeat(client: &Client, event: &Event) -> Result<(), Error> {
+async fn patch_repeated(client: &Client, event: &Event) -> Result<(), Error> {
     let api: Api<Event> = Api::new(client.clone(), &event.metadata.namespace);
     let last = squall_proto::format_rfc3339_seconds(event.last_timestamp.timestamp());
     let patch = serde_json::json!({"count": event.count, "lastTimestamp": last, "message": event.message});
@@ -135,8 +135,8 @@ async fn record_new(client: &Client, new: &Events) {
     }
 }
 
-fn event(source: &EventSource, happening: &Happening, message: String, now: Timestamp) -> Box<Event> {
-    let object = &happening.object;
+fn event(source: &EventSource, record: &EventRecord, message: String, now: Timestamp) -> Box<Event> {
+    let object = &record.object;
     let namespace = if object.namespace.is_empty() { "default" } else { &object.namespace };
     let mut event = Box::new(Event {
         involved_object: ObjectReference {
@@ -148,9 +148,9 @@ fn event(source: &EventSource, happening: &Happening, message: String, now: Time
             field_path: object.field_path.clone(),
             ..ObjectReference::default()
         },
-        reason: happening.reason.to_owned(),
+        reason: record.reason.to_owned(),
         message,
-        r#type: format!("{:?}", happening.event_type),
+        r#type: format!("{:?}", record.event_type),
         source: source.clone(),
         first_timestamp: Time::from_timestamp(now),
         last_timestamp: Time::from_timestamp(now),

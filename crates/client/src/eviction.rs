@@ -32,7 +32,7 @@ impl Client {
             eviction["deleteOptions"] = json!({"gracePeriodSeconds": grace});
         }
         let manifest = Manifest { encoding: Some(Encoding::Json(eviction.to_string().into())) };
-        self.create(&pod.clone().part("eviction"), manifest, options).await
+        self.create(&pod.clone().subresource("eviction"), manifest, options).await
     }
 
     /// Evicts a pod, retrying every `retry` while a `PodDisruptionBudget` forbids it. A missing pod counts as evicted.

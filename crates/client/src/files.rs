@@ -7,7 +7,7 @@ use std::path::Path;
 use squall_api::encoding;
 
 /// The maximum file size. An apiserver accepts objects of up to 3 MiB, and a file may contain many objects.
-const MOST: usize = 64 << 20;
+const MAX_FILE_BYTES: usize = 64 << 20;
 
 /// Reads a text file in any of the common encodings.
 pub fn text(path: impl AsRef<Path>) -> io::Result<String> {
@@ -26,9 +26,12 @@ pub fn bytes(path: impl AsRef<Path>) -> io::Result<Vec<u8>> {
 
 fn bytes_of(input: impl Read) -> io::Result<Vec<u8>> {
     let mut bytes = Vec::new();
-    input.take((MOST as u64).saturating_add(1)).read_to_end(&mut bytes)?;
-    if bytes.len() > MOST {
-        return Err(io::Error::new(io::ErrorKind::FileTooLarge, format!("the file is larger than {} MiB", MOST >> 20)));
+    input.take((MAX_FILE_BYTES as u64).saturating_add(1)).read_to_end(&mut bytes)?;
+    if bytes.len() > MAX_FILE_BYTES {
+        return Err(io::Error::new(
+            io::ErrorKind::FileTooLarge,
+            format!("the file is larger than {} MiB", MAX_FILE_BYTES >> 20),
+        ));
     }
     Ok(bytes)
 }
@@ -38,7 +41,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn no_more_is_read_than_the_bound() {
+    fn read_stops_at_size_limit() {
         assert_eq!(text_of(&b"a: b"[..]).unwrap(), "a: b");
         assert_eq!(text("/dev/zero").unwrap_err().to_string(), "the file is larger than 64 MiB");
         assert!(text("/nonexistent").is_err());

@@ -13,14 +13,14 @@ use tonic::{Code, Status, Streaming};
 
 use crate::client::Client;
 use crate::error::Error;
-use crate::transport::{no_answer, unreachable};
+use crate::transport::{timed_out, unreachable_error};
 
 /// The timeout for opening a stream.
-const BEGINNING: Duration = Duration::from_secs(12);
+const OPEN_TIMEOUT: Duration = Duration::from_secs(12);
 /// The delay before trying another apiserver.
-const PAUSE: Duration = Duration::from_millis(20);
+const RETRY_DELAY: Duration = Duration::from_millis(20);
 /// The maximum number of failovers in search of missing revisions, which bounds the wait for unresponsive apiservers.
-const ATTEMPTS: usize = 100;
+const MAX_FAILOVERS: usize = 100;
 
 /// A reader of the cluster's journal.
 pub struct Journal {
@@ -31,16 +31,16 @@ pub struct Journal {
     follows: bool,
     stream: Option<Streaming<JournalPiece>>,
     /// The index of the current apiserver.
-    place: usize,
+    index: usize,
     /// The apiservers whose journals lack the next revision, or are damaged there.
     lacking: BTreeSet<usize>,
     /// The number of failovers since the last step.
-    left: usize,
+    failovers: usize,
     /// The initial state of a journal that starts late. It is returned after the missing revisions have been reported.
-    late: Option<Step>,
+    pending_state: Option<Step>,
     /// When to give up, unless following. Each response extends the deadline.
     deadline: Instant,
-    last: Status,
+    last_status: Status,
 }
 
 impl Client {
@@ -54,12 +54,12 @@ impl Client {
             from,
             follows,
             stream: None,
-            place: 0,
+            index: 0,
             lacking: BTreeSet::new(),
-            left: 0,
-            late: None,
+            failovers: 0,
+            pending_state: None,
             deadline: later(Instant::now(), self.deadline()),
-            last: no_answer(),
+            last_status: timed_out(),
         }
     }
 }
@@ -74,27 +74,27 @@ impl Journal {
     /// Waits for the next step, or returns `None` at the latest revision. Missing revisions are reported only if every
     /// apiserver lacks them.
     pub async fn next(&mut self) -> Result<Option<Step>, Error> {
-        if let Some(late) = self.late.take() {
-            return Ok(Some(late));
+        if let Some(pending_state) = self.pending_state.take() {
+            return Ok(Some(pending_state));
         }
         loop {
-            let begun = self.player.revision();
+            let previous = self.player.revision();
             match self.player.next_step() {
                 Ok(Some(Step::Missing(revisions))) => {
-                    if self.all_lack_it().await {
+                    if self.is_missing_everywhere().await {
                         return Ok(Some(Step::Missing(revisions)));
                     }
                 }
-                Ok(Some(Step::State)) if let Some(first) = self.begins_late(begun) => {
-                    if self.all_lack_it().await {
-                        self.late = Some(Step::State);
+                Ok(Some(Step::State)) if let Some(first) = self.late_start(previous) => {
+                    if self.is_missing_everywhere().await {
+                        self.pending_state = Some(Step::State);
                         return Ok(Some(Step::Missing(self.from.saturating_add(1)..=first)));
                     }
                     self.player = Player::default();
                 }
                 Ok(Some(step)) => {
                     self.lacking.clear();
-                    self.left = 0;
+                    self.failovers = 0;
                     return Ok(Some(step));
                 }
                 Ok(None) => {
@@ -103,7 +103,7 @@ impl Journal {
                     }
                 }
                 Err(damage) => {
-                    if self.all_lack_it().await {
+                    if self.is_missing_everywhere().await {
                         return Err(Error::Config(damage.to_string()));
                     }
                 }
@@ -112,74 +112,74 @@ impl Journal {
     }
 
     /// Returns the revision of the first state if it is later than the requested revision.
-    fn begins_late(&self, begun: Option<u64>) -> Option<u64> {
-        self.player.revision().filter(|first| begun.is_none() && *first > self.from)
+    fn late_start(&self, previous: Option<u64>) -> Option<u64> {
+        self.player.revision().filter(|first| previous.is_none() && *first > self.from)
     }
 
     /// Records that the current apiserver lacks the next revision. If another apiserver may have it, fails over and
     /// returns `false`.
-    async fn all_lack_it(&mut self) -> bool {
+    async fn is_missing_everywhere(&mut self) -> bool {
         let count = self.client.endpoints().len();
-        self.lacking.insert(self.place.checked_rem(count).unwrap_or(0));
-        if self.lacking.len() >= count || self.left >= ATTEMPTS {
+        self.lacking.insert(self.index.checked_rem(count).unwrap_or(0));
+        if self.lacking.len() >= count || self.failovers >= MAX_FAILOVERS {
             self.lacking.clear();
-            self.left = 0;
+            self.failovers = 0;
             return true;
         }
-        self.pause_and_leave(Status::out_of_range("its journal lacks revisions")).await;
+        self.fail_over_after_delay(Status::out_of_range("its journal lacks revisions")).await;
         false
     }
 
     /// Reads the next chunk or reconnects. Returns `false` at the latest revision.
     async fn read(&mut self) -> Result<bool, Error> {
         let Some(stream) = &mut self.stream else {
-            self.begin().await?;
+            self.open_stream().await?;
             return Ok(true);
         };
         match stream.message().await {
-            Ok(Some(piece)) => {
-                self.player.feed(&piece.data);
+            Ok(Some(chunk)) => {
+                self.player.feed(&chunk.data);
                 self.deadline = later(Instant::now(), self.client.deadline());
             }
             Ok(None) if !self.follows => return Ok(false),
-            Ok(None) => self.leave(no_answer()),
-            Err(status) => self.leave(status),
+            Ok(None) => self.fail_over(timed_out()),
+            Err(status) => self.fail_over(status),
         }
         Ok(true)
     }
 
-    async fn begin(&mut self) -> Result<(), Error> {
+    async fn open_stream(&mut self) -> Result<(), Error> {
         let mut channels = self.client.channels();
         // The list may have become shorter.
-        let place = self.place.checked_rem(channels.len()).unwrap_or(0);
+        let index = self.index.checked_rem(channels.len()).unwrap_or(0);
         if !self.follows && Instant::now() >= self.deadline {
-            return Err(unreachable(&self.client.endpoints(), &self.last));
+            return Err(unreachable_error(&self.client.endpoints(), &self.last_status));
         }
         // Use a fixed order, regardless of which apiserver responded last.
         channels.sort_by(|(one, _), (other, _)| one.cmp(other));
         let from = self.player.revision().unwrap_or(self.from);
-        let mut admin = AdminClient::new(channels.swap_remove(place).1);
+        let mut admin = AdminClient::new(channels.swap_remove(index).1);
         let request = JournalRequest { from, follow: self.follows };
-        match tokio::time::timeout(BEGINNING, admin.journal(request)).await {
+        match tokio::time::timeout(OPEN_TIMEOUT, admin.journal(request)).await {
             Ok(Ok(stream)) => self.stream = Some(stream.into_inner()),
             Ok(Err(status)) if is_final(&status) => return Err(Error::Config(status.message().to_owned())),
-            Ok(Err(status)) => self.pause_and_leave(status).await,
-            Err(_) => self.pause_and_leave(no_answer()).await,
+            Ok(Err(status)) => self.fail_over_after_delay(status).await,
+            Err(_) => self.fail_over_after_delay(timed_out()).await,
         }
         Ok(())
     }
 
-    async fn pause_and_leave(&mut self, status: Status) {
-        tokio::time::sleep(PAUSE).await;
-        self.leave(status);
+    async fn fail_over_after_delay(&mut self, status: Status) {
+        tokio::time::sleep(RETRY_DELAY).await;
+        self.fail_over(status);
     }
 
     /// Switches to the next apiserver.
-    fn leave(&mut self, status: Status) {
+    fn fail_over(&mut self, status: Status) {
         tracing::debug!(%status, "the journal stream ended");
-        (self.stream, self.last, self.place) = (None, status, self.place.wrapping_add(1));
-        self.left = self.left.saturating_add(1);
-        self.player.change_over();
+        (self.stream, self.last_status, self.index) = (None, status, self.index.wrapping_add(1));
+        self.failovers = self.failovers.saturating_add(1);
+        self.player.switch_source();
     }
 }
 

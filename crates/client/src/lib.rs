@@ -8,6 +8,7 @@
 //! - [`Journal`] reads every change of the cluster.
 //! - [`events`] records events, [`Elector`] elects a leader, and [`wait_for`] waits for a condition.
 
+#![warn(missing_docs)]
 // This crate reads untrusted numbers, so unchecked arithmetic is allowed only in tests.
 #![cfg_attr(not(test), warn(clippy::arithmetic_side_effects))]
 
@@ -31,21 +32,21 @@ mod requests;
 mod resource;
 mod retry;
 mod status;
-mod together;
 mod trace;
 mod transport;
 mod wait;
 mod watch;
+mod write_batch;
 
 pub use access::{Identity, Review};
 pub use api::{Api, DeleteParams, manifest};
 pub use cache::{Cache, Change};
-pub use client::{Client, Gate, Passage};
-pub use election::{Elector, ElectorConfig, Rest, Term};
+pub use client::{Client, Gate, RequestGate};
+pub use election::{Elector, ElectorConfig, IdleRenewal, Term};
 pub use endpoints::{Connect, over_tls};
 pub use error::Error;
 pub use journal::Journal;
-pub use kubeconfig::{ClusterEntry, FOLDER, Kubeconfig, Login, OtherCluster, Trust, nearest_folder};
+pub use kubeconfig::{ClusterEntry, DIR, ExecPlugin, ExternalCluster, Kubeconfig, Trust, nearest_dir};
 pub use requests::Reply;
 pub use resource::ResourceRef;
 pub use squall_api::error::Reason;
@@ -54,6 +55,6 @@ pub use squall_proto::squall::api::v1::manifest::Encoding;
 pub use squall_proto::squall::api::v1::{DeleteRequest, Fence, LogsReply, LogsRequest, Manifest, WriteOptions};
 pub use squall_proto::squall::journal::v1::Shown;
 pub use status::api_error;
-pub use trace::{Exchange, Observer, Sent};
-pub use wait::{PATIENCE, TimedOut, wait_for};
+pub use trace::{Exchange, Observer, RequestBody};
+pub use wait::{TimedOut, WAIT_TIMEOUT, wait_for};
 pub use watch::{Event, Selection, Watch};

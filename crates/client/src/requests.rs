@@ -15,12 +15,12 @@ use squall_proto::squall::api::v1::operation::Write;
 use tonic::{Request, Response, Status, Streaming};
 use uuid::Uuid;
 
-use crate::bearer::Wire;
+use crate::bearer::AuthChannel;
 use crate::client::Client;
 use crate::error::Error;
 use crate::resource::ResourceRef;
-use crate::together::alone;
-use crate::trace::{Question, Sent};
+use crate::trace::{RequestBody, RequestInfo};
+use crate::write_batch::send_unbatched;
 
 /// The result of a write.
 #[derive(Debug)]
@@ -63,15 +63,15 @@ impl Client {
     /// Reads one object.
     pub async fn get(&self, resource: &ResourceRef, resource_version: &str) -> Result<Any, Error> {
         if self.revision.is_some() {
-            return self.get_past(resource).await;
+            return self.get_at_revision(resource).await;
         }
         let request =
             proto::GetRequest { resource: Some(resource.to_proto()), resource_version: resource_version.to_owned() };
-        let answer = async {
+        let response = async {
             let reply = self.call(request, |mut client, request| async move { client.get(request).await }).await?;
             reply.object.ok_or_else(|| Error::Api(squall_api::Error::internal("the reply contains no object")))
         };
-        self.observe(|| Question { verb: "GET", resource, query: Vec::new(), sent: None }, answer).await
+        self.observe(|| RequestInfo { verb: "GET", resource, query: Vec::new(), sent: None }, response).await
     }
 
     /// Lists a collection. Returns the revision of the list and its objects. Long lists are fetched in pages of the
@@ -86,11 +86,11 @@ impl Client {
         let mut listed = self.list_once(resource, labels, fields, resource_version).await;
         if self.revision.is_some() {
             // Another apiserver's journal may still have the revision.
-            for place in 0..self.endpoints().len() {
+            for index in 0..self.endpoints().len() {
                 if !matches!(&listed, Err(error) if error.is(Reason::Expired)) {
                     break;
                 }
-                listed = self.beginning_with(place).list_once(resource, labels, fields, resource_version).await;
+                listed = self.with_first_endpoint(index).list_once(resource, labels, fields, resource_version).await;
             }
         }
         listed
@@ -130,7 +130,7 @@ impl Client {
     }
 
     /// Reads an object at an earlier revision through a list, because a get cannot select an exact revision.
-    async fn get_past(&self, resource: &ResourceRef) -> Result<Any, Error> {
+    async fn get_at_revision(&self, resource: &ResourceRef) -> Result<Any, Error> {
         let collection = ResourceRef::collection(resource.kind, &resource.namespace);
         let (_, found) = self.list(&collection, "", &format!("metadata.name={}", resource.name), "").await?;
         let missing = || Error::Api(squall_api::Error::not_found(resource.kind, &resource.name));
@@ -138,16 +138,16 @@ impl Client {
     }
 
     async fn list_page(&self, resource: &ResourceRef, request: proto::ListRequest) -> Result<proto::ListReply, Error> {
-        let question = || {
+        let request_info = || {
             let query = vec![
                 ("fieldSelector", request.field_selector.clone()),
                 ("labelSelector", request.label_selector.clone()),
                 ("continue", request.continue_token.clone()),
             ];
-            Question { verb: "GET", resource, query, sent: None }
+            RequestInfo { verb: "GET", resource, query, sent: None }
         };
-        let answer = self.call(request.clone(), |mut client, request| async move { client.list(request).await });
-        self.observe(question, answer).await
+        let response = self.call(request.clone(), |mut client, request| async move { client.list(request).await });
+        self.observe(request_info, response).await
     }
 
     /// Creates an object, or (with the subresource "binding") binds a pod to a node.
@@ -162,14 +162,14 @@ impl Client {
             manifest: Some(manifest),
             options: Some(self.options(options)),
         };
-        let question = || Question {
+        let request_info = || RequestInfo {
             verb: "POST",
             resource,
-            query: self.written(&request.options),
-            sent: Sent::of(request.manifest.as_ref()),
+            query: self.write_query(&request.options),
+            sent: RequestBody::of(request.manifest.as_ref()),
         };
-        let answer = self.write(Write::Create(request.clone()));
-        self.observe(question, answer).await
+        let response = self.write(Write::Create(request.clone()));
+        self.observe(request_info, response).await
     }
 
     /// Creates events in a namespace, at most 256 at a time. Returns one error for each event that could not be
@@ -193,14 +193,14 @@ impl Client {
             manifest: Some(manifest),
             options: Some(self.options(options)),
         };
-        let question = || Question {
+        let request_info = || RequestInfo {
             verb: "PUT",
             resource,
-            query: self.written(&request.options),
-            sent: Sent::of(request.manifest.as_ref()),
+            query: self.write_query(&request.options),
+            sent: RequestBody::of(request.manifest.as_ref()),
         };
-        let answer = self.write(Write::Update(request.clone()));
-        self.observe(question, answer).await
+        let response = self.write(Write::Update(request.clone()));
+        self.observe(request_info, response).await
     }
 
     /// Applies a merge patch.
@@ -250,23 +250,23 @@ impl Client {
     }
 
     async fn send_patch(&self, resource: &ResourceRef, request: proto::PatchRequest) -> Result<Reply, Error> {
-        let question = || Question {
+        let request_info = || RequestInfo {
             verb: "PATCH",
             resource,
-            query: self.written(&request.options),
-            sent: Some(Sent::Text(String::from_utf8_lossy(&request.patch).into_owned())),
+            query: self.write_query(&request.options),
+            sent: Some(RequestBody::Text(String::from_utf8_lossy(&request.patch).into_owned())),
         };
-        let answer = self.write(Write::Patch(request.clone()));
-        self.observe(question, answer).await
+        let response = self.write(Write::Patch(request.clone()));
+        self.observe(request_info, response).await
     }
 
     /// Deletes an object. `params` holds the options; its `resource` is ignored.
-    pub async fn delete(&self, resource: &ResourceRef, how: proto::DeleteRequest) -> Result<Reply, Error> {
-        let options = self.options(how.options.clone().unwrap_or_default());
-        let request = proto::DeleteRequest { resource: Some(resource.to_proto()), options: Some(options), ..how };
-        let query = self.written(&request.options);
-        let answer = self.write(Write::Delete(request));
-        self.observe(|| Question { verb: "DELETE", resource, query, sent: None }, answer).await
+    pub async fn delete(&self, resource: &ResourceRef, params: proto::DeleteRequest) -> Result<Reply, Error> {
+        let options = self.options(params.options.clone().unwrap_or_default());
+        let request = proto::DeleteRequest { resource: Some(resource.to_proto()), options: Some(options), ..params };
+        let query = self.write_query(&request.options);
+        let response = self.write(Write::Delete(request));
+        self.observe(|| RequestInfo { verb: "DELETE", resource, query, sent: None }, response).await
     }
 
     /// Deletes the objects of a collection one by one.
@@ -282,28 +282,32 @@ impl Client {
 
     /// Reads the `scale` subresource: the desired and current number of replicas.
     pub async fn scale(&self, object: &ResourceRef) -> Result<Scale, Error> {
-        scale_of(&self.get(&object.clone().part("scale"), "").await?)
+        decode_scale(&self.get(&object.clone().subresource("scale"), "").await?)
     }
 
     /// Updates the `scale` subresource. Fails if the object has changed since `scale` was read.
     pub async fn set_scale(&self, object: &ResourceRef, scale: &Scale) -> Result<Scale, Error> {
         let json = serde_json::to_vec(scale).map_err(|error| squall_api::Error::bad_request(error.to_string()))?;
         let manifest = proto::Manifest { encoding: Some(Encoding::Json(json.into())) };
-        let reply = self.update(&object.clone().part("scale"), manifest, proto::WriteOptions::default()).await?;
-        scale_of(&reply.object)
+        let reply = self.update(&object.clone().subresource("scale"), manifest, proto::WriteOptions::default()).await?;
+        decode_scale(&reply.object)
     }
 
     /// Streams the logs of a container. `params` holds the options, such as `follow`; its `resource` is ignored.
-    pub async fn logs(&self, pod: &ResourceRef, how: proto::LogsRequest) -> Result<Streaming<proto::LogsReply>, Error> {
-        let request = proto::LogsRequest { resource: Some(pod.to_proto()), ..how };
+    pub async fn logs(
+        &self,
+        pod: &ResourceRef,
+        params: proto::LogsRequest,
+    ) -> Result<Streaming<proto::LogsReply>, Error> {
+        let request = proto::LogsRequest { resource: Some(pod.to_proto()), ..params };
         self.call(request, |mut client, request| async move { client.logs(request).await }).await
     }
 
     /// Returns the resource usage of the named pod or node, or of all that match the selectors.
-    pub async fn usage(&self, of: &ResourceRef, labels: &str, fields: &str) -> Result<Vec<Metrics>, Error> {
+    pub async fn usage(&self, target: &ResourceRef, labels: &str, fields: &str) -> Result<Vec<Metrics>, Error> {
         let (group, version) = (metrics::GROUP.to_owned(), metrics::VERSION.to_owned());
         let request = proto::MetricsRequest {
-            resource: Some(proto::Resource { group, version, ..of.to_proto() }),
+            resource: Some(proto::Resource { group, version, ..target.to_proto() }),
             label_selector: labels.to_owned(),
             field_selector: fields.to_owned(),
         };
@@ -316,7 +320,7 @@ impl Client {
     }
 
     /// Returns the query parameters of a write that differ from the defaults.
-    fn written(&self, options: &Option<proto::WriteOptions>) -> Vec<(&'static str, String)> {
+    fn write_query(&self, options: &Option<proto::WriteOptions>) -> Vec<(&'static str, String)> {
         let Some(options) = options else { return Vec::new() };
         let dry_run = if options.dry_run { "All" } else { "" };
         let manager = Some(&options.field_manager).filter(|manager| *manager != self.field_manager());
@@ -324,8 +328,8 @@ impl Client {
     }
 
     async fn write(&self, write: Write) -> Result<Reply, Error> {
-        let _span = request_id(&write).and_then(|id| Span::begin(Hop::Client, id));
-        let reply = self.call_at(write, |place, client, request| self.send(place, client, request)).await?;
+        let _span = request_id(&write).and_then(|id| Span::start(Hop::Client, id));
+        let reply = self.call_at(write, |index, client, request| self.send(index, client, request)).await?;
         let object =
             reply.object.ok_or_else(|| Error::Api(squall_api::Error::internal("the reply contains no object")))?;
         Ok(Reply { object, warnings: reply.warnings, deleted: reply.deleted })
@@ -333,13 +337,13 @@ impl Client {
 
     async fn send(
         &self,
-        place: usize,
-        client: ObjectsClient<Wire>,
+        index: usize,
+        client: ObjectsClient<AuthChannel>,
         request: Request<Write>,
     ) -> Result<Response<proto::ObjectReply>, Status> {
-        let Some(together) = &self.together else { return alone(client, request).await };
+        let Some(batcher) = &self.batcher else { return send_unbatched(client, request).await };
         let impersonation = self.impersonation.as_deref().cloned();
-        together.send(place, client, proto::Operation { write: Some(request.into_inner()), impersonation }).await
+        batcher.send(index, client, proto::Operation { write: Some(request.into_inner()), impersonation }).await
     }
 }
 
@@ -353,6 +357,6 @@ fn request_id(write: &Write) -> Option<squall_process::traces::Request> {
     options.as_ref()?.request_id.as_ref().try_into().ok()
 }
 
-fn scale_of(any: &Any) -> Result<Scale, Error> {
+fn decode_scale(any: &Any) -> Result<Scale, Error> {
     Scale::decode(any.value.as_slice()).map_err(|error| Error::Api(squall_api::Error::internal(error.to_string())))
 }

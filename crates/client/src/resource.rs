@@ -31,7 +31,7 @@ impl ResourceRef {
 
     /// Refers to a subresource of this object.
     #[must_use]
-    pub fn part(self, subresource: &'static str) -> Self {
+    pub fn subresource(self, subresource: &'static str) -> Self {
         Self { subresource, ..self }
     }
 
@@ -46,8 +46,8 @@ impl ResourceRef {
         if !self.namespace.is_empty() {
             path.push_str(&format!("/namespaces/{}", self.namespace));
         }
-        for part in [info.plural, &self.name, self.subresource].into_iter().filter(|part| !part.is_empty()) {
-            path.push_str(&format!("/{part}"));
+        for segment in [info.plural, &self.name, self.subresource].into_iter().filter(|segment| !segment.is_empty()) {
+            path.push_str(&format!("/{segment}"));
         }
         path
     }
@@ -70,8 +70,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn paths_are_those_of_the_rest_api() {
-        let scale = ResourceRef::object(Kind::Deployment, "default", "kubia").part("scale");
+    fn path_matches_rest_api() {
+        let scale = ResourceRef::object(Kind::Deployment, "default", "kubia").subresource("scale");
         assert_eq!(scale.path(), "/apis/apps/v1/namespaces/default/deployments/kubia/scale");
         assert_eq!(ResourceRef::collection(Kind::Pod, "").path(), "/api/v1/pods");
         assert_eq!(ResourceRef::object(Kind::Node, "", "node-0").path(), "/api/v1/nodes/node-0");

@@ -8,29 +8,29 @@ use tokio::time::Instant;
 use crate::error::Error;
 
 /// The maximum number of retries.
-const MOST: usize = 10;
+const MAX_RETRIES: usize = 10;
 
 /// Returns the retry delay that the server requested in a 429 or 5xx error.
-pub fn told(error: &squall_api::Error) -> Option<Duration> {
+pub fn retry_after(error: &squall_api::Error) -> Option<Duration> {
     let seconds = error.status.details.as_ref()?.retry_after_seconds;
-    let may_pass = error.status.code == 429 || error.status.code >= 500;
-    u64::try_from(seconds).ok().filter(|seconds| may_pass && *seconds > 0).map(Duration::from_secs)
+    let is_transient = error.status.code == 429 || error.status.code >= 500;
+    u64::try_from(seconds).ok().filter(|seconds| is_transient && *seconds > 0).map(Duration::from_secs)
 }
 
 /// Sends a request and retries it while the server requests a retry and the deadline allows one.
-pub async fn retried<A, F>(deadline: Instant, send: impl Fn() -> F) -> Result<A, Error>
+pub async fn with_retries<A, F>(deadline: Instant, send: impl Fn() -> F) -> Result<A, Error>
 where
     F: Future<Output = Result<A, Error>>,
 {
-    for _ in 0..MOST {
-        let answer = send().await;
-        let wait = match &answer {
-            Err(Error::Api(error)) => told(error),
+    for _ in 0..MAX_RETRIES {
+        let response = send().await;
+        let wait = match &response {
+            Err(Error::Api(error)) => retry_after(error),
             _ => None,
         };
         match wait.filter(|wait| later(Instant::now(), *wait) < deadline) {
             Some(wait) => tokio::time::sleep(wait).await,
-            None => return answer,
+            None => return response,
         }
     }
     send().await
@@ -45,13 +45,13 @@ mod tests {
 
     use super::*;
 
-    fn refusal(reason: Reason, retry_after_seconds: i32) -> squall_api::Error {
+    fn rejection(reason: Reason, retry_after_seconds: i32) -> squall_api::Error {
         let details = StatusDetails { retry_after_seconds, ..StatusDetails::default() };
         squall_api::Error::new(reason, "later".to_owned(), Some(details))
     }
 
     #[test]
-    fn only_a_server_that_names_a_time_is_asked_again() {
+    fn retry_after_requires_delay_and_transient_status() {
         for (reason, seconds, wait) in [
             (Reason::TooManyRequests, 1, Some(1)),
             (Reason::TooManyRequests, 7, Some(7)),
@@ -64,16 +64,16 @@ mod tests {
             (Reason::Conflict, 1, None),
             (Reason::NotFound, 1, None),
         ] {
-            assert_eq!(told(&refusal(reason, seconds)), wait.map(Duration::from_secs), "{reason:?} {seconds}");
+            assert_eq!(retry_after(&rejection(reason, seconds)), wait.map(Duration::from_secs), "{reason:?} {seconds}");
         }
-        assert_eq!(told(&squall_api::Error::unavailable("no details")), None);
+        assert_eq!(retry_after(&squall_api::Error::unavailable("no details")), None);
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_request_is_sent_again_ten_times_at_most_and_never_beyond_its_deadline() {
+    async fn retries_stop_after_ten_or_at_deadline() {
         // Columns: rejections before a success, seconds until the deadline, expected attempts, and whether the call
         // succeeds.
-        for (refusals, left, sent, is_answered) in [
+        for (rejections, timeout_seconds, sent, succeeds) in [
             (0, 15, 1, true),
             (3, 15, 4, true),
             (10, 15, 11, true),
@@ -81,15 +81,19 @@ mod tests {
             (11, 5, 5, false),
             (1, 1, 1, false),
         ] {
-            let (count, began) = (Cell::new(0), Instant::now());
-            let answer = retried(began + Duration::from_secs(left), || {
+            let (count, started) = (Cell::new(0), Instant::now());
+            let response = with_retries(started + Duration::from_secs(timeout_seconds), || {
                 count.set(count.get() + 1);
-                let is_refused = count.get() <= refusals;
-                async move { if is_refused { Err(refusal(Reason::TooManyRequests, 1).into()) } else { Ok(()) } }
+                let is_rejected = count.get() <= rejections;
+                async move { if is_rejected { Err(rejection(Reason::TooManyRequests, 1).into()) } else { Ok(()) } }
             })
             .await;
-            assert_eq!((count.get(), answer.is_ok()), (sent, is_answered), "{refusals} rejections, {left} s");
-            assert_eq!(began.elapsed(), Duration::from_secs(sent - 1), "each retry waits for the requested delay");
+            assert_eq!(
+                (count.get(), response.is_ok()),
+                (sent, succeeds),
+                "{rejections} rejections, {timeout_seconds} s"
+            );
+            assert_eq!(started.elapsed(), Duration::from_secs(sent - 1), "each retry waits for the requested delay");
         }
     }
 }

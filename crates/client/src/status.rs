@@ -34,7 +34,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn details_come_before_the_code() {
+    fn status_details_take_precedence_over_code() {
         for reason in Reason::ALL {
             let sent = Error::new(reason, format!("about {reason:?}"), None);
             let status = Status::with_details(Code::Unknown, "", sent.status.encode_to_vec().into());
@@ -43,7 +43,7 @@ mod tests {
     }
 
     #[test]
-    fn a_status_of_the_transport_has_the_reason_of_its_code() {
+    fn transport_status_maps_code_to_reason() {
         let reason = |code| api_error(&Status::new(code, "gone")).reason();
         assert_eq!(reason(Code::Unavailable), Some(Reason::ServiceUnavailable));
         assert_eq!(reason(Code::Cancelled), Some(Reason::Timeout));

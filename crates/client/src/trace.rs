@@ -24,7 +24,7 @@ pub struct Exchange<'a> {
     /// The apiserver, path and query.
     pub url: String,
     /// The body of the request: an object or a patch.
-    pub sent: Option<Sent>,
+    pub sent: Option<RequestBody>,
     /// The objects in the response.
     pub received: &'a [Any],
     /// The error, if the request failed.
@@ -35,14 +35,14 @@ pub struct Exchange<'a> {
 
 /// The body of a request.
 #[derive(Debug, Clone)]
-pub enum Sent {
+pub enum RequestBody {
     /// An object in the wire encoding.
     Object(Any),
     /// JSON, or a patch.
     Text(String),
 }
 
-impl Sent {
+impl RequestBody {
     /// Returns the body that a manifest contains.
     pub(crate) fn of(manifest: Option<&proto::Manifest>) -> Option<Self> {
         match manifest?.encoding.as_ref()? {
@@ -53,32 +53,32 @@ impl Sent {
 }
 
 /// The description of a request for the observer.
-pub struct Question<'a> {
+pub struct RequestInfo<'a> {
     pub verb: &'static str,
     pub resource: &'a ResourceRef,
     pub query: Vec<(&'static str, String)>,
-    pub sent: Option<Sent>,
+    pub sent: Option<RequestBody>,
 }
 
 /// A response that contains objects.
-pub trait Answer {
+pub trait ResponseObjects {
     /// Returns the objects in response order.
     fn objects(&self) -> &[Any];
 }
 
-impl Answer for Any {
+impl ResponseObjects for Any {
     fn objects(&self) -> &[Any] {
         std::slice::from_ref(self)
     }
 }
 
-impl Answer for Reply {
+impl ResponseObjects for Reply {
     fn objects(&self) -> &[Any] {
         std::slice::from_ref(&self.object)
     }
 }
 
-impl Answer for proto::ListReply {
+impl ResponseObjects for proto::ListReply {
     fn objects(&self) -> &[Any] {
         &self.items
     }
@@ -86,43 +86,43 @@ impl Answer for proto::ListReply {
 
 impl Client {
     /// Awaits a response and reports the request to the observer, if there is one.
-    pub(crate) async fn observe<'a, T: Answer>(
+    pub(crate) async fn observe<'a, T: ResponseObjects>(
         &self,
-        question: impl FnOnce() -> Question<'a>,
-        answer: impl Future<Output = Result<T, Error>>,
+        info: impl FnOnce() -> RequestInfo<'a>,
+        response: impl Future<Output = Result<T, Error>>,
     ) -> Result<T, Error> {
-        let answer = Box::pin(answer);
-        let Some(observer) = &self.observer else { return answer.await };
-        let (question, begun) = (question(), Instant::now());
-        let result = answer.await;
+        let response = Box::pin(response);
+        let Some(observer) = &self.observer else { return response.await };
+        let (info, started) = (info(), Instant::now());
+        let result = response.await;
         observer(&Exchange {
-            verb: question.verb,
-            url: self.url(&question),
-            sent: question.sent,
-            received: result.as_ref().map_or(&[], Answer::objects),
+            verb: info.verb,
+            url: self.url(&info),
+            sent: info.sent,
+            received: result.as_ref().map_or(&[], ResponseObjects::objects),
             error: result.as_ref().err(),
-            elapsed: begun.elapsed(),
+            elapsed: started.elapsed(),
         });
         result
     }
 
     /// Returns the URL of a request on the apiserver that responded or that will be tried next.
-    fn url(&self, question: &Question<'_>) -> String {
+    fn url(&self, info: &RequestInfo<'_>) -> String {
         let server = self.channels().into_iter().next().map(|(address, _)| address).unwrap_or_default();
         let scheme = if server.contains("://") { "" } else { "https://" };
-        let query: Vec<String> = question
+        let query: Vec<String> = info
             .query
             .iter()
             .filter(|(_, value)| !value.is_empty())
-            .map(|(key, value)| format!("{key}={}", encoded(value)))
+            .map(|(key, value)| format!("{key}={}", percent_encode(value)))
             .collect();
         let mark = if query.is_empty() { "" } else { "?" };
-        format!("{scheme}{server}{}{mark}{}", question.resource.path(), query.join("&"))
+        format!("{scheme}{server}{}{mark}{}", info.resource.path(), query.join("&"))
     }
 }
 
 /// Percent-encodes a value for a URL (RFC 3986).
-fn encoded(value: &str) -> String {
+fn percent_encode(value: &str) -> String {
     let mut text = String::new();
     for byte in value.bytes() {
         match byte {
@@ -137,6 +137,6 @@ fn encoded(value: &str) -> String {
 mod tests {
     #[test]
     fn values_are_encoded() {
-        assert_eq!(super::encoded("app=kubia,deployment=d1-orig"), "app%3Dkubia%2Cdeployment%3Dd1-orig");
+        assert_eq!(super::percent_encode("app=kubia,deployment=d1-orig"), "app%3Dkubia%2Cdeployment%3Dd1-orig");
     }
 }

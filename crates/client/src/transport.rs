@@ -4,12 +4,12 @@ use tonic::{Code, Status};
 
 use crate::error::Error;
 
-pub fn no_answer() -> Status {
+pub fn timed_out() -> Status {
     Status::deadline_exceeded("no response in time")
 }
 
 /// Returns whether a status comes from the connection. A status from an apiserver's handler always has details.
-pub fn from_transport(status: &Status) -> bool {
+pub fn is_transport_error(status: &Status) -> bool {
     status.details().is_empty()
         && matches!(
             status.code(),
@@ -17,7 +17,7 @@ pub fn from_transport(status: &Status) -> bool {
         )
 }
 
-pub fn is_refused(status: &Status) -> bool {
+pub fn is_connection_refused(status: &Status) -> bool {
     let mut source: Option<&dyn std::error::Error> = Some(status);
     while let Some(error) = source {
         if error
@@ -31,10 +31,10 @@ pub fn is_refused(status: &Status) -> bool {
     false
 }
 
-pub fn unreachable(endpoints: &[String], status: &Status) -> Error {
+pub fn unreachable_error(endpoints: &[String], status: &Status) -> Error {
     Error::Unreachable {
         endpoints: endpoints.to_vec(),
         reason: status.message().to_owned(),
-        refused: is_refused(status),
+        refused: is_connection_refused(status),
     }
 }

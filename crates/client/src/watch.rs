@@ -13,12 +13,12 @@ use tonic::Streaming;
 use crate::client::Client;
 use crate::error::Error;
 use crate::resource::ResourceRef;
-use crate::retry::told;
+use crate::retry::retry_after;
 use crate::status::api_error;
 
 /// The bounds of the exponential backoff for reopening a watch.
-const FIRST_PAUSE: Duration = Duration::from_millis(20);
-const LONGEST_PAUSE: Duration = Duration::from_secs(1);
+const INITIAL_BACKOFF: Duration = Duration::from_millis(20);
+const MAX_BACKOFF: Duration = Duration::from_secs(1);
 
 /// The objects to watch.
 #[derive(Debug, Clone)]
@@ -57,8 +57,8 @@ pub enum Event {
 }
 
 /// Returns whether opening the watch may succeed later or on another apiserver.
-fn may_pass(error: &squall_api::Error) -> bool {
-    told(error).is_some() || matches!(error.reason(), Some(Reason::ServiceUnavailable | Reason::Timeout))
+fn is_transient(error: &squall_api::Error) -> bool {
+    retry_after(error).is_some() || matches!(error.reason(), Some(Reason::ServiceUnavailable | Reason::Timeout))
 }
 
 /// A watch that reconnects by itself.
@@ -69,7 +69,7 @@ pub struct Watch {
     stream: Option<(usize, Streaming<proto::WatchReply>)>,
     /// The revision to resume from, or `None` to relist.
     position: Option<u64>,
-    pause: Duration,
+    backoff: Duration,
     /// The next event, held until the client's gate releases it.
     held: Option<Event>,
 }
@@ -78,7 +78,7 @@ impl Watch {
     /// Creates a watch that starts with all existing objects.
     #[must_use]
     pub fn new(client: Client, selection: Selection) -> Self {
-        Self { client, selection, stream: None, position: None, pause: FIRST_PAUSE, held: None }
+        Self { client, selection, stream: None, position: None, backoff: INITIAL_BACKOFF, held: None }
     }
 
     /// Creates a watch of the changes after a revision.
@@ -94,7 +94,7 @@ impl Watch {
         }
         // If the caller stops waiting here, the event stays in `held`.
         if let Some(Event::Applied(object, _) | Event::Deleted(object, _)) = &self.held {
-            self.client.pass_gate(object).await;
+            self.client.wait_at_watch_gate(object).await;
         }
         match self.held.take() {
             Some(event) => Ok(event),
@@ -104,16 +104,16 @@ impl Watch {
 
     async fn receive(&mut self) -> Result<Event, Error> {
         loop {
-            let Some((place, stream)) = &mut self.stream else {
-                if self.begin().await? && self.position.is_none() {
+            let Some((index, stream)) = &mut self.stream else {
+                if self.open().await? && self.position.is_none() {
                     return Ok(Event::Begin);
                 }
                 continue;
             };
-            let place = *place;
+            let index = *index;
             match stream.message().await {
                 Ok(Some(reply)) => {
-                    self.pause = FIRST_PAUSE;
+                    self.backoff = INITIAL_BACKOFF;
                     if let Some(event) = self.read(reply)? {
                         return Ok(event);
                     }
@@ -126,7 +126,7 @@ impl Watch {
                         self.position = None;
                     } else {
                         tracing::debug!(kind = self.selection.kind.info().kind, %error, "a watch stream broke");
-                        self.client.leave(place);
+                        self.client.fail_over(index);
                     }
                 }
             }
@@ -134,7 +134,7 @@ impl Watch {
     }
 
     /// Opens the stream. Returns false if the caller should try again.
-    async fn begin(&mut self) -> Result<bool, Error> {
+    async fn open(&mut self) -> Result<bool, Error> {
         let request = proto::WatchRequest {
             resource: Some(ResourceRef::collection(self.selection.kind, &self.selection.namespace).to_proto()),
             label_selector: self.selection.labels.clone(),
@@ -149,12 +149,12 @@ impl Watch {
                 return Ok(true);
             }
             Err(error) if error.is(Reason::Expired) => self.position = None,
-            Err(Error::Api(error)) if !may_pass(&error) => return Err(error.into()),
+            Err(Error::Api(error)) if !is_transient(&error) => return Err(error.into()),
             Err(error) => {
                 tracing::debug!(kind = self.selection.kind.info().kind, %error, "failed to open a watch");
-                let asked_for = if let Error::Api(error) = &error { told(error) } else { None };
-                tokio::time::sleep(self.pause.max(asked_for.unwrap_or_default())).await;
-                self.pause = self.pause.saturating_mul(2).min(LONGEST_PAUSE);
+                let requested_delay = if let Error::Api(error) = &error { retry_after(error) } else { None };
+                tokio::time::sleep(self.backoff.max(requested_delay.unwrap_or_default())).await;
+                self.backoff = self.backoff.saturating_mul(2).min(MAX_BACKOFF);
             }
         }
         Ok(false)

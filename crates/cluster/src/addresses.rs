@@ -17,13 +17,13 @@ use serde::{Deserialize, Serialize};
 /// The port of every apiserver.
 pub const PORT: u16 = 6443;
 /// The last byte of the address that all API servers share. No single API server gets this high.
-const SHARED: u8 = 254;
+const SHARED_LAST_BYTE: u8 = 254;
 /// The range of second bytes that clusters use.
 const NETWORKS: std::ops::Range<u8> = 64..128;
 /// The third byte of the first node's address.
 const FIRST_NODE: usize = 64;
 /// Every sixteenth network is wide.
-const WIDE: u8 = 16;
+const WIDE_INTERVAL: u8 = 16;
 /// The second byte of the node range of the first wide network, and the distance between such ranges.
 const FIRST_WIDE: u8 = 128;
 const WIDE_DISTANCE: u8 = 32;
@@ -40,7 +40,7 @@ impl Network {
 
     /// Returns whether the network has an extra address range for many nodes.
     pub fn is_wide(self) -> bool {
-        self.0.is_multiple_of(WIDE)
+        self.0.is_multiple_of(WIDE_INTERVAL)
     }
 
     /// Returns the name of the file that a launcher locks to reserve the network.
@@ -66,7 +66,7 @@ impl Network {
 
     /// Returns the shared address at which any running API server responds. Connections over links use other ports.
     pub fn any_apiserver(self, port: u16) -> SocketAddr {
-        (Ipv4Addr::new(127, self.0, 48, SHARED), port).into()
+        (Ipv4Addr::new(127, self.0, 48, SHARED_LAST_BYTE), port).into()
     }
 
     /// Returns the address of the gateway to the nodes, which has one port per link endpoint.
@@ -87,7 +87,7 @@ impl Network {
 
     /// Returns the index of the API server whose individual address this is.
     pub fn apiserver_of(self, address: IpAddr) -> Option<usize> {
-        (0..usize::from(SHARED - 1)).find(|index| self.apiserver_ip(*index) == address)
+        (0..usize::from(SHARED_LAST_BYTE - 1)).find(|index| self.apiserver_ip(*index) == address)
     }
 
     /// Returns the address range of services.
@@ -102,23 +102,23 @@ impl Network {
 
     /// Returns the address range of a node and its pods, in a cluster with `nodes` nodes.
     pub fn node(self, index: usize, nodes: usize) -> String {
-        let [second, third] = self.place_of(index, nodes);
+        let [second, third] = self.node_prefix(index, nodes);
         format!("127.{second}.{third}.0/24")
     }
 
     /// Returns the address of a node itself.
     pub fn node_address(self, index: usize, nodes: usize) -> String {
-        let [second, third] = self.place_of(index, nodes);
+        let [second, third] = self.node_prefix(index, nodes);
         format!("127.{second}.{third}.1")
     }
 
     /// Returns the second and the third byte of a node's addresses.
-    fn place_of(self, index: usize, nodes: usize) -> [usize; 2] {
+    fn node_prefix(self, index: usize, nodes: usize) -> [usize; 2] {
         if nodes <= MAX_NODES {
             return [self.0.into(), FIRST_NODE + index];
         }
-        let share = (self.0 - NETWORKS.start) / WIDE;
-        [usize::from(FIRST_WIDE + share * WIDE_DISTANCE) + index / 256, index % 256]
+        let slot = (self.0 - NETWORKS.start) / WIDE_INTERVAL;
+        [usize::from(FIRST_WIDE + slot * WIDE_DISTANCE) + index / 256, index % 256]
     }
 }
 
@@ -131,7 +131,7 @@ impl fmt::Display for Network {
 /// The maximum number of nodes that have their own processes.
 pub const MAX_NODES: usize = 256 - FIRST_NODE;
 /// Maximum number of nodes that share a process.
-pub const MAX_CROWD: usize = 8_000;
+pub const MAX_MULTI_NODES: usize = 8_000;
 /// Maximum number of apiservers in a cluster at a time.
 pub const MAX_APISERVERS: usize = 9;
 /// Maximum number of apiservers in the life of a cluster, because numbers are never reused.
@@ -142,7 +142,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_network_is_known_by_its_apiservers() {
+    fn network_is_derived_from_apiserver_url() {
         let network = Network(91);
         assert_eq!(Network::of_apiserver(&format!("https://{}", network.apiserver(2))), Some(network));
         for other in ["https://10.0.0.1:6443", "https://127.91.64.1:6443", "https://127.1.48.1:6443", "127.91.48.1", ""]
@@ -152,27 +152,28 @@ mod tests {
     }
 
     #[test]
-    fn no_apiserver_alone_has_the_shared_address() {
+    fn shared_address_differs_from_individual_addresses() {
         let shared = Network(91).any_apiserver(PORT).to_string();
         assert_eq!(shared, "127.91.48.254:6443");
         assert!((0..MAX_EVER_APISERVERS).all(|index| Network(91).apiserver(index) != shared));
     }
 
     #[test]
-    fn many_nodes_have_addresses_of_their_own() {
+    fn wide_networks_use_upper_loopback_range() {
         assert_eq!(
             (Network(91).node(2, 3), Network(91).node_address(2, 3)),
             ("127.91.66.0/24".into(), "127.91.66.1".into())
         );
         let wide: Vec<Network> = Network::all().filter(|network| network.is_wide()).collect();
-        let ends = |network: &Network| [network.node(0, MAX_CROWD), network.node(MAX_CROWD - 1, MAX_CROWD)];
+        let ends =
+            |network: &Network| [network.node(0, MAX_MULTI_NODES), network.node(MAX_MULTI_NODES - 1, MAX_MULTI_NODES)];
         assert_eq!(ends(&wide[0]), ["127.128.0.0/24", "127.159.63.0/24"]);
         assert_eq!(ends(&wide[3]), ["127.224.0.0/24", "127.255.63.0/24"]);
         assert_eq!(wide.len(), 4);
     }
 
     #[test]
-    fn a_node_is_known_by_its_addresses() {
+    fn node_of_maps_addresses_to_nodes() {
         let network = Network(91);
         for (address, node) in [
             ("127.91.64.1", Some(0)),

@@ -17,7 +17,7 @@ use crate::files::write_private;
 use crate::links::End;
 use crate::pki::{Authority, Subject};
 use crate::process::{ProcessId, ProcessState};
-use crate::programs::nothing;
+use crate::programs::empty_stdin;
 
 /// A running or exited client command. Dropping this kills the command.
 pub struct ClientProcess {
@@ -53,14 +53,14 @@ impl ClientCommand {
 
     fn arguments(&self, kubeconfig: &Path) -> Vec<String> {
         match self.program {
-            Some(_) => self.words.iter().map(|word| filled(word, kubeconfig)).collect(),
+            Some(_) => self.words.iter().map(|word| expand_kubeconfig(word, kubeconfig)).collect(),
             None => self.words.clone(),
         }
     }
 }
 
 /// Replaces `$KUBECONFIG` in `text`, for programs that take the kubeconfig from their own flag or variable.
-fn filled(text: &str, kubeconfig: &Path) -> String {
+fn expand_kubeconfig(text: &str, kubeconfig: &Path) -> String {
     text.replace("$KUBECONFIG", &kubeconfig.to_string_lossy())
 }
 
@@ -99,7 +99,7 @@ impl Cluster {
     pub fn start_client(&self, command: &ClientCommand) -> anyhow::Result<ClientProcess> {
         let kubeconfig = match &command.account {
             Some(account) => self.account_kubeconfig(command.slot, account)?,
-            None if command.program.is_some() && Authority::has_key(&self.folder.pki()) => {
+            None if command.program.is_some() && Authority::has_key(&self.dir.pki()) => {
                 let ([user, namespace], environment) = (["admin", "default"].map(str::to_owned), Vec::new());
                 let groups = ["system:masters".to_owned(), command.group()];
                 return self.start_guest(command, &Guest { user, groups, namespace, environment });
@@ -111,13 +111,13 @@ impl Cluster {
 
     /// Starts a command with its own certificate. The command's `account` is ignored.
     pub fn start_guest(&self, command: &ClientCommand, guest: &Guest) -> anyhow::Result<ClientProcess> {
-        let Guest { user, groups: [group, own], namespace, .. } = guest;
+        let Guest { user, groups: [group, unique_group], namespace, .. } = guest;
         let subject = Subject { user, group, addresses: &[], server_name: None };
-        let (certificate, key) = Authority::open(&self.folder.pki())?.issue_with_group(&subject, own)?;
+        let (certificate, key) = Authority::open(&self.dir.pki())?.issue_with_group(&subject, unique_group)?;
         let (certificate, key, namespace) = (certificate.into_bytes(), key.into_bytes(), namespace.clone());
         let config = self.client_config(command.slot)?;
         let entry = ClusterEntry { certificate, key, namespace, ..config.current()? };
-        let path = self.folder().join(format!("run/{}.kubeconfig", command.log));
+        let path = self.dir().join(format!("run/{}.kubeconfig", command.log));
         write_private(&path, config.for_user(&entry)?.to_text().as_bytes())?;
         self.spawn_client(command, &path, &guest.environment)
     }
@@ -128,7 +128,7 @@ impl Cluster {
         kubeconfig: &Path,
         environment: &[(String, String)],
     ) -> anyhow::Result<ClientProcess> {
-        let output = self.folder().join("logs").join(&command.log);
+        let output = self.dir().join("logs").join(&command.log);
         let log = File::options().create(true).append(true).open(&output);
         let log = log.with_context(|| format!("opening {}", output.display()))?;
         let mut program = match &command.program {
@@ -137,7 +137,7 @@ impl Cluster {
         };
         let child = program
             .args(command.arguments(kubeconfig))
-            .envs(environment.iter().map(|(name, value)| (name, filled(value, kubeconfig))))
+            .envs(environment.iter().map(|(name, value)| (name, expand_kubeconfig(value, kubeconfig))))
             .current_dir(&command.folder)
             .env("KUBECONFIG", kubeconfig)
             // When Squall itself runs in a pod, some programs would otherwise use that pod's cluster.
@@ -146,7 +146,7 @@ impl Cluster {
             .env("KUBERNETES_CERTS_CLIENT_KEY_ALGO", "EC")
             // Use a separate process group, which also contains the command's child processes.
             .process_group(0)
-            .stdin(nothing()?)
+            .stdin(empty_stdin()?)
             .stdout(log.try_clone()?)
             .stderr(log)
             .spawn()
@@ -160,7 +160,7 @@ impl Cluster {
         if !self.options().links {
             return Ok(self.kubeconfig());
         }
-        let path = self.folder().join(format!("run/client-{slot}.kubeconfig"));
+        let path = self.dir().join(format!("run/client-{slot}.kubeconfig"));
         // Rewrite the file each time, because the API servers may have changed.
         write_private(&path, self.client_config(slot)?.to_text().as_bytes())?;
         Ok(path)
@@ -172,7 +172,7 @@ impl Cluster {
         let Account { namespace, name, token } = account;
         let config = self.client_config(slot)?;
         let config = config.for_user(&config.current()?.of_account(namespace, name, token.clone()))?;
-        let path = self.folder().join(format!("run/client-{slot}.{namespace}.{name}.kubeconfig"));
+        let path = self.dir().join(format!("run/client-{slot}.{namespace}.{name}.kubeconfig"));
         write_private(&path, config.to_text().as_bytes())?;
         Ok(path)
     }
@@ -182,9 +182,9 @@ impl Cluster {
             return Ok(Kubeconfig::read(&self.kubeconfig())?);
         }
         let config = Kubeconfig::of(&self.linked_client(slot)?);
-        let shared = End::Client(slot).port().and_then(|port| self.folder.shared_url(port));
+        let shared = End::Client(slot).port().and_then(|port| self.dir.shared_url(port));
         Ok(match shared {
-            Some(server) => config.behind(&server),
+            Some(server) => config.with_server(&server),
             None => config,
         })
     }
@@ -228,12 +228,12 @@ impl ClientProcess {
     }
 
     /// Returns at most the last `max_bytes` bytes of the output.
-    pub fn tail(&self, most: u64) -> std::io::Result<String> {
+    pub fn tail(&self, max_bytes: u64) -> std::io::Result<String> {
         let mut output = File::open(&self.output)?;
         let len = output.metadata()?.len();
-        output.seek(SeekFrom::Start(len.saturating_sub(most)))?;
+        output.seek(SeekFrom::Start(len.saturating_sub(max_bytes)))?;
         let mut tail = Vec::new();
-        output.take(most).read_to_end(&mut tail)?;
+        output.take(max_bytes).read_to_end(&mut tail)?;
         Ok(String::from_utf8_lossy(&tail).into_owned())
     }
 

@@ -4,15 +4,15 @@ use std::path::{Path, PathBuf};
 
 use anyhow::Context;
 use squall_client::Client;
-use squall_process::carried::is_forbidden;
+use squall_process::privileged_ports::is_forbidden;
 
-use crate::certificates::{share_address, update_kubeconfig};
+use crate::certificates::{enable_shared_address, update_kubeconfig};
+use crate::cluster_dir::ClusterDir;
 use crate::creation::{create, prepare, remove_files};
-use crate::crowd;
-use crate::folder::Folder;
 use crate::launcher::Launcher;
 use crate::lock::LOCK;
-use crate::member::{CROWD, MemberName};
+use crate::member::{MULTI_NODE, MemberName};
+use crate::multi_node;
 use crate::options::Options;
 use crate::process::Lifetime;
 use crate::process::ProcessState;
@@ -24,7 +24,7 @@ use crate::usage::Usage;
 /// A cluster in a directory, and the processes that this launcher has started.
 #[derive(Debug)]
 pub struct Cluster {
-    pub(super) folder: Folder,
+    pub(super) dir: ClusterDir,
     pub(super) launcher: Launcher,
     /// Reserves the network of a newly created cluster.
     reservation: Option<Reservation>,
@@ -39,31 +39,35 @@ impl Cluster {
             return Self::open(&path, lifetime);
         }
         let reservation = Registry::lock()?.reserve_unused(options.nodes, &path)?;
-        Self::of(create(path, options, &reservation, |_| Ok(()))?, lifetime, Some(reservation))
+        Self::from_dir(create(path, options, &reservation, |_| Ok(()))?, lifetime, Some(reservation))
     }
 
-    pub(super) fn of(folder: Folder, lifetime: Lifetime, reservation: Option<Reservation>) -> anyhow::Result<Self> {
-        Ok(Self { folder, launcher: Launcher::new(lifetime)?, reservation })
+    pub(super) fn from_dir(
+        dir: ClusterDir,
+        lifetime: Lifetime,
+        reservation: Option<Reservation>,
+    ) -> anyhow::Result<Self> {
+        Ok(Self { dir, launcher: Launcher::new(lifetime)?, reservation })
     }
 
     /// Opens the cluster in a directory.
     pub fn open(path: &Path, lifetime: Lifetime) -> anyhow::Result<Self> {
-        Self::of(Folder::open(path)?, lifetime, None)
+        Self::from_dir(ClusterDir::open(path)?, lifetime, None)
     }
 
     /// Returns whether a directory contains a cluster.
     #[must_use]
     pub fn exists(path: &Path) -> bool {
-        Folder::exists(path)
+        ClusterDir::exists(path)
     }
 
     /// Stops all members and removes the cluster's files. Also removes the directory, unless it contains other files,
     /// which belong to the user. Returns whether the directory was removed.
     pub fn delete(mut self) -> anyhow::Result<bool> {
-        let lock = self.folder.lock()?;
-        self.end(&self.members())?;
-        self.signals().end_others()?;
-        let path = self.folder();
+        let lock = self.dir.lock()?;
+        self.stop_members(&self.members())?;
+        self.signals().stop_strays()?;
+        let path = self.dir();
         remove_files(path)?;
         std::fs::remove_file(path.join(LOCK)).context("removing the lock")?;
         drop(lock);
@@ -76,65 +80,65 @@ impl Cluster {
 
     /// Returns the canonical path of the cluster directory.
     #[must_use]
-    pub fn folder(&self) -> &Path {
-        self.folder.path()
+    pub fn dir(&self) -> &Path {
+        self.dir.path()
     }
 
     /// Returns the current options of the cluster.
     #[must_use]
     pub fn options(&self) -> &Options {
-        self.folder.options()
+        self.dir.options()
     }
 
     /// Returns the path of the admin's kubeconfig.
     #[must_use]
     pub fn kubeconfig(&self) -> PathBuf {
-        self.folder.kubeconfig()
+        self.dir.kubeconfig()
     }
 
     /// Creates a client with the admin's certificate.
     pub fn client(&self) -> anyhow::Result<Client> {
-        Ok(Client::new(&self.folder.admin()?)?)
+        Ok(Client::new(&self.dir.admin()?)?)
     }
 
     /// Returns whether the user may not listen on ports below 1024, such as 80, so that substitute ports are used.
     #[must_use]
     pub fn carries_low_ports(&self) -> bool {
-        is_forbidden(self.folder.network().gateway(80))
+        is_forbidden(self.dir.network().gateway(80))
     }
 
     /// Returns the members, in the order in which they are started.
     #[must_use]
     pub fn members(&self) -> Vec<MemberName> {
-        self.folder.members()
+        self.dir.members()
     }
 
     /// Returns whether the cluster has a member, either as its own process or inside the multi-node kubelet.
     #[must_use]
     pub fn has(&self, member: MemberName) -> bool {
-        self.folder.has(member)
+        self.dir.has(member)
     }
 
     /// Resolves a name to members. The name is a member name, or a node name such as `node-0` for a kubelet and its
     /// runtime.
-    pub fn named(&self, word: &str) -> anyhow::Result<Vec<MemberName>> {
-        self.folder.named(word)
+    pub fn named(&self, name: &str) -> anyhow::Result<Vec<MemberName>> {
+        self.dir.named(name)
     }
 
     /// Returns the URL of the apiserver with this number.
     #[must_use]
     pub fn apiserver_url(&self, index: usize) -> String {
-        self.folder.apiserver_url(index)
+        self.dir.apiserver_url(index)
     }
 
     /// Returns the path of a member's log.
     #[must_use]
     pub fn log(&self, member: MemberName) -> PathBuf {
-        self.folder.log(member)
+        self.dir.log(member)
     }
 
     pub(super) fn signals(&self) -> Signals<'_> {
-        Signals(&self.folder)
+        Signals(&self.dir)
     }
 
     /// Returns the state of a member's process, and its PID if it has not exited.
@@ -152,25 +156,25 @@ impl Cluster {
     /// Starts every member that is not running, and returns those members. If one fails to start, stops the ones that
     /// this call started.
     pub fn start_all(&mut self) -> anyhow::Result<Vec<MemberName>> {
-        let _lock = self.folder.lock()?;
-        self.keep_network()?;
-        self.signals().end_others()?;
+        let _lock = self.dir.lock()?;
+        self.reserve_network()?;
+        self.signals().stop_strays()?;
         let alive = self.signals().alive();
-        share_address(&mut self.folder, &alive)?;
+        enable_shared_address(&mut self.dir, &alive)?;
         // A change of the apiservers may have been interrupted before it updated the kubeconfig.
-        update_kubeconfig(&self.folder)?;
+        update_kubeconfig(&self.dir)?;
         if self.options().links {
             // Clients need this kubeconfig before they can be partitioned.
             self.client_kubeconfig(0)?;
         }
         let mut absent: Vec<MemberName> = self.members().into_iter().filter(|member| !alive.contains(member)).collect();
-        if alive.contains(&CROWD) {
+        if alive.contains(&MULTI_NODE) {
             // If the multi-node kubelet does not respond, it is still starting, and its nodes start with it.
-            absent.extend(crowd::ended(&self.folder).unwrap_or_default());
+            absent.extend(multi_node::killed_members(&self.dir).unwrap_or_default());
         }
         for (started, member) in absent.iter().enumerate() {
-            if let Err(error) = self.launcher.start_absent(&self.folder, *member) {
-                self.end(&absent[..started])?;
+            if let Err(error) = self.launcher.start_absent(&self.dir, *member) {
+                self.stop_members(&absent[..started])?;
                 return Err(error);
             }
         }
@@ -178,16 +182,16 @@ impl Cluster {
     }
 
     /// Prevents other launchers from taking the network while no API server listens on it.
-    fn keep_network(&self) -> anyhow::Result<()> {
-        if self.reservation.is_some() { Ok(()) } else { Registry::lock()?.renew(self.folder.network(), self.folder()) }
+    fn reserve_network(&self) -> anyhow::Result<()> {
+        if self.reservation.is_some() { Ok(()) } else { Registry::lock()?.renew(self.dir.network(), self.dir()) }
     }
 
     /// Starts a member.
     pub fn start(&mut self, member: MemberName) -> anyhow::Result<()> {
-        let _lock = self.folder.lock()?;
-        self.keep_network()?;
-        self.signals().end_others()?;
-        self.launcher.start(&self.folder, member)
+        let _lock = self.dir.lock()?;
+        self.reserve_network()?;
+        self.signals().stop_strays()?;
+        self.launcher.start(&self.dir, member)
     }
 
     /// Kills a member with SIGKILL.
@@ -197,7 +201,7 @@ impl Cluster {
 
     /// Kills the given members simultaneously with SIGKILL.
     pub fn kill_all(&mut self, members: &[MemberName]) -> anyhow::Result<()> {
-        let _lock = self.folder.lock()?;
+        let _lock = self.dir.lock()?;
         let killed = self.signals().kill(members);
         self.launcher.reap();
         killed
@@ -210,7 +214,7 @@ impl Cluster {
 
     /// Sends SIGTERM to a member and waits for it to exit.
     pub fn stop(&mut self, member: MemberName) -> anyhow::Result<()> {
-        let _lock = self.folder.lock()?;
+        let _lock = self.dir.lock()?;
         let stopped = self.signals().stop(member);
         self.launcher.reap();
         stopped
@@ -218,12 +222,12 @@ impl Cluster {
 
     /// Restarts a member. If it is running, stops it first, as [`Cluster::stop`] does.
     pub fn restart(&mut self, member: MemberName) -> anyhow::Result<()> {
-        let _lock = self.folder.lock()?;
-        self.keep_network()?;
+        let _lock = self.dir.lock()?;
+        self.reserve_network()?;
         if self.state(member).0 != ProcessState::Stopped {
             self.signals().stop(member)?;
         }
-        self.launcher.start(&self.folder, member)
+        self.launcher.start(&self.dir, member)
     }
 
     /// Pauses a member with SIGSTOP.
@@ -238,22 +242,22 @@ impl Cluster {
 
     /// Stops all members. Sends SIGTERM first, and kills those that do not exit in time.
     pub fn down(&mut self) -> anyhow::Result<()> {
-        let _lock = self.folder.lock()?;
-        self.end(&self.members())?;
-        self.signals().end_others()
+        let _lock = self.dir.lock()?;
+        self.stop_members(&self.members())?;
+        self.signals().stop_strays()
     }
 
     /// Stops the given members in the same way as [`Cluster::down`].
-    pub fn end_only(&mut self, members: &[MemberName]) -> anyhow::Result<()> {
-        let _lock = self.folder.lock()?;
-        self.end(members)
+    pub fn stop_only(&mut self, members: &[MemberName]) -> anyhow::Result<()> {
+        let _lock = self.dir.lock()?;
+        self.stop_members(members)
     }
 
     /// Stops the given members. The caller must hold the lock.
-    pub(super) fn end(&mut self, members: &[MemberName]) -> anyhow::Result<()> {
-        let ended = self.signals().end(members);
+    pub(super) fn stop_members(&mut self, members: &[MemberName]) -> anyhow::Result<()> {
+        let result = self.signals().stop_all(members);
         self.launcher.reap();
-        ended
+        result
     }
 
     /// Returns the members that have exited unexpectedly.
@@ -270,22 +274,22 @@ impl Cluster {
 
     /// Whether all apiservers have been seen running.
     pub(super) fn is_founded(&self) -> bool {
-        self.folder.description.founded
+        self.dir.description.founded
     }
 
     /// Records that all apiservers have been seen running.
-    pub(super) fn note_founded(&mut self) -> anyhow::Result<()> {
-        if self.folder.description.founded {
+    pub(super) fn mark_founded(&mut self) -> anyhow::Result<()> {
+        if self.dir.description.founded {
             return Ok(());
         }
-        let _lock = self.folder.lock()?;
-        self.folder.set_founded()
+        let _lock = self.dir.lock()?;
+        self.dir.set_founded()
     }
 }
 
 impl Drop for Cluster {
     fn drop(&mut self) {
-        if self.launcher.must_end_members() && self.down().is_err() {
+        if self.launcher.must_stop_members() && self.down().is_err() {
             self.launcher.abandon();
         }
     }

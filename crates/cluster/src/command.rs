@@ -5,17 +5,17 @@ use std::process::Command;
 
 use anyhow::Context;
 use squall_process::flags::{
-    ApiserverFlags, ContainerFlags, ControllerManagerFlags, FaultFlags, KubeletFlags, LEASE, LinkProxyFlags, NodeRange,
-    Part, ProcessFlags, RuntimeFlags, TlsFlags, Words,
+    ApiserverFlags, ArgList, ContainerFlags, ControllerManagerFlags, FaultFlags, KubeletFlags, LEASE, LinkProxyFlags,
+    NodeRange, Part, ProcessFlags, RuntimeFlags, TlsFlags,
 };
 
 use crate::addresses::PORT;
-use crate::folder::{Folder, HANDOVER, data, faults_socket, raft_id, runtime_socket};
+use crate::cluster_dir::{ClusterDir, HANDOVER, data, faults_socket, raft_id, runtime_socket};
 use crate::leaders::REMAINING;
 use crate::links::End;
 use crate::member::{MemberName, Role};
 use crate::options::{Options, Suite};
-use crate::pki::TOKENS;
+use crate::pki::SERVICE_ACCOUNT_KEY;
 use crate::process::Lifetime;
 use crate::programs::Programs;
 
@@ -27,22 +27,22 @@ pub const JOURNAL_MIB: u64 = 1024;
 /// Returns the command that starts a member. Its working directory is the cluster directory, which identifies the
 /// process. All paths are relative, because the directory may be moved and socket paths must be short.
 pub fn command(
-    folder: &Folder,
+    dir: &ClusterDir,
     programs: &Programs,
     member: MemberName,
     lifetime: Lifetime,
 ) -> anyhow::Result<Command> {
-    let (program, words) = match member.role {
+    let (program, args) = match member.role {
         Role::Links => ("link-proxy", links(member).to_args()),
-        Role::Apiserver => ("apiserver", Words::default().word("serve").and(apiserver(folder, member)?.to_args())),
-        Role::ControllerManager => ("controller-manager", controller_manager(folder, member).to_args()),
-        Role::Runtime => ("kubelet-sim", Words::default().word("runtime").and(runtime(folder, member).to_args())),
-        Role::Kubelet => ("kubelet-sim", Words::default().word("agent").and(kubelet(folder, member)?.to_args())),
-        Role::Crowd => ("kubelet-sim", Words::default().word("agent").and(crowd(folder, member)?.to_args())),
+        Role::Apiserver => ("apiserver", ArgList::default().arg("serve").and(apiserver(dir, member)?.to_args())),
+        Role::ControllerManager => ("controller-manager", controller_manager(dir, member).to_args()),
+        Role::Runtime => ("kubelet-sim", ArgList::default().arg("runtime").and(runtime(dir, member).to_args())),
+        Role::Kubelet => ("kubelet-sim", ArgList::default().arg("agent").and(kubelet(dir, member)?.to_args())),
+        Role::Crowd => ("kubelet-sim", ArgList::default().arg("agent").and(multi_node(dir, member)?.to_args())),
     };
     let process = ProcessFlags { end_with_stdin: lifetime == Lifetime::Attached, ..ProcessFlags::default() };
     let mut command = programs.command(program)?;
-    command.current_dir(folder.path()).args(words).args(process.to_args());
+    command.current_dir(dir.path()).args(args).args(process.to_args());
     // The service name in OpenTelemetry traces.
     command.env("OTEL_SERVICE_NAME", member.to_string());
     if matches!(member.role, Role::ControllerManager | Role::Kubelet | Role::Runtime) {
@@ -56,10 +56,10 @@ fn links(member: MemberName) -> LinkProxyFlags {
     LinkProxyFlags { name: member.to_string(), faults: faults_socket(member).into() }
 }
 
-fn apiserver(folder: &Folder, member: MemberName) -> anyhow::Result<ApiserverFlags> {
-    let (options, description) = (folder.options(), &folder.description);
+fn apiserver(dir: &ClusterDir, member: MemberName) -> anyhow::Result<ApiserverFlags> {
+    let (options, description) = (dir.options(), &dir.description);
     let is_founder = member.index < description.founders;
-    let founds = is_founder && !description.founded;
+    let is_founding = is_founder && !description.founded;
     let (network, is_shared) = (description.network, description.shared_address);
     let suite = options.suite.as_ref();
     let services = suite.and_then(|suite| suite.services.clone()).unwrap_or_else(|| network.services());
@@ -70,18 +70,18 @@ fn apiserver(folder: &Folder, member: MemberName) -> anyhow::Result<ApiserverFla
         shared_listen: is_shared.then(|| network.any_apiserver(PORT)),
         handover: is_shared.then(|| HANDOVER.into()),
         data_dir: data(member).into(),
-        founder: if founds { folder.founders() } else { Vec::new() },
+        founder: if is_founding { dir.founders() } else { Vec::new() },
         // Join only on the first start. Afterwards, an API server must not come back without its data.
-        join: !is_founder && !folder.record(member).exists(),
-        link_port: link_port(folder, member),
-        gateway: gateway(folder, member),
-        faults: faults(folder, member),
+        join: !is_founder && !dir.record(member).exists(),
+        link_port: link_port(dir, member),
+        gateway: gateway(dir, member),
+        faults: faults(dir, member),
         service_cidr: services.parse().map_err(anyhow::Error::msg)?,
         heartbeat_ms: None,
         election_ms: None,
         read_only: options.read_only,
         journal_mib: if options.journal { JOURNAL_MIB } else { 0 },
-        service_account_key: Some(format!("pki/{TOKENS}").into()),
+        service_account_key: Some(format!("pki/{SERVICE_ACCOUNT_KEY}").into()),
         suite_listen: suite.map(|suite| suite.listen),
         suite_certs: suite.map(|_| Suite::CERTIFICATES.into()),
         bare: suite.is_some_and(|suite| suite.controllers.is_some()),
@@ -89,97 +89,97 @@ fn apiserver(folder: &Folder, member: MemberName) -> anyhow::Result<ApiserverFla
     })
 }
 
-fn controller_manager(folder: &Folder, member: MemberName) -> ControllerManagerFlags {
-    let chosen = folder.options().suite.as_ref().and_then(|suite| suite.controllers.as_ref());
+fn controller_manager(dir: &ClusterDir, member: MemberName) -> ControllerManagerFlags {
+    let chosen = dir.options().suite.as_ref().and_then(|suite| suite.controllers.as_ref());
     ControllerManagerFlags {
         name: member.to_string(),
-        apiserver: folder.apiserver_urls(),
-        timing: folder.options().timing,
-        controllers: chosen.cloned().unwrap_or_else(|| controllers(&folder.options().without)),
-        leader_elect_resource_name: lease(&folder.options().without).to_owned(),
-        link_port: link_port(folder, member),
-        faults: faults(folder, member),
+        apiserver: dir.apiserver_urls(),
+        timing: dir.options().timing,
+        controllers: chosen.cloned().unwrap_or_else(|| controllers(&dir.options().without)),
+        leader_elect_resource_name: lease(&dir.options().without).to_owned(),
+        link_port: link_port(dir, member),
+        faults: faults(dir, member),
         tls: tls(member),
     }
 }
 
 /// Returns the `--controllers` values for a cluster that runs without the given parts.
 fn controllers(without: &[Part]) -> Vec<String> {
-    let words: &[&str] = match (without.contains(&Part::Controllers), without.contains(&Part::Scheduler)) {
+    let names: &[&str] = match (without.contains(&Part::Controllers), without.contains(&Part::Scheduler)) {
         (false, false) => &["*"],
         (false, true) => &["*", "-scheduler"],
         // In Kubernetes, the cloud provider does the work of the first three.
         (true, false) => &["service-lb-controller", "volume-attacher", "volume-provisioner", "scheduler"],
         (true, true) => &["service-lb-controller", "volume-attacher", "volume-provisioner"],
     };
-    words.iter().map(|word| (*word).to_owned()).collect()
+    names.iter().map(|word| (*word).to_owned()).collect()
 }
 
 fn lease(without: &[Part]) -> &'static str {
     if without.contains(&Part::Controllers) { REMAINING } else { LEASE }
 }
 
-fn runtime(folder: &Folder, member: MemberName) -> RuntimeFlags {
+fn runtime(dir: &ClusterDir, member: MemberName) -> RuntimeFlags {
     RuntimeFlags {
         socket: runtime_socket(member.index).into(),
-        gateway: gateway(folder, member),
-        containers: containers(folder),
-        faults: FaultFlags { faults: None, ..faults(folder, member) },
+        gateway: gateway(dir, member),
+        containers: containers(dir),
+        faults: FaultFlags { faults: None, ..faults(dir, member) },
     }
 }
 
-fn kubelet(folder: &Folder, member: MemberName) -> anyhow::Result<KubeletFlags> {
+fn kubelet(dir: &ClusterDir, member: MemberName) -> anyhow::Result<KubeletFlags> {
     Ok(KubeletFlags {
         node: Some(format!("node-{}", member.index)),
         nodes: None,
-        pod_cidr: folder.node_range(member.index).parse().map_err(anyhow::Error::msg)?,
+        pod_cidr: dir.node_range(member.index).parse().map_err(anyhow::Error::msg)?,
         runtime: Some(runtime_socket(member.index).into()),
         containers: ContainerFlags::default(),
-        late_services: folder.options().late_services,
-        apiserver: folder.apiserver_urls(),
-        timing: folder.options().timing,
-        link_port: link_port(folder, member),
-        faults: faults(folder, member),
+        late_services: dir.options().late_services,
+        apiserver: dir.apiserver_urls(),
+        timing: dir.options().timing,
+        link_port: link_port(dir, member),
+        faults: faults(dir, member),
         tls: tls(member),
     })
 }
 
-fn crowd(folder: &Folder, member: MemberName) -> anyhow::Result<KubeletFlags> {
+fn multi_node(dir: &ClusterDir, member: MemberName) -> anyhow::Result<KubeletFlags> {
     Ok(KubeletFlags {
         node: None,
-        nodes: Some(NodeRange(0..folder.options().nodes)),
+        nodes: Some(NodeRange(0..dir.options().nodes)),
         runtime: None,
-        containers: containers(folder),
-        ..kubelet(folder, member)?
+        containers: containers(dir),
+        ..kubelet(dir, member)?
     })
 }
 
-fn containers(folder: &Folder) -> ContainerFlags {
-    let Options { images, strict_images, retry_backends, losses, process_images, program_folder, .. } =
-        folder.options();
+fn containers(dir: &ClusterDir) -> ContainerFlags {
+    let Options { images, strict_images, retry_backends, losses, process_images, program_folder: program_dir, .. } =
+        dir.options();
     ContainerFlags {
         images: images.clone(),
         strict_images: *strict_images,
         retry_backends: *retry_backends,
         losses: losses.then(|| LOSSES.into()),
         process_images: *process_images,
-        program_folder: program_folder.clone(),
+        program_dir: program_dir.clone(),
     }
 }
 
 /// Returns the link proxy port for a member's connections to API servers.
-fn link_port(folder: &Folder, member: MemberName) -> Option<u16> {
-    End::Member(member).port().filter(|_| folder.options().links)
+fn link_port(dir: &ClusterDir, member: MemberName) -> Option<u16> {
+    End::Member(member).port().filter(|_| dir.options().links)
 }
 
 /// Returns the link proxy gateway for a member's connections to nodes and pods.
-fn gateway(folder: &Folder, member: MemberName) -> Option<SocketAddr> {
-    let port = End::at_gateway(member).and_then(End::port).filter(|_| folder.options().links)?;
-    Some(folder.description.network.gateway(port))
+fn gateway(dir: &ClusterDir, member: MemberName) -> Option<SocketAddr> {
+    let port = End::at_gateway(member).and_then(End::port).filter(|_| dir.options().links)?;
+    Some(dir.description.network.gateway(port))
 }
 
-fn faults(folder: &Folder, member: MemberName) -> FaultFlags {
-    FaultFlags { faults: Some(faults_socket(member).into()), mutant: folder.options().mutant.clone() }
+fn faults(dir: &ClusterDir, member: MemberName) -> FaultFlags {
+    FaultFlags { faults: Some(faults_socket(member).into()), mutant: dir.options().mutant.clone() }
 }
 
 /// Returns the certificate files of a member, relative to the cluster directory.

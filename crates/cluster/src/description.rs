@@ -60,21 +60,21 @@ impl Description {
     }
 
     /// Reads the description from a cluster directory.
-    pub fn read(folder: &Path) -> anyhow::Result<Self> {
+    pub fn read(dir: &Path) -> anyhow::Result<Self> {
         // Check the version first, because other versions may have a different structure.
-        let path = folder.join(DESCRIPTION);
+        let path = dir.join(DESCRIPTION);
         let Version { format_version } = read_json(&path)?;
         ensure!(
             format_version == FORMAT_VERSION,
             "{} has format version {format_version}, but this binary reads version {FORMAT_VERSION}; remove the directory or use the release that created it",
-            folder.display(),
+            dir.display(),
         );
         read_json(&path)
     }
 
     /// Writes the description to a cluster directory.
-    pub fn write(&self, folder: &Path) -> anyhow::Result<()> {
-        write_json(&folder.join(DESCRIPTION), self)
+    pub fn write(&self, dir: &Path) -> anyhow::Result<()> {
+        write_json(&dir.join(DESCRIPTION), self)
     }
 
     /// Changes the list of apiservers.

@@ -7,12 +7,12 @@ use std::sync::Arc;
 use anyhow::{Context, ensure};
 use rustix::process::Signal;
 use squall_client::{Client, ClusterEntry};
-use squall_process::faults::Switch;
+use squall_process::faults::FaultClient;
 
 use crate::cluster::Cluster;
-use crate::folder::{Folder, faults_socket};
-use crate::links::{Backend, CLIENTS, End, Proxy, Way};
-use crate::member::{CROWD, MemberName, Role};
+use crate::cluster_dir::{ClusterDir, faults_socket};
+use crate::links::{Backend, CLIENTS, Direction, End, Proxy};
+use crate::member::{MULTI_NODE, MemberName, Role};
 use crate::programs::own_name;
 
 /// The only member with this role.
@@ -20,20 +20,20 @@ const LINKS: MemberName = MemberName { role: Role::Links, index: 0 };
 
 impl Cluster {
     /// Returns the switch that injects faults into a member.
-    pub fn switch(&self, member: MemberName) -> anyhow::Result<Switch> {
+    pub fn switch(&self, member: MemberName) -> anyhow::Result<FaultClient> {
         ensure!(member.role != Role::Runtime, "{member} can only be killed, stopped and paused");
         ensure!(
-            !self.folder.is_in_crowd(member),
-            "{member} shares a process with other nodes; break {CROWD}, or create the cluster with --processes"
+            !self.dir.is_in_multi_node(member),
+            "{member} shares a process with other nodes; break {MULTI_NODE}, or create the cluster with --processes"
         );
-        Switch::of(self.folder(), &faults_socket(member))
+        FaultClient::of(self.dir(), &faults_socket(member))
     }
 
     /// Returns the switch that injects link faults. With the multi-node kubelet, the switch can only partition whole
     /// nodes.
-    pub fn links(&self) -> anyhow::Result<Switch> {
+    pub fn links(&self) -> anyhow::Result<FaultClient> {
         if self.options().crowd {
-            return self.switch(CROWD);
+            return self.switch(MULTI_NODE);
         }
         ensure!(
             self.options().links,
@@ -46,7 +46,7 @@ impl Cluster {
     /// Returns the kubeconfig entry of a client whose links can be faulted.
     pub fn linked_client(&self, index: usize) -> anyhow::Result<ClusterEntry> {
         let port = End::Client(index).port().filter(|_| index < CLIENTS).context("finding the port of the client")?;
-        let mut entry = self.folder.admin()?;
+        let mut entry = self.dir.admin()?;
         for endpoint in &mut entry.endpoints {
             if let Some((host, _)) = endpoint.rsplit_once(':') {
                 *endpoint = format!("{host}:{port}");
@@ -58,13 +58,13 @@ impl Cluster {
     /// Appends half a frame to the log of a stopped API server, as a power cut may do.
     pub fn tear_log(&self, member: MemberName) -> anyhow::Result<()> {
         let mut command = self.launcher.programs.command("apiserver")?;
-        let output = command.arg("tear").arg(self.folder.data(member)).output().context("starting apiserver")?;
+        let output = command.arg("tear").arg(self.dir.data(member)).output().context("starting apiserver")?;
         ensure!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr).trim_end());
         Ok(())
     }
 
     /// Notifies the link proxy that an API server was added, if the cluster has links.
-    pub(super) fn links_have_grown(&self) -> anyhow::Result<()> {
+    pub(super) fn reload_links(&self) -> anyhow::Result<()> {
         match self.signals().process(LINKS) {
             Some(process) => process.signal(Signal::HUP),
             None => Ok(()),
@@ -78,29 +78,29 @@ impl Cluster {
         let ends: Vec<End> = self.members().into_iter().map(End::Member).chain(clients).collect();
         let apiservers = self.members().into_iter().filter(|member| member.role == Role::Apiserver);
         for apiserver in apiservers {
-            let target: SocketAddr = self.folder.description.network.apiserver(apiserver.index).parse()?;
+            let target: SocketAddr = self.dir.description.network.apiserver(apiserver.index).parse()?;
             let to = End::Member(apiserver);
             for from in ends.iter().filter(|from| **from != to) {
                 if let Some(port) = from.port() {
-                    proxy.connect(Way { from: *from, to }, (target.ip(), port).into(), target)?;
+                    proxy.connect(Direction { from: *from, to }, (target.ip(), port).into(), target)?;
                 }
             }
         }
         for client in (0..CLIENTS).map(End::Client) {
             if let Some(port) = client.port() {
-                let (entrance, folder) = (self.folder.network().any_apiserver(port), self.folder().to_owned());
-                proxy.balance(client, entrance, move || backends(&folder))?;
+                let (listen_address, dir) = (self.dir.network().any_apiserver(port), self.dir().to_owned());
+                proxy.balance(client, listen_address, move || backends(&dir))?;
             }
         }
         for from in self.members().into_iter().filter_map(End::at_gateway) {
             if let Some(port) = from.port() {
-                let network = self.folder.description.network;
+                let network = self.dir.description.network;
                 let node = move |index| End::Member(MemberName { role: Role::Kubelet, index });
                 let apiserver = move |index| End::Member(MemberName { role: Role::Apiserver, index });
-                let whose = move |address| {
+                let owner_of = move |address| {
                     network.node_of(address).map(node).or_else(|| network.apiserver_of(address).map(apiserver))
                 };
-                proxy.gateway(from, network.gateway(port), whose)?;
+                proxy.gateway(from, network.gateway(port), owner_of)?;
             }
         }
         Ok(())
@@ -108,12 +108,12 @@ impl Cluster {
 }
 
 /// Returns the current apiservers, and a client for their health checks.
-fn backends(folder: &Path) -> anyhow::Result<(Vec<Backend>, Client)> {
-    let folder = Folder::open(folder)?;
-    let apiservers = folder.members().into_iter().filter(|member| member.role == Role::Apiserver);
+fn backends(dir: &Path) -> anyhow::Result<(Vec<Backend>, Client)> {
+    let dir = ClusterDir::open(dir)?;
+    let apiservers = dir.members().into_iter().filter(|member| member.role == Role::Apiserver);
     let backend = |member: MemberName| {
-        let address = folder.network().apiserver(member.index).parse()?;
-        anyhow::Ok(Backend { end: End::Member(member), url: folder.apiserver_url(member.index), address })
+        let address = dir.network().apiserver(member.index).parse()?;
+        anyhow::Ok(Backend { end: End::Member(member), url: dir.apiserver_url(member.index), address })
     };
-    Ok((apiservers.map(backend).collect::<Result<_, _>>()?, Client::new(&folder.admin()?)?))
+    Ok((apiservers.map(backend).collect::<Result<_, _>>()?, Client::new(&dir.admin()?)?))
 }

@@ -10,7 +10,7 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 /// Creates a directory that only its owner may access.
-pub fn make_folder(path: &Path) -> anyhow::Result<()> {
+pub fn make_dir(path: &Path) -> anyhow::Result<()> {
     fs::DirBuilder::new()
         .recursive(true)
         .mode(0o700)
@@ -20,11 +20,11 @@ pub fn make_folder(path: &Path) -> anyhow::Result<()> {
 
 /// Atomically writes a file that only its owner may read, by renaming a temporary file.
 pub fn write_private(path: &Path, bytes: &[u8]) -> anyhow::Result<()> {
-    let aside = path.with_extension(format!("{}.tmp", std::process::id()));
+    let temporary = path.with_extension(format!("{}.tmp", std::process::id()));
     let write = || -> std::io::Result<()> {
-        let mut file = fs::OpenOptions::new().write(true).create(true).truncate(true).mode(0o600).open(&aside)?;
+        let mut file = fs::OpenOptions::new().write(true).create(true).truncate(true).mode(0o600).open(&temporary)?;
         file.write_all(bytes)?;
-        fs::rename(&aside, path)
+        fs::rename(&temporary, path)
     };
     write().with_context(|| format!("writing {}", path.display()))
 }

@@ -24,27 +24,27 @@ pub fn open_lock(path: &Path) -> io::Result<File> {
 }
 
 /// Checks that a directory belongs to the current user. Another owner could read and replace its contents.
-pub fn check_ours(folder: &Path) -> anyhow::Result<()> {
-    let metadata = fs::symlink_metadata(folder).with_context(|| format!("reading {}", folder.display()))?;
+pub fn check_owner(dir: &Path) -> anyhow::Result<()> {
+    let metadata = fs::symlink_metadata(dir).with_context(|| format!("reading {}", dir.display()))?;
     ensure!(
         metadata.is_dir() && metadata.uid() == geteuid().as_raw(),
         "{} belongs to another user; use a directory that you own",
-        folder.display()
+        dir.display()
     );
     Ok(())
 }
 
 /// Returns the current user's private temporary directory, creating it if necessary.
-pub fn own_temporary() -> anyhow::Result<PathBuf> {
-    let folder = std::env::temp_dir().join(format!("squall-{}", geteuid().as_raw()));
-    match DirBuilder::new().mode(0o700).create(&folder) {
+pub fn user_temp_dir() -> anyhow::Result<PathBuf> {
+    let dir = std::env::temp_dir().join(format!("squall-{}", geteuid().as_raw()));
+    match DirBuilder::new().mode(0o700).create(&dir) {
         Err(error) if error.kind() != io::ErrorKind::AlreadyExists => {
-            return Err(error).with_context(|| format!("creating {}", folder.display()));
+            return Err(error).with_context(|| format!("creating {}", dir.display()));
         }
         _ => {}
     }
-    check_ours(&folder)?;
-    Ok(folder)
+    check_owner(&dir)?;
+    Ok(dir)
 }
 
 #[cfg(test)]
@@ -56,27 +56,27 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_lock_is_a_file_and_nothing_else() {
-        let folder = tempfile::tempdir().unwrap();
-        let path = |name: &str| folder.path().join(name);
+    fn open_lock_only_accepts_regular_files() {
+        let dir = tempfile::tempdir().unwrap();
+        let path = |name: &str| dir.path().join(name);
         assert!(open_lock(&path("new")).is_ok() && open_lock(&path("new")).is_ok());
         symlink(path("target"), path("link")).unwrap();
         assert!(open_lock(&path("link")).is_err() && !path("target").exists());
         mknodat(CWD, path("pipe"), FileType::Fifo, Mode::RUSR | Mode::WUSR, 0).unwrap();
         assert!(open_lock(&path("pipe")).is_err(), "a FIFO is rejected without blocking");
-        assert!(open_lock(folder.path()).is_err());
+        assert!(open_lock(dir.path()).is_err());
     }
 
     #[test]
-    fn folders_of_others_are_refused() {
-        let folder = tempfile::tempdir().unwrap();
-        check_ours(folder.path()).unwrap();
-        symlink(folder.path(), folder.path().join("link")).unwrap();
-        assert!(check_ours(&folder.path().join("link")).is_err());
+    fn dirs_of_other_users_are_rejected() {
+        let dir = tempfile::tempdir().unwrap();
+        check_owner(dir.path()).unwrap();
+        symlink(dir.path(), dir.path().join("link")).unwrap();
+        assert!(check_owner(&dir.path().join("link")).is_err());
         let others = Path::new("/proc/1");
         if fs::metadata(others).is_ok_and(|metadata| metadata.uid() != geteuid().as_raw()) {
-            assert!(check_ours(others).unwrap_err().to_string().contains("belongs to another user"));
+            assert!(check_owner(others).unwrap_err().to_string().contains("belongs to another user"));
         }
-        check_ours(&own_temporary().unwrap()).unwrap();
+        check_owner(&user_temp_dir().unwrap()).unwrap();
     }
 }

@@ -7,14 +7,14 @@ use std::process::{Child, Stdio};
 use anyhow::{Context, ensure};
 use jiff::Timestamp;
 
+use crate::cluster_dir::ClusterDir;
 use crate::command::command;
-use crate::crowd;
-use crate::folder::Folder;
 use crate::member::{MemberName, Role};
-use crate::pki::keep_token_key;
+use crate::multi_node;
+use crate::pki::ensure_service_account_key;
 use crate::process::Lifetime;
 use crate::process::{ProcessId, ProcessState};
-use crate::programs::{Programs, nothing};
+use crate::programs::{Programs, empty_stdin};
 use crate::signals::Signals;
 
 /// Starts members.
@@ -42,41 +42,41 @@ impl Launcher {
     }
 
     /// Starts a member and records its process. The caller must hold the directory lock.
-    pub fn start(&mut self, folder: &Folder, member: MemberName) -> anyhow::Result<()> {
-        let (state, pid) = Signals(folder).state(member);
+    pub fn start(&mut self, dir: &ClusterDir, member: MemberName) -> anyhow::Result<()> {
+        let (state, pid) = Signals(dir).state(member);
         ensure!(state == ProcessState::Stopped, "{member} is already running, as process {}", pid.unwrap_or_default());
-        self.start_absent(folder, member)
+        self.start_absent(dir, member)
     }
 
     /// Starts a member without checking that it is stopped. The caller must have checked that while holding the
     /// directory lock.
-    pub fn start_absent(&mut self, folder: &Folder, member: MemberName) -> anyhow::Result<()> {
-        if folder.is_in_crowd(member) {
-            return crowd::start(folder, member);
+    pub fn start_absent(&mut self, dir: &ClusterDir, member: MemberName) -> anyhow::Result<()> {
+        if dir.is_in_multi_node(member) {
+            return multi_node::start(dir, member);
         }
         self.reap();
-        let log_path = folder.log(member);
+        let log_path = dir.log(member);
         let log = File::options()
             .create(true)
             .append(true)
             .open(&log_path)
             .with_context(|| format!("opening {}", log_path.display()))?;
         if member.role == Role::Apiserver {
-            keep_token_key(&folder.pki())?;
+            ensure_service_account_key(&dir.pki())?;
         }
-        let mut command = command(folder, &self.programs, member, self.lifetime)?;
+        let mut command = command(dir, &self.programs, member, self.lifetime)?;
         // Use a separate process group, so Ctrl-C in a terminal does not reach the members.
         command.process_group(0);
         command.stdout(log.try_clone()?).stderr(log);
         command.stdin(match self.lifetime {
             Lifetime::Attached => Stdio::piped(),
-            Lifetime::Detached => nothing()?,
+            Lifetime::Detached => empty_stdin()?,
         });
         let at = Timestamp::now();
         let mut process = command.spawn().with_context(|| format!("starting {:?}", command.get_program()))?;
-        let written = ProcessId::of(process.id()).and_then(|process| Signals(folder).record(member, process));
+        let written = ProcessId::of(process.id()).and_then(|process| Signals(dir).record(member, process));
         // A stale record is harmless: it names an exited process, and the new process is found without a record.
-        if let Err(error) = written.or_else(|error| if folder.record(member).exists() { Ok(()) } else { Err(error) }) {
+        if let Err(error) = written.or_else(|error| if dir.record(member).exists() { Ok(()) } else { Err(error) }) {
             process.kill().and_then(|()| process.wait().map(drop))?;
             return Err(error);
         }
@@ -95,7 +95,7 @@ impl Launcher {
     }
 
     /// Returns whether the members must stop when this launcher is dropped.
-    pub fn must_end_members(&self) -> bool {
+    pub fn must_stop_members(&self) -> bool {
         self.lifetime == Lifetime::Attached && !self.children.is_empty()
     }
 

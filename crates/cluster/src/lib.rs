@@ -5,18 +5,19 @@
 //! `launcher` starts them, and `cluster` combines the three. `multi_node` controls nodes that share one process. The
 //! servers' command-line flags are structs that they share with this crate.
 
+#![warn(missing_docs)]
+
 mod addresses;
 mod certificates;
 mod clients;
 mod cluster;
+mod cluster_dir;
 mod command;
 mod creation;
-mod crowd;
 mod description;
+mod discovery;
 mod faults;
 mod files;
-mod folder;
-mod found;
 mod guard;
 pub mod hosts;
 mod launcher;
@@ -25,6 +26,8 @@ pub mod link_proxy;
 mod links;
 mod lock;
 mod member;
+mod member_report;
+mod multi_node;
 mod options;
 mod pki;
 mod process;
@@ -34,18 +37,18 @@ mod reservation;
 mod scaling;
 mod signals;
 mod snapshots;
-mod standing;
 mod usage;
 
 pub use clients::{Account, ClientCommand, ClientProcess, Guest};
 pub use cluster::Cluster;
 pub use command::LOSSES;
 pub use creation::check_images;
-pub use crowd::member_of;
+pub use discovery::{stop_all_in, stop_orphans_of};
 pub use files::write_private;
-pub use found::{end_all_in, end_orphans_of};
 pub use links::{CLIENTS, End, Proxy};
-pub use member::{CROWD, MemberName, Role};
+pub use member::{MULTI_NODE, MemberName, Role};
+pub use member_report::MemberReport;
+pub use multi_node::member_of;
 pub use options::{Options, Suite};
 pub use pki::{Authority, Subject};
 pub use process::Lifetime;
@@ -54,5 +57,4 @@ pub use programs::{Programs, own_name};
 pub use ready::{Failed, wait_until_ready, wait_until_usable};
 pub use snapshots::snapshot_summary;
 pub use squall_process::flags::{Part, ProcessImages, SnapshotSummary, TimingProfile};
-pub use standing::Standing;
 pub use usage::{ThreadTime, Usage};

@@ -34,7 +34,7 @@ pub fn main() -> ExitCode {
 async fn run(flags: LinkProxyFlags, stopping: CancellationToken) -> anyhow::Result<()> {
     let proxy = Arc::new(Proxy::default());
     // Register the handler first, because an API server may be added at any time.
-    let mut grown = signal(SignalKind::hangup())?;
+    let mut reload = signal(SignalKind::hangup())?;
     squall_process::faults::serve(&flags.faults, proxy.clone())?;
     tracing::info!(name = flags.name, "started");
     let connect = || Cluster::open(Path::new("."), Lifetime::Detached)?.connect_links(&proxy);
@@ -42,7 +42,7 @@ async fn run(flags: LinkProxyFlags, stopping: CancellationToken) -> anyhow::Resu
     loop {
         tokio::select! {
             // Existing links keep working even if new ones fail.
-            _ = grown.recv() => connect().unwrap_or_else(|error| tracing::error!("{error:#}")),
+            _ = reload.recv() => connect().unwrap_or_else(|error| tracing::error!("{error:#}")),
             () = stopping.cancelled() => return Ok(()),
         }
     }

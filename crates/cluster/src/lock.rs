@@ -10,40 +10,40 @@ use anyhow::{Context, bail};
 use rustix::fs::{FlockOperation, flock};
 
 use crate::guard::open_lock;
-use crate::process::wait_a_moment;
+use crate::process::poll_sleep;
 use crate::programs::own_name;
 
 /// The lock file in a cluster directory.
 pub const LOCK: &str = "lock";
 /// The maximum wait for the lock. It is longer than stopping all members takes, but adding an API server with much data
 /// may take longer.
-const PATIENCE: Duration = Duration::from_secs(20);
+const LOCK_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// The lock, which is held until this value is dropped.
 #[derive(Debug)]
-pub struct FolderLock {
+pub struct DirLock {
     _file: File,
 }
 
-impl FolderLock {
+impl DirLock {
     /// Waits until the lock is free, and takes it.
-    pub fn take(folder: &Path) -> anyhow::Result<Self> {
-        let path = folder.join(LOCK);
+    pub fn acquire(dir: &Path) -> anyhow::Result<Self> {
+        let path = dir.join(LOCK);
         let start = Instant::now();
-        while start.elapsed() < PATIENCE {
+        while start.elapsed() < LOCK_TIMEOUT {
             let file = open(&path).with_context(|| format!("opening {}", path.display()))?;
             match flock(&file, FlockOperation::NonBlockingLockExclusive) {
                 // The previous holder may have removed the cluster, including this file. A lock on a deleted file is
                 // meaningless.
                 Ok(()) if file.metadata().is_ok_and(|data| data.nlink() > 0) => return Ok(Self { _file: file }),
-                Ok(()) | Err(rustix::io::Errno::WOULDBLOCK) => wait_a_moment(),
+                Ok(()) | Err(rustix::io::Errno::WOULDBLOCK) => poll_sleep(),
                 Err(error) => return Err(error).with_context(|| format!("locking {}", path.display())),
             }
         }
         bail!(
-            "another {} has been starting or stopping members in {} for {PATIENCE:?}; try again when it has finished",
+            "another {} has been starting or stopping members in {} for {LOCK_TIMEOUT:?}; try again when it has finished",
             own_name(),
-            folder.display()
+            dir.display()
         )
     }
 }
@@ -61,28 +61,28 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_second_waits_for_the_first() {
-        let folder = tempfile::tempdir().unwrap();
-        let first = FolderLock::take(folder.path()).unwrap();
-        let path = folder.path().to_owned();
-        let second = std::thread::spawn(move || FolderLock::take(&path).map(drop));
-        wait_a_moment();
+    fn second_launcher_waits_for_lock() {
+        let dir = tempfile::tempdir().unwrap();
+        let first = DirLock::acquire(dir.path()).unwrap();
+        let path = dir.path().to_owned();
+        let second = std::thread::spawn(move || DirLock::acquire(&path).map(drop));
+        poll_sleep();
         assert!(!second.is_finished());
         drop(first);
         second.join().unwrap().unwrap();
     }
 
     #[test]
-    fn the_lock_of_a_removed_folder_counts_for_nothing() {
-        let folder = tempfile::tempdir().unwrap();
-        let first = FolderLock::take(folder.path()).unwrap();
-        let path = folder.path().to_owned();
-        let second = std::thread::spawn(move || FolderLock::take(&path));
-        wait_a_moment();
-        std::fs::remove_file(folder.path().join(LOCK)).unwrap();
+    fn lock_file_is_recreated_after_removal() {
+        let dir = tempfile::tempdir().unwrap();
+        let first = DirLock::acquire(dir.path()).unwrap();
+        let path = dir.path().to_owned();
+        let second = std::thread::spawn(move || DirLock::acquire(&path));
+        poll_sleep();
+        std::fs::remove_file(dir.path().join(LOCK)).unwrap();
         drop(first);
         let second = second.join().unwrap().unwrap();
-        assert!(folder.path().join(LOCK).exists(), "the lock file was recreated");
+        assert!(dir.path().join(LOCK).exists(), "the lock file was recreated");
         drop(second);
     }
 }

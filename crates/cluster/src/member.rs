@@ -43,7 +43,7 @@ impl Role {
 }
 
 /// The multi-node kubelet, `crowd-0`, which is the only member with its role.
-pub const CROWD: MemberName = MemberName { role: Role::Crowd, index: 0 };
+pub const MULTI_NODE: MemberName = MemberName { role: Role::Crowd, index: 0 };
 
 /// The name of a member, such as `apiserver-0`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord, Serialize, Deserialize)]
@@ -94,7 +94,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn names_read_back() {
+    fn member_names_round_trip() {
         for text in ["apiserver-0", "controller-manager-1", "runtime-2", "kubelet-12"] {
             assert_eq!(text.parse::<MemberName>().unwrap().to_string(), text);
         }

@@ -80,13 +80,13 @@ impl Suite {
 }
 
 /// The number of nodes at which they share a process by default.
-const CROWD: usize = 16;
+const MULTI_NODE_THRESHOLD: usize = 16;
 
 impl Options {
     /// Sets the number of nodes. 16 or more nodes share a process, unless the cluster has links.
     #[must_use]
     pub fn with_nodes(self, nodes: usize) -> Self {
-        Self { nodes, crowd: nodes >= CROWD && !self.links, ..self }
+        Self { nodes, crowd: nodes >= MULTI_NODE_THRESHOLD && !self.links, ..self }
     }
 }
 

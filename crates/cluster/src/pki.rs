@@ -17,11 +17,11 @@ pub const APISERVER: &str = "apiserver.squall";
 const CERTIFICATE: &str = "ca.crt";
 const KEY: &str = "ca.key";
 /// The file with the key that signs service account tokens.
-pub const TOKENS: &str = "sa.key";
+pub const SERVICE_ACCOUNT_KEY: &str = "sa.key";
 /// The validity of certificates in years, which is longer than any cluster lives.
-const YEARS: i64 = 10;
+const VALIDITY_YEARS: i64 = 10;
 /// The DNS names under which pods reach the API servers.
-const IN_PODS: [&str; 4] =
+const IN_CLUSTER_NAMES: [&str; 4] =
     ["kubernetes", "kubernetes.default", "kubernetes.default.svc", "kubernetes.default.svc.cluster.local"];
 
 /// The CA of a cluster.
@@ -44,27 +44,26 @@ pub struct Subject<'a> {
 
 impl Authority {
     /// Creates a CA and writes it to a directory.
-    pub fn create(folder: &Path) -> anyhow::Result<Self> {
+    pub fn create(dir: &Path) -> anyhow::Result<Self> {
         let (params, key) = (ca_params()?, KeyPair::generate()?);
         let certificate = params.self_signed(&key)?.pem();
-        write_private(&folder.join(CERTIFICATE), certificate.as_bytes())?;
-        write_private(&folder.join(KEY), key.serialize_pem().as_bytes())?;
+        write_private(&dir.join(CERTIFICATE), certificate.as_bytes())?;
+        write_private(&dir.join(KEY), key.serialize_pem().as_bytes())?;
         Ok(Self { issuer: Issuer::new(params, key), certificate })
     }
 
     /// Returns whether a directory contains the CA key, which is needed to issue certificates.
-    pub fn has_key(folder: &Path) -> bool {
-        folder.join(KEY).exists()
+    pub fn has_key(dir: &Path) -> bool {
+        dir.join(KEY).exists()
     }
 
     /// Reads the CA from a directory.
-    pub fn open(folder: &Path) -> anyhow::Result<Self> {
+    pub fn open(dir: &Path) -> anyhow::Result<Self> {
         let read = |name: &str| {
-            let path = folder.join(name);
+            let path = dir.join(name);
             std::fs::read_to_string(&path).with_context(|| format!("reading {}", path.display()))
         };
-        let key =
-            KeyPair::from_pem(&read(KEY)?).with_context(|| format!("{} is damaged", folder.join(KEY).display()))?;
+        let key = KeyPair::from_pem(&read(KEY)?).with_context(|| format!("{} is damaged", dir.join(KEY).display()))?;
         Ok(Self { issuer: Issuer::new(ca_params()?, key), certificate: read(CERTIFICATE)? })
     }
 
@@ -94,7 +93,7 @@ impl Authority {
             if let Some(name) = subject.server_name {
                 params.subject_alt_names.push(SanType::DnsName(name.try_into()?));
             }
-            for name in IN_PODS.iter().filter(|_| subject.server_name == Some(APISERVER)) {
+            for name in IN_CLUSTER_NAMES.iter().filter(|_| subject.server_name == Some(APISERVER)) {
                 params.subject_alt_names.push(SanType::DnsName((*name).try_into()?));
             }
             for address in subject.addresses {
@@ -109,17 +108,17 @@ impl Authority {
     }
 
     /// Issues a certificate, and writes it and its key to a directory.
-    pub fn issue_to(&self, folder: &Path, name: &str, subject: &Subject<'_>) -> anyhow::Result<()> {
+    pub fn issue_to(&self, dir: &Path, name: &str, subject: &Subject<'_>) -> anyhow::Result<()> {
         let (certificate, key) = self.issue(subject)?;
-        write_private(&folder.join(format!("{name}.crt")), certificate.as_bytes())?;
-        write_private(&folder.join(format!("{name}.key")), key.as_bytes())
+        write_private(&dir.join(format!("{name}.crt")), certificate.as_bytes())?;
+        write_private(&dir.join(format!("{name}.key")), key.as_bytes())
     }
 }
 
 /// Creates the service account key in a directory, unless it exists. The key never changes, because a new one would
 /// invalidate all tokens.
-pub fn keep_token_key(folder: &Path) -> anyhow::Result<()> {
-    let path = folder.join(TOKENS);
+pub fn ensure_service_account_key(dir: &Path) -> anyhow::Result<()> {
+    let path = dir.join(SERVICE_ACCOUNT_KEY);
     if path.exists() { Ok(()) } else { write_private(&path, KeyPair::generate()?.serialize_pem().as_bytes()) }
 }
 
@@ -137,7 +136,7 @@ fn params(user: &str, group: &str) -> anyhow::Result<CertificateParams> {
     params.distinguished_name.push(DnType::OrganizationName, group);
     let now = OffsetDateTime::now_utc();
     params.not_before = now - Duration::hours(1);
-    params.not_after = now + Duration::days(365 * YEARS);
+    params.not_after = now + Duration::days(365 * VALIDITY_YEARS);
     Ok(params)
 }
 
@@ -148,7 +147,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_certificate_is_valid_for_its_time() {
+    fn certificate_is_valid_only_within_its_period() {
         let certificate = params("a", "b").unwrap().self_signed(&KeyPair::generate().unwrap()).unwrap();
         let now = u64::try_from(OffsetDateTime::now_utc().unix_timestamp()).unwrap();
         let years = |count: u64| now + count * 365 * 24 * 3_600;
@@ -164,7 +163,7 @@ mod tests {
     }
 
     #[test]
-    fn the_owner_of_a_certificate_is_its_subject() {
+    fn caller_is_read_from_certificate_subject() {
         let key = KeyPair::generate().unwrap();
         let owner = |params: CertificateParams| Caller::of_certificate(params.self_signed(&key).unwrap().der());
         let mut several = params("system:node:node-1", "system:nodes").unwrap();
@@ -174,8 +173,8 @@ mod tests {
         let mut server = ca_params().unwrap();
         server.subject_alt_names.push(SanType::IpAddress([127, 0, 0, 1].into()));
         assert_eq!(owner(server), Some(Caller::new("squall-ca", &["squall"])));
-        let mut nobody = CertificateParams::default();
-        nobody.distinguished_name = rcgen::DistinguishedName::new();
-        assert_eq!(owner(nobody), None);
+        let mut anonymous = CertificateParams::default();
+        anonymous.distinguished_name = rcgen::DistinguishedName::new();
+        assert_eq!(owner(anonymous), None);
     }
 }

@@ -28,7 +28,7 @@ pub enum ProcessState {
 }
 
 /// How often to check whether a process has exited.
-const LOOK: Duration = Duration::from_millis(100);
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 /// Waits until the process that currently has this PID exits.
 ///
@@ -37,7 +37,7 @@ const LOOK: Duration = Duration::from_millis(100);
 pub async fn ended(pid: u32) -> anyhow::Result<()> {
     let process = ProcessId::of(pid)?;
     while process.state() != ProcessState::Stopped {
-        tokio::time::sleep(LOOK).await;
+        tokio::time::sleep(POLL_INTERVAL).await;
     }
     Ok(())
 }
@@ -46,8 +46,8 @@ impl ProcessId {
     /// Identifies the process that currently has this PID.
     pub fn of(pid: u32) -> anyhow::Result<Self> {
         let pid = i32::try_from(pid).context("converting the pid")?;
-        let Some(seen) = look(pid) else { bail!("process {pid} exited immediately") };
-        Ok(Self { pid, started: seen.started })
+        let Some(stat) = read_stat(pid) else { bail!("process {pid} exited immediately") };
+        Ok(Self { pid, started: stat.started })
     }
 
     /// Returns the PID, which may be reused once the process has exited.
@@ -57,11 +57,11 @@ impl ProcessId {
 
     /// Returns the current state of the process.
     pub fn state(self) -> ProcessState {
-        match look(self.pid) {
-            Some(seen) if seen.started == self.started => match seen.state {
+        match read_stat(self.pid) {
+            Some(stat) if stat.started == self.started => match stat.state {
                 // The main thread has exited, but a thread that is waiting for the disk still holds the files and
                 // ports.
-                'Z' if seen.threads > 1 => ProcessState::Running,
+                'Z' if stat.threads > 1 => ProcessState::Running,
                 'Z' | 'X' => ProcessState::Stopped,
                 'T' | 't' => ProcessState::Paused,
                 _ => ProcessState::Running,
@@ -96,18 +96,18 @@ impl ProcessId {
 }
 
 /// The fields of `/proc/PID/stat` that are needed.
-struct Seen {
+struct ProcStat {
     state: char,
     threads: u32,
     /// The start time, in clock ticks since boot.
     started: u64,
 }
 
-fn look(pid: i32) -> Option<Seen> {
+fn read_stat(pid: i32) -> Option<ProcStat> {
     let stat = fs::read_to_string(format!("/proc/{pid}/stat")).ok()?;
     // The name is in parentheses and may contain any character.
     let fields: Vec<&str> = stat.rsplit_once(") ")?.1.split(' ').collect();
-    Some(Seen {
+    Some(ProcStat {
         state: fields.first()?.chars().next()?,
         threads: fields.get(17)?.parse().ok()?,
         started: fields.get(19)?.parse().ok()?,
@@ -116,7 +116,7 @@ fn look(pid: i32) -> Option<Seen> {
 
 /// Sleeps between polls for a condition that has no event, such as the exit of a non-child process or the release of a
 /// lock.
-pub fn wait_a_moment() {
+pub fn poll_sleep() {
     #[expect(clippy::disallowed_methods, reason = "there is nothing to wait for but time")]
     std::thread::sleep(Duration::from_millis(5));
 }
@@ -135,7 +135,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn another_process_with_the_same_pid_is_not_the_same() {
+    fn reused_pid_is_a_different_process() {
         let me = ProcessId::of(std::process::id()).unwrap();
         assert_eq!(me.state(), ProcessState::Running);
         let other = ProcessId { started: me.started + 1, ..me };

@@ -10,12 +10,12 @@ use std::sync::OnceLock;
 use anyhow::{Context, bail};
 
 /// The separate binaries that every cluster needs.
-const NEEDED: [&str; 3] = ["apiserver", "kubelet-sim", "controller-manager"];
+const REQUIRED_BINARIES: [&str; 3] = ["apiserver", "kubelet-sim", "controller-manager"];
 /// The name of the multi-call binary.
-const ONE: &str = "squall";
+const MULTI_CALL_NAME: &str = "squall";
 
 /// Set if the current binary is the multi-call binary.
-static THIS_ONE: OnceLock<()> = OnceLock::new();
+static IS_MULTI_CALL: OnceLock<()> = OnceLock::new();
 
 /// The location of the members' binaries.
 #[derive(Debug, Clone)]
@@ -29,7 +29,7 @@ pub enum Programs {
 impl Programs {
     /// Declares that the current binary is the multi-call binary.
     pub fn are_this_one() {
-        THIS_ONE.get_or_init(|| ());
+        IS_MULTI_CALL.get_or_init(|| ());
     }
 
     /// Finds the binaries: the current multi-call binary, or the separate ones in the current binary's directory or its
@@ -38,16 +38,16 @@ impl Programs {
     /// # Errors
     /// Fails if the binaries are missing.
     pub fn find() -> anyhow::Result<Self> {
-        let own = std::env::current_exe().context("finding the current binary")?;
-        if THIS_ONE.get().is_some() {
-            return Ok(Self::One(own));
+        let current = std::env::current_exe().context("finding the current binary")?;
+        if IS_MULTI_CALL.get().is_some() {
+            return Ok(Self::One(current));
         }
-        let has_all = |folder: &Path| NEEDED.iter().all(|program| folder.join(program).is_file());
-        match own.ancestors().skip(1).take(2).find(|folder| has_all(folder)) {
-            Some(folder) => Ok(Self::Folder(folder.to_owned())),
+        let has_all = |dir: &Path| REQUIRED_BINARIES.iter().all(|program| dir.join(program).is_file());
+        match current.ancestors().skip(1).take(2).find(|dir| has_all(dir)) {
+            Some(dir) => Ok(Self::Folder(dir.to_owned())),
             None => bail!(
                 "the binaries apiserver, controller-manager and kubelet-sim are not next to {}; build them with \"cargo build --release\"",
-                own.display()
+                current.display()
             ),
         }
     }
@@ -58,14 +58,14 @@ impl Programs {
     /// Fails if a pipe cannot be created.
     pub fn command(&self, program: &str) -> anyhow::Result<Command> {
         let mut command = match self {
-            Self::Folder(folder) => Command::new(folder.join(program)),
+            Self::Folder(dir) => Command::new(dir.join(program)),
             Self::One(file) => {
                 let mut command = Command::new(file);
                 command.arg0(program);
                 command
             }
         };
-        command.stdin(nothing()?);
+        command.stdin(empty_stdin()?);
         Ok(command)
     }
 }
@@ -74,7 +74,7 @@ impl Programs {
 ///
 /// # Errors
 /// Fails if a pipe cannot be created.
-pub fn nothing() -> anyhow::Result<Stdio> {
+pub fn empty_stdin() -> anyhow::Result<Stdio> {
     let (reader, _) = std::io::pipe().context("opening a pipe")?;
     Ok(reader.into())
 }
@@ -86,7 +86,7 @@ pub fn own_name() -> &'static str {
     let called = called.as_deref().map(Path::new).and_then(Path::file_name);
     match called.and_then(OsStr::to_str) {
         Some("ctl") => "ctl",
-        _ if THIS_ONE.get().is_some() => ONE,
+        _ if IS_MULTI_CALL.get().is_some() => MULTI_CALL_NAME,
         _ => "ctl",
     }
 }

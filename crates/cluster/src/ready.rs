@@ -15,17 +15,17 @@ use squall_client::{Api, Client};
 use tokio::time::Instant;
 
 use crate::cluster::Cluster;
-use crate::folder::runtime_socket;
-use crate::member::{CROWD, MemberName, Role};
+use crate::cluster_dir::runtime_socket;
+use crate::member::{MULTI_NODE, MemberName, Role};
 use crate::process::ProcessState;
 use crate::programs::own_name;
 
 /// Interval between checks of the members.
-const LOOK: Duration = Duration::from_millis(10);
+const POLL_INTERVAL: Duration = Duration::from_millis(10);
 /// The additional interval per node, because reading the nodes takes time.
-const LOOK_AT_NODE: Duration = Duration::from_micros(100);
+const POLL_INTERVAL_PER_NODE: Duration = Duration::from_micros(100);
 /// Deadline for each request to a member.
-const ASK: Duration = Duration::from_secs(2);
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(2);
 /// The namespace of the nodes' Leases.
 const NODE_LEASES: &str = "kube-node-lease";
 
@@ -40,16 +40,16 @@ pub struct Failed {
 
 /// Whether members may be missing.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Missing {
+enum MissingMembers {
     /// Every member must run.
-    Nobody,
+    Forbidden,
     /// Members may be missing if the cluster has been ready before and still has a quorum.
-    AllButAQuorum,
+    AllowedWithQuorum,
 }
 
 /// Waits until every member is ready. Fails if a member exits or is paused, or after `timeout`.
-pub async fn wait_until_ready(cluster: &mut Cluster, client: &Client, patience: Duration) -> anyhow::Result<()> {
-    wait(cluster, client, patience, Missing::Nobody).await.map(drop)
+pub async fn wait_until_ready(cluster: &mut Cluster, client: &Client, timeout: Duration) -> anyhow::Result<()> {
+    wait(cluster, client, timeout, MissingMembers::Forbidden).await.map(drop)
 }
 
 /// Waits until every member is ready, except those that have exited unexpectedly, and returns those. Fails like
@@ -57,44 +57,46 @@ pub async fn wait_until_ready(cluster: &mut Cluster, client: &Client, patience: 
 pub async fn wait_until_usable(
     cluster: &mut Cluster,
     client: &Client,
-    patience: Duration,
+    timeout: Duration,
 ) -> anyhow::Result<Vec<Failed>> {
-    wait(cluster, client, patience, Missing::AllButAQuorum).await
+    wait(cluster, client, timeout, MissingMembers::AllowedWithQuorum).await
 }
 
 async fn wait(
     cluster: &mut Cluster,
     client: &Client,
-    patience: Duration,
-    missing: Missing,
+    timeout: Duration,
+    missing: MissingMembers,
 ) -> anyhow::Result<Vec<Failed>> {
-    let deadline = later(Instant::now(), patience);
-    let client = client.with_deadline(ASK);
+    let deadline = later(Instant::now(), timeout);
+    let client = client.with_deadline(REQUEST_TIMEOUT);
     let nodes = u32::try_from(cluster.options().nodes).unwrap_or(u32::MAX);
     let mut failed = Vec::new();
     loop {
-        let seen = look(cluster, &client, &failed).await;
+        let readiness = check_members(cluster, &client, &failed).await;
         // Check this last, because a member may have exited during the other checks.
         let known = failed.len();
         failed = cluster.failures();
         if let Some(first) = failed.first() {
-            let is_new = missing == Missing::Nobody || !cluster.is_founded();
+            let is_new = missing == MissingMembers::Forbidden || !cluster.is_founded();
             ensure!(!is_new, "{}", first.reason);
             check_quorum(cluster, &failed)?;
         }
-        if let Some(frozen) = cluster.members().into_iter().find(|m| cluster.state(*m).0 == ProcessState::Paused) {
-            bail!("{frozen} is paused; resume it with \"{} cluster resume {frozen}\"", own_name());
+        if let Some(paused) = cluster.members().into_iter().find(|m| cluster.state(*m).0 == ProcessState::Paused) {
+            bail!("{paused} is paused; resume it with \"{} cluster resume {paused}\"", own_name());
         }
-        match seen {
+        match readiness {
             Ok(()) if failed.len() == known => {
                 if failed.is_empty() {
-                    cluster.note_founded()?;
+                    cluster.mark_founded()?;
                 }
                 return Ok(failed);
             }
             Ok(()) => {}
-            Err(seen) if Instant::now() >= deadline => bail!("not ready after {patience:?}: {seen}"),
-            Err(_) => tokio::time::sleep(LOOK.saturating_add(LOOK_AT_NODE.saturating_mul(nodes))).await,
+            Err(readiness) if Instant::now() >= deadline => bail!("not ready after {timeout:?}: {readiness}"),
+            Err(_) => {
+                tokio::time::sleep(POLL_INTERVAL.saturating_add(POLL_INTERVAL_PER_NODE.saturating_mul(nodes))).await
+            }
         }
     }
 }
@@ -117,7 +119,7 @@ fn check_quorum(cluster: &Cluster, failed: &[Failed]) -> anyhow::Result<()> {
 }
 
 /// Checks all members except those that have failed. The error is the first problem found.
-async fn look(cluster: &Cluster, client: &Client, failed: &[Failed]) -> Result<(), String> {
+async fn check_members(cluster: &Cluster, client: &Client, failed: &[Failed]) -> Result<(), String> {
     let mut members = cluster.members();
     members.retain(|member| failed.iter().all(|failed| failed.member != *member));
     if let Some(absent) = members.iter().find(|member| cluster.state(**member).0 == ProcessState::Stopped) {
@@ -136,31 +138,35 @@ async fn look(cluster: &Cluster, client: &Client, failed: &[Failed]) -> Result<(
     for member in members.iter().filter(|member| member.role == Role::Runtime) {
         reach_runtime(cluster, member.index).map_err(|error| format!("{member}: {error}"))?;
     }
-    let crowd = if members.contains(&CROWD) { cluster.options().nodes } else { 0 };
-    let crowd = (0..crowd).map(|index| MemberName { role: Role::Kubelet, index });
+    let multi_node = if members.contains(&MULTI_NODE) { cluster.options().nodes } else { 0 };
+    let multi_node = (0..multi_node).map(|index| MemberName { role: Role::Kubelet, index });
     let kubelets = members.into_iter().filter(|member| member.role == Role::Kubelet);
-    check_nodes(cluster, client, kubelets.chain(crowd)).await
+    check_nodes(cluster, client, kubelets.chain(multi_node)).await
 }
 
 /// Connects to a runtime through the directory's descriptor, because socket paths must be short.
 fn reach_runtime(cluster: &Cluster, node: usize) -> std::io::Result<()> {
-    let folder = File::open(cluster.folder())?;
-    UnixStream::connect(format!("/proc/self/fd/{}/{}", folder.as_raw_fd(), runtime_socket(node))).map(drop)
+    let dir = File::open(cluster.dir())?;
+    UnixStream::connect(format!("/proc/self/fd/{}/{}", dir.as_raw_fd(), runtime_socket(node))).map(drop)
 }
 
 /// Checks that every node is ready, and that each kubelet that was just started has renewed its Lease since then: the
 /// Node may still show an earlier state.
-async fn check_nodes(cluster: &Cluster, client: &Client, kubelets: impl Iterator<Item = MemberName>) -> Result<(), String> {
-    let unable = |error: squall_client::Error| error.to_string();
-    let nodes: Vec<Node> = Api::new(client.clone(), "").list("", "").await.map_err(unable)?;
+async fn check_nodes(
+    cluster: &Cluster,
+    client: &Client,
+    kubelets: impl Iterator<Item = MemberName>,
+) -> Result<(), String> {
+    let to_message = |error: squall_client::Error| error.to_string();
+    let nodes: Vec<Node> = Api::new(client.clone(), "").list("", "").await.map_err(to_message)?;
     let nodes: BTreeMap<&str, &Node> = nodes.iter().map(|node| (node.metadata.name.as_str(), node)).collect();
-    let leases: Vec<Lease> = Api::new(client.clone(), NODE_LEASES).list("", "").await.map_err(unable)?;
+    let leases: Vec<Lease> = Api::new(client.clone(), NODE_LEASES).list("", "").await.map_err(to_message)?;
     for kubelet in kubelets {
         let name = format!("node-{}", kubelet.index);
         if !nodes.get(name.as_str()).is_some_and(|node| is_ready(node)) {
             return Err(format!("{name} is not ready"));
         }
-        let process = if cluster.options().crowd { CROWD } else { kubelet };
+        let process = if cluster.options().crowd { MULTI_NODE } else { kubelet };
         let Some(started) = cluster.launcher.started_at(process) else { continue };
         let lease = leases.iter().find(|lease| lease.metadata.name == name);
         let renewed = lease.and_then(|lease| lease.spec.renew_time).map(|time| time.timestamp());

@@ -21,18 +21,18 @@ use tokio::net::TcpSocket;
 
 use crate::addresses::{MAX_EVER_APISERVERS, MAX_NODES, Network};
 use crate::description::Description;
-use crate::guard::{open_lock, own_temporary};
-use crate::lock::FolderLock;
+use crate::guard::{open_lock, user_temp_dir};
+use crate::lock::DirLock;
 use crate::programs::own_name;
 
 /// The maximum length of the path in a network's file, in bytes.
-const LONGEST_PATH: u64 = 4096;
+const MAX_PATH_BYTES: u64 = 4096;
 
 /// The files that record which cluster has which network. Other launchers wait while this value exists.
 #[derive(Debug)]
 pub struct Registry {
     directory: PathBuf,
-    _lock: FolderLock,
+    _lock: DirLock,
 }
 
 /// A network that is reserved for a new cluster. While this value exists, no other launcher of this user takes the
@@ -53,11 +53,11 @@ struct NetworkFile {
 impl Registry {
     /// Locks this user's registry. The methods consume it, so that the lock is held for one operation only.
     pub fn lock() -> anyhow::Result<Self> {
-        Self::lock_in(&own_temporary()?)
+        Self::lock_in(&user_temp_dir()?)
     }
 
     fn lock_in(directory: &Path) -> anyhow::Result<Self> {
-        let lock = FolderLock::take(directory).context("locking the list of cluster networks")?;
+        let lock = DirLock::acquire(directory).context("locking the list of cluster networks")?;
         Ok(Self { directory: directory.to_owned(), _lock: lock })
     }
 
@@ -68,10 +68,10 @@ impl Registry {
         // Few networks have capacity for many nodes, so those are taken last.
         networks.sort_by_key(|network| network.is_wide());
         networks.retain(|network| nodes <= MAX_NODES || network.is_wide());
-        for even_of_stopped_clusters in [false, true] {
+        for include_stopped in [false, true] {
             for network in &networks {
                 let file = self.open(*network)?;
-                if (even_of_stopped_clusters || !file.has_owner()?) && file.try_lock()? && network.is_silent() {
+                if (include_stopped || !file.has_owner()?) && file.try_lock()? && network.is_unused() {
                     return file.into_reservation(owner);
                 }
             }
@@ -83,7 +83,7 @@ impl Registry {
     pub fn reserve(self, network: Network, nodes: usize, owner: &Path) -> anyhow::Result<Reservation> {
         ensure!(nodes <= MAX_NODES || network.is_wide(), "{network} has addresses for {MAX_NODES} nodes, not {nodes}");
         let file = self.open(network)?;
-        ensure!(file.try_lock()? && network.is_silent(), "the addresses {network} are in use by another cluster");
+        ensure!(file.try_lock()? && network.is_unused(), "the addresses {network} are in use by another cluster");
         file.into_reservation(owner)
     }
 
@@ -139,7 +139,7 @@ impl NetworkFile {
         let mut path = Vec::new();
         let mut file = &self.file;
         file.seek(SeekFrom::Start(0)).context("reading a network's file")?;
-        file.take(LONGEST_PATH).read_to_end(&mut path).context("reading a network's file")?;
+        file.take(MAX_PATH_BYTES).read_to_end(&mut path).context("reading a network's file")?;
         Ok(OsString::from_vec(path).into())
     }
 
@@ -161,7 +161,7 @@ impl Drop for NetworkFile {
 
 impl Network {
     /// Returns whether no API server address of the network has a listener.
-    fn is_silent(self) -> bool {
+    fn is_unused(self) -> bool {
         (0..MAX_EVER_APISERVERS).all(|index| self.apiserver(index).parse().is_ok_and(|address| probe(address).is_ok()))
     }
 }
@@ -183,7 +183,7 @@ mod tests {
 
     use super::*;
     use crate::options::Options;
-    use crate::process::wait_a_moment;
+    use crate::process::poll_sleep;
 
     /// A temporary directory with a private registry.
     struct Machine(tempfile::TempDir);
@@ -255,7 +255,7 @@ mod tests {
     }
 
     #[test]
-    fn network_reserved_for_another_cluster_is_refused() {
+    fn network_reserved_for_another_cluster_is_rejected() {
         let (machine, network) = (Machine::new(), private_network());
         let (creating, stopped) = (machine.directory("creating"), machine.cluster("stopped", network));
         let _reservation = machine.registry().reserve(network, 3, &creating).unwrap();
@@ -275,7 +275,7 @@ mod tests {
         thread::scope(|scope| {
             let reserving = scope.spawn(|| machine.registry().reserve(network, 3, &owner));
             let renewing = scope.spawn(|| machine.registry().renew(network, &owner));
-            wait_a_moment();
+            poll_sleep();
             assert!(!reserving.is_finished() && !renewing.is_finished());
             drop(inspected);
             drop(inspector);

@@ -9,9 +9,9 @@ use squall_process::flags::{RestoreFlags, SnapshotSummary};
 
 use crate::addresses::Network;
 use crate::cluster::Cluster;
+use crate::cluster_dir::{ClusterDir, raft_id};
 use crate::creation::{create, prepare};
-use crate::files::make_folder;
-use crate::folder::{Folder, raft_id};
+use crate::files::make_dir;
 use crate::member::{MemberName, Role};
 use crate::options::Options;
 use crate::process::Lifetime;
@@ -21,10 +21,10 @@ use crate::reservation::Registry;
 /// Reads a snapshot completely. Any damage is an error that names the file and the position.
 pub fn snapshot_summary(file: &Path) -> anyhow::Result<SnapshotSummary> {
     ensure!(file.is_file(), "the path {:?} does not exist", file.display().to_string());
-    ask(Programs::find()?.command("apiserver")?.arg("summary").arg(file))
+    run_for_summary(Programs::find()?.command("apiserver")?.arg("summary").arg(file))
 }
 
-fn ask(command: &mut Command) -> anyhow::Result<SnapshotSummary> {
+fn run_for_summary(command: &mut Command) -> anyhow::Result<SnapshotSummary> {
     let output = command.output().with_context(|| format!("starting {:?}", command.get_program()))?;
     ensure!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr).trim_end());
     serde_json::from_slice(&output.stdout).context("parsing the apiserver's output")
@@ -46,9 +46,9 @@ impl Cluster {
             )?,
             None => Registry::lock()?.reserve_unused(options.nodes, &path)?,
         };
-        let mut folder = create(path, options, &reservation, |folder| begin_with(folder, file))?;
-        folder.set_founded()?;
-        Ok((Self::of(folder, Lifetime::Detached, Some(reservation))?, summary))
+        let mut dir = create(path, options, &reservation, |dir| restore_apiservers(dir, file))?;
+        dir.set_founded()?;
+        Ok((Self::from_dir(dir, Lifetime::Detached, Some(reservation))?, summary))
     }
 }
 
@@ -66,18 +66,18 @@ impl Cluster {
             .args(revision.map(|revision| format!("--revision={revision}")))
             .arg(&files)
             .arg(&snapshot);
-        ask(&mut command)?;
+        run_for_summary(&mut command)?;
         let options = Options { apiservers: 1, controller_managers: 0, read_only: true, ..Options::default() };
         let (cluster, summary) = Self::restore(path, options.with_nodes(0), &snapshot)?;
         let only = MemberName { role: Role::Apiserver, index: 0 };
-        copy_journal(&files, &cluster.folder.data(only).join("journal"))?;
+        copy_journal(&files, &cluster.dir.data(only).join("journal"))?;
         Ok((cluster, summary))
     }
 }
 
 /// Copies a journal, given as a directory or a single file, to a new directory.
 fn copy_journal(from: &Path, to: &Path) -> anyhow::Result<()> {
-    make_folder(to)?;
+    make_dir(to)?;
     let copy = |from: &Path, name: &OsStr| {
         std::fs::copy(from, to.join(name)).map(drop).with_context(|| format!("copying {}", from.display()))
     };
@@ -97,16 +97,17 @@ fn copy_journal(from: &Path, to: &Path) -> anyhow::Result<()> {
     Ok(())
 }
 
-fn begin_with(folder: &Folder, file: &Path) -> anyhow::Result<()> {
-    for member in folder.members().into_iter().filter(|member| member.role == Role::Apiserver) {
+fn restore_apiservers(dir: &ClusterDir, file: &Path) -> anyhow::Result<()> {
+    for member in dir.members().into_iter().filter(|member| member.role == Role::Apiserver) {
         let flags = RestoreFlags {
             file: file.to_owned(),
             id: raft_id(member.index),
-            data_dir: folder.data(member),
-            founder: folder.founders(),
+            data_dir: dir.data(member),
+            founder: dir.founders(),
         };
         let mut command = Programs::find()?.command("apiserver")?;
-        ask(command.arg("restore").args(flags.to_args())).with_context(|| format!("restoring the data of {member}"))?;
+        run_for_summary(command.arg("restore").args(flags.to_args()))
+            .with_context(|| format!("restoring the data of {member}"))?;
     }
     Ok(())
 }

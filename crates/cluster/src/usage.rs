@@ -22,7 +22,7 @@ impl Usage {
     /// Reads the usage of a process, or returns `None` if it has exited.
     #[must_use]
     pub fn of_process(pid: i32) -> Option<Self> {
-        of(pid)
+        read_usage(pid)
     }
 
     /// Reads the proportional set size (PSS) of a process in MiB, which counts only its share of shared pages. The
@@ -53,7 +53,7 @@ fn mib(bytes: u64) -> f64 {
 /// Linux: `sysconf(_SC_CLK_TCK)` is 100 on every architecture that we run on.
 const TICK: Duration = Duration::from_millis(10);
 
-fn of(pid: i32) -> Option<Usage> {
+fn read_usage(pid: i32) -> Option<Usage> {
     let stat = fs::read_to_string(format!("/proc/{pid}/stat")).ok()?;
     // The name is in parentheses and may contain any character. User and system time are the 12th and 13th fields after
     // it.
@@ -95,8 +95,8 @@ impl ThreadTime {
         threads.filter_map(|entry| Self::read(entry.file_name().to_str()?, &entry.path())).collect()
     }
 
-    fn read(thread: &str, folder: &Path) -> Option<Self> {
-        let text = fs::read_to_string(folder.join("schedstat")).ok()?;
+    fn read(thread: &str, dir: &Path) -> Option<Self> {
+        let text = fs::read_to_string(dir.join("schedstat")).ok()?;
         let mut numbers = text.split_whitespace().map_while(|field| field.parse().ok());
         let [ran, waited] = [numbers.next()?, numbers.next()?].map(Duration::from_nanos);
         Some(Self { thread: thread.parse().ok()?, ran, waited, turns: numbers.next()? })
@@ -105,22 +105,22 @@ impl ThreadTime {
 
 #[cfg(test)]
 mod tests {
-    use super::{ThreadTime, of};
+    use super::{ThreadTime, read_usage};
 
     #[test]
-    fn a_process_uses_memory_and_time() {
+    fn usage_reports_memory_and_cpu() {
         let pid = i32::try_from(std::process::id()).unwrap();
-        let before = of(pid).unwrap();
+        let before = read_usage(pid).unwrap();
         assert!(before.resident_bytes > 1 << 20, "{before:?}");
         assert!(before.peak_bytes >= before.resident_bytes - (1 << 20), "{before:?}");
-        while of(pid).unwrap().cpu == before.cpu {
+        while read_usage(pid).unwrap().cpu == before.cpu {
             std::hint::black_box((0..100_000u64).sum::<u64>());
         }
-        assert_eq!(of(-1), None);
+        assert_eq!(read_usage(-1), None);
     }
 
     #[test]
-    fn a_thread_that_works_has_run() {
+    fn thread_run_time_increases_with_work() {
         let pid = i32::try_from(std::process::id()).unwrap();
         let ran = || ThreadTime::of_process(pid).iter().map(|time| time.ran).sum::<std::time::Duration>();
         let before = ran();

@@ -16,7 +16,7 @@ pub mod help;
 pub mod objects;
 pub mod random;
 pub mod report;
+pub mod runner;
 pub mod scenario;
 pub mod soak;
-pub mod stage;
 pub mod tap;

@@ -14,10 +14,10 @@ use squall_client::Client;
 use squall_process::journal::{self, Step};
 use tokio::task::JoinSet;
 
-use crate::tap::LEADER;
+use crate::tap::LEADER_ANNOTATION;
 
 /// The resources that are skipped because they change continuously.
-const LEFT_OUT: [&str; 3] = ["events", "events.events.k8s.io", "leases.coordination.k8s.io"];
+const SKIPPED_RESOURCES: [&str; 3] = ["events", "events.events.k8s.io", "leases.coordination.k8s.io"];
 
 /// The existing objects, by store key.
 pub type State = BTreeMap<Arc<str>, Change>;
@@ -36,7 +36,7 @@ pub struct Change {
     /// The object after the change, or its last state if it was deleted.
     pub object: Arc<Value>,
     /// Whether the object was deleted.
-    pub is_gone: bool,
+    pub is_deleted: bool,
     /// Whether the object was created.
     pub is_new: bool,
     /// The user who made the change. Empty for objects in the journal's initial state.
@@ -52,7 +52,7 @@ impl Change {
 
     /// Applies the change to `state`.
     pub fn apply(&self, state: &mut State) {
-        match self.is_gone {
+        match self.is_deleted {
             true => state.remove(&self.key),
             false => state.insert(self.key.clone(), self.clone()),
         };
@@ -61,7 +61,7 @@ impl Change {
 
 /// Everything that has been read from the journal so far.
 #[derive(Debug, Default)]
-pub struct Read {
+pub struct ObjectLog {
     /// The changes, in order.
     pub changes: Vec<Change>,
     /// The state after the last change.
@@ -71,12 +71,12 @@ pub struct Read {
     /// The error that stopped the reading, if any.
     pub failure: Option<String>,
     /// The custom kinds, by collection name.
-    defined: BTreeMap<String, Kind>,
+    custom_kinds: BTreeMap<String, Kind>,
 }
 
 /// Follows the journal until dropped.
 pub struct Objects {
-    read: Arc<Mutex<Read>>,
+    read: Arc<Mutex<ObjectLog>>,
     _task: JoinSet<()>,
 }
 
@@ -84,7 +84,7 @@ impl Objects {
     /// Starts reading the journal from the beginning.
     #[must_use]
     pub fn follow(client: &Client) -> Self {
-        let (read, mut task, client) = (Arc::<Mutex<Read>>::default(), JoinSet::new(), client.clone());
+        let (read, mut task, client) = (Arc::<Mutex<ObjectLog>>::default(), JoinSet::new(), client.clone());
         let shared = read.clone();
         task.spawn(async move {
             let Err(error) = follow(&client, &shared).await;
@@ -94,12 +94,12 @@ impl Objects {
     }
 
     /// Returns what has been read so far. Reading pauses while the guard is held.
-    pub fn read(&self) -> MutexGuard<'_, Read> {
+    pub fn read(&self) -> MutexGuard<'_, ObjectLog> {
         self.read.lock()
     }
 }
 
-async fn follow(client: &Client, read: &Mutex<Read>) -> anyhow::Result<std::convert::Infallible> {
+async fn follow(client: &Client, read: &Mutex<ObjectLog>) -> anyhow::Result<std::convert::Infallible> {
     let mut journal = client.journal(0, true);
     loop {
         let step = journal.next().await?.context("the stream ended")?;
@@ -110,24 +110,24 @@ async fn follow(client: &Client, read: &Mutex<Read>) -> anyhow::Result<std::conv
             Step::State => {
                 for (key, value) in journal.player().values() {
                     let (key, value, author) = (key.clone(), Some(value.clone()), Default::default());
-                    read.take(journal::Change { revision: 0, key, previous: None, value, author })?;
+                    read.record(journal::Change { revision: 0, key, previous: None, value, author })?;
                 }
             }
-            Step::Changed(change) => read.take(*change)?,
+            Step::Changed(change) => read.record(*change)?,
         }
         read.revision = journal.player().revision().unwrap_or(0);
     }
 }
 
-impl Read {
-    fn take(
+impl ObjectLog {
+    fn record(
         &mut self,
         journal::Change { revision, key, previous, value, author }: journal::Change,
     ) -> anyhow::Result<()> {
-        let (is_gone, is_new) = (value.is_none(), previous.is_none());
+        let (is_deleted, is_new) = (value.is_none(), previous.is_none());
         let (Some(kind), Some(stored)) = (self.kind_of(&key), value.or(previous)) else { return Ok(()) };
         let mut object = Object::decode(kind, &stored.bytes).with_context(|| key.to_string())?;
-        if object.meta().annotations.contains_key(LEADER) {
+        if object.meta().annotations.contains_key(LEADER_ANNOTATION) {
             return Ok(());
         }
         object.meta_mut().managed_fields.clear();
@@ -142,18 +142,19 @@ impl Read {
                 singular: names.singular.clone(),
                 is_namespaced: spec.scope == "Namespaced",
             });
-            self.defined.extend(kind.map(|kind| (definition.metadata.name.clone(), kind)));
+            self.custom_kinds.extend(kind.map(|kind| (definition.metadata.name.clone(), kind)));
         }
         let (at, object, user) = (Instant::now(), Arc::new(object.to_json()), author.user);
-        let change = Change { revision, at, key, kind, object, is_gone, is_new, user };
+        let change = Change { revision, at, key, kind, object, is_deleted, is_new, user };
         change.apply(&mut self.state);
         self.changes.push(change);
         Ok(())
     }
 
     fn kind_of(&self, key: &str) -> Option<Kind> {
-        let collection = key.split_once('/').map(|(collection, _)| collection).filter(|it| !LEFT_OUT.contains(it))?;
+        let collection =
+            key.split_once('/').map(|(collection, _)| collection).filter(|it| !SKIPPED_RESOURCES.contains(it))?;
         let (plural, group) = collection.split_once('.').unwrap_or((collection, ""));
-        Kind::find(group, plural).map(Kind::stored).or_else(|| self.defined.get(collection).copied())
+        Kind::find(group, plural).map(Kind::stored).or_else(|| self.custom_kinds.get(collection).copied())
     }
 }

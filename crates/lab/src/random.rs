@@ -4,19 +4,19 @@ use std::time::Duration;
 
 use fastrand::Rng;
 
-use crate::faults::{self, Fault, Row, Track};
-use crate::scenario::{Arm, Condition, Count, Exit, Expectation, FaultStep, Healing, Load, Moment};
-use crate::scenario::{Rolled, Rollout, Scenario, Shape, StartLoad, Step};
+use crate::faults::{self, Fault, FaultInfo, Track};
+use crate::scenario::{Arm, Condition, Count, Exit, Expectation, FaultStep, Healing, Load, Trigger};
+use crate::scenario::{ClusterConfig, Rollout, Scenario, StartLoad, Step, WorkloadKind};
 
 const DEPLOYMENT: &str = "kubia";
 const ARM: &str = "random";
 const VERSIONS: [&str; 3] = ["luksa/kubia:v1", "luksa/kubia:v2", "luksa/kubia:v4"];
 /// The range of fault durations, in milliseconds.
-const LASTING: std::ops::Range<u64> = 1_500..4_000;
+const FAULT_DURATION_MS: std::ops::Range<u64> = 1_500..4_000;
 /// The range of pauses between two faults of a track or two user actions, in milliseconds.
-const PAUSES: std::ops::Range<u64> = 500..3_000;
+const PAUSE_MS: std::ops::Range<u64> = 500..3_000;
 /// The timeout for reaching the final state.
-const PATIENCE: Duration = Duration::from_secs(90);
+const TIMEOUT: Duration = Duration::from_secs(90);
 
 /// Generates the scenario for `seed`, with user actions and faults that span `duration`.
 #[must_use]
@@ -24,22 +24,22 @@ pub fn scenario(seed: u64, duration: Duration) -> Scenario {
     let mut random = Rng::with_seed(seed);
     let mut steps = vec![
         Step::ctl("create -f ../careful/deployment.yaml", Exit::Success),
-        rolled_out(None),
-        Step::Load(StartLoad { load: Load::of(DEPLOYMENT, 2), within: PATIENCE }),
+        wait_for_rollout(None),
+        Step::Load(StartLoad { load: Load::of(DEPLOYMENT, 2), within: TIMEOUT }),
     ];
     // Faults within a track never overlap, so that each fault finds its victim.
     for (track, name) in [(Track::Processes, "process"), (Track::Others, "other")] {
-        let drawn = faults(&mut random, duration, track);
-        let named = drawn.map(|(number, step)| FaultStep { name: format!("{name}-{number}"), ..step });
+        let generated = faults(&mut random, duration, track);
+        let named = generated.map(|(number, step)| FaultStep { name: format!("{name}-{number}"), ..step });
         steps.extend(named.map(|fault| Step::Fault(Box::new(fault))));
     }
-    steps.extend(doings(&mut random, duration));
+    steps.extend(user_actions(&mut random, duration));
     let (image, replicas) = (VERSIONS[random.usize(..VERSIONS.len())], random.i64(2..7));
     steps.push(Step::ctl(&format!("rollout resume deployment {DEPLOYMENT}"), Exit::Any));
-    steps.push(Step::rest(Duration::from_millis(LASTING.end)));
+    steps.push(Step::sleep(Duration::from_millis(FAULT_DURATION_MS.end)));
     steps.push(Step::ctl(&format!("scale deployment {DEPLOYMENT} --replicas={replicas}"), Exit::Success));
     steps.push(Step::ctl(&format!("set image deployment {DEPLOYMENT} nodejs={image}"), Exit::Success));
-    steps.push(rolled_out(Some(image)));
+    steps.push(wait_for_rollout(Some(image)));
     let pods = Condition::Pods {
         image: Some(image.to_owned()),
         labels: std::collections::BTreeMap::new(),
@@ -52,21 +52,21 @@ pub fn scenario(seed: u64, duration: Duration) -> Scenario {
         explain: "Users repeatedly change a Deployment, and clients read and write, while random faults occur. \
                   At the end, the Deployment must match the last changes, and no acknowledged write may be lost."
             .to_owned(),
-        cluster: Shape { checkers: 2, ..Shape::default() },
-        limit: duration + 2 * PATIENCE,
-        settle: PATIENCE,
+        cluster: ClusterConfig { checkers: 2, ..ClusterConfig::default() },
+        limit: duration + 2 * TIMEOUT,
+        settle: TIMEOUT,
         mutant: None,
         arms: vec![Arm {
             name: ARM.to_owned(),
             namespace: None,
             steps,
-            expect: vec![expected(rolled(Some(image))), expected(pods)],
+            expect: vec![expectation(rollout_complete(Some(image))), expectation(pods)],
             clients_may_fail: false,
             never_fewer: Vec::new(),
         }],
         faults_may_miss: true,
         images: None,
-        folder: std::path::PathBuf::new(),
+        dir: std::path::PathBuf::new(),
     }
 }
 
@@ -74,73 +74,73 @@ pub fn scenario(seed: u64, duration: Duration) -> Scenario {
 #[must_use]
 pub fn with_faults(scenario: &Scenario, kept: &[usize]) -> Scenario {
     let mut scenario = scenario.clone();
-    let mut place = 0;
+    let mut index = 0;
     for arm in &mut scenario.arms {
         arm.steps.retain(|step| {
             let is_fault = step.fault().is_some();
-            let is_kept = !is_fault || kept.contains(&place);
-            place += usize::from(is_fault);
+            let is_kept = !is_fault || kept.contains(&index);
+            index += usize::from(is_fault);
             is_kept
         });
     }
     scenario
 }
 
-fn expected(condition: Condition) -> Expectation {
-    Expectation { condition, within: PATIENCE, stays: Duration::from_secs(2) }
+fn expectation(condition: Condition) -> Expectation {
+    Expectation { condition, within: TIMEOUT, stays: Duration::from_secs(2) }
 }
 
-fn rolled(image: Option<&str>) -> Condition {
+fn rollout_complete(image: Option<&str>) -> Condition {
     let (name, image) = (DEPLOYMENT.to_owned(), image.map(str::to_owned));
-    Condition::RolledOut(Rollout { of: Rolled::Deployment, name, image })
+    Condition::RolledOut(Rollout { of: WorkloadKind::Deployment, name, image })
 }
 
-fn rolled_out(image: Option<&str>) -> Step {
-    Step::until(rolled(image), PATIENCE)
+fn wait_for_rollout(image: Option<&str>) -> Step {
+    Step::until(rollout_complete(image), TIMEOUT)
 }
 
 /// Generates a sequence of faults, each starting after the previous one is healed.
 fn faults(random: &mut Rng, duration: Duration, track: Track) -> impl Iterator<Item = (usize, FaultStep)> + use<> {
-    let rows: Vec<Row> = faults::all().into_iter().filter(|row| row.track == track).collect();
+    let fault_types: Vec<FaultInfo> = faults::all().into_iter().filter(|info| info.track == track).collect();
     let mut steps = Vec::new();
     let mut at = 0;
     let end = u64::try_from(duration.as_millis()).unwrap_or(u64::MAX);
     loop {
-        at += random.u64(PAUSES);
-        let lasting = random.u64(LASTING);
+        at += random.u64(PAUSE_MS);
+        let fault_ms = random.u64(FAULT_DURATION_MS);
         if at >= end {
             break;
         }
-        let (moment, healing) =
-            (Moment::After(Duration::from_millis(at)), Healing::After(Duration::from_millis(lasting)));
-        steps.push(FaultStep { name: String::new(), fault: draw(random, &rows), moment, healing });
-        at += lasting;
+        let (trigger, healing) =
+            (Trigger::After(Duration::from_millis(at)), Healing::After(Duration::from_millis(fault_ms)));
+        steps.push(FaultStep { name: String::new(), fault: generate(random, &fault_types), trigger, healing });
+        at += fault_ms;
     }
     (1..).zip(steps)
 }
 
 /// Generates a fault, choosing its type by weight.
-fn draw(random: &mut Rng, rows: &[Row]) -> Fault {
-    let mut number = random.u32(..rows.iter().map(|row| row.weight).sum::<u32>());
-    let chosen = rows.iter().find(|row| match number.checked_sub(row.weight) {
-        Some(left) => {
-            number = left;
+fn generate(random: &mut Rng, fault_types: &[FaultInfo]) -> Fault {
+    let mut number = random.u32(..fault_types.iter().map(|info| info.weight).sum::<u32>());
+    let chosen = fault_types.iter().find(|info| match number.checked_sub(info.weight) {
+        Some(remaining) => {
+            number = remaining;
             false
         }
         None => true,
     });
     // The number is below the sum of the weights, so a type is always found.
-    (chosen.unwrap_or(&rows[0]).draw)(random)
+    (chosen.unwrap_or(&fault_types[0]).generate)(random)
 }
 
 /// Generates user actions separated by pauses.
-fn doings(random: &mut Rng, duration: Duration) -> Vec<Step> {
+fn user_actions(random: &mut Rng, duration: Duration) -> Vec<Step> {
     let mut steps = Vec::new();
-    let mut left = duration;
-    while !left.is_zero() {
-        let pause = Duration::from_millis(random.u64(PAUSES)).min(left);
-        left -= pause;
-        steps.push(Step::rest(pause));
+    let mut remaining = duration;
+    while !remaining.is_zero() {
+        let pause = Duration::from_millis(random.u64(PAUSE_MS)).min(remaining);
+        remaining -= pause;
+        steps.push(Step::sleep(pause));
         let line = match random.u8(..7) {
             0..=2 => {
                 format!("set image deployment {DEPLOYMENT} nodejs={}", VERSIONS[random.usize(..VERSIONS.len())])
@@ -164,31 +164,31 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_seed_decides_everything() {
+    fn same_seed_gives_same_scenario() {
         let text = |seed| format!("{:?}", scenario(seed, Duration::from_secs(30)));
         assert_eq!(text(7), text(7));
         assert_ne!(text(7), text(8));
     }
 
     #[test]
-    fn every_fault_of_the_list_is_drawn() {
-        let drawn: BTreeSet<String> = (0..200)
+    fn every_fault_type_is_generated() {
+        let generated: BTreeSet<String> = (0..200)
             .flat_map(|seed| {
                 let scenario = scenario(seed, Duration::from_secs(30));
                 scenario.faults().map(|(_, step)| step.fault.name()).collect::<Vec<_>>()
             })
             .collect();
-        assert_eq!(drawn.len(), faults::all().len(), "{drawn:?}");
+        assert_eq!(generated.len(), faults::all().len(), "{generated:?}");
     }
 
     #[test]
-    fn faults_can_be_left_out_one_by_one() {
-        let whole = scenario(3, Duration::from_secs(30));
-        let all = whole.faults().count();
+    fn with_faults_keeps_only_selected_faults() {
+        let full = scenario(3, Duration::from_secs(30));
+        let all = full.faults().count();
         assert!(all >= 4, "only {all} faults");
-        let some = with_faults(&whole, &[0, 2]);
-        let names: Vec<String> = some.faults().map(|(_, step)| step.name.clone()).collect();
-        let expected: Vec<String> = whole.faults().map(|(_, step)| step.name.clone()).collect();
-        assert_eq!(names, [expected[0].clone(), expected[2].clone()]);
+        let subset = with_faults(&full, &[0, 2]);
+        let names: Vec<String> = subset.faults().map(|(_, step)| step.name.clone()).collect();
+        let all_names: Vec<String> = full.faults().map(|(_, step)| step.name.clone()).collect();
+        assert_eq!(names, [all_names[0].clone(), all_names[2].clone()]);
     }
 }

@@ -13,17 +13,17 @@ use squall_cluster::{MemberName, Role};
 use squall_referee::verdict::Outcome;
 
 use crate::faults::{Cut, Fault, Kill, LinkEnd, Pause, Terminate, Victim};
-use crate::scenario::{Arm, Condition, Count, FaultStep, Healing, Moment, Scenario, Shape, Step};
-use crate::stage::Record;
+use crate::runner::Record;
+use crate::scenario::{Arm, ClusterConfig, Condition, Count, FaultStep, Healing, Scenario, Step, Trigger};
 
 /// The range of pauses before each fault, in milliseconds.
-const PAUSES: std::ops::Range<u64> = 100..1_000;
+const PAUSE_MS: std::ops::Range<u64> = 100..1_000;
 /// The range of fault durations, in milliseconds.
-const LASTING: std::ops::Range<u64> = 100..2_000;
+const FAULT_DURATION_MS: std::ops::Range<u64> = 100..2_000;
 /// The maximum duration of a timed soak, in milliseconds: one day.
-pub const LONGEST_MS: u64 = 24 * 3_600 * 1_000;
+pub const MAX_DURATION_MS: u64 = 24 * 3_600 * 1_000;
 /// The timeout for the writes between two faults.
-const PATIENCE: Duration = Duration::from_secs(3_600);
+const WRITE_TIMEOUT: Duration = Duration::from_secs(3_600);
 
 /// The parameters of a soak.
 #[derive(Debug, Clone, Copy)]
@@ -80,38 +80,38 @@ pub struct Report {
 
 /// How long a fault stays active.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Lasting {
-    AWhile,
+enum FaultDuration {
+    Random,
     /// The fault is healed as soon as it has taken effect.
-    NoTime,
+    Instant,
 }
 
 /// Generates a fault of one kind.
-type Draw = fn(&mut Rng, apiservers: usize) -> Fault;
+type Generator = fn(&mut Rng, apiservers: usize) -> Fault;
 
 /// The kinds of faults.
-const KINDS: [(&str, Lasting, Draw); 9] = [
-    ("kill-leader", Lasting::NoTime, |_, _| Fault::Kill(Kill::of(Victim::RaftLeader))),
-    ("kill-one", Lasting::AWhile, |random, count| Fault::Kill(Kill::of(one(random, count)))),
-    ("freeze", Lasting::AWhile, |random, count| Fault::Pause(Pause::of(one(random, count)))),
-    ("restart", Lasting::AWhile, |random, count| Fault::Terminate(Terminate::of(one(random, count)))),
-    ("kill-two", Lasting::AWhile, |_, _| Fault::Kill(Kill::of(Victim::Quorum))),
-    ("power-cut", Lasting::NoTime, |_, _| Fault::Kill(Kill::of(Victim::All(Role::Apiserver)))),
-    ("cut-off", Lasting::AWhile, |random, count| Fault::Cut(cut_off(random, count))),
-    ("cut-one-way", Lasting::AWhile, |random, count| Fault::Cut(cut_one_way(random, count))),
-    ("reset", Lasting::AWhile, |random, count| Fault::Cut(cut_off(random, count).reset())),
+const KINDS: [(&str, FaultDuration, Generator); 9] = [
+    ("kill-leader", FaultDuration::Instant, |_, _| Fault::Kill(Kill::of(Victim::RaftLeader))),
+    ("kill-one", FaultDuration::Random, |random, count| Fault::Kill(Kill::of(random_member(random, count)))),
+    ("freeze", FaultDuration::Random, |random, count| Fault::Pause(Pause::of(random_member(random, count)))),
+    ("restart", FaultDuration::Random, |random, count| Fault::Terminate(Terminate::of(random_member(random, count)))),
+    ("kill-two", FaultDuration::Random, |_, _| Fault::Kill(Kill::of(Victim::Quorum))),
+    ("power-cut", FaultDuration::Instant, |_, _| Fault::Kill(Kill::of(Victim::All(Role::Apiserver)))),
+    ("cut-off", FaultDuration::Random, |random, count| Fault::Cut(isolate(random, count))),
+    ("cut-one-way", FaultDuration::Random, |random, count| Fault::Cut(cut_one_way(random, count))),
+    ("reset", FaultDuration::Random, |random, count| Fault::Cut(isolate(random, count).reset())),
 ];
 
 fn member(index: usize) -> Victim {
     Victim::Member(MemberName { role: Role::Apiserver, index })
 }
 
-fn one(random: &mut Rng, apiservers: usize) -> Victim {
+fn random_member(random: &mut Rng, apiservers: usize) -> Victim {
     member(random.usize(..apiservers))
 }
 
-fn cut_off(random: &mut Rng, apiservers: usize) -> Cut {
-    Cut::between(LinkEnd::Victim(one(random, apiservers)), LinkEnd::Any)
+fn isolate(random: &mut Rng, apiservers: usize) -> Cut {
+    Cut::between(LinkEnd::Victim(random_member(random, apiservers)), LinkEnd::Any)
 }
 
 /// Drops the messages from one member to another. Messages in the other direction still arrive.
@@ -126,21 +126,23 @@ impl Length {
         match self {
             Self::Work { faults, .. } => faults,
             // Generate enough faults to fill the time even if each takes the minimum.
-            Self::Time(time) => u64::try_from(time.as_millis()).unwrap_or(u64::MAX).min(LONGEST_MS) / PAUSES.start + 1,
+            Self::Time(time) => {
+                u64::try_from(time.as_millis()).unwrap_or(u64::MAX).min(MAX_DURATION_MS) / PAUSE_MS.start + 1
+            }
         }
     }
 }
 
 /// Returns the steps of one fault: a pause, the injection and the healing.
 fn fault(number: u64, random: &mut Rng, apiservers: usize) -> Vec<Step> {
-    let (kind, lasting, draw) = KINDS[random.usize(..KINDS.len())];
+    let (kind, duration, generate) = KINDS[random.usize(..KINDS.len())];
     let name = format!("{kind}-{number}");
-    let mut steps = vec![Step::rest(Duration::from_millis(random.u64(PAUSES)))];
-    let fault = draw(random, apiservers);
-    let (moment, healing) = (Moment::Now, Healing::InTheEnd);
-    steps.push(Step::Fault(Box::new(FaultStep { name: name.clone(), fault, moment, healing })));
-    if lasting == Lasting::AWhile {
-        steps.push(Step::rest(Duration::from_millis(random.u64(LASTING))));
+    let mut steps = vec![Step::sleep(Duration::from_millis(random.u64(PAUSE_MS)))];
+    let fault = generate(random, apiservers);
+    let (trigger, healing) = (Trigger::Now, Healing::AtEnd);
+    steps.push(Step::Fault(Box::new(FaultStep { name: name.clone(), fault, trigger, healing })));
+    if duration == FaultDuration::Random {
+        steps.push(Step::sleep(Duration::from_millis(random.u64(FAULT_DURATION_MS))));
     }
     steps.push(Step::heal(&name));
     steps
@@ -150,22 +152,22 @@ fn fault(number: u64, random: &mut Rng, apiservers: usize) -> Vec<Step> {
 #[must_use]
 pub fn scenario(plan: &Plan, apiservers: usize) -> Scenario {
     let mut random = Rng::with_seed(plan.seed);
-    let written = |writes: u64| {
+    let await_writes = |writes: u64| {
         let count = Count::AtLeast(i64::try_from(writes).unwrap_or(i64::MAX));
-        Step::until(Condition::Acknowledged(count), PATIENCE)
+        Step::until(Condition::Acknowledged(count), WRITE_TIMEOUT)
     };
     let mut steps = Vec::new();
     for number in 1..=plan.length.faults() {
         if let Length::Work { writes, faults } = plan.length {
-            steps.push(written(writes / faults * (number - 1)));
+            steps.push(await_writes(writes / faults * (number - 1)));
         }
         steps.extend(fault(number, &mut random, apiservers));
     }
     match plan.length {
-        Length::Work { writes, .. } => steps.push(written(writes)),
-        Length::Time(time) => steps.push(Step::rest(time)),
+        Length::Work { writes, .. } => steps.push(await_writes(writes)),
+        Length::Time(time) => steps.push(Step::sleep(time)),
     }
-    let shape = Shape {
+    let config = ClusterConfig {
         apiservers,
         controller_managers: 1,
         nodes: 0,
@@ -180,8 +182,8 @@ pub fn scenario(plan: &Plan, apiservers: usize) -> Scenario {
         name: "soak".to_owned(),
         title: format!("A soak from seed {}", plan.seed),
         explain: "Clients write, read and watch while apiservers are killed, frozen and partitioned.".to_owned(),
-        cluster: shape,
-        limit: PATIENCE * 24,
+        cluster: config,
+        limit: WRITE_TIMEOUT * 24,
         settle: Duration::from_secs(60),
         mutant: None,
         arms: vec![Arm {
@@ -194,7 +196,7 @@ pub fn scenario(plan: &Plan, apiservers: usize) -> Scenario {
         }],
         faults_may_miss: true,
         images: None,
-        folder: PathBuf::new(),
+        dir: PathBuf::new(),
     }
 }
 
@@ -203,7 +205,7 @@ impl Report {
     #[must_use]
     pub fn of(plan: &Plan, record: &Record) -> Self {
         let checked = record.verdict.checked.clone().unwrap_or_default();
-        let broken = record.verdict.reasons.iter().filter(|reason| reason.outcome > Outcome::Degraded);
+        let failures = record.verdict.reasons.iter().filter(|reason| reason.outcome > Outcome::Degraded);
         let mut faults: BTreeMap<String, u64> = BTreeMap::new();
         for fault in &record.faults {
             let kind = fault.name.rsplit_once('-').map_or(fault.name.as_str(), |(kind, _)| kind);
@@ -211,7 +213,7 @@ impl Report {
         }
         Self {
             seed: plan.seed,
-            violations: broken.map(|reason| reason.text.clone()).collect(),
+            violations: failures.map(|reason| reason.text.clone()).collect(),
             acknowledged: checked.acknowledged,
             unknown: checked.unknown,
             reads: checked.reads,
@@ -231,7 +233,7 @@ mod tests {
         Plan { seed: 20, length: Length::Work { writes: 4_000, faults: 20 }, writers: 8, readers: 2, watchers: 1 };
 
     #[test]
-    fn the_seed_decides_the_faults_which_are_spread_over_the_writes() {
+    fn seed_determines_faults_spread_over_writes() {
         let text = |seed| format!("{:?}", scenario(&Plan { seed, ..PLAN }, 3));
         assert_eq!(text(20), text(20));
         assert_ne!(text(20), text(21));
@@ -244,12 +246,12 @@ mod tests {
     }
 
     #[test]
-    fn a_soak_by_time_has_more_faults_than_fit() {
+    fn timed_soak_has_enough_faults_for_its_duration() {
         let soak = scenario(&Plan { length: Length::Time(Duration::from_secs(30)), ..PLAN }, 3);
-        let rests = soak.arms[0].steps.iter().filter_map(|step| match step {
-            Step::Rest(rest) => Some(rest.time),
+        let sleeps = soak.arms[0].steps.iter().filter_map(|step| match step {
+            Step::Sleep(sleep) => Some(sleep.time),
             _ => None,
         });
-        assert!(soak.faults().count() > 30 && rests.sum::<Duration>() >= Duration::from_secs(60));
+        assert!(soak.faults().count() > 30 && sleeps.sum::<Duration>() >= Duration::from_secs(60));
     }
 }

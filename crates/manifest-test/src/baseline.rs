@@ -105,5 +105,11 @@ fn format_1_lines(model: &Model, finding: &Finding) -> Vec<String> {
     };
     let never_works =
         matches!(finding.rule, Rule::NeverWorks | Rule::Selector | Rule::TargetPort).then_some("never works");
-    finding.checks.iter().map(|check| check.name()).chain(never_works).map(|what| format!("{title}: {what}")).collect()
+    finding
+        .checks
+        .iter()
+        .map(|check| check.name())
+        .chain(never_works)
+        .map(|suffix| format!("{title}: {suffix}"))
+        .collect()
 }

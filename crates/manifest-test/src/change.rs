@@ -85,7 +85,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_change_creates_missing_parents_and_keeps_everything_else() {
+    fn change_creates_missing_parents_and_keeps_other_fields() {
         let json = json!({"spec": {"containers": [{"name": "a"}, {"name": "b"}], "replicas": 3}});
         let mut documents = vec![Document { json, ..Document::default() }];
         let set = |pointer: &str, value| Change::Set { document: 0, pointer: pointer.to_owned(), value };

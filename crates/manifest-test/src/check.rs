@@ -5,7 +5,7 @@ use std::str::FromStr;
 
 use serde::{Serialize, Serializer};
 use serde_json::Value;
-use squall_lab::scenario::Rolled;
+use squall_lab::scenario::WorkloadKind;
 
 use crate::model::{Model, Role, Strategy, Workload, items};
 
@@ -102,17 +102,20 @@ impl Check {
             Self::Rollout | Self::Failover => rolls,
             Self::NeverReady | Self::SlowStart | Self::Undo => has_versions,
             // A StatefulSet keeps waiting for its broken pod after an undo, which `never-ready` already shows.
-            Self::Crash | Self::NoImage => has_versions && workload.kind != Rolled::StatefulSet,
+            Self::Crash | Self::NoImage => has_versions && workload.kind != WorkloadKind::StatefulSet,
             Self::Errors => has_versions && has_users,
             Self::Scale => {
-                has_versions && !is_singleton && workload.kind != Rolled::DaemonSet && workload.exclusion().is_none()
+                has_versions
+                    && !is_singleton
+                    && workload.kind != WorkloadKind::DaemonSet
+                    && workload.exclusion().is_none()
             }
             Self::Drain | Self::NodeDies => true,
             Self::NodeLost => {
                 let is_unusual =
                     |seconds: Option<i64>| seconds.is_none_or(|seconds| !ORDINARY_TOLERATION.contains(&seconds));
                 let tolerates = workload.dead_node_toleration().is_some_and(|(_, seconds)| is_unusual(seconds));
-                tolerates && workload.kind == Rolled::Deployment && !is_singleton
+                tolerates && workload.kind == WorkloadKind::Deployment && !is_singleton
             }
             Self::Zone => has_users,
             Self::BackEnd => !workload.dependencies.is_empty(),

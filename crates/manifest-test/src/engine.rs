@@ -46,7 +46,7 @@ pub struct Outcome {
     /// The HTML section of each run, with the run's number.
     pub timelines: Vec<(usize, String)>,
     /// How long the test took.
-    pub took: Duration,
+    pub duration: Duration,
 }
 
 /// The result of a test for one target.
@@ -88,7 +88,7 @@ pub fn test(models: Vec<Model>, options: &Options, progress: ProgressCallback) -
             warnings = verify(&mut outcome.targets, options, &mut runner).await;
         }
         outcome.warnings.extend(warnings.iter().map(|warning| format!("while verifying fixes: {warning}")));
-        Outcome { timelines: runner.timelines.unwrap_or_default(), took: start.elapsed(), ..outcome }
+        Outcome { timelines: runner.timelines.unwrap_or_default(), duration: start.elapsed(), ..outcome }
     })
 }
 

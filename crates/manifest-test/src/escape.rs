@@ -26,7 +26,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn text_stays_text() {
+    fn control_characters_and_ci_commands_are_escaped() {
         for (text, expected) in [
             ("web é", "web é"),
             ("a\u{1b}[31m\n::warning::x", "a\\u{1b}[31m\\n::warning::x"),

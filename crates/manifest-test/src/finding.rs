@@ -1,7 +1,7 @@
 //! Findings: what is wrong, the evidence for it, and the remedy.
 
 use serde::Serialize;
-use squall_referee::evidence::Breaker;
+use squall_referee::evidence::CauseKind;
 
 use crate::change::Change;
 use crate::check::Check;
@@ -94,13 +94,13 @@ pub struct Fix {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Symptom {
     /// Requests that failed for one kind of cause.
-    Lost(Breaker),
+    Lost(CauseKind),
     /// Requests that failed.
     AnyLost,
     /// A step that did not finish.
     Stall,
     /// A drain that could not evict a pod.
-    EvictionRefused,
+    EvictionRejected,
     /// A rollout that was reported as failed.
     DeadlineExceeded,
     /// Requests that failed while all pods shared a node or a zone.
@@ -146,7 +146,7 @@ impl Symptom {
             Self::Lost(breaker) => observation.lost_to(breaker),
             Self::AnyLost => observation.lost(),
             Self::Stall => observation.stall.is_some().into(),
-            Self::EvictionRefused => observation.eviction_refused.into(),
+            Self::EvictionRejected => observation.eviction_rejected.into(),
             Self::DeadlineExceeded => observation.deadline_exceeded.into(),
             Self::Concentrated => (observation.is_concentrated && observation.lost() > 0).into(),
             Self::Shrunk => observation.shrunk,

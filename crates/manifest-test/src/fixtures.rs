@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 use squall_api::manifest;
-use squall_referee::evidence::{Breaker, Obstacle};
+use squall_referee::evidence::{CauseKind, Obstacle};
 
 use crate::check::Check;
 use crate::model::{Context, Model};
@@ -61,9 +61,10 @@ pub fn edited(edits: &[[&str; 2]]) -> String {
 
 /// Returns the target of the file `k8s.yaml` with this text.
 pub fn target(text: &str) -> Target {
-    let documents = manifest::placed(text).unwrap_or_else(|error| panic!("{error}\n{text}")).into_iter();
-    let documents =
-        documents.map(|(json, place)| Document { json, symbolic: None, file: "k8s.yaml".to_owned(), place }).collect();
+    let documents = manifest::located_documents(text).unwrap_or_else(|error| panic!("{error}\n{text}")).into_iter();
+    let documents = documents
+        .map(|(json, position)| Document { json, symbolic: None, file: "k8s.yaml".to_owned(), position })
+        .collect();
     Target { name: "k8s.yaml".to_owned(), namespace: "default".to_owned(), documents, ..Target::default() }
 }
 
@@ -82,17 +83,17 @@ pub fn yaml(text: &str) -> Value {
 /// Returns a behavior for each workload in which every applicable check shows every possible symptom.
 pub fn worst_behaviors(model: &Model) -> Vec<Behavior> {
     let worst = |check: Check| {
-        let breakers = [Breaker::Gap, Breaker::EarlyEnd, Breaker::EarlyStart];
+        let breakers = [CauseKind::Gap, CauseKind::EarlyEnd, CauseKind::EarlyStart];
         Observation {
             causes: breakers.into_iter().flat_map(|breaker| losing(breaker, 9).causes).collect(),
             stall: matches!(check, Check::NodeLost | Check::Webhook).then(Obstacle::default),
-            eviction_refused: true,
+            eviction_rejected: true,
             deadline_exceeded: check == Check::SlowStart,
             is_concentrated: true,
             pods: 8,
             shrunk: 2,
             restarts: 2,
-            ..losing(Breaker::Gap, 0)
+            ..losing(CauseKind::Gap, 0)
         }
     };
     let behaviors = model.workloads.iter().map(|workload| {

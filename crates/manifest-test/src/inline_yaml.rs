@@ -40,7 +40,7 @@ mod tests {
     use crate::escape::visible;
 
     #[test]
-    fn a_value_reads_back_from_its_line() {
+    fn value_round_trips_through_one_line() {
         let value = json!([{"a/b": null}, "no", "8080", "a: b", "", 1.5, true, "\u{1b}\n::x ##[y]\u{9b}"]);
         assert_eq!(manifest::parse(&scalar(&value)).unwrap(), value);
         assert_eq!(visible(&scalar(&value)), scalar(&value));

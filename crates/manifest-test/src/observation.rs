@@ -5,9 +5,9 @@ use std::ops::Range;
 use std::time::Duration;
 
 use serde::Serialize;
+use squall_lab::runner::{ProgramLog, Record};
 use squall_lab::scenario::{ALL_NODES, Step};
-use squall_lab::stage::{ProgramLog, Record};
-use squall_referee::evidence::{ArmRecord, Blocker, Breaker, FailedRequest, Obstacle};
+use squall_referee::evidence::{ArmRecord, Blocker, CauseKind, FailedRequest, Obstacle};
 use squall_referee::verdict::Outcome;
 
 use crate::check::Check;
@@ -45,7 +45,7 @@ pub struct Observation {
     /// What kept a step from finishing.
     pub stall: Option<Obstacle>,
     /// Whether a single-node drain timed out while evicting one of the workload's pods.
-    pub eviction_refused: bool,
+    pub eviction_rejected: bool,
     /// Whether the Deployment reported `ProgressDeadlineExceeded`.
     pub deadline_exceeded: bool,
     /// Whether the workload had several pods, all on one node or all in the zone that failed.
@@ -67,7 +67,7 @@ pub struct Observation {
 #[serde(rename_all = "camelCase")]
 pub struct Cause {
     /// The kind of cause.
-    pub breaker: Breaker,
+    pub breaker: CauseKind,
     /// The number of failed requests.
     pub lost: usize,
     /// A description of what caused the first failure.
@@ -116,7 +116,7 @@ impl Observation {
 
     /// Returns the number of requests that failed for one kind of cause.
     #[must_use]
-    pub fn lost_to(&self, breaker: Breaker) -> usize {
+    pub fn lost_to(&self, breaker: CauseKind) -> usize {
         self.causes.iter().find(|cause| cause.breaker == breaker).map_or(0, |cause| cause.lost)
     }
 }
@@ -124,36 +124,38 @@ impl Observation {
 /// Extracts the result from the record of run number `run`.
 #[must_use]
 pub fn read(model: &Model, plan: &Plan, record: &Record, run: usize) -> RunResult {
-    let doubts = record.verdict.reasons.iter().filter(|reason| reason.outcome == Outcome::Inconclusive);
-    let mut result = RunResult { warnings: doubts.map(|reason| reason.text.clone()).collect(), ..RunResult::default() };
+    let inconclusive = record.verdict.reasons.iter().filter(|reason| reason.outcome == Outcome::Inconclusive);
+    let mut result =
+        RunResult { warnings: inconclusive.map(|reason| reason.text.clone()).collect(), ..RunResult::default() };
     for (planned, arm) in plan.scenario.arms.iter().zip(&record.arms).take(plan.namespace_arms) {
         let commands = planned.steps.iter().zip(&arm.steps).filter(|(step, _)| matches!(step, Step::Ctl(_)));
         result.warnings.extend(commands.filter_map(|(_, step)| step.missed.clone()));
         result.warnings.extend(arm.stopped.iter().map(|problem| format!("the test cluster failed: {problem}")));
     }
     let is_reliable = result.warnings.is_empty();
-    let mut timelines = Timeline::of_all(&record.history);
-    for marks in &plan.workloads {
-        let workload = &model.workloads[marks.workload];
-        let arm = &record.arms[marks.arm];
+    let mut timelines = Timeline::by_workload(&record.history);
+    for workload_arm in &plan.workloads {
+        let workload = &model.workloads[workload_arm.workload];
+        let arm = &record.arms[workload_arm.arm];
         let timeline = timelines.remove(workload.title.as_str()).unwrap_or_default();
         let reader = Reader { plan, record, arm, timeline, run };
-        let observations = marks.windows.iter().filter_map(|window| Some((window.check, reader.observe(*window)?)));
+        let observations =
+            workload_arm.windows.iter().filter_map(|window| Some((window.check, reader.observe(*window)?)));
         let mut behavior = Behavior { observations: observations.collect(), ..Behavior::default() };
         if let Some(problem) = &arm.stopped {
-            behavior.start_failure = start_failure(workload, marks, arm).filter(|_| is_reliable);
+            behavior.start_failure = start_failure(workload, workload_arm, arm).filter(|_| is_reliable);
             if behavior.start_failure.is_none() {
                 result.warnings.push(format!("some checks did not run for {}: {problem}", workload.title));
             }
         }
-        result.behaviors.insert(marks.workload, behavior);
+        result.behaviors.insert(workload_arm.workload, behavior);
     }
     result
 }
 
 /// Returns why a workload did not start, if that can be the fault of its manifests or its program.
-fn start_failure(workload: &Workload, marks: &WorkloadArm, arm: &ArmRecord) -> Option<StartFailure> {
-    let last = arm.steps.last().filter(|_| arm.steps.len() <= marks.setup_steps)?;
+fn start_failure(workload: &Workload, workload_arm: &WorkloadArm, arm: &ArmRecord) -> Option<StartFailure> {
+    let last = arm.steps.last().filter(|_| arm.steps.len() <= workload_arm.setup_steps)?;
     let is_real = workload.program().is_some();
     match &last.obstacle {
         Some(obstacle) => (is_real || obstacle.blocker.is_some()).then(|| StartFailure::NotReady(obstacle.clone())),
@@ -173,15 +175,15 @@ impl StartFailure {
 
 /// Describes a kind of cause of failed requests.
 #[must_use]
-pub const fn describe_breaker(breaker: Breaker) -> &'static str {
+pub const fn describe_breaker(breaker: CauseKind) -> &'static str {
     match breaker {
-        Breaker::EarlyEnd => "pods exit while nodes still send them requests",
-        Breaker::EarlyStart => "new pods get requests before they listen",
-        Breaker::Crash => "pods get requests while their program restarts",
-        Breaker::BadAnswer => "pods are ready and respond with errors",
-        Breaker::Gap => "the Service has no ready pod for a while",
-        Breaker::Fault => "a dead node's pods get requests until it is marked as not ready",
-        Breaker::Unknown => "the cause is unknown",
+        CauseKind::EarlyEnd => "pods exit while nodes still send them requests",
+        CauseKind::EarlyStart => "new pods get requests before they listen",
+        CauseKind::Crash => "pods get requests while their program restarts",
+        CauseKind::ErrorResponse => "pods are ready and respond with errors",
+        CauseKind::Gap => "the Service has no ready pod for a while",
+        CauseKind::Fault => "a dead node's pods get requests until it is marked as not ready",
+        CauseKind::Unknown => "the cause is unknown",
     }
 }
 
@@ -216,7 +218,7 @@ impl Reader<'_> {
             requests: self.arm.requests.all.iter().filter(|request| span.contains(&request.at)).count(),
             causes: causes(failures, &self.record.logs),
             stall: steps.iter().find_map(|step| step.obstacle.clone()),
-            eviction_refused: self.is_eviction_refused(&span),
+            eviction_rejected: self.is_eviction_rejected(&span),
             deadline_exceeded: self.timeline.deadlines.iter().any(|at| span.contains(at)),
             is_concentrated: is_concentrated(&original, window.check),
             pods: original.len(),
@@ -233,10 +235,10 @@ impl Reader<'_> {
     }
 
     /// Whether a drain timed out while a pod on its node was not even terminating. A slow shutdown does not count.
-    fn is_eviction_refused(&self, span: &Range<Duration>) -> bool {
+    fn is_eviction_rejected(&self, span: &Range<Duration>) -> bool {
         let arms = self.plan.scenario.arms.iter().zip(&self.record.arms).take(self.plan.namespace_arms);
-        let own = arms.filter(|(_, arm)| arm.namespace() == self.arm.namespace());
-        own.flat_map(|(planned, arm)| planned.steps.iter().zip(&arm.steps)).any(|(step, record)| {
+        let namespace_arms = arms.filter(|(_, arm)| arm.namespace() == self.arm.namespace());
+        namespace_arms.flat_map(|(planned, arm)| planned.steps.iter().zip(&arm.steps)).any(|(step, record)| {
             // A budget is meant to slow down a drain of all nodes at once.
             let Step::Drain(drain) = step else { return false };
             let has_timed_out = drain.node != ALL_NODES && record.missed.is_some() && span.contains(&record.to);
@@ -254,15 +256,15 @@ fn is_concentrated(pods: &[PodState], check: Check) -> bool {
 
 /// Groups failed requests by the kind of their cause.
 fn causes<'a>(failures: impl Iterator<Item = &'a FailedRequest>, logs: &[ProgramLog]) -> Vec<Cause> {
-    let mut causes: BTreeMap<Breaker, Cause> = BTreeMap::new();
+    let mut causes: BTreeMap<CauseKind, Cause> = BTreeMap::new();
     for failure in failures {
-        let cause = causes.entry(failure.breaker).or_insert_with(|| Cause {
-            breaker: failure.breaker,
+        let cause = causes.entry(failure.cause_kind).or_insert_with(|| Cause {
+            breaker: failure.cause_kind,
             lost: 0,
-            first: failure.charged_to.clone(),
+            first: failure.attributed_to.clone(),
             error: failure.error.clone(),
             at: failure.at,
-            log: ProgramLog::until(logs, failure),
+            log: ProgramLog::lines_before(logs, failure),
         });
         cause.lost += 1;
     }
@@ -278,7 +280,7 @@ pub mod fixtures {
     use super::*;
 
     /// Returns an observation of 1,000 requests, of which `lost` failed.
-    pub fn losing(breaker: Breaker, lost: usize) -> Observation {
+    pub fn losing(breaker: CauseKind, lost: usize) -> Observation {
         let cause =
             Cause { breaker, lost, first: String::new(), error: String::new(), at: Duration::ZERO, log: Vec::new() };
         Observation { requests: 1_000, causes: Vec::from_iter((lost > 0).then_some(cause)), ..Observation::default() }

@@ -119,7 +119,7 @@ impl Project {
         match documents.as_ref().map(|documents| documents.first()) {
             Ok(None) => Ok(Some(Self::default())),
             Ok(Some(first)) if first.get("apiVersion").or(first.get("arms")).is_some() => Ok(None),
-            _ => manifest::typed(text).map(Some).map_err(|mistake| anyhow!(mistake.in_file(name))),
+            _ => manifest::typed(text).map(Some).map_err(|error| anyhow!(error.in_file(name))),
         }
     }
 
@@ -141,12 +141,12 @@ impl Project {
         };
         let selected: Vec<&TargetEntry> = entries.iter().filter(is_selected).collect();
         let configured: BTreeSet<String> = selected.iter().map(|entry| key(&self.resolve(&entry.path))).collect();
-        let rest: Vec<PathBuf> =
+        let unconfigured: Vec<PathBuf> =
             request.paths.iter().filter(|path| !configured.contains(&key(path))).cloned().collect();
         let mut requests: Vec<(Request, Option<&String>)> =
             selected.iter().map(|entry| (self.request(entry, request), entry.name.as_ref())).collect();
-        if !rest.is_empty() {
-            requests.push((Request { paths: rest, ..self.request(&TargetEntry::default(), request) }, None));
+        if !unconfigured.is_empty() {
+            requests.push((Request { paths: unconfigured, ..self.request(&TargetEntry::default(), request) }, None));
         }
         let mut all = Discovery::default();
         for (request, name) in requests {
@@ -296,7 +296,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_new_file_repeats_the_request() {
+    fn template_round_trips_the_request() {
         let helm = HelmOptions {
             values: vec!["a b.yaml".into()],
             set: vec!["x=1,y=2".into()],
@@ -317,7 +317,7 @@ mod tests {
     }
 
     #[test]
-    fn a_mistake_is_reported_with_its_line() {
+    fn error_is_reported_with_its_line() {
         for (text, expected) in [
             ("apps:\n  web: {startIn: 5s}", "squall.yaml:2:"),
             ("ignore:\n- {rule: prestop, reason: x}", "no rule is named \"prestop\""),

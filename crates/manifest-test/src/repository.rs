@@ -37,7 +37,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_path_is_the_same_from_any_directory() {
+    fn relative_path_is_the_same_from_any_directory() {
         let repository = Repository { root: "/repo".into(), working_directory: "/repo/k8s".into() };
         for (path, expected) in [
             ("./web.yaml", "k8s/web.yaml"),

@@ -39,7 +39,7 @@ macro_rules! rules {
 }
 
 rules! {
-    Refused { "refused", "A file cannot be read, or a cluster would reject an object.",
+    Rejected { "refused", "A file cannot be read, or a cluster would reject an object.",
         "Correct the line that the message names." }
     Duplicate { "duplicate", "An object is defined twice.",
         "Remove one definition, or test the files separately." }
@@ -131,8 +131,9 @@ mod tests {
     use crate::Check;
 
     #[test]
-    fn the_manual_describes_every_rule_and_check() {
-        let manual = [include_str!("../../../docs/test.md"), include_str!("../../../docs/test-rules.md")].concat();
+    fn manual_describes_every_rule_and_check() {
+        let manual =
+            [include_str!("../../../docs/reference/test.md"), include_str!("../../../docs/test-rules.md")].concat();
         for name in Rule::ALL.iter().map(|rule| rule.id()).chain(Check::ALL.iter().map(|check| check.name())) {
             assert!(manual.contains(&format!("| `{name}` |")), "{name}");
         }

@@ -7,7 +7,7 @@ use anyhow::{Context as _, ensure};
 use futures_util::stream::{self, StreamExt};
 use squall_cluster::TimingProfile;
 use squall_lab::report::Summary;
-use squall_lab::stage::{self, Audience, Note, NoteKind, Record, RunOptions};
+use squall_lab::runner::{self, Note, NoteKind, Observer, Record, RunOptions};
 
 use crate::check::Check;
 use crate::model::{Model, ProgramPolicy};
@@ -103,7 +103,7 @@ impl Runner<'_> {
         let is_reported = job.variant == Variant::Usual;
         let announces = is_reported && job.checks.first() == Some(&Check::Rollout);
         ensure_space(self.directory, SPACE_TO_START)?;
-        plan.scenario.folder = run_directory(self.directory, number);
+        plan.scenario.dir = run_directory(self.directory, number);
         let record = self.record(&plan, if announces { progress } else { |_| {} }).await;
         // Check the disk first: a full disk explains any other failure.
         ensure_space(self.directory, SPACE_TO_FINISH)?;
@@ -120,19 +120,19 @@ impl Runner<'_> {
     }
 
     async fn record(&self, plan: &Plan, progress: ProgressCallback) -> anyhow::Result<Record> {
-        let directory = &plan.scenario.folder;
+        let directory = &plan.scenario.dir;
         plan.write_files(directory)?;
         let options = RunOptions {
             process_images: self.programs.mode,
             program_directory: Some(self.programs.project.clone()),
-            ..RunOptions::to_the_end(TimingProfile::Fast, None, directory.clone())
+            ..RunOptions::new(TimingProfile::Fast, None, directory.clone())
         };
         let on_note = move |note: &Note| {
             if note.kind == NoteKind::LoadStarted {
                 progress(Progress::Serving { workload: &note.arm, after: real_time(note.at) });
             }
         };
-        let mut record = stage::play(&plan.scenario, &options, Audience::of_notes(on_note)).await?;
+        let mut record = runner::run(&plan.scenario, &options, Observer::for_notes(on_note)).await?;
         record.journal = Some(directory.join(JOURNAL));
         Ok(record)
     }

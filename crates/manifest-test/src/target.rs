@@ -3,8 +3,8 @@
 use std::fmt::{self, Display};
 
 use serde_json::Value;
+use squall_api::location::SourceLocation;
 use squall_api::manifest;
-use squall_api::place::Place;
 
 /// The namespace of objects that name none, unless the user chooses another one.
 pub const DEFAULT_NAMESPACE: &str = "default";
@@ -51,7 +51,7 @@ pub struct Document {
     /// The file that the user edits to change the object.
     pub file: String,
     /// The position of the object in that file.
-    pub place: Place,
+    pub position: SourceLocation,
 }
 
 impl Document {
@@ -95,7 +95,7 @@ impl Document {
     /// Returns the location of a field by its JSON pointer, or that of the closest parent that exists.
     #[must_use]
     pub fn location(&self, pointer: &str) -> Location {
-        Location { file: self.file.clone(), line: self.place.line(pointer).max(1) }
+        Location { file: self.file.clone(), line: self.position.line(pointer).max(1) }
     }
 }
 

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use squall_api::core::v1::Pod;
 use squall_api::kinds::{is_pod_active, is_pod_ready};
-use squall_referee::history::{Fate, History, Subject};
+use squall_referee::history::{ChangeType, History, Subject};
 
 use crate::plan::WORKLOAD_ANNOTATION;
 
@@ -31,13 +31,13 @@ pub struct PodState {
 
 impl Timeline {
     /// Returns the timeline of each workload, by title.
-    pub fn of_all(history: &History) -> HashMap<&str, Self> {
+    pub fn by_workload(history: &History) -> HashMap<&str, Self> {
         let mut timelines: HashMap<&str, Self> = HashMap::new();
         for change in &history.changes {
-            match &change.subject {
+            match &change.object {
                 Subject::Pod(pod) => {
                     let Some(title) = pod.metadata.annotations.get(WORKLOAD_ANNOTATION) else { continue };
-                    timelines.entry(title).or_default().record(pod, change.fate, change.at);
+                    timelines.entry(title).or_default().record(pod, change.change_type, change.at);
                 }
                 Subject::Deployment(deployment) => {
                     let Some(title) = deployment.spec.template.metadata.annotations.get(WORKLOAD_ANNOTATION) else {
@@ -56,10 +56,10 @@ impl Timeline {
         timelines
     }
 
-    fn record(&mut self, pod: &Pod, fate: Fate, at: Duration) {
+    fn record(&mut self, pod: &Pod, fate: ChangeType, at: Duration) {
         let mut pods = self.at(Duration::MAX).clone();
         let before = pods.remove(&pod.metadata.name);
-        if fate != Fate::Removed && is_pod_active(pod) {
+        if fate != ChangeType::Removed && is_pod_active(pod) {
             let restarts = pod.status.container_statuses.iter().map(|container| container.restart_count).sum();
             self.restarts.extend(before.is_some_and(|before| before.restarts < restarts).then_some(at));
             let state = PodState {
@@ -74,8 +74,8 @@ impl Timeline {
     }
 
     /// Returns the pods at a moment, by name.
-    pub fn at(&self, moment: Duration) -> &BTreeMap<String, PodState> {
+    pub fn at(&self, time: Duration) -> &BTreeMap<String, PodState> {
         static NONE: BTreeMap<String, PodState> = BTreeMap::new();
-        self.states.iter().rev().find(|(at, _)| *at <= moment).map_or(&NONE, |(_, pods)| pods)
+        self.states.iter().rev().find(|(at, _)| *at <= time).map_or(&NONE, |(_, pods)| pods)
     }
 }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use squall_referee::evidence::Breaker;
+use squall_referee::evidence::CauseKind;
 
 use crate::check::Check;
 use crate::finding::{Comparison, Finding, Fix, Symptom, Verification};
@@ -60,14 +60,14 @@ pub fn compare(symptom: Symptom, checks: &[Check], before: &Behavior, after: &Be
 
 fn regression(old: &Observation, new: &Observation) -> Option<String> {
     // The length of an outage depends on how often a pod happens to be moved, so only a new outage counts.
-    let has_new_outage = old.requests > 0 && old.lost_to(Breaker::Gap) == 0 && new.lost_to(Breaker::Gap) > 0;
-    let other_losses = |observation: &Observation| observation.lost() - observation.lost_to(Breaker::Gap);
+    let has_new_outage = old.requests > 0 && old.lost_to(CauseKind::Gap) == 0 && new.lost_to(CauseKind::Gap) > 0;
+    let other_losses = |observation: &Observation| observation.lost() - observation.lost_to(CauseKind::Gap);
     // Losses are comparable only if requests were sent and pods were replaced both times.
-    let is_comparable = old.requests > 0 && !old.eviction_refused;
+    let is_comparable = old.requests > 0 && !old.eviction_rejected;
     let loses_more = is_comparable && other_losses(new) > old.lost() + old.lost() / 2 + LOSS_TOLERANCE;
     if new.stall.is_some() && old.stall.is_none() {
         Some("the rollout is stuck".to_owned())
-    } else if new.eviction_refused && !old.eviction_refused {
+    } else if new.eviction_rejected && !old.eviction_rejected {
         Some("the drain is blocked".to_owned())
     } else if new.deadline_exceeded && !old.deadline_exceeded {
         Some("the rollout exceeds its deadline".to_owned())
@@ -84,9 +84,9 @@ mod tests {
     use crate::observation::fixtures::{behavior, losing};
 
     #[test]
-    fn a_fix_is_verified_only_if_its_symptom_is_gone_and_nothing_is_worse() {
-        let early = |lost| losing(Breaker::EarlyEnd, lost);
-        let blocked = Observation { eviction_refused: true, ..early(0) };
+    fn fix_is_verified_only_if_symptom_is_gone_and_nothing_regresses() {
+        let early = |lost| losing(CauseKind::EarlyEnd, lost);
+        let blocked = Observation { eviction_rejected: true, ..early(0) };
         let before = behavior([(Check::Rollout, early(22)), (Check::Drain, early(4))]);
         for (after, expected) in [
             (behavior([(Check::Rollout, early(0)), (Check::Drain, early(0))]), true),
@@ -94,9 +94,9 @@ mod tests {
             (behavior([(Check::Drain, early(0))]), false),
             (behavior([(Check::Rollout, early(0)), (Check::Drain, blocked)]), false),
             (behavior([(Check::Rollout, early(0)), (Check::Drain, early(40))]), false),
-            (behavior([(Check::Rollout, losing(Breaker::Gap, 3))]), false),
+            (behavior([(Check::Rollout, losing(CauseKind::Gap, 3))]), false),
         ] {
-            let verification = compare(Symptom::Lost(Breaker::EarlyEnd), &[Check::Rollout], &before, &after);
+            let verification = compare(Symptom::Lost(CauseKind::EarlyEnd), &[Check::Rollout], &before, &after);
             assert_eq!(verification.is_verified(), expected, "{verification:?}");
         }
     }

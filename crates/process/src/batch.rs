@@ -23,7 +23,7 @@ pub struct Pending<I, A> {
     pub item: I,
     bytes: usize,
     /// The channel for the response. The caller may have been cancelled.
-    pub answer: oneshot::Sender<A>,
+    pub response: oneshot::Sender<A>,
 }
 
 /// Collects items for one destination into batches.
@@ -51,10 +51,10 @@ impl<I: Send + 'static, A: Send + 'static> Batcher<I, A> {
     where
         S: Future<Output = ()> + Send + 'static,
     {
-        let (answer, answered) = oneshot::channel();
+        let (response, receiver) = oneshot::channel();
         let is_first = {
             let mut pending = self.pending.lock();
-            pending.push(Pending { item, bytes, answer });
+            pending.push(Pending { item, bytes, response });
             pending.len() == 1
         };
         if is_first {
@@ -67,7 +67,7 @@ impl<I: Send + 'static, A: Send + 'static> Batcher<I, A> {
                 join_all(split(pending, batcher.bounds).into_iter().map(send)).await;
             });
         }
-        answered.await.ok()
+        receiver.await.ok()
     }
 }
 
@@ -94,9 +94,9 @@ mod tests {
     const BOUNDS: Bounds = Bounds { items: 128, bytes: 1_000 };
 
     #[test]
-    fn a_batch_is_bounded_by_number_and_by_bytes() {
+    fn batch_is_limited_by_count_and_bytes() {
         let lengths = |items: &[usize]| -> Vec<usize> {
-            let pending = |bytes: &usize| Pending { item: (), bytes: *bytes, answer: oneshot::channel::<()>().0 };
+            let pending = |bytes: &usize| Pending { item: (), bytes: *bytes, response: oneshot::channel::<()>().0 };
             split(items.iter().map(pending).collect(), BOUNDS).iter().map(Vec::len).collect()
         };
         assert_eq!(lengths(&[]), [0; 0]);
@@ -107,7 +107,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn items_that_are_ready_together_share_a_batch_and_each_has_its_answer() {
+    async fn concurrent_items_share_batch_and_get_own_responses() {
         let batcher = Batcher::new(BOUNDS);
         let submit = |item: usize| {
             batcher.submit(item, 1, |batch| async move {
@@ -115,13 +115,13 @@ mod tests {
                 for pending in batch {
                     // The third item is dropped without a response.
                     if pending.item != 2 {
-                        pending.answer.send((pending.item, count)).unwrap();
+                        pending.response.send((pending.item, count)).unwrap();
                     }
                 }
             })
         };
-        let answers = join_all((0..3).map(submit)).await;
-        assert_eq!(answers, [Some((0, 3)), Some((1, 3)), None]);
+        let responses = join_all((0..3).map(submit)).await;
+        assert_eq!(responses, [Some((0, 3)), Some((1, 3)), None]);
         assert_eq!(submit(7).await, Some((7, 1)), "the next item starts a new batch");
     }
 }

@@ -7,7 +7,7 @@ use std::net::{Ipv4Addr, SocketAddr, SocketAddrV4};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 
-use crate::carried;
+use crate::privileged_ports;
 
 /// The byte that the gateway sends when it is connected to the target.
 const CONNECTED: u8 = 1;
@@ -31,7 +31,7 @@ impl Gateway {
     /// If nothing listens at the target. A gateway that cannot connect closes the connection.
     pub async fn dial(self, target: SocketAddr) -> io::Result<TcpStream> {
         let (Some(gateway), SocketAddr::V4(target)) = (self.address, target) else {
-            let stream = carried::connect(target).await?;
+            let stream = privileged_ports::connect(target).await?;
             stream.set_nodelay(true)?;
             return Ok(stream);
         };
@@ -65,7 +65,7 @@ pub async fn destination(stream: &mut TcpStream) -> io::Result<SocketAddr> {
 ///
 /// # Errors
 /// If the client has disconnected.
-pub async fn say_connected(stream: &mut TcpStream) -> io::Result<()> {
+pub async fn confirm_connected(stream: &mut TcpStream) -> io::Result<()> {
     stream.write_u8(CONNECTED).await
 }
 
@@ -76,19 +76,19 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn a_gateway_hears_where_to_and_says_when_it_is_there() {
+    async fn gateway_reads_target_and_confirms_connection() {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let gateway = Gateway::new(listener.local_addr().ok());
         let target: SocketAddr = "127.91.65.7:8080".parse().unwrap();
         let serving = tokio::spawn(async move {
             let mut first = listener.accept().await.unwrap().0;
-            let asked = destination(&mut first).await.unwrap();
-            say_connected(&mut first).await.unwrap();
+            let requested = destination(&mut first).await.unwrap();
+            confirm_connected(&mut first).await.unwrap();
             first.write_all(b"hello").await.unwrap();
             drop(first);
             // The second connection is closed without a confirmation.
             destination(&mut listener.accept().await.unwrap().0).await.unwrap();
-            asked
+            requested
         });
         let mut text = String::new();
         gateway.dial(target).await.unwrap().read_to_string(&mut text).await.unwrap();

@@ -5,14 +5,14 @@
 #![cfg_attr(not(test), warn(clippy::arithmetic_side_effects))]
 
 pub mod batch;
-pub mod carried;
 pub mod faults;
 pub mod flags;
 mod gateway;
+mod huge_pages;
 pub mod identity;
 pub mod journal;
-mod pages;
 mod panics;
+pub mod privileged_ports;
 mod process;
 mod shared_listener;
 mod timing;
@@ -20,8 +20,8 @@ pub mod tls;
 pub mod traces;
 mod trust;
 
-pub use gateway::{Gateway, destination, say_connected};
+pub use gateway::{Gateway, confirm_connected, destination};
 pub use panics::{Guarded, guarded};
-pub use process::{Work, ask_for_files, first_of, run};
-pub use shared_listener::accepted_with_others;
-pub use timing::{Timing, until_beat};
+pub use process::{Work, first_of, raise_file_limit, run};
+pub use shared_listener::accept_shared;
+pub use timing::{Timing, until_next_tick};

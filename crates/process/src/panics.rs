@@ -17,7 +17,7 @@ thread_local! {
 }
 
 /// Installs a hook that prints the panic message and aborts, except inside a [`Guarded`] future.
-pub(crate) fn end_the_process() {
+pub(crate) fn abort_on_panic() {
     let message = take_hook();
     set_hook(Box::new(move |panic| {
         message(panic);
@@ -70,9 +70,9 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn a_guarded_future_reports_its_panic_and_the_next_one_runs() {
-        let place = 3;
-        let broken = Guarded::new(async { if place == 3 { panic!("no index {place}") } else { place } });
+    async fn guarded_future_returns_panic_message() {
+        let index = 3;
+        let broken = Guarded::new(async { if index == 3 { panic!("no index {index}") } else { index } });
         assert_eq!(broken.await, Err("no index 3".to_owned()));
         assert!(!IS_GUARDED.get());
         assert_eq!(Guarded::new(async { 7 }).await, Ok(7));

@@ -7,7 +7,7 @@ use std::process::ExitCode;
 use std::time::Duration;
 
 use crate::flags::ProcessFlags;
-use crate::{pages, panics};
+use crate::{huge_pages, panics};
 use anyhow::Context;
 use futures_util::StreamExt;
 use futures_util::future::BoxFuture;
@@ -20,9 +20,9 @@ use tracing_subscriber::filter::Targets;
 use tracing_subscriber::prelude::*;
 
 /// The timeout of a graceful shutdown.
-const DRAIN: Duration = Duration::from_secs(4);
+const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(4);
 /// The default log filter.
-const LOG: &str = "info,openraft=warn";
+const DEFAULT_LOG_FILTER: &str = "info,openraft=warn";
 
 /// The main future of a process. The library boxes it so that it is compiled there; a binary that polled the unboxed
 /// future would compile all of it again.
@@ -31,9 +31,9 @@ pub type Work = Pin<Box<dyn Future<Output = anyhow::Result<()>>>>;
 /// Runs `work` until it returns or a signal arrives. On a signal, the token that `work` receives is cancelled: it
 /// should drain and return.
 pub fn run(flags: &ProcessFlags, work: impl FnOnce(CancellationToken) -> Work) -> ExitCode {
-    panics::end_the_process();
-    pages::begin_small();
-    if let Err(error) = log_to_stderr(flags.log.as_deref().unwrap_or(LOG)) {
+    panics::abort_on_panic();
+    huge_pages::disable();
+    if let Err(error) = log_to_stderr(flags.log.as_deref().unwrap_or(DEFAULT_LOG_FILTER)) {
         // Logging is not set up, so write to stderr directly.
         drop(writeln!(std::io::stderr(), "{error:#}"));
         return ExitCode::from(2);
@@ -44,11 +44,11 @@ pub fn run(flags: &ProcessFlags, work: impl FnOnce(CancellationToken) -> Work) -
     };
     let result = runtime.map_err(anyhow::Error::from).and_then(|runtime| {
         let result = runtime.block_on(async {
-            let traces = crate::traces::begin("squall");
+            let traces = crate::traces::init("squall");
             traces.warnings.iter().for_each(|warning| tracing::warn!("{warning}"));
-            files_may_be_limited()?;
-            open_as_many_files_as_allowed()?;
-            drop(tokio::spawn(pages::grow()));
+            ignore_sigxfsz()?;
+            raise_soft_file_limit()?;
+            drop(tokio::spawn(huge_pages::enable_when_large()));
             let stopping = CancellationToken::new();
             let mut work = work(stopping.clone());
             tokio::select! {
@@ -56,12 +56,12 @@ pub fn run(flags: &ProcessFlags, work: impl FnOnce(CancellationToken) -> Work) -
                     traces.finish().await;
                     return result;
                 }
-                () = end_requested(flags.end_with_stdin) => tracing::info!("shutting down"),
+                () = shutdown_requested(flags.end_with_stdin) => tracing::info!("shutting down"),
             }
             stopping.cancel();
-            let drained = tokio::time::timeout(DRAIN, work).await;
+            let drained = tokio::time::timeout(SHUTDOWN_TIMEOUT, work).await;
             traces.finish().await;
-            drained.unwrap_or_else(|_| Err(anyhow::anyhow!("graceful shutdown timed out after {DRAIN:?}")))
+            drained.unwrap_or_else(|_| Err(anyhow::anyhow!("graceful shutdown timed out after {SHUTDOWN_TIMEOUT:?}")))
         });
         // A thread that blocks on standard input must not delay the shutdown.
         runtime.shutdown_background();
@@ -79,14 +79,15 @@ pub fn run(flags: &ProcessFlags, work: impl FnOnce(CancellationToken) -> Work) -
 /// Runs several futures until the first completes. Unlike `select!`, this polls only the future that was woken.
 pub async fn first_of<T>(all: Vec<BoxFuture<'_, T>>) -> T {
     match FuturesUnordered::from_iter(all).next().await {
-        Some(ended) => ended,
+        Some(output) => output,
         None => std::future::pending().await,
     }
 }
 
 /// Starts logging. The filter is a list of global or per-module levels, like `info,openraft=warn`.
 fn log_to_stderr(filter: &str) -> anyhow::Result<()> {
-    let filter: Targets = filter.parse().with_context(|| format!("--log {filter:?} is not a list like {LOG:?}"))?;
+    let filter: Targets =
+        filter.parse().with_context(|| format!("--log {filter:?} is not a list like {DEFAULT_LOG_FILTER:?}"))?;
     let lines = tracing_subscriber::fmt::layer().with_writer(std::io::stderr).with_ansi(false);
     tracing_subscriber::registry().with(lines.with_filter(filter)).init();
     Ok(())
@@ -94,14 +95,14 @@ fn log_to_stderr(filter: &str) -> anyhow::Result<()> {
 
 /// Handles SIGXFSZ, so that a write beyond the file size limit (`ulimit -f`) fails like on a full disk instead of
 /// killing the process.
-fn files_may_be_limited() -> anyhow::Result<()> {
+fn ignore_sigxfsz() -> anyhow::Result<()> {
     drop(signal(SignalKind::from_raw(rustix::process::Signal::XFSZ.as_raw()))?);
     Ok(())
 }
 
 /// Raises the soft limit on open files to the hard limit. Each connection needs a descriptor, and the usual soft limit
 /// is 1,024.
-fn open_as_many_files_as_allowed() -> anyhow::Result<()> {
+fn raise_soft_file_limit() -> anyhow::Result<()> {
     use rustix::process::{Resource, getrlimit, setrlimit};
     let mut limit = getrlimit(Resource::Nofile);
     limit.current = limit.maximum;
@@ -109,18 +110,18 @@ fn open_as_many_files_as_allowed() -> anyhow::Result<()> {
 }
 
 /// Tries to raise the hard limit on open files to `needed`. Returns the resulting limit.
-pub fn ask_for_files(needed: u64) -> u64 {
+pub fn raise_file_limit(needed: u64) -> u64 {
     use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
     let allowed = getrlimit(Resource::Nofile).maximum.unwrap_or(u64::MAX);
     if allowed >= needed {
         return allowed;
     }
     // Raising the hard limit requires privileges.
-    let asked = setrlimit(Resource::Nofile, Rlimit { current: Some(needed), maximum: Some(needed) });
-    asked.map_or(allowed, |()| needed)
+    let result = setrlimit(Resource::Nofile, Rlimit { current: Some(needed), maximum: Some(needed) });
+    result.map_or(allowed, |()| needed)
 }
 
-async fn end_requested(with_stdin: bool) {
+async fn shutdown_requested(with_stdin: bool) {
     let stdin_closed = async {
         if with_stdin {
             let mut sink = [0; 64];

@@ -27,26 +27,26 @@ use tokio::io::Interest;
 use tokio::net::{TcpListener, TcpStream, UnixListener, UnixStream};
 
 /// The delay between attempts to get the socket, and after a failed accept.
-const RETRY: Duration = Duration::from_millis(20);
+const RETRY_DELAY: Duration = Duration::from_millis(20);
 /// How long to wait for another process to hand over the socket.
-const PATIENCE: Duration = Duration::from_secs(1);
+const HANDOVER_TIMEOUT: Duration = Duration::from_secs(1);
 /// The number of failed attempts after which a warning is logged.
-const PATIENT_ATTEMPTS: usize = 100;
+const ATTEMPTS_BEFORE_WARNING: usize = 100;
 /// How long an unhealthy process leaves a connection for the others to accept.
-const DEFERENCE: Duration = Duration::from_millis(100);
+const UNHEALTHY_ACCEPT_DELAY: Duration = Duration::from_millis(100);
 
 /// Accepts connections on an address that is shared with other processes. `handover` is the path of the Unix socket
 /// over which they pass the listener; any process that can open it can listen.
 ///
 /// An unhealthy process accepts only the connections that no other process takes, so that its response can report the
 /// problem.
-pub fn accepted_with_others(
+pub fn accept_shared(
     address: SocketAddr,
     handover: PathBuf,
     is_healthy: impl Fn() -> bool,
 ) -> impl Stream<Item = io::Result<TcpStream>> {
-    let begin = (None::<SharedListener>, address, handover, is_healthy);
-    stream::unfold(begin, async |(listener, address, handover, is_healthy)| {
+    let initial = (None::<SharedListener>, address, handover, is_healthy);
+    stream::unfold(initial, async |(listener, address, handover, is_healthy)| {
         let listener = match listener {
             Some(listener) => listener,
             None => SharedListener::join(address, &handover).await,
@@ -72,12 +72,12 @@ impl SharedListener {
             };
             match opened {
                 Ok(listener) => return listener,
-                Err(error) if attempt == PATIENT_ATTEMPTS => {
+                Err(error) if attempt == ATTEMPTS_BEFORE_WARNING => {
                     tracing::warn!(%address, %error, "cannot listen on the shared address yet; retrying");
                 }
                 Err(_) => {}
             }
-            tokio::time::sleep(RETRY).await;
+            tokio::time::sleep(RETRY_DELAY).await;
         }
         std::future::pending().await
     }
@@ -98,7 +98,7 @@ impl SharedListener {
             let stream = UnixStream::connect(handover).await?;
             stream.async_io(Interest::READABLE, || receive_sockets(&stream)).await
         };
-        let [listener, handover] = tokio::time::timeout(PATIENCE, received).await??;
+        let [listener, handover] = tokio::time::timeout(HANDOVER_TIMEOUT, received).await??;
         Self::of(listener.into(), handover.into())
     }
 
@@ -112,24 +112,24 @@ impl SharedListener {
     async fn accept(&self, is_healthy: &impl Fn() -> bool) -> io::Result<TcpStream> {
         loop {
             tokio::select! {
-                accepted = self.take(is_healthy) => {
+                accepted = self.accept_connection(is_healthy) => {
                     if accepted.is_err() {
                         // The likely cause is running out of file descriptors, so let the other processes accept first.
-                        tokio::time::sleep(RETRY).await;
+                        tokio::time::sleep(RETRY_DELAY).await;
                     }
                     return accepted;
                 }
-                asked = self.handover.accept() => {
-                    if let Err(error) = asked.and_then(|(stream, _)| self.hand_over(&stream)) {
+                request = self.handover.accept() => {
+                    if let Err(error) = request.and_then(|(stream, _)| self.hand_over(&stream)) {
                         tracing::warn!(%error, "could not hand the shared address over");
-                        tokio::time::sleep(RETRY).await;
+                        tokio::time::sleep(RETRY_DELAY).await;
                     }
                 }
             }
         }
     }
 
-    async fn take(&self, is_healthy: &impl Fn() -> bool) -> io::Result<TcpStream> {
+    async fn accept_connection(&self, is_healthy: &impl Fn() -> bool) -> io::Result<TcpStream> {
         loop {
             // Health is checked again for each incoming connection.
             let accepted = poll_fn(|cx| match is_healthy() {
@@ -139,10 +139,10 @@ impl SharedListener {
             if let Some(accepted) = accepted.await {
                 return accepted.map(|(stream, _)| stream);
             }
-            let somebody_waited = self.somebody_waits();
-            tokio::time::sleep(DEFERENCE).await;
-            if somebody_waited
-                && self.somebody_waits()
+            let was_pending = self.has_pending_connection();
+            tokio::time::sleep(UNHEALTHY_ACCEPT_DELAY).await;
+            if was_pending
+                && self.has_pending_connection()
                 && let Some(accepted) = self.listener.accept().now_or_never()
             {
                 return accepted.map(|(stream, _)| stream);
@@ -151,7 +151,7 @@ impl SharedListener {
     }
 
     /// Returns whether a connection is waiting to be accepted.
-    fn somebody_waits(&self) -> bool {
+    fn has_pending_connection(&self) -> bool {
         let now = Timespec { tv_sec: 0, tv_nsec: 0 };
         poll(&mut [PollFd::new(&self.listener, PollFlags::IN)], Some(&now)).is_ok_and(|ready| ready > 0)
     }
@@ -186,55 +186,55 @@ mod tests {
 
     use super::*;
 
-    const WELL: fn() -> bool = || true;
-    const ILL: fn() -> bool = || false;
+    const HEALTHY: fn() -> bool = || true;
+    const UNHEALTHY: fn() -> bool = || false;
 
     /// Returns two listeners with separate descriptors, which stand for two processes.
-    async fn pair(folder: &Path) -> (SocketAddr, SharedListener, SharedListener) {
+    async fn pair(dir: &Path) -> (SocketAddr, SharedListener, SharedListener) {
         let free = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
         let address = free.local_addr().unwrap();
         drop(free);
-        let handover = folder.join("handover");
+        let handover = dir.join("handover");
         // A process that was killed leaves its socket behind.
         std::fs::write(&handover, "").unwrap();
         let first = SharedListener::join(address, &handover).await;
         let second = tokio::select! {
             second = SharedListener::join(address, &handover) => second,
-            _ = first.accept(&WELL) => panic!("no client has connected"),
+            _ = first.accept(&HEALTHY) => panic!("no client has connected"),
         };
         (address, first, second)
     }
 
     #[tokio::test]
-    async fn a_connection_goes_to_whoever_accepts_and_the_address_outlives_the_first() {
-        let folder = tempfile::tempdir().unwrap();
-        let (address, first, second) = pair(folder.path()).await;
+    async fn any_listener_accepts_and_address_outlives_first() {
+        let dir = tempfile::tempdir().unwrap();
+        let (address, first, second) = pair(dir.path()).await;
         // The first listener acts as a frozen process: it has the socket but never accepts.
-        let (connected, accepted) = tokio::join!(TcpStream::connect(address), second.accept(&WELL));
+        let (connected, accepted) = tokio::join!(TcpStream::connect(address), second.accept(&HEALTHY));
         assert_eq!(connected.unwrap().local_addr().unwrap(), accepted.unwrap().peer_addr().unwrap());
         drop(first);
-        let handover = folder.path().join("handover");
+        let handover = dir.path().join("handover");
         let third = tokio::select! {
             third = SharedListener::join(address, &handover) => third,
-            _ = second.accept(&WELL) => panic!("no client has connected"),
+            _ = second.accept(&HEALTHY) => panic!("no client has connected"),
         };
         drop(second);
-        let (connected, accepted) = tokio::join!(TcpStream::connect(address), third.accept(&WELL));
+        let (connected, accepted) = tokio::join!(TcpStream::connect(address), third.accept(&HEALTHY));
         assert!(connected.is_ok() && accepted.is_ok());
         drop(third);
         assert_eq!(TcpStream::connect(address).await.unwrap_err().kind(), ErrorKind::ConnectionRefused);
     }
 
     #[tokio::test]
-    async fn one_that_is_not_healthy_takes_only_what_nobody_wants() {
-        let folder = tempfile::tempdir().unwrap();
-        let (address, ill, well) = pair(folder.path()).await;
-        let (client, began) = (TcpStream::connect(address).await.unwrap(), Instant::now());
-        let accepted = ill.accept(&ILL).await.unwrap();
+    async fn unhealthy_listener_accepts_only_unclaimed_connections() {
+        let dir = tempfile::tempdir().unwrap();
+        let (address, unhealthy, healthy) = pair(dir.path()).await;
+        let (client, start) = (TcpStream::connect(address).await.unwrap(), Instant::now());
+        let accepted = unhealthy.accept(&UNHEALTHY).await.unwrap();
         assert_eq!(accepted.peer_addr().unwrap(), client.local_addr().unwrap());
-        assert!(began.elapsed() >= DEFERENCE, "the others had no time to take it");
+        assert!(start.elapsed() >= UNHEALTHY_ACCEPT_DELAY, "the others had no time to take it");
         let client = TcpStream::connect(address).await.unwrap();
-        let (taken, left) = tokio::join!(biased; well.accept(&WELL), timeout(3 * DEFERENCE, ill.accept(&ILL)));
+        let (taken, left) = tokio::join!(biased; healthy.accept(&HEALTHY), timeout(3 * UNHEALTHY_ACCEPT_DELAY, unhealthy.accept(&UNHEALTHY)));
         assert_eq!(taken.unwrap().peer_addr().unwrap(), client.local_addr().unwrap());
         assert!(left.is_err(), "the healthy listener took the connection");
     }

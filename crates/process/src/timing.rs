@@ -80,7 +80,7 @@ impl Timing {
 /// Returns the time until the clock reaches the next multiple of `period`. When all processes renew their Leases at
 /// such times, the apiservers handle them with fewer wake-ups and syncs.
 #[must_use]
-pub fn until_beat(period: Duration, now: SystemTime) -> Duration {
+pub fn until_next_tick(period: Duration, now: SystemTime) -> Duration {
     let now = now.duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default();
     let past = now.as_nanos().checked_rem(period.as_nanos()).and_then(|past| u64::try_from(past).ok());
     period.saturating_sub(Duration::from_nanos(past.unwrap_or(0)))
@@ -91,7 +91,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn fast_keeps_the_ratios() {
+    fn fast_profile_keeps_ratios() {
         let (fast, slow) = (Timing::of(TimingProfile::Fast), Timing::of(TimingProfile::K8s));
         assert_eq!(fast.leader_lease * 10, slow.leader_lease);
         assert_eq!(fast.node_grace * 10, slow.node_grace);
@@ -100,10 +100,10 @@ mod tests {
     }
 
     #[test]
-    fn beats_of_all_periods_meet() {
+    fn ticks_align_to_multiples_of_period() {
         let ms = Duration::from_millis;
         for (period, now, wait) in [(200, 7_950, 50), (1_000, 7_950, 50), (200, 8_000, 200), (0, 1, 0)] {
-            assert_eq!(until_beat(ms(period), SystemTime::UNIX_EPOCH + ms(now)), ms(wait));
+            assert_eq!(until_next_tick(ms(period), SystemTime::UNIX_EPOCH + ms(now)), ms(wait));
         }
     }
 }

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::{fs, io};
 
 use crate::flags::TlsFlags;
-pub use crate::trust::{Anybody, Listed};
+pub use crate::trust::{CertificateListVerifier, InsecureVerifier};
 use anyhow::Context;
 use tokio::net::TcpStream;
 use tokio_rustls::client::TlsStream;
@@ -36,11 +36,11 @@ pub fn server(files: &TlsFlags) -> anyhow::Result<ServerConfig> {
 
 /// Returns the configuration of a client of apiservers.
 pub fn client(files: &TlsFlags) -> anyhow::Result<ClientTlsConfig> {
-    Ok(client_of_kubelets(files)?.domain_name(SERVER_NAME))
+    Ok(kubelet_client(files)?.domain_name(SERVER_NAME))
 }
 
 /// Returns the configuration of a client of kubelets, whose certificates name their addresses.
-pub fn client_of_kubelets(files: &TlsFlags) -> anyhow::Result<ClientTlsConfig> {
+pub fn kubelet_client(files: &TlsFlags) -> anyhow::Result<ClientTlsConfig> {
     let identity = Identity::from_pem(read(&files.cert)?, read(&files.key)?);
     Ok(ClientTlsConfig::new().identity(identity).ca_certificate(Certificate::from_pem(read(&files.ca)?)))
 }
@@ -50,8 +50,8 @@ pub fn client_of_kubelets(files: &TlsFlags) -> anyhow::Result<ClientTlsConfig> {
 ///
 /// # Errors
 /// If `ca` has no valid certificate, or the server's certificate does not verify.
-pub async fn secured(stream: TcpStream, name: &str, ca: &[u8]) -> io::Result<TlsStream<TcpStream>> {
-    Client::new(ca, None).map_err(|error| invalid(&error))?.secured(stream, name).await
+pub async fn handshake(stream: TcpStream, name: &str, ca: &[u8]) -> io::Result<TlsStream<TcpStream>> {
+    Client::new(ca, None).map_err(|error| invalid(&error))?.handshake(stream, name).await
 }
 
 fn invalid(error: &dyn std::fmt::Display) -> io::Error {
@@ -68,7 +68,7 @@ impl Client {
     /// # Errors
     /// If a certificate or the key is invalid.
     pub fn new(ca: &[u8], identity: Option<(Vec<u8>, Vec<u8>)>) -> anyhow::Result<Self> {
-        let trust = Arc::new(Listed::of(ca)?);
+        let trust = Arc::new(CertificateListVerifier::of(ca)?);
         let config = ClientConfig::builder().dangerous().with_custom_certificate_verifier(trust);
         let config = match identity {
             Some((certificate, key)) => {
@@ -82,9 +82,9 @@ impl Client {
 
     /// Creates a client that does not verify the server's certificate.
     #[must_use]
-    pub fn credulous() -> Self {
+    pub fn insecure() -> Self {
         let config = ClientConfig::builder();
-        let trust = Arc::new(Anybody(config.crypto_provider().clone()));
+        let trust = Arc::new(InsecureVerifier(config.crypto_provider().clone()));
         let config = config.dangerous().with_custom_certificate_verifier(trust).with_no_client_auth();
         Self(TlsConnector::from(Arc::new(config)))
     }
@@ -93,14 +93,14 @@ impl Client {
     ///
     /// # Errors
     /// If the server's certificate does not verify.
-    pub async fn secured(&self, stream: TcpStream, name: &str) -> io::Result<TlsStream<TcpStream>> {
+    pub async fn handshake(&self, stream: TcpStream, name: &str) -> io::Result<TlsStream<TcpStream>> {
         let name = ServerName::try_from(name.to_owned()).map_err(|error| invalid(&error))?;
         self.0.connect(name, stream).await
     }
 }
 
 /// The server side of a TLS connection.
-pub type Secured = tokio_rustls::server::TlsStream<TcpStream>;
+pub type ServerStream = tokio_rustls::server::TlsStream<TcpStream>;
 
 /// A TLS acceptor for a user's server. It does not request client certificates.
 pub struct Server(TlsAcceptor);
@@ -120,7 +120,7 @@ impl Server {
     ///
     /// # Errors
     /// If the client does not speak TLS, or does not trust the certificate.
-    pub async fn secured(&self, stream: TcpStream) -> io::Result<Secured> {
+    pub async fn handshake(&self, stream: TcpStream) -> io::Result<ServerStream> {
         self.0.accept(stream).await
     }
 }

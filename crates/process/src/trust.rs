@@ -16,12 +16,12 @@ use crate::identity::is_valid_at;
 
 /// A verifier that trusts a list of certificates.
 #[derive(Debug)]
-pub struct Listed {
+pub struct CertificateListVerifier {
     certificates: Vec<CertificateDer<'static>>,
     signed: Arc<WebPkiServerVerifier>,
 }
 
-impl Listed {
+impl CertificateListVerifier {
     /// Creates a verifier that trusts these PEM certificates, and any certificate that they have signed.
     ///
     /// # Errors
@@ -37,7 +37,7 @@ impl Listed {
     }
 }
 
-impl ServerCertVerifier for Listed {
+impl ServerCertVerifier for CertificateListVerifier {
     fn verify_server_cert(
         &self,
         certificate: &CertificateDer<'_>,
@@ -82,9 +82,9 @@ impl ServerCertVerifier for Listed {
 
 /// A verifier that accepts any certificate, for `insecure-skip-tls-verify` and for probes.
 #[derive(Debug)]
-pub struct Anybody(pub Arc<CryptoProvider>);
+pub struct InsecureVerifier(pub Arc<CryptoProvider>);
 
-impl ServerCertVerifier for Anybody {
+impl ServerCertVerifier for InsecureVerifier {
     fn verify_server_cert(
         &self,
         _: &CertificateDer<'_>,

@@ -24,9 +24,10 @@ pub struct ArmRecord {
     /// The steps that were started, in order.
     pub steps: Vec<StepRecord>,
     /// Each expectation, and whether it held.
-    pub expected: Vec<Expected>,
+    pub expected: Vec<ExpectationResult>,
     /// The Service under load, or `None` if the arm had no load.
-    pub loaded: Option<Loaded>,
+    #[serde(rename = "loaded")]
+    pub load: Option<LoadRecord>,
     /// The requests of the arm's load.
     pub requests: Requests,
     /// Whether failed client requests are expected in this arm and do not degrade the verdict.
@@ -50,20 +51,20 @@ pub struct Problem {
     pub text: String,
     /// The time limit that expired, in which case an overloaded machine may be the real cause. `None` if the error is
     /// not a timeout.
-    pub ran_out: Option<Duration>,
+    pub timed_out: Option<Duration>,
 }
 
 impl Problem {
     /// Creates a problem that an overloaded machine cannot explain.
     #[must_use]
-    pub fn real(text: String) -> Self {
-        Self { text, ran_out: None }
+    pub fn definite(text: String) -> Self {
+        Self { text, timed_out: None }
     }
 
     /// Creates a problem for something that did not happen within `limit`.
     #[must_use]
-    pub fn late(text: String, limit: Duration) -> Self {
-        Self { text, ran_out: Some(limit) }
+    pub fn timeout(text: String, limit: Duration) -> Self {
+        Self { text, timed_out: Some(limit) }
     }
 }
 
@@ -101,7 +102,7 @@ impl Display for Floor {
 /// A Service under load.
 #[derive(Debug, Clone, Serialize)]
 #[serde(rename_all = "camelCase")]
-pub struct Loaded {
+pub struct LoadRecord {
     /// The Service's name.
     pub service: String,
     /// The time of the first request.
@@ -157,7 +158,7 @@ pub enum Blocker {
 /// The result of checking an expectation.
 #[derive(Debug, Clone, Default, Serialize)]
 #[serde(rename_all = "camelCase")]
-pub struct Expected {
+pub struct ExpectationResult {
     /// The description of the condition.
     pub text: String,
     /// The state that was observed instead, or `None` if the expectation held.
@@ -175,7 +176,7 @@ pub enum Basis {
     /// The expectation had to hold within this time.
     Time(Duration),
     /// The expectation counts failed requests, each of which is attributed to a cause.
-    LostRequests,
+    FailedRequests,
     /// The recorded history is conclusive.
     #[default]
     History,
@@ -186,7 +187,8 @@ pub enum Basis {
 #[serde(rename_all = "camelCase")]
 pub struct Requests {
     /// The number of successful requests, by the version that served them.
-    pub answered: BTreeMap<String, usize>,
+    #[serde(rename = "answered")]
+    pub succeeded: BTreeMap<String, usize>,
     /// The number of failed requests.
     pub failed: usize,
     /// The slowest response time, in milliseconds.
@@ -208,7 +210,7 @@ pub struct TimedRequest {
     /// When the request started.
     pub at: Duration,
     /// The time until the response or the failure.
-    pub took: Duration,
+    pub duration: Duration,
     /// The version that responded, or `None` if the request failed.
     pub version: Option<String>,
 }
@@ -222,27 +224,31 @@ pub struct FailedRequest {
     pub at: Duration,
     /// The time until the request failed.
     #[serde(with = "squall_api::duration")]
-    pub took: Duration,
+    #[serde(rename = "took")]
+    pub duration: Duration,
     /// The error that the client saw.
     pub error: String,
     /// The IP of the pod that received the request, if known.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub pod_ip: Option<IpAddr>,
     /// The cause: a pod, a period without endpoints, a fault, or a user step.
-    pub charged_to: String,
+    #[serde(rename = "chargedTo")]
+    pub attributed_to: String,
     /// The category of the cause.
-    pub breaker: Breaker,
+    #[serde(rename = "breaker")]
+    pub cause_kind: CauseKind,
     /// Whether a delayed process is enough to explain the failure, so that an overloaded machine may be the real cause.
     #[serde(skip)]
-    pub may_be_lateness: bool,
+    pub may_be_overload: bool,
 }
 
 /// The category of cause for a failed request.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default, Serialize)]
 #[serde(rename_all = "camelCase")]
-pub enum Breaker {
+pub enum CauseKind {
     /// A pod responded with an error.
-    BadAnswer,
+    #[serde(rename = "badAnswer")]
+    ErrorResponse,
     /// A pod received requests before it was listening.
     EarlyStart,
     /// A pod exited while nodes were still routing requests to it.
@@ -285,7 +291,7 @@ pub struct FaultRecord {
 impl FaultRecord {
     /// Returns when the victims recovered. A restart ends immediately, regardless of when it is healed.
     #[must_use]
-    pub fn over(&self) -> Duration {
+    pub fn recovered_at(&self) -> Duration {
         if matches!(self.harm, Harm::Restarts(_)) { self.from } else { self.to }
     }
 }
@@ -298,15 +304,18 @@ pub enum Harm {
     #[default]
     ControlPlane,
     /// The nodes stop, along with their pods and connections.
-    Ends(BTreeSet<String>),
+    #[serde(rename = "ends")]
+    Stops(BTreeSet<String>),
     /// The nodes stop and restart immediately.
     Restarts(BTreeSet<String>),
     /// Connections between the nodes are reset.
     Resets(BTreeSet<String>),
     /// The nodes stop responding but keep their connections open, or the traffic between them is delayed.
-    Silences(BTreeSet<String>),
+    #[serde(rename = "silences")]
+    Stalls(BTreeSet<String>),
     /// The nodes keep serving, but do not receive endpoint updates.
-    Deafens(BTreeSet<String>),
+    #[serde(rename = "deafens")]
+    StaleEndpoints(BTreeSet<String>),
 }
 
 impl Harm {
@@ -315,11 +324,11 @@ impl Harm {
     pub fn nodes(&self) -> Option<&BTreeSet<String>> {
         match self {
             Self::ControlPlane => None,
-            Self::Ends(nodes)
+            Self::Stops(nodes)
             | Self::Restarts(nodes)
             | Self::Resets(nodes)
-            | Self::Silences(nodes)
-            | Self::Deafens(nodes) => Some(nodes),
+            | Self::Stalls(nodes)
+            | Self::StaleEndpoints(nodes) => Some(nodes),
         }
     }
 }
@@ -329,7 +338,8 @@ impl Harm {
 #[serde(rename_all = "camelCase")]
 pub struct Receipt {
     /// Whether the fault had an effect.
-    pub bit: bool,
+    #[serde(rename = "bit")]
+    pub took_effect: bool,
     /// Whether injecting or healing the fault failed, so that its effect is unknown.
     pub failed: bool,
     /// A description of the effect.
@@ -340,7 +350,7 @@ impl Receipt {
     /// Returns the receipt of a fault that could not be injected or healed.
     #[must_use]
     pub fn failed(text: String) -> Self {
-        Self { bit: false, failed: true, text }
+        Self { took_effect: false, failed: true, text }
     }
 }
 
@@ -349,7 +359,8 @@ impl Receipt {
 #[serde(rename_all = "camelCase")]
 pub struct Lane {
     /// The role: `Raft` or `controllers`.
-    pub what: &'static str,
+    #[serde(rename = "what")]
+    pub role: &'static str,
     /// The leader's name, or an empty string if there was no leader.
     pub leader: String,
     /// The Raft term or the Lease's transition count.
@@ -366,7 +377,7 @@ pub struct Lane {
 /// runnable but waited for a CPU.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize)]
 #[serde(rename_all = "camelCase")]
-pub struct ProcessorTime {
+pub struct CpuSample {
     /// The start of the sample.
     #[serde(with = "squall_api::duration")]
     pub from: Duration,
@@ -384,7 +395,7 @@ pub struct ProcessorTime {
     pub available: Duration,
 }
 
-impl Display for ProcessorTime {
+impl Display for CpuSample {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self { from, to, ran, waited, available } = self;
         let [from, to, ran, waited, all] = [from, to, ran, waited, available].map(Duration::as_secs_f64);
@@ -396,7 +407,7 @@ impl Display for ProcessorTime {
 /// The results of the checkers: clients that write, read and watch ConfigMaps and verify every response.
 #[derive(Debug, Clone, Default, Serialize)]
 #[serde(rename_all = "camelCase")]
-pub struct Checked {
+pub struct CheckerResults {
     /// The number of acknowledged writes. Each was verified to be stored.
     pub acknowledged: u64,
     /// The number of writes without a response, whose outcome was read back.

@@ -20,12 +20,12 @@ pub struct Judgement {
     /// The names of the invariants.
     pub invariants: Vec<&'static str>,
     /// The violations, ordered by revision.
-    pub violations: Vec<Breach>,
+    pub violations: Vec<ViolationRecord>,
 }
 
 /// A write that violates an invariant.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-pub struct Breach {
+pub struct ViolationRecord {
     /// The revision of the write.
     pub revision: u64,
     /// The controller that made the write, and its process if known.
@@ -36,15 +36,15 @@ pub struct Breach {
     /// The name of the violated invariant.
     pub invariant: &'static str,
     /// The details, serialized as a message.
-    #[serde(rename = "message", serialize_with = "in_words")]
+    #[serde(rename = "message", serialize_with = "serialize_message")]
     pub violation: Violation,
 }
 
-fn in_words<S: Serializer>(violation: &Violation, serializer: S) -> Result<S::Ok, S::Error> {
+fn serialize_message<S: Serializer>(violation: &Violation, serializer: S) -> Result<S::Ok, S::Error> {
     serializer.collect_str(violation)
 }
 
-impl Display for Breach {
+impl Display for ViolationRecord {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self { revision, writer, invariant, violation, at } = self;
         write!(f, "revision {revision}, written by {writer} after {:.1} s: {violation} ({invariant})", at.as_secs_f64())
@@ -57,7 +57,7 @@ pub fn judge(revisions: RangeInclusive<u64>, history: &History) -> Judgement {
     let mut violations = Vec::new();
     for invariant in ALL {
         let found = (invariant.check)(history).into_iter();
-        violations.extend(found.map(|finding| Breach {
+        violations.extend(found.map(|finding| ViolationRecord {
             revision: finding.revision,
             writer: writer(invariant, history, finding.revision),
             at: history.time_of(finding.revision),
@@ -76,15 +76,15 @@ pub fn judge(revisions: RangeInclusive<u64>, history: &History) -> Judgement {
 
 /// Returns the author of a write that violates an invariant.
 fn writer(invariant: &Invariant, history: &History, revision: u64) -> String {
-    let usual = invariant.rule.writer;
+    let default_writer = invariant.rule.writer;
     let author = match invariant.rule.scope {
         Scope::EveryWrite => history.authors.get(&revision),
-        Scope::TheEnd => None,
+        Scope::FinalState => None,
     };
     match author {
-        Some(Author { elected: Some(election), .. }) => format!("{usual} of {}", election.holder),
+        Some(Author { elected: Some(election), .. }) => format!("{default_writer} of {}", election.holder),
         Some(Author { elected: None, user, .. }) => user.clone(),
-        None => usual.to_owned(),
+        None => default_writer.to_owned(),
     }
 }
 
@@ -94,25 +94,27 @@ fn writer(invariant: &Invariant, history: &History, revision: u64) -> String {
 #[serde(rename_all = "camelCase")]
 pub struct Extremes {
     /// The smallest number of ready pods that were not terminating.
-    pub least_ready: usize,
+    #[serde(rename = "leastReady")]
+    pub min_ready: usize,
     /// The largest number of pods that were neither terminated nor terminating.
-    pub most_active: usize,
+    #[serde(rename = "mostActive")]
+    pub max_active: usize,
 }
 
 /// Returns the minimum and maximum pod counts after the time `since`.
 #[must_use]
 pub fn extremes(history: &History, since: Duration) -> Extremes {
-    let mut extremes = Extremes { least_ready: usize::MAX, most_active: 0 };
-    let mut look = |world: &World| {
-        extremes.least_ready = extremes.least_ready.min(world.ready_pods());
-        extremes.most_active = extremes.most_active.max(world.active_pods().count());
+    let mut extremes = Extremes { min_ready: usize::MAX, max_active: 0 };
+    let mut update = |world: &World| {
+        extremes.min_ready = extremes.min_ready.min(world.ready_pods());
+        extremes.max_active = extremes.max_active.max(world.active_pods().count());
     };
     if history.changes.first().is_none_or(|first| first.at > since) {
-        look(&history.start);
+        update(&history.start);
     }
     history.walk(|step| {
         if step.change.at > since {
-            look(step.world);
+            update(step.world);
         }
     });
     extremes

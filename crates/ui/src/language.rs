@@ -39,7 +39,7 @@ impl Language {
 }
 
 /// Formats the English or the Korean text.
-macro_rules! say {
+macro_rules! localize {
     ($language:expr, $english:literal, $korean:literal $(,)?) => {
         match $language {
             $crate::language::Language::English => format!($english),
@@ -48,4 +48,4 @@ macro_rules! say {
     };
 }
 
-pub(crate) use say;
+pub(crate) use localize;

@@ -9,26 +9,26 @@
 //!   and `recording` exports the timeline as one file.
 //! - Interaction: `form` parses user actions, `actions` performs them, and `lesson` provides guided tutorials.
 
-mod act;
-mod door;
-mod film;
-mod hands;
+mod actions;
+mod auth;
+mod environment;
+mod form;
 mod history;
 mod language;
 mod lesson;
+mod load;
 mod marks;
 mod page;
-pub mod picture;
 mod recording;
-mod sentence;
 mod server;
+mod status_line;
 pub mod summary;
-mod surroundings;
 pub mod terminal;
-mod users;
+mod timeline;
+pub mod view;
 mod viewer;
-mod window;
+mod web;
 
-pub use film::Film;
-pub use surroundings::Surroundings;
-pub use window::Window;
+pub use environment::Environment;
+pub use timeline::Timeline;
+pub use web::Ui;

@@ -5,11 +5,11 @@ use std::collections::VecDeque;
 use squall_cluster::MemberName;
 use squall_process::journal::Change;
 
-use crate::language::{Language, say};
-use crate::picture::{Picture, tag};
+use crate::language::{Language, localize};
+use crate::view::{ClusterView, tag};
 
 /// The maximum number of marks that are retained.
-const MOST: usize = 200;
+const MAX_MARKS: usize = 200;
 
 /// An event on the timeline.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -18,12 +18,12 @@ pub struct Mark {
     pub revision: u64,
     /// The time, in Unix milliseconds.
     pub time: i64,
-    pub what: What,
+    pub kind: MarkKind,
 }
 
 /// The kind of event that a mark represents.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum What {
+pub enum MarkKind {
     /// A workload started to roll out a version.
     Rollout { name: String, version: String },
     /// A member, node or command stopped.
@@ -31,43 +31,45 @@ pub enum What {
     /// A member or a node was frozen.
     Frozen(String),
     /// A member or node is running again.
-    Runs(String),
+    Resumed(String),
     /// Another kind of fault was injected. Holds its description.
-    Broken(String),
+    FaultInjected(String),
     /// A fault was healed. Holds its description.
     Healed(String),
     /// The cluster marked a node as not ready.
     NodeLost(String),
     /// A member became the leader.
-    Leads(MemberName),
+    NewLeader(MemberName),
     /// Requests started to fail.
     Failures,
 }
 
-impl What {
+impl MarkKind {
     /// Returns the CSS class and the symbol for the event.
-    pub const fn sort(&self) -> (&'static str, &'static str) {
+    pub const fn class_and_symbol(&self) -> (&'static str, &'static str) {
         match self {
             Self::Rollout { .. } => ("rollout", "▲"),
-            Self::Down(_) | Self::Frozen(_) | Self::Broken(_) | Self::NodeLost(_) => ("fault", "✕"),
-            Self::Runs(_) | Self::Healed(_) => ("healed", "✓"),
-            Self::Leads(_) => ("takeover", "★"),
+            Self::Down(_) | Self::Frozen(_) | Self::FaultInjected(_) | Self::NodeLost(_) => ("fault", "✕"),
+            Self::Resumed(_) | Self::Healed(_) => ("healed", "✓"),
+            Self::NewLeader(_) => ("takeover", "★"),
             Self::Failures => ("failures", "!"),
         }
     }
 
     /// Returns a short description of the event.
-    pub fn words(&self, language: Language) -> String {
+    pub fn describe(&self, language: Language) -> String {
         match self {
-            Self::Rollout { name, version } => say!(language, "{name} rolls out {version}", "{name} {version} 롤아웃"),
-            Self::Down(name) => say!(language, "{name} down", "{name} 다운"),
-            Self::Frozen(name) => say!(language, "{name} frozen", "{name} 일시 정지"),
-            Self::Runs(name) => say!(language, "{name} is running again", "{name} 복구"),
-            Self::Broken(fault) => language.fault(fault),
+            Self::Rollout { name, version } => {
+                localize!(language, "{name} rolls out {version}", "{name} {version} 롤아웃")
+            }
+            Self::Down(name) => localize!(language, "{name} down", "{name} 다운"),
+            Self::Frozen(name) => localize!(language, "{name} frozen", "{name} 일시 정지"),
+            Self::Resumed(name) => localize!(language, "{name} is running again", "{name} 복구"),
+            Self::FaultInjected(fault) => language.fault(fault),
             Self::Healed(fault) => format!("{}: {}", language.of(["healed", "복구"]), language.fault(fault)),
-            Self::NodeLost(name) => say!(language, "{name} marked not ready", "{name} NotReady 판정"),
-            Self::Leads(name) => say!(language, "{name} takes over", "{name} 리더 승계"),
-            Self::Failures => say!(language, "requests start failing", "요청 실패 시작"),
+            Self::NodeLost(name) => localize!(language, "{name} marked not ready", "{name} NotReady 판정"),
+            Self::NewLeader(name) => localize!(language, "{name} takes over", "{name} 리더 승계"),
+            Self::Failures => localize!(language, "requests start failing", "요청 실패 시작"),
         }
     }
 }
@@ -88,51 +90,53 @@ impl Marks {
 
     /// Adds a mark. A leader change is observed both in the journal and by polling, but is marked only once.
     pub fn add(&mut self, mark: Mark) {
-        if let Some(known) = self.known(&mark.what) {
-            self.all.remove(known);
+        if let Some(duplicate) = self.find_duplicate(&mark.kind) {
+            self.all.remove(duplicate);
         }
         self.all.push_back(mark);
-        if self.all.len() > MOST {
+        if self.all.len() > MAX_MARKS {
             self.all.pop_front();
         }
     }
 
-    fn known(&self, what: &What) -> Option<usize> {
-        let What::Leads(new) = what else { return None };
-        let last = self.all.iter().rposition(|mark| matches!(mark.what, What::Leads(old) if old.role == new.role))?;
-        (self.all.get(last)?.what == *what).then_some(last)
+    fn find_duplicate(&self, kind: &MarkKind) -> Option<usize> {
+        let MarkKind::NewLeader(new) = kind else { return None };
+        let last =
+            self.all.iter().rposition(|mark| matches!(mark.kind, MarkKind::NewLeader(old) if old.role == new.role))?;
+        (self.all.get(last)?.kind == *kind).then_some(last)
     }
 
     /// Applies a change to `view`, and adds marks for the events that the change starts.
-    pub fn play(&mut self, change: &Change, picture: &mut Picture) {
+    pub fn apply(&mut self, change: &Change, view: &mut ClusterView) {
         let key = &change.key;
-        let revision = picture.deployments.get(key).map_or(0, |one| one.revision);
-        let image = picture.sets.get(key).map(|set| set.image.clone());
-        let was_ready = picture.nodes.get(key).is_some_and(|node| node.is_ready);
-        picture.put(key, change.value.as_ref().map(|value| &*value.bytes));
+        let revision = view.deployments.get(key).map_or(0, |item| item.revision);
+        let image = view.sets.get(key).map(|set| set.image.clone());
+        let was_ready = view.nodes.get(key).is_some_and(|node| node.is_ready);
+        view.put(key, change.value.as_ref().map(|value| &*value.bytes));
 
-        let rollout = |name: &str, image: &str| What::Rollout { name: name.to_owned(), version: tag(image).to_owned() };
-        let deployment = picture.deployments.get(key).filter(|one| revision > 0 && one.revision > revision);
-        let set = picture.sets.get(key).filter(|set| match &image {
+        let rollout =
+            |name: &str, image: &str| MarkKind::Rollout { name: name.to_owned(), version: tag(image).to_owned() };
+        let deployment = view.deployments.get(key).filter(|item| revision > 0 && item.revision > revision);
+        let set = view.sets.get(key).filter(|set| match &image {
             Some(image) => *image != set.image && matches!(set.kind, "StatefulSet" | "DaemonSet"),
-            None => set.to_reach.is_some(),
+            None => set.update_target.is_some(),
         });
-        let node = picture.nodes.get(key).filter(|node| was_ready && !node.is_ready);
+        let node = view.nodes.get(key).filter(|node| was_ready && !node.is_ready);
         let found = [
             self.takeover(change),
-            deployment.map(|one| rollout(&one.name, &one.image)),
+            deployment.map(|item| rollout(&item.name, &item.image)),
             set.map(|set| rollout(&set.name, &set.image)),
-            node.map(|node| What::NodeLost(node.name.clone())),
+            node.map(|node| MarkKind::NodeLost(node.name.clone())),
         ];
-        for what in found.into_iter().flatten() {
-            self.add(Mark { revision: change.revision, time: change.author.time_ms, what });
+        for kind in found.into_iter().flatten() {
+            self.add(Mark { revision: change.revision, time: change.author.time_ms, kind });
         }
     }
 
-    fn takeover(&mut self, change: &Change) -> Option<What> {
+    fn takeover(&mut self, change: &Change) -> Option<MarkKind> {
         let writer: MemberName = change.author.elected.as_ref()?.holder.parse().ok()?;
         let before = self.writer.replace(writer)?;
-        Some(What::Leads(writer)).filter(|what| before != writer && self.known(what).is_none())
+        Some(MarkKind::NewLeader(writer)).filter(|kind| before != writer && self.find_duplicate(kind).is_none())
     }
 }
 
@@ -147,25 +151,25 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_journal_tells_rollouts_and_takeovers() {
-        let (mut marks, mut picture) = (Marks::default(), Picture::default());
+    fn journal_changes_mark_rollouts_and_leader_changes() {
+        let (mut marks, mut view) = (Marks::default(), ClusterView::default());
         let writes = [(1, "v1", 0), (1, "v2", 0), (2, "v2", 0), (2, "v2", 1), (2, "v2", 1), (3, "v1", 1)];
         for (revision, (number, version, manager)) in (1..).zip(writes) {
             let annotations = json!({"deployment.kubernetes.io/revision": number.to_string()});
             let spec = json!({"template": {"spec": {"containers": [{"image": format!("a:{version}")}]}}});
-            let one = json!({"metadata": {"name": "web", "annotations": annotations}, "spec": spec});
-            let bytes = serde_json::from_value::<Deployment>(one).unwrap().encode_to_vec().into();
+            let item = json!({"metadata": {"name": "web", "annotations": annotations}, "spec": spec});
+            let bytes = serde_json::from_value::<Deployment>(item).unwrap().encode_to_vec().into();
             let elected = Some(Election { holder: format!("controller-manager-{manager}"), ..Election::default() });
             let value = Some(Value { bytes, create_revision: 1, mod_revision: revision });
             let (key, author) = ("deployments.apps/default/web".into(), Author { elected, ..Author::default() });
-            marks.play(&Change { revision, key, previous: None, value, author }, &mut picture);
+            marks.apply(&Change { revision, key, previous: None, value, author }, &mut view);
         }
         // Polling observes the same leader change a little later.
-        marks.add(Mark { revision: 7, time: 0, what: What::Leads("controller-manager-1".parse().unwrap()) });
-        let told =
-            marks.all().into_iter().map(|mark| format!("{} {}", mark.revision, mark.what.words(Language::English)));
+        marks.add(Mark { revision: 7, time: 0, kind: MarkKind::NewLeader("controller-manager-1".parse().unwrap()) });
+        let described =
+            marks.all().into_iter().map(|mark| format!("{} {}", mark.revision, mark.kind.describe(Language::English)));
         assert_eq!(
-            told.collect::<Vec<_>>(),
+            described.collect::<Vec<_>>(),
             ["3 web rolls out v2", "6 web rolls out v1", "7 controller-manager-1 takes over"]
         );
     }

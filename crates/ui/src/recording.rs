@@ -4,10 +4,10 @@ use maud::{PreEscaped, html};
 use parking_lot::Mutex;
 use serde_json::json;
 
-use crate::film::Film;
 use crate::history::History;
 use crate::language::Language;
-use crate::page::{Audience, Delivery, Moment, Scene, Seat, Sent, document};
+use crate::page::{Access, ClientState, Delivery, Moment, RenderContext, ViewOptions, document};
+use crate::timeline::Timeline;
 
 /// The page's stylesheet and scripts, by file name.
 pub const ASSETS: [(&str, &str); 4] = [
@@ -22,40 +22,40 @@ const PLAYER: &str = include_str!("../assets/player.js");
 const POLICY: &str = "default-src 'none'; script-src 'unsafe-inline'; style-src 'unsafe-inline'; img-src data:";
 
 /// The minimum time between frames in milliseconds, and the maximum number of frames.
-const STEP: i64 = 250;
-const FRAMES: usize = 1_200;
+const FRAME_INTERVAL_MS: i64 = 250;
+const MAX_FRAMES: usize = 1_200;
 
 /// Renders the recording. This can be slow.
-pub fn record(film: &Film, history: &Mutex<History>, language: Language) -> String {
-    let audience = Audience { language, seat: Seat::Watcher };
-    let (marks, mut sent) = (film.marks(), Sent::default());
-    let mut times = film.times();
+pub fn record(timeline: &Timeline, history: &Mutex<History>, language: Language) -> String {
+    let options = ViewOptions { language, access: Access::ReadOnly };
+    let (marks, mut client) = (timeline.marks(), ClientState::default());
+    let mut times = timeline.times();
     times.extend(history.lock().times());
     let frame = |time| {
-        let around = history.lock().at(time);
-        film.look_at(film.revision_at(time), |picture, _| {
-            let parts = sent.news(Scene::of(picture, &around, Moment::Past(None, None), audience).regions(&marks));
+        let env = history.lock().at(time);
+        timeline.with_revision(timeline.revision_at(time), |view, _| {
+            let parts = client.diff(RenderContext::of(view, &env, Moment::Past(None, None), options).regions(&marks));
             json!({"time": time, "parts": parts})
         })
     };
-    let frames = json!(sampled(times).into_iter().map(frame).collect::<Vec<_>>());
-    let [(_, style), (_, morph), (_, stage), _] = ASSETS;
+    let frames = json!(frame_times(times).into_iter().map(frame).collect::<Vec<_>>());
+    let [(_, style), (_, morph), (_, diagram_script), _] = ASSETS;
     let inside = html! {
         style { (PreEscaped(style)) }
         // Escape `<`, so that the data cannot close the script element.
         script id="frames" type="application/json" { (PreEscaped(frames.to_string().replace('<', "\\u003c"))) }
-        @for script in [morph, stage, PLAYER] { script { (PreEscaped(script)) } }
+        @for script in [morph, diagram_script, PLAYER] { script { (PreEscaped(script)) } }
     };
-    document(audience, Delivery::File { inside: &inside, policy: POLICY }).into_string()
+    document(options, Delivery::File { inline_assets: &inside, policy: POLICY }).into_string()
 }
 
 /// Returns the frame times: the end of each interval in which something changed. A long timeline is thinned out evenly,
 /// but always keeps its last frame.
-fn sampled(mut times: Vec<i64>) -> Vec<i64> {
-    times.iter_mut().for_each(|time| *time += STEP - 1 - time.rem_euclid(STEP));
+fn frame_times(mut times: Vec<i64>) -> Vec<i64> {
+    times.iter_mut().for_each(|time| *time += FRAME_INTERVAL_MS - 1 - time.rem_euclid(FRAME_INTERVAL_MS));
     times.sort_unstable();
     times.dedup();
-    times.iter().rev().step_by(times.len().div_ceil(FRAMES).max(1)).rev().copied().collect()
+    times.iter().rev().step_by(times.len().div_ceil(MAX_FRAMES).max(1)).rev().copied().collect()
 }
 
 #[cfg(test)]
@@ -63,14 +63,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_recording_skips_idle_times_and_is_bounded() {
-        assert_eq!(sampled(vec![90_000, 10, 249, 250]), [249, 499, 90_249]);
-        let long = sampled((0..1_000_000).collect());
-        assert!(long.len() <= FRAMES && long.last() == Some(&999_999), "{}", long.len());
+    fn frame_times_skip_idle_periods_and_are_bounded() {
+        assert_eq!(frame_times(vec![90_000, 10, 249, 250]), [249, 499, 90_249]);
+        let long = frame_times((0..1_000_000).collect());
+        assert!(long.len() <= MAX_FRAMES && long.last() == Some(&999_999), "{}", long.len());
     }
 
     #[test]
-    fn the_assets_are_small() {
+    fn assets_are_under_200_kb() {
         assert!(ASSETS.iter().map(|(_, text)| text.len()).sum::<usize>() + PLAYER.len() < 200_000);
     }
 }

@@ -18,47 +18,47 @@ use serde::Deserialize;
 use serde_json::json;
 use squall_api::{Kind, Object};
 use squall_client::{Client, ResourceRef};
-use squall_why::Answer;
+use squall_why::Explanation;
 use tokio::net::TcpListener;
 use tokio::sync::{Semaphore, mpsc, oneshot, watch};
 
-use crate::act::Form;
-use crate::door::{Door, Refusal};
-use crate::film::Film;
-use crate::hands::ActRequest;
+use crate::actions::ActionRequest;
+use crate::auth::{Auth, Rejection};
+use crate::environment::Environment;
+use crate::form::Form;
 use crate::history::History;
 use crate::language::Language;
-use crate::page::{self, Audience, Delivery, Moment, Scene, Seat, Sent};
+use crate::page::{self, Access, ClientState, Delivery, Moment, RenderContext, ViewOptions};
 use crate::recording::{ASSETS, record};
-use crate::surroundings::Surroundings;
+use crate::timeline::Timeline;
 use crate::viewer::Viewer;
 
 /// The maximum size of a form, in bytes.
-const LONGEST: usize = 16 << 10;
+const MAX_FORM_BYTES: usize = 16 << 10;
 /// The keep-alive interval. A proxy or browser may close an idle stream.
-const KEPT_ALIVE: Duration = Duration::from_secs(10);
+const KEEP_ALIVE: Duration = Duration::from_secs(10);
 /// How long a card waits for an explanation from `why`.
-const PATIENCE: Duration = Duration::from_secs(1);
+const EXPLAIN_TIMEOUT: Duration = Duration::from_secs(1);
 /// The content security policy: no external resources, and no scripts but the page's own.
 const POLICY: &str = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self' data:; connect-src 'self'; \
                       form-action 'self'; frame-ancestors 'none'; base-uri 'none'";
 
 /// The shared state of the HTTP handlers.
-pub struct Page {
+pub struct AppState {
     /// Authenticates browsers.
-    pub door: Door,
+    pub auth: Auth,
     /// The link to the read-only view.
-    pub gallery: String,
+    pub read_only_link: String,
     /// Limits the number of read-only browsers.
     pub watchers: Arc<Semaphore>,
     /// The changes of the store.
-    pub film: Arc<Film>,
+    pub timeline: Arc<Timeline>,
     /// The past environments.
     pub history: parking_lot::Mutex<History>,
     /// The current environment.
-    pub around: watch::Receiver<Surroundings>,
+    pub env: watch::Receiver<Environment>,
     /// Sends user actions to the action runner.
-    pub hands: mpsc::Sender<ActRequest>,
+    pub actions: mpsc::Sender<ActionRequest>,
     /// Reads objects at a revision.
     pub client: Client,
     /// Called with a new link each time that a link is used.
@@ -71,32 +71,32 @@ pub async fn bind(address: SocketAddr) -> anyhow::Result<TcpListener> {
 }
 
 /// Serves the UI until the future is dropped. The `shared` listener serves only the read-only view.
-pub async fn serve(listener: TcpListener, shared: Option<TcpListener>, page: Arc<Page>) -> anyhow::Result<()> {
-    let room = page.door.path();
-    let driven = shown(&room, Seat::Driver)
-        .route(&format!("{room}do"), post(act))
-        .route(&format!("{room}why/{{revision}}"), get(why))
-        .route(&format!("{room}recording"), get(recording))
-        .layer(middleware::from_fn_with_state(page.clone(), known_browsers))
-        .layer(DefaultBodyLimit::max(LONGEST))
+pub async fn serve(listener: TcpListener, shared: Option<TcpListener>, state: Arc<AppState>) -> anyhow::Result<()> {
+    let prefix = state.auth.path();
+    let admin_routes = view_routes(&prefix, Access::Admin)
+        .route(&format!("{prefix}do"), post(perform_action))
+        .route(&format!("{prefix}why/{{revision}}"), get(why))
+        .route(&format!("{prefix}recording"), get(recording))
+        .layer(middleware::from_fn_with_state(state.clone(), require_session))
+        .layer(DefaultBodyLimit::max(MAX_FORM_BYTES))
         .route("/open", get(open))
-        .layer(middleware::from_fn_with_state(page.clone(), own_origin));
+        .layer(middleware::from_fn_with_state(state.clone(), require_same_origin));
     // The secret path is the only credential, so the read-only view works under any host name.
-    let watched = shown(&page.door.gallery(), Seat::Watcher);
-    let whole = |routes: Router<Arc<Page>>| {
-        let routes = routes.fallback(|| async { refused(Refusal::Stranger) });
-        routes.layer(middleware::map_response(guarded)).with_state(page.clone())
+    let read_only_routes = view_routes(&state.auth.read_only_path(), Access::ReadOnly);
+    let finish = |routes: Router<Arc<AppState>>| {
+        let routes = routes.fallback(|| async { forbidden(Rejection::Unauthenticated) });
+        routes.layer(middleware::map_response(add_security_headers)).with_state(state.clone())
     };
-    let own = axum::serve(listener, whole(driven.merge(watched.clone())));
+    let local = axum::serve(listener, finish(admin_routes.merge(read_only_routes.clone())));
     let served = match shared {
-        Some(shared) => tokio::try_join!(own, axum::serve(shared, whole(watched))).map(drop),
-        None => own.await,
+        Some(shared) => tokio::try_join!(local, axum::serve(shared, finish(read_only_routes))).map(drop),
+        None => local.await,
     };
     served.context("serving the page")
 }
 
 /// Returns the read-only routes under `path`.
-fn shown(path: &str, seat: Seat) -> Router<Arc<Page>> {
+fn view_routes(path: &str, access: Access) -> Router<Arc<AppState>> {
     let at = |rest: &str| format!("{path}{rest}");
     let assets = ASSETS.into_iter().fold(Router::new(), |routes, (name, text)| {
         let kind = if name.ends_with(".css") { "text/css; charset=utf-8" } else { "text/javascript; charset=utf-8" };
@@ -107,21 +107,21 @@ fn shown(path: &str, seat: Seat) -> Router<Arc<Page>> {
         .route(&at("live"), get(live))
         .route(&at("at/{revision}"), get(past))
         .route(&at("card"), get(card))
-        .layer(Extension(seat))
+        .layer(Extension(access))
 }
 
-fn refused(refusal: Refusal) -> Response {
-    (StatusCode::FORBIDDEN, format!("{refusal}\n")).into_response()
+fn forbidden(rejection: Rejection) -> Response {
+    (StatusCode::FORBIDDEN, format!("{rejection}\n")).into_response()
 }
 
-async fn own_origin(State(page): State<Arc<Page>>, request: Request, next: Next) -> Response {
-    match page.door.check_origin(request.method(), request.headers()) {
+async fn require_same_origin(State(state): State<Arc<AppState>>, request: Request, next: Next) -> Response {
+    match state.auth.check_origin(request.method(), request.headers()) {
         Ok(()) => next.run(request).await,
-        Err(refusal) => refused(refusal),
+        Err(rejection) => forbidden(rejection),
     }
 }
 
-async fn guarded(mut response: Response) -> Response {
+async fn add_security_headers(mut response: Response) -> Response {
     let headers = [
         (header::CONTENT_SECURITY_POLICY, POLICY),
         (header::X_CONTENT_TYPE_OPTIONS, "nosniff"),
@@ -135,26 +135,26 @@ async fn guarded(mut response: Response) -> Response {
     response
 }
 
-async fn known_browsers(State(page): State<Arc<Page>>, request: Request, next: Next) -> Response {
-    match page.door.check_browser(request.headers()) {
+async fn require_session(State(state): State<Arc<AppState>>, request: Request, next: Next) -> Response {
+    match state.auth.check_browser(request.headers()) {
         Ok(()) => next.run(request).await,
-        Err(refusal) => refused(refusal),
+        Err(rejection) => forbidden(rejection),
     }
 }
 
 #[derive(Deserialize)]
-struct Opened {
+struct OpenQuery {
     key: String,
 }
 
-async fn open(State(page): State<Arc<Page>>, Query(Opened { key }): Query<Opened>) -> Response {
-    let Some(cookie) = page.door.open(&key) else { return refused(Refusal::Stranger) };
-    (page.opened)(&page.door.link());
-    ([(header::SET_COOKIE, cookie)], Redirect::to(&page.door.path())).into_response()
+async fn open(State(state): State<Arc<AppState>>, Query(OpenQuery { key }): Query<OpenQuery>) -> Response {
+    let Some(cookie) = state.auth.redeem(&key) else { return forbidden(Rejection::Unauthenticated) };
+    (state.opened)(&state.auth.link());
+    ([(header::SET_COOKIE, cookie)], Redirect::to(&state.auth.path())).into_response()
 }
 
 #[derive(Deserialize)]
-struct Asks {
+struct ViewQuery {
     #[serde(default)]
     lang: Language,
     /// `next` or `previous`, to select the adjacent revision that changes a displayed object.
@@ -169,128 +169,137 @@ struct Asks {
     time: Option<i64>,
 }
 
-type Asked = (State<Arc<Page>>, Extension<Seat>, Query<Asks>);
+type ViewRequest = (State<Arc<AppState>>, Extension<Access>, Query<ViewQuery>);
 
-async fn document((State(page), Extension(seat), Query(asks)): Asked) -> Response {
-    let audience = Audience { language: asks.lang, seat };
-    Html(page::document(audience, Delivery::Served { gallery: &page.gallery }).into_string()).into_response()
+async fn document((State(state), Extension(access), Query(query)): ViewRequest) -> Response {
+    let options = ViewOptions { language: query.lang, access };
+    Html(page::document(options, Delivery::Served { read_only_link: &state.read_only_link }).into_string())
+        .into_response()
 }
 
-async fn live((State(page), Extension(seat), Query(asks)): Asked) -> Response {
-    let Ok(permit) = (seat == Seat::Watcher).then(|| page.watchers.clone().try_acquire_owned()).transpose() else {
+async fn live((State(state), Extension(access), Query(query)): ViewRequest) -> Response {
+    let Ok(permit) = (access == Access::ReadOnly).then(|| state.watchers.clone().try_acquire_owned()).transpose()
+    else {
         return (StatusCode::TOO_MANY_REQUESTS, "too many read-only viewers").into_response();
     };
-    let viewer = Viewer::of(page.film.clone(), page.around.clone(), Audience { language: asks.lang, seat });
-    let news = futures_util::stream::unfold((viewer, permit), |(mut viewer, permit)| async move {
-        let news = viewer.next().await?;
-        Some((Event::default().json_data(news), (viewer, permit)))
+    let viewer = Viewer::of(state.timeline.clone(), state.env.clone(), ViewOptions { language: query.lang, access });
+    let updates = futures_util::stream::unfold((viewer, permit), |(mut viewer, permit)| async move {
+        let updates = viewer.next().await?;
+        Some((Event::default().json_data(updates), (viewer, permit)))
     });
-    Sse::new(news).keep_alive(KeepAlive::new().interval(KEPT_ALIVE)).into_response()
+    Sse::new(updates).keep_alive(KeepAlive::new().interval(KEEP_ALIVE)).into_response()
 }
 
-async fn past(Path(revision): Path<u64>, (State(page), Extension(seat), Query(asks)): Asked) -> Response {
-    let wanted = match asks.step.as_str() {
-        "next" => page.film.neighbour(revision, true),
-        "previous" => page.film.neighbour(revision, false),
+async fn past(Path(revision): Path<u64>, (State(state), Extension(access), Query(query)): ViewRequest) -> Response {
+    let target = match query.step.as_str() {
+        "next" => state.timeline.neighbour(revision, true),
+        "previous" => state.timeline.neighbour(revision, false),
         _ => {
-            page.film.reaches(revision).await;
+            state.timeline.wait_for_revision(revision).await;
             Some(revision)
         }
     };
-    wound(move || {
-        let (range, marks, audience) = (page.film.range(), page.film.marks(), Audience { language: asks.lang, seat });
-        page.look_at(wanted.unwrap_or(revision), asks.time, audience, |scene, revision, time| {
-            let (first, last, parts) = (range.start(), range.end(), Sent::default().news(scene.regions(&marks)));
-            Json(json!({"revision": revision, "time": time, "first": first, "last": last, "isEnd": wanted.is_none(), "parts": parts}))
+    run_blocking(move || {
+        let (range, marks, options) = (state.timeline.range(), state.timeline.marks(), ViewOptions { language: query.lang, access });
+        state.render_at(target.unwrap_or(revision), query.time, options, |ctx, revision, time| {
+            let (first, last, parts) = (range.start(), range.end(), ClientState::default().diff(ctx.regions(&marks)));
+            Json(json!({"revision": revision, "time": time, "first": first, "last": last, "isEnd": target.is_none(), "parts": parts}))
         })
     })
     .await
 }
 
-async fn card((State(page), Extension(seat), Query(asks)): Asked) -> Response {
-    let audience = Audience { language: asks.lang, seat };
+async fn card((State(state), Extension(access), Query(query)): ViewRequest) -> Response {
+    let options = ViewOptions { language: query.lang, access };
     // Processes and links have no explanation, and without a quorum nothing has one. The card is shown anyway.
-    let answer = tokio::time::timeout(PATIENCE, explain(&page, asks.revision, &asks.key))
+    let explanation = tokio::time::timeout(EXPLAIN_TIMEOUT, explain(&state, query.revision, &query.key))
         .await
         .ok()
         .and_then(Result::ok)
-        .filter(|_| seat == Seat::Driver);
-    wound(move || {
-        let drawn = |scene: &Scene<'_>| Html(page::card(scene, &asks.key, answer.as_ref()).into_string());
-        if let Some(revision) = asks.revision {
-            return page.look_at(revision, asks.time, audience, |scene, _, _| drawn(scene));
+        .filter(|_| access == Access::Admin);
+    run_blocking(move || {
+        let render_card =
+            |ctx: &RenderContext<'_>| Html(page::card(ctx, &query.key, explanation.as_ref()).into_string());
+        if let Some(revision) = query.revision {
+            return state.render_at(revision, query.time, options, |ctx, _, _| render_card(ctx));
         }
-        let around = page.around.borrow().clone();
-        page.film.look(|picture| drawn(&Scene::of(picture, &around, Moment::Now, audience)))
+        let env = state.env.borrow().clone();
+        state.timeline.with_latest(|view| render_card(&RenderContext::of(view, &env, Moment::Now, options)))
     })
     .await
 }
 
-async fn recording(State(page): State<Arc<Page>>, Query(asks): Query<Asks>) -> Response {
+async fn recording(State(state): State<Arc<AppState>>, Query(query): Query<ViewQuery>) -> Response {
     let saved = [(header::CONTENT_DISPOSITION, "attachment; filename=\"squall-recording.html\"")];
-    wound(move || (saved, Html(record(&page.film, &page.history, asks.lang)))).await
+    run_blocking(move || (saved, Html(record(&state.timeline, &state.history, query.lang)))).await
 }
 
 /// Runs `render` on a blocking thread, because seeking across many changes is slow.
-async fn wound<T: IntoResponse + Send + 'static>(look: impl FnOnce() -> T + Send + 'static) -> Response {
-    let looked = tokio::task::spawn_blocking(look).await;
-    looked.map_err(|error| (StatusCode::INTERNAL_SERVER_ERROR, error.to_string())).into_response()
+async fn run_blocking<T: IntoResponse + Send + 'static>(render: impl FnOnce() -> T + Send + 'static) -> Response {
+    let result = tokio::task::spawn_blocking(render).await;
+    result.map_err(|error| (StatusCode::INTERNAL_SERVER_ERROR, error.to_string())).into_response()
 }
 
-impl Page {
+impl AppState {
     /// Calls `render` with the context at a revision, the actual revision and its time.
-    fn look_at<T>(
+    fn render_at<T>(
         &self,
         revision: u64,
         time: Option<i64>,
-        audience: Audience,
-        look: impl FnOnce(&Scene<'_>, u64, i64) -> T,
+        options: ViewOptions,
+        render: impl FnOnce(&RenderContext<'_>, u64, i64) -> T,
     ) -> T {
-        self.film.look_at(revision, |picture, change| {
+        self.timeline.with_revision(revision, |view, change| {
             let time = time.or(change.map(|change| change.author.time_ms)).unwrap_or(0);
-            let (around, unseen) = (self.history.lock().at(time), self.film.unseen(picture.revision));
-            look(
-                &Scene::of(picture, &around, Moment::Past(change, unseen.as_deref()), audience),
-                picture.revision,
+            let (env, unseen) = (self.history.lock().at(time), self.timeline.unseen(view.revision));
+            render(
+                &RenderContext::of(view, &env, Moment::Past(change, unseen.as_deref()), options),
+                view.revision,
                 time,
             )
         })
     }
 }
 
-async fn why(State(page): State<Arc<Page>>, Path(revision): Path<u64>, Query(asks): Query<Asks>) -> Response {
-    match explain(&page, Some(revision), &asks.key).await {
-        Ok(answer) => format!("{} {answer}.", asks.key.rsplit('/').next().unwrap_or_default()).into_response(),
+async fn why(
+    State(state): State<Arc<AppState>>,
+    Path(revision): Path<u64>,
+    Query(query): Query<ViewQuery>,
+) -> Response {
+    match explain(&state, Some(revision), &query.key).await {
+        Ok(explanation) => {
+            format!("{} {explanation}.", query.key.rsplit('/').next().unwrap_or_default()).into_response()
+        }
         Err(error) => (StatusCode::UNPROCESSABLE_ENTITY, format!("{error:#}")).into_response(),
     }
 }
 
 /// Explains what an object was waiting for at a revision, or is now.
-async fn explain(page: &Page, revision: Option<u64>, key: &str) -> anyhow::Result<Answer> {
+async fn explain(state: &AppState, revision: Option<u64>, key: &str) -> anyhow::Result<Explanation> {
     let (collection, rest) = key.split_once('/').context("the key does not refer to an object")?;
     let (namespace, name) = rest.split_once('/').unwrap_or(("", rest));
     let (plural, group) = collection.split_once('.').unwrap_or((collection, ""));
     let kind = Kind::find(group, plural)
         .filter(|kind| squall_why::explains(kind.stored()))
         .context("this kind cannot be explained")?;
-    let client = revision.map_or_else(|| page.client.clone(), |revision| page.client.at(revision));
+    let client = revision.map_or_else(|| state.client.clone(), |revision| state.client.at(revision));
     let object = Object::from_any(&client.get(&ResourceRef::object(kind, namespace, name), "").await?)?;
-    let time = revision.and_then(|revision| page.film.time_of(revision));
+    let time = revision.and_then(|revision| state.timeline.time_of(revision));
     let time = time.and_then(|time| Timestamp::from_millisecond(time).ok()).unwrap_or_else(Timestamp::now);
     squall_why::explain_at(&client, &object, time).await?.context("this kind cannot be explained")
 }
 
-async fn act(State(page): State<Arc<Page>>, Submitted(form): Submitted<Form>) -> Response {
-    let action = match form.act() {
+async fn perform_action(State(state): State<Arc<AppState>>, Submitted(form): Submitted<Form>) -> Response {
+    let action = match form.into_action() {
         Ok(action) => action,
         Err(problem) => return (StatusCode::UNPROCESSABLE_ENTITY, problem).into_response(),
     };
-    let (answer, done) = oneshot::channel();
+    let (reply, result) = oneshot::channel();
     let gone = || (StatusCode::SERVICE_UNAVAILABLE, "the UI is shutting down").into_response();
-    if page.hands.send((action, answer)).await.is_err() {
+    if state.actions.send((action, reply)).await.is_err() {
         return gone();
     }
-    match done.await {
+    match result.await {
         Ok(Ok(receipt)) => receipt.into_response(),
         Ok(Err(problem)) => (StatusCode::UNPROCESSABLE_ENTITY, problem).into_response(),
         Err(_) => gone(),

@@ -7,15 +7,15 @@ use squall_api::{Error, Kind, Object};
 use squall_process::journal::{Change, Value};
 
 /// The maximum displayed length of a value, in characters.
-const LONGEST: usize = 60;
+const MAX_VALUE_LENGTH: usize = 60;
 /// Fields that change with every write.
-const ALWAYS: [&str; 2] = ["metadata.resourceVersion", "metadata.managedFields"];
+const NOISY_FIELDS: [&str; 2] = ["metadata.resourceVersion", "metadata.managedFields"];
 
 /// A summary of a change.
 #[derive(Debug)]
 pub struct Summary {
     /// `created`, `changed` or `deleted`.
-    pub did: &'static str,
+    pub action: &'static str,
     /// The object after the change.
     pub after: Option<Json>,
     /// The changed fields, if the change was an update.
@@ -34,17 +34,17 @@ impl Summary {
             (Some(before), Some(after)) => differences(before, after),
             _ => Vec::new(),
         };
-        let did = match (&change.previous, &change.value) {
+        let action = match (&change.previous, &change.value) {
             (None, _) => "created",
             (_, None) => "deleted",
             _ => "changed",
         };
-        Ok(Self { did, after, fields })
+        Ok(Self { action, after, fields })
     }
 
     /// Describes the changed fields, except those that change with every write.
     pub fn notable(&self) -> impl Iterator<Item = String> {
-        self.fields.iter().filter(|field| !ALWAYS.contains(&field.path.as_str())).map(in_words)
+        self.fields.iter().filter(|field| !NOISY_FIELDS.contains(&field.path.as_str())).map(describe)
     }
 }
 
@@ -58,14 +58,14 @@ pub fn writer(author: &Author) -> String {
     }
 }
 
-fn in_words(field: &Difference) -> String {
+fn describe(field: &Difference) -> String {
     let short = |value: &Option<Json>| {
         let text = match value {
             None => return "nothing".to_owned(),
             Some(Json::String(text)) => text.clone(),
             Some(other) => other.to_string(),
         };
-        match text.char_indices().nth(LONGEST) {
+        match text.char_indices().nth(MAX_VALUE_LENGTH) {
             Some((end, _)) => format!("{}…", text.get(..end).unwrap_or_default()),
             None => text,
         }

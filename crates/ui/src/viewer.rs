@@ -6,20 +6,20 @@ use std::time::{Duration, Instant};
 use serde::Serialize;
 use tokio::sync::watch;
 
-use crate::film::Film;
-use crate::page::{Audience, Moment, Scene, Sent};
-use crate::surroundings::Surroundings;
+use crate::environment::Environment;
+use crate::page::{ClientState, Moment, RenderContext, ViewOptions};
+use crate::timeline::Timeline;
 
 /// The minimum time between updates.
-const PAUSE: Duration = Duration::from_millis(100);
+const MIN_UPDATE_INTERVAL: Duration = Duration::from_millis(100);
 /// A large view is slow to render, so wait this many times the render time before the next update.
-const REST: u32 = 5;
+const RENDER_BACKOFF_FACTOR: u32 = 5;
 /// How many revisions the end of the slider may lag while no displayed object changes.
-const BEHIND: u64 = 20;
+const MAX_SLIDER_LAG: u64 = 20;
 
 /// An update to the page.
 #[derive(Debug, Serialize)]
-pub struct News {
+pub struct Update {
     /// The first revision that the timeline can show.
     first: u64,
     /// The last revision.
@@ -30,49 +30,59 @@ pub struct News {
 
 /// The state of one browser's live stream.
 pub struct Viewer {
-    film: Arc<Film>,
-    news: watch::Receiver<u64>,
-    around: watch::Receiver<Surroundings>,
-    audience: Audience,
-    sent: Sent,
+    timeline: Arc<Timeline>,
+    updates: watch::Receiver<u64>,
+    env: watch::Receiver<Environment>,
+    options: ViewOptions,
+    client: ClientState,
     /// The last revision that was sent to the browser.
     last: u64,
     /// The last revision that changed a displayed object.
-    moved: u64,
+    last_visible_revision: u64,
     /// How long the last render took, or `None` before the first.
-    took: Option<Duration>,
+    render_time: Option<Duration>,
 }
 
 impl Viewer {
     /// Creates the stream for a browser that has not received anything yet.
-    pub fn of(film: Arc<Film>, around: watch::Receiver<Surroundings>, audience: Audience) -> Self {
-        Self { news: film.news(), film, around, audience, sent: Sent::default(), last: 0, moved: 0, took: None }
+    pub fn of(timeline: Arc<Timeline>, env: watch::Receiver<Environment>, options: ViewOptions) -> Self {
+        Self {
+            updates: timeline.updates(),
+            timeline,
+            env,
+            options,
+            client: ClientState::default(),
+            last: 0,
+            last_visible_revision: 0,
+            render_time: None,
+        }
     }
 
     /// Waits for the next update. Returns `None` when the UI shuts down.
-    pub async fn next(&mut self) -> Option<News> {
+    pub async fn next(&mut self) -> Option<Update> {
         loop {
-            if let Some(took) = self.took {
-                tokio::time::sleep(PAUSE.max(took.saturating_mul(REST))).await;
+            if let Some(render_time) = self.render_time {
+                tokio::time::sleep(MIN_UPDATE_INTERVAL.max(render_time.saturating_mul(RENDER_BACKOFF_FACTOR))).await;
                 // Most writes in an idle cluster only renew Leases, so wait for a visible change.
-                let is_news = |_: &u64| self.film.moved() != self.moved;
+                let is_visible_change = |_: &u64| self.timeline.last_visible_revision() != self.last_visible_revision;
                 let changed = tokio::select! {
-                    changed = self.news.wait_for(is_news) => changed.map(drop),
-                    changed = self.around.changed() => changed,
+                    changed = self.updates.wait_for(is_visible_change) => changed.map(drop),
+                    changed = self.env.changed() => changed,
                 };
                 changed.ok()?;
             }
             let start = Instant::now();
-            self.moved = self.film.moved();
-            let around = self.around.borrow_and_update().clone();
-            let marks = self.film.marks();
-            let regions =
-                self.film.look(|picture| Scene::of(picture, &around, Moment::Now, self.audience).regions(&marks));
-            let (parts, range) = (self.sent.news(regions), self.film.range());
-            self.took = Some(start.elapsed());
-            if !parts.is_empty() || *range.end() > self.last + BEHIND {
+            self.last_visible_revision = self.timeline.last_visible_revision();
+            let env = self.env.borrow_and_update().clone();
+            let marks = self.timeline.marks();
+            let regions = self
+                .timeline
+                .with_latest(|view| RenderContext::of(view, &env, Moment::Now, self.options).regions(&marks));
+            let (parts, range) = (self.client.diff(regions), self.timeline.range());
+            self.render_time = Some(start.elapsed());
+            if !parts.is_empty() || *range.end() > self.last + MAX_SLIDER_LAG {
                 self.last = *range.end();
-                return Some(News { first: *range.start(), last: *range.end(), parts });
+                return Some(Update { first: *range.start(), last: *range.end(), parts });
             }
         }
     }

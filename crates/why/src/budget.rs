@@ -2,32 +2,41 @@
 
 use squall_api::policy::v1::PodDisruptionBudget;
 
-use crate::{Answer, Evidence};
+use crate::{Evidence, Explanation};
 
 /// Explains whether pods may be evicted, and if not, why.
-pub fn of(budget: &PodDisruptionBudget) -> Answer {
+pub fn of(budget: &PodDisruptionBudget) -> Explanation {
     let status = &budget.status;
     let (allowed, pods) = (status.disruptions_allowed, status.expected_pods);
     let (healthy, needed) = (status.current_healthy, status.desired_healthy);
-    let own = Evidence::of(budget.clone(), format!("{healthy} of {pods} pods healthy, at least {needed} needed"));
+    let evidence = Evidence::of(budget.clone(), format!("{healthy} of {pods} pods healthy, at least {needed} needed"));
     let failure = status.conditions.iter().find(|condition| condition.reason == "SyncFailed");
-    let answer = if budget.metadata.generation > status.observed_generation {
-        Answer::held("Controller", "has not been processed by its controller yet: is a controller-manager elected?")
+    let explanation = if budget.metadata.generation > status.observed_generation {
+        Explanation::blocked(
+            "Controller",
+            "has not been processed by its controller yet: is a controller-manager elected?",
+        )
     } else if let Some(failure) = failure {
-        Answer::held("Budget", format!("allows no eviction, because its pods cannot be counted: {}", failure.message))
+        Explanation::blocked(
+            "Budget",
+            format!("allows no eviction, because its pods cannot be counted: {}", failure.message),
+        )
     } else if allowed > 0 {
-        Answer::free(format!("allows {allowed} of its {pods} pods to be evicted now"))
+        Explanation::unblocked(format!("allows {allowed} of its {pods} pods to be evicted now"))
     } else if pods == 0 {
-        Answer::free("protects no pods: its selector matches none")
+        Explanation::unblocked("protects no pods: its selector matches none")
     } else if healthy < pods {
-        Answer::held(
+        Explanation::blocked(
             "Unhealthy",
             format!("allows no eviction until more of its pods are healthy ({healthy} of {pods})"),
         )
     } else {
-        Answer::held("Budget", format!("never allows an eviction: all {pods} pods are healthy, and it needs {needed}"))
+        Explanation::blocked(
+            "Budget",
+            format!("never allows an eviction: all {pods} pods are healthy, and it needs {needed}"),
+        )
     };
-    answer.with([own])
+    explanation.with([evidence])
 }
 
 #[cfg(test)]
@@ -46,7 +55,7 @@ mod tests {
     }
 
     #[test]
-    fn what_a_budget_forbids_has_its_reason() {
+    fn blocked_budget_reports_reason() {
         assert_eq!(gate([1, 3, 3, 2], "SufficientPods"), None);
         assert_eq!(gate([0, 0, 0, 0], "InsufficientPods"), None);
         assert_eq!(gate([0, 3, 2, 2], "InsufficientPods"), Some("Unhealthy"));

@@ -1,99 +1,115 @@
 //! Explains what a PersistentVolumeClaim is waiting for, and which claim blocks a pod.
 
 use squall_api::core::v1::{PersistentVolumeClaim, Pod};
-use squall_api::kinds::{KeptObject, is_pod_terminal};
+use squall_api::kinds::{SchemaDefinedObject, is_pod_terminal};
 
 use crate::facts::Facts;
 use crate::pod::trimmed;
 use crate::storage::{Storage, claims_of, uses};
-use crate::{Answer, Evidence};
+use crate::{Evidence, Explanation};
 
 /// The legacy annotation for a claim's storage class, from before the field existed.
-const CLASS: &str = "volume.beta.kubernetes.io/storage-class";
+const CLASS_ANNOTATION: &str = "volume.beta.kubernetes.io/storage-class";
 /// The finalizer that keeps a claim while a pod uses it.
-const PROTECTION: &str = "kubernetes.io/pvc-protection";
+const PROTECTION_FINALIZER: &str = "kubernetes.io/pvc-protection";
 
 /// Explains what a claim waits for.
-pub fn of(claim: &PersistentVolumeClaim, facts: &Facts) -> Answer {
+pub fn of(claim: &PersistentVolumeClaim, facts: &Facts) -> Explanation {
     let phase = match claim.status.phase.as_str() {
         "" => "Pending",
         phase => phase,
     };
-    let own = Evidence::of(claim.clone(), format!("phase {phase}"));
+    let evidence = Evidence::of(claim.clone(), format!("phase {phase}"));
     let users = || facts.pods.iter().filter(|pod| !is_pod_terminal(pod) && uses(pod, &claim.metadata.name));
     if claim.metadata.deletion_timestamp.is_some() {
-        let user = users().next().filter(|_| claim.metadata.finalizers.iter().any(|one| one == PROTECTION));
-        let answer = match user {
+        let user = users()
+            .next()
+            .filter(|_| claim.metadata.finalizers.iter().any(|finalizer| finalizer == PROTECTION_FINALIZER));
+        let explanation = match user {
             Some(pod) => {
-                let says = format!("cannot be deleted while the pod {} uses it", pod.metadata.name);
-                Answer::held("InUse", says).with([Evidence::of(pod.clone(), "uses it")])
+                let message = format!("cannot be deleted while the pod {} uses it", pod.metadata.name);
+                Explanation::blocked("InUse", message).with([Evidence::of(pod.clone(), "uses it")])
             }
-            None => Answer::held("Finalizers", "is being deleted, and is waiting for its finalizers"),
+            None => Explanation::blocked("Finalizers", "is being deleted, and is waiting for its finalizers"),
         };
-        return answer.with([own]);
+        return explanation.with([evidence]);
     }
-    let answer = match phase {
-        "Bound" => Answer::free(format!("is bound to the volume {}", claim.spec.volume_name)),
-        "Lost" => Answer::held("Lost", format!("has lost its volume {}, which no longer exists", claim.spec.volume_name)),
+    let explanation = match phase {
+        "Bound" => Explanation::unblocked(format!("is bound to the volume {}", claim.spec.volume_name)),
+        "Lost" => Explanation::blocked(
+            "Lost",
+            format!("has lost its volume {}, which no longer exists", claim.spec.volume_name),
+        ),
         _ => pending(claim, &facts.storage, users().next(), facts),
     };
-    answer.with([own])
+    explanation.with([evidence])
 }
 
 /// Explains an unbound claim. `user` is a pod that already uses the claim, if any.
-fn pending(claim: &PersistentVolumeClaim, storage: &Storage, user: Option<&Pod>, facts: &Facts) -> Answer {
+fn pending(claim: &PersistentVolumeClaim, storage: &Storage, user: Option<&Pod>, facts: &Facts) -> Explanation {
     let size = claim.spec.resources.requests.get("storage").map(|size| size.string.as_str()).unwrap_or_default();
-    let wanted = format!("{size} with {}", claim.spec.access_modes.join(" and "));
-    let named = &claim.spec.volume_name;
-    if !named.is_empty() {
-        let is_there = storage.volumes.iter().flatten().any(|volume| volume.metadata.name == *named);
-        let how = if is_there || storage.volumes.is_none() { "is not available to it" } else { "does not exist" };
-        return Answer::held("Volume", format!("is waiting for the volume {named}, which {how}"));
+    let request = format!("{size} with {}", claim.spec.access_modes.join(" and "));
+    let volume_name = &claim.spec.volume_name;
+    if !volume_name.is_empty() {
+        let exists = storage.volumes.iter().flatten().any(|volume| volume.metadata.name == *volume_name);
+        let problem = if exists || storage.volumes.is_none() { "is not available to it" } else { "does not exist" };
+        return Explanation::blocked("Volume", format!("is waiting for the volume {volume_name}, which {problem}"));
     }
-    let class = claim.spec.storage_class_name.as_ref().or_else(|| claim.metadata.annotations.get(CLASS));
+    let class = claim.spec.storage_class_name.as_ref().or_else(|| claim.metadata.annotations.get(CLASS_ANNOTATION));
     let Some(name) = class.filter(|name| !name.is_empty()) else {
-        let why = if class.is_some() { "its class is empty" } else { "it has no class, and there is no default class" };
-        return Answer::held("Volume", format!("is waiting for a volume of {wanted}: {why}, so none will be provisioned"));
+        let reason =
+            if class.is_some() { "its class is empty" } else { "it has no class, and there is no default class" };
+        return Explanation::blocked(
+            "Volume",
+            format!("is waiting for a volume of {request}: {reason}, so none will be provisioned"),
+        );
     };
     let Some(classes) = &storage.classes else {
-        return Answer::held("Volume", format!("is waiting for a volume of {wanted} of the class {name}"));
+        return Explanation::blocked("Volume", format!("is waiting for a volume of {request} of the class {name}"));
     };
     let Some(class) = classes.iter().find(|class| class.metadata.name == *name) else {
         // A manually created volume may name a class that does not exist.
-        let others = match others(classes) {
-            Some(others) => format!("; available classes: {others}"),
+        let class_names = match class_names(classes) {
+            Some(class_names) => format!("; available classes: {class_names}"),
             None => String::new(),
         };
-        return Answer::held("Class", format!("is waiting for the class {name}, which does not exist{others}"));
+        return Explanation::blocked(
+            "Class",
+            format!("is waiting for the class {name}, which does not exist{class_names}"),
+        );
     };
     let text = |field: &str| class.at(field).and_then(|value| value.as_str()).unwrap_or_default();
     if text("volumeBindingMode") == "WaitForFirstConsumer" && user.is_none_or(|pod| pod.spec.node_name.is_empty()) {
         return match user {
-            None => Answer::held("Consumer", "is waiting for its first consumer: no pod uses it yet"),
+            None => Explanation::blocked("Consumer", "is waiting for its first consumer: no pod uses it yet"),
             Some(pod) => {
-                let says = format!("is waiting for its first consumer: the pod {} has no node yet", pod.metadata.name);
-                Answer::held("Consumer", says).with([Evidence::of(pod.clone(), "no nodeName")])
+                let message =
+                    format!("is waiting for its first consumer: the pod {} has no node yet", pod.metadata.name);
+                Explanation::blocked("Consumer", message).with([Evidence::of(pod.clone(), "no nodeName")])
             }
         };
     }
     let failed = facts.last_event(&claim.metadata.uid, &["ProvisioningFailed", "FailedBinding"]);
     if let Some(event) = failed {
-        return Answer::held("Volume", format!("is waiting for a volume of {wanted}: {}", trimmed(&event.message)))
-            .with([Evidence::of(event.clone(), format!("event {}", event.reason))]);
+        return Explanation::blocked(
+            "Volume",
+            format!("is waiting for a volume of {request}: {}", trimmed(&event.message)),
+        )
+        .with([Evidence::of(event.clone(), format!("event {}", event.reason))]);
     }
     let provisioner = text("provisioner");
-    let says = match provisioner {
+    let message = match provisioner {
         "kubernetes.io/no-provisioner" => format!(
-            "is waiting for a volume of {wanted} of the class {name}: no available volume fits, and this class has no provisioner"
+            "is waiting for a volume of {request} of the class {name}: no available volume fits, and this class has no provisioner"
         ),
-        _ => format!("is waiting for {provisioner} to provision its volume of {wanted} (class {name})"),
+        _ => format!("is waiting for {provisioner} to provision its volume of {request} (class {name})"),
     };
-    Answer::held(if provisioner == "kubernetes.io/no-provisioner" { "Volume" } else { "Provisioner" }, says)
+    Explanation::blocked(if provisioner == "kubernetes.io/no-provisioner" { "Volume" } else { "Provisioner" }, message)
         .with([Evidence::of(class.clone(), format!("provisioner {provisioner}"))])
 }
 
 /// Lists the existing classes, starting with the default class.
-fn others(classes: &[KeptObject]) -> Option<String> {
+fn class_names(classes: &[SchemaDefinedObject]) -> Option<String> {
     let mut names: Vec<(bool, &str)> =
         classes.iter().map(|class| (!class.is_default_class(), class.metadata.name.as_str())).collect();
     names.sort_unstable();
@@ -103,19 +119,22 @@ fn others(classes: &[KeptObject]) -> Option<String> {
 
 /// Explains an unscheduled pod by the first claim that blocks it. Returns `None` if no claim does. A claim that is
 /// waiting for its first consumer does not count, because it is waiting for this pod.
-pub fn of_pod(pod: &Pod, facts: &Facts) -> Option<Answer> {
+pub fn of_pod(pod: &Pod, facts: &Facts) -> Option<Explanation> {
     let claims = facts.storage.claims.as_ref()?;
     claims_of(pod).find_map(|name| {
-        let is_meant = |claim: &&PersistentVolumeClaim| {
+        let is_match = |claim: &&PersistentVolumeClaim| {
             claim.metadata.name == name && claim.metadata.namespace == pod.metadata.namespace
         };
-        let Some(claim) = claims.iter().find(is_meant) else {
-            return Some(Answer::held("Claim", format!("is waiting for its claim {name}, which does not exist")));
+        let Some(claim) = claims.iter().find(is_match) else {
+            return Some(Explanation::blocked(
+                "Claim",
+                format!("is waiting for its claim {name}, which does not exist"),
+            ));
         };
-        let answer = of(claim, facts);
-        let gate = answer.gate.filter(|gate| *gate != "Consumer")?;
-        let says = format!("is waiting for its claim {name}, which {}", answer.says);
-        Some(Answer { gate: Some(gate), says, ..answer })
+        let explanation = of(claim, facts);
+        let gate = explanation.gate.filter(|gate| *gate != "Consumer")?;
+        let message = format!("is waiting for its claim {name}, which {}", explanation.message);
+        Some(Explanation { gate: Some(gate), message, ..explanation })
     })
 }
 
@@ -126,10 +145,12 @@ mod tests {
 
     use super::*;
 
-    fn class(name: &str, mode: &str, provisioner: &str) -> KeptObject {
+    fn class(name: &str, mode: &str, provisioner: &str) -> SchemaDefinedObject {
         let kind = Kind::of_manifest("storage.k8s.io/v1", "StorageClass").unwrap();
         let json = json!({"metadata": {"name": name}, "volumeBindingMode": mode, "provisioner": provisioner});
-        let Object::Kept(class) = Object::from_json(kind, json).unwrap() else { unreachable!("StorageClass is schema-defined") };
+        let Object::Kept(class) = Object::from_json(kind, json).unwrap() else {
+            unreachable!("StorageClass is schema-defined")
+        };
         *class
     }
 
@@ -157,13 +178,13 @@ mod tests {
     }
 
     #[test]
-    fn a_claim_says_what_it_waits_for() {
-        let told = |spec: Value, phase: &str, pods: Vec<Pod>| {
-            let answer = of(&claim(spec, phase), &facts(pods));
-            (answer.gate, answer.says)
+    fn pending_claim_reports_what_it_waits_for() {
+        let explain = |spec: Value, phase: &str, pods: Vec<Pod>| {
+            let explanation = of(&claim(spec, phase), &facts(pods));
+            (explanation.gate, explanation.message)
         };
         let of_class = |name: &str| json!({"storageClassName": name});
-        for (spec, pods, gate, says) in [
+        for (spec, pods, gate, message) in [
             (json!({"volumeName": "disk"}), vec![], "Volume", "is waiting for the volume disk, which does not exist"),
             (
                 json!({}),
@@ -197,29 +218,29 @@ mod tests {
                 "is waiting for a volume of 1Gi with ReadWriteOnce of the class manual: no available volume fits, and this class has no provisioner",
             ),
         ] {
-            assert_eq!(told(spec.clone(), "Pending", pods), (Some(gate), says.to_owned()), "{spec}");
+            assert_eq!(explain(spec.clone(), "Pending", pods), (Some(gate), message.to_owned()), "{spec}");
         }
-        let bound = told(json!({"volumeName": "disk"}), "Bound", vec![]);
+        let bound = explain(json!({"volumeName": "disk"}), "Bound", vec![]);
         assert_eq!(bound, (None, "is bound to the volume disk".to_owned()));
     }
 
     #[test]
-    fn a_claim_that_is_deleted_waits_for_its_pods() {
-        let mut going = claim(json!({}), "Bound");
-        going.metadata.deletion_timestamp = Some(squall_api::metav1::v1::Time::default());
-        going.metadata.finalizers.push(PROTECTION.to_owned());
-        let answer = of(&going, &facts(vec![pod("node-0")]));
-        assert_eq!(answer.says, "cannot be deleted while the pod db-0 uses it");
-        assert_eq!(of(&going, &facts(vec![])).gate, Some("Finalizers"));
+    fn terminating_claim_waits_for_pods() {
+        let mut terminating = claim(json!({}), "Bound");
+        terminating.metadata.deletion_timestamp = Some(squall_api::metav1::v1::Time::default());
+        terminating.metadata.finalizers.push(PROTECTION_FINALIZER.to_owned());
+        let explanation = of(&terminating, &facts(vec![pod("node-0")]));
+        assert_eq!(explanation.message, "cannot be deleted while the pod db-0 uses it");
+        assert_eq!(of(&terminating, &facts(vec![])).gate, Some("Finalizers"));
     }
 
     #[test]
-    fn a_pod_waits_for_its_claim_but_not_for_one_that_waits_for_it() {
+    fn pod_is_blocked_by_claim_unless_claim_waits_for_consumer() {
         let with = |claims: Vec<PersistentVolumeClaim>| {
             let mut facts = facts(vec![pod("")]);
             let storage = Storage { claims: Some(claims), ..Storage::clone(&facts.storage) };
             facts.storage = storage.into();
-            of_pod(&pod(""), &facts).map(|answer| answer.says)
+            of_pod(&pod(""), &facts).map(|explanation| explanation.message)
         };
         assert_eq!(with(vec![]).unwrap(), "is waiting for its claim data, which does not exist");
         let slow = with(vec![claim(json!({"storageClassName": "slow"}), "Pending")]).unwrap();

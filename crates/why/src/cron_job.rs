@@ -7,36 +7,35 @@ use squall_api::schedule::Schedule;
 use squall_api::timing::lasts;
 
 use crate::facts::Facts;
-use crate::pod::human;
-use crate::{Answer, Evidence, job};
+use crate::pod::format_duration;
+use crate::{Evidence, Explanation, job};
 
 /// Explains the state of a CronJob.
-pub fn of(cron_job: &CronJob, facts: &Facts, now: Timestamp) -> Answer {
+pub fn of(cron_job: &CronJob, facts: &Facts, now: Timestamp) -> Explanation {
     let (spec, status) = (&cron_job.spec, &cron_job.status);
     let last = status.last_schedule_time.map(|time| time.timestamp());
     let started = last.map_or_else(|| "no start yet".to_owned(), |last| format!("last start {last}"));
-    let own = Evidence::of(cron_job.clone(), format!("schedule {:?}, {started}", spec.schedule));
-    let answer = match schedule(cron_job) {
-        Err(answer) => answer,
+    let evidence = Evidence::of(cron_job.clone(), format!("schedule {:?}, {started}", spec.schedule));
+    let explanation = match schedule(cron_job) {
+        Err(explanation) => explanation,
         Ok(_) if spec.suspend == Some(true) => {
-            Answer::held("Suspended", "is suspended: no Job starts until spec.suspend is false")
+            Explanation::blocked("Suspended", "is suspended: no Job starts until spec.suspend is false")
         }
         Ok(schedule) => started_or_due(cron_job, &schedule, last, facts, now),
     };
-    answer.with([own])
+    explanation.with([evidence])
 }
 
 /// Parses the schedule in its time zone. The error explains why the schedule is invalid.
-fn schedule(cron_job: &CronJob) -> Result<Schedule, Answer> {
+fn schedule(cron_job: &CronJob) -> Result<Schedule, Explanation> {
     let (text, zone) = (&cron_job.spec.schedule, &cron_job.spec.time_zone);
-    let schedule = Schedule::parse(text).map_err(|problem| {
-        Answer::held("Schedule", format!("has an invalid schedule {text:?}: {problem}"))
-    })?;
+    let schedule = Schedule::parse(text)
+        .map_err(|problem| Explanation::blocked("Schedule", format!("has an invalid schedule {text:?}: {problem}")))?;
     let zone = match zone {
         None => TimeZone::UTC,
         Some(name) => TimeZoneDatabase::bundled()
             .get(name)
-            .map_err(|_| Answer::held("TimeZone", format!("has an unknown time zone: {name:?}")))?,
+            .map_err(|_| Explanation::blocked("TimeZone", format!("has an unknown time zone: {name:?}")))?,
     };
     // As in Kubernetes, a time zone in the schedule itself takes precedence.
     Ok(if text.contains("TZ") { schedule } else { schedule.in_zone(zone) })
@@ -48,7 +47,7 @@ fn started_or_due(
     last: Option<Timestamp>,
     facts: &Facts,
     now: Timestamp,
-) -> Answer {
+) -> Explanation {
     let spec = &cron_job.spec;
     let since = last.unwrap_or(cron_job.metadata.creation_timestamp.timestamp());
     if let Some(due) = schedule.latest(since, now) {
@@ -56,30 +55,35 @@ fn started_or_due(
         let deadline = spec.starting_deadline_seconds.map(|seconds| (seconds, lasts(seconds, facts.node.as_ref())));
         let missed = deadline.filter(|(_, limit)| SignedDuration::try_from(*limit).is_ok_and(|limit| late > limit));
         if let Some((seconds, _)) = missed {
-            let says = format!(
+            let message = format!(
                 "has missed its start at {due}, {} ago: it was not started within its startingDeadlineSeconds of \
                  {seconds}{}",
-                human(late),
-                next(schedule, now)
+                format_duration(late),
+                next_start(schedule, now)
             );
-            return Answer::held("Missed", says);
+            return Explanation::blocked("Missed", message);
         }
         if let Some(active) = cron_job.status.active.first().filter(|_| spec.concurrency_policy == "Forbid") {
-            let says =
-                format!("is waiting for its Job {} to finish before it starts another (concurrencyPolicy Forbid)", active.name);
+            let message = format!(
+                "is waiting for its Job {} to finish before it starts another (concurrencyPolicy Forbid)",
+                active.name
+            );
             let job = facts.jobs.iter().find(|job| job.metadata.uid == active.uid);
-            return Answer::held("Concurrency", says).with(job.map(|job| Evidence::of(job.clone(), "is active")));
+            return Explanation::blocked("Concurrency", message)
+                .with(job.map(|job| Evidence::of(job.clone(), "is active")));
         }
-        let says = format!("should have started a Job {} ago: is a controller-manager elected?", human(late));
-        return Answer::held("Controller", says);
+        let message =
+            format!("should have started a Job {} ago: is a controller-manager elected?", format_duration(late));
+        return Explanation::blocked("Controller", message);
     }
     let newest = facts.jobs.iter().max_by_key(|job| (job.metadata.creation_timestamp.seconds, &job.metadata.name));
     if let Some(failed) = newest.filter(|job| has_failed(job)) {
-        let Answer { gate, says, evidence } = job::of(failed, &Facts::default(), now);
-        let says = format!("started its last Job {}, which {says}{}", failed.metadata.name, next(schedule, now));
-        return Answer { gate, says, evidence };
+        let Explanation { gate, message, evidence } = job::of(failed, &Facts::default(), now);
+        let message =
+            format!("started its last Job {}, which {message}{}", failed.metadata.name, next_start(schedule, now));
+        return Explanation { gate, message, evidence };
     }
-    Answer::free(format!("has {} active Jobs{}", cron_job.status.active.len(), next(schedule, now)))
+    Explanation::unblocked(format!("has {} active Jobs{}", cron_job.status.active.len(), next_start(schedule, now)))
 }
 
 fn has_failed(job: &Job) -> bool {
@@ -87,9 +91,11 @@ fn has_failed(job: &Job) -> bool {
 }
 
 /// Returns a clause that says when the next Job starts.
-fn next(schedule: &Schedule, now: Timestamp) -> String {
-    let next = schedule.next(now);
-    next.map_or_else(String::new, |next| format!("; the next start is in {}", human(next.duration_since(now))))
+fn next_start(schedule: &Schedule, now: Timestamp) -> String {
+    let next_start = schedule.next(now);
+    next_start.map_or_else(String::new, |next_start| {
+        format!("; the next start is in {}", format_duration(next_start.duration_since(now)))
+    })
 }
 
 #[cfg(test)]
@@ -98,34 +104,29 @@ mod tests {
 
     use super::*;
 
-    fn told(mut spec: Value, status: Value, jobs: Vec<Job>) -> (Option<&'static str>, String) {
+    fn explain(mut spec: Value, status: Value, jobs: Vec<Job>) -> (Option<&'static str>, String) {
         if spec["schedule"].is_null() {
             spec["schedule"] = "0 * * * *".into();
         }
         let json = json!({"metadata": {"name": "nightly", "creationTimestamp": "1970-01-01T00:30:00Z"}, "spec": spec,
             "status": status});
         let now = "1970-01-01T02:10:00Z".parse().unwrap();
-        let answer = of(&serde_json::from_value(json).unwrap(), &Facts { jobs, ..Facts::default() }, now);
-        (answer.gate, answer.says)
+        let explanation = of(&serde_json::from_value(json).unwrap(), &Facts { jobs, ..Facts::default() }, now);
+        (explanation.gate, explanation.message)
     }
 
     #[test]
-    fn a_cron_job_says_why_no_job_starts() {
+    fn cron_job_reports_why_no_job_starts() {
         let active =
             json!({"lastScheduleTime": "1970-01-01T01:00:00Z", "active": [{"name": "nightly-60", "uid": "a"}]});
-        for (spec, status, gate, says) in [
+        for (spec, status, gate, message) in [
             (
                 json!({"suspend": true}),
                 json!({}),
                 "Suspended",
                 "is suspended: no Job starts until spec.suspend is false",
             ),
-            (
-                json!({"timeZone": "Mars/Olympus"}),
-                json!({}),
-                "TimeZone",
-                "has an unknown time zone: \"Mars/Olympus\"",
-            ),
+            (json!({"timeZone": "Mars/Olympus"}), json!({}), "TimeZone", "has an unknown time zone: \"Mars/Olympus\""),
             (
                 json!({"startingDeadlineSeconds": 60}),
                 json!({}),
@@ -146,20 +147,23 @@ mod tests {
                 "should have started a Job 10m0s ago: is a controller-manager elected?",
             ),
         ] {
-            assert_eq!(told(spec.clone(), status, vec![]), (Some(gate), says.to_owned()), "{spec}");
+            assert_eq!(explain(spec.clone(), status, vec![]), (Some(gate), message.to_owned()), "{spec}");
         }
-        assert_eq!(told(json!({"schedule": "at noon"}), json!({}), vec![]).0, Some("Schedule"));
+        assert_eq!(explain(json!({"schedule": "at noon"}), json!({}), vec![]).0, Some("Schedule"));
     }
 
     #[test]
-    fn a_cron_job_whose_last_job_failed_says_so() {
+    fn cron_job_reports_failed_last_job() {
         let status = json!({"lastScheduleTime": "1970-01-01T02:00:00Z"});
-        let free = (None, "has 0 active Jobs; the next start is in 50m0s".to_owned());
-        assert_eq!(told(json!({}), status.clone(), vec![]), free);
+        let unblocked = (None, "has 0 active Jobs; the next start is in 50m0s".to_owned());
+        assert_eq!(explain(json!({}), status.clone(), vec![]), unblocked);
         let job = json!({"metadata": {"name": "nightly-120"}, "spec": {"backoffLimit": 0}, "status": {"conditions": [
             {"type": "Failed", "status": "True", "reason": "BackoffLimitExceeded"}]}});
-        let (gate, says) = told(json!({}), status, vec![serde_json::from_value(job).unwrap()]);
+        let (gate, message) = explain(json!({}), status, vec![serde_json::from_value(job).unwrap()]);
         assert_eq!(gate, Some("BackoffLimit"));
-        assert!(says.starts_with("started its last Job nightly-120, which has failed: its pods failed"), "{says}");
+        assert!(
+            message.starts_with("started its last Job nightly-120, which has failed: its pods failed"),
+            "{message}"
+        );
     }
 }

@@ -8,68 +8,74 @@ use squall_api::node_affinity;
 
 use crate::facts::Facts;
 use crate::rollout::{Replicas, of_replicas};
-use crate::{Answer, Evidence};
+use crate::{Evidence, Explanation};
 
 /// The prefix of the built-in taints, which DaemonSet pods tolerate automatically.
-const OWN: &str = "node.kubernetes.io/";
+const BUILT_IN_TAINT_PREFIX: &str = "node.kubernetes.io/";
 
 /// Explains the state of a DaemonSet.
-pub fn of(set: &DaemonSet, facts: &Facts, now: Timestamp) -> Answer {
+pub fn of(set: &DaemonSet, facts: &Facts, now: Timestamp) -> Explanation {
     let status = &set.status;
     if set.metadata.generation > status.observed_generation {
-        let (is, seen) = (set.metadata.generation, status.observed_generation);
-        let says = format!(
-            "has a change that its controller has not seen (generation {is}, seen {seen}): is a controller-manager \
+        let (generation, observed) = (set.metadata.generation, status.observed_generation);
+        let message = format!(
+            "has a change that its controller has not seen (generation {generation}, seen {observed}): is a controller-manager \
              elected?"
         );
-        return Answer::held("Controller", says).with([Evidence::of(set.clone(), "its status is out of date")]);
+        return Explanation::blocked("Controller", message)
+            .with([Evidence::of(set.clone(), "its status is out of date")]);
     }
     if status.desired_number_scheduled == 0 && !facts.nodes.is_empty() {
-        return fits_none(set, &facts.nodes);
+        return no_eligible_node(set, &facts.nodes);
     }
     let replicas = Replicas {
         desired: status.desired_number_scheduled,
-        have: status.current_number_scheduled,
+        current: status.current_number_scheduled,
         available: status.number_available,
         failure: None,
         min_ready_seconds: set.spec.min_ready_seconds,
     };
-    let answer = of_replicas(&set.clone().into(), &replicas, facts, now);
+    let explanation = of_replicas(&set.clone().into(), &replicas, facts, now);
     let old = status.desired_number_scheduled.saturating_sub(status.updated_number_scheduled);
-    if answer.gate.is_none() && old > 0 {
-        let says = match set.spec.update_strategy.r#type.as_str() {
-            "OnDelete" => format!("has {old} pods with an earlier template, which are replaced only when deleted (OnDelete)"),
+    if explanation.gate.is_none() && old > 0 {
+        let message = match set.spec.update_strategy.r#type.as_str() {
+            "OnDelete" => {
+                format!("has {old} pods with an earlier template, which are replaced only when deleted (OnDelete)")
+            }
             _ => format!("has {old} pods with an earlier template: the next step is up to its controller"),
         };
         let gate = if set.spec.update_strategy.r#type == "OnDelete" { "OnDelete" } else { "Controller" };
-        return Answer { gate: Some(gate), says, ..answer };
+        return Explanation { gate: Some(gate), message, ..explanation };
     }
-    answer
+    explanation
 }
 
 /// Explains why no node is eligible: a missing label, or a taint that the pods do not tolerate.
-fn fits_none(set: &DaemonSet, nodes: &[Node]) -> Answer {
+fn no_eligible_node(set: &DaemonSet, nodes: &[Node]) -> Explanation {
     let (spec, count) = (&set.spec.template.spec, nodes.len());
-    let own = Evidence::of(set.clone(), format!("desired on 0 of {count} nodes"));
-    let allowing: Vec<&Node> = nodes.iter().filter(|node| node_affinity::allows(spec, node)).collect();
+    let evidence = Evidence::of(set.clone(), format!("desired on 0 of {count} nodes"));
+    let matching: Vec<&Node> = nodes.iter().filter(|node| node_affinity::allows(spec, node)).collect();
     let labels: Vec<String> = spec.node_selector.iter().map(|(key, value)| format!("{key}={value}")).collect();
-    let (gate, why) = match (allowing.first(), labels.is_empty()) {
+    let (gate, reason) = match (matching.first(), labels.is_empty()) {
         (None, false) => ("NodeLabels", format!("none has the labels {}", labels.join(","))),
         (None, true) => ("NodeLabels", "none matches its node affinity".to_owned()),
-        (Some(node), _) => match node.spec.taints.iter().find(|taint| !bears(spec, taint)) {
+        (Some(node), _) => match node.spec.taints.iter().find(|taint| !tolerates(spec, taint)) {
             Some(taint) => {
                 let taint = [taint.key.as_str(), "=", &taint.value, ":", &taint.effect].concat().replace("=:", ":");
                 ("Taints", format!("its pods do not tolerate the taint {taint} of {}", node.metadata.name))
             }
-            None => return Answer::held("Controller", "has no pods yet: its controller has not acted").with([own]),
+            None => {
+                return Explanation::blocked("Controller", "has no pods yet: its controller has not acted")
+                    .with([evidence]);
+            }
         },
     };
-    Answer::held(gate, format!("fits none of the {count} nodes: {why}")).with([own])
+    Explanation::blocked(gate, format!("fits none of the {count} nodes: {reason}")).with([evidence])
 }
 
-fn bears(spec: &PodSpec, taint: &Taint) -> bool {
+fn tolerates(spec: &PodSpec, taint: &Taint) -> bool {
     !matches!(taint.effect.as_str(), "NoSchedule" | "NoExecute")
-        || taint.key.starts_with(OWN)
+        || taint.key.starts_with(BUILT_IN_TAINT_PREFIX)
         || spec.tolerations.iter().any(|toleration| covers(toleration, taint))
 }
 
@@ -79,32 +85,32 @@ mod tests {
 
     use super::*;
 
-    fn told(spec: Value, status: Value) -> (Option<&'static str>, String) {
+    fn explain(spec: Value, status: Value) -> (Option<&'static str>, String) {
         let json = json!({"metadata": {"name": "agent"}, "spec": {"template": {"spec": spec}}, "status": status});
         let node = json!({"metadata": {"name": "node-0", "labels": {"disk": "hdd"}},
             "spec": {"taints": [{"key": "gpu", "value": "yes", "effect": "NoSchedule"}]}});
         let facts = Facts { nodes: vec![serde_json::from_value(node).unwrap()], ..Facts::default() };
-        let answer = of(&serde_json::from_value(json).unwrap(), &facts, Timestamp::UNIX_EPOCH);
-        (answer.gate, answer.says)
+        let explanation = of(&serde_json::from_value(json).unwrap(), &facts, Timestamp::UNIX_EPOCH);
+        (explanation.gate, explanation.message)
     }
 
     #[test]
-    fn a_daemon_set_that_fits_no_node_names_the_reason() {
+    fn daemon_set_without_eligible_node_reports_reason() {
         let (labels, taints) = (Some("NodeLabels"), Some("Taints"));
-        let says = "fits none of the 1 nodes: none has the labels disk=ssd";
-        assert_eq!(told(json!({"nodeSelector": {"disk": "ssd"}}), json!({})), (labels, says.to_owned()));
-        let says = "fits none of the 1 nodes: its pods do not tolerate the taint gpu=yes:NoSchedule of node-0";
-        assert_eq!(told(json!({}), json!({})), (taints, says.to_owned()));
+        let message = "fits none of the 1 nodes: none has the labels disk=ssd";
+        assert_eq!(explain(json!({"nodeSelector": {"disk": "ssd"}}), json!({})), (labels, message.to_owned()));
+        let message = "fits none of the 1 nodes: its pods do not tolerate the taint gpu=yes:NoSchedule of node-0";
+        assert_eq!(explain(json!({}), json!({})), (taints, message.to_owned()));
     }
 
     #[test]
-    fn its_pods_are_counted_by_its_status() {
+    fn daemon_set_counts_come_from_status() {
         let status = |current: i32, available: i32, updated: i32| {
             json!({"desiredNumberScheduled": 3, "currentNumberScheduled": current, "numberAvailable": available,
                 "updatedNumberScheduled": updated})
         };
-        assert_eq!(told(json!({}), status(3, 3, 3)).0, None);
-        assert_eq!(told(json!({}), status(2, 2, 2)).0, Some("Controller"));
-        assert_eq!(told(json!({}), status(3, 3, 1)).0, Some("Controller"));
+        assert_eq!(explain(json!({}), status(3, 3, 3)).0, None);
+        assert_eq!(explain(json!({}), status(2, 2, 2)).0, Some("Controller"));
+        assert_eq!(explain(json!({}), status(3, 3, 1)).0, Some("Controller"));
     }
 }

@@ -10,10 +10,10 @@ use squall_api::kinds::OneKind;
 use squall_api::{Object, meta, revision};
 use squall_client::{Api, Client, Error, Reason};
 
-use crate::storage::{self, Storage, kept};
+use crate::storage::{self, Storage, list_typed};
 
 /// The namespace of the node Leases.
-const NODE_LEASES: &str = "kube-node-lease";
+const NODE_LEASE_NAMESPACE: &str = "kube-node-lease";
 
 /// An object's related objects.
 #[derive(Debug, Default)]
@@ -38,7 +38,7 @@ pub struct Facts {
 }
 
 /// Treats Forbidden and NotFound errors as an empty result.
-pub fn allowed<T: Default>(read: Result<T, Error>) -> Result<T, Error> {
+pub fn or_empty<T: Default>(read: Result<T, Error>) -> Result<T, Error> {
     match read {
         Err(Error::Api(error)) if error.is(Reason::Forbidden) || error.is(Reason::NotFound) => Ok(T::default()),
         read => read,
@@ -50,15 +50,17 @@ impl Facts {
     pub async fn gather(client: &Client, object: &Object) -> Result<Self, Error> {
         let meta = object.meta();
         let mut facts = Self::default();
-        let nodes: Vec<Node> = allowed(Api::new(client.clone(), "").list("", "").await)?;
+        let nodes: Vec<Node> = or_empty(Api::new(client.clone(), "").list("", "").await)?;
         let owned_by = |uid: &str, pod: &Pod| meta::controller_of(&pod.metadata).is_some_and(|owner| owner.uid == uid);
         match object {
             Object::Node(node) => {
                 let fields = format!("spec.nodeName={}", meta.name);
                 facts.pods = Api::new(client.clone(), "").list("", &fields).await?;
-                facts.lease = allowed(Api::<Lease>::new(client.clone(), NODE_LEASES).get(&meta.name).await.map(Some))?;
+                facts.lease =
+                    or_empty(Api::<Lease>::new(client.clone(), NODE_LEASE_NAMESPACE).get(&meta.name).await.map(Some))?;
                 facts.node = Some(node.as_ref().clone());
-                facts.events = allowed(Api::new(client.clone(), "default").list("", "involvedObject.kind=Node").await)?;
+                facts.events =
+                    or_empty(Api::new(client.clone(), "default").list("", "involvedObject.kind=Node").await)?;
                 return Ok(facts);
             }
             // The object's status is enough to explain it.
@@ -73,7 +75,7 @@ impl Facts {
                 facts.sets = sets;
             }
             other if other.kind() == CronJob::kind() => {
-                facts.jobs = kept(client, &meta.namespace).await?;
+                facts.jobs = list_typed(client, &meta.namespace).await?;
                 facts.jobs.retain(|job| meta::controller_of(&job.metadata).is_some_and(|owner| owner.uid == meta.uid));
             }
             other if other.kind() == PersistentVolumeClaim::kind() => {
@@ -94,7 +96,7 @@ impl Facts {
         kinds.extend(matches!(object, Object::Kept(_)).then_some(object.kind().info().kind));
         for kind in kinds {
             let events: Api<Event> = Api::new(client.clone(), &meta.namespace);
-            facts.events.extend(allowed(events.list("", &format!("involvedObject.kind={kind}")).await)?);
+            facts.events.extend(or_empty(events.list("", &format!("involvedObject.kind={kind}")).await)?);
         }
         if object.kind() == PersistentVolumeClaim::kind() || facts.pods.iter().any(storage::waits_for_claims) {
             facts.storage = Arc::new(Storage::read(client, &meta.namespace).await?);

@@ -6,13 +6,13 @@ use std::collections::BTreeMap;
 use serde_json::Value;
 use squall_api::{manifest, spelling};
 
-const CATALOGUE: &str = include_str!("../../../examples/images.yaml");
+const CATALOG: &str = include_str!("../../../examples/images.yaml");
 
 /// Returns the catalog's repositories with their tags. The list of tags is empty if every tag exists.
 fn known() -> BTreeMap<String, Vec<String>> {
-    let catalogue = manifest::parse(CATALOGUE).unwrap_or_default();
+    let catalog = manifest::parse(CATALOG).unwrap_or_default();
     let mut known: BTreeMap<String, Vec<String>> = BTreeMap::new();
-    for image in catalogue["images"].as_array().into_iter().flatten() {
+    for image in catalog["images"].as_array().into_iter().flatten() {
         let name = image["name"].as_str().unwrap_or_default();
         if let Some((repository, tag)) = name.rsplit_once(':') {
             let tags = known.entry(repository.to_owned()).or_default();
@@ -33,7 +33,7 @@ fn parts(image: &str) -> (&str, &str) {
 
 /// Returns the likely correction of a misspelled image, like `nginx:1.27` for `ngnix:1.27`.
 #[must_use]
-pub fn meant(image: &str) -> Option<String> {
+pub fn correct_image_name(image: &str) -> Option<String> {
     let ((repository, tag), known) = (parts(image), known());
     if known.contains_key(repository) {
         return None;
@@ -43,8 +43,8 @@ pub fn meant(image: &str) -> Option<String> {
 
 /// Suggests another name or tag for an image that does not exist.
 pub fn suggestion(image: &str) -> Option<String> {
-    if let Some(meant) = meant(image) {
-        return Some(format!("did you mean {meant}?"));
+    if let Some(corrected) = correct_image_name(image) {
+        return Some(format!("did you mean {corrected}?"));
     }
     let (repository, tag) = parts(image);
     let tags = known().remove(repository).filter(|tags| !tags.is_empty())?;
@@ -57,7 +57,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_misspelt_image_is_known_again() {
+    fn misspelled_image_gets_suggestion() {
         for (image, expected) in [
             ("ngnix:1.27", Some("did you mean nginx:1.27?")),
             ("luksa/kubai:v2", Some("did you mean luksa/kubia:v2?")),

@@ -3,30 +3,30 @@
 use jiff::Timestamp;
 use squall_api::core::v1::{Container, Pod};
 
-use crate::pod::human;
-use crate::{Answer, Evidence};
+use crate::pod::format_duration;
+use crate::{Evidence, Explanation};
 
 /// The maximum length of a command in an explanation, in characters.
-const MOST_LETTERS: usize = 100;
+const MAX_COMMAND_LENGTH: usize = 100;
 
 /// Explains a pod with a running init container. Returns `None` if there is none, or if the only running ones are
 /// sidecars that have started.
-pub fn of(pod: &Pod, now: Timestamp) -> Option<Answer> {
+pub fn of(pod: &Pod, now: Timestamp) -> Option<Explanation> {
     let statuses = &pod.status.init_container_statuses;
     let (container, since) = pod.spec.init_containers.iter().find_map(|container| {
         let status = statuses.iter().find(|status| status.name == container.name)?;
-        let is_over = is_sidecar(container) && status.started == Some(true);
-        let running = status.state.running.as_ref().filter(|_| !is_over)?;
+        let is_started_sidecar = is_sidecar(container) && status.started == Some(true);
+        let running = status.state.running.as_ref().filter(|_| !is_started_sidecar)?;
         Some((container, running.started_at.timestamp()))
     })?;
-    let (name, time) = (&container.name, human(now.duration_since(since)));
-    let says = if is_sidecar(container) {
+    let (name, time) = (&container.name, format_duration(now.duration_since(since)));
+    let message = if is_sidecar(container) {
         format!("is waiting for its sidecar {name} to start, which has been running for {time}")
     } else {
         format!("is blocked by its init container {name}, which has been running for {time}{}", command(container))
     };
     let evidence = Evidence::of(pod.clone(), format!("init container {name} running since {since:.0}"));
-    Some(Answer::held("Init", says).with([evidence]))
+    Some(Explanation::blocked("Init", message).with([evidence]))
 }
 
 /// In Kubernetes, an init container with `restartPolicy: Always` is a sidecar.
@@ -36,14 +36,14 @@ fn is_sidecar(container: &Container) -> bool {
 
 /// Returns a container's command on one line, without a `sh -c` wrapper.
 fn command(container: &Container) -> String {
-    let words: Vec<&str> = container.command.iter().chain(&container.args).map(String::as_str).collect();
-    let words = match words.as_slice() {
+    let args: Vec<&str> = container.command.iter().chain(&container.args).map(String::as_str).collect();
+    let args = match args.as_slice() {
         [_, flags, script] if flags.starts_with('-') && flags.ends_with('c') => vec![*script],
-        _ => words,
+        _ => args,
     };
-    let text = words.join(" ").split_whitespace().collect::<Vec<_>>().join(" ");
+    let text = args.join(" ").split_whitespace().collect::<Vec<_>>().join(" ");
     let text = text.trim_end_matches(';');
-    match text.char_indices().nth(MOST_LETTERS) {
+    match text.char_indices().nth(MAX_COMMAND_LENGTH) {
         _ if text.is_empty() => String::new(),
         Some((end, _)) => format!(": {}…", text.get(..end).unwrap_or_default()),
         None => format!(": {text}"),
@@ -55,15 +55,15 @@ mod tests {
     use super::*;
     use serde_json::{Value, json};
 
-    fn said(containers: &Value, statuses: &Value) -> Option<String> {
+    fn explain(containers: &Value, statuses: &Value) -> Option<String> {
         let json = json!({"metadata": {"name": "p"}, "spec": {"initContainers": containers},
             "status": {"initContainerStatuses": statuses}});
         let pod: Pod = serde_json::from_value(json).unwrap();
-        of(&pod, Timestamp::from_second(100).unwrap()).map(|answer| answer.to_string())
+        of(&pod, Timestamp::from_second(100).unwrap()).map(|explanation| explanation.to_string())
     }
 
     #[test]
-    fn the_init_container_that_runs_is_named_with_its_command_and_its_time() {
+    fn running_init_container_is_reported_with_command_and_duration() {
         let containers = json!([
             {"name": "rights", "command": ["chown", "a"]},
             {"name": "proxy", "restartPolicy": "Always"},
@@ -75,14 +75,14 @@ mod tests {
         let (first, last) = (status("rights", &ended, false), status("wait", &running, true));
         let since = "(pod/p init container wait running since 1970-01-01T00:01:30Z)";
         assert_eq!(
-            said(&containers, &json!([first, status("proxy", &running, true), last])).unwrap(),
+            explain(&containers, &json!([first, status("proxy", &running, true), last])).unwrap(),
             format!(
                 "is blocked by its init container wait, which has been running for 10s: until nc -z db 5432; do sleep 1 \
                  done {since}"
             )
         );
-        let sidecar = said(&containers, &json!([first, status("proxy", &running, false)])).unwrap();
+        let sidecar = explain(&containers, &json!([first, status("proxy", &running, false)])).unwrap();
         assert!(sidecar.starts_with("is waiting for its sidecar proxy to start, which has been running for 10s"));
-        assert_eq!(said(&containers, &json!([first])), None);
+        assert_eq!(explain(&containers, &json!([first])), None);
     }
 }

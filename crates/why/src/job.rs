@@ -7,48 +7,52 @@ use squall_api::kinds::is_pod_active;
 use squall_api::timing::lasts;
 
 use crate::facts::Facts;
-use crate::pod::{human, trimmed};
+use crate::pod::{format_duration, trimmed};
 use crate::rollout::worst;
-use crate::{Answer, Evidence};
+use crate::{Evidence, Explanation};
 
 /// Kubernetes' initial and maximum Job back-off, in seconds. The delay doubles with each failure.
-const FIRST: i64 = 10;
-const LONGEST: i64 = 600;
+const INITIAL_BACKOFF_SECONDS: i64 = 10;
+const MAX_BACKOFF_SECONDS: i64 = 600;
 
 /// Explains the state of a Job.
-pub fn of(job: &Job, facts: &Facts, now: Timestamp) -> Answer {
+pub fn of(job: &Job, facts: &Facts, now: Timestamp) -> Explanation {
     let (spec, status) = (&job.spec, &job.status);
-    let wanted = spec.completions.or(spec.parallelism).unwrap_or(1);
-    let mut counts = format!("{} of {wanted} pods succeeded", status.succeeded);
+    let desired = spec.completions.or(spec.parallelism).unwrap_or(1);
+    let mut counts = format!("{} of {desired} pods succeeded", status.succeeded);
     if status.failed > 0 {
         counts.push_str(&format!(", {} failed", status.failed));
     }
-    let own = Evidence::of(job.clone(), counts);
-    let is = |kind: &str| status.conditions.iter().find(|one| one.r#type == kind && one.status == "True");
-    let answer = if is("Complete").is_some() {
-        Answer::free("is complete")
-    } else if let Some(failed) = is("Failed").or_else(|| is("FailureTarget")) {
+    let evidence = Evidence::of(job.clone(), counts);
+    let true_condition =
+        |kind: &str| status.conditions.iter().find(|condition| condition.r#type == kind && condition.status == "True");
+    let explanation = if true_condition("Complete").is_some() {
+        Explanation::unblocked("is complete")
+    } else if let Some(failed) = true_condition("Failed").or_else(|| true_condition("FailureTarget")) {
         failure(job, failed, facts)
     } else if spec.suspend == Some(true) {
-        Answer::held("Suspended", "is suspended: no pods run until spec.suspend is false")
-    } else if let Some((pod, answer)) = worst(facts.pods.iter(), facts, 0, now) {
-        Answer { says: format!("is waiting for its pod {}, which {}", pod.metadata.name, answer.says), ..answer }
-    } else if let Some(answer) = backoff(job, facts, now) {
-        answer
+        Explanation::blocked("Suspended", "is suspended: no pods run until spec.suspend is false")
+    } else if let Some((pod, explanation)) = worst(facts.pods.iter(), facts, 0, now) {
+        Explanation {
+            message: format!("is waiting for its pod {}, which {}", pod.metadata.name, explanation.message),
+            ..explanation
+        }
+    } else if let Some(explanation) = backoff(job, facts, now) {
+        explanation
     } else if let Some(event) = facts.last_event(&job.metadata.uid, &["FailedCreate"]).filter(|_| facts.pods.is_empty())
     {
-        let says = format!("cannot create pods: {}", trimmed(&event.message));
-        Answer::held("ReplicaFailure", says).with([Evidence::of(event.clone(), "event FailedCreate")])
+        let message = format!("cannot create pods: {}", trimmed(&event.message));
+        Explanation::blocked("ReplicaFailure", message).with([Evidence::of(event.clone(), "event FailedCreate")])
     } else if facts.pods.is_empty() {
-        Answer::held("Controller", "has no pods: its controller has not acted yet")
+        Explanation::blocked("Controller", "has no pods: its controller has not acted yet")
     } else {
-        Answer::free(format!("is running: {} of {wanted} pods have succeeded", status.succeeded))
+        Explanation::unblocked(format!("is running: {} of {desired} pods have succeeded", status.succeeded))
     };
-    answer.with([own])
+    explanation.with([evidence])
 }
 
 /// Explains a failed Job by the limit that it reached, with the last failed pod as evidence.
-fn failure(job: &Job, condition: &JobCondition, facts: &Facts) -> Answer {
+fn failure(job: &Job, condition: &JobCondition, facts: &Facts) -> Explanation {
     let spec = &job.spec;
     let (gate, limit) = match condition.reason.as_str() {
         "BackoffLimitExceeded" => {
@@ -72,12 +76,12 @@ fn failure(job: &Job, condition: &JobCondition, facts: &Facts) -> Answer {
         }
         _ => ("Failed", trimmed(&condition.message).to_owned()),
     };
-    let last = last_failed(facts).map(|(pod, _)| Evidence::of(pod.clone(), end_of(pod)));
-    Answer::held(gate, format!("has failed: {limit}")).with(last)
+    let last = last_failed(facts).map(|(pod, _)| Evidence::of(pod.clone(), describe_failure(pod)));
+    Explanation::blocked(gate, format!("has failed: {limit}")).with(last)
 }
 
 /// Explains the back-off after a failure, before the next pod is created.
-fn backoff(job: &Job, facts: &Facts, now: Timestamp) -> Option<Answer> {
+fn backoff(job: &Job, facts: &Facts, now: Timestamp) -> Option<Explanation> {
     if facts.pods.iter().any(is_pod_active) {
         return None;
     }
@@ -85,14 +89,15 @@ fn backoff(job: &Job, facts: &Facts, now: Timestamp) -> Option<Answer> {
     let failures = facts.pods.iter().filter(|pod| pod.status.phase == "Failed").count();
     let failures = job.status.failed.max(i32::try_from(failures).unwrap_or(i32::MAX));
     let doublings = u32::try_from(failures.saturating_sub(1)).unwrap_or(0);
-    let seconds = FIRST.saturating_mul(2_i64.saturating_pow(doublings)).min(LONGEST);
-    let pause = SignedDuration::try_from(lasts(seconds, facts.node.as_ref())).unwrap_or(SignedDuration::MAX);
-    let left = pause.saturating_sub(now.duration_since(ended));
+    let seconds = INITIAL_BACKOFF_SECONDS.saturating_mul(2_i64.saturating_pow(doublings)).min(MAX_BACKOFF_SECONDS);
+    let delay = SignedDuration::try_from(lasts(seconds, facts.node.as_ref())).unwrap_or(SignedDuration::MAX);
+    let remaining = delay.saturating_sub(now.duration_since(ended));
     let limit = job.spec.backoff_limit.unwrap_or(6);
-    let when = if left.is_positive() { format!("in {}", human(left)) } else { "at any moment".to_owned() };
-    let says =
+    let when =
+        if remaining.is_positive() { format!("in {}", format_duration(remaining)) } else { "at any moment".to_owned() };
+    let message =
         format!("is in back-off: {failures} pods have failed (backoffLimit {limit}), and the next one starts {when}");
-    Some(Answer::held("BackOff", says).with([Evidence::of(pod.clone(), end_of(pod))]))
+    Some(Explanation::blocked("BackOff", message).with([Evidence::of(pod.clone(), describe_failure(pod))]))
 }
 
 /// Returns the pod that failed last, and when.
@@ -107,7 +112,7 @@ fn last_failed(facts: &Facts) -> Option<(&Pod, Timestamp)> {
 }
 
 /// Describes how a pod failed: the exit code, or the reason that its kubelet gave.
-fn end_of(pod: &Pod) -> String {
+fn describe_failure(pod: &Pod) -> String {
     let statuses = pod.status.container_statuses.iter();
     let mut ends = statuses.filter_map(|status| Some((status, status.state.terminated.as_ref()?)));
     match ends.find(|(_, end)| end.exit_code != 0) {
@@ -123,11 +128,11 @@ mod tests {
 
     use super::*;
 
-    fn told(spec: Value, status: Value, pods: Vec<Pod>) -> (Option<&'static str>, String) {
+    fn explain(spec: Value, status: Value, pods: Vec<Pod>) -> (Option<&'static str>, String) {
         let job = json!({"metadata": {"name": "sums"}, "spec": spec, "status": status});
         let facts = Facts { pods, ..Facts::default() };
-        let answer = of(&serde_json::from_value(job).unwrap(), &facts, Timestamp::from_second(100).unwrap());
-        (answer.gate, answer.says)
+        let explanation = of(&serde_json::from_value(job).unwrap(), &facts, Timestamp::from_second(100).unwrap());
+        (explanation.gate, explanation.message)
     }
 
     fn failed(name: &str, ended: &str) -> Pod {
@@ -138,9 +143,9 @@ mod tests {
     }
 
     #[test]
-    fn a_job_that_failed_names_its_limit() {
+    fn failed_job_reports_its_limit() {
         let ended = |kind: &str, reason: &str| json!({"conditions": [{"type": kind, "status": "True", "reason": reason, "message": "Too often."}]});
-        for (spec, reason, gate, says) in [
+        for (spec, reason, gate, message) in [
             (
                 json!({"backoffLimit": 2}),
                 "BackoffLimitExceeded",
@@ -155,17 +160,17 @@ mod tests {
             ),
             (json!({}), "Other", "Failed", "has failed: Too often"),
         ] {
-            assert_eq!(told(spec, ended("Failed", reason), vec![]), (Some(gate), says.to_owned()));
+            assert_eq!(explain(spec, ended("Failed", reason), vec![]), (Some(gate), message.to_owned()));
         }
-        assert_eq!(told(json!({}), ended("Complete", ""), vec![]).0, None);
-        assert_eq!(told(json!({"suspend": true}), json!({}), vec![]).0, Some("Suspended"));
-        assert_eq!(told(json!({}), json!({}), vec![]).0, Some("Controller"));
+        assert_eq!(explain(json!({}), ended("Complete", ""), vec![]).0, None);
+        assert_eq!(explain(json!({"suspend": true}), json!({}), vec![]).0, Some("Suspended"));
+        assert_eq!(explain(json!({}), json!({}), vec![]).0, Some("Controller"));
     }
 
     #[test]
-    fn a_job_in_back_off_says_how_long_it_waits() {
+    fn job_in_backoff_reports_remaining_delay() {
         let pods = vec![failed("a", "1970-01-01T00:01:00Z"), failed("b", "1970-01-01T00:01:30Z")];
-        let says = "is in back-off: 2 pods have failed (backoffLimit 6), and the next one starts in 10s";
-        assert_eq!(told(json!({}), json!({"failed": 2}), pods), (Some("BackOff"), says.to_owned()));
+        let message = "is in back-off: 2 pods have failed (backoffLimit 6), and the next one starts in 10s";
+        assert_eq!(explain(json!({}), json!({"failed": 2}), pods), (Some("BackOff"), message.to_owned()));
     }
 }

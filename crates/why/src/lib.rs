@@ -31,23 +31,23 @@ use squall_client::{Client, Error};
 
 use facts::Facts;
 
-pub use images::meant;
-pub use survey::{by_name, survey};
+pub use images::correct_image_name;
+pub use survey::{explainable_kinds, survey};
 
 /// Returns whether objects of `kind` can be explained.
 #[must_use]
 pub fn explains(kind: Kind) -> bool {
-    by_name().any(|known| known == kind)
+    explainable_kinds().any(|known| known == kind)
 }
 
 /// What an object is waiting for, with evidence.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Answer {
+pub struct Explanation {
     /// A one-word name for what blocks the object, like `Surge`, `Available` or `Scheduling`. `None` if it is not
     /// blocked.
     pub gate: Option<&'static str>,
     /// The explanation as a sentence, without the object's name as its subject.
-    pub says: String,
+    pub message: String,
     /// The facts that support the explanation.
     pub evidence: Vec<Evidence>,
 }
@@ -60,16 +60,16 @@ pub struct Evidence {
     /// The resource version at which the fact was observed.
     pub resource_version: String,
     /// The fact.
-    pub says: String,
+    pub message: String,
 }
 
-impl Answer {
-    fn held(gate: &'static str, says: impl Into<String>) -> Self {
-        Self { gate: Some(gate), says: says.into(), evidence: Vec::new() }
+impl Explanation {
+    fn blocked(gate: &'static str, message: impl Into<String>) -> Self {
+        Self { gate: Some(gate), message: message.into(), evidence: Vec::new() }
     }
 
-    fn free(says: impl Into<String>) -> Self {
-        Self { gate: None, says: says.into(), evidence: Vec::new() }
+    fn unblocked(message: impl Into<String>) -> Self {
+        Self { gate: None, message: message.into(), evidence: Vec::new() }
     }
 
     fn with(mut self, evidence: impl IntoIterator<Item = Evidence>) -> Self {
@@ -79,21 +79,21 @@ impl Answer {
 }
 
 impl Evidence {
-    fn of(object: impl Into<Object>, says: impl Into<String>) -> Self {
+    fn of(object: impl Into<Object>, message: impl Into<String>) -> Self {
         let object = object.into();
         Self {
             object: format!("{}/{}", object.kind().info().singular_group(), object.meta().name),
             resource_version: object.meta().resource_version.clone(),
-            says: says.into(),
+            message: message.into(),
         }
     }
 }
 
-impl Display for Answer {
+impl Display for Explanation {
     /// Formats the sentence, followed by the evidence in parentheses.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.says)?;
-        let facts: Vec<String> = self.evidence.iter().map(|fact| format!("{} {}", fact.object, fact.says)).collect();
+        f.write_str(&self.message)?;
+        let facts: Vec<String> = self.evidence.iter().map(|fact| format!("{} {}", fact.object, fact.message)).collect();
         if facts.is_empty() { Ok(()) } else { write!(f, " ({})", facts.join("; ")) }
     }
 }
@@ -102,7 +102,7 @@ impl Display for Answer {
 ///
 /// # Errors
 /// If the related objects cannot be read.
-pub async fn explain(client: &Client, object: &Object) -> Result<Option<Answer>, Error> {
+pub async fn explain(client: &Client, object: &Object) -> Result<Option<Explanation>, Error> {
     explain_at(client, object, Timestamp::now()).await
 }
 
@@ -110,21 +110,21 @@ pub async fn explain(client: &Client, object: &Object) -> Result<Option<Answer>,
 ///
 /// # Errors
 /// If the related objects cannot be read.
-pub async fn explain_at(client: &Client, object: &Object, now: Timestamp) -> Result<Option<Answer>, Error> {
+pub async fn explain_at(client: &Client, object: &Object, now: Timestamp) -> Result<Option<Explanation>, Error> {
     if !explains(object.kind()) {
         return Ok(None);
     }
     let facts = Facts::gather(client, object).await?;
-    Ok(answer(object, &facts, now))
+    Ok(explain_with_facts(object, &facts, now))
 }
 
-fn answer(object: &Object, facts: &Facts, now: Timestamp) -> Option<Answer> {
+fn explain_with_facts(object: &Object, facts: &Facts, now: Timestamp) -> Option<Explanation> {
     match object {
         Object::Deployment(deployment) => Some(rollout::of_deployment(deployment, facts, now)),
         Object::ReplicaSet(set) => {
             let status = rollout::Replicas {
                 desired: set.spec.replicas.unwrap_or(1),
-                have: set.status.replicas,
+                current: set.status.replicas,
                 available: set.status.available_replicas,
                 failure: rollout::failure_of_set(set),
                 min_ready_seconds: set.spec.min_ready_seconds,
@@ -134,7 +134,7 @@ fn answer(object: &Object, facts: &Facts, now: Timestamp) -> Option<Answer> {
         Object::ReplicationController(controller) => {
             let status = rollout::Replicas {
                 desired: controller.spec.replicas.unwrap_or(1),
-                have: controller.status.replicas,
+                current: controller.status.replicas,
                 available: controller.status.available_replicas,
                 failure: rollout::failure_of_controller(controller),
                 min_ready_seconds: controller.spec.min_ready_seconds,

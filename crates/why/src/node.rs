@@ -4,14 +4,14 @@ use jiff::Timestamp;
 use squall_api::core::v1::Node;
 
 use crate::facts::Facts;
-use crate::pod::human;
-use crate::{Answer, Evidence};
+use crate::pod::format_duration;
+use crate::{Evidence, Explanation};
 
 /// Explains whether a node accepts pods, and if not, why.
-pub fn of(node: &Node, facts: &Facts, now: Timestamp) -> Answer {
+pub fn of(node: &Node, facts: &Facts, now: Timestamp) -> Explanation {
     let ready = node.status.conditions.iter().find(|condition| condition.r#type == "Ready");
     let (status, message) = ready.map_or(("", ""), |condition| (condition.status.as_str(), condition.message.as_str()));
-    let heard =
+    let lease_age =
         facts.lease.as_ref().and_then(|lease| lease.spec.renew_time).map(|time| now.duration_since(time.timestamp()));
     let pods = facts.pods.len();
     let evidence = Evidence::of(
@@ -21,29 +21,33 @@ pub fn of(node: &Node, facts: &Facts, now: Timestamp) -> Answer {
     let lease = facts.lease.iter().map(|lease| {
         Evidence::of(
             lease.clone(),
-            heard.map_or_else(|| "never renewed".to_owned(), |ago| format!("renewed {} ago", human(ago))),
+            lease_age.map_or_else(|| "never renewed".to_owned(), |ago| format!("renewed {} ago", format_duration(ago))),
         )
     });
     let taints: Vec<String> = node.spec.taints.iter().map(|taint| format!("{}:{}", taint.key, taint.effect)).collect();
-    let answer = match status {
-        "True" if node.spec.unschedulable => Answer::held(
+    let explanation = match status {
+        "True" if node.spec.unschedulable => Explanation::blocked(
             "Cordoned",
             format!("is healthy but cordoned: it keeps its {pods} pods and accepts no new ones"),
         ),
-        "True" if !taints.is_empty() => {
-            Answer::held("Tainted", format!("is healthy, and accepts only pods that tolerate {}", taints.join(", ")))
-        }
-        "True" => Answer::free(format!("is ready, and has {pods} pods")),
-        "" => Answer::held("Starting", "has never reported its status"),
+        "True" if !taints.is_empty() => Explanation::blocked(
+            "Tainted",
+            format!("is healthy, and accepts only pods that tolerate {}", taints.join(", ")),
+        ),
+        "True" => Explanation::unblocked(format!("is ready, and has {pods} pods")),
+        "" => Explanation::blocked("Starting", "has never reported its status"),
         _ => {
-            let ago = heard.map_or_else(String::new, |ago| format!(" for {}", human(ago)));
+            let ago = lease_age.map_or_else(String::new, |ago| format!(" for {}", format_duration(ago)));
             let evicts = taints.iter().any(|taint| taint.ends_with(":NoExecute"));
             let next =
                 if evicts { "its pods are evicted when their toleration expires" } else { "its pods stay for now" };
-            Answer::held("Silent", format!("has not reported{ago}: is its kubelet running? It has {pods} pods; {next}"))
+            Explanation::blocked(
+                "Silent",
+                format!("has not reported{ago}: is its kubelet running? It has {pods} pods; {next}"),
+            )
         }
     };
-    answer.with(std::iter::once(evidence).chain(lease))
+    explanation.with(std::iter::once(evidence).chain(lease))
 }
 
 #[cfg(test)]
@@ -68,7 +72,7 @@ mod tests {
     }
 
     #[test]
-    fn what_keeps_pods_away_is_named() {
+    fn unavailable_node_reports_reason() {
         assert_eq!(gate("True", false, None), None);
         assert_eq!(gate("True", true, Some("NoSchedule")), Some("Cordoned"));
         assert_eq!(gate("True", false, Some("NoSchedule")), Some("Tainted"));

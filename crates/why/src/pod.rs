@@ -7,116 +7,120 @@ use squall_api::kinds::{is_pod_ready, is_pod_terminal, pod_condition};
 use squall_api::timing::lasts;
 
 use crate::facts::Facts;
-use crate::{Answer, Evidence, claim, init};
+use crate::{Evidence, Explanation, claim, init};
 
 /// Explains why a pod is not available. It must stay ready for `min_ready_seconds` to count as available.
-pub fn of(pod: &Pod, facts: &Facts, min_ready_seconds: i32, now: Timestamp) -> Answer {
-    let evidence = |says: &str| Evidence::of(pod.clone(), says);
+pub fn of(pod: &Pod, facts: &Facts, min_ready_seconds: i32, now: Timestamp) -> Explanation {
+    let evidence = |message: &str| Evidence::of(pod.clone(), message);
     let status = &pod.status;
     if let Some(deleted) = pod.metadata.deletion_timestamp {
-        let left = deleted.timestamp().duration_since(now);
-        let says = if left.is_negative() {
+        let remaining = deleted.timestamp().duration_since(now);
+        let message = if remaining.is_negative() {
             format!(
                 "should have terminated {} ago, but its kubelet has not confirmed it",
-                human(left.saturating_mul(-1))
+                format_duration(remaining.saturating_mul(-1))
             )
         } else {
-            format!("is being deleted, and has {} left to terminate", human(left))
+            format!("is being deleted, and has {} left to terminate", format_duration(remaining))
         };
-        return Answer::held("Terminating", says).with([evidence("it has a deletionTimestamp")]);
+        return Explanation::blocked("Terminating", message).with([evidence("it has a deletionTimestamp")]);
     }
     if is_pod_terminal(pod) {
-        let why = if status.message.is_empty() { String::new() } else { format!(": {}", status.message) };
-        return Answer::free(format!("has ended ({}){why}", status.phase))
+        let detail = if status.message.is_empty() { String::new() } else { format!(": {}", status.message) };
+        return Explanation::unblocked(format!("has ended ({}){detail}", status.phase))
             .with([evidence(&format!("phase {}", status.phase))]);
     }
     if pod.spec.node_name.is_empty() {
         return unscheduled(pod, facts).with([evidence("no nodeName")]);
     }
-    if let Some(answer) = init::of(pod, now) {
-        return answer;
+    if let Some(explanation) = init::of(pod, now) {
+        return explanation;
     }
     let statuses = status.init_container_statuses.iter().chain(&status.container_statuses);
     if let Some((container, reason, message)) = statuses.filter_map(waiting).next() {
-        let about = if message.is_empty() { String::new() } else { format!(": {}", trimmed(&message)) };
+        let detail_text = if message.is_empty() { String::new() } else { format!(": {}", trimmed(&message)) };
         let problems = ["FailedMount", "FailedAttachVolume"];
         let mount = facts.last_event(&pod.metadata.uid, &problems).filter(|_| reason == "ContainerCreating");
-        let answer = match (reason.as_str(), mount) {
+        let explanation = match (reason.as_str(), mount) {
             ("ContainerCreating" | "PodInitializing", None) => {
-                Answer::held("Starting", format!("is starting its container {container} ({reason})"))
+                Explanation::blocked("Starting", format!("is starting its container {container} ({reason})"))
             }
             (_, Some(event)) => {
-                Answer::held("Volumes", format!("is waiting for a volume: {}", trimmed(&event.message)))
+                Explanation::blocked("Volumes", format!("is waiting for a volume: {}", trimmed(&event.message)))
             }
             (gate, None) => {
-                let end = match gate_of(gate) {
-                    "Image" => absent_login(pod, facts),
-                    _ => last_end(pod, facts, &container),
+                let cause = match gate_of(gate) {
+                    "Image" => missing_pull_secret(pod, facts),
+                    _ => last_termination(pod, facts, &container),
                 };
-                let end = end.unwrap_or_default();
-                Answer::held(gate_of(gate), format!("has container {container} waiting ({reason}){about}{end}"))
+                let cause = cause.unwrap_or_default();
+                Explanation::blocked(
+                    gate_of(gate),
+                    format!("has container {container} waiting ({reason}){detail_text}{cause}"),
+                )
             }
         };
-        return answer.with([evidence(&format!("container {container} waiting: {reason}"))]);
+        return explanation.with([evidence(&format!("container {container} waiting: {reason}"))]);
     }
     if status.container_statuses.is_empty() && status.phase == "Pending" {
-        let says = format!("is bound to the node {}, whose kubelet has not started it yet", pod.spec.node_name);
-        return Answer::held("Unbegun", says).with([evidence("no containerStatuses")]);
+        let message = format!("is bound to the node {}, whose kubelet has not started it yet", pod.spec.node_name);
+        return Explanation::blocked("Unbegun", message).with([evidence("no containerStatuses")]);
     }
     if !is_pod_ready(pod) {
         return unready(pod, facts).with([evidence("its condition Ready is False")]);
     }
     let since = pod_condition(pod, "Ready").map_or(now, |condition| condition.last_transition_time.timestamp());
     let ready_for = now.duration_since(since);
-    let wanted =
+    let required =
         SignedDuration::try_from(lasts(min_ready_seconds.into(), facts.node.as_ref())).unwrap_or(SignedDuration::MAX);
-    if min_ready_seconds > 0 && ready_for < wanted {
-        let says = format!(
+    if min_ready_seconds > 0 && ready_for < required {
+        let message = format!(
             "is ready, and counts as available in {} (minReadySeconds {min_ready_seconds})",
-            human(wanted.saturating_sub(ready_for))
+            format_duration(required.saturating_sub(ready_for))
         );
-        return Answer::held("MinReadySeconds", says).with([evidence(&format!("ready for {}", human(ready_for)))]);
+        return Explanation::blocked("MinReadySeconds", message)
+            .with([evidence(&format!("ready for {}", format_duration(ready_for)))]);
     }
-    Answer::free("is ready").with([evidence(&format!("ready for {}", human(ready_for)))])
+    Explanation::unblocked("is ready").with([evidence(&format!("ready for {}", format_duration(ready_for)))])
 }
 
 /// Explains a pod that has no node.
-fn unscheduled(pod: &Pod, facts: &Facts) -> Answer {
-    if let Some(answer) = claim::of_pod(pod, facts) {
-        return answer;
+fn unscheduled(pod: &Pod, facts: &Facts) -> Explanation {
+    if let Some(explanation) = claim::of_pod(pod, facts) {
+        return explanation;
     }
     if !pod.spec.scheduling_gates.is_empty() {
         let gates: Vec<&str> = pod.spec.scheduling_gates.iter().map(|gate| gate.name.as_str()).collect();
-        let says = format!("is blocked by its scheduling gates: {}", gates.join(", "));
-        return Answer::held("SchedulingGates", says);
+        let message = format!("is blocked by its scheduling gates: {}", gates.join(", "));
+        return Explanation::blocked("SchedulingGates", message);
     }
     let scheduled = pod_condition(pod, "PodScheduled").filter(|condition| condition.status == "False");
     let message = scheduled.map_or("", |condition| condition.message.as_str());
-    let says = if message.is_empty() {
+    let message = if message.is_empty() {
         "is waiting for the scheduler".to_owned()
     } else {
         format!("fits on no node: {}", without_preemption(trimmed(message)))
     };
-    Answer::held("Scheduling", says)
+    Explanation::blocked("Scheduling", message)
 }
 
 /// Explains a pod whose containers are running, but which is not ready.
-fn unready(pod: &Pod, facts: &Facts) -> Answer {
+fn unready(pod: &Pod, facts: &Facts) -> Explanation {
     let ready = pod_condition(pod, "Ready");
     let (reason, message) = ready.map_or(("", ""), |condition| (condition.reason.as_str(), condition.message.as_str()));
     if reason == "ReadinessGatesNotReady" {
-        return Answer::held("ReadinessGate", format!("is waiting for a readiness gate: {}", trimmed(message)));
+        return Explanation::blocked("ReadinessGate", format!("is waiting for a readiness gate: {}", trimmed(message)));
     }
     match facts.last_event(&pod.metadata.uid, &["Unhealthy"]) {
         Some(event) => {
             let times = if event.count > 1 { format!(" ({} times)", event.count) } else { String::new() };
-            Answer::held("Probe", format!("is not ready: {}{times}", trimmed(&event.message)))
+            Explanation::blocked("Probe", format!("is not ready: {}{times}", trimmed(&event.message)))
                 .with([Evidence::of(event.clone(), format!("event {}: {}", event.reason, trimmed(&event.message)))])
         }
         None if facts.last_event(&pod.metadata.uid, &["NodeNotReady"]).is_some() => {
-            Answer::held("Node", format!("is not ready: its node {} has stopped reporting", pod.spec.node_name))
+            Explanation::blocked("Node", format!("is not ready: its node {} has stopped reporting", pod.spec.node_name))
         }
-        None => Answer::held("Probe", "is running, but its probes have not passed yet"),
+        None => Explanation::blocked("Probe", "is running, but its probes have not passed yet"),
     }
 }
 
@@ -128,14 +132,14 @@ fn without_preemption(message: &str) -> &str {
 }
 
 /// Returns a clause that names the pod's missing image pull secrets.
-fn absent_login(pod: &Pod, facts: &Facts) -> Option<String> {
+fn missing_pull_secret(pod: &Pod, facts: &Facts) -> Option<String> {
     let event = facts.last_event(&pod.metadata.uid, &["FailedToRetrieveImagePullSecret"])?;
     let (_, names) = event.message.split_once("image pull secrets (")?;
     Some(format!("; it has no pull secret {}", names.split(')').next()?))
 }
 
 /// Returns a clause that explains why a container stopped: a failed probe or hook, or its exit code.
-fn last_end(pod: &Pod, facts: &Facts, container: &str) -> Option<String> {
+fn last_termination(pod: &Pod, facts: &Facts, container: &str) -> Option<String> {
     let uid = &pod.metadata.uid;
     let by_probe = |event: &&Event| {
         event.message.contains("failed liveness probe") || event.message.contains("failed startup probe")
@@ -150,8 +154,8 @@ fn last_end(pod: &Pod, facts: &Facts, container: &str) -> Option<String> {
     let statuses = pod.status.init_container_statuses.iter().chain(&pod.status.container_statuses);
     let status = statuses.into_iter().find(|status| status.name == container)?;
     let ended = status.last_state.terminated.as_ref().or(status.state.terminated.as_ref())?;
-    let why = if ended.reason == "StartError" { format!(": {}", trimmed(&ended.message)) } else { String::new() };
-    Some(format!("; its last run ended with exit code {} ({}{why})", ended.exit_code, ended.reason))
+    let detail = if ended.reason == "StartError" { format!(": {}", trimmed(&ended.message)) } else { String::new() };
+    Some(format!("; its last run ended with exit code {} ({}{detail})", ended.exit_code, ended.reason))
 }
 
 /// Whether the postStart hook of a container has failed since its last start.
@@ -188,7 +192,7 @@ pub fn trimmed(text: &str) -> &str {
 }
 
 /// Formats a duration like `7s`, `1m30s` or `400ms`.
-pub fn human(time: SignedDuration) -> String {
+pub fn format_duration(time: SignedDuration) -> String {
     let time = time.unsigned_abs();
     let rounded = if time.as_secs() > 0 {
         std::time::Duration::from_secs(time.as_secs())
@@ -212,11 +216,11 @@ mod tests {
         Pod::try_from(Object::from_json(Kind::Pod, json).unwrap()).unwrap()
     }
 
-    fn told(spec: Value, status: Value, min_ready_seconds: i32) -> (Option<&'static str>, String) {
+    fn explain(spec: Value, status: Value, min_ready_seconds: i32) -> (Option<&'static str>, String) {
         let now = Timestamp::from_second(1_000).unwrap();
-        let answer = of(&pod(spec, status), &Facts::default(), min_ready_seconds, now);
-        assert_eq!(answer.evidence[0].resource_version, "7");
-        (answer.gate, answer.says)
+        let explanation = of(&pod(spec, status), &Facts::default(), min_ready_seconds, now);
+        assert_eq!(explanation.evidence[0].resource_version, "7");
+        (explanation.gate, explanation.message)
     }
 
     fn bound() -> Value {
@@ -224,38 +228,38 @@ mod tests {
     }
 
     #[test]
-    fn each_reason_has_its_words() {
+    fn each_pod_state_has_gate_and_message() {
         let unscheduled = json!({"conditions": [{"type": "PodScheduled", "status": "False", "message": "0/3 nodes are available: 3 Insufficient cpu."}]});
         assert_eq!(
-            told(json!({}), unscheduled, 0),
+            explain(json!({}), unscheduled, 0),
             (Some("Scheduling"), "fits on no node: 0/3 nodes are available: 3 Insufficient cpu".to_owned())
         );
         let waits = |reason: &str, message: &str| json!({"containerStatuses": [{"name": "c", "state": {"waiting": {"reason": reason, "message": message}}}]});
-        assert_eq!(told(bound(), waits("ImagePullBackOff", "Back-off pulling image \"x\""), 0).0, Some("Image"));
-        assert_eq!(told(bound(), waits("CrashLoopBackOff", "back-off 10s"), 0).0, Some("CrashLoop"));
-        assert_eq!(told(bound(), waits("ContainerCreating", ""), 0).0, Some("Starting"));
+        assert_eq!(explain(bound(), waits("ImagePullBackOff", "Back-off pulling image \"x\""), 0).0, Some("Image"));
+        assert_eq!(explain(bound(), waits("CrashLoopBackOff", "back-off 10s"), 0).0, Some("CrashLoop"));
+        assert_eq!(explain(bound(), waits("ContainerCreating", ""), 0).0, Some("Starting"));
         let mut crashed = waits("CrashLoopBackOff", "back-off 10s");
         crashed["containerStatuses"][0]["lastState"] = json!({"terminated": {"exitCode": 3, "reason": "Error"}});
-        let says =
+        let message =
             "has container c waiting (CrashLoopBackOff): back-off 10s; its last run ended with exit code 3 (Error)";
-        assert_eq!(told(bound(), crashed, 0).1, says);
+        assert_eq!(explain(bound(), crashed, 0).1, message);
         let ready =
             |since: &str| json!({"conditions": [{"type": "Ready", "status": "True", "lastTransitionTime": since}]});
         assert_eq!(
-            told(bound(), ready("1970-01-01T00:16:37Z"), 10),
+            explain(bound(), ready("1970-01-01T00:16:37Z"), 10),
             (Some("MinReadySeconds"), "is ready, and counts as available in 7s (minReadySeconds 10)".to_owned())
         );
-        assert_eq!(told(bound(), ready("1970-01-01T00:16:30Z"), 10), (None, "is ready".to_owned()));
-        assert_eq!(told(bound(), json!({"phase": "Running"}), 0).0, Some("Probe"));
-        assert_eq!(told(bound(), json!({"phase": "Pending"}), 0).0, Some("Unbegun"));
+        assert_eq!(explain(bound(), ready("1970-01-01T00:16:30Z"), 10), (None, "is ready".to_owned()));
+        assert_eq!(explain(bound(), json!({"phase": "Running"}), 0).0, Some("Probe"));
+        assert_eq!(explain(bound(), json!({"phase": "Pending"}), 0).0, Some("Unbegun"));
         let gated = json!({"schedulingGates": [{"name": "example.com/a"}, {"name": "b"}]});
-        let says = "is blocked by its scheduling gates: example.com/a, b";
-        assert_eq!(told(gated, json!({}), 0), (Some("SchedulingGates"), says.to_owned()));
-        assert_eq!(told(bound(), json!({"phase": "Failed"}), 0), (None, "has ended (Failed)".to_owned()));
+        let message = "is blocked by its scheduling gates: example.com/a, b";
+        assert_eq!(explain(gated, json!({}), 0), (Some("SchedulingGates"), message.to_owned()));
+        assert_eq!(explain(bound(), json!({"phase": "Failed"}), 0), (None, "has ended (Failed)".to_owned()));
     }
 
     #[test]
-    fn a_scheduler_has_more_to_say_than_a_reader_needs() {
+    fn preemption_details_are_removed_from_scheduler_message() {
         for rest in [
             "",
             " preemption: 0/3 nodes are available: 3 No preemption victims found for incoming pod",
@@ -267,7 +271,7 @@ mod tests {
     }
 
     #[test]
-    fn a_login_that_does_not_exist_is_named() {
+    fn missing_pull_secret_is_reported() {
         let message =
             "Unable to retrieve some image pull secrets (regcred); attempting to pull the image may not succeed.";
         let event = Event {
@@ -278,18 +282,18 @@ mod tests {
         };
         let facts = Facts { events: vec![event], ..Facts::default() };
         let status = json!({"containerStatuses": [{"name": "c", "state": {"waiting": {"reason": "ErrImagePull"}}}]});
-        let answer = of(&pod(bound(), status), &facts, 0, Timestamp::from_second(1_000).unwrap());
-        assert_eq!(answer.says, "has container c waiting (ErrImagePull); it has no pull secret regcred");
-        assert_eq!(answer.remedy().unwrap(), "create the secret regcred with credentials for the registry");
+        let explanation = of(&pod(bound(), status), &facts, 0, Timestamp::from_second(1_000).unwrap());
+        assert_eq!(explanation.message, "has container c waiting (ErrImagePull); it has no pull secret regcred");
+        assert_eq!(explanation.remedy().unwrap(), "create the secret regcred with credentials for the registry");
         // The image did not need the missing secret, so it was pulled.
         let status =
             json!({"containerStatuses": [{"name": "c", "state": {"waiting": {"reason": "CrashLoopBackOff"}}}]});
-        let answer = of(&pod(bound(), status), &facts, 0, Timestamp::from_second(1_000).unwrap());
-        assert_eq!(answer.says, "has container c waiting (CrashLoopBackOff)");
+        let explanation = of(&pod(bound(), status), &facts, 0, Timestamp::from_second(1_000).unwrap());
+        assert_eq!(explanation.message, "has container c waiting (CrashLoopBackOff)");
     }
 
     #[test]
-    fn a_container_that_a_probe_ended_is_blamed_on_the_probe() {
+    fn crash_loop_from_failed_probe_names_probe() {
         let event = |reason: &str, message: &str| Event {
             involved_object: ObjectReference { uid: "u".to_owned(), ..ObjectReference::default() },
             reason: reason.to_owned(),
@@ -305,14 +309,14 @@ mod tests {
         };
         let waiting = json!({"containerStatuses": [{"name": "c", "state": {"waiting": {"reason": "CrashLoopBackOff"}},
             "lastState": {"terminated": {"exitCode": 137}}}]});
-        let answer = of(&pod(bound(), waiting), &facts, 0, Timestamp::from_second(1_000).unwrap());
-        let says = "has container c waiting (CrashLoopBackOff); Container c failed liveness probe, will be restarted \
+        let explanation = of(&pod(bound(), waiting), &facts, 0, Timestamp::from_second(1_000).unwrap());
+        let message = "has container c waiting (CrashLoopBackOff); Container c failed liveness probe, will be restarted \
                     (Liveness probe failed: connection refused)";
-        assert_eq!(answer.says, says);
+        assert_eq!(explanation.message, message);
     }
 
     #[test]
-    fn a_container_whose_hook_failed_is_blamed_on_the_hook() {
+    fn post_start_hook_failure_since_last_start_is_detected() {
         let event = |reason: &str, container: &str, second: i64| Event {
             involved_object: ObjectReference {
                 uid: "u".to_owned(),

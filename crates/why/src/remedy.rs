@@ -1,9 +1,9 @@
 //! Suggests a fix for an explanation, based on its gate and on the text of its message.
 
-use crate::{Answer, images};
+use crate::{Explanation, images};
 
 /// The kinds of objects that a pod can depend on: each name in kubelet messages, with the name shown to the user.
-const NEEDED: [(&str, &str); 5] = [
+const DEPENDENCY_KINDS: [(&str, &str); 5] = [
     ("configmap", "config map"),
     ("secret", "secret"),
     ("persistentvolumeclaim", "claim"),
@@ -11,55 +11,55 @@ const NEEDED: [(&str, &str); 5] = [
     ("priorityclass", "priority class"),
 ];
 
-impl Answer {
+impl Explanation {
     /// Returns a suggested fix, like `create the config map settings, or remove it from the pod`. Returns `None` if the
     /// user only needs to wait.
     #[must_use]
     pub fn remedy(&self) -> Option<String> {
-        let says = self.says.as_str();
+        let message = self.message.as_str();
         // A message can name a missing object regardless of the gate.
-        if let Some(remedy) = missing(says) {
+        if let Some(remedy) = missing_dependency_remedy(message) {
             return Some(remedy);
         }
-        if let Some(remedy) = self.of_workload() {
+        if let Some(remedy) = self.workload_remedy() {
             return Some(remedy);
         }
         Some(match self.gate? {
-            "Image" if says.contains("no program for image") => {
+            "Image" if message.contains("no program for image") => {
                 "build the program, or correct its path or its entry in the image catalog".to_owned()
             }
             // The container never started, so it has no logs.
-            "CrashLoop" if says.contains("(StartError") => {
+            "CrashLoop" if message.contains("(StartError") => {
                 "correct its command, or add what the command needs to its image".to_owned()
             }
-            "Image" => login(says).unwrap_or_else(|| image(says)),
-            "CrashLoop" if says.contains("postStart hook failed") => "correct its postStart hook".to_owned(),
-            "CrashLoop" if says.contains("(OOMKilled)") => {
+            "Image" => credentials_remedy(message).unwrap_or_else(|| image_remedy(message)),
+            "CrashLoop" if message.contains("postStart hook failed") => "correct its postStart hook".to_owned(),
+            "CrashLoop" if message.contains("(OOMKilled)") => {
                 "raise its memory limit, or reduce its memory usage".to_owned()
             }
-            "CrashLoop" if says.contains("liveness probe, will be") || says.contains("startup probe, will be") => {
+            "CrashLoop"
+                if message.contains("liveness probe, will be") || message.contains("startup probe, will be") =>
+            {
                 "correct the probe, or the endpoint that it checks; a slow start needs a startupProbe".to_owned()
             }
             "CrashLoop" => {
                 // Name the container, because `logs` defaults to the first regular container.
-                let container = word_after(says, "has container ")?;
+                let container = word_after(message, "has container ")?;
                 format!("check its last output with \"logs {} -c {container} --previous\"", self.pod()?)
             }
-            "Scheduling" => scheduling(says)?.to_owned(),
-            "Volumes" => volume(says)?,
+            "Scheduling" => scheduling_remedy(message)?.to_owned(),
+            "Volumes" => volume_remedy(message)?,
             "Probe" => "correct the probe, or the endpoint that it checks".to_owned(),
-            "ReadinessGate" => {
-                "run the controller that sets the gate's condition, or remove the gate".to_owned()
-            }
+            "ReadinessGate" => "run the controller that sets the gate's condition, or remove the gate".to_owned(),
             "Paused" => "resume it with \"rollout resume\"".to_owned(),
             "Suspended" => "set spec.suspend to false".to_owned(),
-            "Controller" if says.contains("elected?") => {
+            "Controller" if message.contains("elected?") => {
                 "start a controller-manager; \"cluster status\" shows them".to_owned()
             }
-            "ReplicaFailure" => refusal(says)?,
+            "ReplicaFailure" => admission_remedy(message)?,
             "SchedulingGates" => "run the controllers that remove these gates, or remove the gates yourself".to_owned(),
-            "Unbegun" => format!("check its node with \"why node/{}\"", word_after(says, "to the node ")?),
-            "Terminating" if says.contains("has not confirmed") => {
+            "Unbegun" => format!("check its node with \"why node/{}\"", word_after(message, "to the node ")?),
+            "Terminating" if message.contains("has not confirmed") => {
                 "restart its kubelet, or delete the pod with --force --grace-period=0".to_owned()
             }
             "Cordoned" => "make it schedulable with \"uncordon\"".to_owned(),
@@ -72,13 +72,13 @@ impl Answer {
 
     /// Returns the kind and name of a missing object that a pod depends on, like `("config map", "settings")`.
     #[must_use]
-    pub fn lacks(&self) -> Option<(&'static str, &str)> {
-        absent(&self.says)
+    pub fn missing_dependency(&self) -> Option<(&'static str, &str)> {
+        find_missing_dependency(&self.message)
     }
 
     /// Returns the fix for a StatefulSet, DaemonSet, Job, CronJob or claim.
-    fn of_workload(&self) -> Option<String> {
-        let says = self.says.as_str();
+    fn workload_remedy(&self) -> Option<String> {
+        let message = self.message.as_str();
         Some(match self.gate? {
             "EarlierTemplate" => {
                 format!("delete the pod {}: its controller does not replace it before it is ready", self.pod()?)
@@ -107,7 +107,7 @@ impl Answer {
             "Consumer" => "create a pod that uses it".to_owned(),
             "Volume" => "create a matching volume, or use a class that has a provisioner".to_owned(),
             "Provisioner" => "start the provisioner of its class".to_owned(),
-            "Claim" => format!("create the claim {}, or remove it from the pod", word_after(says, "claim ")?),
+            "Claim" => format!("create the claim {}, or remove it from the pod", word_after(message, "claim ")?),
             "InUse" => "delete the pods that use it".to_owned(),
             "Lost" => "recreate the claim, and restore its data from a backup".to_owned(),
             _ => return None,
@@ -131,43 +131,44 @@ fn word_after<'a>(text: &'a str, before: &str) -> Option<&'a str> {
 }
 
 /// Returns the fix for a missing object or key that a pod depends on.
-fn missing(says: &str) -> Option<String> {
-    if let Some((_, rest)) = says.split_once("couldn't find key ") {
-        let mut words = rest.split([' ', ';']);
-        let (key, name) = (words.next()?, words.nth(2)?.rsplit('/').next()?);
+fn missing_dependency_remedy(message: &str) -> Option<String> {
+    if let Some((_, rest)) = message.split_once("couldn't find key ") {
+        let mut parts = rest.split([' ', ';']);
+        let (key, name) = (parts.next()?, parts.nth(2)?.rsplit('/').next()?);
         let kind = if rest.contains(" in Secret ") { "secret" } else { "config map" };
         return Some(format!("add the key {key} to the {kind} {name}, or remove it from the pod"));
     }
-    absent(says).map(|(kind, name)| format!("create the {kind} {name}, or remove it from the pod"))
+    find_missing_dependency(message).map(|(kind, name)| format!("create the {kind} {name}, or remove it from the pod"))
 }
 
-fn absent(says: &str) -> Option<(&'static str, &str)> {
-    NEEDED.iter().find_map(|(word, kind)| {
-        let name = [format!("{word} \""), format!("{word}s \"")].iter().find_map(|start| quoted(says, start))?;
-        says.contains(&format!("\"{name}\" not found")).then_some((*kind, name))
+fn find_missing_dependency(message: &str) -> Option<(&'static str, &str)> {
+    DEPENDENCY_KINDS.iter().find_map(|(word, kind)| {
+        let name = [format!("{word} \""), format!("{word}s \"")].iter().find_map(|start| quoted(message, start))?;
+        message.contains(&format!("\"{name}\" not found")).then_some((*kind, name))
     })
 }
 
 /// Returns the fix if the registry rejects the pull for lack of credentials.
-fn login(says: &str) -> Option<String> {
-    if let Some(name) = word_after(says, "it has no pull secret ") {
+fn credentials_remedy(message: &str) -> Option<String> {
+    if let Some(name) = word_after(message, "it has no pull secret ") {
         return Some(format!("create the secret {} with credentials for the registry", name.trim_end_matches(';')));
     }
-    let refused = ["authoriz", "uthentication required", "access denied", "no basic auth", "403 Forbidden"];
-    refused.iter().any(|part| says.contains(part)).then(|| {
-        "add registry credentials to spec.imagePullSecrets, or correct the name of the image".to_owned()
-    })
+    let markers = ["authoriz", "uthentication required", "access denied", "no basic auth", "403 Forbidden"];
+    markers
+        .iter()
+        .any(|part| message.contains(part))
+        .then(|| "add registry credentials to spec.imagePullSecrets, or correct the name of the image".to_owned())
 }
 
 /// Returns the fix if the apiserver rejects the pods of a workload.
-fn refusal(says: &str) -> Option<String> {
-    if let Some(name) = quoted(says, "failed calling webhook \"") {
+fn admission_remedy(message: &str) -> Option<String> {
+    if let Some(name) = quoted(message, "failed calling webhook \"") {
         return Some(format!("start the service of the webhook {name}, or delete its configuration"));
     }
-    if let Some(name) = quoted(says, "admission webhook \"") {
+    if let Some(name) = quoted(message, "admission webhook \"") {
         return Some(format!("change the template to satisfy the webhook {name}"));
     }
-    if let Some(name) = word_after(says, "no PriorityClass with name ") {
+    if let Some(name) = word_after(message, "no PriorityClass with name ") {
         return Some(format!("create the priority class {name}, or remove it from the pod"));
     }
     let remedies = [
@@ -179,18 +180,18 @@ fn refusal(says: &str) -> Option<String> {
         ("usage per ", "set resources within the limit range, or change the limit range"),
         ("ValidatingAdmissionPolicy", "change the template to satisfy the policy"),
     ];
-    remedies.into_iter().find(|(part, _)| says.contains(part)).map(|(_, remedy)| remedy.to_owned())
+    remedies.into_iter().find(|(part, _)| message.contains(part)).map(|(_, remedy)| remedy.to_owned())
 }
 
-fn image(says: &str) -> String {
-    let meant = quoted(says, "image \"").and_then(images::suggestion);
-    let meant = meant.map_or_else(String::new, |meant| format!(" ({meant})"));
-    format!("correct the name of the image{meant}, or publish it")
+fn image_remedy(message: &str) -> String {
+    let suggestion = quoted(message, "image \"").and_then(images::suggestion);
+    let suggestion = suggestion.map_or_else(String::new, |suggestion| format!(" ({suggestion})"));
+    format!("correct the name of the image{suggestion}, or publish it")
 }
 
 /// Returns the fix for a volume that is attached to another node.
-fn volume(says: &str) -> Option<String> {
-    if let Some((_, rest)) = says.split_once("already used by pod(s) ") {
+fn volume_remedy(message: &str) -> Option<String> {
+    if let Some((_, rest)) = message.split_once("already used by pod(s) ") {
         // In a Deployment's message, more text follows the pod's reason.
         let pods = rest.split(';').next().unwrap_or(rest);
         return Some(format!(
@@ -198,7 +199,7 @@ fn volume(says: &str) -> Option<String> {
              volume needs the Recreate strategy"
         ));
     }
-    says.contains("already exclusively attached").then(|| {
+    message.contains("already exclusively attached").then(|| {
         "start the kubelet of the node that has it, or taint that node with \
          node.kubernetes.io/out-of-service=nodeshutdown:NoExecute if it will not come back"
             .to_owned()
@@ -206,7 +207,7 @@ fn volume(says: &str) -> Option<String> {
 }
 
 /// Returns the fix for the reason that excludes the most nodes.
-fn scheduling(says: &str) -> Option<&'static str> {
+fn scheduling_remedy(message: &str) -> Option<&'static str> {
     let remedies = [
         ("-pressure", "free up resources on the nodes, or add a node"),
         ("node.kubernetes.io/unreachable", "restart the kubelets of these nodes"),
@@ -222,12 +223,12 @@ fn scheduling(says: &str) -> Option<&'static str> {
     ];
     let remedy = |reason: &str| remedies.iter().find(|(part, _)| reason.contains(part)).map(|(_, remedy)| *remedy);
     // "0/4 nodes are available: 1 node(s) had untolerated taint(s), 3 Insufficient cpu"
-    let reasons = says.split_once("nodes are available: ").map_or("", |(_, reasons)| reasons).split(", ");
+    let reasons = message.split_once("nodes are available: ").map_or("", |(_, reasons)| reasons).split(", ");
     let counted = reasons.filter_map(|reason| {
         let (count, reason) = reason.split_once(' ')?;
         Some((std::cmp::Reverse(count.parse::<usize>().ok()?), remedy(reason)?))
     });
-    counted.min_by_key(|(count, _)| *count).map(|(_, found)| found).or_else(|| remedy(says))
+    counted.min_by_key(|(count, _)| *count).map(|(_, found)| found).or_else(|| remedy(message))
 }
 
 #[cfg(test)]
@@ -235,17 +236,17 @@ mod tests {
     use super::*;
     use crate::Evidence;
 
-    fn assert_remedy(gate: &'static str, says: &str, remedy: &str) {
+    fn assert_remedy(gate: &'static str, message: &str, remedy: &str) {
         let evidence =
-            vec![Evidence { object: "pod/p".to_owned(), resource_version: String::new(), says: String::new() }];
-        let answer = Answer { gate: Some(gate), says: says.to_owned(), evidence };
-        assert_eq!(answer.remedy().unwrap_or_default(), remedy, "{says}");
+            vec![Evidence { object: "pod/p".to_owned(), resource_version: String::new(), message: String::new() }];
+        let explanation = Explanation { gate: Some(gate), message: message.to_owned(), evidence };
+        assert_eq!(explanation.remedy().unwrap_or_default(), remedy, "{message}");
     }
 
     #[test]
-    fn an_answer_ends_with_what_to_do() {
+    fn each_gate_has_remedy() {
         let config = "has container c waiting (CreateContainerConfigError): ";
-        for (gate, says, remedy) in [
+        for (gate, message, remedy) in [
             (
                 "Config",
                 format!("{config}configmap \"settings\" not found"),
@@ -307,31 +308,34 @@ mod tests {
             ),
             ("Starting", "is starting its container c".to_owned(), ""),
         ] {
-            assert_remedy(gate, &says, remedy);
+            assert_remedy(gate, &message, remedy);
         }
-        assert_eq!(Answer::free("is ready").remedy(), None);
+        assert_eq!(Explanation::unblocked("is ready").remedy(), None);
     }
 
     #[test]
-    fn the_reason_of_most_nodes_is_mended() {
-        let says =
+    fn scheduling_remedy_addresses_most_common_reason() {
+        let message =
             |reasons: &str| format!("fits on no node: 0/4 nodes are available: {reasons}; until then no old one");
         for (reasons, remedy) in [
             ("1 node(s) had untolerated taint(s), 3 Insufficient cpu", "add a node, or reduce the pods' requests"),
-            ("3 node(s) had untolerated taint(s), 1 Insufficient cpu", "remove the taint, or add a toleration to the pod"),
+            (
+                "3 node(s) had untolerated taint(s), 1 Insufficient cpu",
+                "remove the taint, or add a toleration to the pod",
+            ),
             ("2 Insufficient cpu, 2 node(s) had untolerated taint(s)", "add a node, or reduce the pods' requests"),
             (
                 "4 node(s) had untolerated taint {node.kubernetes.io/disk-pressure: }",
                 "free up resources on the nodes, or add a node",
             ),
         ] {
-            assert_remedy("Scheduling", &says(reasons), remedy);
+            assert_remedy("Scheduling", &message(reasons), remedy);
         }
     }
 
     #[test]
-    fn what_only_real_clusters_lack_has_its_remedy() {
-        for (gate, says, remedy) in [
+    fn failures_of_real_clusters_have_remedies() {
+        for (gate, message, remedy) in [
             (
                 "CrashLoop",
                 "has container c waiting (CrashLoopBackOff); its last run ended with exit code 137 (OOMKilled)",
@@ -359,7 +363,7 @@ mod tests {
                 "set resources within the limit range, or change the limit range",
             ),
         ] {
-            assert_remedy(gate, says, remedy);
+            assert_remedy(gate, message, remedy);
         }
     }
 }

@@ -10,13 +10,13 @@ use squall_api::timing::lasts;
 use squall_api::{Object, kinds::is_pod_ready};
 
 use crate::facts::Facts;
-use crate::pod::{self, human};
-use crate::{Answer, Evidence};
+use crate::pod::{self, format_duration};
+use crate::{Evidence, Explanation};
 
 /// The replicas of a ReplicaSet or ReplicationController.
 pub struct Replicas {
     pub desired: i32,
-    pub have: i32,
+    pub current: i32,
     pub available: i32,
     /// Why the controller cannot create or delete pods.
     pub failure: Option<String>,
@@ -36,32 +36,33 @@ pub fn failure_of_controller(controller: &ReplicationController) -> Option<Strin
 }
 
 /// Explains the state of a ReplicaSet or ReplicationController.
-pub fn of_replicas(object: &Object, replicas: &Replicas, facts: &Facts, now: Timestamp) -> Answer {
-    let own = Evidence::of(
+pub fn of_replicas(object: &Object, replicas: &Replicas, facts: &Facts, now: Timestamp) -> Explanation {
+    let own_evidence = Evidence::of(
         object.clone(),
-        format!("{} of {} pods, {} available", replicas.have, replicas.desired, replicas.available),
+        format!("{} of {} pods, {} available", replicas.current, replicas.desired, replicas.available),
     );
     if let Some(failure) = &replicas.failure {
-        return Answer::held("ReplicaFailure", format!("cannot create pods: {failure}")).with([own]);
+        return Explanation::blocked("ReplicaFailure", format!("cannot create pods: {failure}")).with([own_evidence]);
     }
-    if let Some((pod, answer)) = worst(facts.pods.iter(), facts, replicas.min_ready_seconds, now) {
-        let says = format!(
+    if let Some((pod, explanation)) = worst(facts.pods.iter(), facts, replicas.min_ready_seconds, now) {
+        let message = format!(
             "has {} of {} pods available: pod {} {}",
-            replicas.available, replicas.desired, pod.metadata.name, answer.says
+            replicas.available, replicas.desired, pod.metadata.name, explanation.message
         );
-        return Answer { says, ..answer }.with([own]);
+        return Explanation { message, ..explanation }.with([own_evidence]);
     }
-    if replicas.have != replicas.desired {
-        let says = format!("has {} of {} pods: its controller has not acted yet", replicas.have, replicas.desired);
-        return Answer::held("Controller", says).with([own]);
+    if replicas.current != replicas.desired {
+        let message =
+            format!("has {} of {} pods: its controller has not acted yet", replicas.current, replicas.desired);
+        return Explanation::blocked("Controller", message).with([own_evidence]);
     }
-    Answer::free(format!("has its {} pods, all available", replicas.desired)).with([own])
+    Explanation::unblocked(format!("has its {} pods, all available", replicas.desired)).with([own_evidence])
 }
 
 /// Explains the state of a Deployment.
-pub fn of_deployment(deployment: &Deployment, facts: &Facts, now: Timestamp) -> Answer {
+pub fn of_deployment(deployment: &Deployment, facts: &Facts, now: Timestamp) -> Explanation {
     let (status, limits) = (&deployment.status, Limits::of(deployment));
-    let own = Evidence::of(
+    let own_evidence = Evidence::of(
         deployment.clone(),
         format!(
             "{} of {} pods updated, {} in all (at most {}), {} available (at least {})",
@@ -73,50 +74,50 @@ pub fn of_deployment(deployment: &Deployment, facts: &Facts, now: Timestamp) -> 
             limits.min_available()
         ),
     );
-    let answer = deployment_answer(deployment, &limits, facts, now);
-    let deadline = deadline(deployment, facts, now).filter(|_| answer.gate.is_some_and(|gate| gate != "Paused"));
-    let says = match deadline {
-        Some(deadline) => format!("{}; {deadline}", answer.says),
-        None => answer.says.clone(),
+    let explanation = explain_progress(deployment, &limits, facts, now);
+    let deadline = deadline(deployment, facts, now).filter(|_| explanation.gate.is_some_and(|gate| gate != "Paused"));
+    let message = match deadline {
+        Some(deadline) => format!("{}; {deadline}", explanation.message),
+        None => explanation.message.clone(),
     };
-    let mut evidence = vec![own];
-    evidence.extend(answer.evidence.clone());
-    Answer { gate: answer.gate, says, evidence }
+    let mut evidence = vec![own_evidence];
+    evidence.extend(explanation.evidence.clone());
+    Explanation { gate: explanation.gate, message, evidence }
 }
 
-fn deployment_answer(deployment: &Deployment, limits: &Limits, facts: &Facts, now: Timestamp) -> Answer {
+fn explain_progress(deployment: &Deployment, limits: &Limits, facts: &Facts, now: Timestamp) -> Explanation {
     let status = &deployment.status;
     let complete = status.updated_replicas == limits.desired
         && status.replicas == limits.desired
         && status.available_replicas == limits.desired;
     let observed = deployment.metadata.generation <= status.observed_generation;
     if complete && observed {
-        let held = if deployment.spec.paused { " (paused)" } else { "" };
-        return Answer::free(format!(
-            "is rolled out{held}: its {} pods have the newest template and are available",
+        let paused_note = if deployment.spec.paused { " (paused)" } else { "" };
+        return Explanation::unblocked(format!(
+            "is rolled out{paused_note}: its {} pods have the newest template and are available",
             limits.desired
         ));
     }
     if deployment.spec.paused {
-        let says = "is paused: nothing is rolled out until it is resumed (rollout resume)";
-        return Answer::held("Paused", says);
+        let message = "is paused: nothing is rolled out until it is resumed (rollout resume)";
+        return Explanation::blocked("Paused", message);
     }
     if !observed {
-        let (is, seen) = (deployment.metadata.generation, status.observed_generation);
-        let says = format!(
-            "has a change that its controller has not seen (generation {is}, seen {seen}): is a controller-manager \
+        let (generation, observed_generation) = (deployment.metadata.generation, status.observed_generation);
+        let message = format!(
+            "has a change that its controller has not seen (generation {generation}, seen {observed_generation}): is a controller-manager \
              elected?"
         );
-        return Answer::held("Controller", says);
+        return Explanation::blocked("Controller", message);
     }
     if let Some(failure) = condition(deployment, "ReplicaFailure").filter(|condition| condition.status == "True") {
-        return Answer::held("ReplicaFailure", format!("cannot create pods: {}", failure.message));
+        return Explanation::blocked("ReplicaFailure", format!("cannot create pods: {}", failure.message));
     }
     let mut sets = facts.sets.clone();
     let Some(new) = revision::find_new(deployment, &mut sets).and_then(|index| sets.get(index)) else {
-        return Answer::held("Controller", "has no ReplicaSet for its template yet");
+        return Explanation::blocked("Controller", "has no ReplicaSet for its template yet");
     };
-    let number = Evidence::of(
+    let set_evidence = Evidence::of(
         new.clone(),
         format!(
             "revision {}: {} of {} pods, {} available",
@@ -127,46 +128,56 @@ fn deployment_answer(deployment: &Deployment, limits: &Limits, facts: &Facts, no
         ),
     );
     if let Some(failure) = failure_of_set(new) {
-        return Answer::held("ReplicaFailure", format!("cannot create pods: {failure}")).with([number]);
+        return Explanation::blocked("ReplicaFailure", format!("cannot create pods: {failure}")).with([set_evidence]);
     }
-    if let Some((pod, answer)) = worst(facts.pods_of(new), facts, deployment.spec.min_ready_seconds, now) {
-        let says = format!(
+    if let Some((pod, explanation)) = worst(facts.pods_of(new), facts, deployment.spec.min_ready_seconds, now) {
+        let message = format!(
             "is waiting for a new pod: {} {}{}",
             pod.metadata.name,
-            answer.says,
+            explanation.message,
             consequence(limits, status.replicas, status.available_replicas)
         );
-        let evidence = answer.evidence.clone();
-        return Answer { gate: answer.gate, says, evidence: vec![number] }.with(evidence);
+        let evidence = explanation.evidence.clone();
+        return Explanation { gate: explanation.gate, message, evidence: vec![set_evidence] }.with(evidence);
     }
-    rest(deployment, limits, new, facts, now).with([number])
+    explain_next_step(deployment, limits, new, facts, now).with([set_evidence])
 }
 
 /// Explains what delays the next step when all existing new pods are available.
-fn rest(deployment: &Deployment, limits: &Limits, new: &ReplicaSet, facts: &Facts, now: Timestamp) -> Answer {
+fn explain_next_step(
+    deployment: &Deployment,
+    limits: &Limits,
+    new: &ReplicaSet,
+    facts: &Facts,
+    now: Timestamp,
+) -> Explanation {
     let status = &deployment.status;
-    let old = || facts.pods.iter().filter(|pod| !facts.pods_of(new).any(|own| own.metadata.uid == pod.metadata.uid));
-    if let Some(going) = old().find(|pod| !is_pod_active(pod)) {
-        let answer = pod::of(going, facts, 0, now);
-        let says = format!("is waiting for an old pod to terminate: {} {}", going.metadata.name, answer.says);
-        return Answer::held("Terminating", says).with(answer.evidence);
+    let old =
+        || facts.pods.iter().filter(|pod| !facts.pods_of(new).any(|new_pod| new_pod.metadata.uid == pod.metadata.uid));
+    if let Some(terminating) = old().find(|pod| !is_pod_active(pod)) {
+        let explanation = pod::of(terminating, facts, 0, now);
+        let message =
+            format!("is waiting for an old pod to terminate: {} {}", terminating.metadata.name, explanation.message);
+        return Explanation::blocked("Terminating", message).with(explanation.evidence);
     }
     if status.available_replicas < limits.min_available()
-        && let Some((pod, answer)) = worst(old(), facts, deployment.spec.min_ready_seconds, now)
+        && let Some((pod, explanation)) = worst(old(), facts, deployment.spec.min_ready_seconds, now)
     {
-        let says = format!(
+        let message = format!(
             "has only {} pods available and may delete none: old pod {} {}",
-            status.available_replicas, pod.metadata.name, answer.says
+            status.available_replicas, pod.metadata.name, explanation.message
         );
-        return Answer::held("Available", says).with(answer.evidence);
+        return Explanation::blocked("Available", message).with(explanation.evidence);
     }
     if status.replicas >= limits.max_total() && new.spec.replicas.unwrap_or(0) < limits.desired {
-        let says =
-            format!("has the maximum number of pods ({}): an old pod must be deleted before a new one is created", limits.max_total());
-        return Answer::held("Surge", says);
+        let message = format!(
+            "has the maximum number of pods ({}): an old pod must be deleted before a new one is created",
+            limits.max_total()
+        );
+        return Explanation::blocked("Surge", message);
     }
-    let says = "is progressing: the next step is up to its controller (is a controller-manager elected?)";
-    Answer::held("Controller", says)
+    let message = "is progressing: the next step is up to its controller (is a controller-manager elected?)";
+    Explanation::blocked("Controller", message)
 }
 
 /// Returns a clause that describes what an unavailable new pod blocks.
@@ -188,17 +199,17 @@ pub fn worst<'a>(
     facts: &Facts,
     min_ready_seconds: i32,
     now: Timestamp,
-) -> Option<(&'a Pod, Answer)> {
+) -> Option<(&'a Pod, Explanation)> {
     let active = pods.filter(|pod| is_pod_active(pod));
-    let held = active.map(|pod| (pod, pod::of(pod, facts, min_ready_seconds, now)));
-    let rank = |(pod, answer): &(&Pod, Answer)| match answer.gate {
+    let explained = active.map(|pod| (pod, pod::of(pod, facts, min_ready_seconds, now)));
+    let rank = |(pod, explanation): &(&Pod, Explanation)| match explanation.gate {
         None => 0,
         Some("MinReadySeconds") => 1,
         Some("Starting") => 2,
         Some(_) if is_pod_ready(pod) => 3,
         Some(_) => 4,
     };
-    held.max_by_key(rank).filter(|(_, answer)| answer.gate.is_some())
+    explained.max_by_key(rank).filter(|(_, explanation)| explanation.gate.is_some())
 }
 
 fn condition<'a>(deployment: &'a Deployment, kind: &str) -> Option<&'a DeploymentCondition> {
@@ -213,8 +224,11 @@ fn deadline(deployment: &Deployment, facts: &Facts, now: Timestamp) -> Option<St
         return Some("its progress deadline has expired".to_owned());
     }
     let allowed = SignedDuration::try_from(lasts(seconds.into(), facts.node.as_ref())).unwrap_or(SignedDuration::MAX);
-    let left = allowed.saturating_sub(now.duration_since(progressing.last_update_time.timestamp()));
-    Some(format!("its progress deadline is in {}", if left.is_negative() { "0s".to_owned() } else { human(left) }))
+    let remaining = allowed.saturating_sub(now.duration_since(progressing.last_update_time.timestamp()));
+    Some(format!(
+        "its progress deadline is in {}",
+        if remaining.is_negative() { "0s".to_owned() } else { format_duration(remaining) }
+    ))
 }
 
 #[cfg(test)]
@@ -251,47 +265,50 @@ mod tests {
         }
     }
 
-    fn answered(deployment: &Deployment, facts: &Facts) -> Answer {
+    fn explain(deployment: &Deployment, facts: &Facts) -> Explanation {
         of_deployment(deployment, facts, Timestamp::from_second(700).unwrap())
     }
 
     #[test]
-    fn a_new_pod_that_is_not_ready_holds_the_rollout() {
-        let answer = answered(&deployment(spec(), status(1, 4, 3)), &facts(json!({})));
-        assert_eq!(answer.gate, Some("Probe"));
+    fn unready_new_pod_blocks_rollout() {
+        let explanation = explain(&deployment(spec(), status(1, 4, 3)), &facts(json!({})));
+        assert_eq!(explanation.gate, Some("Probe"));
         assert_eq!(
-            answer.says,
+            explanation.message,
             "is waiting for a new pod: kubia-1-x is running, but its probes have not passed yet; until then no \
              more pods may be created (at most 4) and no old one may be deleted (at least 3 available); its progress \
              deadline is in 8m20s"
         );
-        let objects: Vec<&str> = answer.evidence.iter().map(|evidence| evidence.object.as_str()).collect();
+        let objects: Vec<&str> = explanation.evidence.iter().map(|evidence| evidence.object.as_str()).collect();
         assert_eq!(objects, ["deployment.apps/kubia", "replicaset.apps/kubia-1", "pod/kubia-1-x"]);
     }
 
     #[test]
-    fn a_new_pod_that_is_ready_has_to_stay_so() {
+    fn ready_new_pod_waits_for_min_ready_seconds() {
         let ready =
             json!({"conditions": [{"type": "Ready", "status": "True", "lastTransitionTime": "1970-01-01T00:11:37Z"}]});
-        let answer = answered(&deployment(spec(), status(1, 4, 3)), &facts(ready));
-        assert_eq!(answer.gate, Some("MinReadySeconds"));
-        assert!(answer.says.contains("counts as available in 7s"), "{}", answer.says);
+        let explanation = explain(&deployment(spec(), status(1, 4, 3)), &facts(ready));
+        assert_eq!(explanation.gate, Some("MinReadySeconds"));
+        assert!(explanation.message.contains("counts as available in 7s"), "{}", explanation.message);
     }
 
     #[test]
-    fn done_paused_unseen_and_refused_come_first() {
-        assert_eq!(answered(&deployment(spec(), status(3, 3, 3)), &Facts::default()).gate, None);
+    fn complete_paused_unobserved_and_rejected_take_precedence() {
+        assert_eq!(explain(&deployment(spec(), status(3, 3, 3)), &Facts::default()).gate, None);
         let mut paused = deployment(spec(), status(1, 4, 4));
         paused.spec.paused = true;
-        assert_eq!(answered(&paused, &Facts::default()).gate, Some("Paused"));
+        assert_eq!(explain(&paused, &Facts::default()).gate, Some("Paused"));
         let mut unseen = deployment(spec(), status(3, 3, 3));
         unseen.metadata.generation = 3;
-        assert_eq!(answered(&unseen, &Facts::default()).gate, Some("Controller"));
-        let mut refused = deployment(spec(), status(0, 3, 3));
+        assert_eq!(explain(&unseen, &Facts::default()).gate, Some("Controller"));
+        let mut rejected = deployment(spec(), status(0, 3, 3));
         let failure =
             json!({"type": "ReplicaFailure", "status": "True", "message": "pods \"x\" is forbidden: exceeded quota"});
-        refused.status.conditions.push(serde_json::from_value(failure).unwrap());
-        let answer = answered(&refused, &Facts::default());
-        assert!(answer.gate == Some("ReplicaFailure") && answer.says.contains("exceeded quota"), "{answer:?}");
+        rejected.status.conditions.push(serde_json::from_value(failure).unwrap());
+        let explanation = explain(&rejected, &Facts::default());
+        assert!(
+            explanation.gate == Some("ReplicaFailure") && explanation.message.contains("exceeded quota"),
+            "{explanation:?}"
+        );
     }
 }

@@ -8,99 +8,111 @@ use squall_api::kinds::is_pod_active;
 
 use crate::facts::Facts;
 use crate::pod;
-use crate::{Answer, Evidence};
+use crate::{Evidence, Explanation};
 
 /// The pod label that holds the revision of the pod's template.
-const TEMPLATE: &str = "controller-revision-hash";
+const REVISION_LABEL: &str = "controller-revision-hash";
 
 /// Explains the state of a StatefulSet.
-pub fn of(set: &StatefulSet, facts: &Facts, now: Timestamp) -> Answer {
-    let (status, wanted) = (&set.status, set.spec.replicas.unwrap_or(1));
-    let own = Evidence::of(
+pub fn of(set: &StatefulSet, facts: &Facts, now: Timestamp) -> Explanation {
+    let (status, desired) = (&set.status, set.spec.replicas.unwrap_or(1));
+    let own_evidence = Evidence::of(
         set.clone(),
         format!(
-            "{} of {wanted} pods, {} available, {} updated",
+            "{} of {desired} pods, {} available, {} updated",
             status.replicas, status.available_replicas, status.updated_replicas
         ),
     );
-    explain_set(set, wanted, facts, now).with([own])
+    explain_set(set, desired, facts, now).with([own_evidence])
 }
 
-fn explain_set(set: &StatefulSet, wanted: i32, facts: &Facts, now: Timestamp) -> Answer {
+fn explain_set(set: &StatefulSet, desired: i32, facts: &Facts, now: Timestamp) -> Explanation {
     let status = &set.status;
     if set.metadata.generation > status.observed_generation {
-        let (is, seen) = (set.metadata.generation, status.observed_generation);
-        let says = format!(
-            "has a change that its controller has not seen (generation {is}, seen {seen}): is a controller-manager \
+        let (generation, observed) = (set.metadata.generation, status.observed_generation);
+        let message = format!(
+            "has a change that its controller has not seen (generation {generation}, seen {observed}): is a controller-manager \
              elected?"
         );
-        return Answer::held("Controller", says);
+        return Explanation::blocked("Controller", message);
     }
-    let is_whole = [status.replicas, status.available_replicas] == [wanted; 2];
-    if is_whole && status.current_revision == status.update_revision {
-        return Answer::free(format!("has its {wanted} pods, all available and up to date"));
+    let all_available = [status.replicas, status.available_replicas] == [desired; 2];
+    if all_available && status.current_revision == status.update_revision {
+        return Explanation::unblocked(format!("has its {desired} pods, all available and up to date"));
     }
     let is_ordered = set.spec.pod_management_policy != "Parallel";
-    if let Some((pod, answer)) = first_held(set, facts, now) {
-        return held(set, (wanted, is_ordered), pod, answer);
+    if let Some((pod, explanation)) = first_blocked_pod(set, facts, now) {
+        return explain_blocked(set, (desired, is_ordered), pod, explanation);
     }
-    if let Some(event) = facts.last_event(&set.metadata.uid, &["FailedCreate"]).filter(|_| status.replicas < wanted) {
-        let says = format!("cannot create pods: {}", pod::trimmed(&event.message));
-        return Answer::held("ReplicaFailure", says).with([Evidence::of(event.clone(), "event FailedCreate")]);
+    if let Some(event) = facts.last_event(&set.metadata.uid, &["FailedCreate"]).filter(|_| status.replicas < desired) {
+        let message = format!("cannot create pods: {}", pod::trimmed(&event.message));
+        return Explanation::blocked("ReplicaFailure", message)
+            .with([Evidence::of(event.clone(), "event FailedCreate")]);
     }
     let rolling = set.spec.update_strategy.rolling_update.as_ref();
-    let kept = rolling.and_then(|rolling| rolling.partition).unwrap_or(0);
-    if is_whole && set.spec.update_strategy.r#type == "OnDelete" {
-        let old = wanted.saturating_sub(status.updated_replicas);
-        let says = format!("has {old} pods with an earlier template, which are replaced only when deleted (OnDelete)");
-        return Answer::held("OnDelete", says);
+    let partition = rolling.and_then(|rolling| rolling.partition).unwrap_or(0);
+    if all_available && set.spec.update_strategy.r#type == "OnDelete" {
+        let old = desired.saturating_sub(status.updated_replicas);
+        let message =
+            format!("has {old} pods with an earlier template, which are replaced only when deleted (OnDelete)");
+        return Explanation::blocked("OnDelete", message);
     }
-    if is_whole && kept > 0 && status.updated_replicas >= wanted.saturating_sub(kept) {
-        let says = format!("has its {wanted} pods, all available; the first {kept} keep their template (partition)");
-        return Answer::free(says);
+    if all_available && partition > 0 && status.updated_replicas >= desired.saturating_sub(partition) {
+        let message =
+            format!("has its {desired} pods, all available; the first {partition} keep their template (partition)");
+        return Explanation::unblocked(message);
     }
-    let says = format!(
-        "has {} of {wanted} pods, {} updated: the next step is up to its controller (is a controller-manager elected?)",
+    let message = format!(
+        "has {} of {desired} pods, {} updated: the next step is up to its controller (is a controller-manager elected?)",
         status.replicas, status.updated_replicas
     );
-    Answer::held("Controller", says)
+    Explanation::blocked("Controller", message)
 }
 
 /// Returns the pod that the controller is waiting for: the first unavailable pod, or else a terminating pod.
-fn first_held<'a>(set: &StatefulSet, facts: &'a Facts, now: Timestamp) -> Option<(&'a Pod, Answer)> {
+fn first_blocked_pod<'a>(set: &StatefulSet, facts: &'a Facts, now: Timestamp) -> Option<(&'a Pod, Explanation)> {
     let number = |pod: &Pod| pod.metadata.name.rsplit_once('-').and_then(|(_, number)| number.parse::<i64>().ok());
     let mut pods: Vec<&Pod> = facts.pods.iter().collect();
     pods.sort_by_key(|pod| number(pod));
-    let answers = pods.into_iter().map(|pod| (pod, pod::of(pod, facts, set.spec.min_ready_seconds, now)));
-    let waiting: Vec<(&Pod, Answer)> = answers.filter(|(_, answer)| answer.gate.is_some()).collect();
+    let explanations = pods.into_iter().map(|pod| (pod, pod::of(pod, facts, set.spec.min_ready_seconds, now)));
+    let waiting: Vec<(&Pod, Explanation)> =
+        explanations.filter(|(_, explanation)| explanation.gate.is_some()).collect();
     // Prefer an active pod: a terminating pod is making progress, but an active one may need a fix.
-    let place = waiting.iter().position(|(pod, _)| is_pod_active(pod)).unwrap_or_default();
-    waiting.into_iter().nth(place)
+    let index = waiting.iter().position(|(pod, _)| is_pod_active(pod)).unwrap_or_default();
+    waiting.into_iter().nth(index)
 }
 
-fn held(set: &StatefulSet, (wanted, is_ordered): (i32, bool), pod: &Pod, answer: Answer) -> Answer {
+fn explain_blocked(
+    set: &StatefulSet,
+    (desired, is_ordered): (i32, bool),
+    pod: &Pod,
+    explanation: Explanation,
+) -> Explanation {
     let (status, name) = (&set.status, &pod.metadata.name);
-    let template = pod.metadata.labels.get(TEMPLATE).map(String::as_str).unwrap_or_default();
-    let is_stuck = is_pod_active(pod) && !matches!(answer.gate, Some("Starting" | "MinReadySeconds" | "Init"));
-    let Answer { gate, says, evidence } = answer;
+    let template = pod.metadata.labels.get(REVISION_LABEL).map(String::as_str).unwrap_or_default();
+    let is_stuck = is_pod_active(pod) && !matches!(explanation.gate, Some("Starting" | "MinReadySeconds" | "Init"));
+    let Explanation { gate, message, evidence } = explanation;
     if is_ordered && is_stuck && !template.is_empty() {
         if template != status.update_revision {
             // In Kubernetes, the controller waits for the pod to be ready before replacing it, even with a working
             // template.
-            let says = format!(
+            let message = format!(
                 "cannot roll out its newest template until its pod {name} is ready, but {name} has an earlier template \
-                 and {says}"
+                 and {message}"
             );
-            return Answer { gate: Some("EarlierTemplate"), says, evidence };
+            return Explanation { gate: Some("EarlierTemplate"), message, evidence };
         }
         if status.current_revision != status.update_revision {
-            let says = format!("is waiting for its new pod {name}, which {says}; until then no other pod is replaced");
-            return Answer { gate: Some("NewTemplate"), says, evidence };
+            let message =
+                format!("is waiting for its new pod {name}, which {message}; until then no other pod is replaced");
+            return Explanation { gate: Some("NewTemplate"), message, evidence };
         }
     }
-    let rest = if is_ordered && status.replicas < wanted { "; the next pod waits for it (OrderedReady)" } else { "" };
-    let says = format!("has {} of {wanted} pods available: pod {name} {says}{rest}", status.available_replicas);
-    Answer { gate, says, evidence }
+    let suffix =
+        if is_ordered && status.replicas < desired { "; the next pod waits for it (OrderedReady)" } else { "" };
+    let message =
+        format!("has {} of {desired} pods available: pod {name} {message}{suffix}", status.available_replicas);
+    Explanation { gate, message, evidence }
 }
 
 #[cfg(test)]
@@ -125,42 +137,42 @@ mod tests {
             "" => json!({"conditions": [{"type": "Ready", "status": "True"}]}),
             _ => json!({"containerStatuses": [{"name": "db", "state": {"waiting": {"reason": reason}}}]}),
         };
-        let json = json!({"metadata": {"name": format!("db-{ordinal}"), "labels": {TEMPLATE: revision}},
+        let json = json!({"metadata": {"name": format!("db-{ordinal}"), "labels": {REVISION_LABEL: revision}},
             "spec": {"nodeName": "n"}, "status": waiting});
         serde_json::from_value(json).unwrap()
     }
 
-    fn told(set: &StatefulSet, pods: Vec<Pod>) -> (Option<&'static str>, String) {
-        let answer = of(set, &Facts { pods, ..Facts::default() }, Timestamp::UNIX_EPOCH);
-        (answer.gate, answer.says)
+    fn explain(set: &StatefulSet, pods: Vec<Pod>) -> (Option<&'static str>, String) {
+        let explanation = of(set, &Facts { pods, ..Facts::default() }, Timestamp::UNIX_EPOCH);
+        (explanation.gate, explanation.message)
     }
 
     #[test]
-    fn a_broken_pod_holds_up_the_update_that_mends_it() {
+    fn broken_pod_blocks_update_that_would_fix_it() {
         // The update to db-2 failed, and the template was reverted.
         let broken = || vec![pod(0, "db-1", ""), pod(1, "db-1", ""), pod(2, "db-2", "ImagePullBackOff")];
         let reverted = set("OrderedReady", status(3, 2, 2, ["db-1", "db-1"]));
-        let says = "cannot roll out its newest template until its pod db-2 is ready, but db-2 has an earlier template and \
+        let message = "cannot roll out its newest template until its pod db-2 is ready, but db-2 has an earlier template and \
                     has container db waiting (ImagePullBackOff)";
-        assert_eq!(told(&reverted, broken()), (Some("EarlierTemplate"), says.to_owned()));
+        assert_eq!(explain(&reverted, broken()), (Some("EarlierTemplate"), message.to_owned()));
         let updating = set("OrderedReady", status(3, 2, 1, ["db-1", "db-2"]));
-        let (gate, says) = told(&updating, broken());
+        let (gate, message) = explain(&updating, broken());
         assert_eq!(gate, Some("NewTemplate"));
-        assert!(says.starts_with("is waiting for its new pod db-2, which has container db waiting"), "{says}");
-        assert_eq!(told(&set("Parallel", status(3, 2, 2, ["db-1", "db-1"])), broken()).0, Some("Image"));
+        assert!(message.starts_with("is waiting for its new pod db-2, which has container db waiting"), "{message}");
+        assert_eq!(explain(&set("Parallel", status(3, 2, 2, ["db-1", "db-1"])), broken()).0, Some("Image"));
     }
 
     #[test]
-    fn the_first_pod_that_is_not_ready_holds_up_the_next() {
+    fn first_unready_pod_blocks_next_pod() {
         let pods = vec![pod(1, "db-1", "CrashLoopBackOff"), pod(0, "db-1", "")];
-        let says = "has 1 of 3 pods available: pod db-1 has container db waiting (CrashLoopBackOff); the next pod waits \
+        let message = "has 1 of 3 pods available: pod db-1 has container db waiting (CrashLoopBackOff); the next pod waits \
                     for it (OrderedReady)";
-        let first = told(&set("OrderedReady", status(2, 1, 2, ["db-1", "db-1"])), pods);
-        assert_eq!(first, (Some("CrashLoop"), says.to_owned()));
-        assert_eq!(told(&set("OrderedReady", status(3, 3, 3, ["db-1", "db-1"])), vec![]).0, None);
-        assert_eq!(told(&set("OrderedReady", json!({"observedGeneration": 1})), vec![]).0, Some("Controller"));
-        let mut by_hand = set("OrderedReady", status(3, 3, 1, ["db-1", "db-2"]));
-        "OnDelete".clone_into(&mut by_hand.spec.update_strategy.r#type);
-        assert_eq!(told(&by_hand, vec![]).0, Some("OnDelete"));
+        let first = explain(&set("OrderedReady", status(2, 1, 2, ["db-1", "db-1"])), pods);
+        assert_eq!(first, (Some("CrashLoop"), message.to_owned()));
+        assert_eq!(explain(&set("OrderedReady", status(3, 3, 3, ["db-1", "db-1"])), vec![]).0, None);
+        assert_eq!(explain(&set("OrderedReady", json!({"observedGeneration": 1})), vec![]).0, Some("Controller"));
+        let mut on_delete = set("OrderedReady", status(3, 3, 1, ["db-1", "db-2"]));
+        "OnDelete".clone_into(&mut on_delete.spec.update_strategy.r#type);
+        assert_eq!(explain(&on_delete, vec![]).0, Some("OnDelete"));
     }
 }

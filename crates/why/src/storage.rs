@@ -1,7 +1,7 @@
 //! Reads the claims of a namespace, and the storage classes and volumes that they can bind to.
 
 use squall_api::core::v1::{PersistentVolumeClaim, Pod};
-use squall_api::kinds::{KeptObject, OneKind};
+use squall_api::kinds::{OneKind, SchemaDefinedObject};
 use squall_api::{Kind, Object};
 use squall_client::{Client, Error, Reason, ResourceRef};
 
@@ -11,31 +11,31 @@ pub struct Storage {
     /// The claims of the namespace, or `None` if they were not read.
     pub claims: Option<Vec<PersistentVolumeClaim>>,
     /// The storage classes; `None` if the user may not read them.
-    pub classes: Option<Vec<KeptObject>>,
+    pub classes: Option<Vec<SchemaDefinedObject>>,
     /// The volumes; `None` if the user may not read them.
-    pub volumes: Option<Vec<KeptObject>>,
+    pub volumes: Option<Vec<SchemaDefinedObject>>,
 }
 
 impl Storage {
     /// Reads the storage objects for a namespace, or for all namespaces if `namespace` is empty.
     pub async fn read(client: &Client, namespace: &str) -> Result<Self, Error> {
         Ok(Self {
-            claims: readable(kept(client, namespace).await)?,
-            classes: all(client, "storage.k8s.io/v1", "StorageClass").await?,
-            volumes: all(client, "v1", "PersistentVolume").await?,
+            claims: readable(list_typed(client, namespace).await)?,
+            classes: list_all(client, "storage.k8s.io/v1", "StorageClass").await?,
+            volumes: list_all(client, "v1", "PersistentVolume").await?,
         })
     }
 }
 
-async fn all(client: &Client, api_version: &str, kind: &str) -> Result<Option<Vec<KeptObject>>, Error> {
+async fn list_all(client: &Client, api_version: &str, kind: &str) -> Result<Option<Vec<SchemaDefinedObject>>, Error> {
     let Some(kind) = Kind::of_manifest(api_version, kind) else { return Ok(None) };
     let listed = readable(client.list(&ResourceRef::collection(kind, ""), "", "", "").await)?;
-    let described = |object| if let Object::Kept(object) = object { Some(*object) } else { None };
-    Ok(listed.map(|(_, objects)| objects.into_iter().filter_map(described).collect()))
+    let schema_defined = |object| if let Object::Kept(object) = object { Some(*object) } else { None };
+    Ok(listed.map(|(_, objects)| objects.into_iter().filter_map(schema_defined).collect()))
 }
 
 /// Lists the objects of a schema-defined kind, converted to their Rust type.
-pub async fn kept<K: OneKind + TryFrom<Object>>(client: &Client, namespace: &str) -> Result<Vec<K>, Error> {
+pub async fn list_typed<K: OneKind + TryFrom<Object>>(client: &Client, namespace: &str) -> Result<Vec<K>, Error> {
     let (_, objects) = client.list(&ResourceRef::collection(K::kind(), namespace), "", "", "").await?;
     Ok(objects.into_iter().filter_map(|object| K::try_from(object).ok()).collect())
 }

@@ -8,15 +8,15 @@ use squall_api::kinds::OneKind;
 use squall_api::{Kind, Object};
 
 use crate::facts::Facts;
-use crate::{Answer, claim, cron_job, daemon_set, job, stateful_set};
+use crate::{Explanation, claim, cron_job, daemon_set, job, stateful_set};
 
 /// Returns the schema-defined kinds that run pods, most common first.
-pub fn running_pods() -> [Kind; 4] {
+pub fn workload_kinds() -> [Kind; 4] {
     [StatefulSet::kind(), DaemonSet::kind(), Job::kind(), CronJob::kind()]
 }
 
 /// Explains what a schema-defined object is waiting for. Returns `None` for an unsupported kind.
-pub fn of(object: &Object, facts: &Facts, now: Timestamp) -> Option<Answer> {
+pub fn of(object: &Object, facts: &Facts, now: Timestamp) -> Option<Explanation> {
     fn typed<T: OneKind + TryFrom<Object>>(object: &Object) -> Option<T> {
         (object.kind() == T::kind()).then(|| T::try_from(object.clone()).ok()).flatten()
     }

@@ -157,7 +157,7 @@ pub struct BenchRolloutArgs {
     ///
     /// Runs three rounds in one cluster.
     #[arg(long = "compare-with", alias = "beside", value_enum, value_delimiter = ',', value_name = "WORKLOADS")]
-    pub beside: Vec<workloads::Workload>,
+    pub compare_with: Vec<workloads::Workload>,
     /// Run each node in separate processes, regardless of the number of nodes
     #[arg(long)]
     pub processes: bool,

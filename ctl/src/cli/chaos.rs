@@ -173,18 +173,18 @@ pub struct Shard {
     /// The shard index, counted from 0 or from 1.
     pub number: u64,
     /// The total number of shards.
-    pub of: u64,
+    pub total: u64,
 }
 
 impl FromStr for Shard {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Self, String> {
-        let read = || {
-            let (number, of) = text.split_once('/')?;
-            Some(Self { number: number.parse().ok()?, of: of.parse().ok()? })
+        let parse = || {
+            let (number, total) = text.split_once('/')?;
+            Some(Self { number: number.parse().ok()?, total: total.parse().ok()? })
         };
-        read().filter(|shard| shard.of > 0 && shard.number <= shard.of).ok_or_else(|| {
+        parse().filter(|shard| shard.total > 0 && shard.number <= shard.total).ok_or_else(|| {
             format!("invalid shard {text:?}: expected INDEX/TOTAL, like 1/4 (numbered 0/4 to 3/4, or 1/4 to 4/4)")
         })
     }

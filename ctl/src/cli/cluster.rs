@@ -73,7 +73,7 @@ pub struct DirArgs {
 
 /// The size and options of a new cluster.
 #[derive(Debug, Args)]
-pub struct ShapeArgs {
+pub struct TopologyArgs {
     /// Number of apiservers [default: 3]
     #[arg(long)]
     pub apiservers: Option<usize>,
@@ -130,7 +130,7 @@ pub struct ShapeArgs {
 #[derive(Debug, Args)]
 pub struct UpArgs {
     #[command(flatten)]
-    pub shape: ShapeArgs,
+    pub topology: TopologyArgs,
     /// Run in the background, and return when the cluster is ready
     #[arg(long)]
     pub detach: bool,
@@ -138,7 +138,7 @@ pub struct UpArgs {
     ///
     /// The cluster is also deleted if this command created it.
     #[arg(long = "exit-with", alias = "end-with", value_name = "PID", conflicts_with = "detach")]
-    pub end_with: Option<u32>,
+    pub exit_with: Option<u32>,
     #[command(flatten)]
     pub dir: DirArgs,
 }
@@ -167,13 +167,13 @@ pub struct MemberArgs {
 pub struct AddArgs {
     /// Role of the new member
     #[arg(value_enum)]
-    pub what: Addable,
+    pub role: MemberRole,
     #[command(flatten)]
     pub dir: DirArgs,
 }
 
 #[derive(Debug, Clone, Copy, ValueEnum)]
-pub enum Addable {
+pub enum MemberRole {
     /// An apiserver
     Apiserver,
 }
@@ -204,7 +204,7 @@ pub struct DownArgs {
 }
 
 /// The default directory for a multi-host plan.
-const PLAN: &str = "squall-plan";
+const DEFAULT_PLAN_DIR: &str = "squall-plan";
 
 #[derive(Debug, Args)]
 pub struct PlanArgs {
@@ -212,7 +212,7 @@ pub struct PlanArgs {
     #[arg(long, value_name = "FILE")]
     pub hosts: PathBuf,
     /// Directory to write the plan to; it will contain the cluster's secrets
-    #[arg(long, value_name = "DIR", default_value = PLAN)]
+    #[arg(long, value_name = "DIR", default_value = DEFAULT_PLAN_DIR)]
     pub plan: PathBuf,
     /// Also write Helm values that run each host as a pod in a Kubernetes cluster
     #[arg(long, value_name = "FILE")]
@@ -225,10 +225,10 @@ pub struct PlanArgs {
 #[derive(Debug, Args)]
 pub struct JoinArgs {
     /// This host's directory in the plan, or a copy of that directory
-    pub folder: PathBuf,
+    pub dir: PathBuf,
     /// Copy the host's directory here first, and store all data in the copy
     #[arg(long = "in", value_name = "DIR")]
-    pub elsewhere: Option<PathBuf>,
+    pub copy_to: Option<PathBuf>,
 }
 
 #[derive(Debug, Args)]
@@ -236,7 +236,7 @@ pub struct LeaveArgs {
     /// Name of the host
     pub host: String,
     /// Directory that contains the plan
-    #[arg(long, value_name = "DIR", default_value = PLAN)]
+    #[arg(long, value_name = "DIR", default_value = DEFAULT_PLAN_DIR)]
     pub plan: PathBuf,
 }
 
@@ -277,7 +277,7 @@ pub struct RestoreArgs {
     /// Snapshot file
     pub file: PathBuf,
     #[command(flatten)]
-    pub shape: ShapeArgs,
+    pub topology: TopologyArgs,
     /// Directory for the new cluster
     #[arg(long, default_value = ".squall", value_name = "DIR")]
     pub dir: PathBuf,

@@ -12,7 +12,7 @@ use super::{
 #[command(args_conflicts_with_subcommands = true)]
 pub struct CreateArgs {
     #[command(subcommand)]
-    pub what: Option<CreateCommand>,
+    pub subcommand: Option<CreateCommand>,
     #[command(flatten)]
     pub manifests: ManifestArgs,
     #[command(flatten)]

@@ -51,7 +51,7 @@ pub struct CreateSecretArgs {
     pub entries: EntryArgs,
     /// Type of the secret [default: Opaque]
     #[arg(long = "type", value_name = "TYPE")]
-    pub form: Option<String>,
+    pub secret_type: Option<String>,
     #[command(flatten)]
     pub change: ChangeArgs,
 }

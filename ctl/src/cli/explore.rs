@@ -18,9 +18,10 @@ pub struct ExploreArgs {
     /// Put the controller's own flags after --. If the config file does not name a controller, pass the command after
     /// the file.
     #[arg(value_name = "PROGRAM")]
-    pub words: Vec<String>,
+    pub program: Vec<String>,
     /// Test Squall's built-in controllers
-    #[arg(long = "builtin", alias = "own")] pub own: bool,
+    #[arg(long = "builtin", alias = "own")]
+    pub builtin: bool,
     /// Manifests to apply [default: the project's CRDs and their custom resources]
     ///
     /// CRDs and RBAC objects are applied before the controller starts. Every other file is one step.
@@ -39,9 +40,11 @@ pub struct ExploreArgs {
     #[arg(long, value_name = "FIELD")]
     pub ignore: Vec<String>,
     /// Treat the cluster as settled after this long without a change [default: 1s]
-    #[arg(long = "settle-time", alias = "quiet", value_name = "DURATION", value_parser = duration::parse)] pub quiet: Option<Duration>,
+    #[arg(long = "settle-time", alias = "quiet", value_name = "DURATION", value_parser = duration::parse)]
+    pub settle_time: Option<Duration>,
     /// Stop waiting when the controller is idle this long with work remaining [default: 10s]
-    #[arg(long = "idle-timeout", alias = "patience", value_name = "DURATION", value_parser = duration::parse)] pub patience: Option<Duration>,
+    #[arg(long = "idle-timeout", alias = "patience", value_name = "DURATION", value_parser = duration::parse)]
+    pub idle_timeout: Option<Duration>,
     /// Generate explore.yaml from a run without faults, and exit
     #[arg(long)]
     pub new: bool,
@@ -83,5 +86,5 @@ pub struct ExploreArgs {
 pub struct EnvtestArgs {
     /// Directory to install into, for use as KUBEBUILDER_ASSETS
     #[arg(value_name = "DIR")]
-    pub folder: PathBuf,
+    pub dir: PathBuf,
 }

@@ -12,7 +12,7 @@ use super::lab::StatusOutput;
 #[derive(Debug, Subcommand)]
 pub enum FaultCommand {
     #[command(flatten)]
-    Inject(ByHand),
+    Inject(InjectArgs),
     /// Make the disk of an apiserver slow or full (alias of slow-disk and full-disk)
     #[command(hide = true)]
     Disk(DiskArgs),
@@ -27,12 +27,12 @@ pub enum FaultCommand {
 
 /// A fault with the flags that every fault accepts.
 #[derive(Debug)]
-pub struct ByHand {
+pub struct InjectArgs {
     pub fault: Fault,
     pub flags: FaultFlags,
 }
 
-impl Subcommand for ByHand {
+impl Subcommand for InjectArgs {
     fn augment_subcommands(command: Command) -> Command {
         let faults = Fault::augment_subcommands(Command::new("fault"));
         let with_flags = faults.get_subcommands().map(|fault| {
@@ -52,11 +52,12 @@ impl Subcommand for ByHand {
     }
 }
 
-impl FromArgMatches for ByHand {
+impl FromArgMatches for InjectArgs {
     fn from_arg_matches(matches: &ArgMatches) -> Result<Self, clap::Error> {
         let fault = Fault::from_arg_matches(matches)?;
-        let (_, of_fault) = matches.subcommand().ok_or(clap::Error::new(clap::error::ErrorKind::MissingSubcommand))?;
-        Ok(Self { fault, flags: FaultFlags::from_arg_matches(of_fault)? })
+        let (_, fault_matches) =
+            matches.subcommand().ok_or(clap::Error::new(clap::error::ErrorKind::MissingSubcommand))?;
+        Ok(Self { fault, flags: FaultFlags::from_arg_matches(fault_matches)? })
     }
 
     fn update_from_arg_matches(&mut self, matches: &ArgMatches) -> Result<(), clap::Error> {
@@ -73,7 +74,7 @@ pub struct FaultFlags {
     pub name: Option<String>,
     /// Heal the fault after this long; the command waits until then
     #[arg(long = "for", value_name = "DURATION", value_parser = squall_api::duration::parse)]
-    pub lasting: Option<Duration>,
+    pub duration: Option<Duration>,
     #[command(flatten)]
     pub dir: DirArgs,
 }
@@ -90,7 +91,7 @@ pub struct DiskArgs {
     flags: FaultFlags,
 }
 
-impl From<DiskArgs> for ByHand {
+impl From<DiskArgs> for InjectArgs {
     fn from(args: DiskArgs) -> Self {
         let fault = match args.sync {
             Some(sync) => Fault::SlowDisk(SlowDisk::new(args.of, sync)),

@@ -8,7 +8,7 @@ use squall_cluster::own_name;
 use super::Cli;
 
 /// The commands to get started with, without the binary name.
-const FIRST: [(&str, &str); 3] = [
+const GETTING_STARTED: [(&str, &str); 3] = [
     ("demo", "run a rollout under load, crash both leaders, and check the result"),
     ("cluster up --detach", "start a cluster in the background, with its data in .squall"),
     ("create -f examples/chapter/kubia-deployment-and-service-v1.yaml", "deploy an app"),
@@ -59,7 +59,7 @@ fn template(command: &Command) -> String {
     let (header, literal) = (styles.get_header(), styles.get_literal());
     let width = GROUPS.iter().flat_map(|(_, names)| *names).map(|name| name.len()).max().unwrap_or(0);
     let mut text = format!("{{about-with-newline}}\n{header}Getting started:{header:#}\n");
-    for (line, about) in FIRST {
+    for (line, about) in GETTING_STARTED {
         writeln!(text, "  {literal}{} {line}{literal:#}\n      {about}", own_name()).unwrap_or_default();
     }
     text.push_str("\n{usage-heading} {usage}\n\n");
@@ -85,11 +85,11 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_command_is_in_one_group_and_fits_its_line() {
-        let mut own = Cli::command();
-        own.build();
+    fn every_command_is_in_one_group_and_help_fits_100_columns() {
+        let mut cli = Cli::command();
+        cli.build();
         let known: BTreeSet<&str> =
-            own.get_subcommands().filter(|one| !one.is_hide_set()).map(Command::get_name).collect();
+            cli.get_subcommands().filter(|subcommand| !subcommand.is_hide_set()).map(Command::get_name).collect();
         let grouped: Vec<&str> = GROUPS.iter().flat_map(|(_, names)| *names).copied().collect();
         assert_eq!(grouped.iter().copied().collect::<BTreeSet<_>>(), known);
         assert_eq!(grouped.len(), known.len(), "a command is listed twice");
@@ -100,29 +100,29 @@ mod tests {
     }
 
     #[test]
-    fn the_first_commands_are_commands() {
-        for (line, _) in FIRST {
+    fn getting_started_commands_parse() {
+        for (line, _) in GETTING_STARTED {
             command().try_get_matches_from([own_name()].into_iter().chain(line.split(' '))).unwrap();
         }
     }
 
     /// Set in the child process that runs as the multi-call `squall` binary.
-    const AS_ONE: &str = "SQUALL_HELP_AS_ONE";
+    const MULTI_CALL_ENV: &str = "SQUALL_HELP_AS_ONE";
     /// The names that the CLI can be invoked by.
-    const NAMES: [&str; 2] = ["ctl", "squall"];
+    const BINARY_NAMES: [&str; 2] = ["ctl", "squall"];
 
     /// The binary name is fixed for the life of a process, so this test runs once per name in separate processes.
     #[test]
-    fn help_has_the_name_by_which_the_program_is_called_and_no_other() {
-        if std::env::var_os(AS_ONE).is_some() {
+    fn help_mentions_only_invoked_binary_name() {
+        if std::env::var_os(MULTI_CALL_ENV).is_some() {
             Programs::are_this_one();
             assert_eq!(own_name(), "squall");
         } else {
-            let own = "cli::help::tests::help_mentions_only_invoked_binary_name";
-            let mut again = Process::new(std::env::current_exe().unwrap());
-            let output = again.args(["--exact", own]).env(AS_ONE, "1").output().unwrap();
-            let said = String::from_utf8_lossy(&output.stdout);
-            assert!(output.status.success() && said.contains("1 passed"), "{said}");
+            let test_name = "cli::help::tests::help_mentions_only_invoked_binary_name";
+            let mut child = Process::new(std::env::current_exe().unwrap());
+            let output = child.args(["--exact", test_name]).env(MULTI_CALL_ENV, "1").output().unwrap();
+            let stdout = String::from_utf8_lossy(&output.stdout);
+            assert!(output.status.success() && stdout.contains("1 passed"), "{stdout}");
         }
         let mut command = command();
         command.build();
@@ -131,9 +131,10 @@ mod tests {
 
     fn check(command: &mut Command) {
         let help = command.render_long_help().to_string();
-        let is_part = |c: char| c.is_alphanumeric() || "-_/.:=".contains(c);
-        let named: BTreeSet<&str> = help.split(|c| !is_part(c)).filter(|word| NAMES.contains(word)).collect();
-        assert_eq!(named, BTreeSet::from([own_name()]), "{help}");
+        let is_word_char = |c: char| c.is_alphanumeric() || "-_/.:=".contains(c);
+        let mentioned: BTreeSet<&str> =
+            help.split(|c| !is_word_char(c)).filter(|word| BINARY_NAMES.contains(word)).collect();
+        assert_eq!(mentioned, BTreeSet::from([own_name()]), "{help}");
         command.get_subcommands_mut().for_each(check);
     }
 }

@@ -7,7 +7,7 @@ use squall_api::spelling::nearest;
 use super::command;
 
 /// The kubectl commands that Squall does not implement.
-const KUBECTL: [&str; 29] = [
+const KUBECTL_ONLY_COMMANDS: [&str; 29] = [
     "alpha",
     "api-versions",
     "apply edit-last-applied",
@@ -40,36 +40,37 @@ const KUBECTL: [&str; 29] = [
 ];
 
 /// Adds a hint to `error`. `args` is the command line without the binary name.
-pub fn hinted(mut error: clap::Error, words: &[String]) -> clap::Error {
+pub fn with_hint(mut error: clap::Error, args: &[String]) -> clap::Error {
     let text = |kind| match error.get(kind) {
         Some(ContextValue::String(word)) => Some(word.clone()),
         _ => None,
     };
-    let verb = text(ContextKind::InvalidSubcommand);
-    let Some(word) = verb.clone().or_else(|| text(ContextKind::InvalidArg)) else { return error };
-    let mut whole = command();
-    whole.build();
-    let (parent, path) = parent(&whole, words, &word);
-    if KUBECTL.contains(&path.as_str()) {
-        let said = format!(
+    let subcommand = text(ContextKind::InvalidSubcommand);
+    let Some(word) = subcommand.clone().or_else(|| text(ContextKind::InvalidArg)) else { return error };
+    let mut root = command();
+    root.build();
+    let (parent, path) = parent(&root, args, &word);
+    if KUBECTL_ONLY_COMMANDS.contains(&path.as_str()) {
+        let message = format!(
             "'{path}' is only available in kubectl, which works with the same cluster: kubectl --kubeconfig .squall/kubeconfig {path}"
         );
-        return whole.error(ErrorKind::InvalidSubcommand, said);
+        return root.error(ErrorKind::InvalidSubcommand, message);
     }
     // clap's own similarity measure suggests `test` for `gte`, so use edit distance instead.
-    if verb.is_some() {
-        let verbs = parent.get_subcommands().filter(|verb| !verb.is_hide_set()).map(Command::get_name);
-        if let Some(meant) = nearest(&word, verbs) {
-            error.insert(ContextKind::SuggestedSubcommand, ContextValue::Strings(vec![meant.to_owned()]));
+    if subcommand.is_some() {
+        let subcommands =
+            parent.get_subcommands().filter(|subcommand| !subcommand.is_hide_set()).map(Command::get_name);
+        if let Some(suggestion) = nearest(&word, subcommands) {
+            error.insert(ContextKind::SuggestedSubcommand, ContextValue::Strings(vec![suggestion.to_owned()]));
         }
     }
     error
 }
 
 /// Returns the parent command of the `unknown` argument, and the full command path, like `create secret`.
-fn parent<'a>(whole: &'a Command, words: &[String], unknown: &str) -> (&'a Command, String) {
-    let (mut parent, mut path) = (whole, String::new());
-    for word in words.iter().take_while(|word| *word != unknown) {
+fn parent<'a>(root: &'a Command, args: &[String], unknown: &str) -> (&'a Command, String) {
+    let (mut parent, mut path) = (root, String::new());
+    for word in args.iter().take_while(|word| *word != unknown) {
         if let Some(next) = parent.find_subcommand(word) {
             parent = next;
             path.push_str(&format!("{word} "));
@@ -84,31 +85,33 @@ mod tests {
 
     use super::*;
 
-    fn said(line: &str) -> String {
-        let words: Vec<String> = line.split(' ').map(str::to_owned).collect();
-        let error = command().try_get_matches_from([own_name().to_owned()].iter().chain(&words)).unwrap_err();
-        hinted(error, &words).render().to_string()
+    fn error_text(line: &str) -> String {
+        let args: Vec<String> = line.split(' ').map(str::to_owned).collect();
+        let error = command().try_get_matches_from([own_name().to_owned()].iter().chain(&args)).unwrap_err();
+        with_hint(error, &args).render().to_string()
     }
 
     #[test]
-    fn a_misspelt_verb_is_known_again() {
-        for (line, meant) in [("gte po", "'get'"), ("-n x aplly -f a", "'apply'"), ("rollout stauts x", "'status'")] {
-            let said = said(line);
-            assert!(said.contains("similar subcommand") && said.contains(meant), "{said}");
+    fn misspelled_command_gets_suggestion() {
+        for (line, suggestion) in
+            [("gte po", "'get'"), ("-n x aplly -f a", "'apply'"), ("rollout stauts x", "'status'")]
+        {
+            let message = error_text(line);
+            assert!(message.contains("similar subcommand") && message.contains(suggestion), "{message}");
         }
-        assert!(!said("frobnicate").contains("similar"));
+        assert!(!error_text("frobnicate").contains("similar"));
     }
 
     #[test]
-    fn a_verb_of_kubectl_is_named_as_such() {
+    fn kubectl_only_command_gets_hint() {
         for line in ["exec x -- ls", "-n x port-forward svc/a 80", "config set a b", "config use-context x"] {
-            let said = said(line);
-            assert!(said.contains("only available in kubectl") && said.contains("--kubeconfig"), "{said}");
+            let message = error_text(line);
+            assert!(message.contains("only available in kubectl") && message.contains("--kubeconfig"), "{message}");
         }
         let mut known = command();
         known.build();
         let has =
             |path: &&str| path.split(' ').try_fold(&known, |command, word| command.find_subcommand(word)).is_some();
-        assert_eq!(KUBECTL.iter().find(|path| has(path)), None, "Squall implements this command");
+        assert_eq!(KUBECTL_ONLY_COMMANDS.iter().find(|path| has(path)), None, "Squall implements this command");
     }
 }

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use clap::{Args, ValueEnum};
 use squall_cluster::TimingProfile;
-use squall_lab::soak::LONGEST_MS;
+use squall_lab::soak::MAX_DURATION_MS;
 
 /// Flags for a temporary cluster.
 #[derive(Debug, Args)]
@@ -32,7 +32,7 @@ pub struct SoakArgs {
     #[arg(long, default_value_t = 20, conflicts_with = "duration", value_parser = clap::value_parser!(u64).range(1..))]
     pub faults: u64,
     /// Run for this long, injecting faults continuously
-    #[arg(long, value_parser = duration_of_soak)]
+    #[arg(long, value_parser = parse_soak_duration)]
     pub duration: Option<Duration>,
     /// Number of clients that write
     #[arg(long, default_value_t = 16)]
@@ -49,11 +49,13 @@ pub struct SoakArgs {
 }
 
 /// Parses the duration of a soak test. The limit is one day, because the fault schedule is generated in advance.
-fn duration_of_soak(text: &str) -> Result<Duration, String> {
+fn parse_soak_duration(text: &str) -> Result<Duration, String> {
     let duration = squall_api::duration::parse(text)?;
-    match duration.as_millis() <= LONGEST_MS.into() {
+    match duration.as_millis() <= MAX_DURATION_MS.into() {
         true => Ok(duration),
-        false => Err("a soak test can last at most 24h; for more coverage, run it again with a different seed".to_owned()),
+        false => {
+            Err("a soak test can last at most 24h; for more coverage, run it again with a different seed".to_owned())
+        }
     }
 }
 

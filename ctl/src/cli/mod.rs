@@ -7,7 +7,7 @@ mod cluster;
 mod create;
 mod data;
 #[cfg(test)]
-mod earlier;
+mod earlier_releases;
 mod explore;
 mod fault;
 mod help;
@@ -39,8 +39,8 @@ pub use bench::{
 };
 pub use chaos::{ChaosCommand, ChaosListArgs, ChaosRandomArgs, ChaosRunArgs, MergeArgs, ReplayArgs, ReportArgs, Shard};
 pub use cluster::{
-    AddArgs, Addable, ClusterCommand, DirArgs, DownArgs, JoinArgs, LeaveArgs, LogsArgs, MemberArgs, PlanArgs,
-    RemoveArgs, RestoreArgs, SaveArgs, ShapeArgs, SnapshotCommand, StatusArgs, SummaryArgs, UpArgs,
+    AddArgs, ClusterCommand, DirArgs, DownArgs, JoinArgs, LeaveArgs, LogsArgs, MemberArgs, MemberRole, PlanArgs,
+    RemoveArgs, RestoreArgs, SaveArgs, SnapshotCommand, StatusArgs, SummaryArgs, TopologyArgs, UpArgs,
 };
 pub use create::{
     CreateArgs, CreateBudgetArgs, CreateCommand, CreateCronJobArgs, CreateDeploymentArgs, CreateIngressArgs,
@@ -51,9 +51,9 @@ pub use data::{
     EntryArgs,
 };
 pub use explore::{EnvtestArgs, ExploreArgs};
-pub use fault::{ByHand, FaultCommand, FaultFlags, FaultListArgs, HealArgs};
+pub use fault::{FaultCommand, FaultFlags, FaultListArgs, HealArgs, InjectArgs};
 pub use help::command;
-pub use hints::hinted;
+pub use hints::with_hint;
 pub use lab::{LabArgs, SoakArgs, StatusOutput};
 pub use node::{CordonArgs, DrainArgs, TaintArgs};
 pub use read::{
@@ -66,11 +66,11 @@ pub use rollout::{
 };
 pub use set::{SetArgs, SetCommand, SetEnvArgs, SetResourcesArgs};
 pub use test::{FailOn, TestArgs, TestOutput};
-pub use top::{TopCommand, TopNodeArgs, TopPodArgs, Used};
+pub use top::{SortResource, TopCommand, TopNodeArgs, TopPodArgs};
 pub use ui::{UiArgs, WatchArgs};
 pub use write::{
     ApplyArgs, ApplyCommand, AutoscaleArgs, ChangeArgs, DeleteArgs, DryRun, EditArgs, ExposeArgs, FileArgs,
-    ManifestArgs, MarkArgs, Part, PatchArgs, PatchForm, ReplaceArgs, RunArgs, ScaleArgs,
+    ManifestArgs, MetadataArgs, PatchArgs, PatchType, ReplaceArgs, RunArgs, ScaleArgs, Subresource,
 };
 
 /// Test what your users will see when you deploy, on a real Kubernetes-compatible control plane with simulated
@@ -204,7 +204,7 @@ pub enum Command {
     #[command(hide = true)]
     ManPages {
         /// Directory to write the man pages to
-        folder: PathBuf,
+        dir: PathBuf,
     },
 }
 
@@ -332,10 +332,10 @@ pub enum ChangeCommand {
     Patch(PatchArgs),
     /// Set and remove labels
     #[command(after_help = examples(&["label pod kubia tier=web", "label pod kubia tier-"]))]
-    Label(MarkArgs),
+    Label(MetadataArgs),
     /// Set and remove annotations
     #[command(after_help = examples(&["annotate deployment kubia kubernetes.io/change-cause='image v4'"]))]
-    Annotate(MarkArgs),
+    Annotate(MetadataArgs),
     /// Follow, pause, restart and undo rollouts
     #[command(subcommand)]
     Rollout(RolloutCommand),

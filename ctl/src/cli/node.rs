@@ -52,7 +52,7 @@ pub struct DrainArgs {
 pub struct TaintArgs {
     /// node NAME KEY=VALUE:EFFECT... KEY[:EFFECT]-...
     #[arg(required = true)]
-    pub words: Vec<String>,
+    pub args: Vec<String>,
     /// Filter nodes by label selector
     #[arg(short = 'l', long)]
     pub selector: Option<String>,

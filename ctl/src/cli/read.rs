@@ -10,7 +10,7 @@ use super::FileArgs;
 #[derive(Debug, Args)]
 pub struct SelectArgs {
     /// Objects to select, as TYPE, TYPE NAME... or TYPE/NAME...
-    pub what: Vec<String>,
+    pub resource: Vec<String>,
     /// Filter by label selector
     #[arg(short = 'l', long)]
     pub selector: Option<String>,
@@ -69,7 +69,7 @@ pub struct GetArgs {
 #[derive(Debug, Args)]
 pub struct HistoryArgs {
     /// Objects to show, as TYPE, TYPE NAME... or TYPE/NAME... [default: everything in the namespace]
-    pub what: Vec<String>,
+    pub resource: Vec<String>,
     /// Show all namespaces
     #[arg(short = 'A', long)]
     pub all_namespaces: bool,
@@ -123,10 +123,10 @@ pub struct EventsArgs {
 #[derive(Debug, Args)]
 pub struct PodLogsArgs {
     /// Pod name, or TYPE/NAME of a workload or service
-    pub what: Option<String>,
+    pub resource: Option<String>,
     /// Container [default: the first]
     #[arg(index = 2, value_name = "CONTAINER")]
-    pub second: Option<String>,
+    pub positional_container: Option<String>,
     /// Container [default: the first]
     #[arg(short, long)]
     pub container: Option<String>,
@@ -204,7 +204,7 @@ pub struct DiffArgs {
 #[derive(Debug, Args)]
 pub struct WhyArgs {
     /// Objects to explain, as NAME, TYPE, TYPE NAME or TYPE/NAME... [default: everything that is stuck]
-    pub what: Vec<String>,
+    pub resource: Vec<String>,
     /// Search all namespaces
     #[arg(short = 'A', long)]
     pub all_namespaces: bool,
@@ -216,7 +216,7 @@ pub struct WhyArgs {
 #[derive(Debug, Args)]
 pub struct ExplainArgs {
     /// Type or field to describe, as TYPE or TYPE.FIELD.FIELD
-    pub what: String,
+    pub field_path: String,
     /// Show nested fields too
     #[arg(long)]
     pub recursive: bool,

@@ -40,7 +40,7 @@ pub enum RolloutCommand {
 #[derive(Debug, Args)]
 pub struct RolloutTargets {
     /// Deployment, StatefulSet or DaemonSet, as TYPE NAME or TYPE/NAME
-    pub what: Vec<String>,
+    pub resource: Vec<String>,
     #[command(flatten)]
     pub files: FileArgs,
     /// Filter by label selector
@@ -131,13 +131,13 @@ pub struct RollingUpdateArgs {
     #[arg(long, num_args = 0..=1, default_missing_value = "true", default_value_t = false, require_equals = true, action = clap::ArgAction::Set)]
     pub dry_run: bool,
     /// Time to wait between scaling steps
-    #[arg(long, default_value = "1m0s", value_parser = signed, allow_hyphen_values = true)]
+    #[arg(long, default_value = "1m0s", value_parser = parse_signed_duration, allow_hyphen_values = true)]
     pub update_period: Duration,
     /// Time to wait between polls of the controller's status
-    #[arg(long, default_value = "3s", value_parser = signed, allow_hyphen_values = true)]
+    #[arg(long, default_value = "3s", value_parser = parse_signed_duration, allow_hyphen_values = true)]
     pub poll_interval: Duration,
     /// Ignored, as in kubectl: an update without progress always times out after 5m
-    #[arg(long, default_value = "5m0s", value_parser = signed, allow_hyphen_values = true)]
+    #[arg(long, default_value = "5m0s", value_parser = parse_signed_duration, allow_hyphen_values = true)]
     pub timeout: Duration,
     /// How to treat unknown fields in the file
     #[arg(long, value_name = "strict|warn|ignore", default_value = "strict", num_args = 0..=1, default_missing_value = "strict", require_equals = true)]
@@ -151,7 +151,7 @@ pub struct RollingUpdateArgs {
 }
 
 /// Parses a duration. As in kubectl, a negative one is accepted and means no wait.
-fn signed(text: &str) -> Result<Duration, String> {
+fn parse_signed_duration(text: &str) -> Result<Duration, String> {
     match text.strip_prefix('-') {
         Some(rest) => squall_api::duration::parse(rest).map(|_| Duration::ZERO),
         None => squall_api::duration::parse(text),

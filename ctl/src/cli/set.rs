@@ -72,7 +72,7 @@ pub struct SetResourcesArgs {
 #[derive(Debug, Args)]
 pub struct SetArgs {
     /// TYPE NAME KEY=VALUE..., or TYPE/NAME KEY=VALUE...
-    pub words: Vec<String>,
+    pub args: Vec<String>,
     /// Filter by label selector
     #[arg(short = 'l', long)]
     pub selector: Option<String>,

@@ -69,7 +69,7 @@ pub struct TestArgs {
     /// Set a ${NAME} placeholder in the manifests
     ///
     /// Placeholders that are not set get a generated value.
-    #[arg(long = "var", value_name = "NAME=VALUE", value_parser = variable, help_heading = INPUT)]
+    #[arg(long = "var", value_name = "NAME=VALUE", value_parser = parse_variable, help_heading = INPUT)]
     pub variables: Vec<(String, String)>,
 
     /// How to run the programs that process images refer to
@@ -133,6 +133,6 @@ pub enum TestOutput {
     Sarif,
 }
 
-fn variable(text: &str) -> Result<(String, String), &'static str> {
+fn parse_variable(text: &str) -> Result<(String, String), &'static str> {
     text.split_once('=').map(|(name, value)| (name.to_owned(), value.to_owned())).ok_or("expected NAME=VALUE")
 }

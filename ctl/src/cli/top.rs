@@ -19,7 +19,7 @@ pub enum TopCommand {
 
 /// The resources to sort by.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
-pub enum Used {
+pub enum SortResource {
     /// CPU usage
     Cpu,
     /// Memory usage
@@ -48,7 +48,7 @@ pub struct TopPodArgs {
     pub sum: bool,
     /// Sort by usage, highest first
     #[arg(long, value_enum)]
-    pub sort_by: Option<Used>,
+    pub sort_by: Option<SortResource>,
     /// Omit the column headings
     #[arg(long)]
     pub no_headers: bool,
@@ -67,7 +67,7 @@ pub struct TopNodeArgs {
     pub selector: Option<String>,
     /// Sort by usage, highest first
     #[arg(long, value_enum)]
-    pub sort_by: Option<Used>,
+    pub sort_by: Option<SortResource>,
     /// Omit the column headings
     #[arg(long)]
     pub no_headers: bool,

@@ -64,7 +64,7 @@ pub struct ManifestArgs {
 #[command(args_conflicts_with_subcommands = true)]
 pub struct ApplyArgs {
     #[command(subcommand)]
-    pub what: Option<ApplyCommand>,
+    pub subcommand: Option<ApplyCommand>,
     #[command(flatten)]
     pub manifests: ManifestArgs,
     #[command(flatten)]
@@ -83,7 +83,7 @@ pub enum ApplyCommand {
     ViewLastApplied {
         /// TYPE NAME or TYPE/NAME
         #[arg(required = true)]
-        what: Vec<String>,
+        resource: Vec<String>,
         /// Output format: json or yaml
         #[arg(short, long, default_value = "yaml")]
         output: String,
@@ -221,7 +221,7 @@ pub struct RunArgs {
 #[derive(Debug, Args)]
 pub struct ExposeArgs {
     /// TYPE NAME or TYPE/NAME
-    pub what: Vec<String>,
+    pub resource: Vec<String>,
     #[command(flatten)]
     pub files: FileArgs,
     /// Port of the service [default: the container ports]
@@ -244,7 +244,7 @@ pub struct ExposeArgs {
     pub name: Option<String>,
     /// Type of the service: ClusterIP, NodePort, LoadBalancer or ExternalName
     #[arg(long = "type", value_name = "TYPE")]
-    pub form: Option<String>,
+    pub service_type: Option<String>,
     /// Cluster IP of the service, or None for a headless service
     #[arg(long, value_name = "ADDRESS")]
     pub cluster_ip: Option<String>,
@@ -264,7 +264,7 @@ pub struct ExposeArgs {
 #[derive(Debug, Args)]
 pub struct AutoscaleArgs {
     /// TYPE NAME or TYPE/NAME
-    pub what: Vec<String>,
+    pub resource: Vec<String>,
     #[command(flatten)]
     pub files: FileArgs,
     /// Minimum number of replicas
@@ -290,9 +290,9 @@ pub struct AutoscaleArgs {
 }
 
 #[derive(Debug, Args)]
-pub struct MarkArgs {
+pub struct MetadataArgs {
     /// TYPE NAME KEY=VALUE... KEY-..., or TYPE/NAME KEY=VALUE...
-    pub words: Vec<String>,
+    pub args: Vec<String>,
     /// Filter by label selector
     #[arg(short = 'l', long)]
     pub selector: Option<String>,
@@ -323,7 +323,7 @@ pub struct MarkArgs {
 #[derive(Debug, Args)]
 pub struct PatchArgs {
     /// TYPE NAME or TYPE/NAME
-    pub what: Vec<String>,
+    pub resource: Vec<String>,
     #[command(flatten)]
     pub files: FileArgs,
     /// The patch, as JSON or YAML
@@ -333,17 +333,17 @@ pub struct PatchArgs {
     #[arg(long, value_name = "FILE", conflicts_with = "patch")]
     pub patch_file: Option<PathBuf>,
     /// Patch type
-    #[arg(long = "type", value_enum, default_value_t = PatchForm::Strategic)]
-    pub form: PatchForm,
+    #[arg(long = "type", value_enum, default_value_t = PatchType::Strategic)]
+    pub patch_type: PatchType,
     /// Subresource to patch
     #[arg(long, value_enum)]
-    pub subresource: Option<Part>,
+    pub subresource: Option<Subresource>,
     #[command(flatten)]
     pub change: ChangeArgs,
 }
 
 #[derive(Debug, Clone, Copy, ValueEnum)]
-pub enum PatchForm {
+pub enum PatchType {
     /// Merge objects, and lists of objects by their keys
     Strategic,
     /// Merge objects, and replace everything else (RFC 7386)
@@ -353,7 +353,7 @@ pub enum PatchForm {
 }
 
 #[derive(Debug, Clone, Copy, ValueEnum)]
-pub enum Part {
+pub enum Subresource {
     /// The status that controllers and kubelets report
     Status,
     /// Number of replicas

@@ -24,16 +24,16 @@ pub async fn run(context: &Context, command: AuthCommand) -> Result<(), Failure>
 async fn can_i(context: &Context, args: CanIArgs) -> Result<(), Failure> {
     let (Some(verb), Some(resource)) = (&args.verb, &args.resource) else { return list(context).await };
     if resource.starts_with('/') {
-        return answer(&context.client.can_i_at(verb, resource).await?, args.quiet);
+        return report_review(&context.client.can_i_at(verb, resource).await?, args.quiet);
     }
-    let (word, subresource) = resource.split_once('/').unwrap_or((resource, ""));
-    let kind = context.kind(word).await?;
+    let (type_name, subresource) = resource.split_once('/').unwrap_or((resource, ""));
+    let kind = context.kind(type_name).await?;
     let namespace = selection::namespace_of(kind, context, Namespaces::of(args.all_namespaces));
-    let of = ResourceRef::object(kind, &namespace, &args.name.unwrap_or_default());
-    answer(&context.client.can_i(verb, &of, subresource).await?, args.quiet)
+    let target = ResourceRef::object(kind, &namespace, &args.name.unwrap_or_default());
+    report_review(&context.client.can_i(verb, &target, subresource).await?, args.quiet)
 }
 
-fn answer(review: &Review, quiet: bool) -> Result<(), Failure> {
+fn report_review(review: &Review, quiet: bool) -> Result<(), Failure> {
     if !quiet {
         line(if review.allowed { "yes" } else { "no" });
     }
@@ -46,7 +46,7 @@ async fn list(context: &Context) -> Result<(), Failure> {
     let single = access::break_down(&rules).unwrap_or(rules);
     let mut rules = access::compact(single);
     rules.sort_by_key(|rule| (rule.verbs.clone(), rule.api_groups.clone(), rule.resources.clone()));
-    let list = |words: &[String]| format!("[{}]", words.join(" "));
+    let list = |values: &[String]| format!("[{}]", values.join(" "));
     let head = ["Resources", "Non-Resource URLs", "Resource Names", "Verbs"].map(str::to_owned).to_vec();
     let rows = rules.iter().map(|rule| {
         vec![access::resource_text(rule), list(&rule.non_resource_urls), list(&rule.resource_names), list(&rule.verbs)]

@@ -8,35 +8,36 @@ use super::create;
 use crate::cli::AutoscaleArgs;
 use crate::context::Context;
 use crate::failure::Failure;
-use crate::selection::{self, Wanted};
+use crate::selection::{self, Query};
 
 pub async fn run(context: &Context, args: AutoscaleArgs) -> Result<(), Failure> {
-    let (least, most) = (args.min, args.max);
-    if most < 1 {
-        return Err(Failure::error(format!("--max=MAXPODS is required and must be at least 1, max: {most}")));
+    let (min, max) = (args.min, args.max);
+    if max < 1 {
+        return Err(Failure::error(format!("--max=MAXPODS is required and must be at least 1, max: {max}")));
     }
-    if least.is_some_and(|least| most < least) {
-        let least = least.unwrap_or_default();
-        let text = format!("--max=MAXPODS must be larger or equal to --min=MINPODS, max: {most}, min: {least}");
+    if min.is_some_and(|min| max < min) {
+        let min = min.unwrap_or_default();
+        let text = format!("--max=MAXPODS must be larger or equal to --min=MINPODS, max: {max}, min: {min}");
         return Err(Failure::error(text));
     }
     let metrics = metrics(&args)?;
     let kind = Kind::find("autoscaling", "horizontalpodautoscalers")
         .ok_or_else(|| Failure::error("the resource type horizontalpodautoscalers is not available"))?;
     let mut failures = Vec::new();
-    let wanted = Wanted { what: &args.what, files: Some(&args.files), ..Wanted::default() };
-    let chosen = selection::choose(context, wanted, &mut failures).await?;
-    for object in selection::fetch_chosen(context, chosen, &mut failures).await? {
+    let query = Query { resource: &args.resource, files: Some(&args.files), ..Query::default() };
+    let selected = selection::select(context, query, &mut failures).await?;
+    for object in selection::fetch_selected(context, selected, &mut failures).await? {
         let (info, target) = (object.kind().info(), &object.meta().name);
-        let has_scale = object.version().map_or_else(|| object.kind().has_part("scale"), |v| v.scale().is_some());
+        let has_scale =
+            object.version().map_or_else(|| object.kind().has_subresource("scale"), |v| v.scale().is_some());
         if !has_scale {
             failures.push(Failure::error(format!("cannot autoscale a {}: it has no replicas", info.kind)));
             continue;
         }
-        let mut spec = json!({"maxReplicas": most,
+        let mut spec = json!({"maxReplicas": max,
             "scaleTargetRef": {"apiVersion": info.api_version(), "kind": info.kind, "name": target}});
-        if let Some(least) = least {
-            spec["minReplicas"] = least.into();
+        if let Some(min) = min {
+            spec["minReplicas"] = min.into();
         }
         if !metrics.is_empty() {
             spec["metrics"] = json!(metrics);
@@ -53,8 +54,8 @@ pub async fn run(context: &Context, args: AutoscaleArgs) -> Result<(), Failure> 
 fn metrics(args: &AutoscaleArgs) -> Result<Vec<Value>, Failure> {
     let percentage = args.cpu_percent.filter(|percentage| *percentage > 0).map(|percentage| format!("{percentage}%"));
     // As in kubectl, a bare number gets the resource's default unit.
-    let asked = [("cpu", "m", args.cpu.clone().or(percentage)), ("memory", "Mi", args.memory.clone())];
-    let metrics = asked.into_iter().filter_map(|(name, unit, text)| Some((name, target(name, unit, text?.trim()))));
+    let targets = [("cpu", "m", args.cpu.clone().or(percentage)), ("memory", "Mi", args.memory.clone())];
+    let metrics = targets.into_iter().filter_map(|(name, unit, text)| Some((name, target(name, unit, text?.trim()))));
     metrics
         .map(|(name, target)| Ok(json!({"type": "Resource", "resource": {"name": name, "target": target?}})))
         .collect()
@@ -79,11 +80,11 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_target_is_a_share_or_an_amount() {
-        let share = |number: i32| json!({"type": "Utilization", "averageUtilization": number});
+    fn target_parses_percentage_or_quantity() {
+        let utilization = |number: i32| json!({"type": "Utilization", "averageUtilization": number});
         let amount = |text: &str| json!({"type": "AverageValue", "averageValue": text});
         for (name, unit, text, expected) in [
-            ("cpu", "m", "70%", share(70)),
+            ("cpu", "m", "70%", utilization(70)),
             ("cpu", "m", "500m", amount("500m")),
             ("cpu", "m", "500", amount("500m")),
             ("memory", "Mi", "200", amount("200Mi")),

@@ -21,11 +21,11 @@ pub fn run(global: &Global, command: ConfigCommand) -> Result<(), Failure> {
     let mut config = manifest::parse(&file).map_err(Failure::error)?;
     match command {
         ConfigCommand::View => {
-            hide(&mut config);
+            redact(&mut config);
             text(&manifest::to_yaml(&config));
         }
         ConfigCommand::CurrentContext => line(current(&config)?),
-        ConfigCommand::GetContexts => contexts(&config),
+        ConfigCommand::GetContexts => print_contexts(&config),
         ConfigCommand::SetContext { name, current: is_current } => {
             let name = match (name, is_current) {
                 (Some(name), false) => name,
@@ -37,7 +37,7 @@ pub fn run(global: &Global, command: ConfigCommand) -> Result<(), Failure> {
             let context = config
                 .get_mut("contexts")
                 .and_then(Value::as_array_mut)
-                .and_then(|contexts| contexts.iter_mut().find(|context| context["name"] == name.as_str()))
+                .and_then(|print_contexts| print_contexts.iter_mut().find(|context| context["name"] == name.as_str()))
                 .and_then(|context| context.get_mut("context"))
                 .and_then(Value::as_object_mut);
             let context =
@@ -53,8 +53,8 @@ pub fn run(global: &Global, command: ConfigCommand) -> Result<(), Failure> {
 
 /// Replaces a file atomically. The new file is readable only by its owner, because it contains private keys.
 fn replace(path: &Path, text: &str) -> std::io::Result<()> {
-    let folder = path.parent().filter(|folder| !folder.as_os_str().is_empty()).unwrap_or(Path::new("."));
-    let mut file = tempfile::NamedTempFile::new_in(folder)?;
+    let dir = path.parent().filter(|dir| !dir.as_os_str().is_empty()).unwrap_or(Path::new("."));
+    let mut file = tempfile::NamedTempFile::new_in(dir)?;
     file.write_all(text.as_bytes())?;
     file.as_file().sync_all()?;
     file.persist(path).map(drop).map_err(|error| error.error)
@@ -66,23 +66,23 @@ fn current(config: &Value) -> Result<&str, Failure> {
 }
 
 /// Redacts keys, certificates and other credentials.
-fn hide(value: &mut Value) {
+fn redact(value: &mut Value) {
     match value {
         Value::Object(fields) => {
             for (key, value) in fields {
                 match key.as_str() {
                     "certificate-authority-data" | "client-certificate-data" => *value = "DATA+OMITTED".into(),
                     "client-key-data" | "token" | "password" => *value = "REDACTED".into(),
-                    _ => hide(value),
+                    _ => redact(value),
                 }
             }
         }
-        Value::Array(items) => items.iter_mut().for_each(hide),
+        Value::Array(items) => items.iter_mut().for_each(redact),
         _ => {}
     }
 }
 
-fn contexts(config: &Value) {
+fn print_contexts(config: &Value) {
     let mut rows = vec![["CURRENT", "NAME", "CLUSTER", "AUTHINFO", "NAMESPACE"].map(str::to_owned).to_vec()];
     let text = |value: &Value, key: &str| value.get(key).and_then(Value::as_str).unwrap_or_default().to_owned();
     for context in config.get("contexts").and_then(Value::as_array).into_iter().flatten() {

@@ -9,11 +9,11 @@ use crate::context::Context;
 use crate::failure::Failure;
 use crate::modify::write_options;
 use crate::output::{Changes, line, line_error};
-use crate::selection::{self, Wanted};
+use crate::selection::{self, Query};
 
 /// Deletes objects, and waits until they are gone.
 pub async fn run(context: &Context, args: DeleteArgs) -> Result<(), Failure> {
-    let how = how(&args)?;
+    let request = delete_request(&args)?;
     let changes = Changes::new(args.output.as_deref(), args.dry_run)?;
     if args.force {
         line_error(
@@ -23,20 +23,21 @@ pub async fn run(context: &Context, args: DeleteArgs) -> Result<(), Failure> {
     }
     let mut failures = Vec::new();
     let mut waiting = Vec::new();
-    let wanted = Wanted { all: args.all, ..Wanted::of(&args.select, &args.files) };
-    let chosen = selection::choose(context, wanted, &mut failures).await?;
-    if chosen.is_empty() && failures.is_empty() {
+    let query = Query { all: args.all, ..Query::of(&args.select, &args.files) };
+    let selected = selection::select(context, query, &mut failures).await?;
+    if selected.is_empty() && failures.is_empty() {
         line_error("No resources found");
     }
-    for selection::Chosen { resource, file } in chosen {
-        match delete(context, &resource, &how, args.dry_run).await {
-            Ok(left) => {
+    for selection::Selected { resource, file } in selected {
+        match delete(context, &resource, &request, args.dry_run).await {
+            Ok(pending_uid) => {
                 if changes.names_only() {
                     line(&format!("{}/{}", resource.kind.info().singular_group(), resource.name));
                 } else {
-                    changes.say(&deleted(&resource, if args.force { "force deleted" } else { "deleted" }));
+                    changes
+                        .print_line(&deleted_message(&resource, if args.force { "force deleted" } else { "deleted" }));
                 }
-                waiting.extend(left.map(|uid| (resource, uid)));
+                waiting.extend(pending_uid.map(|uid| (resource, uid)));
             }
             Err(error) if error.is_not_found() && args.ignore_not_found => {}
             Err(error) => failures.push(match file {
@@ -67,19 +68,19 @@ pub async fn run(context: &Context, args: DeleteArgs) -> Result<(), Failure> {
 async fn delete(
     context: &Context,
     resource: &ResourceRef,
-    how: &DeleteRequest,
+    request: &DeleteRequest,
     dry_run: DryRun,
 ) -> Result<Option<String>, squall_client::Error> {
     if dry_run == DryRun::Client {
         return selection::get(&context.client, resource.kind, &resource.namespace, &resource.name).await.map(|_| None);
     }
-    let how = DeleteRequest { options: Some(write_options(dry_run, None)), ..how.clone() };
-    let reply = context.client.delete(resource, how).await?;
+    let request = DeleteRequest { options: Some(write_options(dry_run, None)), ..request.clone() };
+    let reply = context.client.delete(resource, request).await?;
     if reply.deleted { Ok(None) } else { Ok(Some(reply.object()?.meta().uid.clone())) }
 }
 
 /// Formats a line like `pod "kubia" deleted from default namespace`, with `done` as the verb.
-pub fn deleted(resource: &ResourceRef, done: &str) -> String {
+pub fn deleted_message(resource: &ResourceRef, done: &str) -> String {
     let namespace = match resource.namespace.as_str() {
         "" => String::new(),
         namespace => format!(" from {namespace} namespace"),
@@ -87,7 +88,7 @@ pub fn deleted(resource: &ResourceRef, done: &str) -> String {
     format!("{} {:?} {done}{namespace}", resource.kind.info().singular_group(), resource.name)
 }
 
-fn how(args: &DeleteArgs) -> Result<DeleteRequest, Failure> {
+fn delete_request(args: &DeleteArgs) -> Result<DeleteRequest, Failure> {
     let propagation = match args.cascade.as_str() {
         "background" | "true" => "Background",
         "foreground" => "Foreground",
@@ -104,9 +105,9 @@ fn how(args: &DeleteArgs) -> Result<DeleteRequest, Failure> {
     if args.now && args.grace_period.is_some() {
         return Err(Failure::error("--now and --grace-period cannot be specified together"));
     }
-    let asked = if args.now { Some(1) } else { args.grace_period.filter(|seconds| *seconds >= 0) };
+    let requested = if args.now { Some(1) } else { args.grace_period.filter(|seconds| *seconds >= 0) };
     // As in kubectl, a pod gets at least one second to terminate unless `--force` is set.
-    let grace = if args.force { Some(0) } else { asked.map(|seconds| seconds.max(1)) };
+    let grace = if args.force { Some(0) } else { requested.map(|seconds| seconds.max(1)) };
     Ok(DeleteRequest {
         propagation_policy: propagation.to_owned(),
         grace_period_seconds: grace,
@@ -123,13 +124,13 @@ pub async fn wait_gone(client: &Client, resource: &ResourceRef, uid: &str) -> Re
         fields: format!("metadata.name={}", resource.name),
     };
     let mut watch = Watch::new(client.clone(), selection);
-    let mut there = false;
+    let mut exists = false;
     loop {
         match watch.next().await? {
-            Event::Applied(object, _) => there = object.meta().uid == uid,
+            Event::Applied(object, _) => exists = object.meta().uid == uid,
             Event::Deleted(object, _) if object.meta().uid == uid => return Ok(()),
-            Event::Complete(_) if !there => return Ok(()),
-            Event::Begin => there = false,
+            Event::Complete(_) if !exists => return Ok(()),
+            Event::Begin => exists = false,
             Event::Complete(_) | Event::Deleted(..) | Event::Progress(_) => {}
         }
     }

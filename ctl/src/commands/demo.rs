@@ -14,24 +14,24 @@ use crate::interruption::Interruption;
 use crate::output::{Live, line, line_error, number};
 
 /// Default number of apiservers in a cluster.
-pub const APISERVERS: usize = 3;
+pub const DEFAULT_APISERVERS: usize = 3;
 /// Default number of controller-managers in a cluster.
-pub const CONTROLLER_MANAGERS: usize = 2;
+pub const DEFAULT_CONTROLLER_MANAGERS: usize = 2;
 
 /// Runs the demo. If it does not pass, the error lists every reason.
 pub async fn run(args: LabArgs) -> Result<(), Failure> {
     let mut interruption = Interruption::listen()?;
-    let folder = tempfile::Builder::new().prefix("squall-demo-").tempdir().map_err(anyhow::Error::from)?;
+    let dir = tempfile::Builder::new().prefix("squall-demo-").tempdir().map_err(anyhow::Error::from)?;
     let (sender, views) = watch::channel(View::default());
     let result = tokio::select! {
-        result = demo::run(folder.path(), usize::from(args.nodes), args.timing, sender) => result,
+        result = demo::run(dir.path(), usize::from(args.nodes), args.timing, sender) => result,
         () = show(views) => Err(anyhow::anyhow!("the demo ended without a result")),
         signal = interruption.wait() => return Err(Failure::error(format!("interrupted by {signal}"))),
     };
     let summary = match result {
         Ok(summary) => summary,
         Err(error) => {
-            keep_logs(folder);
+            keep_logs(dir);
             return Err(Failure::error(format!("the demo could not be completed: {error:#}")));
         }
     };
@@ -42,23 +42,23 @@ pub async fn run(args: LabArgs) -> Result<(), Failure> {
     if summary.reasons.is_empty() {
         return Ok(());
     }
-    keep_logs(folder);
+    keep_logs(dir);
     Failure::all(summary.reasons.into_iter().map(Failure::error).collect())
 }
 
 /// Returns cluster options with the default numbers of apiservers and controller-managers.
-pub fn options_of(nodes: usize, timing: TimingProfile) -> squall_cluster::Options {
+pub fn cluster_options(nodes: usize, timing: TimingProfile) -> squall_cluster::Options {
     let options = squall_cluster::Options {
-        apiservers: APISERVERS,
-        controller_managers: CONTROLLER_MANAGERS,
+        apiservers: DEFAULT_APISERVERS,
+        controller_managers: DEFAULT_CONTROLLER_MANAGERS,
         timing,
         ..squall_cluster::Options::default()
     };
     options.with_nodes(nodes)
 }
 
-fn keep_logs(folder: tempfile::TempDir) {
-    let path: PathBuf = folder.keep();
+fn keep_logs(dir: tempfile::TempDir) {
+    let path: PathBuf = dir.keep();
     line_error(&format!("the logs of the cluster are in {}", path.join("cluster/logs").display()));
 }
 
@@ -68,9 +68,9 @@ async fn show(mut views: watch::Receiver<View>) {
     loop {
         let (state, lines) = {
             let view = views.borrow_and_update();
-            let stage = &view.stage;
-            let leaders = (&stage.raft_leader, &stage.elected);
-            let state = format!("{:?}", (view.phase, &stage.pods, leaders, stage.failed));
+            let status = &view.runner;
+            let leaders = (&status.raft_leader, &status.elected);
+            let state = format!("{:?}", (view.phase, &status.pods, leaders, status.failed));
             (state, lines_of(&view))
         };
         live.show(&format!("{:5.1} s", start.elapsed().as_secs_f64()), &state, &lines);
@@ -81,18 +81,18 @@ async fn show(mut views: watch::Receiver<View>) {
     }
 }
 
-fn lines_of(View { phase, stage }: &View) -> Vec<String> {
+fn lines_of(View { phase, runner: status }: &View) -> Vec<String> {
     let leader = |leader: &str| if leader.is_empty() { "none".to_owned() } else { leader.to_owned() };
     let mut lines = vec![phase.as_str().to_owned()];
-    let versions = stage.pods.keys().chain(stage.requests.keys()).collect::<std::collections::BTreeSet<_>>();
+    let versions = status.pods.keys().chain(status.requests.keys()).collect::<std::collections::BTreeSet<_>>();
     for version in versions {
-        let pods = stage.pods.get(version).copied().unwrap_or_default();
+        let pods = status.pods.get(version).copied().unwrap_or_default();
         let dots = "●".repeat(pods.ready) + &"○".repeat(pods.all - pods.ready);
-        let answered = number(stage.requests.get(version).copied().unwrap_or(0));
-        lines.push(format!("{version} {dots:<4} {} of {} ready, {answered} responses", pods.ready, pods.all));
+        let responses = number(status.requests.get(version).copied().unwrap_or(0));
+        lines.push(format!("{version} {dots:<4} {} of {} ready, {responses} responses", pods.ready, pods.all));
     }
-    lines.push(format!("Raft: {}; controllers: {}", leader(&stage.raft_leader), leader(&stage.elected)));
-    lines.push(format!("{} requests failed", number(stage.failed)));
+    lines.push(format!("Raft: {}; controllers: {}", leader(&status.raft_leader), leader(&status.elected)));
+    lines.push(format!("{} requests failed", number(status.failed)));
     lines
 }
 
@@ -102,24 +102,27 @@ fn report(summary: &Summary, nodes: usize) {
     row(
         "cluster",
         format!(
-            "ready after {:.2} s: {APISERVERS} apiservers, {CONTROLLER_MANAGERS} controller-managers, {nodes} nodes, timing {}",
+            "ready after {:.2} s: {DEFAULT_APISERVERS} apiservers, {DEFAULT_CONTROLLER_MANAGERS} controller-managers, {nodes} nodes, timing {}",
             summary.ready_seconds, summary.timing
         ),
     );
     for fault in &summary.faults {
         row(
             "killed",
-            format!("{}, the leader of {}; {} took over after {:.2} s", fault.killed, fault.led, fault.successor, fault.seconds),
+            format!(
+                "{}, the leader of {}; {} took over after {:.2} s",
+                fault.killed, fault.led, fault.successor, fault.seconds
+            ),
         );
     }
     row("rollout", format!("from v1 to v2 in {:.1} s", summary.rollout_seconds));
-    let answered: Vec<String> =
+    let responses: Vec<String> =
         summary.requests.iter().map(|(version, count)| format!("{} by {version}", number(*count))).collect();
     row(
         "requests",
         format!(
             "{} served, {} failed, the slowest took {:.0} ms",
-            answered.join(" and "),
+            responses.join(" and "),
             number(summary.failed_requests),
             summary.slowest_request_ms
         ),
@@ -127,7 +130,7 @@ fn report(summary: &Summary, nodes: usize) {
     let extremes = summary.extremes;
     row(
         "pods",
-        format!("never fewer than {} ready, never more than {} at once", extremes.least_ready, extremes.most_active),
+        format!("never fewer than {} ready, never more than {} at once", extremes.min_ready, extremes.max_active),
     );
     if let Some(verdict) = &summary.verdict {
         let (revisions, invariants) = (&verdict.revisions, verdict.invariants.len());

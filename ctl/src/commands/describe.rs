@@ -3,7 +3,7 @@
 use squall_api::coordination::v1::Lease;
 use squall_api::core::v1::Event;
 use squall_api::describe::{Related, describe};
-use squall_api::kinds::KeptObject;
+use squall_api::kinds::SchemaDefinedObject;
 use squall_api::labels::Selector;
 use squall_api::{Kind, Object};
 use squall_client::{Api, Error, ResourceRef};
@@ -12,12 +12,12 @@ use crate::cli::DescribeArgs;
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::output::{escaped, line_error, text};
-use crate::selection::{self, Namespaces, Target, Wanted};
+use crate::selection::{self, Namespaces, Query, Target};
 
 /// The schema-defined kinds whose description includes their pods.
-const WITH_PODS: [&str; 3] = ["DaemonSet", "PersistentVolumeClaim", "StatefulSet"];
+const KINDS_WITH_PODS: [&str; 3] = ["DaemonSet", "PersistentVolumeClaim", "StatefulSet"];
 /// The namespace of the node Leases.
-const NODE_LEASES: &str = "kube-node-lease";
+const NODE_LEASE_NAMESPACE: &str = "kube-node-lease";
 
 /// Describes objects, separated by two empty lines.
 pub async fn run(context: &Context, args: DescribeArgs) -> Result<(), Failure> {
@@ -25,15 +25,15 @@ pub async fn run(context: &Context, args: DescribeArgs) -> Result<(), Failure> {
     let mut objects = Vec::new();
     let mut targets = Vec::new();
     if args.files.filename.is_empty() {
-        targets = selection::parse(context, &args.select.what).await?;
+        targets = selection::parse(context, &args.select.resource).await?;
         for target in &targets {
             objects.extend(find(context, target, &args, &mut failures).await?);
         }
     } else {
-        let (selector, what) = (args.select.selector.as_deref(), &args.select.what);
-        let wanted = Wanted { what, files: Some(&args.files), selector, ..Wanted::default() };
-        let chosen = selection::choose(context, wanted, &mut failures).await?;
-        objects = selection::fetch_chosen(context, chosen, &mut failures).await?;
+        let (selector, resource) = (args.select.selector.as_deref(), &args.select.resource);
+        let query = Query { resource, files: Some(&args.files), selector, ..Query::default() };
+        let selected = selection::select(context, query, &mut failures).await?;
+        objects = selection::fetch_selected(context, selected, &mut failures).await?;
     }
     for (index, object) in objects.iter().enumerate() {
         let mut related = related(context, object).await?;
@@ -61,9 +61,9 @@ async fn find(
     }
     let mut objects = Vec::new();
     for name in &target.names {
-        let one = Target { kind: target.kind, names: vec![name.clone()] };
+        let single = Target { kind: target.kind, names: vec![name.clone()] };
         let mut missing = Vec::new();
-        objects.extend(selection::fetch(context, &one, &args.select, &mut missing).await?);
+        objects.extend(selection::fetch(context, &single, &args.select, &mut missing).await?);
         if missing.iter().all(Failure::is_not_found) && !missing.is_empty() {
             let all = Target { kind: target.kind, names: Vec::new() };
             let mut matching = selection::fetch(context, &all, &args.select, failures).await?;
@@ -99,7 +99,7 @@ async fn related(context: &Context, object: &Object) -> Result<Related, Error> {
         Object::Node(node) => {
             let fields = format!("spec.nodeName={}", node.metadata.name);
             related.pods = Api::new(client.clone(), "").list("", &fields).await?;
-            let leases: Api<Lease> = Api::new(client.clone(), NODE_LEASES);
+            let leases: Api<Lease> = Api::new(client.clone(), NODE_LEASE_NAMESPACE);
             related.lease = match leases.get(&node.metadata.name).await {
                 Err(error) if error.is_not_found() => None,
                 other => Some(other?),
@@ -110,10 +110,10 @@ async fn related(context: &Context, object: &Object) -> Result<Related, Error> {
             related.quotas = Api::new(client.clone(), namespace).list("", "").await?;
             if let Some(kind) = Kind::find("", "limitranges") {
                 let (_, ranges) = client.list(&ResourceRef::collection(kind, namespace), "", "", "").await?;
-                related.limits = ranges.into_iter().filter_map(as_kept).collect();
+                related.limits = ranges.into_iter().filter_map(as_schema_defined).collect();
             }
         }
-        Object::Kept(object) if WITH_PODS.contains(&object.kind().name()) => {
+        Object::Kept(object) if KINDS_WITH_PODS.contains(&object.kind().name()) => {
             related.pods = Api::new(client.clone(), namespace).list("", "").await?;
         }
         // Other kinds have no related objects.
@@ -122,7 +122,7 @@ async fn related(context: &Context, object: &Object) -> Result<Related, Error> {
     Ok(related)
 }
 
-fn as_kept(object: Object) -> Option<KeptObject> {
+fn as_schema_defined(object: Object) -> Option<SchemaDefinedObject> {
     match object {
         Object::Kept(object) => Some(*object),
         _ => None,

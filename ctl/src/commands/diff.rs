@@ -4,7 +4,7 @@ use serde_json::json;
 use similar::TextDiff;
 use squall_api::{Object, manifest, patch};
 
-use super::apply::{LAST_APPLIED, completed, patch_type};
+use super::apply::{LAST_APPLIED, normalize, patch_type};
 use crate::cli::{DiffArgs, DryRun};
 use crate::context::Context;
 use crate::failure::Failure;
@@ -14,17 +14,17 @@ use crate::output::{ManagedFields, json_of, text};
 use crate::selection;
 
 /// The exit code for a failure. As in `diff`, exit code 1 means that there are differences.
-const TROUBLE: u8 = 2;
+const EXIT_ERROR: u8 = 2;
 
 /// Shows the differences. Exit code 0: no differences; 1: differences; 2: failure.
 pub async fn run(context: &Context, args: DiffArgs) -> Result<(), Failure> {
     let mut failures = Vec::new();
     let documents = manifests::read(context, &args.filename, Depth::of(args.recursive), &mut failures)
         .await
-        .map_err(|f| f.with_code(TROUBLE))?;
+        .map_err(|f| f.with_code(EXIT_ERROR))?;
     let mut differs = false;
     for mut document in documents {
-        completed(&mut document);
+        normalize(&mut document);
         match difference(context, &document).await {
             Ok(difference) => {
                 differs |= !difference.is_empty();
@@ -33,7 +33,7 @@ pub async fn run(context: &Context, args: DiffArgs) -> Result<(), Failure> {
             Err(error) => failures.push(Failure::from(error)),
         }
     }
-    Failure::all(failures).map_err(|failure| failure.with_code(TROUBLE))?;
+    Failure::all(failures).map_err(|failure| failure.with_code(EXIT_ERROR))?;
     if differs { Err(Failure::silent()) } else { Ok(()) }
 }
 

@@ -11,7 +11,7 @@ use squall_client::{Error, ResourceRef};
 use squall_cluster::own_name;
 
 use super::apply::patch_type;
-use super::record::{CHANGE_CAUSE, Cause, command_line, note_in_manifest, warn_of_record};
+use super::change_cause::{CHANGE_CAUSE, Cause, command_line, record_change_in_manifest, warn_record_deprecated};
 use crate::cli::EditArgs;
 use crate::context::Context;
 use crate::failure::Failure;
@@ -24,7 +24,7 @@ const HEADER: &str = "# Please edit the object below. Lines beginning with a '#'
 
 /// Opens the editor and writes the changes.
 pub async fn run(context: &Context, args: EditArgs) -> Result<(), Failure> {
-    warn_of_record(Cause::of(args.change.record));
+    warn_record_deprecated(Cause::of(args.change.record));
     let objects = objects(context, &args).await?;
     let changes = Changes::of(&args.change)?;
     let mut session = Session { context, args: &args, changes, originals: objects.iter().map(original).collect() };
@@ -49,13 +49,13 @@ async fn objects(context: &Context, args: &EditArgs) -> Result<Vec<Object>, Fail
     let mut failures = Vec::new();
     let mut objects = Vec::new();
     if args.files.filename.is_empty() {
-        for target in selection::parse(context, &args.select.what).await? {
+        for target in selection::parse(context, &args.select.resource).await? {
             objects.extend(selection::fetch(context, &target, &args.select, &mut failures).await?);
         }
     } else {
-        let wanted = selection::Wanted { files: Some(&args.files), ..selection::Wanted::default() };
-        let chosen = selection::choose(context, wanted, &mut failures).await?;
-        objects = selection::fetch_chosen(context, chosen, &mut failures).await?;
+        let query = selection::Query { files: Some(&args.files), ..selection::Query::default() };
+        let selected = selection::select(context, query, &mut failures).await?;
+        objects = selection::fetch_selected(context, selected, &mut failures).await?;
     }
     Failure::all(failures)?;
     if objects.is_empty() { Err(Failure::plain("edit cancelled, no objects found")) } else { Ok(objects) }
@@ -69,10 +69,10 @@ struct Session<'a> {
 }
 
 /// The outcome of saving one text.
-enum Round {
+enum SaveOutcome {
     Done,
     /// Reopen the editor with these error lines above the text.
-    Again(Vec<String>),
+    Reopen(Vec<String>),
 }
 
 impl Session<'_> {
@@ -89,17 +89,17 @@ impl Session<'_> {
             let saved = match saved {
                 Ok(saved) => saved,
                 // Keep what the user typed even if the editor fails.
-                Err(failure) if is_as(file.path(), &shown) && problems.is_empty() => return Err(failure),
+                Err(failure) if is_unchanged(file.path(), &shown) && problems.is_empty() => return Err(failure),
                 Err(failure) => {
-                    let kept = keep(file)?;
-                    line_error(&format!("A copy of your changes has been stored to {kept:?}"));
+                    let copy_path = keep(file)?;
+                    line_error(&format!("A copy of your changes has been stored to {copy_path:?}"));
                     return Err(failure);
                 }
             };
             let edited = without_comments(&saved);
             if edited == body && !problems.is_empty() {
-                let kept = keep(file)?;
-                line_error(&format!("A copy of your changes has been stored to {kept:?}"));
+                let copy_path = keep(file)?;
+                line_error(&format!("A copy of your changes has been stored to {copy_path:?}"));
                 return Err(Failure::error("Edit cancelled, no valid changes were saved."));
             }
             // Earlier rounds may have written some of the objects.
@@ -112,13 +112,13 @@ impl Session<'_> {
                 return Ok(());
             }
             match self.save(&edited).await {
-                Ok(Round::Done) => return Ok(()),
-                Ok(Round::Again(why)) => (problems, body) = (why, edited),
+                Ok(SaveOutcome::Done) => return Ok(()),
+                Ok(SaveOutcome::Reopen(errors)) => (problems, body) = (errors, edited),
                 Err(failure) => {
-                    let kept = keep(file)?;
+                    let copy_path = keep(file)?;
                     line_error(&failure.text());
                     let name = own_name();
-                    line_error(&format!("You can run `{name} replace -f {kept}` to try this update again."));
+                    line_error(&format!("You can run `{name} replace -f {copy_path}` to try this update again."));
                     return Err(Failure::silent());
                 }
             }
@@ -133,21 +133,23 @@ impl Session<'_> {
         manifest::to_yaml(&value)
     }
 
-    async fn save(&mut self, edited: &str) -> Result<Round, Failure> {
+    async fn save(&mut self, edited: &str) -> Result<SaveOutcome, Failure> {
         let values = match manifest::documents(edited) {
             Ok(values) => values,
             Err(problem) => {
-                return Ok(Round::Again(vec![format!("The edited file had a syntax error: {problem}")]));
+                return Ok(SaveOutcome::Reopen(vec![format!("The edited file had a syntax error: {problem}")]));
             }
         };
-        let mut again = Vec::new();
+        let mut problems = Vec::new();
         for value in values {
             let Some(original) = self.originals.iter_mut().find(|original| is_same(&original.json, &value)) else {
-                return Ok(Round::Again(vec!["At least one of apiVersion, kind and name was changed".to_owned()]));
+                return Ok(SaveOutcome::Reopen(vec![
+                    "At least one of apiVersion, kind and name was changed".to_owned(),
+                ]));
             };
             if original.json == value {
                 // As in kubectl, report each object that was not edited.
-                self.changes.say(&format!("{} skipped", name_of(&original.resource)));
+                self.changes.print_line(&format!("{} skipped", name_of(&original.resource)));
                 continue;
             }
             match write(self.context, self.args, &self.changes, original, &value).await {
@@ -155,10 +157,10 @@ impl Session<'_> {
                     original.json = value;
                     self.changes.report(&object, "edited")?;
                 }
-                Err(error) => again.extend(explained(&error, &original.resource)?),
+                Err(error) => problems.extend(fixable_problems(&error, &original.resource)?),
             }
         }
-        Ok(if again.is_empty() { Round::Done } else { Round::Again(again) })
+        Ok(if problems.is_empty() { SaveOutcome::Done } else { SaveOutcome::Reopen(problems) })
     }
 }
 
@@ -173,7 +175,7 @@ async fn write(
     // A two-way patch preserves concurrent changes to the fields that were not edited.
     let mut patch = patch::three_way(kind, &original.json, edited, &original.json);
     if patch.pointer("/spec/template").is_some() {
-        note_in_manifest(kind, &mut patch, Cause::Kept);
+        record_change_in_manifest(kind, &mut patch, Cause::Unchanged);
     }
     if args.change.record
         && let Some(annotations) = manifest::annotations_mut(&mut patch)
@@ -190,7 +192,7 @@ async fn write(
 }
 
 /// Returns the problems that can be fixed in the editor. Fails for any other error.
-fn explained(error: &Error, resource: &ResourceRef) -> Result<Vec<String>, Failure> {
+fn fixable_problems(error: &Error, resource: &ResourceRef) -> Result<Vec<String>, Failure> {
     let name = format!("{} {:?}", resource.kind.info().plural_group(), resource.name);
     let Error::Api(api) = error else { return Err(error.clone().into()) };
     let causes = api.status.details.as_ref().map(|details| details.causes.clone()).unwrap_or_default();
@@ -234,9 +236,9 @@ fn without_comments(text: &str) -> String {
 }
 
 fn open_editor(file: &Path) -> Result<(), Failure> {
-    let named =
+    let configured =
         std::env::var("KUBE_EDITOR").or_else(|_| std::env::var("EDITOR")).ok().filter(|editor| !editor.is_empty());
-    let editor = named.unwrap_or_else(|| "vi".to_owned());
+    let editor = configured.unwrap_or_else(|| "vi".to_owned());
     // The variable may include flags for the editor, so a shell has to parse it.
     let status = Command::new("sh").arg("-c").arg(format!("{editor} \"$1\"")).arg("sh").arg(file).status();
     match status {
@@ -247,7 +249,7 @@ fn open_editor(file: &Path) -> Result<(), Failure> {
 }
 
 /// Whether the file is unchanged.
-fn is_as(path: &Path, shown: &str) -> bool {
+fn is_unchanged(path: &Path, shown: &str) -> bool {
     std::fs::read(path).is_ok_and(|bytes| bytes == shown.as_bytes())
 }
 
@@ -261,7 +263,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_wrong_stands_before_the_text_and_is_not_read_again() {
+    fn errors_are_prepended_as_comments_and_stripped_on_save() {
         let shown = with_header(&["rcs \"x\" was not valid:".to_owned(), "* spec: bad".to_owned()], "kind: x\n");
         assert!(shown.contains("#\n# rcs \"x\" was not valid:\n# * spec: bad\n#\nkind: x\n"));
         assert_eq!(without_comments(&shown), "kind: x\n");

@@ -5,21 +5,21 @@ use std::os::unix::fs::symlink;
 use std::path::Path;
 
 use crate::cli::EnvtestArgs;
-use crate::envtest::PROGRAMS;
+use crate::envtest::BINARY_NAMES;
 use crate::failure::Failure;
 use crate::output::line;
 
 /// Creates the symlinks and prints the `export` line that points a test suite at them.
 pub fn run(args: &EnvtestArgs) -> Result<(), Failure> {
-    let at = |path: &Path| {
+    let path_error = |path: &Path| {
         let path = path.display().to_string();
         move |error| Failure::error(format!("{path}: {error}"))
     };
-    std::fs::create_dir_all(&args.folder).map_err(at(&args.folder))?;
-    let folder = args.folder.canonicalize().map_err(at(&args.folder))?;
-    let own = std::env::current_exe().map_err(Failure::error)?;
-    for name in PROGRAMS {
-        let path = folder.join(name);
+    std::fs::create_dir_all(&args.dir).map_err(path_error(&args.dir))?;
+    let dir = args.dir.canonicalize().map_err(path_error(&args.dir))?;
+    let current_exe = std::env::current_exe().map_err(Failure::error)?;
+    for name in BINARY_NAMES {
+        let path = dir.join(name);
         match path.symlink_metadata() {
             Ok(found) if !found.is_symlink() => {
                 return Err(Failure::error(format!(
@@ -27,13 +27,13 @@ pub fn run(args: &EnvtestArgs) -> Result<(), Failure> {
                     path.display()
                 )));
             }
-            Ok(_) => std::fs::remove_file(&path).map_err(at(&path))?,
+            Ok(_) => std::fs::remove_file(&path).map_err(path_error(&path))?,
             Err(error) if error.kind() == ErrorKind::NotFound => {}
-            Err(error) => return Err(at(&path)(error)),
+            Err(error) => return Err(path_error(&path)(error)),
         }
-        symlink(&own, &path).map_err(at(&path))?;
+        symlink(&current_exe, &path).map_err(path_error(&path))?;
     }
-    let text = folder.display().to_string();
+    let text = dir.display().to_string();
     let quoted = shlex::try_quote(&text).map_err(Failure::error)?;
     line(&format!("export KUBEBUILDER_ASSETS={quoted}"));
     Ok(())

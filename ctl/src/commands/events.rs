@@ -11,7 +11,9 @@ use squall_client::{Event, ResourceRef, Selection, Watch};
 use crate::cli::EventsArgs;
 use crate::context::Context;
 use crate::failure::Failure;
-use crate::output::{Format, Shown, is_broken, line_error, print_cells, print_objects, unwatched};
+use crate::output::{
+    Format, PrintOptions, interrupted_or_stdout_closed, is_broken, line_error, print_cells, print_objects,
+};
 use crate::selection;
 
 const GAP: usize = 3;
@@ -36,11 +38,11 @@ pub async fn run(context: &Context, args: EventsArgs) -> Result<(), Failure> {
     let (_, objects) = context.client.list(&collection, "", &fields, "").await?;
     let mut events: Vec<HappenedEvent> =
         objects.into_iter().filter_map(|object| HappenedEvent::try_from(object).ok()).collect();
-    events.retain(|event| wanted(event, &args));
+    events.retain(|event| matches_types(event, &args));
     events.sort_by_key(|event| last_seen(event).timestamp());
     if !format.is_table() {
         let objects: Vec<Object> = events.into_iter().map(Object::from).collect();
-        return print_objects(&objects, Shown::default(), &format);
+        return print_objects(&objects, PrintOptions::default(), &format);
     }
     if events.is_empty() {
         line_error(&if args.all_namespaces {
@@ -65,23 +67,23 @@ async fn watch(
     let selection = Selection { kind: Kind::Event, namespace: namespace.to_owned(), labels: String::new(), fields };
     let mut watch = Watch::new(context.client.clone(), selection);
     let mut headings = (!args.no_headers).then(|| headings(args));
-    let mut end = pin!(unwatched());
+    let mut stop = pin!(interrupted_or_stdout_closed());
     loop {
         let object = tokio::select! {
             event = watch.next() => match event? {
                 Event::Applied(object, _) => *object,
                 Event::Begin | Event::Complete(_) | Event::Progress(_) | Event::Deleted(..) => continue,
             },
-            () = &mut end => return Ok(()),
+            () = &mut stop => return Ok(()),
         };
         let Ok(event) = HappenedEvent::try_from(object) else { continue };
-        if !wanted(&event, args) {
+        if !matches_types(&event, args) {
             continue;
         }
         if format.is_table() {
             print(headings.take(), &[event], args);
         } else {
-            print_objects(&[event.into()], Shown { single: true, ..Shown::default() }, format)?;
+            print_objects(&[event.into()], PrintOptions { single: true, ..PrintOptions::default() }, format)?;
         }
         if is_broken() {
             return Ok(());
@@ -89,13 +91,13 @@ async fn watch(
     }
 }
 
-fn wanted(event: &HappenedEvent, args: &EventsArgs) -> bool {
+fn matches_types(event: &HappenedEvent, args: &EventsArgs) -> bool {
     args.types.is_empty() || args.types.iter().any(|event_type| event_type.eq_ignore_ascii_case(&event.r#type))
 }
 
 fn headings(args: &EventsArgs) -> Vec<String> {
-    let words = ["LAST SEEN", "TYPE", "REASON", "OBJECT", "MESSAGE"].map(str::to_owned);
-    args.all_namespaces.then(|| "NAMESPACE".to_owned()).into_iter().chain(words).collect()
+    let columns = ["LAST SEEN", "TYPE", "REASON", "OBJECT", "MESSAGE"].map(str::to_owned);
+    args.all_namespaces.then(|| "NAMESPACE".to_owned()).into_iter().chain(columns).collect()
 }
 
 fn print(headings: Option<Vec<String>>, events: &[HappenedEvent], args: &EventsArgs) {

@@ -13,15 +13,15 @@ use crate::context::Context;
 use crate::failure::Failure;
 use crate::modify::change_pod_spec;
 use crate::output::named;
-use crate::selection::{self, Wanted, labels};
+use crate::selection::{self, Query, labels};
 
 type Labels = BTreeMap<String, String>;
 
 pub async fn run(context: &Context, args: ExposeArgs) -> Result<(), Failure> {
     let mut failures = Vec::new();
-    let wanted = Wanted { what: &args.what, files: Some(&args.files), ..Wanted::default() };
-    let chosen = selection::choose(context, wanted, &mut failures).await?;
-    for object in selection::fetch_chosen(context, chosen, &mut failures).await? {
+    let query = Query { resource: &args.resource, files: Some(&args.files), ..Query::default() };
+    let selected = selection::select(context, query, &mut failures).await?;
+    for object in selection::fetch_selected(context, selected, &mut failures).await? {
         let service = service(object, &args)?;
         create::store(context, (Kind::Service, service), &args.change, "exposed").await?;
     }
@@ -37,24 +37,24 @@ fn service(mut object: Object, args: &ExposeArgs) -> Result<Value, Failure> {
     if ports.is_empty() {
         return Err(Failure::error("couldn't find port via --port flag or introspection"));
     }
-    let port = |(place, port): (usize, &ContainerPort)| {
+    let port = |(index, port): (usize, &ContainerPort)| {
         let number = port.container_port;
         let protocol = if port.protocol.is_empty() { &args.protocol } else { &port.protocol };
         let target = args
             .target_port
             .as_ref()
             .map_or(json!(number), |target| target.parse::<u16>().map_or(json!(target), |port| json!(port)));
-        let mut shown = json!({"port": number, "targetPort": target, "protocol": protocol});
+        let mut service_port = json!({"port": number, "targetPort": target, "protocol": protocol});
         if ports.len() > 1 {
-            shown["name"] = format!("port-{}", place.saturating_add(1)).into();
+            service_port["name"] = format!("port-{}", index.saturating_add(1)).into();
         }
-        shown
+        service_port
     };
     let all: Vec<Value> = ports.iter().enumerate().map(port).collect();
     let meta = object.meta();
     let mut spec = json!({"selector": selector, "ports": all});
     for (field, value) in [
-        ("type", &args.form),
+        ("type", &args.service_type),
         ("clusterIP", &args.cluster_ip),
         ("loadBalancerIP", &args.load_balancer_ip),
         ("sessionAffinity", &args.session_affinity),
@@ -68,22 +68,22 @@ fn service(mut object: Object, args: &ExposeArgs) -> Result<Value, Failure> {
     }
     let name = args.name.as_ref().unwrap_or(&meta.name);
     let mut service = json!({"apiVersion": "v1", "kind": "Service", "metadata": {"name": name}, "spec": spec});
-    let own = if args.labels.is_empty() { meta.labels.clone() } else { labels(&args.labels)? };
-    if !own.is_empty() {
-        service["metadata"]["labels"] = json!(own);
+    let service_labels = if args.labels.is_empty() { meta.labels.clone() } else { labels(&args.labels)? };
+    if !service_labels.is_empty() {
+        service["metadata"]["labels"] = json!(service_labels);
     }
     Ok(service)
 }
 
 /// Returns the labels that select an object's pods.
 fn selector_of(object: &Object) -> Result<Labels, Failure> {
-    let of = |selector: &Option<LabelSelector>| match selector {
+    let match_labels = |selector: &Option<LabelSelector>| match selector {
         Some(selector) if selector.match_expressions.is_empty() => Some(selector.match_labels.clone()),
         _ => None,
     };
     let found = match object {
-        Object::Deployment(deployment) => of(&deployment.spec.selector),
-        Object::ReplicaSet(set) => of(&set.spec.selector),
+        Object::Deployment(deployment) => match_labels(&deployment.spec.selector),
+        Object::ReplicaSet(set) => match_labels(&set.spec.selector),
         Object::ReplicationController(controller) => Some(controller.spec.selector.clone()),
         Object::Service(service) => Some(service.spec.selector.clone()),
         Object::Pod(pod) => Some(pod.metadata.labels.clone()),

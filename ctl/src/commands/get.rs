@@ -9,8 +9,11 @@ use squall_client::{Event, Selection, Watch};
 use crate::cli::GetArgs;
 use crate::context::Context;
 use crate::failure::Failure;
-use crate::output::{Format, Rows, Shown, is_broken, line, line_error, print_objects, print_table, unwatched};
-use crate::selection::{self, Namespaces, Target, Wanted};
+use crate::output::{
+    Format, PrintOptions, TableOptions, interrupted_or_stdout_closed, is_broken, line, line_error, print_objects,
+    print_table,
+};
+use crate::selection::{self, Namespaces, Query, Target};
 use crate::sorting;
 
 /// Shows objects, once or as they change.
@@ -18,15 +21,15 @@ pub async fn run(context: &Context, args: GetArgs) -> Result<(), Failure> {
     let format = Format::parse(args.output.as_deref())?;
     let mut failures = Vec::new();
     let from_files = !args.files.filename.is_empty();
-    let targets = if from_files { Vec::new() } else { selection::parse(context, &args.select.what).await? };
-    let mut rows = Rows {
+    let targets = if from_files { Vec::new() } else { selection::parse(context, &args.select.resource).await? };
+    let mut rows = TableOptions {
         wide: matches!(format, Format::Wide),
         show_labels: args.show_labels,
         no_headers: args.no_headers,
         all_namespaces: args.select.all_namespaces,
         with_kind: targets.len() > 1 || args.show_kind,
         label_columns: args.label_columns.clone(),
-        ..Rows::default()
+        ..TableOptions::default()
     };
     if args.watch || args.watch_only {
         if from_files {
@@ -40,10 +43,10 @@ pub async fn run(context: &Context, args: GetArgs) -> Result<(), Failure> {
         groups.push((target.kind, objects));
     }
     if from_files {
-        let (selector, what) = (args.select.selector.as_deref(), &args.select.what);
-        let wanted = Wanted { what, files: Some(&args.files), selector, ..Wanted::default() };
-        let chosen = selection::choose(context, wanted, &mut failures).await?;
-        let objects = selection::fetch_chosen(context, chosen, &mut failures).await?;
+        let (selector, resource) = (args.select.selector.as_deref(), &args.select.resource);
+        let query = Query { resource, files: Some(&args.files), selector, ..Query::default() };
+        let selected = selection::select(context, query, &mut failures).await?;
+        let objects = selection::fetch_selected(context, selected, &mut failures).await?;
         groups.extend(objects.into_iter().map(|object| (object.kind(), vec![object])));
         rows.with_kind |= groups.iter().any(|(kind, _)| Some(kind) != groups.first().map(|(first, _)| first));
     }
@@ -59,7 +62,7 @@ fn show(
     args: &GetArgs,
     targets: &[Target],
     format: &Format,
-    rows: &Rows,
+    rows: &TableOptions,
     groups: Vec<(Kind, Vec<Object>)>,
 ) -> Result<(), Failure> {
     let by_name = targets.is_empty() || targets.iter().any(|target| !target.names.is_empty());
@@ -69,7 +72,11 @@ fn show(
             return Ok(());
         }
         sorting::sort(&mut objects, args.sort_by.as_deref())?;
-        return print_objects(&objects, Shown { single: by_name && objects.len() == 1, ..shown(args) }, format);
+        return print_objects(
+            &objects,
+            PrintOptions { single: by_name && objects.len() == 1, ..print_options(args) },
+            format,
+        );
     }
     let mut groups: Vec<(Kind, Vec<Object>)> = groups.into_iter().filter(|(_, objects)| !objects.is_empty()).collect();
     if groups.is_empty() && !by_name && !args.ignore_not_found {
@@ -94,8 +101,8 @@ fn show(
 }
 
 /// Returns the print options for a list.
-const fn shown(args: &GetArgs) -> Shown {
-    Shown { single: false, managed_fields: args.show_managed_fields, no_headers: args.no_headers }
+const fn print_options(args: &GetArgs) -> PrintOptions {
+    PrintOptions { single: false, managed_fields: args.show_managed_fields, no_headers: args.no_headers }
 }
 
 /// Shows the existing objects and then each change, until interrupted.
@@ -104,7 +111,7 @@ async fn watch(
     args: &GetArgs,
     targets: &[Target],
     format: &Format,
-    rows: Rows,
+    rows: TableOptions,
 ) -> Result<(), Failure> {
     let [target] = targets else {
         return Err(Failure::error("you may only specify a single resource type"));
@@ -130,7 +137,7 @@ async fn watch(
     let mut watch = Watch::new(context.client.clone(), selection);
     let mut printer = Printer { kind: target.kind, args, format, rows };
     let mut initial = true;
-    let mut end = pin!(unwatched());
+    let mut stop = pin!(interrupted_or_stdout_closed());
     loop {
         let (object, event) = tokio::select! {
             event = watch.next() => match event? {
@@ -142,12 +149,12 @@ async fn watch(
                 }
                 Event::Begin | Event::Progress(_) => continue,
             },
-            () = &mut end => return Ok(()),
+            () = &mut stop => return Ok(()),
         };
         if initial && args.watch_only {
             continue;
         }
-        printer.print(context.adopted(*object), event)?;
+        printer.print(context.with_printer_columns(*object), event)?;
         if is_broken() {
             return Ok(());
         }
@@ -159,13 +166,13 @@ struct Printer<'a> {
     kind: Kind,
     args: &'a GetArgs,
     format: &'a Format,
-    rows: Rows,
+    rows: TableOptions,
 }
 
 impl Printer<'_> {
     fn print(&mut self, object: Object, event: &'static str) -> Result<(), Failure> {
         if !self.format.is_table() {
-            return print_objects(&[object], Shown { single: true, ..shown(self.args) }, self.format);
+            return print_objects(&[object], PrintOptions { single: true, ..print_options(self.args) }, self.format);
         }
         self.rows.event = self.args.output_watch_events.then_some(event);
         self.rows.widths = print_table(self.kind, &[object], &self.rows, Timestamp::now());

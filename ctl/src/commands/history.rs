@@ -15,7 +15,7 @@ use squall_ui::summary::{Summary, writer};
 use crate::cli::HistoryArgs;
 use crate::context::Context;
 use crate::failure::Failure;
-use crate::output::{is_broken, line, line_error, unwatched};
+use crate::output::{interrupted_or_stdout_closed, is_broken, line, line_error};
 use crate::{rest, selection};
 
 /// Prints each change, oldest first.
@@ -25,21 +25,21 @@ pub async fn run(context: &Context, args: HistoryArgs) -> Result<(), Failure> {
         Some("json") => true,
         Some(other) => return Err(Failure::error(format!("unknown output format {other:?}: use json"))),
     };
-    if context.is_other {
+    if context.is_external {
         return rest::history::run(context, &args).await;
     }
-    let wanted = Wanted::of(context, &args).await?;
+    let filter = KeyFilter::of(context, &args).await?;
     let mut kinds = Kinds::default();
     let mut journal = context.client.journal(args.since, args.watch);
-    let mut end = pin!(unwatched());
+    let mut stop = pin!(interrupted_or_stdout_closed());
     loop {
         let step = tokio::select! {
             step = journal.next() => step?,
-            () = &mut end => return Ok(()),
+            () = &mut stop => return Ok(()),
         };
         match step {
             Some(Step::Changed(change)) if change.revision > args.since => {
-                if wanted.has(&change.key) {
+                if filter.matches(&change.key) {
                     print(kinds.of(context, &change.key).await?, &change, is_json)?;
                 }
             }
@@ -60,46 +60,46 @@ pub async fn run(context: &Context, args: HistoryArgs) -> Result<(), Failure> {
 }
 
 /// Selects the objects whose history is shown.
-struct Wanted {
+struct KeyFilter {
     /// The key prefixes to match. If empty, every object in the namespace matches.
-    keys: Vec<String>,
+    prefixes: Vec<String>,
     /// Empty for all namespaces.
     namespace: String,
 }
 
-impl Wanted {
+impl KeyFilter {
     async fn of(context: &Context, args: &HistoryArgs) -> Result<Self, Failure> {
         let namespace = if args.all_namespaces { String::new() } else { context.namespace.clone() };
-        let mut keys = Vec::new();
-        if !args.what.is_empty() {
-            for target in selection::parse(context, &args.what).await? {
+        let mut prefixes = Vec::new();
+        if !args.resource.is_empty() {
+            for target in selection::parse(context, &args.resource).await? {
                 if args.all_namespaces && !target.names.is_empty() {
                     return Err(Failure::error("a resource cannot be retrieved by name across all namespaces"));
                 }
                 let namespace = if target.kind.info().is_namespaced() { namespace.as_str() } else { "" };
                 let kind = target.kind.stored();
                 // The NUL terminator turns the prefix match into an exact match.
-                keys.extend(target.names.iter().map(|name| format!("{}\0", kind.key(namespace, name))));
+                prefixes.extend(target.names.iter().map(|name| format!("{}\0", kind.key(namespace, name))));
                 if target.names.is_empty() {
-                    keys.push(kind.collection(namespace));
+                    prefixes.push(kind.collection(namespace));
                 }
             }
         }
-        Ok(Self { keys, namespace })
+        Ok(Self { prefixes, namespace })
     }
 
-    fn has(&self, key: &str) -> bool {
-        let whole = format!("{key}\0");
+    fn matches(&self, key: &str) -> bool {
+        let terminated = format!("{key}\0");
         let (collection, rest) = key.split_once('/').unwrap_or((key, ""));
-        let is_wanted = match self.keys.is_empty() {
+        let is_match = match self.prefixes.is_empty() {
             true => {
                 self.namespace.is_empty()
                     || rest.strip_prefix(&self.namespace).is_some_and(|rest| rest.starts_with('/'))
             }
-            false => self.keys.iter().any(|key| whole.starts_with(key)),
+            false => self.prefixes.iter().any(|key| terminated.starts_with(key)),
         };
         // The apiservers' internal keys start with `@`.
-        is_wanted && !collection.starts_with('@')
+        is_match && !collection.starts_with('@')
     }
 }
 
@@ -116,7 +116,7 @@ impl Kinds {
         let (plural, group) = collection.split_once('.').unwrap_or((collection, ""));
         let kind = match Kind::find(group, plural) {
             Some(kind) => Some(kind.stored()),
-            None => context.again().kinds().await?.of_word(collection),
+            None => context.fork().kinds().await?.resolve(collection),
         };
         self.0.insert(collection.to_owned(), kind);
         Ok(kind)
@@ -129,14 +129,14 @@ fn print(kind: Option<Kind>, change: &Change, is_json: bool) -> Result<(), Failu
     let (namespace, name) = rest.split_once('/').unwrap_or(("", rest));
     let name = format!("{}/{name}", kind.map_or_else(|| collection.to_owned(), |kind| kind.info().singular_group()));
     let time = Timestamp::from_millisecond(change.author.time_ms).map_err(anyhow::Error::from)?;
-    let did = summary.did;
+    let action = summary.action;
     if is_json {
-        let about = json!({"object": name, "namespace": namespace, "change": did, "after": summary.after});
+        let about = json!({"object": name, "namespace": namespace, "change": action, "after": summary.after});
         line(&as_json(change, &summary.fields, about));
         return Ok(());
     }
     let clock = time.to_zoned_datetime(TimeZone::system()).strftime("%H:%M:%S%.3f");
-    line(&format!("{:<7} {clock}  {name} {did} by {}", change.revision, writer(&change.author)));
+    line(&format!("{:<7} {clock}  {name} {action} by {}", change.revision, writer(&change.author)));
     for field in summary.notable() {
         line(&format!("        {field}"));
     }
@@ -146,7 +146,7 @@ fn print(kind: Option<Kind>, change: &Change, is_json: bool) -> Result<(), Failu
 fn as_json(change: &Change, fields: &[Difference], mut value: Json) -> String {
     let Author { user, manager, elected, time_ms, shown } = &change.author;
     let time = Timestamp::from_millisecond(*time_ms).map(|time| time.to_string()).ok();
-    let elected = elected.as_ref().map(|won| json!({"holder": won.holder, "transitions": won.transitions}));
+    let elected = elected.as_ref().map(|lease| json!({"holder": lease.holder, "transitions": lease.transitions}));
     let field = |field: &Difference| json!({"path": field.path, "before": field.before, "after": field.after});
     value["revision"] = json!(change.revision);
     value["time"] = json!(time);

@@ -5,6 +5,7 @@ mod apply;
 mod auth;
 mod autoscale;
 mod bench;
+mod change_cause;
 mod chaos;
 mod cluster;
 mod config;
@@ -23,10 +24,9 @@ mod fault;
 mod get;
 mod history;
 mod logs;
-mod mark;
+mod metadata;
 mod node;
 mod patch;
-mod record;
 mod replace;
 mod rolling_update;
 mod rollout;
@@ -73,7 +73,7 @@ pub async fn run(cli: Cli) -> Result<(), Failure> {
         Command::Version(args) => version::run(global, args).await,
         Command::Config(command) => config::run(global, command),
         Command::Completion { shell } => completion(shell),
-        Command::ManPages { folder } => man_pages(&folder),
+        Command::ManPages { dir } => man_pages(&dir),
         Command::Read(command) => read(&Context::find(global).await?, command).await,
         Command::Change(command) => change(global, command).await,
     }
@@ -112,8 +112,8 @@ async fn change(global: &Global, command: ChangeCommand) -> Result<(), Failure> 
         ChangeCommand::Expose(args) => expose::run(context, args).await,
         ChangeCommand::Autoscale(args) => autoscale::run(context, args).await,
         ChangeCommand::Patch(args) => patch::run(context, args).await,
-        ChangeCommand::Label(args) => mark::run(context, mark::Mark::Label, args).await,
-        ChangeCommand::Annotate(args) => mark::run(context, mark::Mark::Annotation, args).await,
+        ChangeCommand::Label(args) => metadata::run(context, metadata::MetadataField::Label, args).await,
+        ChangeCommand::Annotate(args) => metadata::run(context, metadata::MetadataField::Annotation, args).await,
         ChangeCommand::Rollout(command) => rollout::run(context, command).await,
         ChangeCommand::RollingUpdate(args) => rolling_update::run(context, args).await,
         ChangeCommand::Cordon(args) => node::cordon(context, args, node::Scheduling::Stopped).await,
@@ -131,8 +131,8 @@ fn completion(shell: clap_complete::Shell) -> Result<(), Failure> {
 }
 
 /// Writes a man page for the binary and for each of its commands.
-fn man_pages(folder: &Path) -> Result<(), Failure> {
-    std::fs::create_dir_all(folder)
-        .and_then(|()| clap_mangen::generate_to(cli::command(), folder))
-        .map_err(|error| Failure::error(format!("writing to {}: {error}", folder.display())))
+fn man_pages(dir: &Path) -> Result<(), Failure> {
+    std::fs::create_dir_all(dir)
+        .and_then(|()| clap_mangen::generate_to(cli::command(), dir))
+        .map_err(|error| Failure::error(format!("writing to {}: {error}", dir.display())))
 }

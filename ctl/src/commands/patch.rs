@@ -4,17 +4,17 @@ use serde_json::{Value, json};
 use squall_api::{Object, manifest, patch};
 use squall_client::{ResourceRef, WriteOptions, files};
 
-use super::record::{CHANGE, CHANGE_CAUSE, Cause, change, command_line, warn_of_record};
-use crate::cli::{DryRun, Part, PatchArgs, PatchForm};
+use super::change_cause::{CHANGE, CHANGE_CAUSE, Cause, command_line, describe_change, warn_record_deprecated};
+use crate::cli::{DryRun, PatchArgs, PatchType, Subresource};
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::modify::{has_revisions, write_options};
 use crate::output::{Changes, warnings};
-use crate::selection::{self, Wanted};
+use crate::selection::{self, Query};
 
 /// Applies a patch to each object.
 pub async fn run(context: &Context, args: PatchArgs) -> Result<(), Failure> {
-    warn_of_record(Cause::of(args.change.record));
+    warn_record_deprecated(Cause::of(args.change.record));
     let changes = Changes::of(&args.change)?;
     let text = match (&args.patch, &args.patch_file) {
         (Some(text), _) => text.clone(),
@@ -28,9 +28,9 @@ pub async fn run(context: &Context, args: PatchArgs) -> Result<(), Failure> {
     let patch =
         manifest::parse(&text).map_err(|problem| Failure::error(format!("unable to parse {text:?}: {problem}")))?;
     let mut failures = Vec::new();
-    let wanted = Wanted { what: &args.what, files: Some(&args.files), ..Wanted::default() };
-    for chosen in selection::choose(context, wanted, &mut failures).await? {
-        if let Err(failure) = patch_one(context, &args, &changes, &chosen.resource, &patch).await {
+    let query = Query { resource: &args.resource, files: Some(&args.files), ..Query::default() };
+    for selected in selection::select(context, query, &mut failures).await? {
+        if let Err(failure) = patch_one(context, &args, &changes, &selected.resource, &patch).await {
             failures.push(failure);
         }
     }
@@ -44,53 +44,53 @@ async fn patch_one(
     object: &ResourceRef,
     patch: &Value,
 ) -> Result<(), Failure> {
-    let content_type = match args.form {
-        PatchForm::Strategic => patch::STRATEGIC,
-        PatchForm::Merge => patch::MERGE,
-        PatchForm::Json => patch::JSON,
+    let content_type = match args.patch_type {
+        PatchType::Strategic => patch::STRATEGIC,
+        PatchType::Merge => patch::MERGE,
+        PatchType::Json => patch::JSON,
     };
     let before = selection::get(&context.client, object.kind, &object.namespace, &object.name).await?;
     let options = write_options(changes.dry_run, args.change.field_manager.as_deref());
     let resource = match args.subresource {
-        Some(Part::Status) => object.clone().part("status"),
-        Some(Part::Scale) => object.clone().part("scale"),
-        Some(Part::EphemeralContainers) => object.clone().part("ephemeralcontainers"),
+        Some(Subresource::Status) => object.clone().subresource("status"),
+        Some(Subresource::Scale) => object.clone().subresource("scale"),
+        Some(Subresource::EphemeralContainers) => object.clone().subresource("ephemeralcontainers"),
         None => object.clone(),
     };
     // As in kubectl, the server computes the result even for a client dry run.
     let dry = WriteOptions { dry_run: changes.dry_run != DryRun::None, ..options.clone() };
     let reply = context.client.patch_as(&resource, content_type, patch.to_string().into_bytes(), dry).await?;
     warnings(&reply.warnings);
-    if matches!(args.subresource, Some(Part::Scale)) {
-        changes.say(&format!("scale.autoscaling/{} patched", object.name));
+    if matches!(args.subresource, Some(Subresource::Scale)) {
+        changes.print_line(&format!("scale.autoscaling/{} patched", object.name));
         return Ok(());
     }
     let after = reply.object()?;
     let same = after.meta().resource_version == before.meta().resource_version && changes.dry_run == DryRun::None;
     if changes.dry_run == DryRun::None
-        && let Some(note) = note(&before, &after, Cause::of(args.change.record))
+        && let Some(annotations) = annotation_patch(&before, &after, Cause::of(args.change.record))
     {
-        context.client.patch(object, &note, options).await?;
+        context.client.patch(object, &annotations, options).await?;
     }
     changes.report(&after, if same { "patched (no change)" } else { "patched" })
 }
 
 /// Returns a patch that records a change to the pod template, if there was one.
-pub fn noted(before: &Object, after: &Object) -> Option<Value> {
-    note(before, after, Cause::Kept)
+pub fn template_change_patch(before: &Object, after: &Object) -> Option<Value> {
+    annotation_patch(before, after, Cause::Unchanged)
 }
 
 /// Returns a second patch that records the first in annotations. It is separate because only the server knows the
 /// result of a patch.
-fn note(before: &Object, after: &Object, cause: Cause) -> Option<Value> {
+fn annotation_patch(before: &Object, after: &Object, cause: Cause) -> Option<Value> {
     let template = |object: &Object| match object {
         Object::Deployment(deployment) => serde_json::to_value(&deployment.spec.template).ok(),
-        Object::Kept(kept) => kept.at("spec.template").cloned(),
+        Object::Kept(object) => object.at("spec.template").cloned(),
         _ => None,
     };
     let mut annotations = serde_json::Map::new();
     if has_revisions(after.kind()) && template(before) != template(after) {
-        annotations.insert(CHANGE.to_owned(), change().into());
+        annotations.insert(CHANGE.to_owned(), describe_change().into());
     }
     if cause == Cause::Command {
         annotations.insert(CHANGE_CAUSE.to_owned(), command_line().into());

@@ -3,10 +3,12 @@
 use squall_api::{Object, manifest};
 use squall_client::{DeleteRequest, Error};
 
-use super::apply::{LAST_APPLIED, keep_applied};
+use super::apply::{LAST_APPLIED, set_last_applied};
+use super::change_cause::{
+    CHANGE, CHANGE_CAUSE, Cause, command_line, record_change_in_manifest, warn_record_deprecated,
+};
 use super::delete;
-use super::patch::noted;
-use super::record::{CHANGE, CHANGE_CAUSE, Cause, command_line, note_in_manifest, warn_of_record};
+use super::patch::template_change_patch;
 use crate::cli::{DryRun, ReplaceArgs};
 use crate::context::Context;
 use crate::failure::Failure;
@@ -17,14 +19,14 @@ use crate::selection;
 
 /// Replaces each object; continues after a failure.
 pub async fn run(context: &Context, args: ReplaceArgs) -> Result<(), Failure> {
-    warn_of_record(Cause::of(args.change.record));
+    warn_record_deprecated(Cause::of(args.change.record));
     if args.grace_period.is_some() && !args.force {
         return Err(Failure::error("--grace-period must have --force specified"));
     }
     let changes = Changes::of(&args.change)?;
     let validation = manifests::validation(&args.manifests.validate)?;
     let mut failures = Vec::new();
-    let documents = manifests::read_some(context, &args.manifests, "replace", &mut failures).await?;
+    let documents = manifests::read_required(context, &args.manifests, "replace", &mut failures).await?;
     if args.force && changes.dry_run == DryRun::None {
         for document in &documents {
             remove(context, document, args.grace_period, &changes, &mut failures).await?;
@@ -48,14 +50,14 @@ async fn remove(
     changes: &Changes,
     failures: &mut Vec<Failure>,
 ) -> Result<(), Failure> {
-    let how = DeleteRequest {
+    let request = DeleteRequest {
         propagation_policy: "Background".to_owned(),
         grace_period_seconds: grace_period.filter(|seconds| *seconds >= 0),
         ..DeleteRequest::default()
     };
-    match context.client.delete(&document.object(), how).await {
+    match context.client.delete(&document.object(), request).await {
         Ok(reply) => {
-            changes.say(&delete::deleted(&document.object(), "deleted"));
+            changes.print_line(&delete::deleted_message(&document.object(), "deleted"));
             if !reply.deleted {
                 delete::wait_gone(&context.client, &document.object(), &reply.object()?.meta().uid).await?;
             }
@@ -81,19 +83,19 @@ async fn put(
     let Some(live) = live else { return create(context, document, args, changes, options).await };
     // Keep the last-applied annotation current for objects that are managed with apply.
     if live.meta().annotations.contains_key(LAST_APPLIED) {
-        keep_applied(document);
+        set_last_applied(document);
     }
-    carry_along(document, &live, Cause::of(args.change.record));
+    preserve_change_annotation(document, &live, Cause::of(args.change.record));
     if changes.dry_run == DryRun::Client {
-        return manifests::local(document.kind, document.json.clone());
+        return manifests::decode_locally(document.kind, document.json.clone());
     }
     let reply = context.client.update(&document.object(), document.manifest(), options.clone()).await?;
     warnings(&reply.warnings);
     let after = reply.object()?;
     if changes.dry_run == DryRun::None
-        && let Some(note) = noted(&live, &after)
+        && let Some(annotations) = template_change_patch(&live, &after)
     {
-        return context.client.patch(&document.object(), &note, options).await?.object();
+        return context.client.patch(&document.object(), &annotations, options).await?.object();
     }
     Ok(after)
 }
@@ -106,16 +108,16 @@ async fn create(
     options: squall_client::WriteOptions,
 ) -> Result<Object, Error> {
     if changes.dry_run == DryRun::Client {
-        return manifests::local(document.kind, document.json.clone());
+        return manifests::decode_locally(document.kind, document.json.clone());
     }
-    note_in_manifest(document.kind, &mut document.json, Cause::of(args.change.record));
+    record_change_in_manifest(document.kind, &mut document.json, Cause::of(args.change.record));
     let reply = context.client.create(&document.collection(), document.manifest(), options).await?;
     warnings(&reply.warnings);
     reply.object()
 }
 
 /// Copies the live object's change annotation into the manifest. The annotation stays valid until the template changes.
-fn carry_along(document: &mut Document, live: &Object, cause: Cause) {
+fn preserve_change_annotation(document: &mut Document, live: &Object, cause: Cause) {
     let change = live.meta().annotations.get(CHANGE).cloned();
     let Some(annotations) = manifest::annotations_mut(&mut document.json) else { return };
     if let Some(change) = change {

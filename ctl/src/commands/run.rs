@@ -7,7 +7,7 @@ use squall_api::Kind;
 use squall_api::patch::{Patch, PatchType, Problem};
 
 use super::create::{self, CREATED};
-use super::set::doubt_image;
+use super::set::warn_about_image;
 use crate::cli::RunArgs;
 use crate::context::Context;
 use crate::failure::Failure;
@@ -16,7 +16,7 @@ use crate::selection::labels;
 type Pairs = BTreeMap<String, String>;
 
 pub async fn run(context: &Context, args: RunArgs) -> Result<(), Failure> {
-    doubt_image(&args.image);
+    warn_about_image(&args.image);
     let labels = match args.labels.as_str() {
         "" => Pairs::from([("run".to_owned(), args.name.clone())]),
         text => labels(text)?,
@@ -63,11 +63,11 @@ fn override_with(pod: &mut Value, fields: &str) -> Result<(), Problem> {
 }
 
 /// Parses each string as `KEY=VALUE`.
-fn pairs(texts: &[String], what: &str) -> Result<Vec<(String, String)>, Failure> {
+fn pairs(texts: &[String], flag: &str) -> Result<Vec<(String, String)>, Failure> {
     let pairs = texts.iter().map(|text| {
         let (name, value) = text
             .split_once('=')
-            .ok_or_else(|| Failure::error(format!("invalid {what}: {text}, expected KEY=VALUE")))?;
+            .ok_or_else(|| Failure::error(format!("invalid {flag}: {text}, expected KEY=VALUE")))?;
         Ok((name.to_owned(), value.to_owned()))
     });
     pairs.collect()
@@ -91,14 +91,14 @@ mod tests {
         args: RunArgs,
     }
 
-    fn made(line: &str) -> Result<Value, String> {
+    fn build(line: &str) -> Result<Value, String> {
         let args = Line::parse_from(std::iter::once("run").chain(line.split(' '))).args;
         pod(&args, &Pairs::new()).map_err(|failure| failure.text())
     }
 
     #[test]
-    fn a_pod_is_made_as_by_kubectl() {
-        let made_so = made(
+    fn pod_matches_kubectl() {
+        let built = build(
             r#"web --image=a --env=A=b=c --annotations=x=y --image-pull-policy=Never --overrides={"spec":{"dnsPolicy":null}} -- c d"#,
         )
         .unwrap();
@@ -106,12 +106,12 @@ mod tests {
             "env": [{"name": "A", "value": "b=c"}], "args": ["c", "d"]});
         let metadata = json!({"name": "web", "labels": {}, "annotations": {"x": "y"}});
         let spec = json!({"containers": [container], "restartPolicy": "Always"});
-        assert_eq!(made_so, json!({"apiVersion": "v1", "kind": "Pod", "metadata": metadata, "spec": spec}));
+        assert_eq!(built, json!({"apiVersion": "v1", "kind": "Pod", "metadata": metadata, "spec": spec}));
         for (line, problem) in [
             ("web --image=a --env=A", "invalid env: A, expected KEY=VALUE"),
             ("web --image=a --overrides=[]", "invalid --overrides"),
         ] {
-            assert!(made(line).unwrap_err().contains(problem), "{line}");
+            assert!(build(line).unwrap_err().contains(problem), "{line}");
         }
     }
 }

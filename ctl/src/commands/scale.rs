@@ -6,13 +6,13 @@ use squall_api::apiextensions::v1::CustomResourceSubresourceScale;
 use squall_api::kinds::CustomObject;
 use squall_client::{Event, ResourceRef, Selection, Watch};
 
-use super::record::{CHANGE_CAUSE, Cause, command_line, warn_of_record};
+use super::change_cause::{CHANGE_CAUSE, Cause, command_line, warn_record_deprecated};
 use crate::cli::{DryRun, ScaleArgs};
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::modify::write_options;
 use crate::output::Changes;
-use crate::selection::{self, Wanted};
+use crate::selection::{self, Query};
 
 /// Sets the number of replicas.
 pub async fn run(context: &Context, args: ScaleArgs) -> Result<(), Failure> {
@@ -21,12 +21,12 @@ pub async fn run(context: &Context, args: ScaleArgs) -> Result<(), Failure> {
             "The --replicas=COUNT flag is required, and COUNT must be greater than or equal to 0",
         ));
     }
-    warn_of_record(Cause::of(args.change.record));
+    warn_record_deprecated(Cause::of(args.change.record));
     let changes = Changes::of(&args.change)?;
     let mut failures = Vec::new();
-    let wanted = Wanted { all: args.all, ..Wanted::of(&args.select, &args.files) };
-    for chosen in selection::choose(context, wanted, &mut failures).await? {
-        if let Err(failure) = scale(context, &args, &changes, &chosen.resource).await {
+    let query = Query { all: args.all, ..Query::of(&args.select, &args.files) };
+    for selected in selection::select(context, query, &mut failures).await? {
+        if let Err(failure) = scale(context, &args, &changes, &selected.resource).await {
             failures.push(failure);
         }
     }
@@ -35,7 +35,7 @@ pub async fn run(context: &Context, args: ScaleArgs) -> Result<(), Failure> {
 
 async fn scale(context: &Context, args: &ScaleArgs, changes: &Changes, resource: &ResourceRef) -> Result<(), Failure> {
     let before = selection::get(&context.client, resource.kind, &resource.namespace, &resource.name).await;
-    let before = before.map(|object| context.adopted(object)).map_err(|error| match error {
+    let before = before.map(|object| context.with_printer_columns(object)).map_err(|error| match error {
         squall_client::Error::Api(api) if api.is(squall_client::Reason::NotFound) => {
             Failure::error(format!("no objects passed to scale {}", api.status.message))
         }
@@ -60,10 +60,10 @@ async fn scale(context: &Context, args: &ScaleArgs, changes: &Changes, resource:
         patch["metadata"] = json!({"resourceVersion": version});
     }
     let options = write_options(changes.dry_run, args.change.field_manager.as_deref());
-    context.client.patch(&resource.clone().part("scale"), &patch, options.clone()).await?;
+    context.client.patch(&resource.clone().subresource("scale"), &patch, options.clone()).await?;
     if args.change.record && changes.dry_run == DryRun::None {
-        let note = json!({"metadata": {"annotations": {CHANGE_CAUSE: command_line()}}});
-        context.client.patch(resource, &note, options).await?;
+        let annotations = json!({"metadata": {"annotations": {CHANGE_CAUSE: command_line()}}});
+        context.client.patch(resource, &annotations, options).await?;
     }
     if let Some(timeout) = args.timeout.filter(|timeout| !timeout.is_zero()) {
         let waited = tokio::time::timeout(timeout, wait(context, resource, args.replicas)).await;
@@ -78,8 +78,8 @@ fn spec_replicas(object: &Object) -> Option<i32> {
         Object::Deployment(deployment) => deployment.spec.replicas,
         Object::ReplicaSet(set) => set.spec.replicas,
         Object::ReplicationController(controller) => controller.spec.replicas,
-        Object::Kept(object) => object.scale().map(|(wanted, _, _)| wanted),
-        Object::Custom(object) => number(object, |scale| &scale.spec_replicas_path),
+        Object::Kept(object) => object.scale().map(|(desired, _, _)| desired),
+        Object::Custom(object) => custom_replicas(object, |scale| &scale.spec_replicas_path),
         _ => None,
     }
 }
@@ -90,14 +90,14 @@ fn status_replicas(object: &Object) -> i32 {
         Object::ReplicaSet(set) => set.status.replicas,
         Object::ReplicationController(controller) => controller.status.replicas,
         Object::Kept(object) => object.scale().map_or(0, |(_, replicas, _)| replicas),
-        Object::Custom(object) => number(object, |scale| &scale.status_replicas_path).unwrap_or(0),
+        Object::Custom(object) => custom_replicas(object, |scale| &scale.status_replicas_path).unwrap_or(0),
         _ => 0,
     }
 }
 
 /// Reads a replica count from a custom resource, at the path that its CRD's scale subresource defines.
-fn number(object: &CustomObject, place: impl Fn(&CustomResourceSubresourceScale) -> &str) -> Option<i32> {
-    let count = object.at(place(object.version()?.scale()?))?.as_i64()?;
+fn custom_replicas(object: &CustomObject, path: impl Fn(&CustomResourceSubresourceScale) -> &str) -> Option<i32> {
+    let count = object.at(path(object.version()?.scale()?))?.as_i64()?;
     i32::try_from(count).ok()
 }
 
@@ -113,7 +113,7 @@ async fn wait(context: &Context, resource: &ResourceRef, replicas: i32) -> Resul
     loop {
         match watch.next().await? {
             Event::Applied(object, _) => {
-                let object = context.adopted(*object);
+                let object = context.with_printer_columns(*object);
                 if spec_replicas(&object) != Some(replicas) || status_replicas(&object) == replicas {
                     return Ok(());
                 }

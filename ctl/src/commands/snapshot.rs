@@ -6,7 +6,7 @@ use serde_json::json;
 use squall_cluster::{Cluster, SnapshotSummary, own_name, snapshot_summary};
 use tokio::fs::{self, File};
 
-use super::cluster::options_of_shape;
+use super::cluster::options_from_topology;
 use crate::cli::{Global, RestoreArgs, SaveArgs, SnapshotCommand, SummaryArgs};
 use crate::context::Context;
 use crate::failure::Failure;
@@ -25,23 +25,23 @@ pub async fn run(global: &Global, command: SnapshotCommand) -> Result<(), Failur
 /// Writes the snapshot to a temporary file, checks it, and only then renames it.
 async fn save(context: &Context, args: &SaveArgs) -> Result<(), Failure> {
     let mut interruption = Interruption::listen()?;
-    let aside = aside(&args.file);
+    let temp = temp_path(&args.file);
     let saved = tokio::select! {
-        saved = write(context, &aside) => saved,
+        saved = write(context, &temp) => saved,
         signal = interruption.wait() => Err(Failure::error(format!("interrupted by {signal}"))),
     };
     let summary = match saved {
         Ok(summary) => summary,
         Err(failure) => {
             // The file may not exist.
-            drop(fs::remove_file(&aside).await);
+            drop(fs::remove_file(&temp).await);
             return Err(failure);
         }
     };
-    fs::rename(&aside, &args.file).await.map_err(|error| unwritable(&args.file, &error))?;
-    let folder = args.file.parent().filter(|folder| !folder.as_os_str().is_empty()).unwrap_or(Path::new("."));
-    let synced = async { File::open(folder).await?.sync_all().await };
-    synced.await.map_err(|error| unwritable(folder, &error))?;
+    fs::rename(&temp, &args.file).await.map_err(|error| io_failure(&args.file, &error))?;
+    let dir = args.file.parent().filter(|dir| !dir.as_os_str().is_empty()).unwrap_or(Path::new("."));
+    let synced = async { File::open(dir).await?.sync_all().await };
+    synced.await.map_err(|error| io_failure(dir, &error))?;
     line(&format!("saved {} objects at revision {} in {}", summary.objects, summary.revision, args.file.display()));
     Ok(())
 }
@@ -53,25 +53,25 @@ async fn write(context: &Context, path: &Path) -> Result<SnapshotSummary, Failur
     // The snapshot contains secrets. `create_new` also prevents following a symlink at this path.
     let mut options = File::options();
     let opened = options.write(true).create_new(true).mode(OWNER_ONLY).open(path).await;
-    let mut file = opened.map_err(|error| unwritable(path, &error))?;
+    let mut file = opened.map_err(|error| io_failure(path, &error))?;
     context.client.snapshot(&mut file).await?;
-    file.sync_all().await.map_err(|error| unwritable(path, &error))?;
+    file.sync_all().await.map_err(|error| io_failure(path, &error))?;
     Ok(snapshot_summary(path)?)
 }
 
-fn aside(file: &Path) -> PathBuf {
+fn temp_path(file: &Path) -> PathBuf {
     let mut name = file.as_os_str().to_owned();
     name.push(format!(".{}.tmp", std::process::id()));
     name.into()
 }
 
-fn unwritable(path: &Path, error: &std::io::Error) -> Failure {
+fn io_failure(path: &Path, error: &std::io::Error) -> Failure {
     Failure::error(format!("{}: {error}", path.display()))
 }
 
 fn status(args: &SummaryArgs) -> Result<(), Failure> {
     let summary = snapshot_summary(&args.file)?;
-    let bytes = std::fs::metadata(&args.file).map_err(|error| unwritable(&args.file, &error))?.len();
+    let bytes = std::fs::metadata(&args.file).map_err(|error| io_failure(&args.file, &error))?.len();
     let hash = format!("{:016x}", summary.state_hash);
     if args.output.is_some() {
         let value = json!({
@@ -91,9 +91,9 @@ fn status(args: &SummaryArgs) -> Result<(), Failure> {
 }
 
 fn restore(args: &RestoreArgs) -> Result<(), Failure> {
-    let (_, summary) = Cluster::restore(&args.dir, options_of_shape(&args.shape)?, &args.file)?;
-    let folder = args.dir.display();
-    line(&format!("created a cluster in {folder} with {} objects at revision {}", summary.objects, summary.revision));
-    line(&format!("start it with \"{} cluster up --dir {folder}\"", own_name()));
+    let (_, summary) = Cluster::restore(&args.dir, options_from_topology(&args.topology)?, &args.file)?;
+    let dir = args.dir.display();
+    line(&format!("created a cluster in {dir} with {} objects at revision {}", summary.objects, summary.revision));
+    line(&format!("start it with \"{} cluster up --dir {dir}\"", own_name()));
     Ok(())
 }

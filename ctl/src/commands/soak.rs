@@ -1,12 +1,12 @@
 //! `squall soak`: tests the store under faults, for any length of time.
 
+use squall_lab::runner::{self, Observer, RunOptions};
 use squall_lab::soak::{self, Length, Plan, Report};
-use squall_lab::stage::{self, Audience, RunOptions};
 
 use squall_cluster::{TimingProfile, own_name};
 
-use super::chaos::report;
-use super::demo::APISERVERS;
+use super::chaos::print_note;
+use super::demo::DEFAULT_APISERVERS;
 use crate::cli::SoakArgs;
 use crate::failure::Failure;
 use crate::interruption::Interruption;
@@ -21,33 +21,33 @@ pub async fn run(args: SoakArgs) -> Result<(), Failure> {
         None => Length::Work { writes: args.writes, faults: args.faults },
     };
     let plan = Plan { seed, length, writers: args.writers, readers: args.readers, watchers: args.watchers };
-    line_error(&format!("seed {seed}; reproduce with: {}", command(&plan)));
-    let folder = tempfile::tempdir().map_err(Failure::error)?;
-    let options = RunOptions::to_the_end(TimingProfile::K8s, None, folder.path().to_owned());
+    line_error(&format!("seed {seed}; reproduce with: {}", reproduce_command(&plan)));
+    let dir = tempfile::tempdir().map_err(Failure::error)?;
+    let options = RunOptions::new(TimingProfile::K8s, None, dir.path().to_owned());
     let mut interruption = Interruption::listen()?;
-    let scenario = soak::scenario(&plan, APISERVERS);
-    let mut play = stage::play(&scenario, &options, Audience::of_notes(report));
-    let over = async {
+    let scenario = soak::scenario(&plan, DEFAULT_APISERVERS);
+    let mut running = runner::run(&scenario, &options, Observer::for_notes(print_note));
+    let time_is_up = async {
         match length {
             Length::Time(duration) => tokio::time::sleep(duration).await,
             Length::Work { .. } => std::future::pending().await,
         }
     };
     let record = tokio::select! {
-        record = &mut play => record,
-        () = over => {
-            options.enough.cancel();
-            ended(&mut play, &mut interruption).await?
+        record = &mut running => record,
+        () = time_is_up => {
+            options.cancel.cancel();
+            wait_for_finish(&mut running, &mut interruption).await?
         }
         signal = interruption.wait() => {
             line_error(&format!("{signal}: finishing the soak test; interrupt again to abort"));
-            options.enough.cancel();
-            ended(&mut play, &mut interruption).await?
+            options.cancel.cancel();
+            wait_for_finish(&mut running, &mut interruption).await?
         }
     }?;
     let report = Report::of(&plan, &record);
     if !report.violations.is_empty() {
-        line_error(&format!("the logs of the cluster are in {}", folder.keep().join("cluster/logs").display()));
+        line_error(&format!("the logs of the cluster are in {}", dir.keep().join("cluster/logs").display()));
     }
     if args.output.is_some() {
         line(&serde_json::to_string_pretty(&report).map_err(Failure::error)?);
@@ -58,14 +58,14 @@ pub async fn run(args: SoakArgs) -> Result<(), Failure> {
 }
 
 /// Waits for a cancelled soak test to finish. A signal aborts the wait.
-async fn ended<T>(play: impl Future<Output = T>, interruption: &mut Interruption) -> Result<T, Failure> {
+async fn wait_for_finish<T>(running: impl Future<Output = T>, interruption: &mut Interruption) -> Result<T, Failure> {
     tokio::select! {
-        record = play => Ok(record),
+        record = running => Ok(record),
         signal = interruption.wait() => Err(Failure::error(format!("interrupted by {signal}"))),
     }
 }
 
-fn command(plan: &Plan) -> String {
+fn reproduce_command(plan: &Plan) -> String {
     let Plan { seed, length, writers, readers, watchers } = plan;
     let length = match length {
         Length::Work { writes, faults } => format!("--writes {writes} --faults {faults}"),

@@ -9,7 +9,7 @@ use squall_api::metrics::Metrics;
 use squall_api::quantity::{self, Milli};
 use squall_client::{Api, ResourceRef};
 
-use crate::cli::{TopCommand, TopNodeArgs, TopPodArgs, Used};
+use crate::cli::{SortResource, TopCommand, TopNodeArgs, TopPodArgs};
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::output::{line_error, print_cells};
@@ -37,8 +37,8 @@ async fn pods(context: &Context, args: TopPodArgs) -> Result<(), Failure> {
     };
     let namespace = if args.all_namespaces { "" } else { context.namespace.as_str() };
     let (labels, fields) = (args.selector.as_deref().unwrap_or(""), args.field_selector.as_deref().unwrap_or(""));
-    let of = ResourceRef::object(Kind::Pod, namespace, args.name.as_deref().unwrap_or(""));
-    let metrics = context.client.usage(&of, labels, fields).await?;
+    let resource = ResourceRef::object(Kind::Pod, namespace, args.name.as_deref().unwrap_or(""));
+    let metrics = context.client.usage(&resource, labels, fields).await?;
     if !metrics.is_empty() && !with_nodes {
         print_cells(&pod_rows(metrics, &args, None), GAP);
         return Ok(());
@@ -49,8 +49,8 @@ async fn pods(context: &Context, args: TopPodArgs) -> Result<(), Failure> {
         (true, true) => line_error(&format!("No resources found in {namespace} namespace.")),
         (true, false) => return Err(Failure::error("metrics not available yet")),
         (false, _) => {
-            let place = |pod: Pod| ((pod.metadata.namespace, pod.metadata.name), pod.spec.node_name);
-            print_cells(&pod_rows(metrics, &args, Some(&pods.into_iter().map(place).collect())), GAP);
+            let node_entry = |pod: Pod| ((pod.metadata.namespace, pod.metadata.name), pod.spec.node_name);
+            print_cells(&pod_rows(metrics, &args, Some(&pods.into_iter().map(node_entry).collect())), GAP);
         }
     }
     Ok(())
@@ -68,22 +68,22 @@ async fn nodes(context: &Context, args: TopNodeArgs) -> Result<(), Failure> {
     Ok(())
 }
 
-fn used(metrics: &Metrics) -> Amounts {
+fn usage(metrics: &Metrics) -> Amounts {
     let total = metrics.total();
-    let of = |resource| total.get(resource).copied().unwrap_or_default();
-    (of("cpu"), of("memory"))
+    let amount = |resource| total.get(resource).copied().unwrap_or_default();
+    (amount("cpu"), amount("memory"))
 }
 
 /// Returns the sort key of a row. The highest usage sorts first.
-fn place(by: Option<Used>, (cpu, memory): Amounts) -> Reverse<Milli> {
+fn sort_key(by: Option<SortResource>, (cpu, memory): Amounts) -> Reverse<Milli> {
     Reverse(match by {
-        Some(Used::Cpu) => cpu,
-        Some(Used::Memory) => memory,
+        Some(SortResource::Cpu) => cpu,
+        Some(SortResource::Memory) => memory,
         None => Milli(0),
     })
 }
 
-fn shown((cpu, memory): Amounts) -> [String; 2] {
+fn format_usage((cpu, memory): Amounts) -> [String; 2] {
     [format!("{}m", cpu.0), format!("{}Mi", memory.0 / MEBIBYTE)]
 }
 
@@ -93,12 +93,12 @@ fn row<'a>(cells: impl IntoIterator<Item = &'a str>) -> Vec<String> {
 }
 
 /// The node of each pod, by namespace and name.
-type Places = BTreeMap<(String, String), String>;
+type PodNodes = BTreeMap<(String, String), String>;
 
-fn pod_rows(mut metrics: Vec<Metrics>, args: &TopPodArgs, nodes: Option<&Places>) -> Vec<Vec<String>> {
-    metrics.sort_by_cached_key(|one| {
-        let namespace = if args.sort_by.is_none() { one.metadata.namespace.clone() } else { String::new() };
-        (namespace, place(args.sort_by, used(one)), one.metadata.name.clone())
+fn pod_rows(mut metrics: Vec<Metrics>, args: &TopPodArgs, nodes: Option<&PodNodes>) -> Vec<Vec<String>> {
+    metrics.sort_by_cached_key(|item| {
+        let namespace = if args.sort_by.is_none() { item.metadata.namespace.clone() } else { String::new() };
+        (namespace, sort_key(args.sort_by, usage(item)), item.metadata.name.clone())
     });
     let mut rows = Vec::new();
     let head = [
@@ -114,63 +114,69 @@ fn pod_rows(mut metrics: Vec<Metrics>, args: &TopPodArgs, nodes: Option<&Places>
         rows.push(row(head.into_iter().flatten()));
     }
     let mut sum = Amounts::default();
-    for one in &metrics {
-        let (namespace, name) = (one.metadata.namespace.as_str(), one.metadata.name.as_str());
+    for item in &metrics {
+        let (namespace, name) = (item.metadata.namespace.as_str(), item.metadata.name.as_str());
         let node = nodes.map(|nodes| nodes.get(&(namespace.to_owned(), name.to_owned())).map_or("", String::as_str));
         let mut add = |pod: Option<&str>, name: &str, amounts: Amounts| {
-            let [cpu, memory] = shown(amounts);
-            let space = args.all_namespaces.then_some(namespace);
-            let cells = [space, pod, Some(name), node, Some(cpu.as_str()), Some(memory.as_str())];
+            let [cpu, memory] = format_usage(amounts);
+            let namespace_cell = args.all_namespaces.then_some(namespace);
+            let cells = [namespace_cell, pod, Some(name), node, Some(cpu.as_str()), Some(memory.as_str())];
             rows.push(row(cells.into_iter().flatten()));
             sum = (sum.0.plus(amounts.0), sum.1.plus(amounts.1));
         };
         if args.containers {
-            of_containers(one, args.sort_by)
+            container_usage(item, args.sort_by)
                 .iter()
                 .for_each(|(container, amounts)| add(Some(name), container, *amounts));
         } else {
-            add(None, name, used(one));
+            add(None, name, usage(item));
         }
     }
     if args.sum {
         let before = vec![""; columns.saturating_sub(2)];
-        let [cpu, memory] = shown(sum);
+        let [cpu, memory] = format_usage(sum);
         rows.push(row(before.iter().copied().chain(["________"; 2])));
         rows.push(row(before.iter().copied().chain([cpu.as_str(), memory.as_str()])));
     }
     rows
 }
 
-fn of_containers(metrics: &Metrics, by: Option<Used>) -> Vec<(&str, Amounts)> {
+fn container_usage(metrics: &Metrics, by: Option<SortResource>) -> Vec<(&str, Amounts)> {
     let amount = |amount: Option<&quantity::Quantity>| amount.and_then(quantity::parse).unwrap_or_default();
     let containers = metrics.containers.iter().map(|container| {
         (container.name.as_str(), (amount(container.usage.get("cpu")), amount(container.usage.get("memory"))))
     });
     let mut containers: Vec<(&str, Amounts)> = containers.collect();
-    containers.sort_by_key(|(name, amounts)| (place(by, *amounts), *name));
+    containers.sort_by_key(|(name, amounts)| (sort_key(by, *amounts), *name));
     containers
 }
 
 fn node_rows(mut metrics: Vec<Metrics>, nodes: &[Node], args: &TopNodeArgs) -> Vec<Vec<String>> {
-    metrics.sort_by_cached_key(|one| (place(args.sort_by, used(one)), one.metadata.name.clone()));
+    metrics.sort_by_cached_key(|item| (sort_key(args.sort_by, usage(item)), item.metadata.name.clone()));
     let mut rows = Vec::new();
     if !args.no_headers {
         rows.push(row(["NAME", "CPU(cores)", "CPU(%)", "MEMORY(bytes)", "MEMORY(%)"]));
     }
-    let part = |amount: Milli, resource: &str, name: &str| {
+    let percentage = |amount: Milli, resource: &str, name: &str| {
         let node = nodes.iter().find(|node| node.metadata.name == name);
         let all = node.and_then(|node| node.status.allocatable.get(resource)).and_then(quantity::parse);
-        let part = amount.0.saturating_mul(100).checked_div(all.unwrap_or_default().0);
-        format!("{}%", part.unwrap_or(0))
+        let percentage = amount.0.saturating_mul(100).checked_div(all.unwrap_or_default().0);
+        format!("{}%", percentage.unwrap_or(0))
     };
-    for one in &metrics {
-        let (name, (cpu, memory)) = (one.metadata.name.as_str(), used(one));
-        let texts = shown((cpu, memory));
-        rows.push(row([name, &texts[0], &part(cpu, "cpu", name), &texts[1], &part(memory, "memory", name)]));
+    for item in &metrics {
+        let (name, (cpu, memory)) = (item.metadata.name.as_str(), usage(item));
+        let texts = format_usage((cpu, memory));
+        rows.push(row([
+            name,
+            &texts[0],
+            &percentage(cpu, "cpu", name),
+            &texts[1],
+            &percentage(memory, "memory", name),
+        ]));
     }
-    let names: Vec<&str> = metrics.iter().map(|one| one.metadata.name.as_str()).collect();
-    let silent = nodes.iter().map(|node| node.metadata.name.as_str()).filter(|name| !names.contains(name));
-    rows.extend(silent.map(|name| row([name].into_iter().chain(["<unknown>"; 4]))));
+    let names: Vec<&str> = metrics.iter().map(|item| item.metadata.name.as_str()).collect();
+    let without_metrics = nodes.iter().map(|node| node.metadata.name.as_str()).filter(|name| !names.contains(name));
+    rows.extend(without_metrics.map(|name| row([name].into_iter().chain(["<unknown>"; 4]))));
     rows
 }
 
@@ -198,19 +204,19 @@ mod tests {
         .unwrap()
     }
 
-    fn shown_pods(line: &str) -> Vec<String> {
+    fn pod_lines(line: &str) -> Vec<String> {
         let TopCommand::Pod(args) = parsed(line) else { panic!("{line}") };
         let metrics = vec![
             pod("b", "web", &[("web", "12m", "20Mi"), ("log", "1500001n", "30Mi")]),
             pod("a", "x", &[("x", "1", "2Mi")]),
         ];
         let nodes =
-            args.output.as_ref().map(|_| Places::from([(("a".to_owned(), "x".to_owned()), "node-0".to_owned())]));
+            args.output.as_ref().map(|_| PodNodes::from([(("a".to_owned(), "x".to_owned()), "node-0".to_owned())]));
         rows_as_text(&pod_rows(metrics, &args, nodes.as_ref()), GAP)
     }
 
     #[test]
-    fn pods_are_shown_as_by_kubectl() {
+    fn pod_table_matches_kubectl() {
         for (line, expected) in [
             (
                 "pod",
@@ -240,12 +246,12 @@ mod tests {
                 ],
             ),
         ] {
-            assert_eq!(shown_pods(line), expected, "{line}");
+            assert_eq!(pod_lines(line), expected, "{line}");
         }
     }
 
     #[test]
-    fn nodes_are_shown_with_their_part_of_what_there_is() {
+    fn node_table_shows_percentage_of_allocatable() {
         let TopCommand::Node(args) = parsed("node") else { panic!() };
         let named = |name: &str| -> Node {
             serde_json::from_value(json!({"metadata": {"name": name},
@@ -255,7 +261,7 @@ mod tests {
         let metrics = serde_json::from_value(json!({"metadata": {"name": "a"}, "timestamp": "2026-01-02T03:04:05Z",
             "window": "15s", "usage": {"cpu": "390m", "memory": "512Mi"}}));
         let rows = node_rows(vec![metrics.unwrap()], &[named("a"), named("b")], &args);
-        let words: Vec<String> = rows.iter().map(|row| row.join(" ")).collect();
-        assert_eq!(words[1..], ["a 390m 9% 512Mi 50% ", "b <unknown> <unknown> <unknown> <unknown> "]);
+        let lines: Vec<String> = rows.iter().map(|row| row.join(" ")).collect();
+        assert_eq!(lines[1..], ["a 390m 9% 512Mi 50% ", "b <unknown> <unknown> <unknown> <unknown> "]);
     }
 }

@@ -11,7 +11,7 @@ use crate::failure::Failure;
 use crate::output::{indented, line, text};
 
 /// The version of this build.
-const OWN: &str = concat!("v", env!("CARGO_PKG_VERSION"));
+const CLIENT_VERSION: &str = concat!("v", env!("CARGO_PKG_VERSION"));
 
 /// Shows the client and server versions. The server version is read from the nodes, which run the same build as the
 /// apiservers.
@@ -20,11 +20,11 @@ pub async fn run(global: &Global, args: VersionArgs) -> Result<(), Failure> {
     let found = servers.as_ref().map_or(&[] as &[String], Vec::as_slice);
     match args.output.as_deref() {
         None => {
-            line(&format!("Client Version: {OWN}"));
+            line(&format!("Client Version: {CLIENT_VERSION}"));
             found.iter().for_each(|version| line(&format!("Server Version: {version}")));
         }
         Some(format @ ("json" | "yaml")) => {
-            let value = json!({"clientVersion": {"gitVersion": OWN}, "serverVersion": found.first().map(|version| json!({"gitVersion": version}))});
+            let value = json!({"clientVersion": {"gitVersion": CLIENT_VERSION}, "serverVersion": found.first().map(|version| json!({"gitVersion": version}))});
             match format {
                 "json" => line(&indented(&value)?),
                 _ => text(&manifest::to_yaml(&value)),

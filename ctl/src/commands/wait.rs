@@ -14,7 +14,7 @@ use crate::context::Context;
 use crate::failure::Failure;
 use crate::output::jsonpath::text_of;
 use crate::output::{line, line_error, named};
-use crate::selection::{self, Wanted};
+use crate::selection::{self, Query};
 
 /// The timeout that kubectl uses for a negative `--timeout`.
 const WEEK: Duration = Duration::from_secs(7 * 24 * 3_600);
@@ -31,31 +31,31 @@ enum Goal {
 
 /// How long to wait for a goal.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Patience {
+enum WaitMode {
     /// Check once, without a time limit on the check itself.
-    None,
+    CheckOnce,
     /// Wait until the goal is reached or the caller cancels.
-    Endless,
+    UntilMet,
 }
 
 /// Waits for each object, all within one timeout.
 pub async fn run(context: &Context, args: WaitArgs) -> Result<(), Failure> {
     let goal = goal(&args.condition)?;
-    let limit = limit(&args.timeout)?;
+    let timeout = parse_timeout(&args.timeout)?;
     let mut failures = Vec::new();
-    let wanted = Wanted { all: args.all, ..Wanted::of(&args.select, &args.files) };
-    let chosen = selection::choose(context, wanted, &mut failures).await?;
-    if chosen.is_empty() {
+    let query = Query { all: args.all, ..Query::of(&args.select, &args.files) };
+    let selected = selection::select(context, query, &mut failures).await?;
+    if selected.is_empty() {
         Failure::all(failures)?;
         return if matches!(goal, Goal::Delete) { Ok(()) } else { Err(Failure::error("no matching resources found")) };
     }
-    let deadline = later(tokio::time::Instant::now(), limit);
-    for chosen in chosen {
-        let resource = &chosen.resource;
+    let deadline = later(tokio::time::Instant::now(), timeout);
+    for selected in selected {
+        let resource = &selected.resource;
         let name = format!("{}/{}", resource.kind.info().plural, resource.name);
-        let reached = match limit.is_zero() {
-            true => Ok(reach(context, resource, &goal, Patience::None).await),
-            false => tokio::time::timeout_at(deadline, reach(context, resource, &goal, Patience::Endless)).await,
+        let reached = match timeout.is_zero() {
+            true => Ok(wait_for(context, resource, &goal, WaitMode::CheckOnce).await),
+            false => tokio::time::timeout_at(deadline, wait_for(context, resource, &goal, WaitMode::UntilMet)).await,
         };
         match reached {
             Ok(Ok(text)) => line(&text),
@@ -66,7 +66,7 @@ pub async fn run(context: &Context, args: WaitArgs) -> Result<(), Failure> {
     Failure::all(failures)
 }
 
-fn limit(text: &str) -> Result<Duration, Failure> {
+fn parse_timeout(text: &str) -> Result<Duration, Failure> {
     match text.strip_prefix('-') {
         Some(_) => Ok(WEEK),
         None => duration::parse(text).map_err(|problem| Failure::error(format!("--timeout: {problem}"))),
@@ -100,22 +100,22 @@ fn unquoted(text: &str) -> String {
 }
 
 /// Waits for one object. Returns the message to print.
-async fn reach(context: &Context, resource: &ResourceRef, goal: &Goal, patience: Patience) -> Result<String, Failure> {
-    let there = selection::get(&context.client, resource.kind, &resource.namespace, &resource.name).await;
-    match (goal, there) {
+async fn wait_for(context: &Context, resource: &ResourceRef, goal: &Goal, mode: WaitMode) -> Result<String, Failure> {
+    let current = selection::get(&context.client, resource.kind, &resource.namespace, &resource.name).await;
+    match (goal, current) {
         (Goal::Delete, Err(error)) if error.is_not_found() => Ok(format!("{} deleted", name_of(resource))),
         (Goal::Delete, Ok(object)) => {
             wait_gone(&context.client, resource, &object.meta().uid).await?;
             Ok(format!("{} deleted", named(&object)))
         }
         (Goal::Create, Ok(object)) => Ok(format!("{} condition met", named(&object))),
-        (Goal::Create, Err(error)) if error.is_not_found() => watch(context, resource, |_| true, patience).await,
+        (Goal::Create, Err(error)) if error.is_not_found() => watch(context, resource, |_| true, mode).await,
         (_, Err(error)) => Err(error.into()),
         (Goal::Condition(name, value), Ok(_)) => {
-            watch(context, resource, |object| has_condition(object, name, value), patience).await
+            watch(context, resource, |object| has_condition(object, name, value), mode).await
         }
         (Goal::Path(path, value), Ok(_)) => {
-            watch(context, resource, |object| leads_to(object, path, value.as_deref()), patience).await
+            watch(context, resource, |object| path_matches(object, path, value.as_deref()), mode).await
         }
     }
 }
@@ -128,7 +128,7 @@ async fn watch(
     context: &Context,
     resource: &ResourceRef,
     met: impl Fn(&Object) -> bool,
-    patience: Patience,
+    mode: WaitMode,
 ) -> Result<String, Failure> {
     let selection = Selection {
         kind: resource.kind,
@@ -137,23 +137,23 @@ async fn watch(
         fields: format!("metadata.name={}", resource.name),
     };
     let mut watch = Watch::new(context.client.clone(), selection);
-    let (mut there, mut seen) = (false, false);
+    let (mut exists, mut seen) = (false, false);
     loop {
         let event = watch.next().await;
         match &event {
-            Ok(Event::Begin) => there = false,
-            Ok(Event::Applied(..)) => (there, seen) = (true, true),
+            Ok(Event::Begin) => exists = false,
+            Ok(Event::Applied(..)) => (exists, seen) = (true, true),
             _ => {}
         }
         match event {
             Ok(Event::Applied(object, _)) if met(&object) => return Ok(format!("{} condition met", named(&object))),
-            Ok(Event::Complete(_)) if seen && !there => {
+            Ok(Event::Complete(_)) if seen && !exists => {
                 return Err(Error::from(squall_api::Error::not_found(resource.kind, &resource.name)).into());
             }
             Ok(Event::Deleted(..)) => {
                 return Err(Error::from(squall_api::Error::not_found(resource.kind, &resource.name)).into());
             }
-            Ok(Event::Complete(_)) if patience == Patience::None => {
+            Ok(Event::Complete(_)) if mode == WaitMode::CheckOnce => {
                 return Err(Failure::error(format!("condition not met for {}", resource.name)));
             }
             Ok(Event::Applied(..) | Event::Begin | Event::Complete(_) | Event::Progress(_)) => {}
@@ -177,7 +177,7 @@ fn has_condition(object: &Object, name: &str, value: &str) -> bool {
     })
 }
 
-fn leads_to(object: &Object, path: &Path, value: Option<&str>) -> bool {
+fn path_matches(object: &Object, path: &Path, value: Option<&str>) -> bool {
     let json = object.to_json();
     let found = path.find(&json);
     match (found.as_slice(), value) {

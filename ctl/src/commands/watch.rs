@@ -6,7 +6,7 @@ use squall_cluster::{Cluster, Lifetime, own_name};
 use squall_ui::terminal;
 
 use crate::cli::{Global, WatchArgs};
-use crate::context::{Context, cluster_folder};
+use crate::context::{Context, cluster_dir};
 use crate::failure::Failure;
 use crate::interruption::Interruption;
 
@@ -19,24 +19,25 @@ pub async fn run(global: &Global, args: WatchArgs) -> Result<(), Failure> {
             own_name()
         )));
     }
-    let folder = cluster_folder(&args.dir)?;
+    let dir = cluster_dir(&args.dir)?;
     // A local cluster takes precedence over `KUBECONFIG`, which may be set for other programs.
-    let is_chosen = global.kubeconfig.is_some() || global.context.is_some();
-    let is_fallback = std::env::var_os("KUBECONFIG").is_some() && !Cluster::exists(&folder);
-    let is_named = args.dir.dir.is_none() && (is_chosen || is_fallback);
-    let outside = if is_named { Some(Context::find(global).await?).filter(|context| context.is_other) } else { None };
-    if let Some(context) = outside {
+    let has_flags = global.kubeconfig.is_some() || global.context.is_some();
+    let is_fallback = std::env::var_os("KUBECONFIG").is_some() && !Cluster::exists(&dir);
+    let uses_kubeconfig = args.dir.dir.is_none() && (has_flags || is_fallback);
+    let external =
+        if uses_kubeconfig { Some(Context::find(global).await?).filter(|context| context.is_external) } else { None };
+    if let Some(context) = external {
         let mut interruption = Interruption::listen()?;
         return tokio::select! {
-            shown = terminal::watch_outside(&context.client) => Ok(shown?),
+            result = terminal::watch_external(&context.client) => Ok(result?),
             _ = interruption.wait() => Ok(()),
         };
     }
-    let cluster = Cluster::open(&folder, Lifetime::Detached)?;
+    let cluster = Cluster::open(&dir, Lifetime::Detached)?;
     let mut interruption = Interruption::listen()?;
     // The terminal is restored however the view ends.
     tokio::select! {
-        shown = terminal::watch(&cluster) => Ok(shown?),
+        result = terminal::watch(&cluster) => Ok(result?),
         _ = interruption.wait() => Ok(()),
     }
 }

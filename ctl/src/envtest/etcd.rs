@@ -10,12 +10,12 @@ use hyper::{Request, Response};
 use hyper_util::rt::TokioIo;
 use tokio::net::TcpListener;
 
-use super::End;
+use super::Shutdown;
 use super::flags::Flags;
 use crate::failure::Failure;
 
 /// Responds to every request with a healthy status, until shutdown.
-pub async fn serve(flags: &Flags, mut end: End) -> Result<(), Failure> {
+pub async fn serve(flags: &Flags, mut shutdown: Shutdown) -> Result<(), Failure> {
     let missing =
         || Failure::error("--listen-client-urls is missing, as in --listen-client-urls=http://127.0.0.1:2379");
     let urls = flags.get("listen-client-urls").ok_or_else(missing)?;
@@ -28,13 +28,13 @@ pub async fn serve(flags: &Flags, mut end: End) -> Result<(), Failure> {
             accepted = listener.accept() => {
                 let (stream, _) = accepted.map_err(Failure::error)?;
                 // Connection errors are ignored.
-                tokio::spawn(http1::Builder::new().serve_connection(TokioIo::new(stream), service_fn(well)));
+                tokio::spawn(http1::Builder::new().serve_connection(TokioIo::new(stream), service_fn(healthy)));
             }
-            () = end.come() => return Ok(()),
+            () = shutdown.wait() => return Ok(()),
         }
     }
 }
 
-async fn well(_: Request<Incoming>) -> Result<Response<Full<Bytes>>, Infallible> {
+async fn healthy(_: Request<Incoming>) -> Result<Response<Full<Bytes>>, Infallible> {
     Ok(Response::new(Full::from(r#"{"health":"true"}"#)))
 }

@@ -9,12 +9,12 @@ pub struct Flags(BTreeMap<String, String>);
 
 impl Flags {
     /// Parses a command line. If a flag is repeated, the last value wins.
-    pub fn of(words: impl Iterator<Item = String>) -> Self {
-        let flag = |word: String| {
-            let (name, value) = word.split_once('=').unwrap_or((&word, ""));
+    pub fn parse(args: impl Iterator<Item = String>) -> Self {
+        let flag = |arg: String| {
+            let (name, value) = arg.split_once('=').unwrap_or((&arg, ""));
             (name.trim_start_matches('-').to_owned(), value.to_owned())
         };
-        Self(words.map(flag).collect())
+        Self(args.map(flag).collect())
     }
 
     /// Returns the value of a flag, unless it is empty.
@@ -33,8 +33,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn flags_have_values_or_none() {
-        let flags = Flags::of(["--a=b=c", "-d", "--a=e"].map(str::to_owned).into_iter());
+    fn parses_flags_with_and_without_values() {
+        let flags = Flags::parse(["--a=b=c", "-d", "--a=e"].map(str::to_owned).into_iter());
         assert_eq!((flags.get("a"), flags.get("d"), flags.has("d"), flags.has("x")), (Some("e"), None, true, false));
     }
 }

@@ -21,20 +21,20 @@ use crate::output::{line, report};
 use flags::Flags;
 
 /// The binary names that a suite looks for. Invoked as `kubectl`, this binary is the normal CLI.
-pub const PROGRAMS: [&str; 3] = ["etcd", "kube-apiserver", "kubectl"];
+pub const BINARY_NAMES: [&str; 3] = ["etcd", "kube-apiserver", "kubectl"];
 
 /// An envtest binary that this binary can act as.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum StandIn {
+pub enum EnvtestBinary {
     /// `etcd`.
     Etcd,
     /// `kube-apiserver`.
     Apiserver,
 }
 
-impl StandIn {
+impl EnvtestBinary {
     /// Returns the binary to act as, based on the name by which this process was invoked.
-    pub fn called(name: &OsStr) -> Option<Self> {
+    pub fn from_arg0(name: &OsStr) -> Option<Self> {
         match Path::new(name).file_name()?.to_str()? {
             "etcd" => Some(Self::Etcd),
             "kube-apiserver" => Some(Self::Apiserver),
@@ -44,7 +44,7 @@ impl StandIn {
 
     /// Parses the command line and runs the binary.
     pub fn main(self) -> ExitCode {
-        let flags = Flags::of(std::env::args_os().skip(1).map(|word| word.to_string_lossy().into_owned()));
+        let flags = Flags::parse(std::env::args_os().skip(1).map(|arg| arg.to_string_lossy().into_owned()));
         if flags.has("help") || flags.has("h") {
             line(self.help());
             return ExitCode::SUCCESS;
@@ -61,10 +61,10 @@ impl StandIn {
     }
 
     async fn run(self, flags: &Flags) -> Result<(), Failure> {
-        let end = End::listen()?;
+        let shutdown = Shutdown::listen()?;
         match self {
-            Self::Etcd => etcd::serve(flags, end).await,
-            Self::Apiserver => apiserver::serve(flags, end).await,
+            Self::Etcd => etcd::serve(flags, shutdown).await,
+            Self::Apiserver => apiserver::serve(flags, shutdown).await,
         }
     }
 
@@ -85,22 +85,22 @@ impl StandIn {
 
 /// The shutdown trigger: a signal, or the exit of the test suite that started this process, even if the suite was
 /// killed.
-pub struct End {
+pub struct Shutdown {
     interruption: Interruption,
-    suite: u32,
+    suite_pid: u32,
 }
 
-impl End {
+impl Shutdown {
     fn listen() -> Result<Self, Failure> {
-        Ok(Self { interruption: Interruption::listen()?, suite: parent_id() })
+        Ok(Self { interruption: Interruption::listen()?, suite_pid: parent_id() })
     }
 
     /// Waits until shutdown is triggered.
-    pub async fn come(&mut self) {
+    pub async fn wait(&mut self) {
         tokio::select! {
             _ = self.interruption.wait() => {}
             // Completes immediately if the suite has already exited.
-            _ = ended(self.suite) => {}
+            _ = ended(self.suite_pid) => {}
         }
     }
 }
@@ -110,10 +110,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_program_is_known_by_the_name_of_its_file() {
-        let called = |name: &str| StandIn::called(OsStr::new(name));
-        assert_eq!(called("/tmp/assets/kube-apiserver"), Some(StandIn::Apiserver));
-        assert_eq!(called("etcd"), Some(StandIn::Etcd));
-        assert_eq!((called("squall"), called("kubectl"), called("")), (None, None, None));
+    fn binary_is_detected_from_file_name() {
+        let parse = |name: &str| EnvtestBinary::from_arg0(OsStr::new(name));
+        assert_eq!(parse("/tmp/assets/kube-apiserver"), Some(EnvtestBinary::Apiserver));
+        assert_eq!(parse("etcd"), Some(EnvtestBinary::Etcd));
+        assert_eq!((parse("squall"), parse("kubectl"), parse("")), (None, None, None));
     }
 }

@@ -2,7 +2,7 @@
 
 use squall_api::Object;
 
-use super::{Format, Shown, line, named, print_objects};
+use super::{Format, PrintOptions, line, named, print_objects};
 use crate::cli::{ChangeArgs, DryRun};
 use crate::failure::Failure;
 
@@ -26,16 +26,20 @@ impl Changes {
     }
 
     /// Prints `deployment.apps/kubia image updated`, or the object itself.
-    pub fn report(&self, object: &Object, done: &str) -> Result<(), Failure> {
+    pub fn report(&self, object: &Object, outcome: &str) -> Result<(), Failure> {
         if self.format.is_table() {
-            self.say(&format!("{} {done}", named(object)));
+            self.print_line(&format!("{} {outcome}", named(object)));
             return Ok(());
         }
-        print_objects(std::slice::from_ref(object), Shown { single: true, ..Shown::default() }, &self.format)
+        print_objects(
+            std::slice::from_ref(object),
+            PrintOptions { single: true, ..PrintOptions::default() },
+            &self.format,
+        )
     }
 
     /// Prints a line, with the dry run suffix.
-    pub fn say(&self, text: &str) {
+    pub fn print_line(&self, text: &str) {
         line(&format!("{text}{}", self.suffix()));
     }
 

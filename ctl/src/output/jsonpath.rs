@@ -36,7 +36,7 @@ impl Template {
             } else if let Some(path) = action.strip_prefix("range ") {
                 open.push((Path::parse(path)?, std::mem::take(&mut nodes)));
             } else {
-                nodes.extend(pieces(action)?);
+                nodes.extend(parse_action(action)?);
             }
         }
         if !rest.is_empty() {
@@ -72,7 +72,7 @@ fn end_of_action(text: &str) -> Option<usize> {
 }
 
 /// Parses the contents of one pair of braces: a sequence of paths and literals.
-fn pieces(action: &str) -> Result<Vec<Node>, String> {
+fn parse_action(action: &str) -> Result<Vec<Node>, String> {
     let mut nodes = Vec::new();
     let mut rest = action;
     while !rest.is_empty() {
@@ -181,7 +181,7 @@ mod tests {
     }
 
     #[test]
-    fn templates_are_filled_in_as_by_kubectl() {
+    fn templates_render_like_kubectl() {
         for (template, expected) in [
             ("{.items[0].metadata.name}", "a"),
             ("{.items[*].metadata.name}", "a b"),
@@ -206,7 +206,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_template_is_refused() {
+    fn invalid_template_is_rejected() {
         for bad in ["{.a", "{end}", "{range .a}", "{.a[}", "{\"x}", "{.a b}c{..}x{.[}"] {
             assert!(Template::parse(bad).is_err(), "{bad}");
         }

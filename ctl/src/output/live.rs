@@ -26,7 +26,7 @@ impl Live {
             Some(drawn) => {
                 let columns = tcgetwinsize(std::io::stderr()).map_or(0, |size| usize::from(size.ws_col));
                 // There is nowhere else to report a failure.
-                drop(std::io::stderr().write_all(redrawn(stamp, lines, drawn, columns).as_bytes()));
+                drop(std::io::stderr().write_all(redraw(stamp, lines, drawn, columns).as_bytes()));
                 self.drawn = Some(lines.len());
             }
             None if self.last.as_deref() != Some(state) => {
@@ -40,10 +40,10 @@ impl Live {
 
 /// Returns the escape sequences and text that replace the previously drawn lines. Lines are truncated to `columns` so
 /// that they do not wrap; 0 means that the width is unknown.
-fn redrawn(stamp: &str, lines: &[String], drawn: usize, columns: usize) -> String {
+fn redraw(stamp: &str, lines: &[String], drawn: usize, columns: usize) -> String {
     let mut text = if drawn > 0 { format!("\x1b[{drawn}A") } else { String::new() };
-    for (place, line) in lines.iter().enumerate() {
-        let head = if place == 0 { stamp } else { "" };
+    for (index, line) in lines.iter().enumerate() {
+        let head = if index == 0 { stamp } else { "" };
         let line = format!("{head:<width$}  {line}", width = stamp.chars().count());
         text.extend(escaped(&line).chars().take(if columns == 0 { usize::MAX } else { columns }));
         text.push_str("\x1b[K\n");
@@ -63,10 +63,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn lines_are_replaced_in_their_place() {
+    fn redraw_replaces_previous_lines() {
         let lines = ["one".to_owned(), "two\x1b[2J".to_owned()];
-        assert_eq!(redrawn("3 s", &lines, 0, 0), "3 s  one\x1b[K\n     two^[[2J\x1b[K\n\x1b[J");
-        assert_eq!(redrawn("3 s", &lines[..1], 2, 6), "\x1b[2A3 s  o\x1b[K\n\x1b[J");
+        assert_eq!(redraw("3 s", &lines, 0, 0), "3 s  one\x1b[K\n     two^[[2J\x1b[K\n\x1b[J");
+        assert_eq!(redraw("3 s", &lines[..1], 2, 6), "\x1b[2A3 s  o\x1b[K\n\x1b[J");
     }
 
     #[test]

@@ -13,15 +13,15 @@ use std::sync::OnceLock;
 
 pub use changes::Changes;
 pub use live::{Live, number};
-pub use object::{Format, ManagedFields, Shown, indented, json_of, list_of, named, print_objects};
-pub use report::unwatched;
+pub use object::{Format, ManagedFields, PrintOptions, indented, json_of, list_of, named, print_objects};
+pub use report::interrupted_or_stdout_closed;
 pub use report::{report, report_usage};
-pub use table::{Rows, print_cells, print_table, rows_as_text};
+pub use table::{TableOptions, print_cells, print_table, rows_as_text};
 
 use crate::failure::Failure;
 
 /// The first error from writing to stdout. Commands continue after the error, so that they finish what they started.
-static BROKEN: OnceLock<io::Error> = OnceLock::new();
+static STDOUT_ERROR: OnceLock<io::Error> = OnceLock::new();
 
 /// Prints a line to stdout. Control characters are escaped, because the text may come from other users.
 pub fn line(text: &str) {
@@ -30,7 +30,7 @@ pub fn line(text: &str) {
 
 /// Prints a line without escaping. As in kubectl, this is used only for container logs.
 pub fn raw_line(text: &str) {
-    written(writeln!(io::stdout(), "{text}"));
+    record_error(writeln!(io::stdout(), "{text}"));
 }
 
 /// Escapes the control characters that a terminal would interpret, as kubectl does.
@@ -43,25 +43,25 @@ pub fn escaped(text: &str) -> Cow<'_, str> {
 
 /// Prints text to standard output, without a line break.
 pub fn text(text: &str) {
-    written(write!(io::stdout(), "{text}").and_then(|()| io::stdout().flush()));
+    record_error(write!(io::stdout(), "{text}").and_then(|()| io::stdout().flush()));
 }
 
-fn written(result: io::Result<()>) {
+fn record_error(result: io::Result<()>) {
     if let Err(error) = result {
         // Only the first error matters.
-        BROKEN.get_or_init(|| error);
+        STDOUT_ERROR.get_or_init(|| error);
     }
 }
 
 /// Whether writing to standard output has failed.
 pub fn is_broken() -> bool {
-    BROKEN.get().is_some()
+    STDOUT_ERROR.get().is_some()
 }
 
 /// Returns the error of standard output, if any. A closed pipe is not a failure.
-pub fn checked() -> Result<(), Failure> {
-    written(io::stdout().flush());
-    match BROKEN.get() {
+pub fn check_stdout() -> Result<(), Failure> {
+    record_error(io::stdout().flush());
+    match STDOUT_ERROR.get() {
         Some(error) if error.kind() != ErrorKind::BrokenPipe => {
             Err(Failure::error(format!("writing to standard output: {error}")))
         }
@@ -85,7 +85,7 @@ mod tests {
     use super::escaped;
 
     #[test]
-    fn a_terminal_obeys_nobody_elses_text() {
+    fn terminal_control_characters_are_escaped() {
         assert_eq!(escaped("\u{1b}[2Jgone\rback"), "^[[2Jgone\\rback");
         assert_eq!(escaped("kubia \u{e9}\n"), "kubia \u{e9}\n");
     }

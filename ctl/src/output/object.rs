@@ -36,8 +36,8 @@ impl Format {
     /// Parses the value of `-o`; without one, it is a table.
     pub fn parse(output: Option<&str>) -> Result<Self, Failure> {
         let Some(output) = output.filter(|output| !output.is_empty()) else { return Ok(Self::Table) };
-        let (word, rest) = output.split_once('=').map_or((output, None), |(word, rest)| (word, Some(rest)));
-        match (word, rest) {
+        let (name, argument) = output.split_once('=').map_or((output, None), |(name, argument)| (name, Some(argument)));
+        match (name, argument) {
             ("wide", None) => Ok(Self::Wide),
             ("json", None) => Ok(Self::Json),
             ("yaml", None) => Ok(Self::Yaml),
@@ -105,7 +105,7 @@ pub fn named(object: &Object) -> String {
 
 /// Options for output that is not a table.
 #[derive(Debug, Clone, Copy, Default)]
-pub struct Shown {
+pub struct PrintOptions {
     /// Print a single object by itself, not in a list: it was requested by name.
     pub single: bool,
     /// Include `metadata.managedFields`.
@@ -115,25 +115,25 @@ pub struct Shown {
 }
 
 /// Prints objects in a format that is not a table.
-pub fn print_objects(objects: &[Object], shown: Shown, format: &Format) -> Result<(), Failure> {
-    let json = |object: &Object| json_of(object, ManagedFields::of(shown.managed_fields));
-    let whole = || match objects {
-        [object] if shown.single => json(object),
+pub fn print_objects(objects: &[Object], options: PrintOptions, format: &Format) -> Result<(), Failure> {
+    let json = |object: &Object| json_of(object, ManagedFields::of(options.managed_fields));
+    let document = || match objects {
+        [object] if options.single => json(object),
         many => list_of(many.iter().map(json).collect()),
     };
     match format {
         Format::Name => objects.iter().for_each(|object| line(&named(object))),
-        Format::Yaml => text(&manifest::to_yaml(&whole())),
-        Format::Json | Format::Table | Format::Wide => line(&indented(&whole())?),
-        Format::JsonPath(template) => text(&template.render(&whole())),
+        Format::Yaml => text(&manifest::to_yaml(&document())),
+        Format::Json | Format::Table | Format::Wide => line(&indented(&document())?),
+        Format::JsonPath(template) => text(&template.render(&document())),
         Format::JsonPathAsJson(path) => {
-            let whole = whole();
-            line(&indented(&Value::Array(path.find(&whole).into_iter().cloned().collect()))?);
+            let document = document();
+            line(&indented(&Value::Array(path.find(&document).into_iter().cloned().collect()))?);
         }
         Format::Columns(columns) => {
             let heading = columns.iter().map(|(heading, _)| heading.clone()).collect();
             let rows = objects.iter().map(|object| row(&json(object), columns));
-            let cells: Vec<Vec<String>> = (!shown.no_headers).then_some(heading).into_iter().chain(rows).collect();
+            let cells: Vec<Vec<String>> = (!options.no_headers).then_some(heading).into_iter().chain(rows).collect();
             print_cells(&cells, GAP);
         }
     }

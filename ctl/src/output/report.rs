@@ -8,8 +8,8 @@ use rustix::event::{PollFd, PollFlags, poll};
 use rustix::io::Errno;
 use tokio::sync::oneshot;
 
-use super::{checked, line_error, text};
-use crate::failure::{Failure, MISUSED};
+use super::{check_stdout, line_error, text};
+use crate::failure::{EXIT_USAGE, Failure};
 
 /// Prints the messages of a failure and returns its exit code.
 pub fn report(failure: &Failure) -> ExitCode {
@@ -22,39 +22,39 @@ pub fn report_usage(error: &clap::Error) -> ExitCode {
     let rendered = error.render().to_string();
     if !error.use_stderr() {
         text(&rendered);
-        return checked().map_or_else(|failure| report(&failure), |()| ExitCode::SUCCESS);
+        return check_stdout().map_or_else(|failure| report(&failure), |()| ExitCode::SUCCESS);
     }
     line_error(rendered.trim_end());
-    ExitCode::from(MISUSED)
+    ExitCode::from(EXIT_USAGE)
 }
 
 /// Completes on Ctrl-C, or when the reader of stdout has exited, as in `squall get pods --watch | head -1`.
-pub async fn unwatched() {
+pub async fn interrupted_or_stdout_closed() {
     tokio::select! {
         _ = tokio::signal::ctrl_c() => {}
-        () = unread() => {}
+        () = stdout_closed() => {}
     }
 }
 
-async fn unread() {
-    let (sender, gone) = oneshot::channel();
+async fn stdout_closed() {
+    let (sender, closed) = oneshot::channel();
     // Use a detached thread, because the runtime would wait for a blocking task at shutdown.
     thread::spawn(move || {
         let output = io::stdout();
         // `poll` reports a closed pipe even if no events are requested. For a regular file, it never returns.
-        let mut asked = [PollFd::new(&output, PollFlags::empty())];
-        let told = loop {
-            match poll(&mut asked, None) {
+        let mut fds = [PollFd::new(&output, PollFlags::empty())];
+        let result = loop {
+            match poll(&mut fds, None) {
                 Err(Errno::INTR) => {}
-                told => break told,
+                result => break result,
             }
         };
-        if told.is_ok() {
+        if result.is_ok() {
             // If the receiver is gone, the command has already ended for another reason.
             sender.send(()).ok();
         }
     });
-    if gone.await.is_err() {
+    if closed.await.is_err() {
         pending::<()>().await;
     }
 }

@@ -12,7 +12,7 @@ const GAP: usize = 3;
 
 /// The options for printing a table.
 #[derive(Debug, Clone, Default)]
-pub struct Rows {
+pub struct TableOptions {
     pub wide: bool,
     pub show_labels: bool,
     pub no_headers: bool,
@@ -29,7 +29,7 @@ pub struct Rows {
 }
 
 /// Prints the table of objects of one kind; returns how wide its columns are.
-pub fn print_table(kind: Kind, objects: &[Object], rows: &Rows, now: Timestamp) -> Vec<usize> {
+pub fn print_table(kind: Kind, objects: &[Object], rows: &TableOptions, now: Timestamp) -> Vec<usize> {
     let mut cells = Vec::new();
     if !rows.no_headers {
         cells.push(header(kind, objects, rows));
@@ -45,25 +45,26 @@ fn columns(kind: Kind, object: Option<&Object>) -> Vec<(String, Width)> {
     match object.and_then(Object::version).map(|version| version.columns()) {
         Some(columns) if !columns.is_empty() => {
             let width = |priority| if priority > 0 { Width::Wide } else { Width::Narrow };
-            let own = columns.iter().map(|column| (column.column.name.to_uppercase(), width(column.column.priority)));
-            std::iter::once(("NAME".to_owned(), Width::Narrow)).chain(own).collect()
+            let custom =
+                columns.iter().map(|column| (column.column.name.to_uppercase(), width(column.column.priority)));
+            std::iter::once(("NAME".to_owned(), Width::Narrow)).chain(custom).collect()
         }
         _ => kind.columns().iter().map(|column| (column.heading(), column.width)).collect(),
     }
 }
 
-fn header(kind: Kind, objects: &[Object], rows: &Rows) -> Vec<String> {
+fn header(kind: Kind, objects: &[Object], rows: &TableOptions) -> Vec<String> {
     let mut cells: Vec<String> = rows.event.map(|_| "EVENT".to_owned()).into_iter().collect();
     cells.extend(rows.all_namespaces.then(|| "NAMESPACE".to_owned()));
-    let shown = columns(kind, objects.first()).into_iter().filter(|(_, width)| rows.wide || *width == Width::Narrow);
-    cells.extend(shown.map(|(heading, _)| heading));
+    let visible = columns(kind, objects.first()).into_iter().filter(|(_, width)| rows.wide || *width == Width::Narrow);
+    cells.extend(visible.map(|(heading, _)| heading));
     let short = |key: &str| key.rsplit('/').next().unwrap_or(key).to_uppercase();
     cells.extend(rows.label_columns.iter().map(|key| short(key)));
     cells.extend(rows.show_labels.then(|| "LABELS".to_owned()));
     cells
 }
 
-fn row(object: &Object, rows: &Rows, now: Timestamp) -> Vec<String> {
+fn row(object: &Object, rows: &TableOptions, now: Timestamp) -> Vec<String> {
     let kind = object.kind();
     let mut cells: Vec<String> = rows.event.map(str::to_owned).into_iter().collect();
     cells.extend(rows.all_namespaces.then(|| object.meta().namespace.clone()));
@@ -118,7 +119,7 @@ mod tests {
     use super::rows_as_text;
 
     #[test]
-    fn columns_are_as_wide_as_their_widest_cell_and_three_more() {
+    fn column_width_is_widest_cell_plus_gap() {
         let rows = [vec!["NAME".to_owned(), "AGE".to_owned()], vec!["kubia-1".to_owned(), "2s".to_owned()]];
         assert_eq!(rows_as_text(&rows, 3), ["NAME      AGE", "kubia-1   2s"]);
     }

@@ -19,7 +19,7 @@ use crate::kinds::Kinds;
 use crate::output::line_error;
 
 /// The number of events buffered for a watcher.
-const WAITING: usize = 256;
+const WATCH_BUFFER: usize = 256;
 
 /// A read-only gRPC view of an external cluster.
 pub struct Bridge {
@@ -27,12 +27,12 @@ pub struct Bridge {
     /// The cluster's custom resource kinds, fetched on first use.
     kinds: OnceCell<Kinds>,
     /// The Forbidden errors that were already reported to the user.
-    told: Mutex<BTreeSet<String>>,
+    reported: Mutex<BTreeSet<String>>,
 }
 
 impl Bridge {
     pub fn new(server: Server) -> Self {
-        Self { server: Arc::new(server), kinds: OnceCell::new(), told: Mutex::default() }
+        Self { server: Arc::new(server), kinds: OnceCell::new(), reported: Mutex::default() }
     }
 
     async fn kind(&self, resource: Option<&proto::Resource>) -> Result<Kind, Error> {
@@ -42,8 +42,8 @@ impl Bridge {
         }
         let defined = async || Ok::<_, Error>(Kinds::of(&self.definitions().await?));
         let kinds = self.kinds.get_or_try_init(defined).await?;
-        let word = format!("{}.{}.{}", resource.plural, resource.version, resource.group);
-        kinds.of_word(&word).ok_or_else(|| Error::bad_request(format!("the cluster has no {word}")))
+        let type_name = format!("{}.{}.{}", resource.plural, resource.version, resource.group);
+        kinds.resolve(&type_name).ok_or_else(|| Error::bad_request(format!("the cluster has no {type_name}")))
     }
 
     /// Returns the cluster's CRDs, or none if the user is not allowed to list them.
@@ -77,7 +77,7 @@ impl Bridge {
 }
 
 /// Returns the error for a write or any other unsupported request.
-fn refused<T>() -> Result<T, Status> {
+fn unsupported<T>() -> Result<T, Status> {
     let text = "this is not a Squall cluster, so only get, list and watch are supported";
     Err(status(Error::new(Reason::MethodNotAllowed, text.to_owned(), None)))
 }
@@ -109,7 +109,7 @@ impl Objects for Bridge {
         read.await.map(Response::new).map_err(|error| {
             // The caller may continue without these objects, so warn once that they are missing.
             let is_new = error.is(Reason::Forbidden)
-                && self.told.lock().is_ok_and(|mut told| told.insert(error.status.message.clone()));
+                && self.reported.lock().is_ok_and(|mut reported| reported.insert(error.status.message.clone()));
             if is_new {
                 line_error(&format!("left out: {}", error.status.message));
             }
@@ -120,7 +120,7 @@ impl Objects for Bridge {
     async fn watch(&self, request: Request<proto::WatchRequest>) -> Result<Response<Self::WatchStream>, Status> {
         let request = request.into_inner();
         let kind = self.kind(request.resource.as_ref()).await.map_err(status)?;
-        let (watcher, events) = mpsc::channel(WAITING);
+        let (watcher, events) = mpsc::channel(WATCH_BUFFER);
         let server = self.server.clone();
         tokio::spawn(async move {
             if let Err(error) = objects::watch(&server, kind, request, &watcher).await {
@@ -132,57 +132,57 @@ impl Objects for Bridge {
     }
 
     async fn create(&self, _: Request<proto::CreateRequest>) -> Result<Response<proto::ObjectReply>, Status> {
-        refused()
+        unsupported()
     }
 
     async fn record(&self, _: Request<proto::RecordRequest>) -> Result<Response<proto::RecordReply>, Status> {
-        refused()
+        unsupported()
     }
 
     async fn update(&self, _: Request<proto::UpdateRequest>) -> Result<Response<proto::ObjectReply>, Status> {
-        refused()
+        unsupported()
     }
 
     async fn patch(&self, _: Request<proto::PatchRequest>) -> Result<Response<proto::ObjectReply>, Status> {
-        refused()
+        unsupported()
     }
 
     async fn delete(&self, _: Request<proto::DeleteRequest>) -> Result<Response<proto::ObjectReply>, Status> {
-        refused()
+        unsupported()
     }
 
     async fn write(&self, _: Request<proto::WriteRequest>) -> Result<Response<Self::WriteStream>, Status> {
-        refused()
+        unsupported()
     }
 
     async fn delete_collection(
         &self,
         _: Request<proto::DeleteCollectionRequest>,
     ) -> Result<Response<proto::ListReply>, Status> {
-        refused()
+        unsupported()
     }
 
     async fn logs(&self, _: Request<proto::LogsRequest>) -> Result<Response<Self::LogsStream>, Status> {
-        refused()
+        unsupported()
     }
 
     async fn metrics(&self, _: Request<proto::MetricsRequest>) -> Result<Response<proto::MetricsReply>, Status> {
-        refused()
+        unsupported()
     }
 }
 
 #[async_trait]
 impl Access for Bridge {
     async fn review(&self, _: Request<proto::ReviewRequest>) -> Result<Response<proto::ReviewReply>, Status> {
-        refused()
+        unsupported()
     }
 
     async fn rules(&self, _: Request<proto::RulesRequest>) -> Result<Response<proto::RulesReply>, Status> {
-        refused()
+        unsupported()
     }
 
     async fn who_am_i(&self, _: Request<proto::WhoAmIRequest>) -> Result<Response<proto::WhoAmIReply>, Status> {
-        refused()
+        unsupported()
     }
 
     async fn kinds(&self, request: Request<proto::KindsRequest>) -> Result<Response<proto::KindsReply>, Status> {

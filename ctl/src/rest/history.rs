@@ -16,11 +16,11 @@ use crate::output::{line, line_error, named};
 use crate::selection::{self, Namespaces, Target};
 
 /// The maximum number of fields shown for a change.
-const FIELDS: usize = 8;
+const MAX_FIELDS: usize = 8;
 
 /// One entry in an object's history.
 #[derive(Debug, PartialEq, Eq)]
-struct Trace {
+struct Entry {
     time: Option<Timestamp>,
     /// `deployment.apps/web`
     object: String,
@@ -30,14 +30,13 @@ struct Trace {
 
 /// Prints the known history of each object, oldest first.
 pub async fn run(context: &Context, args: &HistoryArgs) -> Result<(), Failure> {
-    if args.what.is_empty() || args.watch || args.since > 0 {
-        let text =
-            "only Squall clusters keep a journal; for other clusters, specify the objects, like \"history deployment web\"";
+    if args.resource.is_empty() || args.watch || args.since > 0 {
+        let text = "only Squall clusters keep a journal; for other clusters, specify the objects, like \"history deployment web\"";
         return Err(Failure::error(text));
     }
     let namespaces = Namespaces::of(args.all_namespaces);
-    let mut traces = Vec::new();
-    for Target { kind, names } in selection::targets(context, &args.what).await? {
+    let mut entries = Vec::new();
+    for Target { kind, names } in selection::targets(context, &args.resource).await? {
         let namespace = selection::namespace_of(kind, context, namespaces);
         let mut objects = Vec::new();
         if names.is_empty() {
@@ -52,13 +51,13 @@ pub async fn run(context: &Context, args: &HistoryArgs) -> Result<(), Failure> {
             Err(error) if error.is(Reason::Forbidden) => Vec::new(),
             events => events?,
         };
-        traces.extend(objects.iter().flat_map(|object| of(object, &events)));
+        entries.extend(objects.iter().flat_map(|object| entries_for(object, &events)));
     }
-    if traces.is_empty() {
+    if entries.is_empty() {
         return Err(Failure::error("no matching objects found"));
     }
-    traces.sort_by_key(|trace| trace.time);
-    for Trace { time, object, text, fields } in &traces {
+    entries.sort_by_key(|new_entry| new_entry.time);
+    for Entry { time, object, text, fields } in &entries {
         if args.output.is_some() {
             let time = time.map(|time| time.to_string());
             line(&json!({"time": time, "object": object, "change": text, "fields": fields}).to_string());
@@ -67,9 +66,9 @@ pub async fn run(context: &Context, args: &HistoryArgs) -> Result<(), Failure> {
         let clock =
             time.map(|time| time.to_zoned_datetime(TimeZone::system()).strftime("%Y-%m-%d %H:%M:%S").to_string());
         line(&format!("{}  {object} {text}", clock.unwrap_or_else(|| "-".to_owned())));
-        fields.iter().take(FIELDS).for_each(|field| line(&format!("        {field}")));
-        if fields.len() > FIELDS {
-            line(&format!("        and {} more", fields.len() - FIELDS));
+        fields.iter().take(MAX_FIELDS).for_each(|field| line(&format!("        {field}")));
+        if fields.len() > MAX_FIELDS {
+            line(&format!("        and {} more", fields.len() - MAX_FIELDS));
         }
     }
     line_error("This cluster keeps no journal, so only the last change by each field manager is shown.");
@@ -77,23 +76,28 @@ pub async fn run(context: &Context, args: &HistoryArgs) -> Result<(), Failure> {
 }
 
 /// Returns the history entries derived from an object's metadata and events.
-fn of(object: &Object, events: &[Event]) -> Vec<Trace> {
+fn entries_for(object: &Object, events: &[Event]) -> Vec<Entry> {
     let (meta, name) = (object.meta(), named(object));
-    let trace = |time: Option<Timestamp>, text: String, fields| Trace { time, object: name.clone(), text, fields };
-    let created = trace(Some(meta.creation_timestamp.timestamp()), "created".to_owned(), Vec::new());
+    let new_entry = |time: Option<Timestamp>, text: String, fields| Entry { time, object: name.clone(), text, fields };
+    let created = new_entry(Some(meta.creation_timestamp.timestamp()), "created".to_owned(), Vec::new());
     let writes = meta.managed_fields.iter().map(|entry| {
         let verb = if entry.operation == "Apply" { "applied" } else { "updated" };
-        let part = if entry.subresource.is_empty() { String::new() } else { format!(" ({})", entry.subresource) };
+        let subresource =
+            if entry.subresource.is_empty() { String::new() } else { format!(" ({})", entry.subresource) };
         let fields = entry.fields_v1.as_ref().and_then(|fields| serde_json::from_slice(&fields.raw).ok());
         let mut paths = Vec::new();
         walk(&fields.unwrap_or(Value::Null), "", &mut paths);
-        trace(entry.time.as_ref().map(Time::timestamp), format!("{verb} by {}{part}", entry.manager), paths)
+        new_entry(entry.time.as_ref().map(Time::timestamp), format!("{verb} by {}{subresource}", entry.manager), paths)
     });
-    let happened = events.iter().filter(|event| event.involved_object.uid == meta.uid).map(|event| {
+    let from_events = events.iter().filter(|event| event.involved_object.uid == meta.uid).map(|event| {
         let times = if event.count > 1 { format!(" ({} times)", event.count) } else { String::new() };
-        trace(Some(event.last_timestamp.timestamp()), format!("{}: {}{times}", event.reason, event.message), Vec::new())
+        new_entry(
+            Some(event.last_timestamp.timestamp()),
+            format!("{}: {}{times}", event.reason, event.message),
+            Vec::new(),
+        )
     });
-    std::iter::once(created).chain(writes).chain(happened).collect()
+    std::iter::once(created).chain(writes).chain(from_events).collect()
 }
 
 /// Collects the field paths of a `fieldsV1` value, like `spec.template.spec.containers[name=web].image`.
@@ -122,16 +126,19 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_object_knows_who_wrote_its_fields() {
+    fn history_lists_field_managers_and_paths() {
         let fields = json!({"f:spec": {"f:replicas": {}, "f:template": {"f:spec": {"f:containers": {
             "k:{\"name\":\"web\"}": {".": {}, "f:image": {}}}}}}});
         let deployment = json!({"metadata": {"name": "web", "creationTimestamp": "2026-01-01T00:00:00Z", "managedFields": [
             {"manager": "helm", "operation": "Update", "apiVersion": "apps/v1", "time": "2026-01-02T00:00:00Z",
              "fieldsType": "FieldsV1", "fieldsV1": fields}]}});
         let object = Object::from_json(Kind::Deployment, deployment).unwrap();
-        let traces = of(&object, &[]);
-        assert_eq!(traces.iter().map(|trace| trace.text.as_str()).collect::<Vec<_>>(), ["created", "updated by helm"]);
-        assert_eq!(traces[1].fields, ["spec.replicas", "spec.template.spec.containers[name=web].image"]);
-        assert!(traces[0].time < traces[1].time);
+        let entries = entries_for(&object, &[]);
+        assert_eq!(
+            entries.iter().map(|new_entry| new_entry.text.as_str()).collect::<Vec<_>>(),
+            ["created", "updated by helm"]
+        );
+        assert_eq!(entries[1].fields, ["spec.replicas", "spec.template.spec.containers[name=web].image"]);
+        assert!(entries[0].time < entries[1].time);
     }
 }

@@ -5,7 +5,7 @@ use std::io;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use serde_json::{Value, json};
-use squall_client::{Login, OtherCluster};
+use squall_client::{ExecPlugin, ExternalCluster};
 use tokio::process::Command;
 
 use crate::failure::Failure;
@@ -20,14 +20,14 @@ pub struct Credentials {
 }
 
 /// Returns the credentials of a cluster's user.
-pub async fn credentials(cluster: &OtherCluster) -> Result<Credentials, Failure> {
+pub async fn credentials(cluster: &ExternalCluster) -> Result<Credentials, Failure> {
     match &cluster.login {
-        Some(login) => ask(login, cluster).await,
+        Some(login) => run_plugin(login, cluster).await,
         None => Ok(Credentials { token: cluster.token.clone(), identity: cluster.identity.clone() }),
     }
 }
 
-async fn ask(login: &Login, cluster: &OtherCluster) -> Result<Credentials, Failure> {
+async fn run_plugin(login: &ExecPlugin, cluster: &ExternalCluster) -> Result<Credentials, Failure> {
     let failed = |problem: String| Failure::error(format!("logging in with {:?}: {problem}", login.command));
     let authority = match &cluster.trust {
         squall_client::Trust::Authority(pem) => STANDARD.encode(pem),
@@ -55,12 +55,13 @@ async fn ask(login: &Login, cluster: &OtherCluster) -> Result<Credentials, Failu
     if !output.status.success() {
         return Err(failed(format!("the plugin failed with {}", output.status)));
     }
-    read(&output.stdout).map_err(failed)
+    parse_credentials(&output.stdout).map_err(failed)
 }
 
 /// Parses the `ExecCredential` that an exec plugin prints.
-fn read(text: &[u8]) -> Result<Credentials, String> {
-    let value: Value = serde_json::from_slice(text).map_err(|error| format!("the plugin printed no credentials: {error}"))?;
+fn parse_credentials(text: &[u8]) -> Result<Credentials, String> {
+    let value: Value =
+        serde_json::from_slice(text).map_err(|error| format!("the plugin printed no credentials: {error}"))?;
     let field = |name: &str| value.pointer(&format!("/status/{name}")).and_then(Value::as_str).unwrap_or_default();
     let pem = |name: &str| field(name).as_bytes().to_vec();
     let found = Credentials {
@@ -80,10 +81,10 @@ mod tests {
 
     use super::*;
 
-    fn cluster(script: &str) -> OtherCluster {
+    fn cluster(script: &str) -> ExternalCluster {
         let login = json!({"apiVersion": "client.authentication.k8s.io/v1", "command": "sh", "args": ["-c", script],
             "env": [{"name": "REGION", "value": "eu"}], "installHint": "Install it."});
-        OtherCluster {
+        ExternalCluster {
             server: "https://a".to_owned(),
             server_name: String::new(),
             trust: Trust::System,
@@ -94,7 +95,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_program_logs_a_user_in_or_the_user_learns_why_not() {
+    async fn exec_plugin_returns_credentials_or_clear_error() {
         let script =
             r#"echo "{\"status\": {\"token\": \"$REGION-$(echo "$KUBERNETES_EXEC_INFO" | grep -c https://a)\"}}""#;
         assert_eq!(credentials(&cluster(script)).await.unwrap().token, "eu-1");

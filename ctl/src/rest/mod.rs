@@ -18,7 +18,7 @@ use std::sync::Arc;
 use hyper::Uri;
 use hyper_util::rt::TokioIo;
 use squall_api::error::Reason;
-use squall_client::{Client, Connect, Kubeconfig, OtherCluster, Trust};
+use squall_client::{Client, Connect, ExternalCluster, Kubeconfig, Trust};
 use squall_proto::squall::api::v1::access_server::AccessServer;
 use squall_proto::squall::api::v1::objects_server::ObjectsServer;
 use tonic::transport::{Certificate, ClientTlsConfig, Identity, Server as Service};
@@ -29,22 +29,22 @@ use bridge::Bridge;
 use server::Server;
 
 /// The maximum size of a bridge message, and the size of the bridge's buffer.
-const MESSAGE: usize = 256 << 20;
-const BUFFER: usize = 1 << 20;
+const MAX_MESSAGE_BYTES: usize = 256 << 20;
+const BUFFER_BYTES: usize = 1 << 20;
 
 /// A client for a cluster that is not reached with Squall's usual certificates.
-pub struct Found {
+pub struct Connection {
     pub client: Client,
     /// Whether the cluster is a Squall cluster after all, and therefore writable.
-    pub is_own: bool,
+    pub is_squall: bool,
 }
 
 /// Returns a client for the kubeconfig's cluster, or `None` if it is a Squall cluster with the usual certificates.
-pub async fn client(config: &Kubeconfig) -> Result<Option<Found>, Failure> {
-    let Some(cluster) = config.other_cluster()? else { return Ok(None) };
+pub async fn client(config: &Kubeconfig) -> Result<Option<Connection>, Failure> {
+    let Some(cluster) = config.external_cluster()? else { return Ok(None) };
     let server = Server::of(&cluster).await?;
     match server.version().await {
-        Ok(version) if version.contains("+squall") => return own(&cluster),
+        Ok(version) if version.contains("+squall") => return squall_connection(&cluster),
         Ok(_) => {}
         // The server did not respond. It may be a Squall cluster, whose own client retries and gives a better error.
         Err(error)
@@ -59,12 +59,15 @@ pub async fn client(config: &Kubeconfig) -> Result<Option<Found>, Failure> {
     }
     // This address is only a label; the client connects to the in-process bridge.
     let address = format!("http://{}", cluster.server.trim_start_matches("https://").trim_start_matches("http://"));
-    Ok(Some(Found { client: Client::connect(&[address], over(Arc::new(Bridge::new(server))))?, is_own: false }))
+    Ok(Some(Connection {
+        client: Client::connect(&[address], bridge_connector(Arc::new(Bridge::new(server))))?,
+        is_squall: false,
+    }))
 }
 
 /// Returns a client for a Squall cluster whose certificate names its address, such as one that serves a test suite.
 /// Returns `None` for token authentication, which the usual client handles.
-fn own(cluster: &OtherCluster) -> Result<Option<Found>, Failure> {
+fn squall_connection(cluster: &ExternalCluster) -> Result<Option<Connection>, Failure> {
     let (Trust::Authority(authority), (certificate, key)) = (&cluster.trust, &cluster.identity) else {
         return Ok(None);
     };
@@ -78,21 +81,21 @@ fn own(cluster: &OtherCluster) -> Result<Option<Found>, Failure> {
         .identity(Identity::from_pem(certificate, key))
         .domain_name(name.unwrap_or_default());
     let connect: Connect = Arc::new(move |endpoint| Ok(endpoint.tls_config(tls.clone())?.connect_lazy()));
-    Ok(Some(Found { client: Client::connect(std::slice::from_ref(&cluster.server), connect)?, is_own: true }))
+    Ok(Some(Connection { client: Client::connect(std::slice::from_ref(&cluster.server), connect)?, is_squall: true }))
 }
 
 /// Returns a connector to an in-process bridge.
-fn over(bridge: Arc<Bridge>) -> Connect {
+fn bridge_connector(bridge: Arc<Bridge>) -> Connect {
     Arc::new(move |endpoint| {
         let bridge = bridge.clone();
         Ok(endpoint.connect_with_connector_lazy(service_fn(move |_| {
-            let (near, far) = tokio::io::duplex(BUFFER);
-            let objects = ObjectsServer::from_arc(bridge.clone()).max_encoding_message_size(MESSAGE);
+            let (client_io, server_io) = tokio::io::duplex(BUFFER_BYTES);
+            let objects = ObjectsServer::from_arc(bridge.clone()).max_encoding_message_size(MAX_MESSAGE_BYTES);
             let access = AccessServer::from_arc(bridge.clone());
-            let once = tokio_stream::once(Ok::<_, io::Error>(far));
+            let once = tokio_stream::once(Ok::<_, io::Error>(server_io));
             // The server task ends when the connection closes.
             tokio::spawn(Service::builder().add_service(objects).add_service(access).serve_with_incoming(once));
-            std::future::ready(Ok::<_, io::Error>(TokioIo::new(near)))
+            std::future::ready(Ok::<_, io::Error>(TokioIo::new(client_io)))
         })))
     })
 }

@@ -17,9 +17,9 @@ use tonic::Status;
 use super::server::Server;
 
 /// The default page size of a list.
-const PAGE: &str = "500";
+const PAGE_SIZE: &str = "500";
 /// The maximum size of a watch event.
-const EVENT: usize = 16 << 20;
+const MAX_EVENT_BYTES: usize = 16 << 20;
 
 /// Converts an error to a gRPC status. The client reads the details, not the code.
 pub fn status(error: Error) -> Status {
@@ -73,7 +73,7 @@ pub async fn list(server: &Server, kind: Kind, request: &proto::ListRequest) -> 
         ("resourceVersion", &request.resource_version),
         ("resourceVersionMatch", &request.resource_version_match),
         ("continue", &request.continue_token),
-        ("limit", if request.limit == 0 { PAGE } else { &limit }),
+        ("limit", if request.limit == 0 { PAGE_SIZE } else { &limit }),
     ];
     let mut page = server.read(&path(&resource, &query)).await?;
     if !page.get("kind").and_then(Value::as_str).is_some_and(|kind| kind.ends_with("List")) {
@@ -100,9 +100,10 @@ pub async fn watch(
     mut request: proto::WatchRequest,
     watcher: &Watcher,
 ) -> Result<(), Error> {
-    let begins = ["", "0"].contains(&request.resource_version.as_str()) || request.send_initial_events == Some(true);
-    if begins {
-        request.resource_version = present(server, kind, &request, watcher).await?;
+    let needs_initial_events =
+        ["", "0"].contains(&request.resource_version.as_str()) || request.send_initial_events == Some(true);
+    if needs_initial_events {
+        request.resource_version = send_initial_events(server, kind, &request, watcher).await?;
     }
     let seconds = request.timeout_seconds.to_string();
     let query = [
@@ -113,19 +114,19 @@ pub async fn watch(
         ("resourceVersion", &request.resource_version),
         ("timeoutSeconds", if request.timeout_seconds == 0 { "" } else { &seconds }),
     ];
-    let answer = server.open(&path(&request.resource.unwrap_or_default(), &query)).await?;
-    let mut pieces = answer.into_body().into_data_stream();
-    let mut open: Vec<u8> = Vec::new();
-    while let Some(piece) = pieces.next().await {
-        let piece: Bytes = piece.map_err(|error| Error::unavailable(error.to_string()))?;
-        open.extend_from_slice(&piece);
-        while let Some(end) = open.iter().position(|byte| *byte == b'\n') {
-            let line: Vec<u8> = open.drain(..=end).collect();
+    let response = server.open(&path(&request.resource.unwrap_or_default(), &query)).await?;
+    let mut chunks = response.into_body().into_data_stream();
+    let mut buffer: Vec<u8> = Vec::new();
+    while let Some(chunk) = chunks.next().await {
+        let chunk: Bytes = chunk.map_err(|error| Error::unavailable(error.to_string()))?;
+        buffer.extend_from_slice(&chunk);
+        while let Some(end) = buffer.iter().position(|byte| *byte == b'\n') {
+            let line: Vec<u8> = buffer.drain(..=end).collect();
             if watcher.send(Ok(event(kind, &line)?)).await.is_err() {
                 return Ok(());
             }
         }
-        if open.len() > EVENT {
+        if buffer.len() > MAX_EVENT_BYTES {
             return Err(Error::internal("a watch event is too large"));
         }
     }
@@ -133,7 +134,7 @@ pub async fn watch(
 }
 
 /// Sends the existing objects, and returns the resource version of the list.
-async fn present(
+async fn send_initial_events(
     server: &Server,
     kind: Kind,
     request: &proto::WatchRequest,
@@ -175,7 +176,7 @@ async fn present(
 fn event(kind: Kind, line: &[u8]) -> Result<proto::WatchReply, Error> {
     let mut event: Value = serde_json::from_slice(line).map_err(|error| Error::internal(error.to_string()))?;
     let mut json = event.get_mut("object").map(Value::take).unwrap_or_default();
-    let what = match event.get("type").and_then(Value::as_str) {
+    let event_type = match event.get("type").and_then(Value::as_str) {
         Some("ADDED") => Type::Added,
         Some("MODIFIED") => Type::Modified,
         Some("DELETED") => Type::Deleted,
@@ -193,8 +194,8 @@ fn event(kind: Kind, line: &[u8]) -> Result<proto::WatchReply, Error> {
     };
     let resource_version =
         json.pointer("/metadata/resourceVersion").and_then(Value::as_str).unwrap_or_default().to_owned();
-    let object = if what == Type::Bookmark { None } else { Some(object(kind, json)?) };
-    Ok(proto::WatchReply { r#type: what.into(), object, resource_version, initial_events_end: false })
+    let object = if event_type == Type::Bookmark { None } else { Some(object(kind, json)?) };
+    Ok(proto::WatchReply { r#type: event_type.into(), object, resource_version, initial_events_end: false })
 }
 
 #[cfg(test)]
@@ -205,7 +206,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_request_becomes_a_path() {
+    fn request_converts_to_rest_path() {
         let pods = proto::Resource { version: "v1".to_owned(), plural: "pods".to_owned(), ..Default::default() };
         assert_eq!(
             path(&pods, &[("limit", ""), ("labelSelector", "a in (b, c)")]),
@@ -222,15 +223,15 @@ mod tests {
     }
 
     #[test]
-    fn events_are_read_whatever_else_a_newer_cluster_says() {
+    fn watch_events_parse_and_ignore_unknown_fields() {
         let line = |value: Value| format!("{value}\n").into_bytes();
         let pod =
             json!({"metadata": {"name": "a", "resourceVersion": "7", "new": 1}, "spec": {"newer": {"than": "this"}}});
         let read = event(Kind::Pod, &line(json!({"type": "MODIFIED", "object": pod}))).unwrap();
         assert_eq!((read.r#type(), read.resource_version.as_str()), (Type::Modified, "7"));
         assert_eq!(Object::from_any(&read.object.unwrap()).unwrap().meta().name, "a");
-        let mark = json!({"type": "BOOKMARK", "object": {"metadata": {"resourceVersion": "9"}}});
-        assert_eq!(event(Kind::Pod, &line(mark)).unwrap().object, None);
+        let bookmark = json!({"type": "BOOKMARK", "object": {"metadata": {"resourceVersion": "9"}}});
+        assert_eq!(event(Kind::Pod, &line(bookmark)).unwrap().object, None);
         let gone = json!({"type": "ERROR", "object": {"kind": "Status", "code": 410, "message": "too old"}});
         assert!(event(Kind::Pod, &line(gone)).unwrap_err().is(Reason::Expired));
         assert!(event(Kind::Pod, b"{").is_err());

@@ -13,8 +13,8 @@ use hyper_util::rt::TokioExecutor;
 use serde_json::Value;
 use squall_api::Error;
 use squall_api::error::Reason;
-use squall_client::{OtherCluster, Trust};
-use squall_process::tls::{Anybody, Listed};
+use squall_client::{ExternalCluster, Trust};
+use squall_process::tls::{CertificateListVerifier, InsecureVerifier};
 use tokio_rustls::rustls::crypto::ring;
 use tokio_rustls::rustls::pki_types::pem::PemObject;
 use tokio_rustls::rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName};
@@ -24,7 +24,7 @@ use super::login::credentials;
 use crate::failure::Failure;
 
 /// The maximum response size. Long lists are paginated.
-const ANSWER: usize = 128 << 20;
+const MAX_RESPONSE_BYTES: usize = 128 << 20;
 
 /// An authenticated HTTP client for an apiserver.
 pub struct Server {
@@ -35,7 +35,7 @@ pub struct Server {
 
 impl Server {
     /// Gets the user's credentials and creates the client. It connects on first use.
-    pub async fn of(cluster: &OtherCluster) -> Result<Self, Failure> {
+    pub async fn of(cluster: &ExternalCluster) -> Result<Self, Failure> {
         let credentials = credentials(cluster).await?;
         let tls = tls(&cluster.trust, &credentials.identity).map_err(|error| Failure::error(format!("{error:#}")))?;
         let connector = HttpsConnectorBuilder::new().with_tls_config(tls).https_or_http();
@@ -69,10 +69,10 @@ impl Server {
 
     /// Returns the document at a path.
     pub async fn read(&self, path: &str) -> Result<Value, Error> {
-        let answer = self.open(path).await?;
-        let body = Limited::new(answer.into_body(), ANSWER).collect().await;
-        let body = body.map_err(|error| self.problem(&error.to_string()))?;
-        serde_json::from_slice(&body.to_bytes()).map_err(|error| self.problem(&error.to_string()))
+        let response = self.open(path).await?;
+        let body = Limited::new(response.into_body(), MAX_RESPONSE_BYTES).collect().await;
+        let body = body.map_err(|error| self.connection_error(&error.to_string()))?;
+        serde_json::from_slice(&body.to_bytes()).map_err(|error| self.connection_error(&error.to_string()))
     }
 
     /// Sends a GET request, and returns the response as soon as its headers arrive.
@@ -84,26 +84,28 @@ impl Server {
             request = request.header(AUTHORIZATION, value);
         }
         let request = request.body(Empty::new()).map_err(|error| Error::bad_request(error.to_string()))?;
-        let answer = self.client.request(request).await.map_err(|error| self.problem(&causes(&error)))?;
-        if answer.status().is_success() {
-            return Ok(answer);
+        let response =
+            self.client.request(request).await.map_err(|error| self.connection_error(&error_chain(&error)))?;
+        if response.status().is_success() {
+            return Ok(response);
         }
-        let code = answer.status();
-        let body = Limited::new(answer.into_body(), ANSWER).collect().await.map(|body| body.to_bytes());
+        let code = response.status();
+        let body = Limited::new(response.into_body(), MAX_RESPONSE_BYTES).collect().await.map(|body| body.to_bytes());
         let status: Value = serde_json::from_slice(&body.unwrap_or_default()).unwrap_or_default();
         let known = Reason::ALL.into_iter().find(|reason| status["reason"] == reason.as_str());
         let by_code = Reason::ALL.into_iter().find(|reason| reason.http() == i32::from(code.as_u16()));
-        let message = status["message"].as_str().map_or_else(|| format!("the server responded with {code}"), str::to_owned);
+        let message =
+            status["message"].as_str().map_or_else(|| format!("the server responded with {code}"), str::to_owned);
         Err(Error::new(known.or(by_code).unwrap_or(Reason::InternalError), message, None))
     }
 
-    fn problem(&self, cause: &str) -> Error {
+    fn connection_error(&self, cause: &str) -> Error {
         Error::internal(format!("Unable to connect to the server {}: {cause}", self.address))
     }
 }
 
 /// Formats an error with its chain of causes.
-fn causes(error: &dyn std::error::Error) -> String {
+fn error_chain(error: &dyn std::error::Error) -> String {
     let mut texts = vec![error.to_string()];
     let mut source = error.source();
     while let Some(cause) = source {
@@ -118,8 +120,10 @@ fn tls(trust: &Trust, (certificate, key): &(Vec<u8>, Vec<u8>)) -> anyhow::Result
     let provider = Arc::new(ring::default_provider());
     let config = ClientConfig::builder_with_provider(provider.clone()).with_safe_default_protocol_versions()?;
     let config = match trust {
-        Trust::Anybody => config.dangerous().with_custom_certificate_verifier(Arc::new(Anybody(provider))),
-        Trust::Authority(pem) => config.dangerous().with_custom_certificate_verifier(Arc::new(Listed::of(pem)?)),
+        Trust::Anybody => config.dangerous().with_custom_certificate_verifier(Arc::new(InsecureVerifier(provider))),
+        Trust::Authority(pem) => {
+            config.dangerous().with_custom_certificate_verifier(Arc::new(CertificateListVerifier::of(pem)?))
+        }
         Trust::System => {
             let mut roots = RootCertStore::empty();
             roots.add_parsable_certificates(rustls_native_certs::load_native_certs().certs);

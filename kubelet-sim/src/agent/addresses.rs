@@ -14,7 +14,7 @@ pub struct PodRange {
 
 impl PodRange {
     /// Creates a range from a CIDR block, which must contain 8 to 65,536 addresses.
-    pub fn of(cidr: Cidr) -> Result<Self, String> {
+    pub fn from_cidr(cidr: Cidr) -> Result<Self, String> {
         match cidr.bits() {
             bits @ 3..=16 => Ok(Self { base: u32::from(cidr.base()), size: 1 << bits }),
             _ => Err(format!("the address range {cidr} is too large or too small; use a prefix of 16 to 29")),
@@ -29,15 +29,15 @@ impl PodRange {
 
     /// Returns the range of the same size that starts `count` ranges after this one.
     #[must_use]
-    pub fn further(&self, places: usize) -> Self {
-        let offset = u32::try_from(places).unwrap_or(u32::MAX).saturating_mul(self.size);
+    pub fn offset_by(&self, count: usize) -> Self {
+        let offset = u32::try_from(count).unwrap_or(u32::MAX).saturating_mul(self.size);
         Self { base: self.base.saturating_add(offset), ..*self }
     }
 
     /// Returns the index of the range that contains `address`, counting from this range, or `None` if the address is
     /// lower than this range.
     #[must_use]
-    pub fn place_of(&self, address: Ipv4Addr) -> Option<usize> {
+    pub fn index_of(&self, address: Ipv4Addr) -> Option<usize> {
         usize::try_from(u32::from(address).checked_sub(self.base)?.checked_div(self.size)?).ok()
     }
 
@@ -65,12 +65,12 @@ impl AddressPool {
     }
 
     /// Marks an address as used, for a pod that already has it.
-    pub fn take(&mut self, address: &str) {
+    pub fn reserve(&mut self, address: &str) {
         self.used.extend(address.parse::<Ipv4Addr>().ok());
     }
 
     /// Allocates an address, or returns `None` if the pool is exhausted.
-    pub fn any(&mut self) -> Option<String> {
+    pub fn allocate(&mut self) -> Option<String> {
         let pods = 2..self.range.size.saturating_sub(1);
         let count = pods.len();
         for _ in 0..count {
@@ -97,18 +97,18 @@ mod tests {
     use super::*;
 
     #[test]
-    fn addresses_are_used_in_turn() {
-        let range = PodRange::of("127.64.64.0/29".parse().unwrap()).unwrap();
+    fn pool_allocates_round_robin_and_skips_reserved() {
+        let range = PodRange::from_cidr("127.64.64.0/29".parse().unwrap()).unwrap();
         assert_eq!(range.node().to_string(), "127.64.64.1");
-        assert_eq!(range.further(3).node().to_string(), "127.64.64.25");
-        let place = |address: &str| range.place_of(address.parse().unwrap());
-        assert_eq!((place("127.64.64.7"), place("127.64.64.25"), place("127.64.63.255")), (Some(0), Some(3), None));
+        assert_eq!(range.offset_by(3).node().to_string(), "127.64.64.25");
+        let index = |address: &str| range.index_of(address.parse().unwrap());
+        assert_eq!((index("127.64.64.7"), index("127.64.64.25"), index("127.64.63.255")), (Some(0), Some(3), None));
         let mut pool = AddressPool::new(range);
-        pool.take("127.64.64.3");
-        let taken: Vec<String> = std::iter::from_fn(|| pool.any()).collect();
-        assert_eq!(taken, ["127.64.64.2", "127.64.64.4", "127.64.64.5", "127.64.64.6"]);
+        pool.reserve("127.64.64.3");
+        let allocated: Vec<String> = std::iter::from_fn(|| pool.allocate()).collect();
+        assert_eq!(allocated, ["127.64.64.2", "127.64.64.4", "127.64.64.5", "127.64.64.6"]);
         pool.free("127.64.64.4");
-        assert_eq!(pool.any().as_deref(), Some("127.64.64.4"));
-        assert!(PodRange::of("127.64.64.0/8".parse().unwrap()).is_err());
+        assert_eq!(pool.allocate().as_deref(), Some("127.64.64.4"));
+        assert!(PodRange::from_cidr("127.64.64.0/8".parse().unwrap()).is_err());
     }
 }

@@ -4,7 +4,7 @@
 use std::sync::Arc;
 
 use squall_api::core::v1::{ContainerPort, Pod, PodStatus};
-use squall_api::happening::EventType;
+use squall_api::event_record::EventType;
 use squall_api::kinds::is_pod_terminal;
 
 use super::routes::has_host_ports;
@@ -12,12 +12,12 @@ use crate::lifecycle::PodEvent;
 
 /// The reason why a node rejects a pod.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Refusal {
+pub struct Rejection {
     reason: &'static str,
     message: String,
 }
 
-impl Refusal {
+impl Rejection {
     /// Returns the event that reports the rejection.
     pub fn event(&self) -> PodEvent {
         let (event_type, message) = (EventType::Warning, self.message.clone());
@@ -37,15 +37,15 @@ impl Refusal {
 
 /// Checks a new pod for host port conflicts with `others`, the pods that use host ports. `is_admitted` returns whether
 /// this node has admitted a given pod.
-pub fn refusal(pod: &Pod, others: &[Arc<Pod>], is_here: impl Fn(&Pod) -> bool) -> Option<Refusal> {
+pub fn rejection(pod: &Pod, others: &[Arc<Pod>], is_admitted: impl Fn(&Pod) -> bool) -> Option<Rejection> {
     let is_new = pod.status.start_time.is_none() && !is_pod_terminal(pod);
     if !is_new || !has_host_ports(pod) {
         return None;
     }
     let others = others.iter().filter(|other| other.metadata.uid != pod.metadata.uid && !is_pod_terminal(other));
-    let mut taken = others.filter(|other| is_here(other)).flat_map(|other| host_ports(other));
-    let is_taken = taken.any(|taken| host_ports(pod).any(|port| collide(port, taken)));
-    is_taken.then(|| Refusal {
+    let mut taken = others.filter(|other| is_admitted(other)).flat_map(|other| host_ports(other));
+    let is_taken = taken.any(|taken| host_ports(pod).any(|port| ports_conflict(port, taken)));
+    is_taken.then(|| Rejection {
         reason: "NodePorts",
         message: "Predicate NodePorts failed: node(s) didn't have free ports for the requested pod ports".to_owned(),
     })
@@ -55,12 +55,12 @@ fn host_ports(pod: &Pod) -> impl Iterator<Item = &ContainerPort> {
     pod.spec.containers.iter().flat_map(|container| &container.ports).filter(|port| port.host_port != 0)
 }
 
-fn collide(one: &ContainerPort, other: &ContainerPort) -> bool {
+fn ports_conflict(first: &ContainerPort, second: &ContainerPort) -> bool {
     let is_any = |address: &str| ["", "0.0.0.0"].contains(&address);
     let protocol =
         |port: &ContainerPort| if port.protocol.is_empty() { "TCP".to_owned() } else { port.protocol.clone() };
-    let share_address = one.host_ip == other.host_ip || is_any(&one.host_ip) || is_any(&other.host_ip);
-    one.host_port == other.host_port && protocol(one) == protocol(other) && share_address
+    let share_address = first.host_ip == second.host_ip || is_any(&first.host_ip) || is_any(&second.host_ip);
+    first.host_port == second.host_port && protocol(first) == protocol(second) && share_address
 }
 
 #[cfg(test)]
@@ -77,9 +77,9 @@ mod tests {
     }
 
     #[test]
-    fn a_node_takes_no_pod_whose_port_another_one_has() {
+    fn host_port_conflict_rejects_pod() {
         let others = [pod("a", 80, "", "Running"), pod("b", 81, "127.0.0.1", "Running"), pod("c", 82, "", "Failed")];
-        for (port, address, is_refused) in [
+        for (port, address, is_rejected) in [
             (80, "", true),
             (80, "127.0.0.1", true),
             (81, "127.0.0.2", false),
@@ -87,14 +87,14 @@ mod tests {
             (82, "", false),
             (0, "", false),
         ] {
-            let found = refusal(&pod("new", port, address, "Pending"), &others, |_| true);
-            assert_eq!(found.is_some(), is_refused, "{port} {address}");
+            let found = rejection(&pod("new", port, address, "Pending"), &others, |_| true);
+            assert_eq!(found.is_some(), is_rejected, "{port} {address}");
         }
         let new = pod("new", 80, "", "Pending");
-        assert_eq!(refusal(&new, &others, |_| false), None, "pods on other nodes do not conflict");
-        let status = refusal(&new, &others, |_| true).unwrap().status(&new.status);
+        assert_eq!(rejection(&new, &others, |_| false), None, "pods on other nodes do not conflict");
+        let status = rejection(&new, &others, |_| true).unwrap().status(&new.status);
         assert_eq!((status.phase.as_str(), status.reason.as_str()), ("Failed", "NodePorts"));
-        let refused = Pod { status, ..(*new).clone() };
-        assert_eq!(refusal(&refused, &others, |_| true), None, "a pod is rejected only once");
+        let rejected = Pod { status, ..(*new).clone() };
+        assert_eq!(rejection(&rejected, &others, |_| true), None, "a pod is rejected only once");
     }
 }

@@ -14,45 +14,45 @@ use squall_client::{Api, Client};
 use tokio::sync::Notify;
 use tokio::time::sleep;
 
-use crate::volumes::places::one;
+use crate::volumes::paths::safe_component;
 
-const FIRST_PAUSE: Duration = Duration::from_millis(20);
-const LONGEST_PAUSE: Duration = Duration::from_millis(500);
+const MIN_POLL_INTERVAL: Duration = Duration::from_millis(20);
+const MAX_POLL_INTERVAL: Duration = Duration::from_millis(500);
 
 /// The volumes that are attached to one node, or are waiting to be attached.
-pub struct Attached {
+pub struct AttachedVolumes {
     node: String,
-    folder: PathBuf,
+    dir: PathBuf,
     /// The volumes last reported in the node status.
-    told: Mutex<BTreeSet<String>>,
+    reported: Mutex<BTreeSet<String>>,
     changed: Notify,
 }
 
-impl Attached {
+impl AttachedVolumes {
     /// Creates the tracker of a node. The directory may contain files from a previous kubelet.
-    pub fn new(node: &str, folder: PathBuf) -> Self {
-        Self { node: node.to_owned(), folder, told: Mutex::default(), changed: Notify::new() }
+    pub fn new(node: &str, dir: PathBuf) -> Self {
+        Self { node: node.to_owned(), dir, reported: Mutex::default(), changed: Notify::new() }
     }
 
     fn file(&self, uid: &str) -> PathBuf {
-        self.folder.join(one(uid))
+        self.dir.join(safe_component(uid))
     }
 
     /// Returns the volumes that pods use.
     pub fn in_use(&self) -> BTreeSet<String> {
-        let Ok(files) = fs::read_dir(&self.folder) else { return BTreeSet::new() };
+        let Ok(files) = fs::read_dir(&self.dir) else { return BTreeSet::new() };
         let texts = files.flatten().filter_map(|file| fs::read_to_string(file.path()).ok());
         texts.flat_map(|text| text.lines().map(str::to_owned).collect::<Vec<String>>()).collect()
     }
 
     /// Records the volumes that were reported in the node status.
-    pub fn tell(&self, in_use: BTreeSet<String>) {
-        *self.told.lock() = in_use;
+    pub fn set_reported(&self, in_use: BTreeSet<String>) {
+        *self.reported.lock() = in_use;
     }
 
     /// Returns whether the node status is out of date.
-    pub fn is_untold(&self) -> bool {
-        self.in_use() != *self.told.lock()
+    pub fn needs_report(&self) -> bool {
+        self.in_use() != *self.reported.lock()
     }
 
     /// Waits until the node status needs an update.
@@ -61,39 +61,45 @@ impl Attached {
     }
 
     /// Requests another node status update.
-    pub fn remind(&self) {
+    pub fn request_report(&self) {
         self.changed.notify_one();
     }
 
     /// Marks the volumes of a pod as in use and waits until they are attached. Stops waiting if the pod is deleted.
-    pub async fn take(&self, client: &Client, pod: &Pod, volumes: &BTreeSet<String>) -> Result<(), String> {
+    pub async fn acquire(&self, client: &Client, pod: &Pod, volumes: &BTreeSet<String>) -> Result<(), String> {
         if volumes.is_empty() {
             return Ok(());
         }
         let text: Vec<&str> = volumes.iter().map(String::as_str).collect();
         let file = self.file(&pod.metadata.uid);
-        let written = fs::create_dir_all(&self.folder).and_then(|()| fs::write(file, text.join("\n")));
+        let written = fs::create_dir_all(&self.dir).and_then(|()| fs::write(file, text.join("\n")));
         written.map_err(|error| format!("MountVolume.SetUp failed : {error}"))?;
         self.changed.notify_one();
         let (nodes, pods) =
             (Api::<Node>::new(client.clone(), ""), Api::<Pod>::new(client.clone(), &pod.metadata.namespace));
-        let mut pause = FIRST_PAUSE;
-        while !nodes.get(&self.node).await.is_ok_and(|node| volumes.iter().all(|volume| has(&node, volume))) {
-            let is_over = match pods.get(&pod.metadata.name).await {
-                Ok(now) => now.metadata.deletion_timestamp.is_some() || now.metadata.uid != pod.metadata.uid,
+        let mut interval = MIN_POLL_INTERVAL;
+        while !nodes
+            .get(&self.node)
+            .await
+            .is_ok_and(|node| volumes.iter().all(|volume| is_attached_and_in_use(&node, volume)))
+        {
+            let is_deleted = match pods.get(&pod.metadata.name).await {
+                Ok(current) => {
+                    current.metadata.deletion_timestamp.is_some() || current.metadata.uid != pod.metadata.uid
+                }
                 Err(error) => error.is_not_found(),
             };
-            if is_over {
+            if is_deleted {
                 return Err("the pod was deleted before its volumes were attached".to_owned());
             }
-            sleep(pause).await;
-            pause = pause.saturating_mul(2).min(LONGEST_PAUSE);
+            sleep(interval).await;
+            interval = interval.saturating_mul(2).min(MAX_POLL_INTERVAL);
         }
         Ok(())
     }
 
     /// Releases the volumes of a pod whose containers are gone.
-    pub fn leave(&self, uid: &str) {
+    pub fn release(&self, uid: &str) {
         if fs::remove_file(self.file(uid)).is_ok() {
             self.changed.notify_one();
         }
@@ -101,10 +107,10 @@ impl Attached {
 
     /// Releases the volumes of all pods that are not in `uids`. Those pods may have been deleted while the node was
     /// down.
-    pub fn keep(&self, uids: &HashSet<&str>) {
-        for file in fs::read_dir(&self.folder).into_iter().flatten().flatten() {
+    pub fn retain(&self, uids: &HashSet<&str>) {
+        for file in fs::read_dir(&self.dir).into_iter().flatten().flatten() {
             if let Some(uid) = file.file_name().to_str().filter(|uid| !uids.contains(uid)) {
-                self.leave(uid);
+                self.release(uid);
             }
         }
     }
@@ -112,7 +118,7 @@ impl Attached {
 
 /// Returns whether a volume is both attached and reported as in use. Without the report, the volume could be detached
 /// at any time.
-fn has(node: &Node, volume: &str) -> bool {
+fn is_attached_and_in_use(node: &Node, volume: &str) -> bool {
     let status = &node.status;
     status.volumes_in_use.iter().any(|used| used == volume)
         && status.volumes_attached.iter().any(|attached| attached.name == volume)
@@ -123,23 +129,23 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_volume_is_used_until_its_last_pod_is_gone() {
-        let folder = std::env::temp_dir().join(format!("squall-{}", uuid::Uuid::new_v4()));
-        fs::create_dir_all(&folder).unwrap();
+    fn volume_stays_in_use_until_last_pod_is_gone() {
+        let dir = std::env::temp_dir().join(format!("squall-{}", uuid::Uuid::new_v4()));
+        fs::create_dir_all(&dir).unwrap();
         for (uid, volumes) in [("a", "one\ntwo"), ("b", "two"), ("c", "three")] {
-            fs::write(folder.join(uid), volumes).unwrap();
+            fs::write(dir.join(uid), volumes).unwrap();
         }
         // A restarted kubelet reads the volumes from the files.
-        let all = Attached::new("node-0", folder.clone());
-        let left = |expected: &[&str]| assert_eq!(all.in_use().iter().collect::<Vec<_>>(), expected);
-        left(&["one", "three", "two"]);
-        assert!(all.is_untold());
-        all.tell(all.in_use());
-        assert!(!all.is_untold());
-        all.leave("a");
-        left(&["three", "two"]);
-        all.keep(&HashSet::from(["b"]));
-        left(&["two"]);
-        fs::remove_dir_all(&folder).unwrap();
+        let all = AttachedVolumes::new("node-0", dir.clone());
+        let assert_in_use = |expected: &[&str]| assert_eq!(all.in_use().iter().collect::<Vec<_>>(), expected);
+        assert_in_use(&["one", "three", "two"]);
+        assert!(all.needs_report());
+        all.set_reported(all.in_use());
+        assert!(!all.needs_report());
+        all.release("a");
+        assert_in_use(&["three", "two"]);
+        all.retain(&HashSet::from(["b"]));
+        assert_in_use(&["two"]);
+        fs::remove_dir_all(&dir).unwrap();
     }
 }

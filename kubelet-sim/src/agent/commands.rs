@@ -3,12 +3,12 @@
 use squall_api::core::v1::{Container, Pod};
 use squall_proto::squall::cri::v1 as cri;
 
-use crate::environment::{resolver, whole};
+use crate::environment::{resolv_conf, whole_units};
 use crate::lifecycle::{Role, all_containers};
 
 /// The user ID of a container that sets `runAsNonRoot` without `runAsUser`, as in the `distroless` images.
-const NOT_ROOT: u32 = 65_532;
-const LONGEST_HOST: usize = 63;
+const NON_ROOT_UID: u32 = 65_532;
+const MAX_HOST_NAME_LEN: usize = 63;
 
 /// Returns whether a container is expected to run to completion: it is an init or ephemeral container, or its restart
 /// policy is not `Always`.
@@ -24,29 +24,40 @@ pub fn runs_once(pod: &Pod, index: usize) -> bool {
 }
 
 /// Returns the commands of a container's lifecycle hooks.
-pub fn of_hooks(container: &Container) -> Vec<cri::Hook> {
+pub fn hook_commands(container: &Container) -> Vec<cri::Hook> {
     let hooks = container.lifecycle.iter().flat_map(|hooks| [&hooks.post_start, &hooks.pre_stop]).flatten();
     hooks.filter_map(|hook| Some(cri::Hook { command: hook.exec.as_ref()?.command.clone() })).collect()
 }
 
 /// Returns the process settings of a container that runs a real program. `variables` is its environment.
-pub fn of_process(pod: &Pod, container: &Container, variables: &[(String, String)]) -> cri::Process {
-    let (own, all) = (container.security_context.as_deref(), pod.spec.security_context.as_ref());
-    let id = |own: Option<i64>, all: Option<i64>| own.or(all).and_then(|id| u32::try_from(id).ok());
-    let user = id(own.and_then(|own| own.run_as_user), all.and_then(|all| all.run_as_user));
-    let is_not_root = own.and_then(|own| own.run_as_non_root).or(all.and_then(|all| all.run_as_non_root));
+pub fn process_settings(pod: &Pod, container: &Container, variables: &[(String, String)]) -> cri::Process {
+    let (container_level, pod_level) = (container.security_context.as_deref(), pod.spec.security_context.as_ref());
+    let id = |container_level: Option<i64>, pod_level: Option<i64>| {
+        container_level.or(pod_level).and_then(|id| u32::try_from(id).ok())
+    };
+    let user = id(
+        container_level.and_then(|container_level| container_level.run_as_user),
+        pod_level.and_then(|pod_level| pod_level.run_as_user),
+    );
+    let is_not_root = container_level
+        .and_then(|container_level| container_level.run_as_non_root)
+        .or(pod_level.and_then(|pod_level| pod_level.run_as_non_root));
     let host = variables.iter().find(|(name, _)| name == "HOSTNAME").map_or(&pod.metadata.name, |(_, host)| host);
-    let sysctls = all.iter().flat_map(|all| &all.sysctls);
+    let sysctls = pod_level.iter().flat_map(|pod_level| &pod_level.sysctls);
     let mut ephemeral = pod.spec.ephemeral_containers.iter();
     let ephemeral = ephemeral.find(|ephemeral| ephemeral.ephemeral_container_common.name == container.name);
     cri::Process {
         tty: container.tty,
         stdin_once: container.stdin_once,
-        memory_bytes: container.resources.limits.get("memory").and_then(whole).unwrap_or(0),
-        user: user.unwrap_or(if is_not_root == Some(true) { NOT_ROOT } else { 0 }),
-        group: id(own.and_then(|own| own.run_as_group), all.and_then(|all| all.run_as_group)).unwrap_or(0),
-        host_name: host.get(..host.floor_char_boundary(LONGEST_HOST)).unwrap_or_default().to_owned(),
-        resolver: resolver(pod),
+        memory_bytes: container.resources.limits.get("memory").and_then(whole_units).unwrap_or(0),
+        user: user.unwrap_or(if is_not_root == Some(true) { NON_ROOT_UID } else { 0 }),
+        group: id(
+            container_level.and_then(|container_level| container_level.run_as_group),
+            pod_level.and_then(|pod_level| pod_level.run_as_group),
+        )
+        .unwrap_or(0),
+        host_name: host.get(..host.floor_char_boundary(MAX_HOST_NAME_LEN)).unwrap_or_default().to_owned(),
+        resolver: resolv_conf(pod),
         sysctls: sysctls
             .map(|sysctl| cri::Variable { name: sysctl.name.clone(), value: sysctl.value.clone() })
             .collect(),
@@ -59,7 +70,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_container_is_to_end_unless_it_is_started_again() {
+    fn runs_once_follows_role_and_restart_policy() {
         let pod = |policy: &str| -> Pod {
             let containers = r#"[{"name": "a"}, {"name": "b", "restartPolicy": "Always"}]"#;
             let text = format!(
@@ -72,7 +83,7 @@ mod tests {
             let pod = pod(policy);
             assert_eq!([0, 1, 2, 3].map(|index| runs_once(&pod, index)), [true, false, main, false], "{policy}");
         }
-        let hooks = of_hooks(&pod("Always").spec.containers[0]);
+        let hooks = hook_commands(&pod("Always").spec.containers[0]);
         assert_eq!(hooks, [cri::Hook { command: vec!["a".to_owned(), "b".to_owned()] }]);
     }
 }

@@ -8,11 +8,11 @@ use squall_api::core::v1::{ConfigMap, Container, LocalObjectReference, Pod, Secr
 use squall_client::{Api, Client, Error};
 
 use crate::environment::Contents;
-use crate::lifecycle::StartProblem;
+use crate::lifecycle::StartError;
 
 /// Reads the objects that a container's environment variables refer to. Missing objects are skipped, as they may be
 /// optional.
-pub async fn contents(client: &Client, namespace: &str, container: &Container) -> Result<Contents, StartProblem> {
+pub async fn contents(client: &Client, namespace: &str, container: &Container) -> Result<Contents, StartError> {
     let mut contents = Contents::default();
     let sources = || container.env.iter().filter_map(|variable| variable.value_from.as_ref());
     let maps = names(
@@ -38,25 +38,25 @@ pub async fn contents(client: &Client, namespace: &str, container: &Container) -
 }
 
 fn names<'a>(
-    of_keys: impl Iterator<Item = &'a LocalObjectReference>,
-    of_all: impl Iterator<Item = &'a LocalObjectReference>,
+    key_refs: impl Iterator<Item = &'a LocalObjectReference>,
+    env_from_refs: impl Iterator<Item = &'a LocalObjectReference>,
 ) -> BTreeSet<&'a String> {
-    of_keys.chain(of_all).map(|reference| &reference.name).collect()
+    key_refs.chain(env_from_refs).map(|reference| &reference.name).collect()
 }
 
-fn found<T>(answer: Result<T, Error>) -> Result<Option<T>, StartProblem> {
-    match answer {
+fn found<T>(response: Result<T, Error>) -> Result<Option<T>, StartError> {
+    match response {
         Ok(object) => Ok(Some(object)),
         Err(error) if error.is_not_found() => Ok(None),
-        Err(error) => Err(StartProblem::Config(error.to_string())),
+        Err(error) => Err(StartError::Config(error.to_string())),
     }
 }
 
 /// Checks that all objects and keys that the variables of the container require exist.
-pub async fn check(client: &Client, pod: &Pod, container: &Container) -> Result<(), StartProblem> {
+pub async fn check(client: &Client, pod: &Pod, container: &Container) -> Result<(), StartError> {
     let sources = config_sources(pod, container);
     for source in sources.iter().filter(|source| !source.is_optional && source.volume.is_empty()) {
-        look_up(client, &pod.metadata.namespace, source).await.map_err(StartProblem::Config)?;
+        look_up(client, &pod.metadata.namespace, source).await.map_err(StartError::Config)?;
     }
     Ok(())
 }

@@ -3,7 +3,7 @@
 use std::net::{IpAddr, SocketAddr};
 
 use bytes::Bytes;
-use squall_process::carried;
+use squall_process::privileged_ports;
 use squall_proto::squall::cri::v1 as cri;
 use squall_proto::squall::node::v1 as proto;
 use squall_proto::squall::node::v1::forward_input::Input;
@@ -14,9 +14,9 @@ use tokio_stream::wrappers::ReceiverStream;
 use tonic::{Status, Streaming};
 
 /// Maximum size of a forwarded chunk, in bytes.
-const PIECE: usize = 16 << 10;
+const CHUNK_SIZE: usize = 16 << 10;
 /// Maximum number of chunks buffered for the client.
-const WAITING: usize = 16;
+const MAX_BUFFERED_CHUNKS: usize = 16;
 
 /// Connects to a port of a pod, as if from inside the pod.
 pub async fn connect(containers: &[cri::Container], port: &proto::PodPort) -> Result<(SocketAddr, TcpStream), Status> {
@@ -26,7 +26,7 @@ pub async fn connect(containers: &[cri::Container], port: &proto::PodPort) -> Re
     let ip: IpAddr = container.pod_ip.parse().map_err(|_| Status::internal("the pod has no address"))?;
     let number = u16::try_from(port.port).map_err(|_| Status::invalid_argument("the port must be at most 65535"))?;
     let address = SocketAddr::new(ip, number);
-    match carried::connect(address).await {
+    match privileged_ports::connect(address).await {
         Ok(stream) => Ok((address, stream)),
         Err(error) => Err(Status::unavailable(format!(
             "failed to connect to localhost:{number} inside the pod: dial tcp {address}: {error}"
@@ -35,11 +35,11 @@ pub async fn connect(containers: &[cri::Container], port: &proto::PodPort) -> Re
 }
 
 /// Copies data in both directions until the pod closes the connection or the client drops the response stream.
-pub fn carry(
+pub fn relay(
     connection: TcpStream,
     mut input: Streaming<proto::ForwardInput>,
 ) -> ReceiverStream<Result<proto::ForwardOutput, Status>> {
-    let (output, pieces) = mpsc::channel(WAITING);
+    let (output, chunks) = mpsc::channel(MAX_BUFFERED_CHUNKS);
     tokio::spawn(async move {
         let (mut reader, mut writer) = connection.into_split();
         let writing = async {
@@ -53,9 +53,9 @@ pub fn carry(
             std::future::pending::<()>().await;
         };
         let reading = async {
-            let mut piece = vec![0; PIECE];
-            while let Ok(length @ 1..) = reader.read(&mut piece).await {
-                let data = Bytes::copy_from_slice(piece.get(..length).unwrap_or_default());
+            let mut chunk = vec![0; CHUNK_SIZE];
+            while let Ok(length @ 1..) = reader.read(&mut chunk).await {
+                let data = Bytes::copy_from_slice(chunk.get(..length).unwrap_or_default());
                 if output.send(Ok(proto::ForwardOutput { data })).await.is_err() {
                     break;
                 }
@@ -67,5 +67,5 @@ pub fn carry(
             () = output.closed() => {}
         }
     });
-    ReceiverStream::new(pieces)
+    ReceiverStream::new(chunks)
 }

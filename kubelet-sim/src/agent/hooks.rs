@@ -12,7 +12,7 @@ use hyper_util::rt::{TokioExecutor, TokioIo};
 use prost::Message;
 use squall_api::core::v1::{Container, ExecAction, GrpcAction, HttpGetAction, LifecycleHandler, TcpSocketAction};
 use squall_api::intstr::IntOrString;
-use squall_process::{Timing, carried, tls};
+use squall_process::{Timing, privileged_ports, tls};
 use squall_proto::squall::cri::v1 as cri;
 use squall_proto::squall::cri::v1::exec_input::Input;
 use squall_proto::squall::cri::v1::exec_output::Output as Chunk;
@@ -20,11 +20,11 @@ use tokio::io::{AsyncRead, AsyncWrite};
 use tonic::Status;
 
 use super::runtime_client::Runtime;
-use crate::lifecycle::Problem;
-use crate::runtime::SIMULATED;
+use crate::lifecycle::HandlerError;
+use crate::runtime::SIMULATED_NOTICE;
 
 /// Maximum number of bytes of command output to keep (Kubernetes: 10 KiB).
-const MOST_TEXT: usize = 10 << 10;
+const MAX_OUTPUT_BYTES: usize = 10 << 10;
 
 /// A container as the target of probes and hooks.
 #[derive(Clone)]
@@ -35,15 +35,15 @@ pub struct Target {
     pub runtime: Runtime,
     pub timing: Timing,
     /// Whether the container runs a real program. Only real programs are probed with TLS and gRPC.
-    pub is_real: bool,
+    pub is_process: bool,
 }
 
 impl Target {
     /// Runs an exec probe. On failure, the error contains the command's output. A command that the simulator does not
     /// implement, such as an application binary, succeeds as soon as the application listens.
-    pub async fn exec(&self, action: &ExecAction) -> Result<(), Problem> {
+    pub async fn exec(&self, action: &ExecAction) -> Result<(), HandlerError> {
         match self.run(&action.command).await? {
-            (0, output) if output.contains(SIMULATED) => {
+            (0, output) if output.contains(SIMULATED_NOTICE) => {
                 let ports = &self.container.ports;
                 match ports.iter().find(|port| port.protocol.is_empty() || port.protocol == "TCP") {
                     Some(port) => {
@@ -54,75 +54,80 @@ impl Target {
                 }
             }
             (0, _) => Ok(()),
-            (_, output) => Err(Problem::Failed(output)),
+            (_, output) => Err(HandlerError::Failed(output)),
         }
     }
 
     /// Runs a command. Returns its exit code and its output.
-    async fn run(&self, command: &[String]) -> Result<(i32, String), Problem> {
-        let failed = |status: Status| Problem::Error(status.message().to_owned());
+    async fn run(&self, command: &[String]) -> Result<(i32, String), HandlerError> {
+        let failed = |status: Status| HandlerError::Error(status.message().to_owned());
         let request = cri::ExecRequest { id: self.id.clone(), command: command.to_vec(), ..Default::default() };
         let request = cri::ExecInput { input: Some(Input::Request(request)) };
-        let mut pieces = self.runtime.clone().exec(stream::iter([request])).await.map_err(failed)?.into_inner();
+        let mut chunks = self.runtime.clone().exec(stream::iter([request])).await.map_err(failed)?.into_inner();
         let mut text = Vec::new();
         loop {
-            match pieces.message().await.map_err(failed)?.and_then(|piece| piece.output) {
-                Some(Chunk::Stdout(bytes) | Chunk::Stderr(bytes)) if text.len() < MOST_TEXT => text.extend(bytes),
+            match chunks.message().await.map_err(failed)?.and_then(|chunk| chunk.output) {
+                Some(Chunk::Stdout(bytes) | Chunk::Stderr(bytes)) if text.len() < MAX_OUTPUT_BYTES => {
+                    text.extend(bytes)
+                }
                 Some(Chunk::Stdout(_) | Chunk::Stderr(_)) => {}
                 Some(Chunk::ExitCode(code)) => return Ok((code, String::from_utf8_lossy(&text).into_owned())),
-                None => return Err(Problem::Error("the command exited without an exit code".to_owned())),
+                None => return Err(HandlerError::Error("the command exited without an exit code".to_owned())),
             }
         }
     }
 
     /// Runs a TCP probe.
-    pub async fn connect(&self, action: &TcpSocketAction) -> Result<(), Problem> {
+    pub async fn connect(&self, action: &TcpSocketAction) -> Result<(), HandlerError> {
         let address = self.address(&action.host, &action.port)?;
-        let connected = carried::connect(address).await;
-        connected.map(drop).map_err(|error| Problem::Failed(format!("dial tcp {address}: {error}")))
+        let connected = privileged_ports::connect(address).await;
+        connected.map(drop).map_err(|error| HandlerError::Failed(format!("dial tcp {address}: {error}")))
     }
 
     /// Runs an HTTP probe. As in Kubernetes, a status from 200 to 399 is a success and the body is ignored.
-    pub async fn get(&self, action: &HttpGetAction) -> Result<(), Problem> {
+    pub async fn get(&self, action: &HttpGetAction) -> Result<(), HandlerError> {
         match self.request(action).await? {
             200..400 => Ok(()),
-            status => Err(Problem::Failed(format!("HTTP probe failed with statuscode: {status}"))),
+            status => Err(HandlerError::Failed(format!("HTTP probe failed with statuscode: {status}"))),
         }
     }
 
     /// Sends an HTTP request and returns the response status.
-    async fn request(&self, action: &HttpGetAction) -> Result<u16, Problem> {
+    async fn request(&self, action: &HttpGetAction) -> Result<u16, HandlerError> {
         let address = self.address(&action.host, &action.port)?;
         let path = if action.path.starts_with('/') { action.path.clone() } else { format!("/{}", action.path) };
-        let is_secure = self.is_real && action.scheme == "HTTPS";
-        let asked = async {
-            let stream = carried::connect(address).await.map_err(|error| anyhow!("dial tcp {address}: {error}"))?;
+        let is_secure = self.is_process && action.scheme == "HTTPS";
+        let exchange = async {
+            let stream =
+                privileged_ports::connect(address).await.map_err(|error| anyhow!("dial tcp {address}: {error}"))?;
             if !is_secure {
-                return status_of(stream, address, &path, action).await;
+                return http_status(stream, address, &path, action).await;
             }
-            let stream = tls::Client::credulous().secured(stream, &address.ip().to_string()).await?;
-            status_of(stream, address, &path, action).await
+            let stream = tls::Client::insecure().handshake(stream, &address.ip().to_string()).await?;
+            http_status(stream, address, &path, action).await
         };
         let scheme = if is_secure { "https" } else { "http" };
-        asked.await.map_err(|error| Problem::Failed(format!("Get \"{scheme}://{address}{path}\": {error}")))
+        exchange.await.map_err(|error| HandlerError::Failed(format!("Get \"{scheme}://{address}{path}\": {error}")))
     }
 
     /// Runs a gRPC health check. Simulated images only speak HTTP, so for them a successful HTTP response counts as
     /// `SERVING`.
-    pub async fn health(&self, action: &GrpcAction) -> Result<(), Problem> {
+    pub async fn health(&self, action: &GrpcAction) -> Result<(), HandlerError> {
         let port = IntOrString::int(action.port);
-        if self.is_real {
+        if self.is_process {
             let address = self.address("", &port)?;
             return match serving_status(address, action.service.as_deref().unwrap_or_default()).await {
                 Ok("SERVING") => Ok(()),
-                Ok(status) => Err(Problem::Failed(format!("service unhealthy (responded with {status:?})"))),
-                Err(error) => Err(Problem::Failed(format!("error: health rpc probe of {address} failed: {error}"))),
+                Ok(status) => Err(HandlerError::Failed(format!("service unhealthy (responded with {status:?})"))),
+                Err(error) => {
+                    Err(HandlerError::Failed(format!("error: health rpc probe of {address} failed: {error}")))
+                }
             };
         }
         let action = HttpGetAction { port, path: "/".to_owned(), ..HttpGetAction::default() };
         match self.get(&action).await {
-            Err(Problem::Failed(text)) if text.contains("statuscode") => {
-                Err(Problem::Failed("service unhealthy (responded with \"NOT_SERVING\")".to_owned()))
+            Err(HandlerError::Failed(text)) if text.contains("statuscode") => {
+                Err(HandlerError::Failed("service unhealthy (responded with \"NOT_SERVING\")".to_owned()))
             }
             other => other,
         }
@@ -130,13 +135,13 @@ impl Target {
 
     /// Runs a lifecycle hook. As in Kubernetes, any HTTP response is a success, and a `tcpSocket` hook is accepted but
     /// fails.
-    pub async fn hook(&self, handler: &LifecycleHandler) -> Result<(), Problem> {
+    pub async fn hook(&self, handler: &LifecycleHandler) -> Result<(), HandlerError> {
         match (&handler.exec, &handler.http_get, &handler.sleep) {
             (Some(exec), _, _) => match self.run(&exec.command).await? {
                 (0, _) => Ok(()),
                 (code, output) => {
                     let command = exec.command.join(" ");
-                    Err(Problem::Failed(format!("command '{command}' exited with {code}, message: {output:?}")))
+                    Err(HandlerError::Failed(format!("command '{command}' exited with {code}, message: {output:?}")))
                 }
             },
             (_, Some(get), _) => self.request(get).await.map(drop),
@@ -144,22 +149,22 @@ impl Target {
                 tokio::time::sleep(self.timing.seconds(sleep.seconds)).await;
                 Ok(())
             }
-            _ => Err(Problem::Error("a hook must be exec, httpGet or sleep".to_owned())),
+            _ => Err(HandlerError::Error("a hook must be exec, httpGet or sleep".to_owned())),
         }
     }
 
-    fn address(&self, host: &str, port: &IntOrString) -> Result<SocketAddr, Problem> {
+    fn address(&self, host: &str, port: &IntOrString) -> Result<SocketAddr, HandlerError> {
         let host = if host.is_empty() { &self.pod_ip } else { host };
-        let ip: IpAddr = host.parse().map_err(|_| Problem::Error(format!("{host:?} is not an address")))?;
+        let ip: IpAddr = host.parse().map_err(|_| HandlerError::Error(format!("{host:?} is not an address")))?;
         let ports = &self.container.ports;
         let named = |name: &str| ports.iter().find(|port| port.name == name).map(|port| port.container_port);
         let number = port.as_int().or_else(|| port.as_str().and_then(named));
         let number = number.and_then(|number| u16::try_from(number).ok());
-        Ok(SocketAddr::new(ip, number.ok_or_else(|| Problem::Error("the container has no such port".to_owned()))?))
+        Ok(SocketAddr::new(ip, number.ok_or_else(|| HandlerError::Error("the container has no such port".to_owned()))?))
     }
 }
 
-async fn status_of(
+async fn http_status(
     stream: impl AsyncRead + AsyncWrite + Unpin,
     address: SocketAddr,
     path: &str,
@@ -182,7 +187,7 @@ async fn status_of(
 
 /// Calls `grpc.health.v1.Health/Check`. The request has a string in field 1, and the response has an enum in field 1.
 async fn serving_status(address: SocketAddr, service: &str) -> anyhow::Result<&'static str> {
-    let stream = TokioIo::new(carried::connect(address).await?);
+    let stream = TokioIo::new(privileged_ports::connect(address).await?);
     let (mut sender, connection) = hyper::client::conn::http2::handshake(TokioExecutor::new(), stream).await?;
     let message = service.to_owned().encode_to_vec();
     let body = [&[0][..], &u32::try_from(message.len())?.to_be_bytes(), &message].concat();
@@ -190,11 +195,12 @@ async fn serving_status(address: SocketAddr, service: &str) -> anyhow::Result<&'
     let request = request.header("content-type", "application/grpc").header("te", "trailers");
     let exchange = async {
         let response = sender.send_request(request.body(Full::new(Bytes::from(body)))?).await?;
-        let refusal = response.headers().get("grpc-status").cloned();
-        let body = Limited::new(response.into_body(), MOST_TEXT).collect().await.map_err(anyhow::Error::from_boxed)?;
+        let grpc_status = response.headers().get("grpc-status").cloned();
+        let body =
+            Limited::new(response.into_body(), MAX_OUTPUT_BYTES).collect().await.map_err(anyhow::Error::from_boxed)?;
         let body = body.to_bytes();
-        let answer = body.get(5..).ok_or_else(|| anyhow!("empty response with gRPC status {refusal:?}"))?;
-        let status = usize::try_from(u32::decode(answer)?)?;
+        let payload = body.get(5..).ok_or_else(|| anyhow!("empty response with gRPC status {grpc_status:?}"))?;
+        let status = usize::try_from(u32::decode(payload)?)?;
         Ok(["UNKNOWN", "SERVING", "NOT_SERVING"].get(status).copied().unwrap_or("SERVICE_UNKNOWN"))
     };
     tokio::select! {
@@ -204,8 +210,11 @@ async fn serving_status(address: SocketAddr, service: &str) -> anyhow::Result<&'
 }
 
 /// Runs `attempt` with a timeout. As in Kubernetes, a timeout counts as a failure.
-pub async fn within(limit: Duration, attempt: impl Future<Output = Result<(), Problem>>) -> Result<(), Problem> {
+pub async fn with_timeout(
+    limit: Duration,
+    attempt: impl Future<Output = Result<(), HandlerError>>,
+) -> Result<(), HandlerError> {
     tokio::time::timeout(limit, attempt)
         .await
-        .unwrap_or_else(|_| Err(Problem::Failed("context deadline exceeded".to_owned())))
+        .unwrap_or_else(|_| Err(HandlerError::Failed("context deadline exceeded".to_owned())))
 }

@@ -3,13 +3,13 @@
 use std::time::Duration;
 
 use squall_api::duration;
-use squall_api::happening::{EventType, Happening, ObjectId};
+use squall_api::event_record::{EventRecord, EventType, ObjectId};
 use squall_client::events::Recorder;
 use squall_proto::squall::cri::v1 as cri;
 use tokio::time::Instant;
 
 use super::runtime_client::Runtime;
-use crate::catalogue::PROCESS;
+use crate::catalog::PROCESS_PREFIX;
 use crate::lifecycle::PullFailure;
 
 /// Obtains an image for a container.
@@ -26,7 +26,7 @@ pub struct Puller {
 impl Puller {
     /// Returns the id of the image once it is present on the node.
     pub async fn get(self) -> Result<String, PullFailure> {
-        if let Some(problem) = invalid(&self.image).filter(|_| !self.image.starts_with(PROCESS)) {
+        if let Some(problem) = image_name_error(&self.image).filter(|_| !self.image.starts_with(PROCESS_PREFIX)) {
             self.record(EventType::Warning, "InspectFailed", problem.clone());
             return Err(self.failed("InvalidImageName", problem));
         }
@@ -57,11 +57,11 @@ impl Puller {
         match self.runtime.clone().pull_image(cri::PullImageRequest { image: self.image.clone() }).await {
             Ok(reply) => {
                 let reply = reply.into_inner();
-                let took = Duration::from_nanos(u64::try_from(reply.pull_nanos).unwrap_or(0));
+                let pull_time = Duration::from_nanos(u64::try_from(reply.pull_nanos).unwrap_or(0));
                 let message = format!(
                     "Successfully pulled image {:?} in {} ({} including waiting). Image size: {} bytes.",
                     self.image,
-                    duration::format(took),
+                    duration::format(pull_time),
                     duration::format(start.elapsed()),
                     reply.size_bytes
                 );
@@ -82,12 +82,12 @@ impl Puller {
     }
 
     fn record(&self, event_type: EventType, reason: &'static str, message: String) {
-        self.recorder.record(Happening { object: self.object.clone(), event_type, reason, message });
+        self.recorder.record(EventRecord { object: self.object.clone(), event_type, reason, message });
     }
 }
 
 /// Returns the Kubernetes error message for an invalid image name, or `None` if the name is valid.
-fn invalid(image: &str) -> Option<String> {
+fn image_name_error(image: &str) -> Option<String> {
     let repository = image.split('@').next().unwrap_or(image);
     let (path, tag) = match repository.rsplit_once(':') {
         Some((path, tag)) if !tag.contains('/') => (path, tag),
@@ -96,12 +96,12 @@ fn invalid(image: &str) -> Option<String> {
     // The first component may be a registry host, which can contain a port and upper-case letters.
     let parts: Vec<&str> = path.split('/').collect();
     let host = parts.len() > 1 && parts[0].contains(['.', ':']);
-    let wrong = |part: &&str| {
-        let odd = |c: char| !(c.is_ascii_lowercase() || c.is_ascii_digit() || "._-".contains(c));
-        part.is_empty() || part.contains(odd)
+    let is_invalid = |part: &&str| {
+        let is_invalid_char = |c: char| !(c.is_ascii_lowercase() || c.is_ascii_digit() || "._-".contains(c));
+        part.is_empty() || part.contains(is_invalid_char)
     };
     let bad_tag = tag.is_empty() || tag.contains(|c: char| !(c.is_ascii_alphanumeric() || "._-".contains(c)));
-    let problem = match parts.iter().skip(usize::from(host)).find(|part| wrong(part)) {
+    let problem = match parts.iter().skip(usize::from(host)).find(|part| is_invalid(part)) {
         Some(part) if part.contains(|c: char| c.is_ascii_uppercase()) => {
             format!("invalid reference format: repository name ({path}) must be lowercase")
         }
@@ -117,15 +117,15 @@ mod tests {
     use super::*;
 
     #[test]
-    fn names_of_images_are_checked() {
+    fn image_names_are_validated() {
         for good in
             ["luksa/kubia:v1", "busybox", "Registry.example.com:5000/a/b:V1", "a@sha256:0123", "localhost:5000/x"]
         {
-            assert_eq!(invalid(good), None, "{good}");
+            assert_eq!(image_name_error(good), None, "{good}");
         }
         for bad in ["", "a//b", "Luksa/kubia", "a:", "a b", "a:b c"] {
-            assert!(invalid(bad).is_some(), "{bad}");
+            assert!(image_name_error(bad).is_some(), "{bad}");
         }
-        assert!(invalid("Luksa/Kubia").unwrap().ends_with("repository name (Luksa/Kubia) must be lowercase"));
+        assert!(image_name_error("Luksa/Kubia").unwrap().ends_with("repository name (Luksa/Kubia) must be lowercase"));
     }
 }

@@ -6,20 +6,20 @@ use std::sync::Arc;
 use anyhow::anyhow;
 use squall_process::tls::ServerConfig;
 
+use super::bound_pods::{BoundPods, ChangeReceiver};
 use super::node::NodeAgent;
-use super::placed::{ChangeReceiver, Placed};
-use super::pods::Pods;
+use super::pods::PodWorkers;
 use super::service;
-use super::worker::Tools;
+use super::worker::WorkerContext;
 
 /// The kubelet of one node. Dropping the future returned by [`Kubelet::run`] stops all of its tasks.
 pub struct Kubelet {
     /// Maintains the Node and its Lease.
     pub agent: NodeAgent,
     /// The context shared by the pod workers.
-    pub tools: Tools,
+    pub context: WorkerContext,
     /// The cache of watched pods.
-    pub placed: Arc<Placed>,
+    pub bound_pods: Arc<BoundPods>,
     /// The TLS configuration of the kubelet server.
     pub tls: Arc<ServerConfig>,
 }
@@ -27,13 +27,13 @@ pub struct Kubelet {
 impl Kubelet {
     /// Runs until an unrecoverable error occurs.
     pub async fn run(self, changes: ChangeReceiver) -> anyhow::Error {
-        let Self { agent, tools, placed, tls } = self;
+        let Self { agent, context, bound_pods, tls } = self;
         let address = SocketAddr::from((agent.range.node(), service::PORT));
-        let mut pods = Pods::new(&agent.name, tools.clone(), placed.clone());
+        let mut pods = PodWorkers::new(&agent.name, context.clone(), bound_pods.clone());
         tokio::select! {
             never = agent.run() => match never {},
-            never = pods.run(&placed, changes) => match never {},
-            served = tools.line.carry(service::serve(address, tls, tools.clone(), placed.clone())) => {
+            never = pods.run(&bound_pods, changes) => match never {},
+            served = context.link.run_while_up(service::serve(address, tls, context.clone(), bound_pods.clone())) => {
                 served.err().unwrap_or_else(|| anyhow!("the kubelet's server stopped"))
             }
         }

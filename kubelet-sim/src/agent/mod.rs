@@ -4,6 +4,7 @@
 pub(crate) mod addresses;
 mod admission;
 mod attached;
+pub(crate) mod bound_pods;
 mod commands;
 mod config;
 mod forward;
@@ -11,16 +12,15 @@ mod hooks;
 mod images;
 pub(crate) mod kubelet;
 pub(crate) mod node;
-pub(crate) mod placed;
 mod pods;
 mod probes;
 pub(crate) mod routes;
 pub(crate) mod runtime_client;
 mod service;
 pub(crate) mod services;
+pub(crate) mod status_permits;
 mod tasks;
 mod tokens;
-pub(crate) mod turns;
 pub(crate) mod volumes;
 pub(crate) mod worker;
 
@@ -33,49 +33,49 @@ use squall_api::Kind;
 use squall_api::timing::later;
 use squall_client::events::Recorder;
 use squall_client::{Cache, Client, Gate, Selection, over_tls};
-use squall_process::faults::may_see;
+use squall_process::faults::wait_for_delivery;
 use squall_process::flags::KubeletFlags;
-use squall_process::{Timing, Work, tls, until_beat};
+use squall_process::{Timing, Work, tls, until_next_tick};
 use tokio::time::Instant;
 
 use addresses::{AddressPool, PodRange};
+use bound_pods::BoundPods;
 use kubelet::Kubelet;
 use node::NodeAgent;
-use placed::Placed;
 use routes::ServedNode;
+use status_permits::StatusPermits;
 use tokio_util::sync::CancellationToken;
-use turns::Turns;
 use volumes::Volumes;
-use worker::Tools;
+use worker::WorkerContext;
 
-use crate::line::Line;
+use crate::node_link::NodeLink;
 
 /// Runs the kubelet until `stopping` is cancelled. The pods keep running afterwards.
 pub fn run_agent(flags: KubeletFlags, stopping: CancellationToken) -> Work {
-    Box::pin(work(flags, stopping))
+    Box::pin(run(flags, stopping))
 }
 
 /// Creates the API client that the kubelets of this process use.
-pub fn client_of(flags: &KubeletFlags) -> anyhow::Result<Client> {
+pub fn create_client(flags: &KubeletFlags) -> anyhow::Result<Client> {
     let connect = over_tls(tls::client(&flags.tls)?, flags.link_port);
-    let gate: Gate = Arc::new(|kind, namespace, name| Box::pin(may_see(kind.info().kind, namespace, name)));
+    let gate: Gate = Arc::new(|kind, namespace, name| Box::pin(wait_for_delivery(kind.info().kind, namespace, name)));
     let client = Client::connect(&flags.apiserver, connect).context("creating the API client")?;
-    Ok(client.gated(gate).writing_together())
+    Ok(client.gated(gate).with_write_batching())
 }
 
-async fn work(flags: KubeletFlags, stopping: CancellationToken) -> anyhow::Result<()> {
+async fn run(flags: KubeletFlags, stopping: CancellationToken) -> anyhow::Result<()> {
     let timing = Timing::of(flags.timing);
-    let range = PodRange::of(flags.pod_cidr).map_err(anyhow::Error::msg)?;
+    let range = PodRange::from_cidr(flags.pod_cidr).map_err(anyhow::Error::msg)?;
     let (name, socket) =
         flags.node.as_deref().zip(flags.runtime.as_deref()).context("--node and --runtime are required")?;
-    let client = client_of(&flags)?;
-    squall_process::faults::begin(&flags.faults)?;
+    let client = create_client(&flags)?;
+    squall_process::faults::init(&flags.faults)?;
     let runtime = runtime_client::connect(socket);
-    let (recorder, telling) = Recorder::new(client.clone(), "kubelet", name);
-    let placed = Arc::new(Placed::new());
-    let (sender, changes) = placed::channel();
+    let (recorder, recording) = Recorder::new(client.clone(), "kubelet", name);
+    let bound_pods = Arc::new(BoundPods::new());
+    let (sender, changes) = bound_pods::channel();
     let volumes = Arc::new(Volumes::new(name, flags.tls.ca.clone()));
-    let (nodes, own) =
+    let (nodes, own_node) =
         (Cache::new(), Selection { fields: format!("metadata.name={name}"), ..Selection::all(Kind::Node) });
     let kubelet = Kubelet {
         agent: NodeAgent {
@@ -85,35 +85,35 @@ async fn work(flags: KubeletFlags, stopping: CancellationToken) -> anyhow::Resul
             recorder: recorder.clone(),
             timing,
             nodes: nodes.clone(),
-            beat: later(Instant::now(), until_beat(timing.node_renew, SystemTime::now())),
+            next_heartbeat: later(Instant::now(), until_next_tick(timing.node_renew, SystemTime::now())),
             volumes: volumes.clone(),
         },
-        tools: Tools {
+        context: WorkerContext {
             client: client.clone(),
             runtime: runtime.clone(),
             recorder: recorder.clone(),
             timing,
             host_ip: range.node().to_string(),
             addresses: Arc::new(Mutex::new(AddressPool::new(range))),
-            services: placed.services.clone(),
-            line: Line::new(),
-            turns: Turns::default(),
+            services: bound_pods.services.clone(),
+            link: NodeLink::new(),
+            permits: StatusPermits::default(),
             volumes,
         },
-        placed: placed.clone(),
+        bound_pods: bound_pods.clone(),
         tls: Arc::new(tls::server(&flags.tls)?),
     };
     let fields = format!("spec.nodeName={name}");
-    let here = || vec![ServedNode { name: name.to_owned(), range }];
+    let served_nodes = || vec![ServedNode { name: name.to_owned(), range }];
     tracing::info!(node = name, ?timing, "started");
     tokio::select! {
-        () = telling => bail!("the event recorder stopped"),
+        () = recording => bail!("the event recorder stopped"),
         error = client.follow_apiservers() => bail!("the API server watch failed permanently: {error}"),
-        error = nodes.follow(client.clone(), own, |_| {}) => bail!("the node watch failed permanently: {error}"),
-        error = placed.follow(&client, fields, |change| sender.send(change)) => {
+        error = nodes.follow(client.clone(), own_node, |_| {}) => bail!("the node watch failed permanently: {error}"),
+        error = bound_pods.follow(&client, fields, |change| sender.send(change)) => {
             bail!("the pod watch failed permanently: {error}")
         }
-        error = services::follow(&here, &client, &runtime, &recorder, &placed, services::delay(&flags, timing)) => {
+        error = services::follow(&served_nodes, &client, &runtime, &recorder, &bound_pods, services::delay(&flags, timing)) => {
             bail!("the service watch failed permanently: {error}")
         }
         error = kubelet.run(changes) => Err(error),

@@ -7,7 +7,7 @@ use std::time::Duration;
 use jiff::Timestamp;
 use squall_api::coordination::v1::Lease;
 use squall_api::core::v1::{Node, NodeAddress, NodeCondition, NodeSystemInfo};
-use squall_api::happening::{EventType, Happening, ObjectId};
+use squall_api::event_record::{EventRecord, EventType, ObjectId};
 use squall_api::metav1::v1::{MicroTime, Time};
 use squall_api::quantity::{self, Milli};
 use squall_api::resource::Quantity;
@@ -31,7 +31,7 @@ const CONDITIONS: [(&str, &str, &str, &str); 4] = [
     ("PIDPressure", "False", "KubeletHasSufficientPID", "kubelet has sufficient PID available"),
     ("Ready", "True", "KubeletReady", "kubelet is posting ready status"),
 ];
-const RETRY: Duration = Duration::from_millis(50);
+const RETRY_DELAY: Duration = Duration::from_millis(50);
 
 /// Returns the CPU and memory capacity of a node.
 pub fn capacity() -> (Milli, Milli) {
@@ -52,7 +52,7 @@ pub struct NodeAgent {
     /// The cache of the nodes that this process watches.
     pub nodes: Cache<Node>,
     /// The time of the second heartbeat. Heartbeats that many nodes send at the same time are written in one batch.
-    pub beat: Instant,
+    pub next_heartbeat: Instant,
     /// The node's volumes. The node status lists the attachable ones.
     pub volumes: Arc<Volumes>,
 }
@@ -64,24 +64,24 @@ impl NodeAgent {
         self.register().await;
         let mut lease: Option<Lease> = None;
         let mut reported = Instant::now();
-        let mut beats = tokio::time::interval_at(self.beat, self.timing.node_renew);
-        beats.set_missed_tick_behavior(MissedTickBehavior::Skip);
+        let mut heartbeats = tokio::time::interval_at(self.next_heartbeat, self.timing.node_renew);
+        heartbeats.set_missed_tick_behavior(MissedTickBehavior::Skip);
         loop {
             // Box these futures to keep the task small, because most nodes are idle most of the time.
             let renewed = Box::pin(self.renew(lease)).await;
             lease = renewed.inspect_err(|error| tracing::debug!(%error, "could not renew the lease")).ok();
             let attached = &self.volumes.attached;
             tokio::select! {
-                _ = beats.tick() => {}
+                _ = heartbeats.tick() => {}
                 () = attached.changed() => {}
             }
             // If the Lease was not renewed or the node is marked as not ready, report the status early.
-            let is_early = lease.is_none() || attached.is_untold();
+            let is_early = lease.is_none() || attached.needs_report();
             if is_early || reported.elapsed() >= self.timing.node_status || !self.is_ready() {
                 match Box::pin(self.report()).await {
                     Ok(()) => reported = Instant::now(),
                     // Another client updated the node, for example to attach a volume.
-                    Err(error) if error.is(Reason::Conflict) => attached.remind(),
+                    Err(error) if error.is(Reason::Conflict) => attached.request_report(),
                     Err(error) => tracing::debug!(%error, "could not report the node status"),
                 }
             }
@@ -91,7 +91,7 @@ impl NodeAgent {
     async fn register(&self) {
         while let Err(error) = Box::pin(self.report()).await {
             tracing::debug!(%error, "could not register the node yet");
-            tokio::time::sleep(RETRY).await;
+            tokio::time::sleep(RETRY_DELAY).await;
         }
     }
 
@@ -110,10 +110,10 @@ impl NodeAgent {
         };
         let was_ready = ready(&node);
         let in_use = self.volumes.attached.in_use();
-        let mut node = self.with_state(node, now);
+        let mut node = self.with_status(node, now);
         node.status.volumes_in_use = in_use.iter().cloned().collect();
         let node = nodes.update_status(node).await?;
-        self.volumes.attached.tell(in_use);
+        self.volumes.attached.set_reported(in_use);
         if !was_ready {
             self.record_conditions(&node);
         }
@@ -131,7 +131,7 @@ impl NodeAgent {
 
     fn record(&self, node: &Node, reason: &'static str, message: String) {
         let object = ObjectId::of(node);
-        self.recorder.record(Happening { object, event_type: EventType::Normal, reason, message });
+        self.recorder.record(EventRecord { object, event_type: EventType::Normal, reason, message });
     }
 
     fn new_node(&self) -> Node {
@@ -149,7 +149,7 @@ impl NodeAgent {
         node
     }
 
-    fn with_state(&self, mut node: Node, now: Timestamp) -> Node {
+    fn with_status(&self, mut node: Node, now: Timestamp) -> Node {
         let amounts = CAPACITY.map(|(resource, amount)| (resource.to_owned(), Quantity { string: amount.to_owned() }));
         let status = &mut node.status;
         status.capacity = amounts.clone().into();

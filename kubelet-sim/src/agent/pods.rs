@@ -11,18 +11,18 @@ use squall_process::faults::mutants::Mutant;
 use squall_proto::squall::cri::v1 as cri;
 use tokio::task::JoinHandle;
 
-use super::admission::{Refusal, refusal};
-use super::placed::{ChangeReceiver, Placed};
+use super::admission::{Rejection, rejection};
+use super::bound_pods::{BoundPods, ChangeReceiver};
 use super::routes::has_host_ports;
-use super::worker::{self, Inbox, Message, Tools};
+use super::worker::{self, Inbox, Message, WorkerContext};
 
-const RETRY: Duration = Duration::from_millis(50);
+const RETRY_DELAY: Duration = Duration::from_millis(50);
 
 /// The pod workers of one node.
-pub struct Pods {
+pub struct PodWorkers {
     node: String,
-    tools: Tools,
-    placed: Arc<Placed>,
+    context: WorkerContext,
+    bound_pods: Arc<BoundPods>,
     /// The workers, by pod UID.
     workers: HashMap<String, Worker>,
 }
@@ -38,21 +38,21 @@ impl Drop for Worker {
     }
 }
 
-impl Pods {
+impl PodWorkers {
     /// Creates an empty set of workers for a node.
-    pub fn new(node: &str, tools: Tools, placed: Arc<Placed>) -> Self {
-        Self { node: node.to_owned(), tools, placed, workers: HashMap::new() }
+    pub fn new(node: &str, context: WorkerContext, bound_pods: Arc<BoundPods>) -> Self {
+        Self { node: node.to_owned(), context, bound_pods, workers: HashMap::new() }
     }
 
     /// Keeps the workers in sync with the pods forever.
-    pub async fn run(&mut self, placed: &Placed, mut changes: ChangeReceiver) -> Infallible {
-        placed.pods.wait_for(1).await;
+    pub async fn run(&mut self, bound_pods: &BoundPods, mut changes: ChangeReceiver) -> Infallible {
+        bound_pods.pods.wait_for(1).await;
         loop {
             // Subscribe to events before reading the state, so a concurrent change is seen twice instead of being
             // missed.
             let (events, state) = Box::pin(self.connect()).await;
-            self.tools.line.open().await;
-            self.adopt(&placed.pods.group(&self.node), state.containers).await;
+            self.context.link.wait_until_up().await;
+            self.adopt(&bound_pods.pods.group(&self.node), state.containers).await;
             self.serve(events, &mut changes).await;
             tracing::warn!(node = self.node, "resyncing with the runtime");
         }
@@ -60,7 +60,7 @@ impl Pods {
 
     async fn connect(&self) -> (tonic::Streaming<cri::Event>, cri::StateReply) {
         loop {
-            let mut runtime = self.tools.runtime.clone();
+            let mut runtime = self.context.runtime.clone();
             let attempt = async {
                 let events = runtime.events(cri::EventsRequest {}).await?.into_inner();
                 Ok::<_, tonic::Status>((events, runtime.state(cri::StateRequest {}).await?.into_inner()))
@@ -69,7 +69,7 @@ impl Pods {
                 Ok(connected) => return connected,
                 Err(error) => tracing::debug!(%error, "could not reach the runtime"),
             }
-            tokio::time::sleep(RETRY).await;
+            tokio::time::sleep(RETRY_DELAY).await;
         }
     }
 
@@ -77,45 +77,45 @@ impl Pods {
     async fn adopt(&mut self, pods: &[Arc<Pod>], containers: Vec<cri::Container>) {
         let mut by_pod: HashMap<String, Vec<cri::Container>> = HashMap::new();
         for container in containers {
-            self.tools.addresses.lock().take(&container.pod_ip);
+            self.context.addresses.lock().reserve(&container.pod_ip);
             by_pod.entry(container.pod_uid.clone()).or_default().push(container);
         }
         // A pod keeps its address as long as it exists, even if none of its containers runs.
         for pod in pods {
-            self.tools.addresses.lock().take(&pod.status.pod_ip);
+            self.context.addresses.lock().reserve(&pod.status.pod_ip);
         }
         for pod in pods {
-            let held = by_pod.remove(&pod.metadata.uid).unwrap_or_default();
-            self.notify(&pod.metadata.uid, Message::Containers(held), Some(pod)).await;
+            let containers_of_pod = by_pod.remove(&pod.metadata.uid).unwrap_or_default();
+            self.notify(&pod.metadata.uid, Message::Containers(containers_of_pod), Some(pod)).await;
             self.notify(&pod.metadata.uid, Message::Pod(pod.clone()), Some(pod)).await;
         }
-        for (uid, zombies) in by_pod {
+        for (uid, orphans) in by_pod {
             tracing::info!(
-                pod = zombies.first().map_or("", |container| &container.pod_name),
+                pod = orphans.first().map_or("", |container| &container.pod_name),
                 "removing the containers of a deleted pod"
             );
-            self.remove(&uid, zombies.first().map_or("", |container| &container.pod_ip)).await;
+            self.remove(&uid, orphans.first().map_or("", |container| &container.pod_ip)).await;
         }
-        self.tools.volumes.attached.keep(&pods.iter().map(|pod| pod.metadata.uid.as_str()).collect());
+        self.context.volumes.attached.retain(&pods.iter().map(|pod| pod.metadata.uid.as_str()).collect());
     }
 
     async fn remove(&self, uid: &str, address: &str) {
         if Mutant::KeepZombies.is_on() {
             return;
         }
-        let mut runtime = self.tools.runtime.clone();
+        let mut runtime = self.context.runtime.clone();
         // Box these futures to keep the task small, because a node is idle most of the time.
         if let Err(error) = Box::pin(runtime.remove_pod(cri::RemovePodRequest { pod_uid: uid.to_owned() })).await {
             tracing::warn!(%error, "could not remove a pod");
         }
-        Box::pin(self.tools.volumes.remove(uid)).await;
-        self.tools.addresses.lock().free(address);
+        Box::pin(self.context.volumes.remove(uid)).await;
+        self.context.addresses.lock().free(address);
     }
 
     /// Forwards runtime events and pod changes to the workers until the event stream ends or the change queue
     /// overflows.
     async fn serve(&mut self, mut events: tonic::Streaming<cri::Event>, changes: &mut ChangeReceiver) {
-        let line = self.tools.line.clone();
+        let link = self.context.link.clone();
         while !changes.missed_any() {
             tokio::select! {
                 event = events.message() => match event {
@@ -126,28 +126,29 @@ impl Pods {
                     Ok(Some(_)) => {}
                     Ok(None) | Err(_) => return,
                 },
-                Some(change) = line.carry(changes.recv()) => self.changed(change).await,
+                Some(change) = link.run_while_up(changes.recv()) => self.on_pod_change(change).await,
             }
         }
     }
 
-    async fn changed(&mut self, change: Change<Pod>) {
+    async fn on_pod_change(&mut self, change: Change<Pod>) {
         match (change.new, change.old) {
             (Some(pod), _) => self.notify(&pod.metadata.uid, Message::Pod(pod.clone()), Some(&pod)).await,
-            (None, Some(gone)) => {
+            (None, Some(deleted)) => {
                 // The pod was force-deleted or has already finished. Remove whatever is left of it.
-                self.workers.remove(&gone.metadata.uid);
-                self.remove(&gone.metadata.uid, &gone.status.pod_ip).await;
+                self.workers.remove(&deleted.metadata.uid);
+                self.remove(&deleted.metadata.uid, &deleted.status.pod_ip).await;
             }
             (None, None) => {}
         }
     }
 
     /// Returns the reason why this node rejects a pod, if any.
-    fn refusal(&self, pod: &Pod) -> Option<Refusal> {
-        let is_here = |other: &Pod| other.spec.node_name == self.node && self.workers.contains_key(&other.metadata.uid);
-        let others = if has_host_ports(pod) { self.placed.with_host_ports() } else { Vec::new() };
-        refusal(pod, &others, is_here)
+    fn rejection(&self, pod: &Pod) -> Option<Rejection> {
+        let is_admitted =
+            |other: &Pod| other.spec.node_name == self.node && self.workers.contains_key(&other.metadata.uid);
+        let others = if has_host_ports(pod) { self.bound_pods.with_host_ports() } else { Vec::new() };
+        rejection(pod, &others, is_admitted)
     }
 
     /// Sends a message to the worker of a pod. If `pod` is given, starts a missing worker first.
@@ -155,7 +156,7 @@ impl Pods {
         if !self.workers.contains_key(uid)
             && let Some(pod) = pod
         {
-            let (messages, task) = worker::start(self.tools.clone(), pod.clone(), self.refusal(pod));
+            let (messages, task) = worker::start(self.context.clone(), pod.clone(), self.rejection(pod));
             self.workers.insert(uid.to_owned(), Worker { messages, task });
         }
         if let Some(worker) = self.workers.get(uid)

@@ -7,14 +7,14 @@ use squall_api::core::v1::Probe;
 use squall_api::timing::later;
 use tokio::time::{Instant, Interval, MissedTickBehavior, interval};
 
-use super::hooks::{Target, within};
-use crate::lifecycle::{ProbeKind, Problem};
+use super::hooks::{Target, with_timeout};
+use crate::lifecycle::{HandlerError, ProbeKind};
 
 /// The minimum probe period and timeout. Scaled cluster time could otherwise make them too short.
-const SHORTEST: Duration = Duration::from_millis(100);
+const MIN_PERIOD: Duration = Duration::from_millis(100);
 
 /// The result of one attempt.
-pub type Found = Result<(), Problem>;
+pub type ProbeResult = Result<(), HandlerError>;
 
 /// Counts consecutive results until they reach a threshold.
 #[derive(Debug, Clone)]
@@ -38,19 +38,19 @@ impl Counter {
 
     /// Counts one result, and returns the verdict once a threshold is reached. As in Kubernetes, errors are not
     /// counted.
-    pub fn count(&mut self, found: &Found) -> Option<bool> {
-        match found {
+    pub fn count(&mut self, result: &ProbeResult) -> Option<bool> {
+        match result {
             Ok(()) => {
                 self.failures = 0;
                 self.successes = self.successes.saturating_add(1);
                 (self.successes >= self.success_threshold).then_some(true)
             }
-            Err(Problem::Failed(_)) => {
+            Err(HandlerError::Failed(_)) => {
                 self.successes = 0;
                 self.failures = self.failures.saturating_add(1);
                 (self.failures >= self.failure_threshold).then_some(false)
             }
-            Err(Problem::Error(_)) => None,
+            Err(HandlerError::Error(_)) => None,
         }
     }
 }
@@ -65,7 +65,7 @@ struct Ticks {
 impl Ticks {
     fn new(period: Duration, delay: Duration) -> Self {
         let not_before = later(Instant::now(), delay);
-        let mut ticker = interval(period.max(SHORTEST));
+        let mut ticker = interval(period.max(MIN_PERIOD));
         ticker.set_missed_tick_behavior(MissedTickBehavior::Skip);
         Self { ticker, not_before }
     }
@@ -83,35 +83,35 @@ pub async fn run(
     probe: Probe,
     target: Target,
     started_at: Timestamp,
-    mut report: impl FnMut(Found, Option<bool>),
+    mut report: impl FnMut(ProbeResult, Option<bool>),
 ) {
     let seconds = |seconds: i32| target.timing.seconds(seconds.into());
     let running = Duration::try_from(squall_process::faults::now().duration_since(started_at)).unwrap_or_default();
     let delay = seconds(probe.initial_delay_seconds).saturating_sub(running);
     let mut ticks = Ticks::new(seconds(probe.period_seconds), delay);
     // A real program does not run faster when cluster time is scaled, so it gets the full timeout.
-    let least =
-        if target.is_real { Duration::from_secs(probe.timeout_seconds.unsigned_abs().into()) } else { SHORTEST };
-    let (mut counter, limit) = (Counter::new(&probe), seconds(probe.timeout_seconds).max(least));
+    let min_timeout =
+        if target.is_process { Duration::from_secs(probe.timeout_seconds.unsigned_abs().into()) } else { MIN_PERIOD };
+    let (mut counter, limit) = (Counter::new(&probe), seconds(probe.timeout_seconds).max(min_timeout));
     loop {
         ticks.next().await;
-        let found = within(limit, attempt(&probe, &target)).await;
-        let verdict = counter.count(&found);
-        report(found, verdict);
+        let result = with_timeout(limit, attempt(&probe, &target)).await;
+        let verdict = counter.count(&result);
+        report(result, verdict);
         if matches!((kind, verdict), (ProbeKind::Startup, Some(_)) | (ProbeKind::Liveness, Some(false))) {
             return;
         }
     }
 }
 
-async fn attempt(probe: &Probe, target: &Target) -> Found {
+async fn attempt(probe: &Probe, target: &Target) -> ProbeResult {
     let handler = &probe.handler;
     match (&handler.http_get, &handler.tcp_socket, &handler.exec, &handler.grpc) {
         (Some(get), _, _, _) => target.get(get).await,
         (_, Some(tcp), _, _) => target.connect(tcp).await,
         (_, _, Some(exec), _) => target.exec(exec).await,
         (_, _, _, Some(grpc)) => target.health(grpc).await,
-        _ => Err(Problem::Error("missing probe handler".to_owned())),
+        _ => Err(HandlerError::Error("missing probe handler".to_owned())),
     }
 }
 
@@ -120,7 +120,7 @@ mod tests {
     use super::*;
 
     #[tokio::test(start_paused = true)]
-    async fn attempts_go_from_start_to_start() {
+    async fn period_is_measured_from_start_to_start() {
         for (period, delay, attempts, starts) in [
             (5, 0, [1, 1, 1, 1], [0, 5, 10, 15]),
             // Each attempt times out after a whole period.
@@ -131,31 +131,31 @@ mod tests {
             (1, 20, [1, 1, 1, 1], [20, 21, 22, 23]),
         ] {
             let seconds = Duration::from_secs;
-            let (begin, mut ticks) = (Instant::now(), Ticks::new(seconds(period), seconds(delay)));
-            let mut found = Vec::new();
+            let (start, mut ticks) = (Instant::now(), Ticks::new(seconds(period), seconds(delay)));
+            let mut actual = Vec::new();
             for attempt in attempts {
                 ticks.next().await;
-                found.push(begin.elapsed().as_secs());
+                actual.push(start.elapsed().as_secs());
                 tokio::time::sleep(seconds(attempt)).await;
             }
-            assert_eq!(found, starts, "{period} {delay} {attempts:?}");
+            assert_eq!(actual, starts, "{period} {delay} {attempts:?}");
         }
     }
 
     #[test]
-    fn an_answer_settles_after_its_threshold() {
+    fn verdict_requires_threshold() {
         let probe = Probe { success_threshold: 2, failure_threshold: 3, ..Probe::default() };
         let mut counter = Counter::new(&probe);
-        let no = || Err(Problem::Failed(String::new()));
-        let answers = [Ok(()), Ok(()), no(), no(), Ok(()), no(), no(), no(), no()];
-        let settled: Vec<_> = answers.iter().map(|answer| counter.count(answer)).collect();
-        assert_eq!(settled, [None, Some(true), None, None, None, None, None, Some(false), Some(false)]);
+        let failure = || Err(HandlerError::Failed(String::new()));
+        let outcomes = [Ok(()), Ok(()), failure(), failure(), Ok(()), failure(), failure(), failure(), failure()];
+        let verdicts: Vec<_> = outcomes.iter().map(|outcome| counter.count(outcome)).collect();
+        assert_eq!(verdicts, [None, Some(true), None, None, None, None, None, Some(false), Some(false)]);
     }
 
     #[test]
-    fn that_it_could_not_be_asked_does_not_count() {
+    fn probe_errors_are_not_counted() {
         let mut counter = Counter::new(&Probe { success_threshold: 1, failure_threshold: 2, ..Probe::default() });
-        let (no, error) = (Err(Problem::Failed(String::new())), Err(Problem::Error(String::new())));
-        assert_eq!([&no, &error, &no].map(|found| counter.count(found)), [None, None, Some(false)]);
+        let (failure, error) = (Err(HandlerError::Failed(String::new())), Err(HandlerError::Error(String::new())));
+        assert_eq!([&failure, &error, &failure].map(|result| counter.count(result)), [None, None, Some(false)]);
     }
 }

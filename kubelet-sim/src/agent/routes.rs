@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use squall_api::core::v1::{Pod, Service, ServicePort};
 use squall_api::discovery::v1::{Endpoint, EndpointSlice};
-use squall_api::happening::ObjectId;
+use squall_api::event_record::ObjectId;
 use squall_api::kinds::is_pod_active;
 use squall_proto::squall::cri::v1 as cri;
 
@@ -63,7 +63,7 @@ pub fn host_ports(pod: &Pod) -> Vec<Route> {
 }
 
 /// Returns the routes for every port of every Service, as served by `nodes`.
-pub fn of_services(services: &[Arc<Service>], slices: &[Arc<EndpointSlice>], nodes: &[ServedNode]) -> Vec<Route> {
+pub fn service_routes(services: &[Arc<Service>], slices: &[Arc<EndpointSlice>], nodes: &[ServedNode]) -> Vec<Route> {
     let mut routes = Vec::new();
     let mut by_service: HashMap<(&str, &str), Vec<&Arc<EndpointSlice>>> = HashMap::new();
     for slice in slices {
@@ -99,40 +99,40 @@ fn paths(
     nodes: &[ServedNode],
 ) -> Vec<(Vec<cri::Endpoint>, Vec<cri::Endpoint>)> {
     let spec = &service.spec;
-    let everywhere = backends(slices, &port.name, None);
-    let on = |node: &ServedNode| backends(slices, &port.name, Some(&node.name));
-    let here = || -> Vec<_> { nodes.iter().flat_map(on).collect() };
+    let all_backends = backends(slices, &port.name, None);
+    let backends_on = |node: &ServedNode| backends(slices, &port.name, Some(&node.name));
+    let local_backends = || -> Vec<_> { nodes.iter().flat_map(backends_on).collect() };
     let cluster = endpoint(&spec.cluster_ip, port.port);
     let external = service.status.load_balancer.ingress.iter().map(|ingress| endpoint(&ingress.ip, port.port));
     let node_ports = nodes.iter().filter(|_| port.node_port != 0).map(|node| (node, node.endpoint(port.node_port)));
     let (mut shared, mut paths) = (Vec::new(), Vec::new());
     if spec.internal_traffic_policy.as_deref() == Some("Local") {
-        let mut here = here();
-        if here.is_empty() && !everywhere.is_empty() {
+        let mut local_backends = local_backends();
+        if local_backends.is_empty() && !all_backends.is_empty() {
             // Every node serves this address. A node without a local pod must refuse the connection, or another node
             // would respond instead.
-            here.extend(nodes.first().map(|node| node.endpoint(0)));
+            local_backends.extend(nodes.first().map(|node| node.endpoint(0)));
         }
-        paths.push((vec![cluster], here));
+        paths.push((vec![cluster], local_backends));
     } else {
         shared.push(cluster);
     }
     if spec.external_traffic_policy == "Local" {
         // Like a load balancer, skip the nodes that have no local pod.
-        paths.push((external.collect(), here()));
-        paths.extend(node_ports.map(|(node, frontend)| (vec![frontend], on(node))));
+        paths.push((external.collect(), local_backends()));
+        paths.extend(node_ports.map(|(node, frontend)| (vec![frontend], backends_on(node))));
     } else {
         shared.extend(external);
         shared.extend(node_ports.map(|(_, frontend)| frontend));
     }
-    paths.push((shared, everywhere));
+    paths.push((shared, all_backends));
     paths
 }
 
 /// Returns the ready endpoints on `node`, or on all nodes. If none is ready, falls back to the endpoints that are
 /// terminating but still serving (Kubernetes: `CategorizeEndpoints`).
 fn backends(slices: &[&Arc<EndpointSlice>], port_name: &str, node: Option<&str>) -> Vec<cri::Endpoint> {
-    let collect = |wanted: fn(&Endpoint) -> bool| {
+    let collect = |predicate: fn(&Endpoint) -> bool| {
         let mut found = Vec::new();
         for slice in slices {
             // Like kube-proxy, match ports by name only. Skip slices that do not have the port.
@@ -140,7 +140,7 @@ fn backends(slices: &[&Arc<EndpointSlice>], port_name: &str, node: Option<&str>)
             let port = ports.find(|port| port.name.as_deref().unwrap_or_default() == port_name);
             let Some(port) = port.and_then(|port| port.port) else { continue };
             let on_node = slice.endpoints.iter().filter(|e| node.is_none() || e.node_name.as_deref() == node);
-            let endpoints = on_node.filter(|endpoint| wanted(endpoint));
+            let endpoints = on_node.filter(|endpoint| predicate(endpoint));
             found.extend(endpoints.flat_map(|e| e.addresses.iter().map(|address| endpoint(address, port))));
         }
         found
@@ -156,20 +156,20 @@ fn backends(slices: &[&Arc<EndpointSlice>], port_name: &str, node: Option<&str>)
 
 /// Returns the DNS records of Services and their pods, following the Kubernetes DNS-Based Service Discovery
 /// specification.
-pub fn names(services: &[Arc<Service>], slices: &[Arc<EndpointSlice>]) -> Vec<cri::HostName> {
-    let of_service = |service: &Arc<Service>| format!("{}.{}", service.metadata.name, service.metadata.namespace);
+pub fn dns_records(services: &[Arc<Service>], slices: &[Arc<EndpointSlice>]) -> Vec<cri::HostName> {
+    let dns_name = |service: &Arc<Service>| format!("{}.{}", service.metadata.name, service.metadata.namespace);
     let with_address = services.iter().filter(|service| service.spec.cluster_ip != "None").map(|service| {
         let spec = &service.spec;
         let address = if spec.r#type == "ExternalName" { &spec.external_name } else { &spec.cluster_ip };
         let addresses = Some(address.clone()).filter(|address| !address.is_empty()).into_iter().collect();
-        cri::HostName { name: of_service(service), addresses, ports: ports(service) }
+        cri::HostName { name: dns_name(service), addresses, ports: ports(service) }
     });
     let headless = services.iter().filter(|service| service.spec.cluster_ip == "None");
-    with_address.chain(headless.flat_map(|service| behind(service, &of_service(service), slices))).collect()
+    with_address.chain(headless.flat_map(|service| headless_records(service, &dns_name(service), slices))).collect()
 }
 
 /// Returns the DNS records of a headless Service: one for the Service and one for each ready pod.
-fn behind(service: &Service, name: &str, slices: &[Arc<EndpointSlice>]) -> Vec<cri::HostName> {
+fn headless_records(service: &Service, name: &str, slices: &[Arc<EndpointSlice>]) -> Vec<cri::HostName> {
     let is_of_service = |slice: &&Arc<EndpointSlice>| {
         slice.metadata.namespace == service.metadata.namespace
             && slice.metadata.labels.get(SERVICE_NAME) == Some(&service.metadata.name)
@@ -217,7 +217,7 @@ mod tests {
     }
 
     #[test]
-    fn a_port_of_the_node_leads_to_its_pod() {
+    fn host_port_routes_to_its_pod() {
         let mut pod = Pod::default();
         pod.status.pod_ip = "127.64.64.2".to_owned();
         pod.status.host_ip = "127.64.64.1".to_owned();
@@ -239,7 +239,7 @@ mod tests {
     }
 
     #[test]
-    fn a_port_leads_to_pods_that_have_it_and_to_no_others() {
+    fn backends_are_matched_by_port_name() {
         let slice = |address: &str, name: &str, port: i32| {
             let mut slice = (*slice(&[(address, true, false)])).clone();
             slice.ports =
@@ -256,7 +256,7 @@ mod tests {
     }
 
     #[test]
-    fn terminating_pods_serve_only_when_there_is_no_other() {
+    fn terminating_endpoints_are_used_only_without_ready_ones() {
         let addresses = |slice: Arc<EndpointSlice>| -> Vec<String> {
             backends(&[&slice], "", None)
                 .into_iter()
@@ -270,7 +270,7 @@ mod tests {
 
     /// Returns the backends for a frontend. Node `one` has a ready and a terminating pod; node `two` only has a
     /// terminating pod.
-    fn answered_by(spec: &str, port: i32, address: &str, served: &[&str]) -> Vec<String> {
+    fn backends_for(spec: &str, port: i32, address: &str, served: &[&str]) -> Vec<String> {
         let mut service: Service = serde_json::from_str(spec).unwrap();
         service.metadata.name = "s".to_owned();
         service.spec.cluster_ip = "127.64.0.9".to_owned();
@@ -287,13 +287,13 @@ mod tests {
                 .filter(|(name, _)| served.contains(name))
                 .map(|(name, range)| ServedNode {
                     name: name.to_owned(),
-                    range: PodRange::of(range.parse().unwrap()).unwrap(),
+                    range: PodRange::from_cidr(range.parse().unwrap()).unwrap(),
                 })
                 .collect();
-        let routes = of_services(&[Arc::new(service)], &[Arc::new(slice)], &nodes);
-        let mut leading = routes.iter().filter(|route| route.port.frontends.contains(&endpoint(address, port)));
-        let found = leading.next().map(|route| route.port.backends.clone()).unwrap_or_default();
-        assert!(leading.next().is_none(), "a frontend has only one route");
+        let routes = service_routes(&[Arc::new(service)], &[Arc::new(slice)], &nodes);
+        let mut matching = routes.iter().filter(|route| route.port.frontends.contains(&endpoint(address, port)));
+        let found = matching.next().map(|route| route.port.backends.clone()).unwrap_or_default();
+        assert!(matching.next().is_none(), "a frontend has only one route");
         found.into_iter().map(|backend| format!("{}:{}", backend.address, backend.port)).collect()
     }
 
@@ -323,13 +323,13 @@ mod tests {
             ("Local", "Cluster", 80, "127.64.0.9", &["three"], &["127.64.66.1:0"]),
             ("Local", "Cluster", 30_080, three, &["three"], &["a:8080"]),
         ] {
-            let found = answered_by(&spec(internal, external), port, address, served);
+            let found = backends_for(&spec(internal, external), port, address, served);
             assert_eq!(found, expected, "{internal} {external} {address}:{port} at {served:?}");
         }
     }
 
     #[test]
-    fn a_service_has_its_address_and_one_without_leads_to_its_pods() {
+    fn dns_records_cover_cluster_ip_headless_and_external_name() {
         let service = |name: &str, spec: &str| -> Arc<Service> {
             let text = format!(r#"{{"metadata": {{"name": "{name}", "namespace": "shop"}}, "spec": {spec}}}"#);
             Arc::new(serde_json::from_str(&text).unwrap())
@@ -347,7 +347,7 @@ mod tests {
             service("mail", r#"{"type": "ExternalName", "externalName": "mail.example.com"}"#),
             service("empty", r#"{"clusterIP": "None"}"#),
         ];
-        let found = names(&services, &[Arc::new(slice)]);
+        let found = dns_records(&services, &[Arc::new(slice)]);
         let found: Vec<String> =
             found.iter().map(|host| format!("{} {}", host.name, host.addresses.join(","))).collect();
         let expected = [

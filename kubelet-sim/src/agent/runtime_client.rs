@@ -15,36 +15,36 @@ use tonic::transport::{Channel, Endpoint, Uri};
 use tower::{BoxError, Service};
 
 /// A client of the runtime. Connects when first used, and again when the connection breaks.
-pub type Runtime = RuntimeClient<Way>;
+pub type Runtime = RuntimeClient<Transport>;
 
 /// The pending response to a runtime request.
-pub type Answer = BoxFuture<'static, Result<Response<Body>, BoxError>>;
+pub type ResponseFuture = BoxFuture<'static, Result<Response<Body>, BoxError>>;
 
 /// The transport to a runtime.
 #[derive(Clone)]
-pub enum Way {
+pub enum Transport {
     /// A channel over the runtime's Unix socket.
     Socket(Channel),
     /// A function in this process.
-    Here(Arc<dyn Fn(Request<Body>) -> Answer + Send + Sync>),
+    InProcess(Arc<dyn Fn(Request<Body>) -> ResponseFuture + Send + Sync>),
 }
 
-impl Service<Request<Body>> for Way {
+impl Service<Request<Body>> for Transport {
     type Response = Response<Body>;
     type Error = BoxError;
-    type Future = Answer;
+    type Future = ResponseFuture;
 
     fn poll_ready(&mut self, context: &mut Context<'_>) -> Poll<Result<(), BoxError>> {
         match self {
             Self::Socket(channel) => Service::<Request<Body>>::poll_ready(channel, context).map_err(Into::into),
-            Self::Here(_) => Poll::Ready(Ok(())),
+            Self::InProcess(_) => Poll::Ready(Ok(())),
         }
     }
 
-    fn call(&mut self, request: Request<Body>) -> Answer {
+    fn call(&mut self, request: Request<Body>) -> ResponseFuture {
         match self {
-            Self::Socket(channel) => channel.call(request).map(|answer| answer.map_err(Into::into)).boxed(),
-            Self::Here(answer) => answer(request),
+            Self::Socket(channel) => channel.call(request).map(|response| response.map_err(Into::into)).boxed(),
+            Self::InProcess(response) => response(request),
         }
     }
 }
@@ -58,5 +58,5 @@ pub fn connect(socket: &Path) -> Runtime {
             let socket = socket.clone();
             async move { UnixStream::connect(socket).await.map(TokioIo::new) }
         }));
-    RuntimeClient::new(Way::Socket(channel))
+    RuntimeClient::new(Transport::Socket(channel))
 }

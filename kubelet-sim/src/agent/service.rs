@@ -21,16 +21,16 @@ use tonic::service::interceptor::InterceptedService;
 use tonic::transport::Server;
 use tonic::{Request, Response, Status, Streaming};
 
+use super::bound_pods::BoundPods;
 use super::forward;
-use super::placed::Placed;
-use super::worker::Tools;
+use super::worker::WorkerContext;
 
 /// The standard kubelet port.
 pub const PORT: u16 = 10_250;
 
 struct KubeletService {
-    tools: Tools,
-    placed: Arc<Placed>,
+    context: WorkerContext,
+    bound_pods: Arc<BoundPods>,
     /// Closes when the kubelet stops.
     kubelet: watch::Receiver<()>,
 }
@@ -38,17 +38,20 @@ struct KubeletService {
 impl KubeletService {
     /// Ties a response stream to the kubelet. The stream ends when the kubelet stops, even if the connection stays
     /// open, and stalls while the node is partitioned.
-    fn tied<T: Send + 'static>(&self, answer: impl Stream<Item = T> + Send + 'static) -> BoxStream<'static, T> {
-        let (mut kubelet, line) = (self.kubelet.clone(), self.tools.line.clone());
-        let ended = async move { while kubelet.changed().await.is_ok() {} };
-        let carried = answer.then(move |piece| {
-            let line = line.clone();
+    fn tie_to_kubelet<T: Send + 'static>(
+        &self,
+        response: impl Stream<Item = T> + Send + 'static,
+    ) -> BoxStream<'static, T> {
+        let (mut kubelet, link) = (self.kubelet.clone(), self.context.link.clone());
+        let stopped = async move { while kubelet.changed().await.is_ok() {} };
+        let gated = response.then(move |chunk| {
+            let link = link.clone();
             async move {
-                line.open().await;
-                piece
+                link.wait_until_up().await;
+                chunk
             }
         });
-        carried.take_until(Box::pin(ended)).boxed()
+        gated.take_until(Box::pin(stopped)).boxed()
     }
 }
 
@@ -56,11 +59,11 @@ impl KubeletService {
 pub async fn serve(
     address: SocketAddr,
     tls: Arc<ServerConfig>,
-    tools: Tools,
-    placed: Arc<Placed>,
+    context: WorkerContext,
+    bound_pods: Arc<BoundPods>,
 ) -> anyhow::Result<()> {
     let (_alive, kubelet) = watch::channel(());
-    let service = KubeletService { tools, placed, kubelet };
+    let service = KubeletService { context, bound_pods, kubelet };
     let listener = TcpListener::bind(address).await.with_context(|| format!("listening on {address}"))?;
     let incoming = Box::pin(identity::incoming(identity::accepted(listener), tls));
     let service = InterceptedService::new(KubeletServer::new(service), apiservers_only);
@@ -80,18 +83,18 @@ impl Kubelet for KubeletService {
 
     async fn logs(&self, request: Request<proto::LogsRequest>) -> Result<Response<Self::LogsStream>, Status> {
         let request = request.into_inner();
-        let mut runtime = self.tools.runtime.clone();
+        let mut runtime = self.context.runtime.clone();
         let state = runtime.state(cri::StateRequest {}).await?.into_inner();
-        let container = chosen(&state.containers, &Wanted::of_logs(&request))?;
-        let asked = cri::LogsRequest {
+        let container = find_container(&state.containers, &ContainerRef::from_logs_request(&request))?;
+        let runtime_request = cri::LogsRequest {
             id: container.id.clone(),
             follow: request.follow,
             tail_lines: request.tail_lines,
             since: request.since,
         };
-        let lines = runtime.logs(asked).await?.into_inner();
+        let lines = runtime.logs(runtime_request).await?.into_inner();
         let lines = lines.map(|line| line.map(|line| proto::LogLine { at: line.at, text: line.text }));
-        Ok(Response::new(self.tied(lines)))
+        Ok(Response::new(self.tie_to_kubelet(lines)))
     }
 
     type ExecStream = BoxStream<'static, Result<cri::ExecOutput, Status>>;
@@ -101,21 +104,23 @@ impl Kubelet for KubeletService {
         let Some(Input::Request(request)) = input.message().await?.and_then(|first| first.input) else {
             return Err(Status::invalid_argument("the first message must specify the command"));
         };
-        let mut runtime = self.tools.runtime.clone();
+        let mut runtime = self.context.runtime.clone();
         let state = runtime.state(cri::StateRequest {}).await?.into_inner();
-        let running = chosen(&state.containers, &Wanted::of_command(&request)).ok().filter(|c| c.exit.is_none());
+        let running = find_container(&state.containers, &ContainerRef::from_exec_request(&request))
+            .ok()
+            .filter(|c| c.exit.is_none());
         // This is the message of the Kubernetes kubelet.
         let missing = || Status::failed_precondition(format!("container not found ({:?})", request.container));
         let id = running.ok_or_else(missing)?.id.clone();
-        if let Some(pod) = self.placed.pods.get(&request.pod_namespace, &request.pod_name) {
+        if let Some(pod) = self.bound_pods.pods.get(&request.pod_namespace, &request.pod_name) {
             // The command may read the service account token.
-            self.tools.volumes.set_up_account(&self.tools.client, &pod).await;
+            self.context.volumes.set_up_service_account(&self.context.client, &pod).await;
         }
         let command = cri::ExecRequest { id, command: request.command, stdin: request.stdin, tty: request.tty };
-        let typed = input.filter_map(|input| ready(input.ok().and_then(typed)));
-        let input = stream::iter([RuntimeInput::Request(command)]).chain(typed);
+        let stdin_input = input.filter_map(|input| ready(input.ok().and_then(stdin_input)));
+        let input = stream::iter([RuntimeInput::Request(command)]).chain(stdin_input);
         let output = runtime.exec(input.map(|input| cri::ExecInput { input: Some(input) })).await?;
-        Ok(output.map(|output| self.tied(output)))
+        Ok(output.map(|output| self.tie_to_kubelet(output)))
     }
 
     type ForwardStream = BoxStream<'static, Result<proto::ForwardOutput, Status>>;
@@ -128,20 +133,20 @@ impl Kubelet for KubeletService {
         let Some(Forwarded::Port(port)) = input.message().await?.and_then(|first| first.input) else {
             return Err(Status::invalid_argument("the first message must specify a port"));
         };
-        let state = self.tools.runtime.clone().state(cri::StateRequest {}).await?.into_inner();
+        let state = self.context.runtime.clone().state(cri::StateRequest {}).await?.into_inner();
         let (address, stream) = forward::connect(&state.containers, &port).await?;
         tracing::debug!(%address, "forwarding a port");
-        Ok(Response::new(self.tied(forward::carry(stream, input))))
+        Ok(Response::new(self.tie_to_kubelet(forward::relay(stream, input))))
     }
 
     async fn usage(&self, request: Request<cri::UsageRequest>) -> Result<Response<cri::UsageReply>, Status> {
-        let usage = self.tools.runtime.clone().usage(request.into_inner()).await?;
-        self.tools.line.open().await;
+        let usage = self.context.runtime.clone().usage(request.into_inner()).await?;
+        self.context.link.wait_until_up().await;
         Ok(usage)
     }
 }
 
-fn typed(input: proto::ExecInput) -> Option<RuntimeInput> {
+fn stdin_input(input: proto::ExecInput) -> Option<RuntimeInput> {
     match input.input? {
         Input::Stdin(bytes) => Some(RuntimeInput::Stdin(bytes)),
         Input::Request(_) => None,
@@ -149,7 +154,7 @@ fn typed(input: proto::ExecInput) -> Option<RuntimeInput> {
 }
 
 /// The container that a request refers to.
-struct Wanted<'a> {
+struct ContainerRef<'a> {
     namespace: &'a str,
     pod: &'a str,
     name: &'a str,
@@ -157,21 +162,24 @@ struct Wanted<'a> {
     previous: bool,
 }
 
-impl<'a> Wanted<'a> {
-    fn of_logs(request: &'a proto::LogsRequest) -> Self {
+impl<'a> ContainerRef<'a> {
+    fn from_logs_request(request: &'a proto::LogsRequest) -> Self {
         let (namespace, pod) = (&request.pod_namespace, &request.pod_name);
         Self { namespace, pod, name: &request.container, previous: request.previous }
     }
 
-    fn of_command(request: &'a proto::ExecRequest) -> Self {
+    fn from_exec_request(request: &'a proto::ExecRequest) -> Self {
         let (namespace, pod) = (&request.pod_namespace, &request.pod_name);
         Self { namespace, pod, name: &request.container, previous: false }
     }
 }
 
 /// Returns the requested container: its last attempt, or the one before.
-fn chosen<'a>(containers: &'a [cri::Container], wanted: &Wanted<'_>) -> Result<&'a cri::Container, Status> {
-    let Wanted { namespace, pod, name, previous } = *wanted;
+fn find_container<'a>(
+    containers: &'a [cri::Container],
+    target: &ContainerRef<'_>,
+) -> Result<&'a cri::Container, Status> {
+    let ContainerRef { namespace, pod, name, previous } = *target;
     let mut attempts: Vec<&cri::Container> =
         containers.iter().filter(|c| c.pod_namespace == namespace && c.pod_name == pod && c.name == name).collect();
     attempts.sort_by_key(|container| (container.started_at, container.attempt));
@@ -192,7 +200,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_last_attempt_is_meant_or_the_one_before() {
+    fn find_container_returns_latest_or_previous_attempt() {
         let attempt = |attempt: i32| cri::Container {
             id: attempt.to_string(),
             pod_namespace: "default".to_owned(),
@@ -202,11 +210,11 @@ mod tests {
             started_at: attempt.into(),
             ..cri::Container::default()
         };
-        let request = |previous| Wanted { namespace: "default", pod: "x", name: "c", previous };
+        let request = |previous| ContainerRef { namespace: "default", pod: "x", name: "c", previous };
         let containers = [attempt(1), attempt(0)];
-        assert_eq!(chosen(&containers, &request(false)).unwrap().id, "1");
-        assert_eq!(chosen(&containers, &request(true)).unwrap().id, "0");
-        assert!(chosen(&containers[..1], &request(true)).is_err());
-        assert!(chosen(&[], &request(false)).unwrap_err().message().contains("waiting to start"));
+        assert_eq!(find_container(&containers, &request(false)).unwrap().id, "1");
+        assert_eq!(find_container(&containers, &request(true)).unwrap().id, "0");
+        assert!(find_container(&containers[..1], &request(true)).is_err());
+        assert!(find_container(&[], &request(false)).unwrap_err().message().contains("waiting to start"));
     }
 }

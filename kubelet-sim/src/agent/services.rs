@@ -7,7 +7,7 @@ use std::time::Duration;
 use squall_api::Kind;
 use squall_api::core::v1::Service;
 use squall_api::discovery::v1::EndpointSlice;
-use squall_api::happening::{EventType, Happening};
+use squall_api::event_record::{EventRecord, EventType};
 use squall_client::events::Recorder;
 use squall_client::{Cache, Client, Error, Selection};
 use squall_process::Timing;
@@ -15,23 +15,23 @@ use squall_process::flags::KubeletFlags;
 use squall_proto::squall::cri::v1 as cri;
 use tokio::time::Instant;
 
-use super::placed::Placed;
+use super::bound_pods::BoundPods;
 use super::routes::{self, Route, ServedNode};
 use super::runtime_client::Runtime;
 
-const RETRY: Duration = Duration::from_millis(100);
+const RETRY_DELAY: Duration = Duration::from_millis(100);
 /// The pause between two table updates, as a multiple of the time that the last update took.
-const REST: u32 = 4;
-const LONGEST_REST: Duration = Duration::from_secs(1);
+const SYNC_PAUSE_FACTOR: u32 = 4;
+const MAX_SYNC_PAUSE: Duration = Duration::from_secs(1);
 /// The table is sent again after this time, in case the runtime has restarted.
-const REPEAT: Duration = Duration::from_secs(2);
+const RESYNC_INTERVAL: Duration = Duration::from_secs(2);
 
 /// The maximum lag of kube-proxy (its `minSyncPeriod`), in seconds of cluster time.
-const LATE: i64 = 1;
+const PROXY_LAG_SECONDS: i64 = 1;
 
 /// Returns how long a node waits before it removes an endpoint.
 pub fn delay(flags: &KubeletFlags, timing: Timing) -> Duration {
-    if flags.late_services { timing.seconds(LATE) } else { Duration::ZERO }
+    if flags.late_services { timing.seconds(PROXY_LAG_SECONDS) } else { Duration::ZERO }
 }
 
 /// Watches Services and endpoints, and updates the routing table. Removals are applied after `delay` and other changes
@@ -42,17 +42,17 @@ pub async fn follow(
     client: &Client,
     runtime: &Runtime,
     recorder: &Recorder,
-    placed: &Placed,
+    bound_pods: &BoundPods,
     delay: Duration,
 ) -> Error {
-    let services = &placed.services;
+    let services = &bound_pods.services;
     let slices = Cache::<EndpointSlice>::new();
-    let changed = &placed.changed;
-    let known = Known { services, slices: &slices, placed, nodes, recorder, delay };
+    let changed = &bound_pods.changed;
+    let sources = RouteSources { services, slices: &slices, bound_pods, nodes, recorder, delay };
     tokio::select! {
         error = services.follow(client.clone(), Selection::all(Kind::Service), |_| changed.notify_one()) => error,
         error = slices.follow(client.clone(), Selection::all(Kind::EndpointSlice), |_| changed.notify_one()) => error,
-        never = known.sync(runtime) => match never {},
+        never = sources.sync(runtime) => match never {},
     }
 }
 
@@ -63,22 +63,22 @@ fn loses_endpoints(before: &[Route], after: &[Route]) -> bool {
             port.backends.iter().map(|backend| (port.name.as_str(), backend.address.as_str(), backend.port))
         })
     }
-    let kept: HashSet<_> = endpoints(after).collect();
-    endpoints(before).any(|endpoint| !kept.contains(&endpoint))
+    let remaining: HashSet<_> = endpoints(after).collect();
+    endpoints(before).any(|endpoint| !remaining.contains(&endpoint))
 }
 
 /// The inputs of the routing table.
-struct Known<'a> {
+struct RouteSources<'a> {
     services: &'a Cache<Service>,
     slices: &'a Cache<EndpointSlice>,
-    placed: &'a Placed,
+    bound_pods: &'a BoundPods,
     nodes: &'a (dyn Fn() -> Vec<ServedNode> + Sync),
     recorder: &'a Recorder,
     /// The delay before a removed endpoint is dropped from the table.
     delay: Duration,
 }
 
-impl Known<'_> {
+impl RouteSources<'_> {
     /// Keeps the runtime's table in sync with the cached objects.
     async fn sync(&self, runtime: &Runtime) -> Infallible {
         self.services.wait_for(1).await;
@@ -91,7 +91,7 @@ impl Known<'_> {
             let start = Instant::now();
             let routes = self.routes();
             let ports = routes.iter().map(|route| route.port.clone()).collect();
-            let names = routes::names(&self.services.all(), &self.slices.all());
+            let names = routes::dns_records(&self.services.all(), &self.slices.all());
             match runtime.clone().set_services(cri::SetServicesRequest { ports, names }).await {
                 Ok(reply) => {
                     let unbound = reply.into_inner().unbound;
@@ -101,21 +101,21 @@ impl Known<'_> {
                         .for_each(|new| self.report(&routes, new));
                     (reported, sent) = (unbound, routes);
                     // Throttle updates, because the table is large with many nodes. kube-proxy waits for one second.
-                    tokio::time::sleep(start.elapsed().saturating_mul(REST).min(LONGEST_REST)).await;
+                    tokio::time::sleep(start.elapsed().saturating_mul(SYNC_PAUSE_FACTOR).min(MAX_SYNC_PAUSE)).await;
                     // Send the table again after a change or a timeout.
-                    tokio::time::timeout(REPEAT, self.placed.changed.notified()).await.ok();
+                    tokio::time::timeout(RESYNC_INTERVAL, self.bound_pods.changed.notified()).await.ok();
                 }
                 Err(error) => {
                     tracing::debug!(%error, "could not send the services to the runtime");
-                    tokio::time::sleep(RETRY).await;
+                    tokio::time::sleep(RETRY_DELAY).await;
                 }
             }
         }
     }
 
     fn routes(&self) -> Vec<Route> {
-        let mut routes = routes::of_services(&self.services.all(), &self.slices.all(), &(self.nodes)());
-        routes.extend(self.placed.with_host_ports().iter().flat_map(|pod| routes::host_ports(pod)));
+        let mut routes = routes::service_routes(&self.services.all(), &self.slices.all(), &(self.nodes)());
+        routes.extend(self.bound_pods.with_host_ports().iter().flat_map(|pod| routes::host_ports(pod)));
         routes
     }
 
@@ -124,9 +124,9 @@ impl Known<'_> {
         tracing::warn!(name, reason, "could not bind an address as requested");
         let Some(route) = routes.iter().find(|route| route.port.name == *name) else { return };
         // Every node serves every Service, so only the node of the first backend records the event.
-        let is_here = |first: &cri::Endpoint| (self.nodes)().iter().any(|node| node.range.contains(&first.address));
-        if route.port.backends.first().is_some_and(is_here) {
-            self.recorder.record(Happening {
+        let is_local = |first: &cri::Endpoint| (self.nodes)().iter().any(|node| node.range.contains(&first.address));
+        if route.port.backends.first().is_some_and(is_local) {
+            self.recorder.record(EventRecord {
                 object: route.object.clone(),
                 event_type: EventType::Warning,
                 reason: "NotAsInKubernetes",

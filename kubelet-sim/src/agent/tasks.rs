@@ -5,23 +5,23 @@ use std::time::Duration;
 
 use jiff::Timestamp;
 use squall_api::core::v1::{Container, HostAlias, LifecycleHandler, Pod};
-use squall_api::happening::{EventType, Happening, ObjectId};
+use squall_api::event_record::{EventRecord, EventType, ObjectId};
 use squall_process::faults::mutants::Mutant;
 use squall_proto::squall::cri::v1 as cri;
 use tokio::time::timeout;
 
 use super::hooks::Target;
 use super::images::Puller;
-use super::volumes::Place;
-use super::worker::{Inbox, Message, Tools};
+use super::volumes::PodAddresses;
+use super::worker::{Inbox, Message, WorkerContext};
 use super::{commands, config, node};
 use crate::environment::{self, Downward};
-use crate::lifecycle::{Ending, Problem, Stage, StartProblem};
+use crate::lifecycle::{HandlerError, StartError, Termination, TerminationStage};
 use crate::service_links;
 
 /// One container of a pod, with everything needed to act on it.
 pub struct ContainerTask {
-    pub tools: Tools,
+    pub context: WorkerContext,
     pub inbox: Inbox,
     /// The index of the container among all containers of the pod.
     pub index: usize,
@@ -30,15 +30,15 @@ pub struct ContainerTask {
     pub object: ObjectId,
     pub pod_ip: String,
     /// Whether the container runs a real program.
-    pub is_real: bool,
+    pub is_process: bool,
 }
 
 impl ContainerTask {
     /// Pulls the image, as far as the pull policy requires.
     pub fn pull(self) {
         let puller = Puller {
-            runtime: self.tools.runtime.clone(),
-            recorder: self.tools.recorder.clone(),
+            runtime: self.context.runtime.clone(),
+            recorder: self.context.recorder.clone(),
             object: self.object.clone(),
             image: self.container.image.clone(),
             policy: self.container.image_pull_policy.clone(),
@@ -68,17 +68,17 @@ impl ContainerTask {
             environment: Vec::new(),
             stdin: self.container.stdin,
             runs_once: commands::runs_once(&pod, self.index),
-            hooks: commands::of_hooks(&self.container),
+            hooks: commands::hook_commands(&self.container),
             message_path: self.container.termination_message_path.clone(),
             message_from_log: self.container.termination_message_policy == "FallbackToLogsOnError",
-            whole_host_name: environment::whole_host_name(&pod).unwrap_or_default(),
+            whole_host_name: environment::fqdn(&pod).unwrap_or_default(),
             host_aliases: pod.spec.host_aliases.iter().map(alias).collect(),
             process: None,
-            second_nanos: i64::try_from(self.tools.timing.seconds(1).as_nanos()).unwrap_or(i64::MAX),
+            second_nanos: i64::try_from(self.context.timing.seconds(1).as_nanos()).unwrap_or(i64::MAX),
         };
         spawn(&self.inbox.clone(), async move {
             let result = match self.with_environment(request, &pod).await {
-                Ok(request) => self.run(request).await.map_err(StartProblem::Runtime),
+                Ok(request) => self.run(request).await.map_err(StartError::Runtime),
                 Err(problem) => Err(problem),
             };
             let started = result.as_ref().ok().map(|container| container.id.clone());
@@ -100,64 +100,64 @@ impl ContainerTask {
         &self,
         request: cri::StartContainerRequest,
         pod: &Pod,
-    ) -> Result<cri::StartContainerRequest, StartProblem> {
-        let (client, container) = (&self.tools.client, &self.container);
-        let at = Place { pod_ip: &self.pod_ip, host_ip: &self.tools.host_ip };
-        let volumes = self.tools.volumes.set_up(client, pod, at).await.map_err(StartProblem::Volume)?;
+    ) -> Result<cri::StartContainerRequest, StartError> {
+        let (client, container) = (&self.context.client, &self.container);
+        let addresses = PodAddresses { pod_ip: &self.pod_ip, host_ip: &self.context.host_ip };
+        let volumes = self.context.volumes.set_up(client, pod, addresses).await.map_err(StartError::Volume)?;
         config::check(client, pod, container).await?;
         let mut contents = config::contents(client, &pod.metadata.namespace, container).await?;
         // As in Kubernetes, no container starts until the Service cache has synced.
-        self.tools.services.wait_for(1).await;
-        contents.service_links = service_links::variables(&self.tools.services.all(), pod);
-        let downward = Downward { pod_ip: &self.pod_ip, host_ip: &self.tools.host_ip, node: node::capacity() };
+        self.context.services.wait_for(1).await;
+        contents.service_links = service_links::variables(&self.context.services.all(), pod);
+        let downward = Downward { pod_ip: &self.pod_ip, host_ip: &self.context.host_ip, node: node::capacity() };
         let variables = environment::variables(pod, container, &contents, downward);
         // A simulated container needs the token only if it has a command.
-        if self.is_real || !container.command.is_empty() || !container.args.is_empty() {
-            self.tools.volumes.set_up_account(client, pod).await;
+        if self.is_process || !container.command.is_empty() || !container.args.is_empty() {
+            self.context.volumes.set_up_service_account(client, pod).await;
         }
-        let process = self.is_real.then(|| commands::of_process(pod, container, &variables));
-        self.tools.volumes.furnish(pod, container, &volumes, &variables).await?;
-        let expanded = |words: &[String]| words.iter().map(|word| environment::expand(word, &variables)).collect();
+        let process = self.is_process.then(|| commands::process_settings(pod, container, &variables));
+        self.context.volumes.write_bundle(pod, container, &volumes, &variables).await?;
+        let expanded = |parts: &[String]| parts.iter().map(|part| environment::expand(part, &variables)).collect();
         let (command, args) = (expanded(&container.command), expanded(&container.args));
         let environment = variables.into_iter().map(|(name, value)| cri::Variable { name, value }).collect();
         Ok(cri::StartContainerRequest { command, args, environment, process, ..request })
     }
 
     async fn run(&self, request: cri::StartContainerRequest) -> Result<cri::Container, String> {
-        let reply = self.tools.runtime.clone().start_container(request).await;
+        let reply = self.context.runtime.clone().start_container(request).await;
         let reply = reply.map_err(|status| status.message().to_owned())?.into_inner();
         // Warn only on the first attempt, except for a real program, which may have lost its sandbox since then.
-        let is_news = self.is_real || reply.container.as_ref().is_some_and(|container| container.attempt == 0);
-        for warning in reply.warnings.iter().filter(|_| is_news) {
+        let should_warn = self.is_process || reply.container.as_ref().is_some_and(|container| container.attempt == 0);
+        for warning in reply.warnings.iter().filter(|_| should_warn) {
             self.record(EventType::Warning, "NotAsInKubernetes", warning.clone());
         }
         reply.container.ok_or_else(|| "the runtime returned no container".to_owned())
     }
 
     /// Performs the current stage of a container's termination.
-    pub fn end(self, id: String, ending: Ending) {
+    pub fn terminate(self, id: String, termination: Termination) {
         let inbox = self.inbox.clone();
-        match ending.stage {
-            Stage::PreStop => spawn(&inbox, async move {
-                self.pre_stop(&id, ending).await;
+        match termination.stage {
+            TerminationStage::PreStop => spawn(&inbox, async move {
+                self.pre_stop(&id, termination).await;
                 self.notify(Message::PreStopped(self.index, id)).await;
             }),
-            Stage::Waiting => {}
-            Stage::Signalled => spawn(&inbox, async move { self.stop(id, ending).await }),
+            TerminationStage::Waiting => {}
+            TerminationStage::Signalled => spawn(&inbox, async move { self.stop(id, termination).await }),
         }
     }
 
-    async fn pre_stop(&self, id: &str, ending: Ending) {
+    async fn pre_stop(&self, id: &str, termination: Termination) {
         let hook = self.container.lifecycle.as_ref().and_then(|lifecycle| lifecycle.pre_stop.as_ref());
         let Some(hook) = hook.filter(|_| !Mutant::NoDraining.is_on()) else { return };
-        let problem = match timeout(ending.grace, self.target(id).hook(hook)).await {
+        let problem = match timeout(termination.grace, self.target(id).hook(hook)).await {
             Ok(Ok(())) => return,
             Ok(Err(problem)) => self.failure(hook, problem),
             Err(_) => {
-                if self.is_real && self.tools.timing.seconds(1) < Duration::from_secs(1) {
+                if self.is_process && self.context.timing.seconds(1) < Duration::from_secs(1) {
                     let text = format!(
                         "The preStop hook runs in real time, but its grace period was scaled to {:.1?}; use --timing k8s for the full grace period",
-                        ending.grace
+                        termination.grace
                     );
                     self.record(EventType::Warning, "NotAsInKubernetes", text);
                 }
@@ -169,8 +169,8 @@ impl ContainerTask {
     }
 
     /// Formats a hook failure as Kubernetes does.
-    fn failure(&self, hook: &LifecycleHandler, problem: Problem) -> String {
-        let (Problem::Failed(problem) | Problem::Error(problem)) = problem;
+    fn failure(&self, hook: &LifecycleHandler, problem: HandlerError) -> String {
+        let (HandlerError::Failed(problem) | HandlerError::Error(problem)) = problem;
         let kind = match (&hook.exec, &hook.http_get) {
             (Some(exec), _) => format!("Exec lifecycle hook ([{}])", exec.command.join(" ")),
             (_, Some(get)) => format!("HTTP lifecycle hook ({})", get.path),
@@ -182,11 +182,11 @@ impl ContainerTask {
     }
 
     /// Asks the runtime to stop a container.
-    async fn stop(&self, id: String, ending: Ending) {
-        let allowance = ending.allowance(&self.tools.timing, squall_process::faults::now());
-        let grace_period_millis = i64::try_from(allowance.as_millis()).unwrap_or(i64::MAX);
+    async fn stop(&self, id: String, termination: Termination) {
+        let grace_period = termination.remaining_grace(&self.context.timing, squall_process::faults::now());
+        let grace_period_millis = i64::try_from(grace_period.as_millis()).unwrap_or(i64::MAX);
         if let Err(error) =
-            self.tools.runtime.clone().stop_container(cri::StopContainerRequest { id, grace_period_millis }).await
+            self.context.runtime.clone().stop_container(cri::StopContainerRequest { id, grace_period_millis }).await
         {
             // The runtime is gone, and so are its containers. The kubelet resyncs when the runtime is back.
             tracing::warn!(%error, "could not stop a container");
@@ -199,14 +199,14 @@ impl ContainerTask {
             container: self.container.clone(),
             id: id.to_owned(),
             pod_ip: self.pod_ip.clone(),
-            runtime: self.tools.runtime.clone(),
-            timing: self.tools.timing,
-            is_real: self.is_real,
+            runtime: self.context.runtime.clone(),
+            timing: self.context.timing,
+            is_process: self.is_process,
         }
     }
 
     fn record(&self, event_type: EventType, reason: &'static str, message: String) {
-        self.tools.recorder.record(Happening { object: self.object.clone(), event_type, reason, message });
+        self.context.recorder.record(EventRecord { object: self.object.clone(), event_type, reason, message });
     }
 
     async fn notify(&self, message: Message) {
@@ -216,13 +216,13 @@ impl ContainerTask {
 }
 
 /// Refreshes the volumes of a running pod.
-pub fn refresh(inbox: &Inbox, tools: Tools, pod: Arc<Pod>, pod_ip: String) {
+pub fn refresh(inbox: &Inbox, context: WorkerContext, pod: Arc<Pod>, pod_ip: String) {
     spawn(inbox, async move {
-        let at = Place { pod_ip: &pod_ip, host_ip: &tools.host_ip };
-        if let Err(message) = tools.volumes.set_up(&tools.client, &pod, at).await {
+        let addresses = PodAddresses { pod_ip: &pod_ip, host_ip: &context.host_ip };
+        if let Err(message) = context.volumes.set_up(&context.client, &pod, addresses).await {
             // The existing files are left unchanged.
             let (object, event_type, reason) = (ObjectId::of(pod.as_ref()), EventType::Warning, "FailedMount");
-            tools.recorder.record(Happening { object, event_type, reason, message });
+            context.recorder.record(EventRecord { object, event_type, reason, message });
         }
     });
 }
@@ -240,6 +240,6 @@ fn spawn(inbox: &Inbox, work: impl Future<Output = ()> + Send + 'static) {
 }
 
 /// Converts nanoseconds since the Unix epoch to a timestamp.
-pub fn moment(nanos: i64) -> Timestamp {
+pub fn timestamp_from_nanos(nanos: i64) -> Timestamp {
     Timestamp::from_nanosecond(nanos.into()).unwrap_or_default()
 }

@@ -8,41 +8,41 @@ use std::sync::Arc;
 use parking_lot::Mutex;
 use squall_api::attachment::attached_name;
 use squall_api::core::v1::{ConfigMap, Container, Pod, Secret};
-use squall_api::kinds::KeptObject;
+use squall_api::kinds::SchemaDefinedObject;
 use squall_api::{Kind, Object, Resource};
 use squall_client::{Api, Client, Error, ResourceRef};
 
-use super::attached::Attached;
+use super::attached::AttachedVolumes;
 use super::node;
 use super::tokens::Tokens;
 use crate::environment::Downward;
-use crate::lifecycle::StartProblem;
-use crate::volumes::bundle::Filled;
-use crate::volumes::mounts::{Mounted, Ready, mounts, volumes};
-use crate::volumes::payload::{File, Made, Payload};
-use crate::volumes::places::{Places, of_account};
-use crate::volumes::sources::{Claim, Objects, Read, Wanted, attached, mounted, sources};
+use crate::lifecycle::StartError;
+use crate::volumes::bundle::FilledBy;
+use crate::volumes::mounts::{ContainerMounts, ReadyVolume, mounts, volumes};
+use crate::volumes::paths::{DataPaths, service_account_dir};
+use crate::volumes::payload::{File, Payload, VolumeInputs};
+use crate::volumes::sources::{Claim, Objects, Read, TokenSpec, attached, mounted, sources};
 use crate::volumes::writer;
 
 /// The lifetime of the automatically mounted service account token. Kubernetes extends it to a year for old clients.
-const YEAR: i64 = 31_536_000;
+const DEFAULT_TOKEN_SECONDS: i64 = 31_536_000;
 
 /// The volumes of the pods of one node.
 pub struct Volumes {
-    places: Places,
+    paths: DataPaths,
     node: String,
     /// The path of the cluster's CA certificate.
     ca: PathBuf,
     tokens: Tokens,
     /// Held while files are written, so a volume has only one writer.
-    writing: Arc<Mutex<()>>,
+    write_lock: Arc<Mutex<()>>,
     /// The volumes that must be attached to the node.
-    pub attached: Attached,
+    pub attached: AttachedVolumes,
 }
 
 /// The addresses of a pod and its node.
 #[derive(Clone, Copy)]
-pub struct Place<'a> {
+pub struct PodAddresses<'a> {
     pub pod_ip: &'a str,
     pub host_ip: &'a str,
 }
@@ -50,29 +50,34 @@ pub struct Place<'a> {
 impl Volumes {
     /// Creates the volume manager of a node. `ca` is the path of the cluster's CA certificate.
     pub fn new(node: &str, ca: PathBuf) -> Self {
-        let places = Places::of_cluster();
+        let paths = DataPaths::for_cluster();
         Self {
-            attached: Attached::new(node, places.attached(node)),
-            places,
+            attached: AttachedVolumes::new(node, paths.attached(node)),
+            paths,
             node: node.to_owned(),
             ca,
             tokens: Tokens::default(),
-            writing: Arc::default(),
+            write_lock: Arc::default(),
         }
     }
 
     /// Sets up or refreshes the volumes of a pod, and returns them by name.
-    pub async fn set_up(&self, client: &Client, pod: &Pod, at: Place<'_>) -> Result<BTreeMap<String, Ready>, String> {
+    pub async fn set_up(
+        &self,
+        client: &Client,
+        pod: &Pod,
+        addresses: PodAddresses<'_>,
+    ) -> Result<BTreeMap<String, ReadyVolume>, String> {
         if mounted(pod).next().is_none() {
             return Ok(BTreeMap::new());
         }
         let objects = self.read(client, pod).await;
-        let downward = Downward { pod_ip: at.pod_ip, host_ip: at.host_ip, node: node::capacity() };
-        let volumes = volumes(Made { pod, objects: &objects, downward }, &self.node)?;
-        self.attached.take(client, pod, &attached(pod, &objects)).await?;
-        let filled = volumes.values().filter(|volume| volume.filled == Filled::Kubelet);
+        let downward = Downward { pod_ip: addresses.pod_ip, host_ip: addresses.host_ip, node: node::capacity() };
+        let volumes = volumes(VolumeInputs { pod, objects: &objects, downward }, &self.node)?;
+        self.attached.acquire(client, pod, &attached(pod, &objects)).await?;
+        let filled = volumes.values().filter(|volume| volume.filled_by == FilledBy::Kubelet);
         let filled: Vec<(PathBuf, Payload)> =
-            filled.map(|volume| (self.places.path(&volume.folder), volume.payload.clone())).collect();
+            filled.map(|volume| (self.paths.path(&volume.dir), volume.payload.clone())).collect();
         let now = squall_process::faults::now();
         let written =
             self.write(move || filled.iter().try_for_each(|(path, files)| writer::write(path, files, now).map(drop)));
@@ -81,38 +86,40 @@ impl Volumes {
     }
 
     /// Writes the bundle that describes a container's mounts to the runtime.
-    pub async fn furnish(
+    pub async fn write_bundle(
         &self,
         pod: &Pod,
         container: &Container,
-        volumes: &BTreeMap<String, Ready>,
+        volumes: &BTreeMap<String, ReadyVolume>,
         variables: &[(String, String)],
-    ) -> Result<(), StartProblem> {
+    ) -> Result<(), StartError> {
         let uid = &pod.metadata.uid;
-        let mounted = mounts(uid, container, volumes, variables).map_err(StartProblem::Config)?;
-        if mounted == Mounted::default() {
+        let mounted = mounts(uid, container, volumes, variables).map_err(StartError::Config)?;
+        if mounted == ContainerMounts::default() {
             return Ok(());
         }
-        let path = self.places.bundle(uid, &container.name);
+        let path = self.paths.bundle(uid, &container.name);
         let parts: Vec<(PathBuf, Payload)> =
-            mounted.parts.into_iter().map(|(folder, files)| (self.places.path(&folder), files)).collect();
+            mounted.parts.into_iter().map(|(dir, files)| (self.paths.path(&dir), files)).collect();
         let written = self.write(move || {
-            parts.iter().try_for_each(|(folder, files)| writer::replace(folder, files))?;
+            parts.iter().try_for_each(|(dir, files)| writer::replace(dir, files))?;
             mounted.bundle.write(&path)
         });
-        written.await.map_err(|error| StartProblem::Runtime(format!("writing the files of the container: {error}")))
+        written.await.map_err(|error| StartError::Runtime(format!("writing the files of the container: {error}")))
     }
 
     /// Writes the service account token of a pod, unless it exists. If no token can be issued, the pod runs without
     /// one.
-    pub async fn set_up_account(&self, client: &Client, pod: &Pod) {
-        let folder = self.places.path(&of_account(&pod.metadata.uid));
-        if pod.spec.automount_service_account_token == Some(false) || folder.exists() {
+    pub async fn set_up_service_account(&self, client: &Client, pod: &Pod) {
+        let dir = self.paths.path(&service_account_dir(&pod.metadata.uid));
+        if pod.spec.automount_service_account_token == Some(false) || dir.exists() {
             return;
         }
-        let wanted = Wanted { audience: String::new(), seconds: YEAR };
-        let token = self.tokens.get(client, pod, &wanted).await;
-        let token = token.inspect_err(|problem| tracing::debug!(pod = pod.metadata.name, problem, "could not get a token")).ok();
+        let spec = TokenSpec { audience: String::new(), seconds: DEFAULT_TOKEN_SECONDS };
+        let token = self.tokens.get(client, pod, &spec).await;
+        let token = token
+            .inspect_err(|problem| tracing::debug!(pod = pod.metadata.name, problem, "could not get a token"))
+            .ok();
         let (ca, now) = (std::fs::read(&self.ca).ok(), squall_process::faults::now());
         let namespace = pod.metadata.namespace.clone().into_bytes();
         let files = [("token", token.map(String::into_bytes)), ("ca.crt", ca), ("namespace", Some(namespace))];
@@ -120,7 +127,7 @@ impl Volumes {
             .into_iter()
             .filter_map(|(name, data)| Some((name.to_owned(), File { data: data?, mode: 0o644 })))
             .collect();
-        if let Err(error) = self.write(move || writer::write(&folder, &files, now).map(drop)).await {
+        if let Err(error) = self.write(move || writer::write(&dir, &files, now).map(drop)).await {
             tracing::warn!(%error, pod = pod.metadata.name, "could not write a token");
         }
     }
@@ -128,10 +135,10 @@ impl Volumes {
     /// Removes the tokens, attachments and files of a pod.
     pub async fn remove(&self, uid: &str) {
         self.tokens.forget(uid);
-        self.attached.leave(uid);
-        let folder = self.places.pod(uid);
-        if folder.exists()
-            && let Err(error) = self.write(move || std::fs::remove_dir_all(folder)).await
+        self.attached.release(uid);
+        let dir = self.paths.pod(uid);
+        if dir.exists()
+            && let Err(error) = self.write(move || std::fs::remove_dir_all(dir)).await
         {
             tracing::warn!(%error, uid, "could not remove the files of a pod");
         }
@@ -139,28 +146,28 @@ impl Volumes {
 
     /// Runs a file operation on a blocking thread, while holding the write lock.
     async fn write(&self, work: impl FnOnce() -> io::Result<()> + Send + 'static) -> io::Result<()> {
-        let writing = self.writing.clone();
+        let write_lock = self.write_lock.clone();
         let done = tokio::task::spawn_blocking(move || {
-            let _turn = writing.lock();
+            let _guard = write_lock.lock();
             work()
         });
         done.await.map_err(io::Error::other)?
     }
 
     async fn read(&self, client: &Client, pod: &Pod) -> Objects {
-        let (wanted, namespace) = (sources(pod), pod.metadata.namespace.as_str());
+        let (required, namespace) = (sources(pod), pod.metadata.namespace.as_str());
         let mut objects = Objects::default();
-        for name in wanted.config_maps {
+        for name in required.config_maps {
             objects.config_maps.insert(name.to_owned(), get::<ConfigMap>(client, namespace, name).await);
         }
-        for name in wanted.secrets {
+        for name in required.secrets {
             objects.secrets.insert(name.to_owned(), get::<Secret>(client, namespace, name).await);
         }
-        for token in wanted.tokens {
+        for token in required.tokens {
             let issued = self.tokens.get(client, pod, &token).await;
             objects.tokens.insert(token, issued);
         }
-        for name in wanted.claims {
+        for name in required.claims {
             let claim = claim(client, namespace, &name, pod.status.phase == "Running").await;
             objects.claims.insert(name, claim);
         }
@@ -175,8 +182,8 @@ where
     read(Api::<K>::new(client.clone(), namespace).get(name).await)
 }
 
-fn read<T>(answer: Result<T, Error>) -> Read<T> {
-    match answer {
+fn read<T>(response: Result<T, Error>) -> Read<T> {
+    match response {
         Ok(object) => Ok(Some(object)),
         Err(error) if error.is_not_found() => Ok(None),
         Err(error) => Err(error.to_string()),
@@ -185,19 +192,21 @@ fn read<T>(answer: Result<T, Error>) -> Read<T> {
 
 /// Reads a claim. `is_used` means that the pod is running, so its volumes are already attached.
 async fn claim(client: &Client, namespace: &str, name: &str, is_used: bool) -> Read<Claim> {
-    let Some(claim) = kept(client, "PersistentVolumeClaim", namespace, name).await? else { return Ok(None) };
+    let Some(claim) = get_schema_defined(client, "PersistentVolumeClaim", namespace, name).await? else {
+        return Ok(None);
+    };
     let text = |path: &str| claim.at(path).and_then(|value| value.as_str()).unwrap_or_default();
     let is_deleted = claim.metadata.deletion_timestamp.is_some();
     if text("status.phase") != "Bound" {
         return Ok(Some(Claim { is_deleted, ..Claim::default() }));
     }
     let name = text("spec.volumeName");
-    let volume = if is_used { None } else { kept(client, "PersistentVolume", "", name).await? };
+    let volume = if is_used { None } else { get_schema_defined(client, "PersistentVolume", "", name).await? };
     let attached_as = volume.as_ref().and_then(attached_name);
     Ok(Some(Claim { volume: name.to_owned(), attached_as, is_deleted }))
 }
 
-async fn kept(client: &Client, kind: &str, namespace: &str, name: &str) -> Read<KeptObject> {
+async fn get_schema_defined(client: &Client, kind: &str, namespace: &str, name: &str) -> Read<SchemaDefinedObject> {
     let kind = Kind::of_manifest("v1", kind).ok_or_else(|| format!("unknown kind {kind}"))?;
     let found = client.get(&ResourceRef::object(kind, namespace, name), "").await;
     let Some(found) = read(found)? else { return Ok(None) };

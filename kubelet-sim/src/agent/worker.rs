@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use parking_lot::Mutex;
 use squall_api::core::v1::{Container, Pod, Service};
-use squall_api::happening::{Happening, ObjectId};
+use squall_api::event_record::{EventRecord, ObjectId};
 use squall_api::kinds::is_pod_terminal;
 use squall_api::meta::parse_resource_version;
 use squall_api::timing::later;
@@ -18,31 +18,31 @@ use tokio::sync::mpsc;
 use tokio::task::{JoinHandle, JoinSet};
 
 use super::addresses::AddressPool;
-use super::admission::Refusal;
+use super::admission::Rejection;
 use super::probes;
 use super::runtime_client::Runtime;
-use super::tasks::{ContainerTask, moment, refresh};
-use super::turns::{Ticket, Turn, Turns, during};
+use super::status_permits::{StatusPermit, StatusPermits, Ticket, with_permit};
+use super::tasks::{ContainerTask, refresh, timestamp_from_nanos};
 use super::volumes::Volumes;
-use crate::catalogue::PROCESS;
+use crate::catalog::PROCESS_PREFIX;
 use crate::lifecycle::{
-    Action, Addresses, ContainerView, PodEvent, ProbeKind, ProbeReport, PullFailure, ReadinessRule, Role, StartProblem,
+    Action, Addresses, ContainerView, PodEvent, ProbeKind, ProbeReport, PullFailure, ReadinessRule, Role, StartError,
     Views, all_containers, decide, with_ephemeral,
 };
-use crate::line::Line;
-use crate::volumes::sources::changes;
+use crate::node_link::NodeLink;
+use crate::volumes::sources::needs_refresh;
 
 /// Maximum number of messages queued for a worker.
-const QUEUE: usize = 256;
+const QUEUE_CAPACITY: usize = 256;
 /// Delay before a failed report is retried.
-const RETRY: Duration = Duration::from_millis(50);
+const RETRY_DELAY: Duration = Duration::from_millis(50);
 /// The minimum and maximum interval between volume refreshes, in seconds (Kubernetes: `syncFrequency` plus up to 50%
 /// jitter).
-const REFRESH: (i64, i64) = (60, 90);
+const REFRESH_SECONDS: (i64, i64) = (60, 90);
 
 /// The clients and settings that all workers share.
 #[derive(Clone)]
-pub struct Tools {
+pub struct WorkerContext {
     pub client: Client,
     pub runtime: Runtime,
     pub recorder: Recorder,
@@ -50,8 +50,8 @@ pub struct Tools {
     pub host_ip: String,
     pub addresses: Arc<Mutex<AddressPool>>,
     pub services: Cache<Service>,
-    pub line: Line,
-    pub turns: Turns,
+    pub link: NodeLink,
+    pub permits: StatusPermits,
     pub volumes: Arc<Volumes>,
 }
 
@@ -69,7 +69,7 @@ pub enum Message {
     /// An image is present, or could not be obtained.
     Pulled(usize, Result<String, PullFailure>),
     /// Starting a container has succeeded or failed.
-    Started(usize, Result<cri::Container, StartProblem>),
+    Started(usize, Result<cri::Container, StartError>),
     /// The postStart hook of the container with this id has succeeded or failed.
     PostStarted(usize, String, Result<(), String>),
     /// The preStop hook of the container with this ID has finished.
@@ -79,24 +79,35 @@ pub enum Message {
 }
 
 /// Starts the worker of a pod. If `rejection` is set, the worker reports it and the pod never runs.
-pub fn start(tools: Tools, pod: Arc<Pod>, refusal: Option<Refusal>) -> (Inbox, JoinHandle<()>) {
-    let (sender, receiver) = mpsc::channel(QUEUE);
+pub fn start(context: WorkerContext, pod: Arc<Pod>, rejection: Option<Rejection>) -> (Inbox, JoinHandle<()>) {
+    let (sender, receiver) = mpsc::channel(QUEUE_CAPACITY);
     let pod = with_ephemeral(pod);
-    let probing = all_containers(&pod).map(|_| Probing::default()).collect();
+    let probe_tasks = all_containers(&pod).map(|_| ProbeTasks::default()).collect();
     let address = Some(pod.status.pod_ip.clone()).filter(|address| !address.is_empty());
     let rule = if Mutant::NoReadiness.is_on() { ReadinessRule::Assumed } else { ReadinessRule::Probed };
     let views = Views::new(&pod, rule);
-    let refreshed_at = next_refresh(&tools.timing, &pod);
+    let refresh_at = next_refresh(&context.timing, &pod);
     let (inbox, recorded, ticket) = (sender.clone(), Vec::new(), Ticket::default());
-    let worker =
-        Worker { tools, pod, refusal, views, probing, address, inbox, recorded, ticket, refreshed_at, finished: false };
+    let worker = Worker {
+        context,
+        pod,
+        rejection,
+        views,
+        probe_tasks,
+        address,
+        inbox,
+        recorded,
+        ticket,
+        refresh_at,
+        finished: false,
+    };
     let task = tokio::spawn(worker.run(receiver));
     (sender, task)
 }
 
 /// Waits until `deadline`, or forever if it is `None`.
-async fn until(moment: Option<tokio::time::Instant>) {
-    match moment {
+async fn until(deadline: Option<tokio::time::Instant>) {
+    match deadline {
         Some(at) => tokio::time::sleep_until(at).await,
         None => std::future::pending().await,
     }
@@ -104,31 +115,31 @@ async fn until(moment: Option<tokio::time::Instant>) {
 
 /// Returns the time of the next volume refresh, or `None` if the pod's volumes cannot change.
 fn next_refresh(timing: &Timing, pod: &Pod) -> Option<tokio::time::Instant> {
-    let wait = timing.seconds(fastrand::i64(REFRESH.0..=REFRESH.1));
-    changes(pod).then(|| later(tokio::time::Instant::now(), wait))
+    let wait = timing.seconds(fastrand::i64(REFRESH_SECONDS.0..=REFRESH_SECONDS.1));
+    needs_refresh(pod).then(|| later(tokio::time::Instant::now(), wait))
 }
 
 /// The running probes of one container. Dropping this stops them.
 #[derive(Default)]
-struct Probing {
+struct ProbeTasks {
     container: String,
     tasks: Vec<(ProbeKind, JoinSet<()>)>,
 }
 
 struct Worker {
-    tools: Tools,
+    context: WorkerContext,
     pod: Arc<Pod>,
     /// The reason why the node rejects the pod. Cleared once it is reported.
-    refusal: Option<Refusal>,
+    rejection: Option<Rejection>,
     views: Views,
-    probing: Vec<Probing>,
+    probe_tasks: Vec<ProbeTasks>,
     address: Option<String>,
     inbox: Inbox,
     /// The events recorded since the status was last written.
     recorded: Vec<PodEvent>,
     ticket: Ticket,
     /// The time of the next volume refresh, or `None` if the pod's volumes cannot change.
-    refreshed_at: Option<tokio::time::Instant>,
+    refresh_at: Option<tokio::time::Instant>,
     finished: bool,
 }
 
@@ -136,47 +147,47 @@ impl Worker {
     async fn run(mut self, mut receiver: mpsc::Receiver<Box<Message>>) {
         let mut wake: Option<tokio::time::Instant> = None;
         // The first decision needs the runtime's containers, or the pod itself if it is new.
-        let mut known = false;
+        let mut is_initialized = false;
         loop {
-            let refreshed_at = self.refreshed_at.filter(|_| !self.finished);
-            let mut turn = None;
+            let refresh_at = self.refresh_at.filter(|_| !self.finished);
+            let mut permit = None;
             tokio::select! {
-                called = self.ticket.called() => turn = called,
+                acquired = self.ticket.acquired() => permit = acquired,
                 message = receiver.recv() => match message {
                     Some(message) => {
-                        known |= matches!(*message, Message::Containers(_) | Message::Pod(_));
-                        self.take(*message);
+                        is_initialized |= matches!(*message, Message::Containers(_) | Message::Pod(_));
+                        self.handle(*message);
                     }
                     None => return,
                 },
                 () = until(wake) => {}
-                () = until(refreshed_at) => {
+                () = until(refresh_at) => {
                     self.refresh();
                     continue;
                 }
             }
             while let Ok(message) = receiver.try_recv() {
-                self.take(*message);
+                self.handle(*message);
             }
-            if known && !self.finished {
+            if is_initialized && !self.finished {
                 // Box the future to keep the task small, because most workers are idle most of the time.
-                wake = Box::pin(self.look(turn)).await;
+                wake = Box::pin(self.sync(permit)).await;
             }
         }
     }
 
-    fn take(&mut self, message: Message) {
-        let (timing, now) = (self.tools.timing, squall_process::faults::now());
+    fn handle(&mut self, message: Message) {
+        let (timing, now) = (self.context.timing, squall_process::faults::now());
         match message {
-            Message::Pod(pod) => self.changed(pod),
+            Message::Pod(pod) => self.on_pod_change(pod),
             Message::Containers(containers) => {
-                containers.iter().for_each(|container| self.note_address(container));
-                self.views.reconciled(&self.pod, containers, now);
-                (0..self.probing.len()).for_each(|index| self.probe(index));
+                containers.iter().for_each(|container| self.record_address(container));
+                self.views.resync(&self.pod, containers, now);
+                (0..self.probe_tasks.len()).for_each(|index| self.probe(index));
             }
-            Message::Container(container) => self.note(container),
+            Message::Container(container) => self.record_container(container),
             Message::Pulled(index, result) => self.views.pulled(index, result, &timing, now),
-            Message::Started(_, Ok(container)) => self.note(container),
+            Message::Started(_, Ok(container)) => self.record_container(container),
             Message::Started(index, Err(problem)) => {
                 tracing::warn!(pod = self.pod.metadata.name, ?problem, "could not start a container");
                 let event = self.views.start_failed(index, problem, &timing, now);
@@ -193,10 +204,10 @@ impl Worker {
             }
             Message::PreStopped(index, id) => self.views.pre_stopped(index, &id),
             Message::Probed(report) => {
-                let (index, is_settled) = (report.index, report.settled.is_some());
+                let (index, has_verdict) = (report.index, report.verdict.is_some());
                 let event = self.views.probed(&self.pod, report);
                 event.into_iter().for_each(|event| self.record(event));
-                if is_settled {
+                if has_verdict {
                     self.probe(index);
                 }
             }
@@ -204,17 +215,17 @@ impl Worker {
     }
 
     /// Accepts a pod from the watch, unless it is older than the worker's last write.
-    fn changed(&mut self, pod: Arc<Pod>) {
+    fn on_pod_change(&mut self, pod: Arc<Pod>) {
         let version = |pod: &Pod| parse_resource_version(&pod.metadata.resource_version).unwrap_or(0);
         if version(&pod) >= version(&self.pod) {
             let (new, old) = (&pod.metadata, &self.pod.metadata);
             let is_changed = (&new.labels, &new.annotations) != (&old.labels, &old.annotations);
-            if self.refreshed_at.is_some() && is_changed {
+            if self.refresh_at.is_some() && is_changed {
                 // As in Kubernetes, a change to the pod refreshes all of its volumes.
-                self.refreshed_at = Some(tokio::time::Instant::now());
+                self.refresh_at = Some(tokio::time::Instant::now());
             }
             self.adopt(pod);
-            (0..self.probing.len()).for_each(|index| self.probe(index));
+            (0..self.probe_tasks.len()).for_each(|index| self.probe(index));
         }
     }
 
@@ -222,16 +233,16 @@ impl Worker {
     fn adopt(&mut self, pod: Arc<Pod>) {
         let pod = with_ephemeral(pod);
         self.views.pod_changed(&self.pod, &pod);
-        self.probing.resize_with(self.views.all().len(), Probing::default);
+        self.probe_tasks.resize_with(self.views.all().len(), ProbeTasks::default);
         self.pod = pod;
     }
 
     /// Starts a volume refresh and schedules the next one.
     fn refresh(&mut self) {
-        self.refreshed_at = next_refresh(&self.tools.timing, &self.pod);
+        self.refresh_at = next_refresh(&self.context.timing, &self.pod);
         if self.views.all().iter().any(ContainerView::is_running) {
             let pod_ip = self.address.clone().unwrap_or_default();
-            refresh(&self.inbox, self.tools.clone(), self.pod.clone(), pod_ip);
+            refresh(&self.inbox, self.context.clone(), self.pod.clone(), pod_ip);
         }
     }
 
@@ -240,40 +251,42 @@ impl Worker {
         all_containers(&self.pod).nth(index).map(|(_, container)| container)
     }
 
-    fn note_address(&mut self, container: &cri::Container) {
+    fn record_address(&mut self, container: &cri::Container) {
         self.address.get_or_insert_with(|| container.pod_ip.clone());
     }
 
-    fn note(&mut self, container: cri::Container) {
-        self.note_address(&container);
-        if let Some(index) = self.views.noted(&self.pod, container) {
+    fn record_container(&mut self, container: cri::Container) {
+        self.record_address(&container);
+        if let Some(index) = self.views.container_changed(&self.pod, container) {
             self.probe(index);
         }
     }
 
     /// Starts the probes that a container currently needs, and stops the others.
     fn probe(&mut self, index: usize) {
-        let wanted = self.views.probes(&self.pod, index);
+        let required = self.views.probes(&self.pod, index);
         let current = self.views.all()[index].current.as_ref();
         let (id, started_at) = current.map(|current| (current.id.clone(), current.started_at)).unwrap_or_default();
-        let probing = &mut self.probing[index];
-        probing.tasks.retain(|(kind, _)| probing.container == id && wanted.iter().any(|(wanted, _)| wanted == kind));
-        probing.container.clone_from(&id);
-        for (kind, probe) in wanted {
-            let is_running = self.probing[index].tasks.iter().any(|(running, _)| *running == kind);
+        let probe_tasks = &mut self.probe_tasks[index];
+        probe_tasks
+            .tasks
+            .retain(|(kind, _)| probe_tasks.container == id && required.iter().any(|(required, _)| required == kind));
+        probe_tasks.container.clone_from(&id);
+        for (kind, probe) in required {
+            let is_running = self.probe_tasks[index].tasks.iter().any(|(running, _)| *running == kind);
             if is_running {
                 continue;
             }
             let Some(task) = self.task(index) else { return };
             let (inbox, target, container) = (self.inbox.clone(), task.target(&id), id.clone());
             // If the queue is full, the result is dropped; the next one follows.
-            let report = move |outcome, settled| {
-                let report = ProbeReport { index, container: container.clone(), kind, outcome, settled };
+            let report = move |outcome, verdict| {
+                let report = ProbeReport { index, container: container.clone(), kind, outcome, verdict };
                 drop(inbox.try_send(Box::new(Message::Probed(report))));
             };
             let mut running = JoinSet::new();
-            running.spawn(probes::run(kind, probe.clone(), target, moment(started_at), report));
-            self.probing[index].tasks.push((kind, running));
+            running.spawn(probes::run(kind, probe.clone(), target, timestamp_from_nanos(started_at), report));
+            self.probe_tasks[index].tasks.push((kind, running));
         }
     }
 
@@ -292,25 +305,26 @@ impl Worker {
     fn record(&self, event: PodEvent) {
         let PodEvent { container, event_type, reason, message } = event;
         let object = container.map_or_else(|| ObjectId::of(self.pod.as_ref()), |index| self.object(index));
-        self.tools.recorder.record(Happening { object, event_type, reason, message });
+        self.context.recorder.record(EventRecord { object, event_type, reason, message });
     }
 
     /// Plans and performs the next actions, and reports the status. Returns the time of the next sync.
-    async fn look(&mut self, turn: Option<Turn>) -> Option<tokio::time::Instant> {
-        if let Some(refusal) = self.refusal.take() {
-            if self.report(refusal.status(&self.pod.status)).await {
-                self.record(refusal.event());
+    async fn sync(&mut self, permit: Option<StatusPermit>) -> Option<tokio::time::Instant> {
+        if let Some(rejection) = self.rejection.take() {
+            if self.report(rejection.status(&self.pod.status)).await {
+                self.record(rejection.event());
             } else {
-                self.refusal = Some(refusal);
+                self.rejection = Some(rejection);
             }
-            return Some(later(tokio::time::Instant::now(), RETRY));
+            return Some(later(tokio::time::Instant::now(), RETRY_DELAY));
         }
         if self.address.is_none() {
-            self.address = self.tools.addresses.lock().any();
+            self.address = self.context.addresses.lock().allocate();
         }
         let now = squall_process::faults::now();
-        let addresses = Addresses { pod_ip: self.address.as_deref().unwrap_or_default(), host_ip: &self.tools.host_ip };
-        let decision = decide(&self.pod, self.views.all(), addresses, &self.tools.timing, now);
+        let addresses =
+            Addresses { pod_ip: self.address.as_deref().unwrap_or_default(), host_ip: &self.context.host_ip };
+        let decision = decide(&self.pod, self.views.all(), addresses, &self.context.timing, now);
         for action in &decision.actions {
             self.act(action);
         }
@@ -324,49 +338,49 @@ impl Worker {
         let wait = decision.wake_at.map(|at| Duration::try_from(at.duration_since(now)).unwrap_or_default());
         let wake = wait.map(|wait| later(tokio::time::Instant::now(), wait));
         if decision.status != self.pod.status {
-            let Some(turn) = turn.or_else(|| self.ticket.ask(&self.tools.turns)) else { return wake };
-            if !during(turn, &self.tools.line.clone(), self.report(decision.status)).await {
-                return Some(later(tokio::time::Instant::now(), RETRY));
+            let Some(permit) = permit.or_else(|| self.ticket.try_acquire(&self.context.permits)) else { return wake };
+            if !with_permit(permit, &self.context.link.clone(), self.report(decision.status)).await {
+                return Some(later(tokio::time::Instant::now(), RETRY_DELAY));
             }
         }
         self.recorded.clear();
         if is_pod_terminal(&self.pod) && !self.views.all().iter().any(ContainerView::is_running) {
             // The pod object may remain for a long time, and other pods may be waiting for its volumes.
-            self.tools.volumes.attached.leave(&self.pod.metadata.uid);
+            self.context.volumes.attached.release(&self.pod.metadata.uid);
         }
         if decision.actions.contains(&Action::Restart) {
             return Some(tokio::time::Instant::now());
         }
         if decision.actions.contains(&Action::Finish) {
             self.finished = self.finish().await;
-            return (!self.finished).then(|| later(tokio::time::Instant::now(), RETRY));
+            return (!self.finished).then(|| later(tokio::time::Instant::now(), RETRY_DELAY));
         }
         wake
     }
 
     fn task(&self, index: usize) -> Option<ContainerTask> {
         Some(ContainerTask {
-            tools: self.tools.clone(),
+            context: self.context.clone(),
             inbox: self.inbox.clone(),
             index,
             container: self.container(index)?.clone(),
             object: self.object(index),
             pod_ip: self.address.clone().unwrap_or_default(),
-            is_real: self.views.all().get(index)?.image_id.starts_with(PROCESS),
+            is_process: self.views.all().get(index)?.image_id.starts_with(PROCESS_PREFIX),
         })
     }
 
     fn act(&mut self, action: &Action) {
-        self.views.begun(action);
+        self.views.action_started(action);
         match *action {
             Action::Pull(index) => self.task(index).into_iter().for_each(ContainerTask::pull),
             Action::Start(index, attempt) => {
                 self.task(index).into_iter().for_each(|task| task.start(self.pod.clone(), attempt));
             }
-            Action::End(index, ending) => {
+            Action::Terminate(index, termination) => {
                 let id = self.views.all()[index].current.as_ref().map(|current| current.id.clone());
                 if let (Some(task), Some(id)) = (self.task(index), id) {
-                    task.end(id, ending);
+                    task.terminate(id, termination);
                 }
             }
             Action::Restart | Action::Finish => {}
@@ -376,7 +390,7 @@ impl Worker {
     /// Writes the status, and returns whether that succeeded. After a conflict, reads the pod again.
     async fn report(&mut self, status: squall_api::core::v1::PodStatus) -> bool {
         let pod = Pod { metadata: self.pod.metadata.clone(), spec: self.pod.spec.clone(), status };
-        let api: Api<Pod> = Api::new(self.tools.client.clone(), &pod.metadata.namespace);
+        let api: Api<Pod> = Api::new(self.context.client.clone(), &pod.metadata.namespace);
         match api.update_status(pod).await {
             Ok(pod) => {
                 self.adopt(Arc::new(pod));
@@ -401,15 +415,16 @@ impl Worker {
     /// Removes the pod from the runtime and from the cluster. Returns whether that succeeded.
     async fn finish(&self) -> bool {
         let uid = self.pod.metadata.uid.clone();
-        if let Err(error) = self.tools.runtime.clone().remove_pod(cri::RemovePodRequest { pod_uid: uid.clone() }).await
+        if let Err(error) =
+            self.context.runtime.clone().remove_pod(cri::RemovePodRequest { pod_uid: uid.clone() }).await
         {
             tracing::debug!(%error, "could not remove a pod");
             return false;
         }
-        self.tools.volumes.remove(&uid).await;
-        let api: Api<Pod> = Api::new(self.tools.client.clone(), &self.pod.metadata.namespace);
-        let how = DeleteParams { grace_period: Some(0), uid, ..DeleteParams::default() };
-        match api.delete(&self.pod.metadata.name, how).await {
+        self.context.volumes.remove(&uid).await;
+        let api: Api<Pod> = Api::new(self.context.client.clone(), &self.pod.metadata.namespace);
+        let params = DeleteParams { grace_period: Some(0), uid, ..DeleteParams::default() };
+        match api.delete(&self.pod.metadata.name, params).await {
             Ok(_) => true,
             Err(error) if error.is_not_found() || error.is(Reason::Conflict) => true,
             Err(error) => {

@@ -14,11 +14,11 @@ use rustix::fs::Mode;
 use rustix::process::{Resource, Rlimit, Signal, setrlimit};
 use rustix::thread::{ThreadNameSpaceType as Space, move_into_link_name_space, move_into_thread_name_spaces};
 
-use super::wire::{self, Launch, Place};
-use super::{landlock, room, root};
+use super::wire::{self, Isolation, Launch};
+use super::{landlock, namespaces, root};
 
 /// The maximum size of a file that a sandboxed program may write.
-const LONGEST_FILE: u64 = 1 << 30;
+const MAX_FILE_SIZE: u64 = 1 << 30;
 
 /// Executes the program requested by the runtime that is connected to standard input. Reports any failure to the
 /// runtime.
@@ -26,59 +26,58 @@ pub fn enter() -> anyhow::Result<()> {
     rustix::process::set_parent_process_death_signal(Some(Signal::KILL))?;
     io::stdout().write_all(b"\n")?;
     // This descriptor closes on `exec`, which tells the runtime that the program has started.
-    let orders = UnixStream::from(io::stdin().as_fd().try_clone_to_owned()?);
-    let (launch, files) = wire::receive(&orders)?;
-    match follow(&launch, files) {
+    let launch_socket = UnixStream::from(io::stdin().as_fd().try_clone_to_owned()?);
+    let (launch, fds) = wire::receive(&launch_socket)?;
+    match launch_program(&launch, fds) {
         Ok(()) => Ok(()),
-        Err(error) => Ok(wire::answer::<()>(&orders, Err(error))?),
+        Err(error) => Ok(wire::respond::<()>(&launch_socket, Err(error))?),
     }
 }
 
-fn follow(launch: &Launch, mut streams: Vec<OwnedFd>) -> anyhow::Result<()> {
-    let files = streams.split_off(streams.len().min(3));
+fn launch_program(launch: &Launch, mut streams: Vec<OwnedFd>) -> anyhow::Result<()> {
+    let fds = streams.split_off(streams.len().min(3));
     let streams: [OwnedFd; 3] = streams.try_into().map_err(|_| anyhow!("too many files are open (ulimit -n)"))?;
     rustix::process::setsid()?;
     if launch.is_terminal {
         rustix::process::ioctl_tiocsctty(&streams[0]).context("setting the controlling terminal")?;
     }
-    match &launch.place {
-        Place::Plain => {}
-        Place::Landlock(access) => {
+    match &launch.isolation {
+        Isolation::Plain => {}
+        Isolation::Landlock(access) => {
             landlock::restrict(access, launch.is_terminal.then(|| streams[0].as_fd())).context("applying Landlock")?;
         }
-        Place::New(plan) => {
-            files
-                .iter()
-                .try_for_each(|space| move_into_link_name_space(space.as_fd(), None))
+        Isolation::NewContainer(root_spec) => {
+            fds.iter()
+                .try_for_each(|namespace| move_into_link_name_space(namespace.as_fd(), None))
                 .context("entering the pod")?;
             rustix::process::umask(Mode::from_raw_mode(0o022));
-            root::build(plan, &launch.folder)?;
+            root::build(root_spec, &launch.dir)?;
             // In the nested user namespace, the program cannot change the mounts or the network, which belong to the
             // supervisor's user namespace.
-            room::become_user(plan.user.0, plan.user.1)?;
+            namespaces::become_user(root_spec.user.0, root_spec.user.1)?;
             confine()?;
         }
-        Place::Beside => {
-            let other = files.first().context("no container to enter")?.as_fd();
+        Isolation::ExistingContainer => {
+            let other = fds.first().context("no container to enter")?.as_fd();
             let shared = Space::NETWORK | Space::HOST_NAME_AND_NIS_DOMAIN_NAME | Space::INTER_PROCESS_COMMUNICATION;
-            for spaces in [shared | Space::MOUNT, Space::USER] {
-                move_into_thread_name_spaces(other, spaces).context("entering the container")?;
+            for namespaces in [shared | Space::MOUNT, Space::USER] {
+                move_into_thread_name_spaces(other, namespaces).context("entering the container")?;
             }
             confine()?;
         }
     }
-    std::env::set_current_dir(&launch.folder).with_context(|| format!("entering {}", launch.folder.display()))?;
-    match launch.words.split_first() {
+    std::env::set_current_dir(&launch.dir).with_context(|| format!("entering {}", launch.dir.display()))?;
+    match launch.args.split_first() {
         Some((program, arguments)) => match execute(program, arguments, launch, streams)? {},
         None => Ok(()),
     }
 }
 
 fn confine() -> rustix::io::Result<()> {
-    let limits = [(Resource::Nproc, root::PROCESSES), (Resource::Fsize, LONGEST_FILE), (Resource::Core, 0)];
-    for (resource, most) in limits {
-        let most = Some(rustix::process::getrlimit(resource).maximum.map_or(most, |allowed| allowed.min(most)));
-        setrlimit(resource, Rlimit { current: most, maximum: most })?;
+    let limits = [(Resource::Nproc, root::MAX_PROCESSES), (Resource::Fsize, MAX_FILE_SIZE), (Resource::Core, 0)];
+    for (resource, limit) in limits {
+        let limit = Some(rustix::process::getrlimit(resource).maximum.map_or(limit, |allowed| allowed.min(limit)));
+        setrlimit(resource, Rlimit { current: limit, maximum: limit })?;
     }
     rustix::thread::set_no_new_privs(true)
 }
@@ -91,9 +90,9 @@ fn execute(program: &str, arguments: &[String], launch: &Launch, streams: [Owned
     Err(match (error.kind(), program.contains('/')) {
         (io::ErrorKind::NotFound, false) => anyhow!("exec: {program:?}: executable file not found in $PATH"),
         (io::ErrorKind::NotFound, true) if let Ok(file) = File::open(program) => {
-            anyhow!("exec: {program:?}: {}", lacks(file))
+            anyhow!("exec: {program:?}: {}", missing_interpreter_hint(file))
         }
-        (io::ErrorKind::PermissionDenied, _) if matches!(launch.place, Place::Landlock(_)) => anyhow!(
+        (io::ErrorKind::PermissionDenied, _) if matches!(launch.isolation, Isolation::Landlock(_)) => anyhow!(
             "exec: {program:?}: {error}; if it or its interpreter is outside the project and system directories, \
              name that directory in `files` of its image"
         ),
@@ -102,7 +101,7 @@ fn execute(program: &str, arguments: &[String], launch: &Launch, streams: [Owned
 }
 
 /// Explains why executing an existing file failed with "not found".
-fn lacks(file: File) -> String {
+fn missing_interpreter_hint(file: File) -> String {
     let mut first = Vec::new();
     // If the first line cannot be read, give the generic hint.
     drop(BufReader::new(file.take(256)).read_until(b'\n', &mut first));

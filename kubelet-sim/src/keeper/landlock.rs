@@ -1,7 +1,7 @@
 //! Confines a process with Landlock, on machines that allow no namespaces.
 //!
 //! Landlock restricts access to files. The process still shares the network and the process table of the machine;
-//! `docs/security.md` lists the limits.
+//! `docs/reference/security.md` lists the limits.
 
 use std::fs;
 use std::os::fd::{AsFd, BorrowedFd};
@@ -15,9 +15,9 @@ use landlock::{
 use rustix::fs::{FileType, Mode, OFlags};
 use rustix::thread::{CapabilitySet, CapabilitySets};
 
-use super::root::{DEVICES, NEEDED, open_volume};
+use super::root::{DEVICES, SYSTEM_FILES, open_volume};
 use super::wire::FileAccess;
-use crate::catalogue::SYSTEM_DIRECTORIES;
+use crate::catalog::SYSTEM_DIRECTORIES;
 
 /// The newest Landlock version whose features are requested. An older kernel enforces those that it has.
 const NEWEST_ABI: ABI = ABI::V9;
@@ -64,7 +64,7 @@ pub fn restrict(access: &FileAccess, terminal: Option<BorrowedFd<'_>>) -> anyhow
         allow_path(&mut rules, path, write)?;
     }
     for volume in &access.volumes {
-        let file = open_volume(volume).with_context(|| format!("opening the volume at {}", volume.at))?;
+        let file = open_volume(volume).with_context(|| format!("opening the volume at {}", volume.mount_path))?;
         allow(&mut rules, file.as_fd(), if volume.is_read_only { read } else { write })?;
     }
     if let Some(terminal) = terminal {
@@ -90,7 +90,7 @@ fn system_paths() -> impl Iterator<Item = PathBuf> {
     let interpreters = fs::read_dir("/etc").into_iter().flatten().flatten().filter(|entry| {
         INTERPRETER_PREFIXES.iter().any(|prefix| entry.file_name().to_string_lossy().starts_with(prefix))
     });
-    let fixed = SYSTEM_DIRECTORIES.iter().chain(&NEEDED).chain(&RUNTIME_PATHS).map(PathBuf::from);
+    let fixed = SYSTEM_DIRECTORIES.iter().chain(&SYSTEM_FILES).chain(&RUNTIME_PATHS).map(PathBuf::from);
     fixed.chain(interpreters.map(|entry| entry.path()))
 }
 
@@ -131,7 +131,7 @@ fn allow(rules: &mut RulesetCreated, file: BorrowedFd<'_>, access: BitFlags<Acce
 /// restoring the other capabilities.
 fn drop_capabilities() -> rustix::io::Result<()> {
     let harmless = CapabilitySet::NET_BIND_SERVICE | CapabilitySet::DAC_OVERRIDE;
-    let kept = rustix::thread::capabilities(None)?.permitted & harmless;
-    let sets = CapabilitySets { effective: kept, permitted: kept, inheritable: CapabilitySet::empty() };
+    let retained = rustix::thread::capabilities(None)?.permitted & harmless;
+    let sets = CapabilitySets { effective: retained, permitted: retained, inheritable: CapabilitySet::empty() };
     rustix::thread::set_capabilities(None, sets)
 }

@@ -24,15 +24,15 @@ const QUEUES: [u16; 2] = [31, 32];
 const IPV4: u8 = 2;
 const IPV6: u8 = 10;
 
-const HEADER: usize = 16;
+const HEADER_LEN: usize = 16;
 /// The interface indexes in a sandbox: loopback, the pod's veth device, and its peer.
 const LOOPBACK: u32 = 1;
-const OWN: u32 = 100;
-const OTHER_END: u32 = 101;
+const POD_DEVICE: u32 = 100;
+const PEER_DEVICE: u32 = 101;
 const UP: u32 = 0x1;
 const WITHOUT_ARP: u32 = 0x80;
 /// The MTU. Larger datagrams are dropped.
-const LARGEST_PACKET: u32 = 16 << 10;
+const DEVICE_MTU: u32 = 16 << 10;
 
 /// A transport protocol.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
@@ -55,38 +55,38 @@ impl Transport {
 
 /// Configures this thread's network namespace with the pod and relay addresses, and routes all other traffic to an
 /// unused veth peer. Cluster addresses are in the loopback range, so only `127.0.0.0/16` stays local.
-pub fn wire(pod: Ipv4Addr, relay: Ipv4Addr) -> io::Result<()> {
+pub fn configure_network(pod: Ipv4Addr, relay: Ipv4Addr) -> io::Result<()> {
     let socket = open(None)?;
-    let ask = |kind, flags, body: Vec<u8>| exchange(&socket, kind, flags, &body, &mut |_| {});
-    let peer = attribute(1, &device(OTHER_END, "node"));
+    let request = |kind, flags, body: Vec<u8>| exchange(&socket, kind, flags, &body, &mut |_| {});
+    let peer = attribute(1, &device(PEER_DEVICE, "node"));
     let pair = attribute(LINK_INFO, &[attribute(1, b"veth"), attribute(2, &peer)].concat());
-    ask(NEW_LINK, CREATE, [device(OWN, "eth0"), pair].concat())?;
-    for (index, flags) in [(LOOPBACK, UP), (OTHER_END, UP | WITHOUT_ARP), (OWN, UP | WITHOUT_ARP)] {
-        ask(NEW_LINK, CHANGE, link(index, flags))?;
+    request(NEW_LINK, CREATE, [device(POD_DEVICE, "eth0"), pair].concat())?;
+    for (index, flags) in [(LOOPBACK, UP), (PEER_DEVICE, UP | WITHOUT_ARP), (POD_DEVICE, UP | WITHOUT_ARP)] {
+        request(NEW_LINK, CHANGE, link(index, flags))?;
     }
-    ask(DELETE_ADDRESS, CHANGE, address(LOOPBACK, Ipv4Addr::LOCALHOST, 8))?;
-    for (index, own, prefix) in [(LOOPBACK, Ipv4Addr::LOCALHOST, 16), (LOOPBACK, relay, 32), (OWN, pod, 32)] {
-        ask(NEW_ADDRESS, CREATE, address(index, own, prefix))?;
+    request(DELETE_ADDRESS, CHANGE, address(LOOPBACK, Ipv4Addr::LOCALHOST, 8))?;
+    for (index, local, prefix) in [(LOOPBACK, Ipv4Addr::LOCALHOST, 16), (LOOPBACK, relay, 32), (POD_DEVICE, pod, 32)] {
+        request(NEW_ADDRESS, CREATE, address(index, local, prefix))?;
     }
     // The default route: main table, link scope, through the pod's device, with the pod's address as the source.
     let route = vec![IPV4, 0, 0, 0, 254, 3, 253, 1, 0, 0, 0, 0];
-    ask(NEW_ROUTE, CREATE, [route, attribute(4, &OWN.to_ne_bytes()), attribute(7, &pod.octets())].concat())
+    request(NEW_ROUTE, CREATE, [route, attribute(4, &POD_DEVICE.to_ne_bytes()), attribute(7, &pod.octets())].concat())
 }
 
 /// Opens a `sock_diag` socket for this thread's network namespace.
-pub fn directory() -> io::Result<OwnedFd> {
+pub fn open_sock_diag() -> io::Result<OwnedFd> {
     open(Some(netlink::SOCK_DIAG))
 }
 
 /// Returns the addresses of the listening TCP sockets or bound UDP sockets on `port`, or on all ports if `port` is 0.
-pub fn listeners(directory: impl AsFd, transport: Transport, port: u16) -> io::Result<Vec<SocketAddr>> {
+pub fn listeners(sock_diag: impl AsFd, transport: Transport, port: u16) -> io::Result<Vec<SocketAddr>> {
     let states: u32 = if transport == Transport::Tcp { 1 << 10 } else { u32::MAX };
     let mut found = Vec::new();
     for family in [IPV4, IPV6] {
         let mut request =
             [&[family, transport.number(), 0, 0][..], &states.to_ne_bytes(), &port.to_be_bytes()].concat();
         request.resize(56, 0);
-        exchange(&directory, SOCKETS, LIST, &request, &mut |entry| found.extend(bound_to(entry)))?;
+        exchange(&sock_diag, SOCKETS, LIST, &request, &mut |entry| found.extend(bound_to(entry)))?;
     }
     Ok(found)
 }
@@ -111,7 +111,7 @@ fn open(protocol: Option<Protocol>) -> io::Result<OwnedFd> {
 
 /// Sends a request and calls `each` for every response message.
 fn exchange(socket: impl AsFd, kind: u16, flags: u16, body: &[u8], each: &mut dyn FnMut(&[u8])) -> io::Result<()> {
-    let length = u32::try_from(body.len().saturating_add(HEADER)).map_err(io::Error::other)?;
+    let length = u32::try_from(body.len().saturating_add(HEADER_LEN)).map_err(io::Error::other)?;
     let request = [&length.to_ne_bytes()[..], &kind.to_ne_bytes(), &flags.to_ne_bytes(), &[0; 8], body].concat();
     rustix::net::send(&socket, &request, SendFlags::empty())?;
     let mut buffer = [0; 8 << 10];
@@ -120,12 +120,12 @@ fn exchange(socket: impl AsFd, kind: u16, flags: u16, body: &[u8], each: &mut dy
         let mut rest = buffer.get(..length).unwrap_or_default();
         while let Some((length, kind)) = field(rest, 0).map(u32::from_ne_bytes).zip(field(rest, 4)) {
             let length = usize::try_from(length).map_err(io::Error::other)?;
-            let answer = rest.get(HEADER..length).ok_or(io::ErrorKind::InvalidData)?;
+            let response = rest.get(HEADER_LEN..length).ok_or(io::ErrorKind::InvalidData)?;
             if matches!(u16::from_ne_bytes(kind), ERROR | DONE) {
-                let code = field(answer, 0).map_or(0, i32::from_ne_bytes);
+                let code = field(response, 0).map_or(0, i32::from_ne_bytes);
                 return if code == 0 { Ok(()) } else { Err(io::Error::from_raw_os_error(code.saturating_neg())) };
             }
-            each(answer);
+            each(response);
             rest = rest.get(length.next_multiple_of(4)..).unwrap_or_default();
         }
     }
@@ -145,13 +145,13 @@ fn link(index: u32, flags: u32) -> Vec<u8> {
 
 fn device(index: u32, name: &str) -> Vec<u8> {
     let queues = QUEUES.map(|kind| attribute(kind, &1_u32.to_ne_bytes())).concat();
-    [link(index, 0), attribute(NAME, name.as_bytes()), attribute(MTU, &LARGEST_PACKET.to_ne_bytes()), queues].concat()
+    [link(index, 0), attribute(NAME, name.as_bytes()), attribute(MTU, &DEVICE_MTU.to_ne_bytes()), queues].concat()
 }
 
 /// Builds an `ifaddrmsg` that uses the address as both the local and the peer address.
-fn address(index: u32, own: Ipv4Addr, prefix: u8) -> Vec<u8> {
+fn address(index: u32, local: Ipv4Addr, prefix: u8) -> Vec<u8> {
     let head = [[IPV4, prefix, 0, 0], index.to_ne_bytes()].concat();
-    [head, attribute(2, &own.octets()), attribute(1, &own.octets())].concat()
+    [head, attribute(2, &local.octets()), attribute(1, &local.octets())].concat()
 }
 
 #[cfg(test)]
@@ -159,13 +159,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn who_listens_is_found_until_it_stops() {
+    fn listeners_reports_sockets_until_closed() {
         let tcp = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
         let udp = std::net::UdpSocket::bind("127.0.0.1:0").unwrap();
         let sockets = [(Transport::Tcp, tcp.local_addr().unwrap()), (Transport::Udp, udp.local_addr().unwrap())];
-        let directory = directory().unwrap();
+        let sock_diag = open_sock_diag().unwrap();
         let found = |port: fn(SocketAddr) -> u16| {
-            sockets.map(|(transport, at)| listeners(&directory, transport, port(at)).unwrap().contains(&at))
+            sockets.map(|(transport, at)| listeners(&sock_diag, transport, port(at)).unwrap().contains(&at))
         };
         assert_eq!((found(|at| at.port()), found(|_| 0), found(|_| 1)), ([true; 2], [true; 2], [false; 2]));
         drop((tcp, udp));

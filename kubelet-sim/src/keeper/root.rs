@@ -17,24 +17,24 @@ use rustix::io::Errno;
 use rustix::mount::{self, MountFlags, MoveMountFlags, OpenTreeFlags, UnmountFlags};
 use rustix::thread::UnshareFlags;
 
-use super::room;
+use super::namespaces;
 use super::wire::{Root, Volume};
-use crate::catalogue::SYSTEM_DIRECTORIES;
+use crate::catalog::SYSTEM_DIRECTORIES;
 
 /// The maximum number of processes and threads in a container.
-pub const PROCESSES: u64 = 1_024;
+pub const MAX_PROCESSES: u64 = 1_024;
 /// The first Linux version in which `pid_max` is per PID namespace. In older versions, it applies to the whole host.
-const OWN_NUMBERS: (u32, u32) = (6, 14);
+const NAMESPACED_PID_MAX_VERSION: (u32, u32) = (6, 14);
 /// The maximum number of bytes that a container may write outside its volumes, and the maximum number of inodes in each
 /// tmpfs.
-const OWN_BYTES: u64 = 256 << 20;
-const FILES: u64 = 100_000;
+const ROOT_FS_BYTES: u64 = 256 << 20;
+const MAX_INODES: u64 = 100_000;
 /// Additional paths that system programs need, and the devices of a container.
-pub const NEEDED: [&str; 6] =
+pub const SYSTEM_FILES: [&str; 6] =
     ["/etc/ld.so.cache", "/etc/alternatives", "/etc/ssl/certs", "/etc/services", "/etc/protocols", "/nix/store"];
 pub const DEVICES: [&str; 6] = ["/dev/null", "/dev/zero", "/dev/full", "/dev/random", "/dev/urandom", "/dev/tty"];
 /// The directories and symbolic links that every container has.
-const FOLDERS: [&str; 7] = ["/dev", "/etc", "/root", "/run", "/sys", "/tmp", "/var/tmp"];
+const DIRS: [&str; 7] = ["/dev", "/etc", "/root", "/run", "/sys", "/tmp", "/var/tmp"];
 const LINKS: [(&str, &str); 5] = [
     ("/var/run", "/run"),
     ("/dev/fd", "/proc/self/fd"),
@@ -43,64 +43,69 @@ const LINKS: [(&str, &str); 5] = [
     ("/dev/stderr", "/proc/self/fd/2"),
 ];
 /// The parts of `/proc` through which root could modify the host.
-const KERNEL: [&str; 6] = ["/proc/sys", "/proc/sysrq-trigger", "/proc/irq", "/proc/bus", "/proc/fs", "/proc/acpi"];
+const READ_ONLY_PROC_PATHS: [&str; 6] =
+    ["/proc/sys", "/proc/sysrq-trigger", "/proc/irq", "/proc/bus", "/proc/fs", "/proc/acpi"];
 
 /// A detached mount of a host file or directory, and its path in the container.
-struct Tree {
+struct DetachedMount {
     mount: OwnedFd,
     at: PathBuf,
 }
 
 /// Moves this process from the pod's mount namespace into a new root that contains the working directory `dir`.
-pub fn build(root: &Root, folder: &Path) -> anyhow::Result<()> {
+pub fn build(root: &Root, dir: &Path) -> anyhow::Result<()> {
     for volume in &root.volumes {
-        keep_in_memory(volume).with_context(|| format!("creating the volume at {}", volume.at))?;
+        mount_memory_volume(volume).with_context(|| format!("creating the volume at {}", volume.mount_path))?;
     }
-    room::unshare(UnshareFlags::NEWNS).context("creating a mount namespace")?;
+    namespaces::unshare(UnshareFlags::NEWNS).context("creating a mount namespace")?;
     let (layers, links) = image(root.base.as_deref()).context("reading the image directory")?;
-    let needed = NEEDED.iter().map(PathBuf::from).filter(|path| root.base.is_none() && path.exists());
-    let given = needed.chain(root.given.iter().cloned()).map(|path| Tree::of(&path, path.clone()));
-    let given = given.collect::<anyhow::Result<Vec<_>>>()?;
-    let devices = DEVICES.iter().map(|path| Tree::of(Path::new(path), path.into()));
-    let mut volumes = devices.chain(root.volumes.iter().map(Tree::of_volume)).collect::<anyhow::Result<Vec<_>>>()?;
+    let needed = SYSTEM_FILES.iter().map(PathBuf::from).filter(|path| root.base.is_none() && path.exists());
+    let host_paths =
+        needed.chain(root.host_paths.iter().cloned()).map(|path| DetachedMount::from_path(&path, path.clone()));
+    let host_paths = host_paths.collect::<anyhow::Result<Vec<_>>>()?;
+    let devices = DEVICES.iter().map(|path| DetachedMount::from_path(Path::new(path), path.into()));
+    let mut volumes =
+        devices.chain(root.volumes.iter().map(DetachedMount::from_volume)).collect::<anyhow::Result<Vec<_>>>()?;
     volumes.sort_by_key(|volume| volume.at.components().count());
     let targets: Vec<&Path> =
-        given.iter().chain(&volumes).map(|tree| tree.at.as_path()).chain([folder, Path::new("/etc/hosts")]).collect();
-    move_in(&layers, &targets).context("creating the container's root file system")?;
-    furnish(root, &links).context("writing the files of the container")?;
+        host_paths.iter().chain(&volumes).map(|tree| tree.at.as_path()).chain([dir, Path::new("/etc/hosts")]).collect();
+    pivot_to_new_root(&layers, &targets).context("creating the container's root file system")?;
+    populate(root, &links).context("writing the files of the container")?;
     // A file may already exist, as part of the image or of a directory that was mounted earlier.
-    for tree in given.iter().filter(|tree| tree.at.is_dir() || !tree.at.exists()) {
-        tree.attach().and_then(|()| protect(&tree.at))?;
+    for tree in host_paths.iter().filter(|tree| tree.at.is_dir() || !tree.at.exists()) {
+        tree.attach().and_then(|()| remount_read_only(&tree.at))?;
     }
-    protect_below(&layers.iter().chain(&given).map(|tree| tree.at.as_path()).collect::<Vec<_>>())?;
+    remount_submounts_read_only(&layers.iter().chain(&host_paths).map(|tree| tree.at.as_path()).collect::<Vec<_>>())?;
     for hidden in root.hidden.iter().filter(|hidden| hidden.is_dir() && hidden.is_absolute()) {
         mount::mount("tmpfs", hidden, "tmpfs", MountFlags::RDONLY, None).context("hiding the cluster directory")?;
     }
-    volumes.iter().try_for_each(Tree::attach)?;
-    fs::create_dir_all(folder).with_context(|| format!("creating {}", folder.display()))?;
-    let read_only = root.volumes.iter().filter(|volume| volume.is_read_only).map(|volume| Path::new(&volume.at));
-    let own = layers.iter().map(|layer| layer.at.as_path()).chain([Path::new("/")]).filter(|_| root.is_read_only);
+    volumes.iter().try_for_each(DetachedMount::attach)?;
+    fs::create_dir_all(dir).with_context(|| format!("creating {}", dir.display()))?;
+    let read_only =
+        root.volumes.iter().filter(|volume| volume.is_read_only).map(|volume| Path::new(&volume.mount_path));
+    let root_mounts =
+        layers.iter().map(|layer| layer.at.as_path()).chain([Path::new("/")]).filter(|_| root.is_read_only);
     // On a read-only mount, devices remain writable but their owners and modes cannot be changed.
-    DEVICES.iter().map(Path::new).chain(read_only).chain(own).try_for_each(protect)
+    DEVICES.iter().map(Path::new).chain(read_only).chain(root_mounts).try_for_each(remount_read_only)
 }
 
 /// Opens the part of a volume that a container mounts, and creates that part if it is missing.
 ///
 /// Containers may have left symbolic links in the volume. No link leads out of the volume.
 pub fn open_volume(volume: &Volume) -> io::Result<OwnedFd> {
-    let top = File::open(&volume.folder)?;
+    let top = File::open(&volume.dir)?;
     let find = |path: &Path| {
         rustix::fs::openat2(&top, path, OFlags::PATH | OFlags::CLOEXEC, Mode::empty(), ResolveFlags::IN_ROOT)
     };
     let mut path = PathBuf::from(".");
-    let mut names = Path::new(&volume.inside).iter().peekable();
+    let mut names = Path::new(&volume.sub_path).iter().peekable();
     while let Some(name) = names.next() {
-        let made = if volume.is_file && names.peek().is_none() {
+        let created = if volume.is_file && names.peek().is_none() {
             rustix::fs::mknodat(find(&path)?, name, FileType::RegularFile, Mode::from_raw_mode(0o644), 0)
         } else {
             rustix::fs::mkdirat(find(&path)?, name, Mode::from_raw_mode(0o777))
         };
-        match made {
+        match created {
             Ok(()) | Err(Errno::EXIST) => path.push(name),
             Err(error) => return Err(error.into()),
         }
@@ -110,21 +115,21 @@ pub fn open_volume(volume: &Volume) -> io::Result<OwnedFd> {
 
 /// Mounts a tmpfs over the directory of a memory-backed volume, for all containers of the pod. Existing files are
 /// copied into it.
-fn keep_in_memory(volume: &Volume) -> io::Result<()> {
+fn mount_memory_volume(volume: &Volume) -> io::Result<()> {
     let Some(bytes) = volume.memory else { return Ok(()) };
-    if is_mounted(&volume.folder)? {
+    if is_mounted(&volume.dir)? {
         return Ok(());
     }
-    std::env::set_current_dir(&volume.folder)?;
-    in_memory(&volume.folder, bytes, "777")?;
-    let mut folders = vec![PathBuf::from(".")];
-    while let Some(folder) = folders.pop() {
-        for entry in fs::read_dir(folder)? {
+    std::env::set_current_dir(&volume.dir)?;
+    mount_tmpfs(&volume.dir, bytes, "777")?;
+    let mut dirs = vec![PathBuf::from(".")];
+    while let Some(dir) = dirs.pop() {
+        for entry in fs::read_dir(dir)? {
             let (kind, from) = entry.and_then(|entry| Ok((entry.file_type()?, entry.path())))?;
-            let to = volume.folder.join(&from);
+            let to = volume.dir.join(&from);
             if kind.is_dir() {
                 fs::create_dir(to)?;
-                folders.push(from);
+                dirs.push(from);
             } else if kind.is_symlink() {
                 symlink(fs::read_link(from)?, to)?;
             } else {
@@ -135,37 +140,37 @@ fn keep_in_memory(volume: &Volume) -> io::Result<()> {
     Ok(())
 }
 
-fn in_memory(folder: &Path, bytes: u64, mode: &str) -> io::Result<()> {
-    let options = CString::new(format!("size={},nr_inodes={FILES},mode={mode}", bytes.max(1)))?;
-    Ok(mount::mount("tmpfs", folder, "tmpfs", MountFlags::NOSUID | MountFlags::NODEV, options.as_c_str())?)
+fn mount_tmpfs(dir: &Path, bytes: u64, mode: &str) -> io::Result<()> {
+    let options = CString::new(format!("size={},nr_inodes={MAX_INODES},mode={mode}", bytes.max(1)))?;
+    Ok(mount::mount("tmpfs", dir, "tmpfs", MountFlags::NOSUID | MountFlags::NODEV, options.as_c_str())?)
 }
 
 /// Symbolic links and their targets.
 type Links = Vec<(PathBuf, PathBuf)>;
 
 /// Returns the layers of an image, and the top-level symbolic links.
-fn image(base: Option<&Path>) -> anyhow::Result<(Vec<Tree>, Links)> {
+fn image(base: Option<&Path>) -> anyhow::Result<(Vec<DetachedMount>, Links)> {
     if let Some(base) = base {
-        return Ok((vec![Tree::of(base, "/".into())?], Links::new()));
+        return Ok((vec![DetachedMount::from_path(base, "/".into())?], Links::new()));
     }
     let (mut layers, mut links) = (Vec::new(), Vec::new());
     for path in SYSTEM_DIRECTORIES.iter().map(PathBuf::from).filter(|path| path.exists()) {
         match fs::read_link(&path) {
             Ok(target) => links.push((path, target)),
-            Err(_) => layers.push(Tree::of(&path, path.clone())?),
+            Err(_) => layers.push(DetachedMount::from_path(&path, path.clone())?),
         }
     }
     Ok((layers, links))
 }
 
 /// Builds a root from `layers` in which the mount points `targets` can be created, and pivots into it.
-fn move_in(layers: &[Tree], targets: &[&Path]) -> anyhow::Result<()> {
+fn pivot_to_new_root(layers: &[DetachedMount], targets: &[&Path]) -> anyhow::Result<()> {
     // Any directory works as the staging area, because everything needed from the host is already open.
-    in_memory(Path::new("/dev"), OWN_BYTES, "755")?;
+    mount_tmpfs(Path::new("/dev"), ROOT_FS_BYTES, "755")?;
     std::env::set_current_dir("/dev")?;
     fs::create_dir("root")?;
     mount::mount_bind("root", "root")?;
-    layers.iter().try_for_each(|layer| lay(layer, targets))?;
+    layers.iter().try_for_each(|layer| mount_layer(layer, targets))?;
     fs::create_dir_all("root/proc")?;
     let flags = MountFlags::NOSUID | MountFlags::NODEV | MountFlags::NOEXEC;
     mount::mount("proc", "root/proc", "proc", flags, None).context("mounting /proc")?;
@@ -173,29 +178,29 @@ fn move_in(layers: &[Tree], targets: &[&Path]) -> anyhow::Result<()> {
     rustix::process::pivot_root(".", ".")?;
     mount::unmount(".", UnmountFlags::DETACH)?;
     std::env::set_current_dir("/")?;
-    if room::linux() >= OWN_NUMBERS {
-        fs::write("/proc/sys/kernel/pid_max", PROCESSES.to_string()).context("limiting the processes")?;
+    if namespaces::kernel_version() >= NAMESPACED_PID_MAX_VERSION {
+        fs::write("/proc/sys/kernel/pid_max", MAX_PROCESSES.to_string()).context("limiting the processes")?;
     }
-    for path in KERNEL.iter().map(Path::new).filter(|path| path.exists()) {
+    for path in READ_ONLY_PROC_PATHS.iter().map(Path::new).filter(|path| path.exists()) {
         mount::mount_bind_recursive(path, path)?;
-        protect(path)?;
+        remount_read_only(path)?;
     }
     Ok(())
 }
 
 /// Mounts an image layer read-only, with a writable in-memory overlay.
-fn lay(layer: &Tree, targets: &[&Path]) -> anyhow::Result<()> {
-    let within = |folder: &str, path: &Path| Path::new(folder).join(path.strip_prefix("/").unwrap_or(path));
-    let [lower, upper, work] = ["root", "upper", "work"].map(|folder| within(folder, &layer.at));
+fn mount_layer(layer: &DetachedMount, targets: &[&Path]) -> anyhow::Result<()> {
+    let within = |dir: &str, path: &Path| Path::new(dir).join(path.strip_prefix("/").unwrap_or(path));
+    let [lower, upper, work] = ["root", "upper", "work"].map(|dir| within(dir, &layer.at));
     layer.attach_at(&lower)?;
-    protect(&lower)?;
+    remount_read_only(&lower)?;
     fs::create_dir_all(&upper).and_then(|()| fs::create_dir_all(&work))?;
     // An unprivileged user cannot create files in directories owned by root, unless the directories already exist in
     // the upper layer.
     for target in targets.iter().filter(|target| target.starts_with(&layer.at)) {
-        let way: Vec<&Path> = target.ancestors().skip(1).collect();
-        let is_folder = |path: &&&Path| fs::symlink_metadata(within("root", path)).map_or(true, |found| found.is_dir());
-        way.iter().rev().take_while(is_folder).try_for_each(|path| fs::create_dir_all(within("upper", path)))?;
+        let parents: Vec<&Path> = target.ancestors().skip(1).collect();
+        let is_dir = |path: &&&Path| fs::symlink_metadata(within("root", path)).map_or(true, |found| found.is_dir());
+        parents.iter().rev().take_while(is_dir).try_for_each(|path| fs::create_dir_all(within("upper", path)))?;
     }
     let [from, upper, work] = [&lower, &upper, &work].map(|path| path.display());
     let options = CString::new(format!("lowerdir={from},upperdir={upper},workdir={work},userxattr"))?;
@@ -205,12 +210,12 @@ fn lay(layer: &Tree, targets: &[&Path]) -> anyhow::Result<()> {
 }
 
 /// Creates the directories, links and files that every container has.
-fn furnish(root: &Root, links: &Links) -> io::Result<()> {
+fn populate(root: &Root, links: &Links) -> io::Result<()> {
     links.iter().try_for_each(|(link, target)| symlink(target, link))?;
-    for folder in FOLDERS.iter().map(Path::new).filter(|folder| !folder.exists()) {
-        fs::create_dir_all(folder)?;
-        if folder.ends_with("tmp") {
-            fs::set_permissions(folder, fs::Permissions::from_mode(0o1777))?;
+    for dir in DIRS.iter().map(Path::new).filter(|dir| !dir.exists()) {
+        fs::create_dir_all(dir)?;
+        if dir.ends_with("tmp") {
+            fs::set_permissions(dir, fs::Permissions::from_mode(0o1777))?;
         }
     }
     for (link, target) in LINKS.iter().filter(|(link, _)| fs::symlink_metadata(link).is_err()) {
@@ -230,24 +235,26 @@ fn furnish(root: &Root, links: &Links) -> io::Result<()> {
 }
 
 /// Remounts a mount read-only. The kernel requires its other flags to be preserved.
-fn protect(path: &Path) -> anyhow::Result<()> {
-    let has = rustix::fs::statvfs(path)?.f_flag;
-    let kept = [(Has::NOSUID, MountFlags::NOSUID), (Has::NODEV, MountFlags::NODEV), (Has::NOEXEC, MountFlags::NOEXEC)];
-    let kept: MountFlags = kept.into_iter().filter(|(flag, _)| has.contains(*flag)).map(|(_, flag)| flag).collect();
-    mount::mount_remount(path, kept | MountFlags::BIND | MountFlags::RDONLY, "")
+fn remount_read_only(path: &Path) -> anyhow::Result<()> {
+    let current = rustix::fs::statvfs(path)?.f_flag;
+    let preserved =
+        [(Has::NOSUID, MountFlags::NOSUID), (Has::NODEV, MountFlags::NODEV), (Has::NOEXEC, MountFlags::NOEXEC)];
+    let preserved: MountFlags =
+        preserved.into_iter().filter(|(flag, _)| current.contains(*flag)).map(|(_, flag)| flag).collect();
+    mount::mount_remount(path, preserved | MountFlags::BIND | MountFlags::RDONLY, "")
         .with_context(|| format!("making {} read-only", path.display()))
 }
 
 /// Remounts the submounts below `dirs` read-only.
-fn protect_below(folders: &[&Path]) -> anyhow::Result<()> {
+fn remount_submounts_read_only(dirs: &[&Path]) -> anyhow::Result<()> {
     let table = fs::read("/proc/self/mountinfo")?;
     for path in
         table.split(|byte| *byte == b'\n').filter_map(|line| line.split(|byte| *byte == b' ').nth(4)).map(unescaped)
     {
-        let is_below = folders.iter().any(|folder| path.starts_with(folder)) && !folders.contains(&path.as_path());
+        let is_below = dirs.iter().any(|dir| path.starts_with(dir)) && !dirs.contains(&path.as_path());
         // Skip mounts that are hidden by another mount.
         if is_below && !path.starts_with("/proc") && is_mounted(&path).unwrap_or(false) {
-            protect(&path)?;
+            remount_read_only(&path)?;
         }
     }
     Ok(())
@@ -268,17 +275,17 @@ fn is_mounted(path: &Path) -> io::Result<bool> {
     Ok(found.stx_attributes.contains(StatxAttributes::MOUNT_ROOT))
 }
 
-impl Tree {
-    fn of(path: &Path, at: PathBuf) -> anyhow::Result<Self> {
+impl DetachedMount {
+    fn from_path(path: &Path, at: PathBuf) -> anyhow::Result<Self> {
         let mount = Self::copy(CWD, path).with_context(|| format!("opening {}", path.display()))?;
         Ok(Self { mount, at })
     }
 
-    fn of_volume(volume: &Volume) -> anyhow::Result<Self> {
+    fn from_volume(volume: &Volume) -> anyhow::Result<Self> {
         let open = || -> io::Result<OwnedFd> { Ok(Self::copy(open_volume(volume)?, Path::new(""))?) };
         Ok(Self {
-            mount: open().with_context(|| format!("opening the volume at {}", volume.at))?,
-            at: (&volume.at).into(),
+            mount: open().with_context(|| format!("opening the volume at {}", volume.mount_path))?,
+            at: (&volume.mount_path).into(),
         })
     }
 

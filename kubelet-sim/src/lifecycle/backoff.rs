@@ -12,34 +12,35 @@ use super::ContainerView;
 /// the delay then doubles up to a limit. The delay resets after a run of twice the limit, or when the image changes.
 pub fn restart_wait(view: &ContainerView, timing: &Timing) -> Duration {
     let Some(newest) = &view.current else { return Duration::ZERO };
-    let attempts = std::iter::once(newest).chain(view.ended.iter().rev());
-    let in_a_row = attempts
-        .take_while(|attempt| attempt.image == newest.image && ran(attempt) < timing.backoff_max.saturating_mul(2));
-    doubled(in_a_row.count().max(1), timing)
+    let attempts = std::iter::once(newest).chain(view.previous.iter().rev());
+    let consecutive = attempts.take_while(|attempt| {
+        attempt.image == newest.image && run_time(attempt) < timing.backoff_max.saturating_mul(2)
+    });
+    exponential_delay(consecutive.count().max(1), timing)
 }
 
 /// Returns the retry delay after `failures` consecutive pull failures.
 #[must_use]
 pub fn pull_wait(failures: u32, timing: &Timing) -> Duration {
-    doubled(usize::try_from(failures).unwrap_or(usize::MAX).saturating_add(1), timing)
+    exponential_delay(usize::try_from(failures).unwrap_or(usize::MAX).saturating_add(1), timing)
 }
 
 /// Returns zero for the first time, then 10 s, 20 s, 40 s, … up to 300 s.
-fn doubled(times: usize, timing: &Timing) -> Duration {
+fn exponential_delay(times: usize, timing: &Timing) -> Duration {
     match u32::try_from(times).unwrap_or(u32::MAX) {
         0 | 1 => Duration::ZERO,
         times => timing.backoff_first.saturating_mul(1 << times.saturating_sub(2).min(16)).min(timing.backoff_max),
     }
 }
 
-fn ran(attempt: &cri::Container) -> Duration {
+fn run_time(attempt: &cri::Container) -> Duration {
     let finished = attempt.exit.as_ref().map_or(attempt.started_at, |exit| exit.finished_at);
     Duration::from_nanos(u64::try_from(finished.saturating_sub(attempt.started_at)).unwrap_or(0))
 }
 
 /// Returns the time at which an attempt exited.
-pub fn finished_at(ended: &cri::Container) -> Timestamp {
-    let nanos = ended.exit.as_ref().map_or(0, |exit| exit.finished_at);
+pub fn finished_at(exited: &cri::Container) -> Timestamp {
+    let nanos = exited.exit.as_ref().map_or(0, |exit| exit.finished_at);
     Timestamp::from_nanosecond(nanos.into()).unwrap_or_default()
 }
 

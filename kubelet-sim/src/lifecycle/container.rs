@@ -4,15 +4,15 @@ use std::time::Duration;
 
 use squall_api::core::v1::{ContainerState, ContainerStateWaiting, ContainerStatus};
 use squall_api::duration;
-use squall_api::happening::EventType;
+use squall_api::event_record::EventType;
 use squall_proto::squall::cri::v1 as cri;
 
 use super::backoff::{after, finished_at, restart_wait};
 use super::status::{running, terminated};
-use super::{Action, Busy, Failure, Image, Look, PodEvent, Role};
+use super::{Action, Failure, Image, Planner, PodEvent, Role, StartStep};
 
 /// How long the status shows a pull error before it shows the back-off, in seconds.
-const ERROR_SECONDS: i64 = 2;
+const PULL_ERROR_SECONDS: i64 = 2;
 
 /// The waiting reason of a container in restart back-off.
 const CRASH_LOOP: &str = "CrashLoopBackOff";
@@ -21,35 +21,37 @@ const CRASH_LOOP: &str = "CrashLoopBackOff";
 const RESTARTING_ALL: (&str, &str) =
     ("RestartingAllContainers", "The container is removed because RestartAllContainers in place");
 
-impl Look<'_> {
+impl Planner<'_> {
     /// Returns the state of a container, and plans the action that it needs.
     pub fn state(&mut self, index: usize) -> ContainerState {
         let (role, _, view) = self.slots[index];
         let current = view.current.as_ref();
         if let Some(current) = current.filter(|current| current.exit.is_none()) {
-            self.end_if_needed(index, current);
+            self.terminate_if_needed(index, current);
         }
         if self.is_starting(index) {
             return self.before_start(index);
         }
         match current {
             Some(current) if current.exit.is_none() => running(current),
-            Some(ended) if self.is_ending() || self.restarts_all() || !self.restarts(index, ended) => terminated(ended),
-            Some(ended) if role == Role::Sidecar && self.is_over() => terminated(ended),
+            Some(exited) if self.is_terminating() || self.restarts_all() || !self.restarts(index, exited) => {
+                terminated(exited)
+            }
+            Some(exited) if role == Role::Sidecar && self.mains_finished() => terminated(exited),
             Some(_) if role == Role::Main && !self.has_run_init_containers() => self.before_start(index),
-            Some(ended) => {
+            Some(exited) => {
                 let wait = restart_wait(view, self.timing);
-                let due = after(finished_at(ended), wait);
+                let due = after(finished_at(exited), wait);
                 if self.now < due {
                     self.wake(due);
                     return self.crash_loop(index, wait);
                 }
                 self.start(index)
             }
-            None if role == Role::Ephemeral && !view.ended.is_empty() => {
-                view.ended.last().map(terminated).unwrap_or_default()
+            None if role == Role::Ephemeral && !view.previous.is_empty() => {
+                view.previous.last().map(terminated).unwrap_or_default()
             }
-            None if self.is_ending() || self.restarts_all() || !self.may_begin(index) => self.before_start(index),
+            None if self.is_terminating() || self.restarts_all() || !self.may_start(index) => self.before_start(index),
             None => self.start(index),
         }
     }
@@ -57,18 +59,18 @@ impl Look<'_> {
     /// Returns whether a container is being started. As in Kubernetes, the status does not change until the start is
     /// complete.
     fn is_starting(&self, index: usize) -> bool {
-        self.slots[index].2.is_starting() && !self.is_ending()
+        self.slots[index].2.is_starting() && !self.is_terminating()
     }
 
     /// Returns the attempts of a container that its status shows, newest first.
     pub fn attempts(&self, index: usize) -> impl Iterator<Item = &cri::Container> {
         let view = self.slots[index].2;
-        let hidden = view.busy == Busy::PostStart && self.is_starting(index);
-        view.current.iter().chain(view.ended.iter().rev()).skip(usize::from(hidden))
+        let hidden = view.start_step == StartStep::PostStart && self.is_starting(index);
+        view.current.iter().chain(view.previous.iter().rev()).skip(usize::from(hidden))
     }
 
     /// Returns whether a container may start. Init containers start in order, followed by all other containers.
-    fn may_begin(&self, index: usize) -> bool {
+    fn may_start(&self, index: usize) -> bool {
         self.slots[index].0 == Role::Ephemeral
             || !self.has_failed_to_initialize() && (0..index).all(|earlier| self.is_initialized(earlier))
     }
@@ -107,7 +109,7 @@ impl Look<'_> {
     /// at a time.
     fn is_idle(&self) -> bool {
         let starts = |action: &Action| matches!(action, Action::Pull(_) | Action::Start(..));
-        self.slots.iter().all(|(_, _, view)| view.busy == Busy::No) && !self.actions.iter().any(starts)
+        self.slots.iter().all(|(_, _, view)| view.start_step == StartStep::Idle) && !self.actions.iter().any(starts)
     }
 
     /// Returns the state to show until a container has started, which is its previous state.
@@ -141,7 +143,7 @@ impl Look<'_> {
 
     /// Returns the state after a failed pull. Like Kubernetes, shows the error first and the back-off after a while.
     fn pull_failed(&mut self, index: usize, failure: &Failure) -> ContainerState {
-        let until = after(failure.since, self.timing.seconds(ERROR_SECONDS)).min(failure.retry_at);
+        let until = after(failure.since, self.timing.seconds(PULL_ERROR_SECONDS)).min(failure.retry_at);
         if self.now < failure.retry_at {
             self.wake(failure.retry_at);
         }

@@ -7,9 +7,9 @@
 
 mod backoff;
 mod container;
-mod ending;
 mod restart;
 mod status;
+mod termination;
 #[cfg(test)]
 mod tests;
 mod views;
@@ -18,25 +18,26 @@ use std::sync::Arc;
 
 use jiff::Timestamp;
 use squall_api::core::v1::{Container, ContainerState, ContainerStatus, Pod, PodStatus};
-use squall_api::happening::EventType;
+use squall_api::event_record::EventType;
 use squall_api::kinds::is_pod_terminal;
 use squall_api::kinds::pod_spec::as_container;
 use squall_process::Timing;
 use squall_proto::squall::cri::v1 as cri;
 
-pub use ending::{Ending, Stage};
+pub use termination::{Termination, TerminationStage};
+pub use views::{HandlerError, PullFailure, StartError};
 pub use views::{ProbeReport, ReadinessRule, Views};
-pub use views::{Problem, PullFailure, StartProblem};
 
 /// The number of previous attempts to keep per container. The back-off reaches its maximum with fewer.
-const REMEMBERED: usize = 12;
+const MAX_PREVIOUS_ATTEMPTS: usize = 12;
 
 /// How long a deleted pod remains after its last container has exited, in seconds. A real kubelet uses this time to
 /// tear down the pod's network, volumes and cgroup.
 const TEARDOWN_SECONDS: i64 = 2;
 
 /// Reason and message for a pod that exceeds its `activeDeadlineSeconds`.
-const DEADLINE: (&str, &str) = ("DeadlineExceeded", "Pod was active on the node longer than the specified deadline");
+const DEADLINE_EXCEEDED: (&str, &str) =
+    ("DeadlineExceeded", "Pod was active on the node longer than the specified deadline");
 
 /// The known state of a container of a pod.
 #[derive(Debug, Clone, Default)]
@@ -48,11 +49,11 @@ pub struct ContainerView {
     /// The latest attempt, running or exited.
     pub current: Option<cri::Container>,
     /// The previous attempts, all exited, oldest first.
-    pub ended: Vec<cri::Container>,
+    pub previous: Vec<cri::Container>,
     /// The start step that is in progress.
-    pub busy: Busy,
+    pub start_step: StartStep,
     /// The progress of the termination, or `None` if the container is not terminating.
-    pub ending: Option<Ending>,
+    pub termination: Option<Termination>,
     /// Whether the startup probe has succeeded, or true if there is none.
     pub started: bool,
     /// Whether the readiness probe is succeeding, or true if there is none.
@@ -75,21 +76,21 @@ impl ContainerView {
     /// Returns whether a start is in progress, including the postStart hook.
     #[must_use]
     pub fn is_starting(&self) -> bool {
-        matches!(self.busy, Busy::Starting | Busy::PostStart)
+        matches!(self.start_step, StartStep::Starting | StartStep::PostStart)
     }
 
     /// Makes a newer attempt the current one.
-    pub fn begin(&mut self, container: cri::Container) {
-        self.forget();
+    pub fn set_current(&mut self, container: cri::Container) {
+        self.reset();
         self.current = Some(container);
     }
 
     /// Moves the current attempt to the history, so the container starts as if it had never run.
-    pub fn forget(&mut self) {
-        self.ended.extend(self.current.take());
-        let surplus = self.ended.len().saturating_sub(REMEMBERED);
-        self.ended.drain(..surplus);
-        self.ending = None;
+    pub fn reset(&mut self) {
+        self.previous.extend(self.current.take());
+        let surplus = self.previous.len().saturating_sub(MAX_PREVIOUS_ATTEMPTS);
+        self.previous.drain(..surplus);
+        self.termination = None;
         self.unhealthy = None;
         self.start_failure = None;
         self.image = Image::Unknown;
@@ -98,10 +99,10 @@ impl ContainerView {
 
 /// The step of a container's start that is in progress.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub enum Busy {
+pub enum StartStep {
     /// No start is in progress.
     #[default]
-    No,
+    Idle,
     /// The image is being pulled.
     Pulling,
     /// The runtime has been asked to start the container.
@@ -170,7 +171,7 @@ pub enum Action {
     /// Start the container. The second field is the attempt number, starting at 0.
     Start(usize, i32),
     /// Advance the container's termination to this stage.
-    End(usize, Ending),
+    Terminate(usize, Termination),
     /// Restart all containers as if none had run, because an exit code matched a `RestartAllContainers` rule.
     Restart,
     /// Remove the pod, because all of its containers have exited.
@@ -254,7 +255,7 @@ pub fn all_containers(pod: &Pod) -> impl Iterator<Item = (Role, &Container)> {
 }
 
 /// The working state of one [`decide`] call.
-struct Look<'a> {
+struct Planner<'a> {
     pod: &'a Pod,
     slots: Vec<(Role, &'a Container, &'a ContainerView)>,
     timing: &'a Timing,
@@ -278,43 +279,43 @@ pub fn decide(
 ) -> Decision {
     let slots = all_containers(pod).zip(views).map(|((role, container), view)| (role, container, view)).collect();
     let (actions, events) = (Vec::new(), Vec::new());
-    let mut look = Look { pod, slots, timing, now, expired: false, actions, events, wake_at: None };
-    look.check_deadline();
-    let states: Vec<ContainerState> = (0..look.slots.len()).map(|index| look.state(index)).collect();
-    if look.has_ended() {
-        if look.is_deleted() {
-            look.tear_down();
-        } else if look.restarts_all() {
-            look.actions = vec![Action::Restart];
+    let mut planner = Planner { pod, slots, timing, now, expired: false, actions, events, wake_at: None };
+    planner.check_deadline();
+    let states: Vec<ContainerState> = (0..planner.slots.len()).map(|index| planner.state(index)).collect();
+    if planner.all_exited() {
+        if planner.is_deleted() {
+            planner.tear_down();
+        } else if planner.restarts_all() {
+            planner.actions = vec![Action::Restart];
         }
     }
-    let status = status::status(&look, states, addresses);
-    Decision { status, actions: look.actions, events: look.events, wake_at: look.wake_at }
+    let status = status::status(&planner, states, addresses);
+    Decision { status, actions: planner.actions, events: planner.events, wake_at: planner.wake_at }
 }
 
-impl Look<'_> {
+impl Planner<'_> {
     fn is_deleted(&self) -> bool {
         self.pod.metadata.deletion_timestamp.is_some()
     }
 
     /// Returns whether no container is running or starting.
-    fn has_ended(&self) -> bool {
-        self.slots.iter().all(|(_, _, view)| !view.is_running() && view.busy != Busy::Starting)
+    fn all_exited(&self) -> bool {
+        self.slots.iter().all(|(_, _, view)| !view.is_running() && view.start_step != StartStep::Starting)
     }
 
     /// Returns whether the pod's containers must stop and no more may start. As in Kubernetes, `Succeeded` and `Failed`
     /// are final.
-    fn is_ending(&self) -> bool {
+    fn is_terminating(&self) -> bool {
         self.expired || self.is_deleted() || is_pod_terminal(self.pod)
     }
 
     /// Removes a deleted pod whose containers have exited, once the teardown time has passed.
     fn tear_down(&mut self) {
         let exits = self.slots.iter().filter_map(|(_, _, view)| view.current.as_ref()?.exit.as_ref());
-        let ended = exits.filter_map(|exit| Timestamp::from_nanosecond(exit.finished_at.into()).ok()).max();
+        let exited = exits.filter_map(|exit| Timestamp::from_nanosecond(exit.finished_at.into()).ok()).max();
         // Ignore exit times in the future, so a clock that was set back does not delay the removal.
-        let due = ended.filter(|ended| *ended <= self.now);
-        let due = due.map(|ended| backoff::after(ended, self.timing.seconds(TEARDOWN_SECONDS)));
+        let due = exited.filter(|exited| *exited <= self.now);
+        let due = due.map(|exited| backoff::after(exited, self.timing.seconds(TEARDOWN_SECONDS)));
         self.actions.clear();
         match due.filter(|due| self.now < *due) {
             Some(due) => self.wake(due),
@@ -325,14 +326,14 @@ impl Look<'_> {
     fn check_deadline(&mut self) {
         let status = &self.pod.status;
         let (Some(seconds), Some(start)) = (self.pod.spec.active_deadline_seconds, status.start_time) else { return };
-        let is_told = status.reason == DEADLINE.0;
+        let is_reported = status.reason == DEADLINE_EXCEEDED.0;
         let due = backoff::after(start.timestamp(), self.timing.seconds(seconds));
-        let has_ended = matches!(status.phase.as_str(), "Succeeded" | "Failed") && !is_told;
-        self.expired = !has_ended && self.now >= due;
-        if self.expired && !is_told {
-            let (reason, message) = (DEADLINE.0, DEADLINE.1.to_owned());
+        let is_finished = matches!(status.phase.as_str(), "Succeeded" | "Failed") && !is_reported;
+        self.expired = !is_finished && self.now >= due;
+        if self.expired && !is_reported {
+            let (reason, message) = (DEADLINE_EXCEEDED.0, DEADLINE_EXCEEDED.1.to_owned());
             self.events.push(PodEvent { container: None, event_type: EventType::Normal, reason, message });
-        } else if !has_ended && !self.expired {
+        } else if !is_finished && !self.expired {
             self.wake(due);
         }
     }
@@ -354,19 +355,19 @@ impl Look<'_> {
     /// Returns whether an init container has failed permanently, so the main containers never start.
     fn has_failed_to_initialize(&self) -> bool {
         self.slots.iter().enumerate().any(|(index, (role, _, view))| {
-            let ended =
+            let exited =
                 view.current.as_ref().filter(|current| current.exit.as_ref().is_some_and(|exit| exit.code != 0));
-            *role == Role::Init && ended.is_some_and(|ended| !self.restarts(index, ended))
+            *role == Role::Init && exited.is_some_and(|exited| !self.restarts(index, exited))
         })
     }
 
     /// Returns whether the main containers have finished permanently, so the sidecars can stop too.
-    fn is_over(&self) -> bool {
+    fn mains_finished(&self) -> bool {
         let mut mains = self.slots.iter().enumerate().filter(|(_, (role, _, _))| *role == Role::Main);
         self.has_failed_to_initialize()
             || mains.all(|(index, (_, _, view))| match &view.current {
-                _ if self.is_ending() => !view.is_running() && view.busy != Busy::Starting,
-                Some(ended) => ended.exit.is_some() && !view.is_starting() && !self.restarts(index, ended),
+                _ if self.is_terminating() => !view.is_running() && view.start_step != StartStep::Starting,
+                Some(exited) => exited.exit.is_some() && !view.is_starting() && !self.restarts(index, exited),
                 None => false,
             })
     }

@@ -4,10 +4,10 @@
 use squall_api::core::v1::{Container, ContainerRestartRule, Pod};
 use squall_proto::squall::cri::v1 as cri;
 
-use super::{Look, Role, Unhealthy};
+use super::{Planner, Role, Unhealthy};
 
 /// The rule action that restarts all containers of the pod.
-const ALL: &str = "RestartAllContainers";
+const RESTART_ALL: &str = "RestartAllContainers";
 
 /// Returns whether a container restarts after exiting by itself with `exit_code`.
 #[must_use]
@@ -20,13 +20,13 @@ pub fn should_restart(pod: &Pod, container: &Container, exit_code: i32) -> bool 
     };
     let own = container.restart_policy.as_deref();
     let by_rule = own.and_then(|_| rule_for(container, exit_code)).map(|rule| rule.action.as_str());
-    matches!(by_rule, Some("Restart" | ALL))
+    matches!(by_rule, Some("Restart" | RESTART_ALL))
         || own.and_then(by_policy).or_else(|| by_policy(&pod.spec.restart_policy)).unwrap_or(true)
 }
 
 /// Returns whether a container has a `RestartAllContainers` rule.
 pub fn could_restart_all(container: &Container) -> bool {
-    container.restart_policy_rules.iter().any(|rule| rule.action == ALL)
+    container.restart_policy_rules.iter().any(|rule| rule.action == RESTART_ALL)
 }
 
 /// Returns the first rule that an exit code matches.
@@ -40,19 +40,19 @@ fn rule_for(container: &Container, exit_code: i32) -> Option<&ContainerRestartRu
     })
 }
 
-fn exit_code(ended: &cri::Container) -> Option<i32> {
-    ended.exit.as_ref().map(|exit| exit.code)
+fn exit_code(exited: &cri::Container) -> Option<i32> {
+    exited.exit.as_ref().map(|exit| exit.code)
 }
 
-impl Look<'_> {
+impl Planner<'_> {
     /// Returns whether a container restarts after its latest attempt, `exited`.
-    pub fn restarts(&self, index: usize, ended: &cri::Container) -> bool {
+    pub fn restarts(&self, index: usize, exited: &cri::Container) -> bool {
         let (role, container, view) = self.slots[index];
-        let code = exit_code(ended).unwrap_or(0);
+        let code = exit_code(exited).unwrap_or(0);
         // As in Kubernetes, a container that the kubelet stopped in order to restart it restarts regardless of its exit
         // code.
-        let was_replaced = view.ending.is_some()
-            && (ended.image != container.image
+        let was_replaced = view.termination.is_some()
+            && (exited.image != container.image
                 || matches!(view.unhealthy, Some(Unhealthy::Probe { .. })) && self.may_restart(container));
         match role {
             Role::Sidecar => true,
@@ -70,10 +70,10 @@ impl Look<'_> {
 
     /// Returns whether a container's exit code requires all containers of the pod to restart.
     pub fn restarts_all(&self) -> bool {
-        !self.is_ending()
+        !self.is_terminating()
             && self.slots.iter().any(|(_, container, view)| {
                 let code = view.current.as_ref().and_then(exit_code);
-                code.and_then(|code| rule_for(container, code)).is_some_and(|rule| rule.action == ALL)
+                code.and_then(|code| rule_for(container, code)).is_some_and(|rule| rule.action == RESTART_ALL)
             })
     }
 }
@@ -101,7 +101,7 @@ mod tests {
     }
 
     #[test]
-    fn the_first_matching_rule_decides_then_the_container_then_the_pod() {
+    fn rule_overrides_container_policy_overrides_pod_policy() {
         for (pod_policy, own, rules, restarting) in [
             // Exit codes 0, 1 and 42.
             ("Always", None, &[][..], [true, true, true]),
@@ -129,25 +129,25 @@ mod tests {
     }
 
     #[test]
-    fn an_exit_code_can_start_the_whole_pod_again() {
+    fn restart_all_containers_rule_restarts_pod() {
         let rules = json!([{"action": "RestartAllContainers", "exitCodes": {"operator": "In", "values": [42]}}]);
         let pod = pod_of(json!({"restartPolicy": "Never", "initContainers": [{"name": "init", "image": "x"}],
             "containers": [{"name": "a", "image": "x"},
                 {"name": "b", "image": "x", "restartPolicy": "Never", "restartPolicyRules": rules}]}));
         let restarting = |decision: &Decision| condition(decision, "AllContainersRestarting").0 == "True";
-        let (done, runs) = (with(attempt(0, Some((0, 2)))), with(attempt(0, None)));
-        let other = at(&pod, &[done.clone(), runs.clone(), with(attempt(0, Some((1, 9))))], 9);
+        let (done, running) = (with(attempt(0, Some((0, 2)))), with(attempt(0, None)));
+        let other = at(&pod, &[done.clone(), running.clone(), with(attempt(0, Some((1, 9))))], 9);
         assert_eq!((other.actions.len(), other.status.phase.as_str(), restarting(&other)), (0, "Running", false));
-        let asked = with(attempt(0, Some((42, 9))));
-        let first = at(&pod, &[done.clone(), runs, asked.clone()], 9);
+        let triggering = with(attempt(0, Some((42, 9))));
+        let first = at(&pod, &[done.clone(), running, triggering.clone()], 9);
         assert_eq!((signalled(&first, 9), restarting(&first)), (vec![(1, 2)], true));
-        let mut views = [done, with(attempt(0, Some((137, 11)))), asked];
+        let mut views = [done, with(attempt(0, Some((137, 11)))), triggering];
         let all = at(&pod, &views, 11);
         assert_eq!((all.actions, all.status.phase.as_str()), (vec![Action::Restart], "Running"));
-        views.iter_mut().for_each(ContainerView::forget);
-        let anew = at(&pod, &views, 11);
+        views.iter_mut().for_each(ContainerView::reset);
+        let restarted = at(&pod, &views, 11);
         assert_eq!(
-            (anew.actions.as_slice(), waits_for(&anew).as_str()),
+            (restarted.actions.as_slice(), waits_for(&restarted).as_str()),
             (&[Action::Pull(0)][..], "RestartingAllContainers")
         );
         views[0].image = present().image;

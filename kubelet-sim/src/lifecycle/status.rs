@@ -10,10 +10,10 @@ use squall_api::metav1::v1::Time;
 use squall_proto::squall::cri::v1 as cri;
 
 use super::restart::could_restart_all;
-use super::{Addresses, DEADLINE, Look, Role};
+use super::{Addresses, DEADLINE_EXCEEDED, Planner, Role};
 
 /// The conditions that a kubelet writes, in the order that Kubernetes uses. Other conditions are left unchanged.
-const OWN: [&str; 6] =
+const KUBELET_CONDITIONS: [&str; 6] =
     ["PodReadyToStartContainers", "Initialized", "Ready", "ContainersReady", "PodScheduled", RESTARTING];
 
 /// The condition type that reports a `RestartAllContainers` restart.
@@ -54,16 +54,16 @@ pub fn terminated(container: &cri::Container) -> ContainerState {
 }
 
 /// Returns the status of a pod whose containers have these states.
-pub fn status(look: &Look<'_>, states: Vec<ContainerState>, addresses: Addresses<'_>) -> PodStatus {
-    let pod = look.pod;
+pub fn status(planner: &Planner<'_>, states: Vec<ContainerState>, addresses: Addresses<'_>) -> PodStatus {
+    let pod = planner.pod;
     let statuses: Vec<(Role, ContainerStatus)> = states
         .into_iter()
         .enumerate()
-        .map(|(index, state)| (look.slots[index].0, container_status(look, index, state)))
+        .map(|(index, state)| (planner.slots[index].0, container_status(planner, index, state)))
         .collect();
-    let phase = phase(look, &statuses);
+    let phase = phase(planner, &statuses);
     let address = addresses.pod_ip.to_owned();
-    let conditions = conditions(look, &statuses, phase, !address.is_empty());
+    let conditions = conditions(planner, &statuses, phase, !address.is_empty());
     let (mut init, mut main, mut ephemeral) = (Vec::new(), Vec::new(), Vec::new());
     for (role, status) in statuses {
         match role {
@@ -79,27 +79,27 @@ pub fn status(look: &Look<'_>, states: Vec<ContainerState>, addresses: Addresses
         host_ips: vec![HostIp { ip: addresses.host_ip.to_owned() }],
         pod_ips: vec![PodIp { ip: address.clone() }],
         pod_ip: address,
-        start_time: Some(pod.status.start_time.unwrap_or_else(|| Time::from_timestamp(look.now))),
+        start_time: Some(pod.status.start_time.unwrap_or_else(|| Time::from_timestamp(planner.now))),
         container_statuses: main,
         init_container_statuses: init,
         ephemeral_container_statuses: ephemeral,
         qos_class: pod.status.qos_class.clone(),
         observed_generation: pod.metadata.generation,
-        reason: if look.expired { DEADLINE.0.to_owned() } else { pod.status.reason.clone() },
-        message: if look.expired { DEADLINE.1.to_owned() } else { pod.status.message.clone() },
+        reason: if planner.expired { DEADLINE_EXCEEDED.0.to_owned() } else { pod.status.reason.clone() },
+        message: if planner.expired { DEADLINE_EXCEEDED.1.to_owned() } else { pod.status.message.clone() },
         ..PodStatus::default()
     }
 }
 
-fn container_status(look: &Look<'_>, index: usize, state: ContainerState) -> ContainerStatus {
-    let (role, container, view) = look.slots[index];
+fn container_status(planner: &Planner<'_>, index: usize, state: ContainerState) -> ContainerStatus {
+    let (role, container, view) = planner.slots[index];
     let is_running = state.running.is_some();
-    let mut attempts = look.attempts(index);
+    let mut attempts = planner.attempts(index);
     let newest = attempts.next();
     let last = if state.terminated.is_some() || is_running { attempts.next() } else { newest };
     let ready = match role {
         // Kubernetes: an init container is ready once it has completed.
-        Role::Init => look.is_initialized(index),
+        Role::Init => planner.is_initialized(index),
         Role::Sidecar | Role::Main => is_running && view.started && view.ready,
         Role::Ephemeral => false,
     };
@@ -122,55 +122,56 @@ fn exit_code(status: &ContainerStatus) -> Option<i32> {
 }
 
 /// Returns the pod phase (Kubernetes: `getPhase`).
-fn phase(look: &Look<'_>, statuses: &[(Role, ContainerStatus)]) -> &'static str {
-    if let Some(last) = ["Succeeded", "Failed"].into_iter().find(|last| *last == look.pod.status.phase) {
+fn phase(planner: &Planner<'_>, statuses: &[(Role, ContainerStatus)]) -> &'static str {
+    if let Some(last) = ["Succeeded", "Failed"].into_iter().find(|last| *last == planner.pod.status.phase) {
         return last;
     }
     let mains = || statuses.iter().filter(|(role, _)| *role == Role::Main).map(|(_, status)| status);
     let started = |status: &ContainerStatus| {
         status.state.running.is_some() || status.state.terminated.is_some() || status.last_state.terminated.is_some()
     };
-    if look.expired || look.has_failed_to_initialize() {
+    if planner.expired || planner.has_failed_to_initialize() {
         return "Failed";
     }
-    let none_runs = statuses.iter().all(|(role, status)| *role == Role::Ephemeral || status.state.running.is_none());
-    if none_runs && mains().all(|status| exit_code(status).is_some()) && look.is_over() {
+    let none_running = statuses.iter().all(|(role, status)| *role == Role::Ephemeral || status.state.running.is_none());
+    if none_running && mains().all(|status| exit_code(status).is_some()) && planner.mains_finished() {
         return if mains().all(|status| exit_code(status) == Some(0)) { "Succeeded" } else { "Failed" };
     }
     // A deleted pod that never ran still gets a terminal phase, for clients that wait for one.
-    if look.is_deleted() && look.has_ended() {
+    if planner.is_deleted() && planner.all_exited() {
         return "Failed";
     }
     if mains().all(started) { "Running" } else { "Pending" }
 }
 
 fn conditions(
-    look: &Look<'_>,
+    planner: &Planner<'_>,
     statuses: &[(Role, ContainerStatus)],
     phase: &str,
     has_address: bool,
 ) -> Vec<PodCondition> {
-    let names = |wanted: &dyn Fn(usize, &ContainerStatus) -> bool| -> String {
-        let chosen = statuses.iter().enumerate().filter(|(index, (_, status))| wanted(*index, status));
+    let names = |predicate: &dyn Fn(usize, &ContainerStatus) -> bool| -> String {
+        let chosen = statuses.iter().enumerate().filter(|(index, (_, status))| predicate(*index, status));
         chosen.map(|(_, (_, status))| status.name.as_str()).collect::<Vec<_>>().join(" ")
     };
-    let begun = |index: usize| look.slots[index].0 == Role::Main && look.slots[index].2.current.is_some();
+    let has_started = |index: usize| planner.slots[index].0 == Role::Main && planner.slots[index].2.current.is_some();
     // If a main container has started, the init containers have completed.
-    let initialized = (0..statuses.len()).any(begun) || (0..statuses.len()).all(|index| look.is_initialized(index));
-    let incomplete = names(&|index, _| !look.is_initialized(index));
-    let unready = names(&|index, status| matches!(look.slots[index].0, Role::Sidecar | Role::Main) && !status.ready);
-    let ended = matches!(phase, "Succeeded" | "Failed");
+    let initialized =
+        (0..statuses.len()).any(has_started) || (0..statuses.len()).all(|index| planner.is_initialized(index));
+    let incomplete = names(&|index, _| !planner.is_initialized(index));
+    let unready = names(&|index, status| matches!(planner.slots[index].0, Role::Sidecar | Role::Main) && !status.ready);
+    let is_terminal = matches!(phase, "Succeeded" | "Failed");
     let containers = match (unready.is_empty(), phase) {
         (_, "Succeeded") => Verdict::no("PodCompleted", ""),
         (_, "Failed") => Verdict::no("PodFailed", ""),
         (true, _) => Verdict::Yes,
         _ => Verdict::no("ContainersNotReady", &format!("containers with unready status: [{unready}]")),
     };
-    let ready = if containers == Verdict::Yes { gates(look) } else { containers.clone() };
+    let ready = if containers == Verdict::Yes { readiness_gates(planner) } else { containers.clone() };
     let verdicts = [
         if has_address { Verdict::Yes } else { Verdict::no("", "") },
         match initialized {
-            true if ended && phase == "Succeeded" => Verdict::Because("PodCompleted", ""),
+            true if is_terminal && phase == "Succeeded" => Verdict::YesWithReason("PodCompleted", ""),
             true => Verdict::Yes,
             false => {
                 Verdict::no("ContainersNotInitialized", &format!("containers with incomplete status: [{incomplete}]"))
@@ -180,29 +181,34 @@ fn conditions(
         containers,
         Verdict::Yes,
     ];
-    let own = OWN.iter().zip(verdicts.into_iter().chain(restarting(look, phase)));
-    let own = own.map(|(kind, verdict)| condition(look, kind, verdict));
-    let others = look.pod.status.conditions.iter().filter(|condition| !OWN.contains(&condition.r#type.as_str()));
+    let own = KUBELET_CONDITIONS.iter().zip(verdicts.into_iter().chain(restarting(planner, phase)));
+    let own = own.map(|(kind, verdict)| condition(planner, kind, verdict));
+    let others = planner
+        .pod
+        .status
+        .conditions
+        .iter()
+        .filter(|condition| !KUBELET_CONDITIONS.contains(&condition.r#type.as_str()));
     own.chain(others.cloned()).collect()
 }
 
 /// Returns whether all containers are about to restart, or `None` if no container has a rule for that.
-fn restarting(look: &Look<'_>, phase: &str) -> Option<Verdict> {
-    look.slots.iter().any(|(_, container, _)| could_restart_all(container)).then(|| match phase {
+fn restarting(planner: &Planner<'_>, phase: &str) -> Option<Verdict> {
+    planner.slots.iter().any(|(_, container, _)| could_restart_all(container)).then(|| match phase {
         "Succeeded" => Verdict::no("PodCompleted", ""),
         "Failed" => Verdict::no("PodFailed", ""),
-        _ if look.restarts_all() => {
-            Verdict::Because("RestartAllContainersStarted", "container exited with restart policy rule")
+        _ if planner.restarts_all() => {
+            Verdict::YesWithReason("RestartAllContainersStarted", "container exited with restart policy rule")
         }
         _ => Verdict::no("", ""),
     })
 }
 
 /// Evaluates the readiness gates. A pod is ready when its containers are ready and all of its gates are true.
-fn gates(look: &Look<'_>) -> Verdict {
-    let problems = look.pod.spec.readiness_gates.iter().filter_map(|gate| {
+fn readiness_gates(planner: &Planner<'_>) -> Verdict {
+    let problems = planner.pod.spec.readiness_gates.iter().filter_map(|gate| {
         let kind = &gate.condition_type;
-        match pod_condition(look.pod, kind) {
+        match pod_condition(planner.pod, kind) {
             None => Some(format!("corresponding condition of pod readiness gate {kind:?} does not exist.")),
             Some(condition) if condition.status != "True" => {
                 Some(format!("the status of pod readiness gate {kind:?} is not \"True\", but {}", condition.status))
@@ -218,7 +224,7 @@ fn gates(look: &Look<'_>) -> Verdict {
 #[derive(Debug, Clone, PartialEq, Eq)]
 enum Verdict {
     Yes,
-    Because(&'static str, &'static str),
+    YesWithReason(&'static str, &'static str),
     No(&'static str, String),
 }
 
@@ -229,20 +235,20 @@ impl Verdict {
 }
 
 /// Builds a condition. The transition time changes only with the status.
-fn condition(look: &Look<'_>, kind: &str, verdict: Verdict) -> PodCondition {
+fn condition(planner: &Planner<'_>, kind: &str, verdict: Verdict) -> PodCondition {
     let (status, reason, message) = match verdict {
         Verdict::Yes => ("True", "", String::new()),
-        Verdict::Because(reason, message) => ("True", reason, message.to_owned()),
+        Verdict::YesWithReason(reason, message) => ("True", reason, message.to_owned()),
         Verdict::No(reason, message) => ("False", reason, message),
     };
-    let before = pod_condition(look.pod, kind).filter(|before| before.status == status);
-    let now = || Time::from_timestamp(look.now);
+    let before = pod_condition(planner.pod, kind).filter(|before| before.status == status);
+    let now = || Time::from_timestamp(planner.now);
     PodCondition {
         r#type: kind.to_owned(),
         status: status.to_owned(),
         reason: reason.to_owned(),
         message,
-        observed_generation: look.pod.metadata.generation,
+        observed_generation: planner.pod.metadata.generation,
         last_transition_time: before.map_or_else(now, |before| before.last_transition_time),
         ..PodCondition::default()
     }

@@ -20,7 +20,7 @@ fn pod(restart_policy: &str) -> Pod {
 }
 
 /// Builds a pod with an init container, a sidecar and a main container.
-fn three(restart_policy: &str) -> Pod {
+fn pod_with_sidecar(restart_policy: &str) -> Pod {
     pod_of(json!({"restartPolicy": restart_policy, "containers": [{"name": "main", "image": "x"}],
         "initContainers": [{"name": "init", "image": "x"}, {"name": "side", "image": "x", "restartPolicy": "Always"}]}))
 }
@@ -67,16 +67,16 @@ fn decided(pod: &Pod, view: &ContainerView, second: i64) -> Decision {
 }
 
 /// Builds a termination at `stage` whose grace period started at second `since`.
-fn ending(stage: Stage, since: i64, grace: u64) -> Ending {
-    Ending { stage, since: Timestamp::from_second(since).unwrap(), grace: Duration::from_secs(grace) }
+fn termination(stage: TerminationStage, since: i64, grace: u64) -> Termination {
+    Termination { stage, since: Timestamp::from_second(since).unwrap(), grace: Duration::from_secs(grace) }
 }
 
 /// Returns the signalled containers and their remaining grace periods in seconds.
 pub fn signalled(decision: &Decision, second: i64) -> Vec<(usize, u64)> {
     let now = Timestamp::from_second(second).unwrap();
     let ends = decision.actions.iter().filter_map(|action| match action {
-        Action::End(index, ending) if ending.stage == Stage::Signalled => {
-            Some((*index, ending.allowance(&Timing::KUBERNETES, now).as_secs()))
+        Action::Terminate(index, termination) if termination.stage == TerminationStage::Signalled => {
+            Some((*index, termination.remaining_grace(&Timing::KUBERNETES, now).as_secs()))
         }
         _ => None,
     });
@@ -98,13 +98,13 @@ pub fn condition<'a>(decision: &'a Decision, kind: &str) -> (&'a str, &'a str, &
 }
 
 #[test]
-fn a_pod_is_pulled_started_and_then_runs() {
+fn pod_is_pulled_then_started_then_running() {
     let pod = pod("Always");
     let first = decided(&pod, &ContainerView::default(), 1);
     assert_eq!((first.actions.as_slice(), first.status.phase.as_str()), (&[Action::Pull(0)][..], "Pending"));
     assert_eq!(waits_for(&first), "ContainerCreating");
     assert_eq!(decided(&pod, &present(), 1).actions, [Action::Start(0, 0)]);
-    assert!(decided(&pod, &ContainerView { busy: Busy::Starting, ..present() }, 1).actions.is_empty());
+    assert!(decided(&pod, &ContainerView { start_step: StartStep::Starting, ..present() }, 1).actions.is_empty());
     let running = decided(&pod, &with(attempt(0, None)), 2);
     assert_eq!((running.actions.len(), running.status.phase.as_str()), (0, "Running"));
     assert_eq!(condition(&running, "Ready").0, "True");
@@ -122,14 +122,14 @@ fn a_pod_is_pulled_started_and_then_runs() {
 fn crashed(times: i32) -> ContainerView {
     let mut view = present();
     for number in 0..times {
-        view.begin(attempt(number, Some((1, 100))));
+        view.set_current(attempt(number, Some((1, 100))));
         view.image = Image::Present;
     }
     view
 }
 
 #[test]
-fn crashes_wait_longer_each_time() {
+fn restart_backoff_doubles_up_to_limit() {
     let pod = pod("Always");
     assert_eq!(decided(&pod, &crashed(1), 100).actions, [Action::Start(0, 1)], "the first restart is immediate");
     for (times, wait) in [(2, 10), (3, 20), (4, 40), (7, 300), (40, 300)] {
@@ -142,7 +142,7 @@ fn crashes_wait_longer_each_time() {
 }
 
 #[test]
-fn a_crash_loop_is_recorded_when_it_begins_and_once() {
+fn crash_loop_event_is_recorded_once() {
     let mut pod = pod("Always");
     let first = decided(&pod, &crashed(6), 101);
     assert_eq!(first.events[0].message, "Back-off restarting failed container nodejs in pod kubia_default(u)");
@@ -153,11 +153,11 @@ fn a_crash_loop_is_recorded_when_it_begins_and_once() {
 }
 
 #[test]
-fn a_long_run_begins_the_waits_anew() {
+fn long_run_resets_restart_backoff() {
     let mut view = crashed(5);
     let mut long = attempt(5, Some((1, 1_000)));
     long.started_at = 0;
-    view.begin(long);
+    view.set_current(long);
     view.image = Image::Present;
     assert_eq!(
         decided(&pod("Always"), &view, 1_000).actions,
@@ -167,7 +167,7 @@ fn a_long_run_begins_the_waits_anew() {
 }
 
 #[test]
-fn the_restart_policy_decides_whether_an_end_is_final() {
+fn restart_policy_determines_phase_after_exit() {
     for (policy, code, phase) in
         [("Never", 0, "Succeeded"), ("Never", 1, "Failed"), ("OnFailure", 0, "Succeeded"), ("OnFailure", 1, "Running")]
     {
@@ -179,38 +179,47 @@ fn the_restart_policy_decides_whether_an_end_is_final() {
 }
 
 #[test]
-fn a_deleted_pod_is_stopped_and_then_forgotten() {
-    let going = deleted(pod("Always"), 30);
+fn deleted_pod_is_stopped_then_removed() {
+    let terminating = deleted(pod("Always"), 30);
     let running = with(attempt(0, None));
-    let first = decided(&going, &running, 100);
+    let first = decided(&terminating, &running, 100);
     assert_eq!(signalled(&first, 100), [(0, 30)]);
     assert_eq!(first.events[0].message, "Stopping container nodejs");
-    let stopping = ContainerView { ending: Some(ending(Stage::Signalled, 100, 30)), ..running };
-    assert!(decided(&going, &stopping, 110).actions.is_empty());
+    let stopping = ContainerView { termination: Some(termination(TerminationStage::Signalled, 100, 30)), ..running };
+    assert!(decided(&terminating, &stopping, 110).actions.is_empty());
     let sooner = decided(&deleted(pod("Always"), 1), &stopping, 110);
     assert_eq!(signalled(&sooner, 110), [(0, 2)], "the pod was deleted again with a shorter grace period");
-    assert!(decided(&deleted(pod("Always"), 25), &stopping, 110).actions.is_empty(), "only 20 s of the old grace period remain");
+    assert!(
+        decided(&deleted(pod("Always"), 25), &stopping, 110).actions.is_empty(),
+        "only 20 s of the old grace period remain"
+    );
     assert!(sooner.events.is_empty());
-    let ended = with(attempt(0, Some((0, 101))));
-    let torn = decided(&going, &ended, 102);
-    assert_eq!((torn.actions.len(), torn.wake_at.is_some(), torn.status.phase.as_str()), (0, true, "Succeeded"));
-    assert_eq!(decided(&going, &ended, 50).actions, [Action::Finish], "the clock was set back");
-    let last = decided(&going, &ended, 103);
+    let exited = with(attempt(0, Some((0, 101))));
+    let tearing_down = decided(&terminating, &exited, 102);
+    assert_eq!(
+        (tearing_down.actions.len(), tearing_down.wake_at.is_some(), tearing_down.status.phase.as_str()),
+        (0, true, "Succeeded")
+    );
+    assert_eq!(decided(&terminating, &exited, 50).actions, [Action::Finish], "the clock was set back");
+    let last = decided(&terminating, &exited, 103);
     assert_eq!((last.actions, last.status.phase.as_str()), (vec![Action::Finish], "Succeeded"));
 }
 
 #[test]
-fn a_pod_that_is_deleted_before_it_runs_is_forgotten_at_once() {
-    let going = deleted(pod("Always"), 30);
-    let pulling = ContainerView { busy: Busy::Pulling, ..ContainerView::default() };
-    let gone = decided(&going, &pulling, 100);
+fn pod_deleted_before_start_is_removed_immediately() {
+    let terminating = deleted(pod("Always"), 30);
+    let pulling = ContainerView { start_step: StartStep::Pulling, ..ContainerView::default() };
+    let gone = decided(&terminating, &pulling, 100);
     assert_eq!((gone.actions, gone.status.phase.as_str()), (vec![Action::Finish], "Failed"));
-    let starting = ContainerView { busy: Busy::Starting, ..present() };
-    assert!(decided(&going, &starting, 100).actions.is_empty(), "a container that is starting has to be stopped first");
+    let starting = ContainerView { start_step: StartStep::Starting, ..present() };
+    assert!(
+        decided(&terminating, &starting, 100).actions.is_empty(),
+        "a container that is starting has to be stopped first"
+    );
 }
 
 #[test]
-fn an_image_that_cannot_be_pulled_is_tried_again() {
+fn failed_image_pull_is_retried_after_backoff() {
     let mut pod = pod("Always");
     let second = |second| Timestamp::from_second(second).unwrap();
     let failure = |reason| Failure {
@@ -235,7 +244,7 @@ fn an_image_that_cannot_be_pulled_is_tried_again() {
 }
 
 #[test]
-fn an_unhealthy_container_is_ended_with_the_time_of_its_probe() {
+fn unhealthy_container_is_stopped_with_probe_grace_period() {
     let unhealthy = |kind, grace_seconds| ContainerView {
         unhealthy: Some(Unhealthy::Probe { kind, grace_seconds }),
         ..with(attempt(0, None))
@@ -250,17 +259,17 @@ fn an_unhealthy_container_is_ended_with_the_time_of_its_probe() {
     assert_eq!(last.events[0].message, "Container nodejs failed liveness probe");
     // As in Kubernetes, the container restarts even though it exited with code 0.
     for (policy, restarts) in [("OnFailure", true), ("Never", false)] {
-        let mut ended = unhealthy(ProbeKind::Liveness, None);
-        ended.current = Some(attempt(0, Some((0, 100))));
-        ended.ending = Some(ending(Stage::Signalled, 90, 30));
-        assert_eq!(decided(&pod(policy), &ended, 100).actions.len(), usize::from(restarts), "{policy}");
+        let mut exited = unhealthy(ProbeKind::Liveness, None);
+        exited.current = Some(attempt(0, Some((0, 100))));
+        exited.termination = Some(termination(TerminationStage::Signalled, 90, 30));
+        assert_eq!(decided(&pod(policy), &exited, 100).actions.len(), usize::from(restarts), "{policy}");
     }
 }
 
 #[test]
-fn another_image_takes_the_place_of_the_old_one_at_once() {
+fn image_change_restarts_container_immediately() {
     let mut view = crashed(5);
-    view.begin(attempt(5, None));
+    view.set_current(attempt(5, None));
     let mut pod = pod("Always");
     pod.spec.containers[0].image = "y".to_owned();
     let changed = decided(&pod, &view, 100);
@@ -269,8 +278,8 @@ fn another_image_takes_the_place_of_the_old_one_at_once() {
 }
 
 #[test]
-fn init_containers_go_one_after_the_other_and_sidecars_stay() {
-    let pod = three("Always");
+fn init_containers_run_in_order_and_sidecars_keep_running() {
+    let pod = pod_with_sidecar("Always");
     let nothing = ContainerView::default;
     let first = at(&pod, &[nothing(), nothing(), nothing()], 1);
     assert_eq!(first.actions, [Action::Pull(0)]);
@@ -287,8 +296,8 @@ fn init_containers_go_one_after_the_other_and_sidecars_stay() {
         "the sidecar has not started yet"
     );
     let side = ContainerView { started: true, ..side };
-    let begun = at(&pod, &[done.clone(), side.clone(), nothing()], 3);
-    assert_eq!((begun.actions.as_slice(), condition(&begun, "Initialized").0), (&[Action::Pull(2)][..], "True"));
+    let started = at(&pod, &[done.clone(), side.clone(), nothing()], 3);
+    assert_eq!((started.actions.as_slice(), condition(&started, "Initialized").0), (&[Action::Pull(2)][..], "True"));
     let running = at(&pod, &[done.clone(), side.clone(), with(attempt(0, None))], 4);
     assert_eq!((running.actions.len(), running.status.phase.as_str()), (0, "Running"));
     assert_eq!(condition(&running, "Ready").0, "True");
@@ -298,33 +307,39 @@ fn init_containers_go_one_after_the_other_and_sidecars_stay() {
 }
 
 #[test]
-fn an_init_container_that_fails_is_repeated_or_ends_the_pod() {
+fn failed_init_container_restarts_or_fails_pod() {
     let failed = with(attempt(0, Some((1, 2))));
     let nothing = ContainerView::default;
-    assert_eq!(at(&three("Always"), &[failed.clone(), nothing(), nothing()], 3).actions, [Action::Start(0, 1)]);
-    let never = at(&three("Never"), &[failed, nothing(), nothing()], 3);
+    assert_eq!(
+        at(&pod_with_sidecar("Always"), &[failed.clone(), nothing(), nothing()], 3).actions,
+        [Action::Start(0, 1)]
+    );
+    let never = at(&pod_with_sidecar("Never"), &[failed, nothing(), nothing()], 3);
     assert_eq!((never.actions.len(), never.status.phase.as_str()), (0, "Failed"));
 }
 
 #[test]
-fn a_pod_with_sidecars_has_ended_when_they_have() {
+fn pod_succeeds_only_after_sidecars_exit() {
     let done = with(attempt(0, Some((0, 2))));
-    let (side, ended) = (with(attempt(0, None)), with(attempt(0, Some((0, 6)))));
-    let completed = at(&three("Never"), &[done.clone(), side, ended.clone()], 7);
+    let (side, exited) = (with(attempt(0, None)), with(attempt(0, Some((0, 6)))));
+    let completed = at(&pod_with_sidecar("Never"), &[done.clone(), side, exited.clone()], 7);
     assert_eq!(signalled(&completed, 7), [(1, 30)], "the application has completed on its own");
     assert_eq!(completed.status.phase, "Running");
-    assert_eq!(at(&three("Never"), &[done.clone(), ended.clone(), ended.clone()], 8).status.phase, "Succeeded");
-    let all = at(&deleted(three("Always"), 30), &[done, ended.clone(), ended], 8);
+    assert_eq!(
+        at(&pod_with_sidecar("Never"), &[done.clone(), exited.clone(), exited.clone()], 8).status.phase,
+        "Succeeded"
+    );
+    let all = at(&deleted(pod_with_sidecar("Always"), 30), &[done, exited.clone(), exited], 8);
     assert_eq!((all.actions, all.status.phase.as_str()), (vec![Action::Finish], "Succeeded"));
 }
 
 #[test]
-fn containers_start_one_after_the_other_each_with_its_hook() {
+fn containers_start_in_order_after_post_start_hooks() {
     let hook = json!({"postStart": {"sleep": {"seconds": 20}}});
     let pod = pod_of(json!({"restartPolicy": "Always", "containers": [
         {"name": "a", "image": "x", "lifecycle": hook}, {"name": "b", "image": "x"}]}));
     assert_eq!(at(&pod, &[present(), present()], 1).actions, [Action::Start(0, 0)]);
-    let in_hook = ContainerView { busy: Busy::PostStart, ..with(attempt(0, None)) };
+    let in_hook = ContainerView { start_step: StartStep::PostStart, ..with(attempt(0, None)) };
     let waits = at(&pod, &[in_hook.clone(), present()], 2);
     assert!(waits.actions.is_empty());
     let status = &waits.status.container_statuses[0];
@@ -341,8 +356,8 @@ fn containers_start_one_after_the_other_each_with_its_hook() {
     let failed = ContainerView { unhealthy: Some(Unhealthy::PostStart), ..in_hook.clone() };
     let ends = at(&pod, &[failed, present()], 22);
     assert_eq!((signalled(&ends, 22), ends.events[0].message.as_str()), (vec![(0, 30)], "FailedPostStartHook"));
-    let ended = ContainerView { hook_failure: Some("no".to_owned()), ..with(attempt(0, Some((137, 52)))) };
-    let again = at(&pod, &[ended, present()], 52);
+    let exited = ContainerView { hook_failure: Some("no".to_owned()), ..with(attempt(0, Some((137, 52)))) };
+    let again = at(&pod, &[exited, present()], 52);
     assert_eq!(
         (again.actions.as_slice(), waits_for(&again).as_str()),
         (&[Action::Start(0, 1)][..], "PostStartHookError")
@@ -352,7 +367,7 @@ fn containers_start_one_after_the_other_each_with_its_hook() {
 }
 
 #[test]
-fn a_readiness_gate_is_waited_for_and_kept() {
+fn readiness_gate_blocks_ready_and_is_preserved() {
     let mut pod = pod_of(json!({"restartPolicy": "Always", "containers": [{"name": "nodejs", "image": "x"}],
         "readinessGates": [{"conditionType": "example.com/lb"}]}));
     let view = with(attempt(0, None));
@@ -371,7 +386,7 @@ fn a_readiness_gate_is_waited_for_and_kept() {
 }
 
 #[test]
-fn a_container_that_cannot_be_started_says_why() {
+fn start_failure_is_shown_and_retried() {
     let failure = Failure {
         reason: "RunContainerError",
         message: "address in use".to_owned(),
@@ -386,22 +401,22 @@ fn a_container_that_cannot_be_started_says_why() {
 }
 
 #[test]
-fn a_pod_that_was_active_for_too_long_has_failed_and_its_containers_end() {
+fn active_deadline_fails_pod_and_stops_containers() {
     let mut pod = pod("Always");
     pod.spec.active_deadline_seconds = Some(60);
     pod.status.start_time = Some(Time { seconds: 100, nanos: 0 });
-    let runs = with(attempt(0, None));
-    let before = decided(&pod, &runs, 159);
+    let running_view = with(attempt(0, None));
+    let before = decided(&pod, &running_view, 159);
     assert_eq!((before.status.phase.as_str(), before.actions.len()), ("Running", 0));
     assert_eq!(before.wake_at, Some(Timestamp::from_second(160).unwrap()));
-    let after = decided(&pod, &runs, 160);
+    let after = decided(&pod, &running_view, 160);
     assert_eq!((after.status.phase.as_str(), after.status.reason.as_str()), ("Failed", "DeadlineExceeded"));
     assert_eq!(signalled(&after, 160), [(0, 30)]);
     let events: Vec<_> = after.events.iter().map(|event| (event.container, event.reason)).collect();
     assert_eq!(events, [(None, "DeadlineExceeded"), (Some(0), "Killing")]);
     pod.status = after.status;
-    let ended = decided(&pod, &with(attempt(0, Some((137, 161)))), 999);
-    assert_eq!((ended.status.phase.as_str(), ended.actions.len(), ended.events.len()), ("Failed", 0, 0));
+    let exited = decided(&pod, &with(attempt(0, Some((137, 161)))), 999);
+    assert_eq!((exited.status.phase.as_str(), exited.actions.len(), exited.events.len()), ("Failed", 0, 0));
     // A pod that completed before the deadline keeps its phase.
     let mut done = pod_of(
         json!({"restartPolicy": "Never", "activeDeadlineSeconds": 60, "containers": [{"name": "c", "image": "x"}]}),
@@ -413,7 +428,7 @@ fn a_pod_that_was_active_for_too_long_has_failed_and_its_containers_end() {
 
 /// As in Kubernetes, a pod that has run stays `Running`, and its restarts are counted.
 #[test]
-fn a_pod_whose_node_was_lost_stays_running_and_its_init_containers_run_again_first() {
+fn pod_stays_running_and_reruns_init_containers_after_node_restart() {
     let lost = with(attempt(0, Some((137, 9))));
     let decision = at(&pod("Always"), std::slice::from_ref(&lost), 10);
     assert_eq!((decision.actions, decision.status.phase.as_str()), (vec![Action::Start(0, 1)], "Running"));
@@ -427,9 +442,9 @@ fn a_pod_whose_node_was_lost_stays_running_and_its_init_containers_run_again_fir
 
 /// Jobs rely on this: a finished pod never runs again, even if its node has lost its state.
 #[test]
-fn the_end_of_a_pod_is_final() {
+fn terminal_phase_is_final() {
     for phase in ["Succeeded", "Failed"] {
-        let mut pod = three("Always");
+        let mut pod = pod_with_sidecar("Always");
         pod.status.phase = phase.to_owned();
         let nothing = ContainerView::default;
         let decision = at(&pod, &[nothing(), nothing(), nothing()], 10);

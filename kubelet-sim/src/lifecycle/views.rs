@@ -3,7 +3,7 @@
 
 use jiff::Timestamp;
 use squall_api::core::v1::{Container, Pod, Probe};
-use squall_api::happening::EventType;
+use squall_api::event_record::EventType;
 use squall_api::kinds::is_pod_terminal;
 use squall_api::metav1::v1::Time;
 use squall_process::Timing;
@@ -11,10 +11,13 @@ use squall_proto::squall::cri::v1 as cri;
 
 use super::backoff::{after, pull_wait};
 use super::status::{ID_SCHEME, container_id};
-use super::{Action, Busy, ContainerView, Failure, Image, PodEvent, ProbeKind, Role, Stage, Unhealthy, all_containers};
+use super::{
+    Action, ContainerView, Failure, Image, PodEvent, ProbeKind, Role, StartStep, TerminationStage, Unhealthy,
+    all_containers,
+};
 
 /// Exit code of a container that was killed with its runtime (128 + SIGKILL).
-const KILLED: i32 = 137;
+const KILLED_EXIT_CODE: i32 = 137;
 
 /// Whether the readiness of containers follows their probes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -35,9 +38,9 @@ pub struct ProbeReport {
     /// The kind of the probe.
     pub kind: ProbeKind,
     /// The result.
-    pub outcome: Result<(), Problem>,
+    pub outcome: Result<(), HandlerError>,
     /// The verdict, once the results have reached a threshold.
-    pub settled: Option<bool>,
+    pub verdict: Option<bool>,
 }
 
 /// The known state of each container of a pod, in the order of [`all_containers`].
@@ -61,12 +64,12 @@ impl Views {
     }
 
     /// Records that an action has started.
-    pub fn begun(&mut self, action: &Action) {
+    pub fn action_started(&mut self, action: &Action) {
         match *action {
-            Action::Pull(index) => self.all[index].busy = Busy::Pulling,
-            Action::Start(index, _) => self.all[index].busy = Busy::Starting,
-            Action::End(index, ending) => self.all[index].ending = Some(ending),
-            Action::Restart => self.all.iter_mut().for_each(ContainerView::forget),
+            Action::Pull(index) => self.all[index].start_step = StartStep::Pulling,
+            Action::Start(index, _) => self.all[index].start_step = StartStep::Starting,
+            Action::Terminate(index, termination) => self.all[index].termination = Some(termination),
+            Action::Restart => self.all.iter_mut().for_each(ContainerView::reset),
             Action::Finish => {}
         }
     }
@@ -84,31 +87,31 @@ impl Views {
 
     /// Records the complete list of the pod's containers in the runtime. A running container that is missing from the
     /// list was killed with the runtime.
-    pub fn reconciled(&mut self, pod: &Pod, mut containers: Vec<cri::Container>, now: Timestamp) {
+    pub fn resync(&mut self, pod: &Pod, mut containers: Vec<cri::Container>, now: Timestamp) {
         for (view, (role, spec)) in self.all.iter_mut().zip(all_containers(pod)) {
             // As in Kubernetes, init containers run again after the pod's sandbox is lost, unless the pod has finished.
-            let is_held = containers.iter().any(|container| container.name == spec.name);
-            if view.current.is_none() && !is_held && (role != Role::Init || is_pod_terminal(pod)) {
-                view.current = remembered(pod, spec);
+            let is_in_runtime = containers.iter().any(|container| container.name == spec.name);
+            if view.current.is_none() && !is_in_runtime && (role != Role::Init || is_pod_terminal(pod)) {
+                view.current = attempt_from_status(pod, spec);
             }
             if let Some(current) = view.current.as_mut().filter(|current| current.exit.is_none())
                 && !containers.iter().any(|container| container.id == current.id)
             {
                 let finished_at = i64::try_from(now.as_nanosecond()).unwrap_or(i64::MAX);
                 let reason = "ContainerStatusUnknown".to_owned();
-                current.exit = Some(cri::Exit { code: KILLED, finished_at, reason, message: String::new() });
+                current.exit = Some(cri::Exit { code: KILLED_EXIT_CODE, finished_at, reason, message: String::new() });
                 view.image = Image::Unknown;
-                view.busy = Busy::No;
+                view.start_step = StartStep::Idle;
             }
         }
         containers.sort_by_key(|container| container.attempt);
         for container in containers {
-            self.noted(pod, container);
+            self.container_changed(pod, container);
         }
     }
 
     /// Records that a container has started or exited. Returns its index if it belongs to the pod.
-    pub fn noted(&mut self, pod: &Pod, container: cri::Container) -> Option<usize> {
+    pub fn container_changed(&mut self, pod: &Pod, container: cri::Container) -> Option<usize> {
         let named = all_containers(pod).enumerate().find(|(_, (_, spec))| spec.name == container.name);
         let (index, (role, spec)) = named?;
         let view = &mut self.all[index];
@@ -117,28 +120,29 @@ impl Views {
                 // The exit may be reported before the start.
                 if current.exit.is_none() {
                     if container.exit.is_some() && view.unhealthy == Some(Unhealthy::PostStart) {
-                        view.busy = Busy::No;
+                        view.start_step = StartStep::Idle;
                     }
                     view.current = Some(container);
                 }
             }
             Some(current) if current.attempt > container.attempt => {}
-            None if view.ended.iter().any(|ended| ended.id == container.id) => {}
-            Some(_) | None => self.begin(pod, index, (role, spec), container),
+            None if view.previous.iter().any(|exited| exited.id == container.id) => {}
+            Some(_) | None => self.start_attempt(pod, index, (role, spec), container),
         }
         Some(index)
     }
 
     /// Records a new attempt. A container that was ready before the kubelet restarted stays ready.
-    fn begin(&mut self, pod: &Pod, index: usize, (role, spec): (Role, &Container), container: cri::Container) {
+    fn start_attempt(&mut self, pod: &Pod, index: usize, (role, spec): (Role, &Container), container: cri::Container) {
         let before = super::statuses(pod).find(|status| status.container_id == container_id(&container.id));
         let init = role == Role::Init;
         let unprobed = spec.readiness_probe.is_none() || self.rule == ReadinessRule::Assumed;
         let has_hook = spec.lifecycle.as_ref().is_some_and(|lifecycle| lifecycle.post_start.is_some());
         let view = &mut self.all[index];
         // A hook that was running when the kubelet died does not run again.
-        view.busy = if view.busy == Busy::Starting && has_hook { Busy::PostStart } else { Busy::No };
-        view.begin(container);
+        view.start_step =
+            if view.start_step == StartStep::Starting && has_hook { StartStep::PostStart } else { StartStep::Idle };
+        view.set_current(container);
         view.ready = init || unprobed || before.is_some_and(|status| status.ready);
         view.started =
             init || spec.startup_probe.is_none() || before.is_some_and(|status| status.started == Some(true));
@@ -150,15 +154,17 @@ impl Views {
     /// Records the result of a postStart hook. Returns the event to record, if any.
     pub fn post_started(&mut self, index: usize, container: &str, result: Result<(), String>) -> Option<PodEvent> {
         let view = &mut self.all[index];
-        let current =
-            view.current.as_ref().filter(|current| current.id == container && view.busy == Busy::PostStart)?;
+        let current = view
+            .current
+            .as_ref()
+            .filter(|current| current.id == container && view.start_step == StartStep::PostStart)?;
         view.hook_failure = result.err();
         let problem = view.hook_failure.as_ref();
         if problem.is_some() && current.exit.is_none() {
             // As in Kubernetes, the start only completes when the container has exited.
             view.unhealthy = Some(Unhealthy::PostStart);
         } else {
-            view.busy = Busy::No;
+            view.start_step = StartStep::Idle;
         }
         // Like Kubernetes, omit the hook's output, because anyone who can read events would see it.
         problem.map(|_| warning(Some(index), "FailedPostStartHook", "PostStartHook failed".to_owned()))
@@ -168,8 +174,10 @@ impl Views {
     pub fn pre_stopped(&mut self, index: usize, container: &str) {
         let view = &mut self.all[index];
         let is_current = view.current.as_ref().is_some_and(|current| current.id == container);
-        if let Some(ending) = view.ending.as_mut().filter(|ending| is_current && ending.stage == Stage::PreStop) {
-            ending.stage = Stage::Waiting;
+        if let Some(termination) =
+            view.termination.as_mut().filter(|termination| is_current && termination.stage == TerminationStage::PreStop)
+        {
+            termination.stage = TerminationStage::Waiting;
         }
     }
 
@@ -181,32 +189,32 @@ impl Views {
         let container = all_containers(pod).nth(index).map(|(_, container)| container);
         let Some(container) = container.filter(|_| view.is_running() && !view.is_starting()) else { return Vec::new() };
         let is_deleted = pod.metadata.deletion_timestamp.is_some();
-        let wanted = [
+        let candidates = [
             (ProbeKind::Startup, &container.startup_probe, !view.started && !is_deleted),
             (ProbeKind::Readiness, &container.readiness_probe, view.started),
             (ProbeKind::Liveness, &container.liveness_probe, view.started && !is_deleted),
         ];
-        let wanted = wanted.into_iter().filter(|(_, _, is_wanted)| *is_wanted);
-        wanted.filter_map(|(kind, probe, _)| Some((kind, probe.as_deref()?))).collect()
+        let candidates = candidates.into_iter().filter(|(_, _, is_active)| *is_active);
+        candidates.filter_map(|(kind, probe, _)| Some((kind, probe.as_deref()?))).collect()
     }
 
     /// Records a probe result. Returns the event to record, if any. Results from earlier attempts are ignored.
     pub fn probed(&mut self, pod: &Pod, report: ProbeReport) -> Option<PodEvent> {
-        let ProbeReport { index, container, kind, outcome, settled } = report;
+        let ProbeReport { index, container, kind, outcome, verdict } = report;
         if self.all[index].current.as_ref().is_none_or(|current| current.id != container) {
             return None;
         }
         let event = outcome.err().map(|problem| {
             let message = match problem {
-                Problem::Failed(problem) => format!("{kind:?} probe failed: {problem}"),
-                Problem::Error(problem) => {
+                HandlerError::Failed(problem) => format!("{kind:?} probe failed: {problem}"),
+                HandlerError::Error(problem) => {
                     format!("{kind:?} probe errored and resulted in unknown state: {problem}")
                 }
             };
             warning(Some(index), "Unhealthy", message)
         });
         let view = &mut self.all[index];
-        match (kind, settled) {
+        match (kind, verdict) {
             (ProbeKind::Readiness, Some(ready)) => view.ready = ready || self.rule == ReadinessRule::Assumed,
             (ProbeKind::Startup, Some(true)) => view.started = true,
             (ProbeKind::Liveness | ProbeKind::Startup, Some(false)) => {
@@ -224,7 +232,7 @@ impl Views {
     /// Records the result of a pull.
     pub fn pulled(&mut self, index: usize, result: Result<String, PullFailure>, timing: &Timing, now: Timestamp) {
         let view = &mut self.all[index];
-        view.busy = Busy::No;
+        view.start_step = StartStep::Idle;
         view.image = match result {
             Ok(id) => {
                 view.image_id = id;
@@ -241,20 +249,20 @@ impl Views {
     }
 
     /// Records a failed start. Returns the event to record.
-    pub fn start_failed(&mut self, index: usize, problem: StartProblem, timing: &Timing, now: Timestamp) -> PodEvent {
+    pub fn start_failed(&mut self, index: usize, problem: StartError, timing: &Timing, now: Timestamp) -> PodEvent {
         let view = &mut self.all[index];
-        view.busy = Busy::No;
+        view.start_step = StartStep::Idle;
         let before = view.start_failure.as_ref().map_or(0, |failure| failure.failures);
         // Missing objects are looked up at a constant interval; runtime failures back off.
         let (reason, message, failures, event) = match problem {
-            StartProblem::Volume(problem) => {
+            StartError::Volume(problem) => {
                 ("ContainerCreating", String::new(), 1, warning(None, "FailedMount", problem))
             }
-            StartProblem::Config(problem) => {
+            StartError::Config(problem) => {
                 let event = warning(Some(index), "Failed", format!("Error: {problem}"));
                 ("CreateContainerConfigError", problem, 1, event)
             }
-            StartProblem::Runtime(problem) => {
+            StartError::Runtime(problem) => {
                 let event = warning(Some(index), "Failed", format!("Error: {problem}"));
                 ("RunContainerError", problem, before.saturating_add(1), event)
             }
@@ -265,19 +273,19 @@ impl Views {
 }
 
 /// Reconstructs a container's last attempt from the pod status, after a kubelet restart.
-fn remembered(pod: &Pod, spec: &Container) -> Option<cri::Container> {
+fn attempt_from_status(pod: &Pod, spec: &Container) -> Option<cri::Container> {
     let status = super::statuses(pod).find(|status| status.name == spec.name)?;
     let nanos = |time: Time| i64::try_from(time.timestamp().as_nanosecond()).unwrap_or(i64::MAX);
     let (started_at, exit) = match (&status.state.running, &status.state.terminated, &status.last_state.terminated) {
         (Some(running), _, _) => (running.started_at, None),
-        (None, Some(ended), _) | (None, None, Some(ended)) => {
+        (None, Some(exited), _) | (None, None, Some(exited)) => {
             let exit = cri::Exit {
-                code: ended.exit_code,
-                finished_at: nanos(ended.finished_at),
-                reason: ended.reason.clone(),
-                message: ended.message.clone(),
+                code: exited.exit_code,
+                finished_at: nanos(exited.finished_at),
+                reason: exited.reason.clone(),
+                message: exited.message.clone(),
             };
-            (ended.started_at, Some(exit))
+            (exited.started_at, Some(exit))
         }
         (None, None, None) => return None,
     };
@@ -317,7 +325,7 @@ fn failure(reason: &'static str, message: String, failures: u32, timing: &Timing
 
 /// The failure of a probe or a hook.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Problem {
+pub enum HandlerError {
     /// The probe or hook ran and failed.
     Failed(String),
     /// The probe or hook could not be run.
@@ -335,7 +343,7 @@ pub struct PullFailure {
 
 /// The failure to start a container.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum StartProblem {
+pub enum StartError {
     /// A volume that the container mounts cannot be prepared.
     Volume(String),
     /// The source of an environment variable does not exist.
@@ -372,13 +380,13 @@ mod tests {
 
     fn running() -> Views {
         let mut views = Views::new(&pod(), ReadinessRule::Probed);
-        assert_eq!(views.noted(&pod(), attempt("a", 0, None)), Some(1));
+        assert_eq!(views.container_changed(&pod(), attempt("a", 0, None)), Some(1));
         views
     }
 
-    fn report(container: &str, kind: ProbeKind, passed: bool, settled: bool) -> ProbeReport {
-        let outcome = if passed { Ok(()) } else { Err(Problem::Failed("HTTP 500".to_owned())) };
-        ProbeReport { index: 1, container: container.to_owned(), kind, outcome, settled: settled.then_some(passed) }
+    fn report(container: &str, kind: ProbeKind, passed: bool, has_verdict: bool) -> ProbeReport {
+        let outcome = if passed { Ok(()) } else { Err(HandlerError::Failed("HTTP 500".to_owned())) };
+        ProbeReport { index: 1, container: container.to_owned(), kind, outcome, verdict: has_verdict.then_some(passed) }
     }
 
     fn at(second: i64) -> Timestamp {
@@ -386,55 +394,58 @@ mod tests {
     }
 
     #[test]
-    fn an_end_that_is_reported_before_its_start_stays_and_an_older_attempt_changes_nothing() {
+    fn out_of_order_container_reports_are_ignored() {
         let mut views = running();
-        views.noted(&pod(), attempt("b", 1, Some(3)));
-        views.noted(&pod(), attempt("b", 1, None));
-        views.noted(&pod(), attempt("a", 0, None));
+        views.container_changed(&pod(), attempt("b", 1, Some(3)));
+        views.container_changed(&pod(), attempt("b", 1, None));
+        views.container_changed(&pod(), attempt("a", 0, None));
         let view = &views.all()[1];
         assert_eq!(view.current.as_ref().and_then(|current| current.exit.as_ref()).map(|exit| exit.code), Some(3));
-        assert_eq!(view.ended.iter().map(|ended| ended.id.as_str()).collect::<Vec<_>>(), ["a"]);
-        assert_eq!(views.noted(&pod(), cri::Container { name: "other".to_owned(), ..attempt("c", 0, None) }), None);
+        assert_eq!(view.previous.iter().map(|exited| exited.id.as_str()).collect::<Vec<_>>(), ["a"]);
+        assert_eq!(
+            views.container_changed(&pod(), cri::Container { name: "other".to_owned(), ..attempt("c", 0, None) }),
+            None
+        );
     }
 
     #[test]
-    fn a_container_that_the_runtime_no_longer_holds_was_killed_with_it() {
+    fn container_missing_from_runtime_is_marked_killed() {
         let mut views = running();
-        views.begun(&Action::Start(1, 1));
-        views.reconciled(&pod(), Vec::new(), at(9));
+        views.action_started(&Action::Start(1, 1));
+        views.resync(&pod(), Vec::new(), at(9));
         let view = &views.all()[1];
         let exit = view.current.as_ref().and_then(|current| current.exit.clone()).unwrap();
         assert_eq!((exit.code, exit.reason.as_str(), exit.finished_at), (137, "ContainerStatusUnknown", 9_000_000_000));
-        assert_eq!(view.busy, Busy::No);
+        assert_eq!(view.start_step, StartStep::Idle);
     }
 
     #[test]
-    fn a_kubelet_that_returns_with_an_empty_runtime_knows_from_the_status_what_ran() {
+    fn restarted_kubelet_recovers_attempts_from_status() {
         let found = |state: serde_json::Value| {
             let mut pod = pod();
             let mut status = json!({"name": "main", "containerID": "squall://a", "restartCount": 2});
             status.as_object_mut().unwrap().extend(state.as_object().unwrap().clone());
             pod.status.container_statuses.push(serde_json::from_value(status).unwrap());
             let mut views = Views::new(&pod, ReadinessRule::Probed);
-            views.reconciled(&pod, Vec::new(), at(9));
+            views.resync(&pod, Vec::new(), at(9));
             let current = views.all()[1].current.clone()?;
             let exit = current.exit.unwrap_or_default();
             Some((current.id, current.attempt, exit.code, exit.reason))
         };
         let lost = Some(("a".to_owned(), 2, 137, "ContainerStatusUnknown".to_owned()));
         assert_eq!(found(json!({"state": {"running": {"startedAt": "1970-01-01T00:00:05Z"}}})), lost);
-        let ended = json!({"terminated": {"exitCode": 3, "reason": "Error"}});
+        let exited = json!({"terminated": {"exitCode": 3, "reason": "Error"}});
         let known = Some(("a".to_owned(), 2, 3, "Error".to_owned()));
-        assert_eq!(found(json!({"state": ended})), known);
-        assert_eq!(found(json!({"state": {"waiting": {"reason": "CrashLoopBackOff"}}, "lastState": ended})), known);
+        assert_eq!(found(json!({"state": exited})), known);
+        assert_eq!(found(json!({"state": {"waiting": {"reason": "CrashLoopBackOff"}}, "lastState": exited})), known);
         assert_eq!(found(json!({"state": {"waiting": {"reason": "ContainerCreating"}}})), None);
     }
 
     #[test]
-    fn readiness_follows_the_probe_unless_that_protection_is_left_out() {
+    fn readiness_follows_probe_unless_assumed() {
         for (rule, first, then) in [(ReadinessRule::Probed, false, false), (ReadinessRule::Assumed, true, true)] {
             let mut views = Views::new(&pod(), rule);
-            views.noted(&pod(), attempt("a", 0, None));
+            views.container_changed(&pod(), attempt("a", 0, None));
             assert_eq!(views.all()[1].ready, first);
             views.probed(&pod(), report("a", ProbeKind::Readiness, true, true));
             assert!(views.all()[1].ready);
@@ -444,19 +455,19 @@ mod tests {
     }
 
     #[test]
-    fn what_a_restarted_kubelet_finds_is_as_ready_as_it_was() {
+    fn restarted_kubelet_preserves_readiness() {
         let mut pod = pod();
         let status =
             json!({"name": "main", "containerID": "squall://a", "ready": true, "started": true, "imageID": "i"});
         pod.status.container_statuses.push(serde_json::from_value(status).unwrap());
         let mut views = Views::new(&pod, ReadinessRule::Probed);
-        views.noted(&pod, attempt("a", 0, None));
+        views.container_changed(&pod, attempt("a", 0, None));
         let view = &views.all()[1];
         assert!(view.ready && view.started && view.image_id == "i");
     }
 
     #[test]
-    fn a_failed_probe_makes_an_event_and_at_its_threshold_a_restart() {
+    fn failed_probe_records_event_and_restarts_at_threshold() {
         let mut views = running();
         let event = views.probed(&pod(), report("a", ProbeKind::Liveness, false, false)).unwrap();
         assert_eq!((event.reason, event.message.as_str()), ("Unhealthy", "Liveness probe failed: HTTP 500"));
@@ -468,7 +479,7 @@ mod tests {
     }
 
     #[test]
-    fn the_containers_of_a_deleted_pod_are_not_restarted() {
+    fn failed_liveness_probe_does_not_restart_deleted_pod() {
         let (mut views, mut pod) = (running(), pod());
         pod.metadata.deletion_timestamp = Some(Time { seconds: 1, nanos: 0 });
         assert!(views.probed(&pod, report("a", ProbeKind::Liveness, false, true)).is_some());
@@ -476,7 +487,7 @@ mod tests {
     }
 
     #[test]
-    fn only_the_startup_probe_runs_until_it_has_passed_and_only_the_readiness_probe_in_a_deleted_pod() {
+    fn active_probes_depend_on_startup_and_deletion() {
         let (mut pod, mut views) = (pod(), running());
         let kinds = |views: &Views, pod: &Pod| -> Vec<ProbeKind> {
             views.probes(pod, 1).into_iter().map(|(kind, _)| kind).collect()
@@ -487,43 +498,46 @@ mod tests {
         pod.metadata.deletion_timestamp = Some(Time { seconds: 1, nanos: 0 });
         assert_eq!(kinds(&views, &pod), [ProbeKind::Readiness]);
         assert_eq!(kinds(&running(), &pod), []);
-        views.noted(&pod, attempt("a", 0, Some(0)));
+        views.container_changed(&pod, attempt("a", 0, Some(0)));
         assert_eq!(kinds(&views, &pod), []);
     }
 
     #[test]
-    fn a_start_is_complete_when_its_hook_has_ended() {
+    fn start_completes_after_post_start_hook() {
         let mut pod = pod();
         let hook = json!({"postStart": {"sleep": {"seconds": 20}}});
         pod.spec.containers[0].lifecycle = Some(serde_json::from_value(hook).unwrap());
         let started = |exit| {
             let mut views = Views::new(&pod, ReadinessRule::Probed);
-            views.begun(&Action::Start(1, 0));
-            views.noted(&pod, attempt("a", 0, exit));
-            assert_eq!((views.all()[1].busy, views.probes(&pod, 1).len()), (Busy::PostStart, 0));
+            views.action_started(&Action::Start(1, 0));
+            views.container_changed(&pod, attempt("a", 0, exit));
+            assert_eq!((views.all()[1].start_step, views.probes(&pod, 1).len()), (StartStep::PostStart, 0));
             views
         };
         let mut passed = started(None);
         assert_eq!(passed.post_started(1, "another", Ok(())), None);
         assert!(passed.all()[1].is_starting());
         assert_eq!(passed.post_started(1, "a", Ok(())), None);
-        assert_eq!((passed.all()[1].busy, passed.probes(&pod, 1).len()), (Busy::No, 1));
+        assert_eq!((passed.all()[1].start_step, passed.probes(&pod, 1).len()), (StartStep::Idle, 1));
         let mut failed = started(None);
         let event = failed.post_started(1, "a", Err("no".to_owned())).unwrap();
         assert_eq!((event.reason, event.message.as_str()), ("FailedPostStartHook", "PostStartHook failed"));
-        assert_eq!((failed.all()[1].busy, failed.all()[1].unhealthy), (Busy::PostStart, Some(Unhealthy::PostStart)));
-        failed.noted(&pod, attempt("a", 0, Some(0)));
-        assert_eq!(failed.all()[1].busy, Busy::No);
+        assert_eq!(
+            (failed.all()[1].start_step, failed.all()[1].unhealthy),
+            (StartStep::PostStart, Some(Unhealthy::PostStart))
+        );
+        failed.container_changed(&pod, attempt("a", 0, Some(0)));
+        assert_eq!(failed.all()[1].start_step, StartStep::Idle);
         let mut crashed = started(Some(1));
         assert!(crashed.post_started(1, "a", Err("no".to_owned())).is_some());
-        assert_eq!((crashed.all()[1].busy, crashed.all()[1].unhealthy), (Busy::No, None));
+        assert_eq!((crashed.all()[1].start_step, crashed.all()[1].unhealthy), (StartStep::Idle, None));
         let mut found = Views::new(&pod, ReadinessRule::Probed);
-        found.noted(&pod, attempt("a", 0, None));
-        assert_eq!(found.all()[1].busy, Busy::No, "a restarted kubelet does not rerun the hook");
+        found.container_changed(&pod, attempt("a", 0, None));
+        assert_eq!(found.all()[1].start_step, StartStep::Idle, "a restarted kubelet does not rerun the hook");
     }
 
     #[test]
-    fn pulls_back_off_and_a_new_image_forgets_the_failures() {
+    fn pull_backoff_resets_on_image_change() {
         let (mut views, timing) = (running(), Timing::KUBERNETES);
         let failed = || Err(PullFailure { reason: "ErrImagePull", message: "no".to_owned() });
         let mut waits = Vec::new();
@@ -542,13 +556,13 @@ mod tests {
     }
 
     #[test]
-    fn failed_starts_have_kubernetes_reasons_and_only_the_runtimes_back_off() {
+    fn start_failures_have_reasons_and_only_runtime_errors_back_off() {
         let timing = Timing::KUBERNETES;
         let problem = || "gone".to_owned();
         for (start_problem, reason, event, about, waits) in [
-            (StartProblem::Volume(problem()), "ContainerCreating", "FailedMount", None, [10, 10]),
-            (StartProblem::Config(problem()), "CreateContainerConfigError", "Failed", Some(1), [10, 10]),
-            (StartProblem::Runtime(problem()), "RunContainerError", "Failed", Some(1), [10, 20]),
+            (StartError::Volume(problem()), "ContainerCreating", "FailedMount", None, [10, 10]),
+            (StartError::Config(problem()), "CreateContainerConfigError", "Failed", Some(1), [10, 10]),
+            (StartError::Runtime(problem()), "RunContainerError", "Failed", Some(1), [10, 20]),
         ] {
             let mut views = running();
             for wait in waits {

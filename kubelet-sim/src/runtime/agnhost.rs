@@ -12,13 +12,13 @@ use squall_process::tls;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 
+use super::environment::Environment;
 use super::files::Files;
 use super::network::{Connection, Network};
-use super::program::Identity;
+use super::program::TlsIdentity;
 use super::reviews;
 use super::site::Site;
-use super::surroundings::Surroundings;
-use super::tools::http::exchanged;
+use super::tools::http::send_request;
 use super::value::bytes_of;
 
 /// The response of a Go HTTP server to a malformed request.
@@ -28,14 +28,14 @@ const NOT_HTTP: &[u8] =
 /// The first byte of a TLS handshake.
 const HANDSHAKE: u8 = 0x16;
 /// The maximum size of a review request.
-const LONGEST: usize = 4 << 20;
+const MAX_REVIEW_BYTES: usize = 4 << 20;
 /// The maximum number of tries in one `/dial` request, and the timeout of each.
-const MOST_TRIES: usize = 100;
-const PATIENCE: Duration = Duration::from_secs(5);
+const MAX_TRIES: usize = 100;
+const DIAL_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The protocol that a client's first bytes indicate.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Greeting {
+pub enum ClientProtocol {
     /// An HTTP method name.
     Http,
     /// A TLS handshake.
@@ -45,50 +45,50 @@ pub enum Greeting {
 }
 
 /// Detects the client's protocol without consuming any bytes.
-pub async fn greeting(stream: &TcpStream) -> Greeting {
+pub async fn detect_protocol(stream: &TcpStream) -> ClientProtocol {
     let mut start = [0; 16];
     let count = stream.peek(&mut start).await.unwrap_or(0);
-    language(start.get(..count).unwrap_or_default())
+    protocol_of(start.get(..count).unwrap_or_default())
 }
 
-fn language(start: &[u8]) -> Greeting {
+fn protocol_of(start: &[u8]) -> ClientProtocol {
     match start.iter().find(|byte| !byte.is_ascii_uppercase()) {
-        Some(b' ') | None => Greeting::Http,
-        Some(&HANDSHAKE) => Greeting::Tls,
-        Some(_) => Greeting::Other,
+        Some(b' ') | None => ClientProtocol::Http,
+        Some(&HANDSHAKE) => ClientProtocol::Tls,
+        Some(_) => ClientProtocol::Other,
     }
 }
 
 /// Rejects a client that speaks an unsupported protocol.
-pub async fn refuse(mut stream: TcpStream) {
+pub async fn reject(mut stream: TcpStream) {
     // Read the request first, because closing with unread data would reset the connection before the response arrives.
     drop(stream.read(&mut [0; 512]).await);
     drop(stream.write_all(NOT_HTTP).await);
 }
 
 /// Performs a TLS handshake with the container's certificate. Returns `None` on failure.
-pub async fn secured(stream: TcpStream, files: &Files, identity: Option<&Identity>) -> Option<tls::Secured> {
+pub async fn accept_tls(stream: TcpStream, files: &Files, identity: Option<&TlsIdentity>) -> Option<tls::ServerStream> {
     let read = |path: &str| files.seen_from("/").read(path).ok().map(|value| bytes_of(&value.text).into_owned());
     let identity = identity?;
     let server = tls::Server::new(&read(&identity.certificate)?, &read(&identity.key)?).ok()?;
-    server.secured(stream).await.ok()
+    server.handshake(stream).await.ok()
 }
 
 /// Handles a request that needs a computed response. Returns `None` for any other request.
-pub async fn respond(site: Site, request: Request<Incoming>, place: &Surroundings) -> Option<String> {
+pub async fn respond(site: Site, request: Request<Incoming>, environment: &Environment) -> Option<String> {
     let path = request.uri().path().to_owned();
     match site {
         Site::Netexec if path == "/dial" => {
-            Some(dialled(request.uri().query().unwrap_or_default(), &place.network).await)
+            Some(dial(request.uri().query().unwrap_or_default(), &environment.network).await)
         }
         Site::Webhook if path != "/readyz" => {
-            let body = Limited::new(request.into_body(), LONGEST).collect().await.ok()?.to_bytes();
+            let body = Limited::new(request.into_body(), MAX_REVIEW_BYTES).collect().await.ok()?.to_bytes();
             let review = serde_json::from_slice(&body).ok()?;
-            if path == reviews::SLOW {
-                tokio::time::sleep(place.lasts(reviews::DELAY_MILLIS)).await;
+            if path == reviews::SLOW_PATH {
+                tokio::time::sleep(environment.real_duration(reviews::DELAY_MILLIS)).await;
             }
-            match reviews::answer(&path, &review) {
-                Some(answer) => Some(answer.to_string()),
+            match reviews::respond(&path, &review) {
+                Some(response) => Some(response.to_string()),
                 None => pending().await,
             }
         }
@@ -98,18 +98,18 @@ pub async fn respond(site: Site, request: Request<Incoming>, place: &Surrounding
 
 /// Implements `/dial`: sends requests to another pod and returns its responses. Example query:
 /// `request=hostname&protocol=http&host=127.0.0.9&port=80&tries=1`.
-async fn dialled(query: &str, network: &Network) -> String {
+async fn dial(query: &str, network: &Network) -> String {
     let option = |name: &str| query.split('&').find_map(|part| part.strip_prefix(name)?.strip_prefix('='));
     let (host, port) = (option("host").unwrap_or_default(), option("port").and_then(|port| port.parse().ok()));
-    let path = format!("/{}", decoded(option("request").unwrap_or_default()));
-    let tries = option("tries").and_then(|tries| tries.parse().ok()).unwrap_or(1).min(MOST_TRIES);
+    let path = format!("/{}", percent_decode(option("request").unwrap_or_default()));
+    let tries = option("tries").and_then(|tries| tries.parse().ok()).unwrap_or(1).min(MAX_TRIES);
     let (mut responses, mut errors) = (Vec::new(), Vec::new());
     for _ in 0..tries {
-        let found = match (option("protocol").unwrap_or("http"), port) {
-            ("http", Some(port)) => asked(network, host, port, &path).await,
+        let result = match (option("protocol").unwrap_or("http"), port) {
+            ("http", Some(port)) => fetch(network, host, port, &path).await,
             _ => Err("only HTTP is simulated".to_owned()),
         };
-        match found {
+        match result {
             Ok(text) => responses.push(text),
             Err(problem) => errors.push(problem),
         }
@@ -118,29 +118,29 @@ async fn dialled(query: &str, network: &Network) -> String {
 }
 
 /// Percent-decodes a query value, such as `echo%3Fmsg%3Dhi`.
-fn decoded(text: &str) -> String {
-    let mut pieces = text.split('%');
-    let mut bytes = pieces.next().unwrap_or_default().as_bytes().to_vec();
-    for piece in pieces {
-        match piece.get(..2).and_then(|digits| u8::from_str_radix(digits, 16).ok()) {
+fn percent_decode(text: &str) -> String {
+    let mut parts = text.split('%');
+    let mut bytes = parts.next().unwrap_or_default().as_bytes().to_vec();
+    for part in parts {
+        match part.get(..2).and_then(|digits| u8::from_str_radix(digits, 16).ok()) {
             Some(byte) => {
                 bytes.push(byte);
-                bytes.extend(piece.bytes().skip(2));
+                bytes.extend(part.bytes().skip(2));
             }
-            None => bytes.extend(piece.bytes()),
+            None => bytes.extend(part.bytes()),
         }
     }
     String::from_utf8_lossy(&bytes).into_owned()
 }
 
-async fn asked(network: &Network, host: &str, port: u16, path: &str) -> Result<String, String> {
-    let Connection::Open(stream, _) = network.connect(host, port, PATIENCE).await else {
+async fn fetch(network: &Network, host: &str, port: u16, path: &str) -> Result<String, String> {
+    let Connection::Open(stream, _) = network.connect(host, port, DIAL_TIMEOUT).await else {
         return Err(format!("Get \"http://{host}:{port}{path}\": connection refused"));
     };
     let request =
         Request::get(path).header("host", format!("{host}:{port}")).header("user-agent", "Go-http-client/1.1");
-    let answer = exchanged(stream, request).await;
-    answer.map(|answer| answer.body).ok_or_else(|| format!("Get \"http://{host}:{port}{path}\": EOF"))
+    let response = send_request(stream, request).await;
+    response.map(|response| response.body).ok_or_else(|| format!("Get \"http://{host}:{port}{path}\": EOF"))
 }
 
 #[cfg(test)]
@@ -148,30 +148,30 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_client_is_known_by_its_first_bytes() {
+    fn protocol_is_detected_from_first_bytes() {
         for (start, expected) in [
-            (&b"GET / HTTP/1.1\r\n"[..], Greeting::Http),
-            (b"GE", Greeting::Http),
-            (b"", Greeting::Http),
-            (b"\x16\x03\x01", Greeting::Tls),
-            (b"hostName\n", Greeting::Other),
-            (b"PING\r\n", Greeting::Other),
+            (&b"GET / HTTP/1.1\r\n"[..], ClientProtocol::Http),
+            (b"GE", ClientProtocol::Http),
+            (b"", ClientProtocol::Http),
+            (b"\x16\x03\x01", ClientProtocol::Tls),
+            (b"hostName\n", ClientProtocol::Other),
+            (b"PING\r\n", ClientProtocol::Other),
         ] {
-            assert_eq!(language(start), expected, "{start:?}");
+            assert_eq!(protocol_of(start), expected, "{start:?}");
         }
     }
 
     #[test]
-    fn questions_are_decoded() {
-        assert_eq!(decoded("echo%3Fmsg%3Dhi"), "echo?msg=hi");
-        assert_eq!([decoded("hostname"), decoded("%"), decoded("a%zz")], ["hostname", "", "azz"]);
+    fn query_values_are_percent_decoded() {
+        assert_eq!(percent_decode("echo%3Fmsg%3Dhi"), "echo?msg=hi");
+        assert_eq!([percent_decode("hostname"), percent_decode("%"), percent_decode("a%zz")], ["hostname", "", "azz"]);
     }
 
     #[tokio::test]
-    async fn a_pod_that_cannot_be_reached_is_an_error_in_the_answer() {
-        let text = dialled("request=hostname&protocol=http&host=web&port=80&tries=2", &Network::alone()).await;
-        let answer: serde_json::Value = serde_json::from_str(&text).unwrap();
-        assert_eq!(answer["responses"], json!([]));
-        assert_eq!(answer["errors"].as_array().map(Vec::len), Some(2));
+    async fn dial_reports_unreachable_pod_as_error() {
+        let text = dial("request=hostname&protocol=http&host=web&port=80&tries=2", &Network::for_test()).await;
+        let response: serde_json::Value = serde_json::from_str(&text).unwrap();
+        assert_eq!(response["responses"], json!([]));
+        assert_eq!(response["errors"].as_array().map(Vec::len), Some(2));
     }
 }

@@ -16,38 +16,38 @@ use hyper::service::service_fn;
 use hyper::{Request, Response};
 use hyper_util::rt::TokioIo;
 use squall_api::timing::later;
-use squall_process::carried::carrier;
 use squall_process::faults::mutants::Mutant;
+use squall_process::privileged_ports::fallback;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::{TcpListener, TcpSocket, TcpStream};
 use tokio::sync::{Semaphore, watch};
 use tokio::task::JoinSet;
 use tokio::time::Instant;
 
-use super::agnhost::{self, Greeting};
+use super::agnhost::{self, ClientProtocol};
+use super::environment::{Environment, cluster_time};
 use super::log::Log;
-use super::program::{Command, Identity, Program, Server};
-use super::shell::{self, Ending};
+use super::program::{Command, Program, Server, TlsIdentity};
+use super::shell::{self, RunResult};
 use super::site::{self, Page, Site};
 use super::streams::Streams;
-use super::surroundings::{Surroundings, cluster_time};
 use super::value::Basis;
-use crate::catalogue::Shutdown;
+use crate::catalog::Shutdown;
 
 /// A draining container exits when no request has arrived for this long.
-const QUIET: Duration = Duration::from_millis(300);
+const DRAIN_IDLE_TIME: Duration = Duration::from_millis(300);
 const BACKLOG: u32 = 1_024;
 
 /// The exit code of a container that was killed.
-pub const KILLED: i32 = 137;
+pub const KILLED_EXIT_CODE: i32 = 137;
 
 /// A control signal for a container.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Order {
+pub enum Control {
     /// Keep running.
     Run,
     /// Terminate gracefully, as after SIGTERM.
-    End,
+    Terminate,
     /// Exit with this code, because the user left the container's shell.
     Leave(i32),
     /// Exit immediately. A simulated container is dropped instead.
@@ -75,7 +75,7 @@ pub struct Container {
     /// The program to run.
     pub program: Program,
     /// The environment that the program runs in.
-    pub place: Surroundings,
+    pub environment: Environment,
     /// The container log.
     pub log: Arc<Log>,
     /// Limits the number of listening ports, with one permit per port.
@@ -84,79 +84,81 @@ pub struct Container {
 
 /// A simulated HTTP server.
 struct App {
-    place: Surroundings,
+    environment: Environment,
     site: Site,
-    identity: Option<Identity>,
+    identity: Option<TlsIdentity>,
     log: Arc<Log>,
-    began: Instant,
+    started_at: Instant,
     requests: AtomicU64,
     /// The time of the last request that was not a probe.
     last_request: watch::Sender<Instant>,
     /// The exit code that a request has asked the server to exit with.
-    told_to_exit: watch::Sender<Option<i32>>,
+    requested_exit: watch::Sender<Option<i32>>,
 }
 
 /// Binds a socket to `address`. If the port is in use or privileged, binds a substitute port instead.
-pub fn open(address: SocketAddr) -> io::Result<TcpSocket> {
+pub fn bind_socket(address: SocketAddr) -> io::Result<TcpSocket> {
     let bind = |address| -> io::Result<TcpSocket> {
         let socket = TcpSocket::new_v4()?;
         socket.set_reuseaddr(true)?;
         socket.bind(address)?;
         Ok(socket)
     };
-    match (bind(address), carrier(address)) {
-        (Err(error), Some(carrier)) if error.kind() == io::ErrorKind::PermissionDenied => bind(carrier),
+    match (bind(address), fallback(address)) {
+        (Err(error), Some(substitute)) if error.kind() == io::ErrorKind::PermissionDenied => bind(substitute),
         (Err(error), _) if error.kind() == io::ErrorKind::AddrInUse => bind(SocketAddr::new(address.ip(), 0)),
         (result, _) => result,
     }
 }
 
 /// Runs a container until it exits.
-pub async fn run(container: Container, mut orders: watch::Receiver<Order>) -> Exit {
-    let Container { program, place, log, listeners } = container;
+pub async fn run(container: Container, mut control: watch::Receiver<Control>) -> Exit {
+    let Container { program, environment, log, listeners } = container;
     let server = match program {
         Program::Server(server) => server,
         Program::Pause => {
             log.write("Paused".to_owned());
-            drop(orders.wait_for(|order| *order == Order::End).await);
+            drop(control.wait_for(|signal| *signal == Control::Terminate).await);
             return Exit::with(0);
         }
         Program::Terminal => {
-            let left = |order: &Order| if let Order::Leave(code) = order { Some(*code) } else { None };
+            let leave_code = |signal: &Control| if let Control::Leave(code) = signal { Some(*code) } else { None };
             // As PID 1, a shell ignores SIGTERM.
-            let order = orders.wait_for(|order| left(order).is_some()).await.map(|order| *order);
-            return Exit::with(order.ok().and_then(|order| left(&order)).unwrap_or(0));
+            let signal = control.wait_for(|signal| leave_code(signal).is_some()).await.map(|signal| *signal);
+            return Exit::with(signal.ok().and_then(|signal| leave_code(&signal)).unwrap_or(0));
         }
         // Box the future to keep the task small, because most containers are servers and never need it.
-        Program::Command(command, server) => match Box::pin(commanded(&command, &place, &log, &mut orders)).await {
-            Some(exit) => return exit,
-            None => match server {
-                Some(server) => server,
-                None => {
-                    drop(orders.wait_for(|order| *order == Order::End).await);
-                    return Exit::with(0);
-                }
-            },
-        },
+        Program::Command(command, server) => {
+            match Box::pin(run_command(&command, &environment, &log, &mut control)).await {
+                Some(exit) => return exit,
+                None => match server {
+                    Some(server) => server,
+                    None => {
+                        drop(control.wait_for(|signal| *signal == Control::Terminate).await);
+                        return Exit::with(0);
+                    }
+                },
+            }
+        }
     };
-    let ip = place.network.pod().address;
-    let app = Arc::new(App::new(place, &server, log));
-    server.site.lay_out(&app.place.files);
-    let own_end = async {
-        match app.place.image.exit_after {
+    let ip = environment.network.pod().address;
+    let app = Arc::new(App::new(environment, &server, log));
+    server.site.create_files(&app.environment.files);
+    let scheduled_exit = async {
+        match app.environment.image.exit_after {
             Some(after) => tokio::time::sleep(after).await,
             None => std::future::pending().await,
         }
     };
-    let serving = app.clone().serve(&server, ip, &listeners, orders.clone());
-    let mut told_to_exit = app.told_to_exit.subscribe();
-    let ended = async {
+    let serving = app.clone().serve(&server, ip, &listeners, control.clone());
+    let mut requested_exit = app.requested_exit.subscribe();
+    let exited = async {
         tokio::select! {
-            () = own_end => return Exit::with(app.place.image.exit_code),
-            Ok(code) = told_to_exit.wait_for(Option::is_some) => return Exit::with(code.unwrap_or(0)),
-            _ = orders.wait_for(|order| *order == Order::End) => {}
+            () = scheduled_exit => return Exit::with(app.environment.image.exit_code),
+            Ok(code) = requested_exit.wait_for(Option::is_some) => return Exit::with(code.unwrap_or(0)),
+            _ = control.wait_for(|signal| *signal == Control::Terminate) => {}
         }
-        match app.place.image.shutdown {
+        match app.environment.image.shutdown {
             Shutdown::Immediate => {}
             Shutdown::Ignore => std::future::pending().await,
             Shutdown::Drain if Mutant::NoDraining.is_on() => {}
@@ -165,56 +167,56 @@ pub async fn run(container: Container, mut orders: watch::Receiver<Order>) -> Ex
         Exit::with(0)
     };
     tokio::select! {
-        exit = ended => exit,
+        exit = exited => exit,
         exit = serving => exit,
     }
 }
 
 /// Runs the command of a container. Returns the container's exit, or `None` if the container continues as a server.
-async fn commanded(
+async fn run_command(
     command: &Command,
-    place: &Surroundings,
+    environment: &Environment,
     log: &Arc<Log>,
-    orders: &mut watch::Receiver<Order>,
+    control: &mut watch::Receiver<Control>,
 ) -> Option<Exit> {
     // PID 1 ignores SIGTERM unless it has installed a handler.
-    let told = async {
-        drop(orders.wait_for(|order| *order == Order::End).await);
+    let terminated = async {
+        drop(control.wait_for(|signal| *signal == Control::Terminate).await);
         if !command.traps {
             std::future::pending::<()>().await;
         }
     };
     // Honor the image's `exitAfter` even if the command is still waiting for a Service that never comes up.
-    let own_end = async {
-        match place.image.exit_after.filter(|_| place.runs_once) {
+    let scheduled_exit = async {
+        match environment.image.exit_after.filter(|_| environment.runs_once) {
             Some(after) => tokio::time::sleep(after).await,
             None => std::future::pending().await,
         }
     };
-    let ending = tokio::select! {
-        () = own_end => return Some(Exit::with(place.image.exit_code)),
-        ending = shell::run(&command.words, place, Streams::to_log(log)) => ending,
-        () = told => return Some(Exit::with(0)),
+    let result = tokio::select! {
+        () = scheduled_exit => return Some(Exit::with(environment.image.exit_code)),
+        result = shell::run(&command.args, environment, Streams::to_log(log)) => result,
+        () = terminated => return Some(Exit::with(0)),
     };
-    match ending {
+    match result {
         // A command that is not simulated is treated as a server, unless the container runs to completion. Even then,
         // the image's `exitAfter` may delay the exit.
-        Ending::Exited(outcome) if outcome.basis == Basis::Assumed => {
-            let ends = place.runs_once && place.image.exit_after.is_none();
+        RunResult::Exited(outcome) if outcome.basis == Basis::Assumed => {
+            let ends = environment.runs_once && environment.image.exit_after.is_none();
             ends.then_some(Exit::with(outcome.code))
         }
-        Ending::Exited(outcome) => Some(Exit::with(outcome.code)),
-        Ending::Serves => None,
+        RunResult::Exited(outcome) => Some(Exit::with(outcome.code)),
+        RunResult::Serves => None,
     }
 }
 
-async fn accept(app: Arc<App>, listener: TcpListener, orders: watch::Receiver<Order>) {
+async fn accept(app: Arc<App>, listener: TcpListener, control: watch::Receiver<Control>) {
     let mut connections = JoinSet::new();
     loop {
         tokio::select! {
             accepted = listener.accept() => {
                 if let Ok((stream, from)) = accepted {
-                    connections.spawn(app.clone().answer_all(stream, from, orders.clone()));
+                    connections.spawn(app.clone().handle_connection(stream, from, control.clone()));
                 }
             }
             Some(_) = connections.join_next() => {}
@@ -223,17 +225,17 @@ async fn accept(app: Arc<App>, listener: TcpListener, orders: watch::Receiver<Or
 }
 
 impl App {
-    fn new(place: Surroundings, server: &Server, log: Arc<Log>) -> Self {
+    fn new(environment: Environment, server: &Server, log: Arc<Log>) -> Self {
         let now = Instant::now();
         Self {
-            place,
+            environment,
             site: server.site,
             identity: server.identity.clone(),
             log,
-            began: now,
+            started_at: now,
             requests: AtomicU64::new(0),
             last_request: watch::Sender::new(now),
-            told_to_exit: watch::Sender::new(None),
+            requested_exit: watch::Sender::new(None),
         }
     }
 
@@ -243,22 +245,22 @@ impl App {
         server: &Server,
         ip: IpAddr,
         listeners: &Semaphore,
-        orders: watch::Receiver<Order>,
+        control: watch::Receiver<Control>,
     ) -> Exit {
-        tokio::time::sleep(self.place.image.start_time).await;
-        let (mut accepting, mut places) = (JoinSet::new(), Vec::new());
+        tokio::time::sleep(self.environment.image.start_time).await;
+        let (mut accepting, mut permits) = (JoinSet::new(), Vec::new());
         for port in &server.ports {
             let address = SocketAddr::new(ip, *port);
-            let Ok(place) = listeners.try_acquire() else {
+            let Ok(permit) = listeners.try_acquire() else {
                 self.log.write(format!("not listening on {address}: this process may not open more files (ulimit -n)"));
                 continue;
             };
-            places.push(place);
-            let listening = open(address).and_then(|socket| socket.listen(BACKLOG));
+            permits.push(permit);
+            let listening = bind_socket(address).and_then(|socket| socket.listen(BACKLOG));
             match listening.and_then(|listener| Ok((listener.local_addr()?, listener))) {
                 Ok((at, listener)) => {
-                    self.log.write(format!("{} listens on {at}", self.place.image.name));
-                    accepting.spawn(accept(self.clone(), listener, orders.clone()));
+                    self.log.write(format!("{} listens on {at}", self.environment.image.name));
+                    accepting.spawn(accept(self.clone(), listener, control.clone()));
                 }
                 Err(error) => {
                     self.log.write(format!("listening on {address}: {error}"));
@@ -269,32 +271,39 @@ impl App {
         std::future::pending().await
     }
 
-    async fn answer_all(self: Arc<Self>, stream: TcpStream, from: SocketAddr, orders: watch::Receiver<Order>) {
+    async fn handle_connection(
+        self: Arc<Self>,
+        stream: TcpStream,
+        from: SocketAddr,
+        control: watch::Receiver<Control>,
+    ) {
         // agnhost's behavior towards non-HTTP clients is known, so it is simulated too.
-        let greeting = if self.site == Site::Image { Greeting::Http } else { agnhost::greeting(&stream).await };
-        match greeting {
-            Greeting::Http => self.converse(stream, from, orders).await,
-            Greeting::Tls => {
-                if let Some(stream) = agnhost::secured(stream, &self.place.files, self.identity.as_ref()).await {
-                    self.converse(stream, from, orders).await;
+        let protocol =
+            if self.site == Site::Image { ClientProtocol::Http } else { agnhost::detect_protocol(&stream).await };
+        match protocol {
+            ClientProtocol::Http => self.serve_http(stream, from, control).await,
+            ClientProtocol::Tls => {
+                if let Some(stream) = agnhost::accept_tls(stream, &self.environment.files, self.identity.as_ref()).await
+                {
+                    self.serve_http(stream, from, control).await;
                 }
             }
-            Greeting::Other => agnhost::refuse(stream).await,
+            ClientProtocol::Other => agnhost::reject(stream).await,
         }
     }
 
-    async fn converse<S>(self: Arc<Self>, stream: S, from: SocketAddr, orders: watch::Receiver<Order>)
+    async fn serve_http<S>(self: Arc<Self>, stream: S, from: SocketAddr, control: watch::Receiver<Control>)
     where
         S: AsyncRead + AsyncWrite + Unpin,
     {
         let service = service_fn(|request: Request<Incoming>| {
-            let response = self.answer(&request, from, *orders.borrow());
+            let response = self.respond(&request, from, *control.borrow());
             let app = self.clone();
             async move {
-                tokio::time::sleep(app.place.image.answer_time).await;
-                let answer = agnhost::respond(app.site, request, &app.place).await;
-                let Some(answer) = answer else { return Ok::<_, Infallible>(response) };
-                let mut response = response.map(|_| Full::new(Bytes::from(answer)));
+                tokio::time::sleep(app.environment.image.response_time).await;
+                let body = agnhost::respond(app.site, request, &app.environment).await;
+                let Some(body) = body else { return Ok::<_, Infallible>(response) };
+                let mut response = response.map(|_| Full::new(Bytes::from(body)));
                 response.headers_mut().insert(CONTENT_TYPE, HeaderValue::from_static("application/json"));
                 Ok(response)
             }
@@ -303,34 +312,34 @@ impl App {
         drop(hyper::server::conn::http1::Builder::new().serve_connection(TokioIo::new(stream), service).await);
     }
 
-    fn answer(&self, request: &Request<Incoming>, from: SocketAddr, order: Order) -> Response<Full<Bytes>> {
+    fn respond(&self, request: &Request<Incoming>, from: SocketAddr, signal: Control) -> Response<Full<Bytes>> {
         let (is_probe, now) = (is_probe(request), Instant::now());
         if !is_probe {
             self.last_request.send_replace(now);
         }
-        self.place.meter.add(self.place.image.request_cost(), now);
+        self.environment.meter.add(self.environment.image.request_cost(), now);
         let client = from.ip().to_string();
-        let mut needed = self.place.image.probes_need.iter().filter(|_| is_probe);
-        let Page { status, body, exit } = self.site.answer(
-            &self.place.image,
+        let mut needed = self.environment.image.probes_need.iter().filter(|_| is_probe);
+        let Page { status, body, exit } = self.site.respond(
+            &self.environment.image,
             site::Request {
                 path: request.uri().path(),
                 query: request.uri().query().unwrap_or_default(),
                 number: self.requests.fetch_add(1, Ordering::Relaxed),
                 client: &client,
-                pod: &self.place.network.pod().name,
+                pod: &self.environment.network.pod().name,
                 is_probe,
-                missing: needed.find(|service| !self.place.network.is_up(service)).map(String::as_str),
-                age: cluster_time(self.began.elapsed(), self.place.second),
-                files: &self.place.files,
+                missing: needed.find(|service| !self.environment.network.is_up(service)).map(String::as_str),
+                age: cluster_time(self.started_at.elapsed(), self.environment.second),
+                files: &self.environment.files,
             },
         );
         self.log.write(format!("{} {} {status} {client}", request.method(), request.uri()));
         if exit.is_some() {
-            self.told_to_exit.send_replace(exit);
+            self.requested_exit.send_replace(exit);
         }
         let mut builder = Response::builder().status(status).header("content-type", "text/plain");
-        if order == Order::End {
+        if signal == Control::Terminate {
             // A client that keeps this connection open should reconnect to another pod.
             builder = builder.header("connection", "close");
         }
@@ -340,13 +349,13 @@ impl App {
     /// Serves until no request has arrived for a while, because some may still be in flight. Probes do not count,
     /// because they continue until the container exits.
     async fn drain(&self) {
-        let asked_at = Instant::now();
+        let drain_start = Instant::now();
         loop {
-            let quiet_at = later(asked_at.max(*self.last_request.borrow()), QUIET);
-            if Instant::now() >= quiet_at {
+            let idle_at = later(drain_start.max(*self.last_request.borrow()), DRAIN_IDLE_TIME);
+            if Instant::now() >= idle_at {
                 return;
             }
-            tokio::time::sleep_until(quiet_at).await;
+            tokio::time::sleep_until(idle_at).await;
         }
     }
 }
@@ -360,14 +369,14 @@ fn is_probe<T>(request: &Request<T>) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::catalogue::Catalogue;
+    use crate::catalog::Catalog;
 
     fn app(shutdown: &str) -> Arc<App> {
         let text =
             format!("images: [{{name: a, answer: {{status: 200, body: x}}, shutdown: {shutdown}, startTime: 5s}}]");
-        let image = Catalogue::parse(&text).unwrap().find("a").unwrap();
+        let image = Catalog::parse(&text).unwrap().find("a").unwrap();
         let server = Server { ports: vec![0], site: Site::Image, identity: None };
-        Arc::new(App::new(Surroundings::alone(image), &server, Arc::new(Log::new())))
+        Arc::new(App::new(Environment::for_test(image), &server, Arc::new(Log::new())))
     }
 
     fn request(agent: &str) -> Request<()> {
@@ -375,49 +384,54 @@ mod tests {
     }
 
     #[test]
-    fn only_requests_of_probes_are_probes() {
+    fn probes_are_detected_by_user_agent() {
         let agents = ["kube-probe/1.36", "kube-probe/1.29+", "curl/8.5.0", "my-kube-probe/1"];
         assert_eq!(agents.map(|agent| is_probe(&request(agent))), [true, true, false, false]);
         assert!(!is_probe(&Request::get("/").body(()).unwrap()));
     }
 
     #[tokio::test(start_paused = true)]
-    async fn it_drains_until_requests_stop() {
+    async fn drain_waits_until_requests_stop() {
         let app = app("drain");
         let start = Instant::now();
         let requests = async {
             for _ in 0..5 {
-                tokio::time::sleep(QUIET / 2).await;
+                tokio::time::sleep(DRAIN_IDLE_TIME / 2).await;
                 app.last_request.send_replace(Instant::now());
             }
         };
         tokio::join!(app.drain(), requests);
-        assert_eq!(start.elapsed(), QUIET / 2 * 5 + QUIET);
+        assert_eq!(start.elapsed(), DRAIN_IDLE_TIME / 2 * 5 + DRAIN_IDLE_TIME);
     }
 
     #[tokio::test(start_paused = true)]
-    async fn it_runs_before_it_listens_and_ends_when_it_is_told_to() {
-        for (shutdown, ends_after) in [("immediate", Some(Duration::ZERO)), ("drain", Some(QUIET)), ("ignore", None)] {
+    async fn server_listens_after_start_time_and_follows_shutdown_mode() {
+        for (shutdown, exits_after) in
+            [("immediate", Some(Duration::ZERO)), ("drain", Some(DRAIN_IDLE_TIME)), ("ignore", None)]
+        {
             let app = app(shutdown);
-            let orders = watch::Sender::new(Order::Run);
-            let place = Surroundings::alone(app.place.image.as_ref().clone());
+            let control = watch::Sender::new(Control::Run);
+            let environment = Environment::for_test(app.environment.image.as_ref().clone());
             let program = Program::Server(Server { ports: vec![0], site: Site::Image, identity: None });
             let listeners = Arc::new(Semaphore::new(1));
-            let container = Container { program, place, log: app.log.clone(), listeners };
-            let run = tokio::spawn(run(container, orders.subscribe()));
+            let container = Container { program, environment, log: app.log.clone(), listeners };
+            let run = tokio::spawn(run(container, control.subscribe()));
             tokio::time::sleep(Duration::from_secs(4)).await;
             assert_eq!(app.log.after(0).0.len(), 0, "the server is not listening yet");
             tokio::time::sleep(Duration::from_secs(2)).await;
             assert_eq!(app.log.after(0).0.len(), 1, "the server is listening");
-            orders.send_replace(Order::End);
-            let asked = Instant::now();
-            let ended = tokio::time::timeout(Duration::from_secs(60), run).await;
-            match ends_after {
+            control.send_replace(Control::Terminate);
+            let signalled_at = Instant::now();
+            let exited = tokio::time::timeout(Duration::from_secs(60), run).await;
+            match exits_after {
                 Some(after) => {
-                    assert_eq!(ended.unwrap().unwrap(), Exit::with(0));
-                    assert!(asked.elapsed() >= after && asked.elapsed() < after + QUIET, "{shutdown}");
+                    assert_eq!(exited.unwrap().unwrap(), Exit::with(0));
+                    assert!(
+                        signalled_at.elapsed() >= after && signalled_at.elapsed() < after + DRAIN_IDLE_TIME,
+                        "{shutdown}"
+                    );
                 }
-                None => assert!(ended.is_err(), "the server ignores SIGTERM"),
+                None => assert!(exited.is_err(), "the server ignores SIGTERM"),
             }
         }
     }

@@ -10,12 +10,12 @@ use squall_proto::squall::cri::v1 as cri;
 use squall_proto::squall::cri::v1::exec_output::Output as Chunk;
 use tokio::sync::mpsc;
 
-use super::input::Typed;
+use super::environment::Environment;
+use super::input::StdinBuffer;
 use super::log::{self, Log};
 use super::outlet::Outlet;
-use super::shell::{self, Ending, Session, is_shell};
+use super::shell::{self, RunResult, Session, is_shell};
 use super::streams::Streams;
-use super::surroundings::Surroundings;
 use super::terminal::{Key, Line};
 use super::value::Basis;
 
@@ -23,12 +23,12 @@ use super::value::Basis;
 const INTERRUPTED: i32 = 130;
 
 /// The maximum number of buffered keystrokes.
-const MOST_KEYS: usize = 1 << 20;
+const MAX_BUFFERED_KEYS: usize = 1 << 20;
 
 /// A command and its streams.
 pub struct Command {
     /// The command and its arguments.
-    pub words: Vec<String>,
+    pub args: Vec<String>,
     /// The standard input, or `None` if it is not attached.
     pub stdin: Option<mpsc::Receiver<Bytes>>,
     /// Whether the client is a terminal.
@@ -38,51 +38,53 @@ pub struct Command {
 }
 
 /// The prefix of the notices that explain where a simulated container differs from a real one.
-pub const SIMULATED: &str = "squall: this container is simulated:";
+pub const SIMULATED_NOTICE: &str = "squall: this container is simulated:";
 
 impl Command {
     /// Runs the command and returns its exit code.
-    pub async fn run(mut self, place: &Surroundings) -> i32 {
+    pub async fn run(mut self, environment: &Environment) -> i32 {
         match self.stdin.take() {
-            Some(stdin) if is_shell(&self.words) => self.converse(stdin, place).await,
+            Some(stdin) if is_shell(&self.args) => self.run_interactive(stdin, environment).await,
             Some(stdin) => {
-                let typed = Arc::new(Typed::new());
+                let input = Arc::new(StdinBuffer::new());
                 let collected = async {
-                    typed.collect(stdin).await;
+                    input.collect(stdin).await;
                     std::future::pending().await
                 };
                 tokio::select! {
-                    code = self.once(place, Some(typed.clone())) => code,
+                    code = self.run_once(environment, Some(input.clone())) => code,
                     code = collected => code,
                 }
             }
-            None => self.once(place, None).await,
+            None => self.run_once(environment, None).await,
         }
     }
 
     /// Runs a non-interactive command and returns its exit code.
-    async fn once(&self, place: &Surroundings, typed: Option<Arc<Typed>>) -> i32 {
-        let words = &self.words;
-        if let Some(code) = self.described(words, place).await {
+    async fn run_once(&self, environment: &Environment, input: Option<Arc<StdinBuffer>>) -> i32 {
+        let args = &self.args;
+        if let Some(code) = self.run_predefined(args, environment).await {
             return code;
         }
-        let is_noted = self.surveyed(words, place).await;
+        let has_warned = self.warn_unsimulated(args, environment).await;
         let outlet = Arc::new(Outlet::default());
-        let streams = Streams { typed, ..Streams::to_outlet(&outlet) };
-        match self.pass_on(&outlet, shell::run(words, place, streams)).await {
-            Ending::Exited(outcome) => {
-                if outcome.basis == Basis::Assumed && !is_noted {
-                    self.note(&format!("a real container may respond to {:?} differently", words.join(" "))).await;
+        let streams = Streams { client_input: input, ..Streams::to_outlet(&outlet) };
+        match self.forward_output(&outlet, shell::run(args, environment, streams)).await {
+            RunResult::Exited(outcome) => {
+                if outcome.basis == Basis::Assumed && !has_warned {
+                    self.note(&format!("a real container may respond to {:?} differently", args.join(" "))).await;
                 }
                 outcome.code
             }
-            Ending::Serves => 0,
+            RunResult::Serves => 0,
         }
     }
 
     /// Applies the image's predefined result for a command, whether or not the command is wrapped in a shell.
-    async fn described(&self, words: &[String], place: &Surroundings) -> Option<i32> {
-        let predefined = place.described(&words.join(" ")).or_else(|| place.described(text_of(words).trim()));
+    async fn run_predefined(&self, args: &[String], environment: &Environment) -> Option<i32> {
+        let predefined = environment
+            .predefined_result(&args.join(" "))
+            .or_else(|| environment.predefined_result(text_of(args).trim()));
         let (code, text) = predefined?;
         self.write(text.to_owned()).await;
         Some(code)
@@ -90,9 +92,10 @@ impl Command {
 
     /// Warns if part of a command is not simulated, so the user does not mistake the empty output for a result. Returns
     /// whether a warning was printed.
-    async fn surveyed(&self, words: &[String], place: &Surroundings) -> bool {
-        let survey =
-            shell::survey(words, &|command| place.described(command).is_some(), &|path| place.files.text(path));
+    async fn warn_unsimulated(&self, args: &[String], environment: &Environment) -> bool {
+        let survey = shell::survey(args, &|command| environment.predefined_result(command).is_some(), &|path| {
+            environment.files.text(path)
+        });
         if let Some(command) = &survey.unsimulated {
             self.note(&format!("{command:?} does nothing unless its image describes it")).await;
         }
@@ -100,22 +103,22 @@ impl Command {
     }
 
     /// Forwards the output in `outlet` to the client until `running` completes.
-    async fn pass_on<T>(&self, outlet: &Outlet, running: impl Future<Output = T>) -> T {
+    async fn forward_output<T>(&self, outlet: &Outlet, running: impl Future<Output = T>) -> T {
         let running = async {
-            let ended = running.await;
+            let result = running.await;
             outlet.end();
-            ended
+            result
         };
-        let passing = async {
-            while let Some(piece) = outlet.next().await {
-                let piece = match piece {
+        let forwarding = async {
+            while let Some(chunk) = outlet.next().await {
+                let chunk = match chunk {
                     Chunk::Stdout(bytes) | Chunk::Stderr(bytes) if self.tty => Chunk::Stdout(for_terminal(&bytes)),
-                    piece => piece,
+                    chunk => chunk,
                 };
-                drop(self.output.send(piece).await);
+                drop(self.output.send(chunk).await);
             }
         };
-        tokio::join!(running, passing).0
+        tokio::join!(running, forwarding).0
     }
 
     async fn write_all(&self, lines: impl Stream<Item = cri::LogLine>) {
@@ -127,24 +130,24 @@ impl Command {
 
     /// Prints a notice about a difference from a real container.
     async fn note(&self, note: &str) {
-        let note = format!("{SIMULATED} {note}\n");
-        drop(self.output.send(Chunk::Stderr(self.shown(note))).await);
+        let note = format!("{SIMULATED_NOTICE} {note}\n");
+        drop(self.output.send(Chunk::Stderr(self.encode(note))).await);
     }
 
     async fn write(&self, text: String) {
         if !text.is_empty() {
-            drop(self.output.send(Chunk::Stdout(self.shown(text))).await);
+            drop(self.output.send(Chunk::Stdout(self.encode(text))).await);
         }
     }
 
-    fn shown(&self, text: String) -> Bytes {
+    fn encode(&self, text: String) -> Bytes {
         if self.tty { for_terminal(text.as_bytes()) } else { text.into() }
     }
 
     /// Runs an interactive shell until the user exits.
-    async fn converse(&self, mut stdin: mpsc::Receiver<Bytes>, place: &Surroundings) -> i32 {
+    async fn run_interactive(&self, mut stdin: mpsc::Receiver<Bytes>, environment: &Environment) -> i32 {
         let (mut line, mut keys, mut status) = (Line::new(self.tty), VecDeque::new(), 0);
-        let mut session = Session::new(place);
+        let mut session = Session::new(environment);
         self.prompt().await;
         loop {
             let Some(key) = keys.pop_front() else {
@@ -154,12 +157,12 @@ impl Command {
                 }
                 continue;
             };
-            let mut shown = Vec::new();
-            let typed = line.take(key, &mut shown);
-            if !shown.is_empty() {
-                drop(self.output.send(Chunk::Stdout(shown.into())).await);
+            let mut echo = Vec::new();
+            let event = line.handle_byte(key, &mut echo);
+            if !echo.is_empty() {
+                drop(self.output.send(Chunk::Stdout(echo.into())).await);
             }
-            match typed {
+            match event {
                 Key::More => continue,
                 Key::End => return status,
                 Key::Interrupt => status = INTERRUPTED,
@@ -190,16 +193,16 @@ impl Command {
             return Ok(0);
         }
         let running = async {
-            let words = ["sh", "-c", text].map(str::to_owned);
-            if let Some(code) = self.described(&words, session.place()).await {
+            let args = ["sh", "-c", text].map(str::to_owned);
+            if let Some(code) = self.run_predefined(&args, session.environment()).await {
                 return Ok(code);
             }
-            self.surveyed(&words, session.place()).await;
+            self.warn_unsimulated(&args, session.environment()).await;
             let outlet = Arc::new(Outlet::default());
-            self.pass_on(&outlet, session.line(text, Streams::to_outlet(&outlet))).await
+            self.forward_output(&outlet, session.line(text, Streams::to_outlet(&outlet))).await
         };
         let interrupted = async {
-            while keys.len() < MOST_KEYS
+            while keys.len() < MAX_BUFFERED_KEYS
                 && let Some(more) = stdin.recv().await
             {
                 if self.tty && more.contains(&0x03) {
@@ -227,7 +230,7 @@ impl Command {
 
 /// Streams new output of a container's main process until the process exits. Input is discarded.
 pub async fn follow(output: &mpsc::Sender<Chunk>, mut stdin: mpsc::Receiver<Bytes>, log: Arc<Log>, tty: bool) -> i32 {
-    let command = Command { words: Vec::new(), stdin: None, tty, output: output.clone() };
+    let command = Command { args: Vec::new(), stdin: None, tty, output: output.clone() };
     let request = cri::LogsRequest { follow: true, tail_lines: Some(0), ..cri::LogsRequest::default() };
     let unread = async {
         while stdin.recv().await.is_some() {}
@@ -242,41 +245,41 @@ pub async fn follow(output: &mpsc::Sender<Chunk>, mut stdin: mpsc::Receiver<Byte
 
 /// Converts `\n` to `\r\n` for a terminal.
 fn for_terminal(bytes: &[u8]) -> Bytes {
-    let pieces: Vec<&[u8]> = bytes.split(|byte| *byte == b'\n').collect();
-    pieces.join(&b"\r\n"[..]).into()
+    let lines: Vec<&[u8]> = bytes.split(|byte| *byte == b'\n').collect();
+    lines.join(&b"\r\n"[..]).into()
 }
 
 /// Returns a command line without its `sh -c` wrapper.
-fn text_of(words: &[String]) -> String {
-    match words {
+fn text_of(args: &[String]) -> String {
+    match args {
         [shell, flags, text] if is_shell(std::slice::from_ref(shell)) && flags.starts_with('-') => text.clone(),
-        words => words.join(" "),
+        args => args.join(" "),
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::catalogue::Catalogue;
+    use crate::catalog::Catalog;
 
-    fn place() -> Surroundings {
+    fn environment() -> Environment {
         let text = "images: [{name: a, exec: [{command: curl localhost, exitCode: 7, output: \"refused\\n\"}]}]";
-        Surroundings::alone(Catalogue::parse(text).unwrap().find("a").unwrap())
+        Environment::for_test(Catalog::parse(text).unwrap().find("a").unwrap())
     }
 
     /// Runs a command with the given input, and returns its exit code and output.
-    async fn ran(line: &[&str], typed: Option<&'static str>, tty: bool) -> (i32, String) {
-        let (output, mut pieces) = mpsc::channel(64);
+    async fn run_command(line: &[&str], input: Option<&'static str>, tty: bool) -> (i32, String) {
+        let (output, mut chunks) = mpsc::channel(64);
         let (typing, stdin) = mpsc::channel(4);
-        if let Some(typed) = typed {
-            typing.send(Bytes::from_static(typed.as_bytes())).await.unwrap();
+        if let Some(input) = input {
+            typing.send(Bytes::from_static(input.as_bytes())).await.unwrap();
         }
         drop(typing);
-        let words = line.iter().map(|word| (*word).to_owned()).collect();
-        let code = Command { words, stdin: typed.map(|_| stdin), tty, output }.run(&place()).await;
+        let args = line.iter().map(|word| (*word).to_owned()).collect();
+        let code = Command { args, stdin: input.map(|_| stdin), tty, output }.run(&environment()).await;
         let mut text = String::new();
-        while let Some(piece) = pieces.recv().await {
-            match piece {
+        while let Some(chunk) = chunks.recv().await {
+            match chunk {
                 Chunk::Stdout(bytes) | Chunk::Stderr(bytes) => text.push_str(std::str::from_utf8(&bytes).unwrap()),
                 Chunk::ExitCode(_) => {}
             }
@@ -285,7 +288,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_command_does_what_its_image_says_or_what_everybody_knows() {
+    async fn exec_uses_predefined_or_simulated_result() {
         let note = |command| {
             format!("squall: this container is simulated: {command:?} does nothing unless its image describes it\n")
         };
@@ -299,24 +302,25 @@ mod tests {
             (
                 &["cat", "/app/x"],
                 0,
-                "squall: this container is simulated: a real container may respond to \"cat /app/x\" differently\n".to_owned(),
+                "squall: this container is simulated: a real container may respond to \"cat /app/x\" differently\n"
+                    .to_owned(),
             ),
             (&["sh", "-c", "curl localhost"], 7, "refused\n".to_owned()),
             (&["sh", "-c", "curl localhost || exit 4"], 4, "refused\n".to_owned()),
         ] {
-            assert_eq!(ran(line, None, false).await, (code, text), "{line:?}");
+            assert_eq!(run_command(line, None, false).await, (code, text), "{line:?}");
         }
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_shell_runs_what_somebody_types() {
-        assert_eq!(ran(&["sh"], Some("echo a\ncurl localhost"), false).await, (7, "a\nrefused\n".to_owned()));
-        let typed = ran(&["bash"], Some("echo a\rexit 5\recho b\r"), true).await;
-        assert_eq!(typed, (5, "# echo a\r\na\r\n# exit 5\r\n".to_owned()));
-        assert_eq!(ran(&["sh"], Some("A=b\necho $A"), false).await, (0, "b\n".to_owned()));
-        assert_eq!(ran(&["sh"], Some("\x04"), true).await, (0, "# ".to_owned()));
-        assert_eq!(ran(&["true"], Some("unread"), false).await, (0, String::new()));
+    async fn interactive_shell_runs_typed_lines() {
+        assert_eq!(run_command(&["sh"], Some("echo a\ncurl localhost"), false).await, (7, "a\nrefused\n".to_owned()));
+        let result = run_command(&["bash"], Some("echo a\rexit 5\recho b\r"), true).await;
+        assert_eq!(result, (5, "# echo a\r\na\r\n# exit 5\r\n".to_owned()));
+        assert_eq!(run_command(&["sh"], Some("A=b\necho $A"), false).await, (0, "b\n".to_owned()));
+        assert_eq!(run_command(&["sh"], Some("\x04"), true).await, (0, "# ".to_owned()));
+        assert_eq!(run_command(&["true"], Some("unread"), false).await, (0, String::new()));
         let copies = "cat > /tmp/x; cat /tmp/x /tmp/x";
-        assert_eq!(ran(&["sh", "-c", copies], Some("typed"), false).await, (0, "typedtyped".to_owned()));
+        assert_eq!(run_command(&["sh", "-c", copies], Some("typed"), false).await, (0, "typedtyped".to_owned()));
     }
 }

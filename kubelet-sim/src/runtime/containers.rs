@@ -16,22 +16,22 @@ use tokio::time::Instant;
 use tonic::Status;
 use uuid::Uuid;
 
-use super::Plan;
-use super::app::{self, Exit, KILLED, Order};
-use super::farewell::Farewell;
+use super::RuntimeConfig;
+use super::app::{self, Control, Exit, KILLED_EXIT_CODE};
 use super::log::Log;
 use super::network::{Network, PodIdentity};
-use super::process::{self, Process, Wanted};
-use super::simulated::{Simulated, carried};
+use super::process::{self, Process, ProcessSpec};
+use super::simulated::{Simulated, port_warnings};
+use super::termination_message::TerminationMessageSource;
 use super::usage::Meter;
-use crate::catalogue::{Image, Installed, PROCESS};
+use crate::catalog::{Image, PROCESS_PREFIX, ResolvedProcess};
 
 /// The number of events that a kubelet may lag behind before it must resync.
-const EVENTS: usize = 256;
+const EVENT_CAPACITY: usize = 256;
 /// The reported size of each image.
 const IMAGE_BYTES: i64 = 50_000_000;
 /// The maximum number of buffered output chunks of an `exec`.
-const PIECES: usize = 16;
+const MAX_BUFFERED_CHUNKS: usize = 16;
 /// The exit of a container whose program could not be started, as containerd reports it.
 const NOT_STARTED: Exit = Exit { code: 128, reason: Some("StartError") };
 
@@ -42,7 +42,7 @@ pub struct Containers {
 }
 
 struct Inner {
-    plan: Plan,
+    config: RuntimeConfig,
     state: Mutex<State>,
     /// Held while an image is pulled.
     pulling: tokio::sync::Mutex<()>,
@@ -57,17 +57,17 @@ struct State {
 
 struct Running {
     info: cri::Container,
-    orders: watch::Sender<Order>,
+    control: watch::Sender<Control>,
     log: Arc<Log>,
     meter: Arc<Meter>,
-    body: Body,
-    farewell: Arc<Farewell>,
+    backend: Backend,
+    termination_message: Arc<TerminationMessageSource>,
     task: Option<tokio::task::AbortHandle>,
 }
 
 /// The implementation behind a container.
 #[derive(Clone)]
-enum Body {
+enum Backend {
     Simulated(Box<Simulated>),
     Real(Arc<Process>),
     /// A program that could not be started, with the reason, or an old attempt whose resources were released.
@@ -75,8 +75,8 @@ enum Body {
 }
 
 /// A container that is about to run.
-struct Begun {
-    body: Body,
+struct StartedContainer {
+    backend: Backend,
     log: Arc<Log>,
     meter: Arc<Meter>,
     warnings: Vec<String>,
@@ -86,12 +86,12 @@ struct Begun {
 
 impl Containers {
     /// Creates a state without containers or pulled images.
-    pub fn new(plan: &Plan) -> Self {
+    pub fn new(config: &RuntimeConfig) -> Self {
         let inner = Inner {
-            plan: plan.clone(),
+            config: config.clone(),
             state: Mutex::default(),
             pulling: tokio::sync::Mutex::default(),
-            events: broadcast::Sender::new(EVENTS),
+            events: broadcast::Sender::new(EVENT_CAPACITY),
         };
         Self { inner: Arc::new(inner) }
     }
@@ -113,7 +113,7 @@ impl Containers {
     pub fn usage(&self) -> cri::UsageReply {
         let (state, now) = (self.state(), Instant::now());
         let running = state.containers.values().filter(|running| running.info.exit.is_none());
-        cri::UsageReply { containers: running.filter_map(|one| one.meter.usage(&one.info, now)).collect() }
+        cri::UsageReply { containers: running.filter_map(|entry| entry.meter.usage(&entry.info, now)).collect() }
     }
 
     /// Subscribes to future container starts and exits.
@@ -122,20 +122,20 @@ impl Containers {
     }
 
     /// Looks up an image, and locates its program if it is a process image.
-    fn image(&self, name: &str) -> Result<(Image, Option<Installed>), Status> {
-        let plan = &self.inner.plan;
+    fn image(&self, name: &str) -> Result<(Image, Option<ResolvedProcess>), Status> {
+        let config = &self.inner.config;
         let missing = |reason: &str| {
             Status::not_found(format!(
                 "failed to pull and unpack image {name:?}: failed to resolve reference {name:?}: not found: {reason}"
             ))
         };
-        let image = plan.catalogue.find(name).ok_or_else(|| missing("the image catalog does not have it"))?;
+        let image = config.catalog.find(name).ok_or_else(|| missing("the image catalog does not have it"))?;
         let Some(process) = &image.process else { return Ok((image, None)) };
-        let keepers = plan.keepers.as_ref().ok_or_else(|| missing("the cluster has --process-images off"))?;
+        let supervisors = config.supervisors.as_ref().ok_or_else(|| missing("the cluster has --process-images off"))?;
         let no_program = |reason: String| Status::not_found(format!("no program for image {name:?}: {reason}"));
-        let program = process.find(&plan.project.directory).map_err(no_program)?;
-        if process.is_from_image_name && keepers.confines_programs() {
-            program.files.iter().try_for_each(|file| plan.project.check_program(file)).map_err(no_program)?;
+        let program = process.find(&config.project.directory).map_err(no_program)?;
+        if process.is_from_image_name && supervisors.confines_programs() {
+            program.files.iter().try_for_each(|file| config.project.check_program(file)).map_err(no_program)?;
         }
         Ok((image, Some(program)))
     }
@@ -155,7 +155,7 @@ impl Containers {
     /// Pulls an image. As in Kubernetes, pulls run one at a time, and an image that is present is not fetched again.
     pub async fn pull(&self, name: &str) -> Result<cri::PullImageReply, Status> {
         let (image, program) = self.image(name)?;
-        let _turn = self.inner.pulling.lock().await;
+        let _guard = self.inner.pulling.lock().await;
         let start = Instant::now();
         if !self.state().images.contains(name) {
             tokio::time::sleep(image.pull_time).await;
@@ -174,33 +174,33 @@ impl Containers {
         let state = self.state();
         let running = state.containers.get(&request.id).filter(|running| running.info.exit.is_none());
         let running = running.ok_or_else(|| Status::failed_precondition("container not running"))?;
-        let (body, log, orders) = (running.body.clone(), running.log.clone(), running.orders.clone());
+        let (backend, log, control) = (running.backend.clone(), running.log.clone(), running.control.clone());
         drop(state);
-        let (output, pieces) = mpsc::channel(PIECES);
+        let (output, chunks) = mpsc::channel(MAX_BUFFERED_CHUNKS);
         tokio::spawn(async move {
-            let (mut news, is_command) = (log.news(), !request.command.is_empty());
+            let (mut progress, is_command) = (log.subscribe(), !request.command.is_empty());
             let running = async {
-                match body {
-                    Body::Simulated(simulated) => simulated.exec(request, (stdin, &output), log, orders).await,
-                    Body::Real(process) => process.exec(request, stdin, &output).await,
-                    Body::Gone(_) => KILLED,
+                match backend {
+                    Backend::Simulated(simulated) => simulated.exec(request, (stdin, &output), log, control).await,
+                    Backend::Real(process) => process.exec(request, stdin, &output).await,
+                    Backend::Gone(_) => KILLED_EXIT_CODE,
                 }
             };
             let code = tokio::select! {
                 code = running => code,
-                _ = news.wait_for(|count| count.ended), if is_command => KILLED,
+                _ = progress.wait_for(|count| count.ended), if is_command => KILLED_EXIT_CODE,
                 // The client disconnected. An attached shell keeps running.
                 () = output.closed() => return,
             };
             drop(output.send(Chunk::ExitCode(code)).await);
         });
-        Ok(pieces)
+        Ok(chunks)
     }
 
     /// Starts a container, without waiting for it to listen. A repeated request for the same attempt returns the
     /// existing container.
     pub async fn start(&self, mut request: cri::StartContainerRequest) -> Result<cri::StartContainerReply, Status> {
-        let (plan, (image, program)) = (&self.inner.plan, self.image(&request.image)?);
+        let (config, (image, program)) = (&self.inner.config, self.image(&request.image)?);
         let same = |info: &cri::Container| {
             info.pod_uid == request.pod_uid && info.name == request.name && info.attempt == request.attempt
         };
@@ -209,7 +209,8 @@ impl Containers {
         }
         let no_address = |_| Status::invalid_argument(format!("{:?} is not an address", request.pod_ip));
         let ip = request.pod_ip.parse().map_err(no_address)?;
-        let network = Network::new(plan.services.clone(), plan.dialer.clone(), PodIdentity::of(&mut request, ip));
+        let network =
+            Network::new(config.services.clone(), config.dialer.clone(), PodIdentity::from_request(&mut request, ip));
         let info = cri::Container {
             id: Uuid::new_v4().simple().to_string(),
             pod_uid: request.pod_uid.clone(),
@@ -222,25 +223,29 @@ impl Containers {
             started_at: nanos_now(),
             exit: None,
         };
-        let farewell = Arc::new(Farewell { path: request.message_path.clone(), is_from_log: request.message_from_log });
+        let termination_message = Arc::new(TerminationMessageSource {
+            path: request.message_path.clone(),
+            is_from_log: request.message_from_log,
+        });
         let second = Duration::from_nanos(u64::try_from(request.second_nanos).unwrap_or(0));
-        let (orders, receiver) = watch::channel(Order::Run);
-        let places = plan.places.clone();
-        let Begun { body, log, meter, warnings, run } = match program {
+        let (control, receiver) = watch::channel(Control::Run);
+        let paths = config.paths.clone();
+        let StartedContainer { backend, log, meter, warnings, run } = match program {
             Some(program) => {
-                self.forget_before(&info);
-                let siblings = self.real_ones(&request.pod_uid);
-                let project = plan.project.clone();
-                let wanted = Wanted { request, id: info.id.clone(), program, project, network, places, siblings };
-                Box::pin(self.begin_real(wanted, info.clone(), second, receiver)).await
+                self.release_old_attempts(&info);
+                let siblings = self.processes_of_pod(&request.pod_uid);
+                let project = config.project.clone();
+                let spec = ProcessSpec { request, id: info.id.clone(), program, project, network, paths, siblings };
+                Box::pin(self.start_process(spec, info.clone(), second, receiver)).await
             }
             None => {
-                let (simulated, program, warnings) = Simulated::of(request, &info.id, image, (network, places, second));
-                let (place, log) = (simulated.place.clone(), Arc::new(Log::new()));
-                let meter = place.meter.clone();
-                let container = app::Container { program, place, log: log.clone(), listeners: plan.listeners.clone() };
-                Begun {
-                    body: Body::Simulated(Box::new(simulated)),
+                let (simulated, program, warnings) = Simulated::new(request, &info.id, image, (network, paths, second));
+                let (environment, log) = (simulated.environment.clone(), Arc::new(Log::new()));
+                let meter = environment.meter.clone();
+                let container =
+                    app::Container { program, environment, log: log.clone(), listeners: config.listeners.clone() };
+                StartedContainer {
+                    backend: Backend::Simulated(Box::new(simulated)),
                     log,
                     meter,
                     warnings,
@@ -249,65 +254,67 @@ impl Containers {
             }
         };
         let (containers, id, mut state) = (self.clone(), info.id.clone(), self.state());
-        let task = Some(tokio::spawn(async move { containers.ended(&id, run.await) }).abort_handle());
-        state
-            .containers
-            .insert(info.id.clone(), Running { info: info.clone(), orders, log, meter, body, farewell, task });
-        self.tell(&info);
+        let task = Some(tokio::spawn(async move { containers.record_exit(&id, run.await) }).abort_handle());
+        state.containers.insert(
+            info.id.clone(),
+            Running { info: info.clone(), control, log, meter, backend, termination_message, task },
+        );
+        self.publish(&info);
         Ok(cri::StartContainerReply { container: Some(info), warnings })
     }
 
     /// Releases the files and logs of a real container's attempts before the previous one, because no client can
     /// request them.
-    fn forget_before(&self, new: &cri::Container) {
+    fn release_old_attempts(&self, new: &cri::Container) {
         let is_old = |info: &cri::Container| {
             (&info.pod_uid, &info.name) == (&new.pod_uid, &new.name) && info.attempt < new.attempt.saturating_sub(1)
         };
         for old in self.state().containers.values_mut().filter(|old| is_old(&old.info) && old.info.exit.is_some()) {
-            (old.body, old.log) = (Body::Gone(String::new()), Arc::new(Log::new()));
+            (old.backend, old.log) = (Backend::Gone(String::new()), Arc::new(Log::new()));
             old.log.end();
         }
     }
 
     /// Returns the real containers of a pod and their names, oldest first.
-    fn real_ones(&self, uid: &str) -> Vec<(String, Arc<Process>)> {
+    fn processes_of_pod(&self, uid: &str) -> Vec<(String, Arc<Process>)> {
         let state = self.state();
-        let mut of_pod: Vec<&Running> = state.containers.values().filter(|one| one.info.pod_uid == uid).collect();
-        of_pod.sort_by_key(|one| one.info.started_at);
-        let real = |one: &Running| {
-            if let Body::Real(real) = &one.body { Some((one.info.name.clone(), real.clone())) } else { None }
+        let mut of_pod: Vec<&Running> = state.containers.values().filter(|entry| entry.info.pod_uid == uid).collect();
+        of_pod.sort_by_key(|entry| entry.info.started_at);
+        let real = |entry: &Running| {
+            if let Backend::Real(real) = &entry.backend { Some((entry.info.name.clone(), real.clone())) } else { None }
         };
         of_pod.into_iter().filter_map(real).collect()
     }
 
-    async fn begin_real(
+    async fn start_process(
         &self,
-        wanted: Wanted,
+        spec: ProcessSpec,
         info: cri::Container,
         second: Duration,
-        orders: watch::Receiver<Order>,
-    ) -> Begun {
-        let ports: Vec<u16> = wanted.request.ports.iter().filter_map(|port| u16::try_from(*port).ok()).collect();
-        let mut warnings: Vec<String> = carried(
-            wanted.network.pod().address,
+        control: watch::Receiver<Control>,
+    ) -> StartedContainer {
+        let ports: Vec<u16> = spec.request.ports.iter().filter_map(|port| u16::try_from(*port).ok()).collect();
+        let mut warnings: Vec<String> = port_warnings(
+            spec.network.pod().address,
             &ports,
             "the pod is unreachable on that port while a host process uses it",
         )
         .collect();
-        let keepers = self.inner.plan.keepers.clone();
+        let supervisors = self.inner.config.supervisors.clone();
         let starting = tokio::task::spawn_blocking(move || {
-            process::start(keepers.as_deref().ok_or(std::io::ErrorKind::Unsupported)?, &wanted)
+            process::start(supervisors.as_deref().ok_or(std::io::ErrorKind::Unsupported)?, &spec)
         });
         let started = starting.await.map_err(std::io::Error::other).flatten();
-        let (log, meter) = (Arc::new(Log::of_process()), Arc::new(Meter::new(second, Instant::now())));
-        let (body, run) = match started {
+        let (log, meter) = (Arc::new(Log::for_process()), Arc::new(Meter::new(second, Instant::now())));
+        let (backend, run) = match started {
             Ok(mut started) => {
                 warnings.append(&mut started.warnings);
-                let (log, meter, body) = (log.clone(), meter.clone(), Body::Real(started.process.clone()));
-                let losses = self.inner.plan.dialer.losses.clone();
+                let (log, meter, backend) = (log.clone(), meter.clone(), Backend::Real(started.process.clone()));
+                let losses = self.inner.config.dialer.losses.clone();
                 (
-                    body,
-                    async move { started.run(orders, &log, &meter, &|line| losses.quote(&info, line)).await }.boxed(),
+                    backend,
+                    async move { started.run(control, &log, &meter, &|line| losses.record_output(&info, line)).await }
+                        .boxed(),
                 )
             }
             Err(error) => {
@@ -315,16 +322,16 @@ impl Containers {
                 if error.kind() == std::io::ErrorKind::Unsupported {
                     warnings.push(format!("The program was not started: {error}"));
                 }
-                (Body::Gone(error.to_string()), std::future::ready(NOT_STARTED).boxed())
+                (Backend::Gone(error.to_string()), std::future::ready(NOT_STARTED).boxed())
             }
         };
-        Begun { body, log, meter, warnings, run }
+        StartedContainer { backend, log, meter, warnings, run }
     }
 
     /// Asks a container to terminate, and kills it after the grace period.
     pub fn stop(&self, id: &str, grace: Duration) {
         if let Some(running) = self.state().containers.get(id) {
-            running.orders.send_replace(Order::End);
+            running.control.send_replace(Control::Terminate);
         }
         // The runtime may be dropped before the grace period expires.
         let (runtime, id) = (Arc::downgrade(&self.inner), id.to_owned());
@@ -338,10 +345,14 @@ impl Containers {
 
     /// Kills a container. A real container only counts as exited once its processes have exited.
     fn kill(&self, id: &str) {
-        let is_real = |running: &&Running| matches!(running.body, Body::Real(_));
-        let told =
-            self.state().containers.get(id).filter(is_real).map(|running| running.orders.send_replace(Order::Kill));
-        if told.is_none() {
+        let is_process = |running: &&Running| matches!(running.backend, Backend::Real(_));
+        let signalled = self
+            .state()
+            .containers
+            .get(id)
+            .filter(is_process)
+            .map(|running| running.control.send_replace(Control::Kill));
+        if signalled.is_none() {
             self.abort(id);
         }
     }
@@ -350,7 +361,7 @@ impl Containers {
         let task = self.state().containers.get_mut(id).and_then(|running| running.task.take());
         if let Some(task) = task {
             task.abort();
-            self.ended(id, Exit::with(KILLED));
+            self.record_exit(id, Exit::with(KILLED_EXIT_CODE));
         }
     }
 
@@ -370,33 +381,38 @@ impl Containers {
     }
 
     /// Kills and removes all containers.
-    pub fn end(&self) {
+    pub fn kill_all(&self) {
         for running in std::mem::take(&mut *self.state()).containers.into_values() {
             running.task.inspect(tokio::task::AbortHandle::abort);
             running.log.end();
         }
     }
 
-    fn ended(&self, id: &str, Exit { code, reason }: Exit) {
+    fn record_exit(&self, id: &str, Exit { code, reason }: Exit) {
         let reason = reason.unwrap_or(if code == 0 { "Completed" } else { "Error" }).to_owned();
         let finished_at = nanos_now();
-        let runs = |running: &&mut Running| running.info.exit.is_none();
-        let parts = |running: &mut Running| (running.log.clone(), running.body.clone(), running.farewell.clone());
-        let Some((log, body, farewell)) = self.state().containers.get_mut(id).filter(runs).map(parts) else { return };
+        let is_running = |running: &&mut Running| running.info.exit.is_none();
+        let parts =
+            |running: &mut Running| (running.log.clone(), running.backend.clone(), running.termination_message.clone());
+        let Some((log, backend, termination_message)) =
+            self.state().containers.get_mut(id).filter(is_running).map(parts)
+        else {
+            return;
+        };
         log.end();
         // Read the files without holding the state lock.
-        let written = match body {
-            Body::Simulated(simulated) => simulated.take_message(&farewell.path),
-            Body::Real(process) => process.take_message(),
-            Body::Gone(reason) => reason,
+        let written = match backend {
+            Backend::Simulated(simulated) => simulated.take_message(&termination_message.path),
+            Backend::Real(process) => process.take_message(),
+            Backend::Gone(reason) => reason,
         };
-        let message = farewell.message(code, &written, &log);
-        let exited = self.state().containers.get_mut(id).filter(runs).map(|running| {
+        let message = termination_message.message(code, &written, &log);
+        let exited = self.state().containers.get_mut(id).filter(is_running).map(|running| {
             running.info.exit = Some(cri::Exit { code, finished_at, reason, message });
             running.task = None;
             running.info.clone()
         });
-        exited.inspect(|info| self.tell(info));
+        exited.inspect(|info| self.publish(info));
     }
 
     /// Returns the log of a container.
@@ -405,7 +421,7 @@ impl Containers {
         self.state().containers.get(id).map(|running| running.log.clone()).ok_or_else(unknown)
     }
 
-    fn tell(&self, info: &cri::Container) {
+    fn publish(&self, info: &cri::Container) {
         // Without a kubelet there is no subscriber.
         drop(self.inner.events.send(Arc::new(info.clone())));
     }
@@ -415,9 +431,9 @@ fn nanos_now() -> i64 {
     i64::try_from(Timestamp::now().as_nanosecond()).unwrap_or(i64::MAX)
 }
 
-fn image_id(name: &str, program: Option<&Installed>) -> String {
+fn image_id(name: &str, program: Option<&ResolvedProcess>) -> String {
     if let Some(path) = program.and_then(|program| program.command.first()) {
-        return format!("{PROCESS}{path}");
+        return format!("{PROCESS_PREFIX}{path}");
     }
     let repository = name.split(':').next().unwrap_or(name);
     format!("docker.io/{repository}@sha256:{:064x}", fnv(name))

@@ -8,11 +8,11 @@ use tokio::sync::{mpsc, watch};
 use super::value::{Basis, Value};
 
 /// The maximum number of bytes to buffer.
-const MOST: usize = 1 << 25;
+const MAX_INPUT_BYTES: usize = 1 << 25;
 
 /// The buffered standard input of a command.
 #[derive(Debug)]
-pub struct Typed {
+pub struct StdinBuffer {
     bytes: Mutex<Vec<u8>>,
     progress: watch::Sender<Progress>,
 }
@@ -25,7 +25,7 @@ enum Progress {
     TooLong,
 }
 
-impl Typed {
+impl StdinBuffer {
     /// Creates an empty buffer.
     pub fn new() -> Self {
         Self { bytes: Mutex::default(), progress: watch::Sender::new(Progress::Open) }
@@ -34,10 +34,10 @@ impl Typed {
     /// Buffers the input until it ends, so the sender is not blocked by a command that does not read.
     pub async fn collect(&self, mut stdin: mpsc::Receiver<Bytes>) {
         let mut end = Progress::Ended;
-        while let Some(piece) = stdin.recv().await {
+        while let Some(chunk) = stdin.recv().await {
             let mut bytes = self.bytes.lock();
-            if bytes.len().saturating_add(piece.len()) <= MOST {
-                bytes.extend_from_slice(&piece);
+            if bytes.len().saturating_add(chunk.len()) <= MAX_INPUT_BYTES {
+                bytes.extend_from_slice(&chunk);
             } else {
                 end = Progress::TooLong;
             }

@@ -10,10 +10,10 @@ use squall_proto::squall::cri::v1 as cri;
 use tokio::sync::watch;
 
 /// The maximum number of lines to keep for a simulated container and for a real one.
-const KEPT: usize = 1_000;
-const KEPT_OF_PROCESS: usize = 8_192;
+const MAX_LINES: usize = 1_000;
+const MAX_PROCESS_LINES: usize = 8_192;
 /// The maximum total size of the retained lines.
-const KEPT_BYTES: usize = 1 << 20;
+const MAX_BYTES: usize = 1 << 20;
 
 /// A line of a log.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -29,25 +29,25 @@ pub struct Line {
 pub struct Log {
     lines: Mutex<Lines>,
     /// Maximum number of lines to keep.
-    most: usize,
+    max_lines: usize,
     /// Number of lines so far, and whether the log has ended.
-    count: watch::Sender<Count>,
+    count: watch::Sender<LogProgress>,
 }
 
 #[derive(Debug, Default)]
 struct Lines {
-    kept: VecDeque<Line>,
+    retained: VecDeque<Line>,
     /// The incomplete last line.
-    begun: String,
+    partial: String,
     /// The total size of the retained lines.
     bytes: usize,
     /// Number of lines that were dropped.
-    gone: usize,
+    dropped: usize,
 }
 
 /// The progress of a log.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub struct Count {
+pub struct LogProgress {
     /// Number of lines so far, dropped ones included.
     pub lines: usize,
     /// Whether no more lines follow.
@@ -57,12 +57,12 @@ pub struct Count {
 impl Log {
     /// Creates an empty log.
     pub fn new() -> Self {
-        Self { lines: Mutex::default(), most: KEPT, count: watch::Sender::default() }
+        Self { lines: Mutex::default(), max_lines: MAX_LINES, count: watch::Sender::default() }
     }
 
     /// Creates the log of a real program, which retains more lines.
-    pub fn of_process() -> Self {
-        Self { most: KEPT_OF_PROCESS, ..Self::new() }
+    pub fn for_process() -> Self {
+        Self { max_lines: MAX_PROCESS_LINES, ..Self::new() }
     }
 
     fn lines(&self) -> MutexGuard<'_, Lines> {
@@ -73,14 +73,14 @@ impl Log {
     pub fn write(&self, text: String) {
         let mut lines = self.lines();
         lines.bytes = lines.bytes.saturating_add(text.len());
-        lines.kept.push_back(Line { at: Timestamp::now(), text });
-        while (lines.kept.len() > self.most || lines.bytes > KEPT_BYTES)
-            && let Some(oldest) = lines.kept.pop_front()
+        lines.retained.push_back(Line { at: Timestamp::now(), text });
+        while (lines.retained.len() > self.max_lines || lines.bytes > MAX_BYTES)
+            && let Some(oldest) = lines.retained.pop_front()
         {
             lines.bytes = lines.bytes.saturating_sub(oldest.text.len());
-            lines.gone = lines.gone.saturating_add(1);
+            lines.dropped = lines.dropped.saturating_add(1);
         }
-        let total = lines.gone.saturating_add(lines.kept.len());
+        let total = lines.dropped.saturating_add(lines.retained.len());
         drop(lines);
         self.count.send_modify(|count| count.lines = total);
     }
@@ -89,21 +89,21 @@ impl Log {
     pub fn print(&self, text: &str) {
         let mut rest = text;
         while let Some((line, after)) = rest.split_once('\n') {
-            let begun = std::mem::take(&mut self.lines().begun);
-            self.write(begun + line);
+            let partial = std::mem::take(&mut self.lines().partial);
+            self.write(partial + line);
             rest = after;
         }
         let mut lines = self.lines();
-        if lines.begun.len().saturating_add(rest.len()) <= KEPT_BYTES {
-            lines.begun.push_str(rest);
+        if lines.partial.len().saturating_add(rest.len()) <= MAX_BYTES {
+            lines.partial.push_str(rest);
         }
     }
 
     /// Marks the log as ended.
     pub fn end(&self) {
-        let begun = std::mem::take(&mut self.lines().begun);
-        if !begun.is_empty() {
-            self.write(begun);
+        let partial = std::mem::take(&mut self.lines().partial);
+        if !partial.is_empty() {
+            self.write(partial);
         }
         self.count.send_modify(|count| count.ended = true);
     }
@@ -111,39 +111,39 @@ impl Log {
     /// Returns the retained lines starting at the zero-based line `number`, and the number of the next line.
     pub fn after(&self, number: usize) -> (Vec<Line>, usize) {
         let lines = self.lines();
-        let wanted = lines.kept.iter().skip(number.saturating_sub(lines.gone)).cloned().collect();
-        (wanted, lines.gone.saturating_add(lines.kept.len()))
+        let selected = lines.retained.iter().skip(number.saturating_sub(lines.dropped)).cloned().collect();
+        (selected, lines.dropped.saturating_add(lines.retained.len()))
     }
 
     /// Subscribes to the log's progress, which changes when the log grows or ends.
-    pub fn news(&self) -> watch::Receiver<Count> {
+    pub fn subscribe(&self) -> watch::Receiver<LogProgress> {
         self.count.subscribe()
     }
 }
 
 /// Streams the lines that `request` selects.
 pub fn lines(log: Arc<Log>, request: cri::LogsRequest) -> impl Stream<Item = cri::LogLine> {
-    let news = log.news();
+    let progress = log.subscribe();
     // The lines and the position are read together, so that each later line is sent once.
     let (lines, seen) = log.after(0);
-    let first = wanted(lines, &request);
-    let later = stream::unfold((log, news, seen), |(log, mut news, seen)| async move {
+    let first = select_lines(lines, &request);
+    let later = stream::unfold((log, progress, seen), |(log, mut progress, seen)| async move {
         // The stream ends once the log has ended and its last lines have been sent.
-        news.wait_for(|count| count.lines > seen || count.ended).await.ok()?;
+        progress.wait_for(|count| count.lines > seen || count.ended).await.ok()?;
         let (lines, next) = log.after(seen);
-        (next > seen).then_some((lines, (log, news, next)))
+        (next > seen).then_some((lines, (log, progress, next)))
     });
     let later = if request.follow { later.left_stream() } else { stream::empty().right_stream() };
-    stream::iter(first).chain(later.flat_map(stream::iter)).map(line_to)
+    stream::iter(first).chain(later.flat_map(stream::iter)).map(to_log_line)
 }
 
-fn wanted(mut lines: Vec<Line>, request: &cri::LogsRequest) -> Vec<Line> {
+fn select_lines(mut lines: Vec<Line>, request: &cri::LogsRequest) -> Vec<Line> {
     lines.retain(|line| line.at.as_nanosecond() >= i128::from(request.since));
     let tail = request.tail_lines.and_then(|tail| usize::try_from(tail).ok()).unwrap_or(usize::MAX);
     lines.split_off(lines.len().saturating_sub(tail))
 }
 
-fn line_to(line: Line) -> cri::LogLine {
+fn to_log_line(line: Line) -> cri::LogLine {
     cri::LogLine { at: i64::try_from(line.at.as_nanosecond()).unwrap_or(i64::MAX), text: line.text }
 }
 
@@ -153,20 +153,20 @@ mod tests {
     use std::time::Duration;
 
     #[test]
-    fn only_the_last_lines_are_kept() {
+    fn oldest_lines_are_dropped() {
         let log = Log::new();
-        (0..KEPT + 5).for_each(|number| log.write(number.to_string()));
+        (0..MAX_LINES + 5).for_each(|number| log.write(number.to_string()));
         let text = |lines: Vec<Line>| lines.into_iter().map(|line| line.text).collect::<Vec<_>>();
-        assert_eq!(log.after(0).0.len(), KEPT);
-        let (last, next) = log.after(KEPT + 3);
-        assert_eq!((text(last), next), (vec![(KEPT + 3).to_string(), (KEPT + 4).to_string()], KEPT + 5));
-        assert_eq!(*log.news().borrow(), Count { lines: KEPT + 5, ended: false });
+        assert_eq!(log.after(0).0.len(), MAX_LINES);
+        let (last, next) = log.after(MAX_LINES + 3);
+        assert_eq!((text(last), next), (vec![(MAX_LINES + 3).to_string(), (MAX_LINES + 4).to_string()], MAX_LINES + 5));
+        assert_eq!(*log.subscribe().borrow(), LogProgress { lines: MAX_LINES + 5, ended: false });
         log.end();
-        assert!(log.news().borrow().ended);
+        assert!(log.subscribe().borrow().ended);
     }
 
     #[test]
-    fn a_line_may_be_written_in_pieces() {
+    fn print_joins_partial_lines() {
         let log = Log::new();
         ["a\n\nb", "c", "\nd"].iter().for_each(|text| log.print(text));
         let texts = || log.after(0).0.into_iter().map(|line| line.text).collect::<Vec<_>>();
@@ -176,11 +176,11 @@ mod tests {
     }
 
     #[test]
-    fn long_lines_are_kept_by_their_bytes() {
+    fn total_size_is_limited() {
         let log = Log::new();
-        (0..9).for_each(|_| log.write("x".repeat(KEPT_BYTES / 4)));
+        (0..9).for_each(|_| log.write("x".repeat(MAX_BYTES / 4)));
         assert_eq!(log.after(0).0.len(), 4);
-        log.write("x".repeat(KEPT_BYTES + 1));
+        log.write("x".repeat(MAX_BYTES + 1));
         assert_eq!(log.after(0), (vec![], 10), "a line that is too long by itself is dropped too");
     }
 
@@ -189,7 +189,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn the_last_lines_are_told_and_those_to_come() {
+    async fn lines_supports_tail_since_and_follow() {
         let log = Arc::new(Log::new());
         ["a", "b", "c"].iter().for_each(|text| log.write((*text).to_owned()));
         let tail = cri::LogsRequest { tail_lines: Some(2), ..cri::LogsRequest::default() };
@@ -203,7 +203,7 @@ mod tests {
         });
         log.write("d".to_owned());
         log.end();
-        let told = tokio::time::timeout(Duration::from_secs(30), following).await.unwrap().unwrap();
-        assert_eq!(told, ["a", "b", "c", "d"]);
+        let received = tokio::time::timeout(Duration::from_secs(30), following).await.unwrap().unwrap();
+        assert_eq!(received, ["a", "b", "c", "d"]);
     }
 }

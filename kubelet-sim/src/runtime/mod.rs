@@ -6,11 +6,11 @@ mod app;
 mod command;
 mod containers;
 mod dialer;
-mod farewell;
+mod environment;
 mod files;
-mod gate;
 mod input;
 mod log;
+mod net_proxy;
 mod network;
 mod outlet;
 mod process;
@@ -22,8 +22,8 @@ mod shell;
 mod simulated;
 mod site;
 mod streams;
-mod surroundings;
 mod terminal;
+mod termination_message;
 mod tools;
 mod usage;
 mod value;
@@ -40,23 +40,23 @@ use tokio::net::UnixListener;
 use tokio::sync::Semaphore;
 use tokio_stream::wrappers::UnixListenerStream;
 
-use crate::catalogue::{Catalogue, Others, Project};
-use crate::volumes::places::Places;
-use dialer::Losses;
-use dialer::{Dialer, Lines};
+use crate::catalog::{Catalog, Project, UnknownImages};
+use crate::volumes::paths::DataPaths;
+use dialer::LossLog;
+use dialer::{Dialer, LinkLookup};
 use network::Services;
-use process::Keepers;
+use process::LazySupervisor;
 use proxy::Retries;
 use service::RuntimeService;
 use tokio_util::sync::CancellationToken;
 
-pub use command::SIMULATED;
-pub use service::Local;
+pub use command::SIMULATED_NOTICE;
+pub use service::InProcessRuntime;
 
 /// The configuration and shared state of a runtime.
 #[derive(Clone)]
-pub struct Plan {
-    catalogue: Arc<Catalogue>,
+pub struct RuntimeConfig {
+    catalog: Arc<Catalog>,
     dialer: Dialer,
     retries: Retries,
     /// The Services that containers can resolve.
@@ -64,51 +64,51 @@ pub struct Plan {
     /// Limits the number of ports that containers listen on, with one permit per port.
     listeners: Arc<Semaphore>,
     /// The locations of the containers' files.
-    places: Places,
+    paths: DataPaths,
     /// Starts real programs, or `None` if process images are disabled.
-    keepers: Option<Arc<Keepers>>,
+    supervisors: Option<Arc<LazySupervisor>>,
     /// The project directory, against which relative program paths are resolved.
     project: Arc<Project>,
 }
 
-impl Plan {
+impl RuntimeConfig {
     /// Creates the configuration from the flags, and loads the image catalog.
-    pub fn of(flags: &ContainerFlags, gateway: Gateway) -> anyhow::Result<Self> {
+    pub fn from_flags(flags: &ContainerFlags, gateway: Gateway) -> anyhow::Result<Self> {
         let retries = if flags.retry_backends { Retries::EachBackend } else { Retries::None };
-        let others = if flags.strict_images { Others::Refuse } else { Others::Run };
-        let catalogue = Arc::new(Catalogue::load(flags.images.as_deref())?.with_others(others));
+        let unknown_images = if flags.strict_images { UnknownImages::Reject } else { UnknownImages::Run };
+        let catalog = Arc::new(Catalog::load(flags.images.as_deref())?.with_unknown_images(unknown_images));
         let listeners = Arc::new(Semaphore::new(Semaphore::MAX_PERMITS));
-        let dialer = Dialer { gateway, lines: Arc::new(|_| None), losses: Losses::open(flags.losses.as_deref())? };
-        let (services, places) = (Services::default(), Places::of_cluster());
-        let keepers = Keepers::of(flags.process_images).map(Arc::new);
-        let project = Arc::new(Project::at(flags.program_folder.as_deref().unwrap_or(Path::new("."))));
-        Ok(Self { catalogue, dialer, retries, services, listeners, places, keepers, project })
+        let dialer = Dialer { gateway, links: Arc::new(|_| None), losses: LossLog::open(flags.losses.as_deref())? };
+        let (services, paths) = (Services::default(), DataPaths::for_cluster());
+        let supervisors = LazySupervisor::new(flags.process_images).map(Arc::new);
+        let project = Arc::new(Project::at(flags.program_dir.as_deref().unwrap_or(Path::new("."))));
+        Ok(Self { catalog, dialer, retries, services, listeners, paths, supervisors, project })
     }
 
     /// Kills all real programs and waits until they have exited.
-    pub fn end_programs(&self) {
-        self.keepers.iter().for_each(|keepers| keepers.end());
+    pub fn kill_programs(&self) {
+        self.supervisors.iter().for_each(|supervisors| supervisors.shut_down());
     }
 
     /// Limits the total number of ports that containers listen on. Beyond the limit, containers run without listening.
-    pub fn with_listeners(self, most: usize) -> Self {
-        Self { listeners: Arc::new(Semaphore::new(most)), ..self }
+    pub fn with_max_listeners(self, max: usize) -> Self {
+        Self { listeners: Arc::new(Semaphore::new(max)), ..self }
     }
 
     /// Routes Service connections through the given node links.
-    pub fn over(self, lines: Lines) -> Self {
-        Self { dialer: Dialer { lines, ..self.dialer }, ..self }
+    pub fn with_node_links(self, links: LinkLookup) -> Self {
+        Self { dialer: Dialer { links, ..self.dialer }, ..self }
     }
 }
 
 /// Serves until `stopping` is cancelled. The containers stop with the runtime.
 pub fn run_runtime(flags: RuntimeFlags, stopping: CancellationToken) -> Work {
-    Box::pin(work(flags, stopping))
+    Box::pin(run(flags, stopping))
 }
 
-async fn work(flags: RuntimeFlags, stopping: CancellationToken) -> anyhow::Result<()> {
-    squall_process::faults::begin(&flags.faults)?;
-    let plan = Plan::of(&flags.containers, Gateway::new(flags.gateway))?;
+async fn run(flags: RuntimeFlags, stopping: CancellationToken) -> anyhow::Result<()> {
+    squall_process::faults::init(&flags.faults)?;
+    let config = RuntimeConfig::from_flags(&flags.containers, Gateway::new(flags.gateway))?;
     // A runtime that was killed leaves its socket behind.
     match std::fs::remove_file(&flags.socket) {
         Err(error) if error.kind() != std::io::ErrorKind::NotFound => {
@@ -120,12 +120,12 @@ async fn work(flags: RuntimeFlags, stopping: CancellationToken) -> anyhow::Resul
         UnixListener::bind(&flags.socket).with_context(|| format!("listening on {}", flags.socket.display()))?;
     tracing::info!(socket = %flags.socket.display(), "serving");
     let server = tonic::transport::Server::builder()
-        .add_service(RuntimeServer::new(RuntimeService::new(&plan)))
+        .add_service(RuntimeServer::new(RuntimeService::new(&config)))
         .serve_with_incoming(UnixListenerStream::new(listener));
     tokio::select! {
         result = server => result.context("serving"),
         () = stopping.cancelled() => {
-            plan.end_programs();
+            config.kill_programs();
             Ok(())
         }
     }

@@ -21,7 +21,7 @@ pub type Services = Arc<ArcSwap<cri::SetServicesRequest>>;
 const DOMAINS: [&str; 2] = [".cluster.local", ".svc"];
 
 /// The top-level domains that mark a name as external. Any other suffix is taken as a namespace, as in `db.production`.
-const OUTSIDE: &[&str] = &[
+const EXTERNAL_TLDS: &[&str] = &[
     "ai", "app", "at", "au", "be", "br", "ca", "ch", "cloud", "cn", "co", "com", "cz", "de", "dev", "edu", "es", "eu",
     "fr", "gov", "in", "info", "internal", "io", "it", "jp", "kr", "lan", "local", "me", "net", "nl", "no", "nz",
     "org", "pl", "ru", "se", "sh", "tech", "tv", "uk", "us", "xyz",
@@ -37,31 +37,31 @@ pub struct PodIdentity {
     /// The pod IP.
     pub address: IpAddr,
     /// The fully qualified host name, or empty if the pod has no subdomain.
-    pub whole_name: String,
+    pub fqdn: String,
     /// The entries that the pod adds to its hosts file.
     pub aliases: Vec<cri::HostAlias>,
 }
 
 impl PodIdentity {
     /// Takes the pod's identity from a start request.
-    pub fn of(request: &mut cri::StartContainerRequest, address: IpAddr) -> Self {
+    pub fn from_request(request: &mut cri::StartContainerRequest, address: IpAddr) -> Self {
         Self {
             namespace: request.pod_namespace.clone(),
             name: request.pod_name.clone(),
             address,
-            whole_name: std::mem::take(&mut request.whole_host_name),
+            fqdn: std::mem::take(&mut request.whole_host_name),
             aliases: std::mem::take(&mut request.host_aliases),
         }
     }
 
     /// Returns the hosts file of a container with the given host name (Kubernetes: `managedHostsFileContent`).
     pub fn hosts_file(&self, host: &str) -> String {
-        let own = match self.whole_name.split_once('.') {
-            Some((short, _)) => format!("{}\t{short}", self.whole_name),
+        let own = match self.fqdn.split_once('.') {
+            Some((short, _)) => format!("{}\t{short}", self.fqdn),
             None => host.to_owned(),
         };
-        let line = |alias: &cri::HostAlias| format!("{}\t{}\n", alias.address, alias.names.join("\t"));
-        let added: String = self.aliases.iter().map(line).collect();
+        let entry = |alias: &cri::HostAlias| format!("{}\t{}\n", alias.address, alias.names.join("\t"));
+        let added: String = self.aliases.iter().map(entry).collect();
         let heading = if added.is_empty() { "" } else { "\n# Entries added by HostAliases.\n" };
         format!("# Kubernetes-managed hosts file.\n127.0.0.1\tlocalhost\n{}\t{own}\n{heading}{added}", self.address)
     }
@@ -100,18 +100,18 @@ pub struct Network {
     dialer: Dialer,
     pod: PodIdentity,
     /// The port of the container's server if no port was specified. Connections to any port of the pod fall back to it.
-    any_port: Option<u16>,
+    fallback_port: Option<u16>,
 }
 
 impl Network {
     /// Creates the network of a pod.
     pub fn new(services: Services, dialer: Dialer, pod: PodIdentity) -> Self {
-        Self { services, dialer, pod, any_port: None }
+        Self { services, dialer, pod, fallback_port: None }
     }
 
     /// Sets the port to which connections to any other port of the pod fall back.
-    pub fn with_any_port(self, port: Option<u16>) -> Self {
-        Self { any_port: port, ..self }
+    pub fn with_fallback_port(self, port: Option<u16>) -> Self {
+        Self { fallback_port: port, ..self }
     }
 
     /// Returns the identity of the pod.
@@ -126,13 +126,15 @@ impl Network {
             return Lookup::Found(host, vec![self.pod.address]);
         }
         // The hosts file takes precedence, so these names resolve before the pod is ready.
-        let whole = &self.pod.whole_name;
-        if whole.split_once('.').is_some_and(|(short, _)| host == short || host == *whole) {
-            return Lookup::Found(whole.clone(), vec![self.pod.address]);
+        let full_name = &self.pod.fqdn;
+        if full_name.split_once('.').is_some_and(|(short, _)| host == short || host == *full_name) {
+            return Lookup::Found(full_name.clone(), vec![self.pod.address]);
         }
         let alias = self.pod.aliases.iter().find(|alias| alias.names.contains(&host));
         match alias.map_or(&host, |alias| &alias.address).parse() {
-            Ok(address) => self.placed(address).map_or(Lookup::Outside, |address| Lookup::Found(host, vec![address])),
+            Ok(address) => {
+                self.cluster_address(address).map_or(Lookup::Outside, |address| Lookup::Found(host, vec![address]))
+            }
             Err(_) => find(&self.services.load().names, &self.pod.namespace, &host),
         }
     }
@@ -145,7 +147,7 @@ impl Network {
     }
 
     /// Maps an address used by a container to a cluster address, or returns `None` if it is outside the cluster.
-    fn placed(&self, address: IpAddr) -> Option<IpAddr> {
+    fn cluster_address(&self, address: IpAddr) -> Option<IpAddr> {
         let (IpAddr::V4(address), IpAddr::V4(own)) = (address, self.pod.address) else { return None };
         let is_own = address.is_loopback() || address == Ipv4Addr::UNSPECIFIED;
         if address.octets().get(..2) == own.octets().get(..2) && address != Ipv4Addr::LOCALHOST
@@ -210,7 +212,7 @@ impl Network {
     }
 
     async fn dial(&self, pod: SocketAddr) -> io::Result<TcpStream> {
-        match (self.dialer.connect(pod).await, self.any_port) {
+        match (self.dialer.connect(pod).await, self.fallback_port) {
             (Err(_), Some(port)) if pod.ip() == self.pod.address => {
                 self.dialer.connect(SocketAddr::new(pod.ip(), port)).await
             }
@@ -225,9 +227,9 @@ impl Network {
         let mut of_service = services.ports.iter().filter(|port| port.frontends.iter().any(is_here)).peekable();
         of_service.peek()?;
         let is_port = |at: &cri::Endpoint| is_here(at) && at.port == u32::from(address.port());
-        let is_meant =
+        let is_match =
             |port: &&cri::ServicePort| port.udp == (transport == Transport::Udp) && port.frontends.iter().any(is_port);
-        let Some(port) = of_service.find(is_meant) else { return Some(Vec::new()) };
+        let Some(port) = of_service.find(is_match) else { return Some(Vec::new()) };
         let pods = port.backends.iter().filter_map(socket_address);
         if port.client_affinity {
             return Some(pods.max_by_key(|pod| rank(self.pod.address, *pod)).into_iter().collect());
@@ -251,38 +253,39 @@ impl Network {
     /// Returns the possible destinations of a connection or datagram: the backends of a Service, or the address itself
     /// if it is in the cluster.
     pub fn targets(&self, transport: Transport, address: SocketAddr) -> Vec<SocketAddr> {
-        let is_near = |at: &SocketAddr| matches!(at, SocketAddr::V4(at) if self.is_near(*at.ip()));
+        let is_in_node_network =
+            |at: &SocketAddr| matches!(at, SocketAddr::V4(at) if self.is_in_node_network(*at.ip()));
         let Some(mut pods) = self.backends(transport, address) else {
-            return Some(address).filter(is_near).into_iter().collect();
+            return Some(address).filter(is_in_node_network).into_iter().collect();
         };
         // API servers are in the Service network, even if the nodes use a separate network.
-        pods.retain(|pod| is_near(pod) || share(pod.ip(), address.ip(), 16));
+        pods.retain(|pod| is_in_node_network(pod) || share_prefix(pod.ip(), address.ip(), 16));
         pods
     }
 
     /// Returns whether an address is in the node network. Clusters with very many nodes use a wider prefix.
-    pub fn is_near(&self, address: Ipv4Addr) -> bool {
+    pub fn is_in_node_network(&self, address: Ipv4Addr) -> bool {
         let is_wide = matches!(address.octets(), [127, 128..=255, _, _]);
-        share(address.into(), self.pod.address, if is_wide { 11 } else { 16 })
+        share_prefix(address.into(), self.pod.address, if is_wide { 11 } else { 16 })
     }
 
     /// Runs `work`, pausing it whenever the link of this pod's node or of `other`'s node is cut.
-    pub async fn between<T>(&self, other: IpAddr, work: impl Future<Output = T>) -> T {
-        match [self.pod.address, other].map(&*self.dialer.lines) {
-            [Some(own), Some(theirs)] => own.carry(theirs.carry(work)).await,
-            [Some(line), None] | [None, Some(line)] => line.carry(work).await,
+    pub async fn run_while_connected<T>(&self, other: IpAddr, work: impl Future<Output = T>) -> T {
+        match [self.pod.address, other].map(&*self.dialer.links) {
+            [Some(own), Some(theirs)] => own.run_while_up(theirs.run_while_up(work)).await,
+            [Some(link), None] | [None, Some(link)] => link.run_while_up(work).await,
             [None, None] => work.await,
         }
     }
 
     /// Returns whether the link of this pod's node or of `other`'s node is cut.
     pub fn is_cut_from(&self, other: IpAddr) -> bool {
-        [self.pod.address, other].into_iter().filter_map(&*self.dialer.lines).any(|line| line.is_cut())
+        [self.pod.address, other].into_iter().filter_map(&*self.dialer.links).any(|link| link.is_cut())
     }
 }
 
 /// Returns whether two addresses have the same first `bits` bits.
-fn share(one: IpAddr, other: IpAddr, bits: u32) -> bool {
+fn share_prefix(one: IpAddr, other: IpAddr, bits: u32) -> bool {
     matches!((one, other), (IpAddr::V4(one), IpAddr::V4(other)) if (one.to_bits() ^ other.to_bits()).leading_zeros() >= bits)
 }
 
@@ -293,12 +296,12 @@ pub fn socket_address(endpoint: &cri::Endpoint) -> Option<SocketAddr> {
 
 /// Resolves a name as a pod's resolver does: first in the pod's namespace, then as a qualified name.
 fn find(names: &[cri::HostName], namespace: &str, host: &str) -> Lookup {
-    let is_whole = host.ends_with(DOMAINS[0]);
+    let is_fully_qualified = host.ends_with(DOMAINS[0]);
     let short = DOMAINS.iter().fold(host, |name, domain| name.strip_suffix(domain).unwrap_or(name));
     let is_service = short != host;
     let entry = |name: &str| names.iter().find(|entry| entry.name == name);
-    let near = if is_service { None } else { entry(&format!("{short}.{namespace}")) };
-    let found = near.or_else(|| entry(short));
+    let in_namespace = if is_service { None } else { entry(&format!("{short}.{namespace}")) };
+    let found = in_namespace.or_else(|| entry(short));
     match found {
         Some(entry) => {
             let addresses: Vec<IpAddr> = entry.addresses.iter().filter_map(|text| text.parse().ok()).collect();
@@ -310,9 +313,9 @@ fn find(names: &[cri::HostName], namespace: &str, host: &str) -> Lookup {
                 (true, false) => Lookup::Outside,
             }
         }
-        None if is_whole || is_service => Lookup::Missing,
+        None if is_fully_qualified || is_service => Lookup::Missing,
         None => match host.rsplit_once('.') {
-            Some((_, last)) if OUTSIDE.contains(&last) => Lookup::Outside,
+            Some((_, last)) if EXTERNAL_TLDS.contains(&last) => Lookup::Outside,
             _ => Lookup::Missing,
         },
     }
@@ -321,7 +324,7 @@ fn find(names: &[cri::HostName], namespace: &str, host: &str) -> Lookup {
 #[cfg(test)]
 impl Network {
     /// Creates the network of a pod `p` in an otherwise empty cluster. The name `elsewhere` refers to an external host.
-    pub fn alone() -> Self {
+    pub fn for_test() -> Self {
         let elsewhere = cri::HostName {
             name: "elsewhere.default".to_owned(),
             addresses: vec!["elsewhere.invalid".to_owned()],
@@ -330,12 +333,12 @@ impl Network {
         let table = cri::SetServicesRequest { names: vec![elsewhere], ..Default::default() };
         let dialer = Dialer {
             gateway: squall_process::Gateway::default(),
-            lines: Arc::new(|_| None),
+            links: Arc::new(|_| None),
             losses: Default::default(),
         };
         let address = Ipv4Addr::new(127, 99, 0, 2).into();
         let (namespace, name) = ("default".to_owned(), "p".to_owned());
-        let pod = PodIdentity { namespace, name, address, whole_name: String::new(), aliases: Vec::new() };
+        let pod = PodIdentity { namespace, name, address, fqdn: String::new(), aliases: Vec::new() };
         Self::new(Arc::new(ArcSwap::from_pointee(table)), dialer, pod)
     }
 }
@@ -345,18 +348,20 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_hosts_file_has_the_whole_name_and_the_aliases() {
-        let mut network = Network::alone();
-        let whole = "db-0.db.default.svc.cluster.local";
-        assert_eq!(network.look_up(whole), Lookup::Missing);
+    fn hosts_file_has_fqdn_and_aliases() {
+        let mut network = Network::for_test();
+        let full_name = "db-0.db.default.svc.cluster.local";
+        assert_eq!(network.look_up(full_name), Lookup::Missing);
         let alias = |address: &str, name: &str| cri::HostAlias { address: address.into(), names: vec![name.into()] };
-        network.pod.whole_name = whole.to_owned();
+        network.pod.fqdn = full_name.to_owned();
         network.pod.aliases = vec![alias("127.0.0.1", "me"), alias("192.0.2.1", "far")];
         let own = |name: &str| Lookup::Found(name.to_owned(), vec![network.pod.address]);
-        for (host, found) in [(whole, own(whole)), ("db-0", own(whole)), ("me", own("me")), ("far", Lookup::Outside)] {
+        for (host, found) in
+            [(full_name, own(full_name)), ("db-0", own(full_name)), ("me", own("me")), ("far", Lookup::Outside)]
+        {
             assert_eq!(network.look_up(host), found, "{host}");
         }
-        let end = format!("{whole}\tdb-0\n\n# Entries added by HostAliases.\n127.0.0.1\tme\n192.0.2.1\tfar\n");
+        let end = format!("{full_name}\tdb-0\n\n# Entries added by HostAliases.\n127.0.0.1\tme\n192.0.2.1\tfar\n");
         assert!(network.pod.hosts_file("db-0").ends_with(&end));
     }
 
@@ -376,7 +381,7 @@ mod tests {
     }
 
     #[test]
-    fn a_name_is_looked_up_in_its_own_namespace_first() {
+    fn lookup_searches_own_namespace_first() {
         let found = |host: &str| match find(&names(), "shop", host) {
             Lookup::Found(name, addresses) => format!("{name} {}", addresses[0]),
             other => format!("{other:?}"),
@@ -401,9 +406,9 @@ mod tests {
     }
 
     #[test]
-    fn a_pod_keeps_the_backend_of_a_service_with_affinity() {
+    fn client_affinity_selects_one_backend() {
         let endpoint = |last: u32| cri::Endpoint { address: format!("127.80.0.{last}"), port: 80 };
-        let (network, address) = (Network::alone(), "127.80.0.1:80".parse().unwrap());
+        let (network, address) = (Network::for_test(), "127.80.0.1:80".parse().unwrap());
         let counts = [false, true].map(|client_affinity| {
             let (frontends, backends) = (vec![endpoint(1)], (2..9).map(endpoint).collect());
             let port = cri::ServicePort { frontends, backends, client_affinity, ..Default::default() };
@@ -414,13 +419,13 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_port_of_a_service_is_refused_until_it_has_an_endpoint() {
+    async fn service_connection_is_refused_without_endpoints() {
         let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
         let pod = listener.local_addr().unwrap();
         let endpoint = |at: SocketAddr| cri::Endpoint { address: at.ip().to_string(), port: at.port().into() };
         let service: SocketAddr = "127.80.0.1:5432".parse().unwrap();
         let port = |backends| cri::ServicePort { frontends: vec![endpoint(service)], backends, ..Default::default() };
-        let network = Network::alone();
+        let network = Network::for_test();
         let set = |backends| {
             let table = cri::SetServicesRequest { ports: vec![port(backends)], names: names() };
             network.services.store(Arc::new(table));

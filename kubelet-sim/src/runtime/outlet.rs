@@ -8,7 +8,7 @@ use squall_proto::squall::cri::v1::exec_output::Output as Chunk;
 use tokio::sync::Notify;
 
 /// The number of buffered bytes above which the next command must wait.
-const FULL: usize = 1 << 20;
+const MAX_BUFFERED_BYTES: usize = 1 << 20;
 
 /// An output stream.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -22,7 +22,7 @@ pub enum Stream {
 /// The output buffer of a command.
 #[derive(Debug, Default)]
 pub struct Outlet {
-    waiting: Mutex<Waiting>,
+    buffer: Mutex<Buffer>,
     /// Notified when data is written or the output ends.
     written: Notify,
     /// Notified when data is read.
@@ -30,8 +30,8 @@ pub struct Outlet {
 }
 
 #[derive(Debug, Default)]
-struct Waiting {
-    pieces: VecDeque<(Stream, Vec<u8>)>,
+struct Buffer {
+    chunks: VecDeque<(Stream, Vec<u8>)>,
     bytes: usize,
     has_ended: bool,
 }
@@ -39,18 +39,18 @@ struct Waiting {
 impl Outlet {
     /// Appends bytes to a stream.
     pub fn write(&self, stream: Stream, bytes: &[u8]) {
-        let mut waiting = self.waiting.lock();
-        waiting.bytes = waiting.bytes.saturating_add(bytes.len());
-        match waiting.pieces.back_mut() {
-            Some((last, piece)) if *last == stream => piece.extend_from_slice(bytes),
-            _ => waiting.pieces.push_back((stream, bytes.to_vec())),
+        let mut buffer = self.buffer.lock();
+        buffer.bytes = buffer.bytes.saturating_add(bytes.len());
+        match buffer.chunks.back_mut() {
+            Some((last, chunk)) if *last == stream => chunk.extend_from_slice(bytes),
+            _ => buffer.chunks.push_back((stream, bytes.to_vec())),
         }
         self.written.notify_one();
     }
 
     /// Marks the end of the output.
     pub fn end(&self) {
-        self.waiting.lock().has_ended = true;
+        self.buffer.lock().has_ended = true;
         self.written.notify_one();
     }
 
@@ -58,14 +58,14 @@ impl Outlet {
     pub async fn next(&self) -> Option<Chunk> {
         loop {
             {
-                let mut waiting = self.waiting.lock();
-                if let Some((stream, piece)) = waiting.pieces.pop_front() {
-                    waiting.bytes = waiting.bytes.saturating_sub(piece.len());
+                let mut buffer = self.buffer.lock();
+                if let Some((stream, chunk)) = buffer.chunks.pop_front() {
+                    buffer.bytes = buffer.bytes.saturating_sub(chunk.len());
                     self.taken.notify_one();
-                    let piece = Bytes::from(piece);
-                    return Some(if stream == Stream::Output { Chunk::Stdout(piece) } else { Chunk::Stderr(piece) });
+                    let chunk = Bytes::from(chunk);
+                    return Some(if stream == Stream::Output { Chunk::Stdout(chunk) } else { Chunk::Stderr(chunk) });
                 }
-                if waiting.has_ended {
+                if buffer.has_ended {
                     return None;
                 }
             }
@@ -74,8 +74,8 @@ impl Outlet {
     }
 
     /// Waits until the buffer is below its limit.
-    pub async fn has_room(&self) {
-        while self.waiting.lock().bytes > FULL {
+    pub async fn wait_for_capacity(&self) {
+        while self.buffer.lock().bytes > MAX_BUFFERED_BYTES {
             self.taken.notified().await;
         }
     }
@@ -86,7 +86,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn what_is_written_arrives_in_order_and_then_the_end() {
+    async fn chunks_arrive_in_order_then_end() {
         let outlet = Outlet::default();
         for (stream, text) in
             [(Stream::Output, "a"), (Stream::Output, "b"), (Stream::Errors, "c"), (Stream::Output, "d")]
@@ -94,11 +94,11 @@ mod tests {
             outlet.write(stream, text.as_bytes());
         }
         outlet.end();
-        let mut pieces = Vec::new();
-        while let Some(piece) = outlet.next().await {
-            pieces.push(piece);
+        let mut chunks = Vec::new();
+        while let Some(chunk) = outlet.next().await {
+            chunks.push(chunk);
         }
         let bytes = Bytes::from_static;
-        assert_eq!(pieces, [Chunk::Stdout(bytes(b"ab")), Chunk::Stderr(bytes(b"c")), Chunk::Stdout(bytes(b"d"))]);
+        assert_eq!(chunks, [Chunk::Stdout(bytes(b"ab")), Chunk::Stderr(bytes(b"c")), Chunk::Stdout(bytes(b"d"))]);
     }
 }

@@ -9,8 +9,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use arc_swap::ArcSwap;
-use squall_process::carried::{carrier, refused};
 use squall_process::faults::mutants::Mutant;
+use squall_process::privileged_ports::{fallback, fallback_notice};
 use squall_proto::squall::cri::v1 as cri;
 use tokio::io::copy_bidirectional;
 use tokio::net::{TcpListener, TcpSocket, TcpStream};
@@ -21,9 +21,9 @@ use super::network::socket_address;
 
 const BACKLOG: u32 = 1_024;
 /// A backend that does not accept within this time is skipped, if there are others to try.
-const CONNECT: Duration = Duration::from_secs(1);
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(1);
 /// The connect timeout if there is only one backend to try. Most clients give up sooner.
-const CONNECT_ONLY: Duration = Duration::from_secs(30);
+const SOLE_BACKEND_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// How many backends are tried for a connection.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -95,29 +95,29 @@ impl Proxy {
     /// Applies the table: listens on each address that has backends, and stops listening on all others. Returns the
     /// addresses that could not be bound as requested, with the reason. Existing connections stay open.
     pub fn set(&mut self, ports: &[cri::ServicePort]) -> Vec<cri::Unbound> {
-        let mut wanted: HashMap<SocketAddr, (Table, &str)> = HashMap::new();
+        let mut desired: HashMap<SocketAddr, (Table, &str)> = HashMap::new();
         for port in ports.iter().filter(|port| !port.udp) {
             let backends: Vec<SocketAddr> = port.backends.iter().filter_map(socket_address).collect();
             for frontend in port.frontends.iter().filter_map(socket_address).filter(|_| !backends.is_empty()) {
                 let table = Table { backends: backends.clone(), client_affinity: port.client_affinity };
-                wanted.insert(frontend, (table, &port.name));
+                desired.insert(frontend, (table, &port.name));
             }
         }
-        self.frontends.retain(|address, _| wanted.contains_key(address));
+        self.frontends.retain(|address, _| desired.contains_key(address));
         let mut unbound = Vec::new();
-        for (address, (table, name)) in wanted {
-            let mut not_as_asked = |reason| unbound.push(cri::Unbound { name: name.to_owned(), reason });
+        for (address, (table, name)) in desired {
+            let mut report_unbound = |reason| unbound.push(cri::Unbound { name: name.to_owned(), reason });
             match self.frontends.get(&address) {
                 Some(frontend) => frontend.backends.store(Arc::new(table)),
-                None => match listen_or_carry(address) {
+                None => match listen_or_substitute(address) {
                     Ok((listener, problem)) => {
-                        problem.into_iter().for_each(&mut not_as_asked);
+                        problem.into_iter().for_each(&mut report_unbound);
                         let backends: Backends = Arc::new(ArcSwap::from_pointee(table));
                         let accepting = accept(listener, backends.clone(), self.dialer.clone(), self.retries);
                         let task = tokio::spawn(accepting).abort_handle();
                         self.frontends.insert(address, Frontend { backends, task });
                     }
-                    Err(error) => not_as_asked(format!("{address} is not served: {error}")),
+                    Err(error) => report_unbound(format!("{address} is not served: {error}")),
                 },
             }
         }
@@ -135,11 +135,11 @@ fn listen(address: SocketAddr) -> std::io::Result<TcpListener> {
 }
 
 /// Listens on an address. If its port is privileged, listens on the substitute port instead and also returns a warning.
-fn listen_or_carry(address: SocketAddr) -> std::io::Result<(TcpListener, Option<String>)> {
-    match (listen(address), carrier(address)) {
+fn listen_or_substitute(address: SocketAddr) -> std::io::Result<(TcpListener, Option<String>)> {
+    match (listen(address), fallback(address)) {
         (Ok(listener), _) => Ok((listener, None)),
         (Err(error), Some(carrier)) if error.kind() == std::io::ErrorKind::PermissionDenied => {
-            Ok((listen(carrier)?, Some(refused(address, carrier))))
+            Ok((listen(carrier)?, Some(fallback_notice(address, carrier))))
         }
         (Err(error), _) => Err(error),
     }
@@ -147,17 +147,17 @@ fn listen_or_carry(address: SocketAddr) -> std::io::Result<(TcpListener, Option<
 
 async fn accept(listener: TcpListener, backends: Backends, dialer: Dialer, retries: Retries) {
     // A node port is at the address of its node.
-    let here = listener.local_addr().ok().and_then(|address| (dialer.lines)(address.ip()));
+    let node_link = listener.local_addr().ok().and_then(|address| (dialer.links)(address.ip()));
     loop {
         if let Ok((client, from)) = listener.accept().await {
             let mut order = backends.load().order(from.ip());
             if retries == Retries::None {
                 order.truncate(1);
             }
-            let (here, forwarding) = (here.clone(), forward((client, from), order, dialer.clone()));
+            let (node_link, forwarding) = (node_link.clone(), forward((client, from), order, dialer.clone()));
             tokio::spawn(async move {
-                match here {
-                    Some(line) => line.carry(forwarding).await,
+                match node_link {
+                    Some(link) => link.run_while_up(forwarding).await,
                     None => forwarding.await,
                 }
             });
@@ -168,23 +168,23 @@ async fn accept(listener: TcpListener, backends: Backends, dialer: Dialer, retri
 /// Forwards a connection to the first backend that accepts it. If none does, the client sees a reset, which is the
 /// closest thing to refusing a connection that is already accepted.
 async fn forward((mut client, from): (TcpStream, SocketAddr), backends: Vec<SocketAddr>, dialer: Dialer) {
-    let limit = if backends.len() == 1 { CONNECT_ONLY } else { CONNECT };
+    let limit = if backends.len() == 1 { SOLE_BACKEND_TIMEOUT } else { CONNECT_TIMEOUT };
     for backend in backends {
         if let Ok(Ok(mut server)) = tokio::time::timeout(limit, dialer.connect(backend)).await {
             // Disable Nagle's algorithm to avoid delaying small messages. If either side disconnects, both connections
             // close.
             drop(client.set_nodelay(true).and_then(|()| server.set_nodelay(true)));
             let copying = copy_bidirectional(&mut client, &mut server);
-            let answered = match (dialer.lines)(backend.ip()) {
-                Some(line) => line.carry(copying).await,
+            let copied = match (dialer.links)(backend.ip()) {
+                Some(link) => link.run_while_up(copying).await,
                 None => copying.await,
             };
-            if !matches!(answered, Ok((_, answer)) if answer > 0) {
-                dialer.losses.note(from, backend);
+            if !matches!(copied, Ok((_, received)) if received > 0) {
+                dialer.losses.record_connection(from, backend);
             }
             return;
         }
-        dialer.losses.note(from, backend);
+        dialer.losses.record_connection(from, backend);
     }
     // Best effort: if this fails, the client sees a normal close instead of a reset.
     drop(client.set_zero_linger());
@@ -203,31 +203,31 @@ mod tests {
     }
 
     #[test]
-    fn a_client_keeps_its_backend_as_long_as_that_is_there() {
+    fn affinity_is_stable_when_other_backends_change() {
         let (before, after) = (table(&[1, 2, 3, 4]), table(&[4, 2, 1]));
         let clients = (1..=100).map(|last| IpAddr::from([127, 0, 1, last]));
-        let (mut used, mut kept) = (std::collections::BTreeSet::new(), 0);
+        let (mut used, mut unchanged) = (std::collections::BTreeSet::new(), 0);
         for client in clients {
             let first = before.order(client)[0];
             used.insert(first);
             if after.backends.contains(&first) {
                 assert_eq!(after.order(client)[0], first);
-                kept += 1;
+                unchanged += 1;
             }
         }
         assert_eq!(used.len(), 4, "all backends have clients");
-        assert!(kept > 50, "only {kept} of 100 clients kept their backend");
+        assert!(unchanged > 50, "only {unchanged} of 100 clients kept their backend");
     }
 
     /// Connects 40 times to a Service with one live and one dead backend, and returns the number of responses.
-    async fn answered(retries: Retries) -> usize {
+    async fn count_responses(retries: Retries) -> usize {
         let alive = TcpListener::bind("127.0.0.1:0").await.unwrap();
-        let gone = TcpListener::bind("127.0.0.1:0").await.unwrap().local_addr().unwrap();
-        let backends = vec![gone, alive.local_addr().unwrap()];
+        let dead = TcpListener::bind("127.0.0.1:0").await.unwrap().local_addr().unwrap();
+        let backends = vec![dead, alive.local_addr().unwrap()];
         let table = Arc::new(ArcSwap::from_pointee(Table { backends, client_affinity: false }));
         let frontend = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let address = frontend.local_addr().unwrap();
-        let dialer = Dialer { gateway: Gateway::default(), lines: Arc::new(|_| None), losses: Default::default() };
+        let dialer = Dialer { gateway: Gateway::default(), links: Arc::new(|_| None), losses: Default::default() };
         tokio::spawn(accept(frontend, table, dialer, retries));
         tokio::spawn(async move {
             loop {
@@ -237,20 +237,20 @@ mod tests {
         });
         let mut responses = 0;
         for _ in 0..40 {
-            let mut answer = Vec::new();
+            let mut response = Vec::new();
             let mut client = TcpStream::connect(address).await.unwrap();
             // A refused backend connection reaches the client as a reset.
-            let ended = client.read_to_end(&mut answer).await;
-            assert_eq!(ended.is_ok(), !answer.is_empty());
-            responses += usize::from(!answer.is_empty());
+            let result = client.read_to_end(&mut response).await;
+            assert_eq!(result.is_ok(), !response.is_empty());
+            responses += usize::from(!response.is_empty());
         }
         responses
     }
 
     #[tokio::test]
-    async fn a_connection_has_one_backend_unless_the_lucky_way_was_asked_for() {
-        let some = answered(Retries::None).await;
+    async fn only_retry_backends_tries_another_backend() {
+        let some = count_responses(Retries::None).await;
         assert!((5..36).contains(&some), "{some} of 40 connections reached the live pod");
-        assert_eq!(answered(Retries::EachBackend).await, 40);
+        assert_eq!(count_responses(Retries::EachBackend).await, 40);
     }
 }

@@ -5,18 +5,18 @@ use base64::prelude::BASE64_STANDARD;
 use serde_json::{Value, json};
 
 /// The path of the slow webhook, and its delay.
-pub const SLOW: &str = "/always-allow-delay-5s";
+pub const SLOW_PATH: &str = "/always-allow-delay-5s";
 pub const DELAY_MILLIS: u64 = 5_000;
 
 /// The label and data key with which a test selects the webhook's behavior.
-const WISH: &str = "webhook-e2e-test";
+const TEST_KEY: &str = "webhook-e2e-test";
 
 /// The decision on an admission request.
 #[derive(Debug, Clone, PartialEq)]
 enum Verdict {
     Allowed,
     /// The request is allowed with this JSON patch.
-    Changed(Value),
+    Patched(Value),
     /// The request is denied with this status.
     Denied(Value),
     /// The webhook never responds.
@@ -24,13 +24,13 @@ enum Verdict {
 }
 
 /// Returns the response to a review sent to `path`, or `None` if the webhook never responds.
-pub fn answer(path: &str, review: &Value) -> Option<Value> {
+pub fn respond(path: &str, review: &Value) -> Option<Value> {
     let request = review.get("request").unwrap_or(&Value::Null);
     let mut response = match path {
-        "/crdconvert" => converted(request),
-        _ => match judged(path, request) {
+        "/crdconvert" => convert_objects(request),
+        _ => match admit(path, request) {
             Verdict::Allowed => json!({"allowed": true}),
-            Verdict::Changed(patch) => {
+            Verdict::Patched(patch) => {
                 json!({"allowed": true, "patchType": "JSONPatch", "patch": BASE64_STANDARD.encode(patch.to_string())})
             }
             Verdict::Denied(status) => json!({"allowed": false, "status": status}),
@@ -51,16 +51,17 @@ fn denied(message: &str) -> Verdict {
     Verdict::Denied(json!({"message": message}))
 }
 
-fn judged(path: &str, request: &Value) -> Verdict {
+fn admit(path: &str, request: &Value) -> Verdict {
     let is_deletion = text(request, "/operation") == "DELETE";
     let object = request.get(if is_deletion { "oldObject" } else { "object" }).unwrap_or(&Value::Null);
     match path {
         "/always-deny" => denied("this webhook denies all requests"),
-        "/add-label" => labelled(object),
+        "/add-label" => add_label(object),
         "/pods" => pod(object),
         "/pods/attach" => {
-            let is_meant = text(request, "/name") == "to-be-attached-pod" && text(object, "/container") == "container1";
-            match is_meant && object.get("stdin") == Some(&Value::Bool(true)) {
+            let is_target =
+                text(request, "/name") == "to-be-attached-pod" && text(object, "/container") == "container1";
+            match is_target && object.get("stdin") == Some(&Value::Bool(true)) {
                 true => denied("attaching to pod 'to-be-attached-pod' is not allowed"),
                 false => Verdict::Allowed,
             }
@@ -70,13 +71,13 @@ fn judged(path: &str, request: &Value) -> Verdict {
                 json!({"image": "webhook-added-image", "name": "webhook-added-init-container", "resources": {}});
             match names(object, "/spec/initContainers").contains(&"webhook-added-init-container") {
                 true => Verdict::Allowed,
-                false => Verdict::Changed(json!([{"op": "add", "path": "/spec/initContainers", "value": [container]}])),
+                false => Verdict::Patched(json!([{"op": "add", "path": "/spec/initContainers", "value": [container]}])),
             }
         }
         "/configmaps" => data(object, is_deletion, "the configmap", "contains unwanted key and value"),
         "/custom-resource" => data(object, is_deletion, "the custom resource", "contains unwanted data"),
-        "/mutating-configmaps" | "/mutating-custom-resource" => staged(object),
-        "/crd" if text(object, &format!("/metadata/labels/{WISH}")) == "webhook-disallow" => {
+        "/mutating-configmaps" | "/mutating-custom-resource" => advance_mutation(object),
+        "/crd" if text(object, &format!("/metadata/labels/{TEST_KEY}")) == "webhook-disallow" => {
             denied("the crd contains unwanted label")
         }
         _ => Verdict::Allowed,
@@ -88,9 +89,9 @@ fn names<'a>(object: &'a Value, path: &str) -> Vec<&'a str> {
     containers.map(|container| text(container, "/name")).collect()
 }
 
-fn labelled(object: &Value) -> Verdict {
+fn add_label(object: &Value) -> Verdict {
     let patch = |operation: &str, path: &str, value: Value| {
-        Verdict::Changed(json!([{"op": operation, "path": format!("/metadata/labels{path}"), "value": value}]))
+        Verdict::Patched(json!([{"op": operation, "path": format!("/metadata/labels{path}"), "value": value}]))
     };
     let labels = object.pointer("/metadata/labels").and_then(Value::as_object).filter(|labels| !labels.is_empty());
     match labels.map(|labels| labels.get("added-label")) {
@@ -103,7 +104,7 @@ fn labelled(object: &Value) -> Verdict {
 
 fn pod(object: &Value) -> Verdict {
     let mut problems = Vec::new();
-    match text(object, &format!("/metadata/labels/{WISH}")) {
+    match text(object, &format!("/metadata/labels/{TEST_KEY}")) {
         "wait-forever" => return Verdict::Silent,
         "webhook-disallow" => problems.push("the pod contains unwanted label;"),
         _ => {}
@@ -116,7 +117,7 @@ fn pod(object: &Value) -> Verdict {
 
 /// Checks an object's data. These webhooks explain a denial in `reason` instead of `message`.
 fn data(object: &Value, is_deletion: bool, what: &str, problem: &str) -> Verdict {
-    let reason = match (text(object, &format!("/data/{WISH}")), is_deletion) {
+    let reason = match (text(object, &format!("/data/{TEST_KEY}")), is_deletion) {
         ("webhook-disallow", false) => format!("{what} {problem}"),
         ("webhook-nondeletable", true) => {
             format!("{what} cannot be deleted because it contains unwanted key and value")
@@ -127,18 +128,18 @@ fn data(object: &Value, is_deletion: bool, what: &str, problem: &str) -> Verdict
 }
 
 /// Advances an object to its next mutation stage.
-fn staged(object: &Value) -> Verdict {
+fn advance_mutation(object: &Value) -> Verdict {
     let is_on = |key: &str| text(object, &format!("/data/{key}")) == "yes";
     let next = match (is_on("mutation-stage-1"), is_on("mutation-start")) {
         (true, _) => "mutation-stage-2",
         (false, true) => "mutation-stage-1",
         (false, false) => return Verdict::Allowed,
     };
-    Verdict::Changed(json!([{"op": "add", "path": format!("/data/{next}"), "value": "yes"}]))
+    Verdict::Patched(json!([{"op": "add", "path": format!("/data/{next}"), "value": "yes"}]))
 }
 
 /// Converts objects between v1, which has `hostPort`, and v2, which has `host` and `port`.
-fn converted(request: &Value) -> Value {
+fn convert_objects(request: &Value) -> Value {
     let version = text(request, "/desiredAPIVersion");
     let mut objects = request.get("objects").and_then(Value::as_array).cloned().unwrap_or_default();
     for object in objects.iter_mut().filter_map(Value::as_object_mut) {
@@ -161,39 +162,39 @@ fn converted(request: &Value) -> Value {
 mod tests {
     use super::*;
 
-    fn judged(path: &str, operation: &str, object: &Value) -> Verdict {
+    fn admit(path: &str, operation: &str, object: &Value) -> Verdict {
         let key = if operation == "DELETE" { "oldObject" } else { "object" };
-        super::judged(path, &json!({"operation": operation, "name": "to-be-attached-pod", key: object}))
+        super::admit(path, &json!({"operation": operation, "name": "to-be-attached-pod", key: object}))
     }
 
     #[test]
-    fn each_path_judges_by_its_own_rule() {
-        let wish = |value: &str| json!({"metadata": {"labels": {WISH: value}}, "data": {WISH: value}});
+    fn each_path_applies_its_admission_rule() {
+        let marked = |value: &str| json!({"metadata": {"labels": {TEST_KEY: value}}, "data": {TEST_KEY: value}});
         for (path, operation, object, is_allowed) in [
             ("/always-deny", "CREATE", json!({}), false),
             ("/pods", "CREATE", json!({"spec": {"containers": [{"name": "a"}]}}), true),
             ("/pods", "CREATE", json!({"spec": {"containers": [{"name": "webhook-disallow"}]}}), false),
-            ("/pods", "CREATE", wish("webhook-disallow"), false),
+            ("/pods", "CREATE", marked("webhook-disallow"), false),
             ("/pods/attach", "CONNECT", json!({"stdin": true, "container": "container1"}), false),
             ("/pods/attach", "CONNECT", json!({"stdin": true, "container": "other"}), true),
-            ("/configmaps", "UPDATE", wish("webhook-disallow"), false),
-            ("/configmaps", "DELETE", wish("webhook-disallow"), true),
-            ("/custom-resource", "DELETE", wish("webhook-nondeletable"), false),
-            ("/crd", "CREATE", wish("webhook-disallow"), false),
+            ("/configmaps", "UPDATE", marked("webhook-disallow"), false),
+            ("/configmaps", "DELETE", marked("webhook-disallow"), true),
+            ("/custom-resource", "DELETE", marked("webhook-nondeletable"), false),
+            ("/crd", "CREATE", marked("webhook-disallow"), false),
             ("/crd", "CREATE", json!({}), true),
-            (SLOW, "CREATE", json!({}), true),
+            (SLOW_PATH, "CREATE", json!({}), true),
         ] {
-            let verdict = judged(path, operation, &object);
+            let verdict = admit(path, operation, &object);
             assert_eq!(!matches!(verdict, Verdict::Denied(_)), is_allowed, "{path} {operation} {object}");
         }
-        let review = json!({"request": {"uid": "7", "object": wish("wait-forever")}});
-        assert_eq!((answer("/pods", &review), answer("/crd", &review).is_some()), (None, true));
+        let review = json!({"request": {"uid": "7", "object": marked("wait-forever")}});
+        assert_eq!((respond("/pods", &review), respond("/crd", &review).is_some()), (None, true));
     }
 
     #[test]
-    fn objects_are_changed_in_stages() {
-        let path = |path: &str, object: Value| match judged(path, "CREATE", &object) {
-            Verdict::Changed(patch) => text(&patch, "/0/path").to_owned(),
+    fn mutating_webhooks_patch_objects() {
+        let path = |path: &str, object: Value| match admit(path, "CREATE", &object) {
+            Verdict::Patched(patch) => text(&patch, "/0/path").to_owned(),
             _ => String::new(),
         };
         let data = |data: Value| path("/mutating-configmaps", json!({"data": data}));
@@ -207,15 +208,15 @@ mod tests {
     }
 
     #[test]
-    fn a_conversion_and_its_opposite_give_the_same_object() {
+    fn conversion_round_trips() {
         let first = json!({"apiVersion": "stable.example.com/v1", "kind": "T", "hostPort": "a:80"});
         let convert = |object: &Value, version: &str| {
             let request = json!({"uid": "7", "desiredAPIVersion": version, "objects": [object]});
             let review =
                 json!({"apiVersion": "apiextensions.k8s.io/v1", "kind": "ConversionReview", "request": request});
-            let answer = answer("/crdconvert", &review).unwrap();
-            assert_eq!(answer["response"]["uid"], "7");
-            answer["response"]["convertedObjects"][0].clone()
+            let reply = respond("/crdconvert", &review).unwrap();
+            assert_eq!(reply["response"]["uid"], "7");
+            reply["response"]["convertedObjects"][0].clone()
         };
         let second = convert(&first, "stable.example.com/v2");
         assert_eq!(second, json!({"apiVersion": "stable.example.com/v2", "kind": "T", "host": "a", "port": "80"}));

@@ -16,7 +16,7 @@ use tonic::body::Body;
 use tonic::{Request, Response, Status, Streaming};
 use tower::{BoxError, Service};
 
-use super::Plan;
+use super::RuntimeConfig;
 use super::containers::Containers;
 use super::network::Services;
 use super::proxy::Proxy;
@@ -30,14 +30,14 @@ pub struct RuntimeService {
 
 impl RuntimeService {
     /// Creates the service.
-    pub fn new(plan: &Plan) -> Self {
-        let proxy = Mutex::new(Proxy::new(plan.dialer.clone(), plan.retries));
-        Self { containers: Containers::new(plan), proxy, services: plan.services.clone() }
+    pub fn new(config: &RuntimeConfig) -> Self {
+        let proxy = Mutex::new(Proxy::new(config.dialer.clone(), config.retries));
+        Self { containers: Containers::new(config), proxy, services: config.services.clone() }
     }
 
     /// Kills all containers immediately, as if the process had exited.
-    pub fn end(&self) {
-        self.containers.end();
+    pub fn kill_all(&self) {
+        self.containers.kill_all();
     }
 }
 
@@ -63,17 +63,17 @@ impl Runtime for RuntimeService {
         let Some(Input::Request(command)) = input.message().await?.and_then(|first| first.input) else {
             return Err(Status::invalid_argument("the first message must specify the command"));
         };
-        let (typing, stdin) = mpsc::channel(1);
+        let (stdin_sender, stdin) = mpsc::channel(1);
         let output = self.containers.exec(command, stdin)?;
         tokio::spawn(async move {
             // Runs until the client closes the stream or the command exits.
             while let Ok(Some(cri::ExecInput { input: Some(Input::Stdin(bytes)) })) = input.message().await {
-                if typing.send(bytes).await.is_err() {
+                if stdin_sender.send(bytes).await.is_err() {
                     break;
                 }
             }
         });
-        Ok(Response::new(ReceiverStream::new(output).map(|piece| Ok(cri::ExecOutput { output: Some(piece) })).boxed()))
+        Ok(Response::new(ReceiverStream::new(output).map(|chunk| Ok(cri::ExecOutput { output: Some(chunk) })).boxed()))
     }
 
     async fn pull_image(
@@ -141,25 +141,25 @@ impl Runtime for RuntimeService {
 }
 
 /// An in-process runtime. Dropping it kills its containers.
-pub struct Local {
+pub struct InProcessRuntime {
     service: Arc<RuntimeService>,
 }
 
-impl Local {
+impl InProcessRuntime {
     /// Starts a runtime without containers.
-    pub fn new(plan: &Plan) -> Self {
-        Self { service: Arc::new(RuntimeService::new(plan)) }
+    pub fn new(config: &RuntimeConfig) -> Self {
+        Self { service: Arc::new(RuntimeService::new(config)) }
     }
 
     /// Handles a request.
-    pub fn answer(&self, request: http::Request<Body>) -> BoxFuture<'static, Result<http::Response<Body>, BoxError>> {
+    pub fn handle(&self, request: http::Request<Body>) -> BoxFuture<'static, Result<http::Response<Body>, BoxError>> {
         let response = RuntimeServer::from_arc(self.service.clone()).call(request);
         response.map(|response| response.map_err(|never| match never {})).boxed()
     }
 }
 
-impl Drop for Local {
+impl Drop for InProcessRuntime {
     fn drop(&mut self) {
-        self.service.end();
+        self.service.kill_all();
     }
 }

@@ -5,24 +5,24 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use squall_process::carried::{carrier, refused};
+use squall_process::privileged_ports::{fallback, fallback_notice};
 use squall_proto::squall::cri::v1 as cri;
 use squall_proto::squall::cri::v1::exec_output::Output as Chunk;
 use tokio::sync::{mpsc, watch};
 use tokio::time::Instant;
 
-use super::app::{self, Order};
+use super::app::{self, Control};
 use super::command::{Command, follow};
+use super::environment::Environment;
 use super::files::{Contents, Files};
 use super::log::Log;
 use super::network::Network;
-use super::program::{self, Chosen, Program, Read};
+use super::program::{self, Program, Read, Selection};
 use super::site::Site;
-use super::surroundings::Surroundings;
 use super::usage::Meter;
 use super::value::readable;
-use crate::catalogue::{Image, Nature};
-use crate::volumes::places::Places;
+use crate::catalog::{Image, ProgramKind};
+use crate::volumes::paths::DataPaths;
 
 /// The warning about an unsimulated command that is expected to run to completion.
 const NOT_SIMULATED: &str = "is not simulated: it does nothing, and ends at once with exit code 0";
@@ -31,43 +31,43 @@ const NOT_SIMULATED: &str = "is not simulated: it does nothing, and ends at once
 #[derive(Clone)]
 pub struct Simulated {
     /// The environment of the container's programs.
-    pub place: Surroundings,
+    pub environment: Environment,
     /// Whether the main process is an interactive shell.
-    waits: bool,
+    is_interactive: bool,
 }
 
 impl Simulated {
     /// Creates a container. Also returns its program, and warnings about behavior that differs from the pod spec.
-    pub fn of(
+    pub fn new(
         mut request: cri::StartContainerRequest,
         id: &str,
         image: Image,
-        (network, places, second): (Network, Places, Duration),
+        (network, paths, second): (Network, DataPaths, Duration),
     ) -> (Self, Program, Vec<String>) {
         // A container with a port is a server, regardless of its restart policy.
         request.runs_once &= request.ports.is_empty();
-        let contents = if image.nature == Nature::Server { Contents::Application } else { Contents::System };
-        let files = Files::new(places, &request.pod_uid, &request.name, id, contents);
+        let contents = if image.nature == ProgramKind::Server { Contents::Application } else { Contents::System };
+        let files = Files::new(paths, &request.pod_uid, &request.name, id, contents);
         let read = |path: &str| files.text(path);
         let chosen = program::choose(&image, &request, &read);
         let warnings = warnings(&chosen, &image, &request, (network.pod().address, &read));
         let declared = request.ports.first().and_then(|port| u16::try_from(*port).ok());
-        let any_port = image.port.is_none().then(|| declared.unwrap_or(Image::USUAL_PORT));
+        let fallback_port = image.port.is_none().then(|| declared.unwrap_or(Image::DEFAULT_PORT));
         if matches!(&chosen.program, Program::Server(server) if server.site == Site::Image) {
             // A real server could write any file. Only the files of agnhost are fully known.
-            files.open_up();
+            files.mark_unknown_writes();
         }
-        let place = Surroundings {
+        let environment = Environment {
             image: Arc::new(image),
-            network: network.with_any_port(any_port),
+            network: network.with_fallback_port(fallback_port),
             second,
-            environment: request.environment.into(),
+            variables: request.environment.into(),
             files,
-            began: Instant::now(),
+            started_at: Instant::now(),
             runs_once: request.runs_once,
             meter: Arc::new(Meter::new(second, Instant::now())),
         };
-        (Self { place, waits: chosen.program == Program::Terminal }, chosen.program, warnings)
+        (Self { environment, is_interactive: chosen.program == Program::Terminal }, chosen.program, warnings)
     }
 
     /// Runs a command, or attaches to the container's process. Returns the exit code.
@@ -76,35 +76,34 @@ impl Simulated {
         request: cri::ExecRequest,
         (stdin, output): (mpsc::Receiver<Bytes>, &mpsc::Sender<Chunk>),
         log: Arc<Log>,
-        orders: watch::Sender<Order>,
+        control: watch::Sender<Control>,
     ) -> i32 {
-        let leaves = self.waits && request.stdin && request.command.is_empty();
-        let words = if leaves { vec!["sh".to_owned()] } else { request.command };
-        if words.is_empty() {
+        let attaches_to_shell = self.is_interactive && request.stdin && request.command.is_empty();
+        let args = if attaches_to_shell { vec!["sh".to_owned()] } else { request.command };
+        if args.is_empty() {
             return follow(output, stdin, log, request.tty).await;
         }
-        let command =
-            Command { words, stdin: request.stdin.then_some(stdin), tty: request.tty, output: output.clone() };
-        let code = command.run(&self.place).await;
-        if !leaves {
+        let command = Command { args, stdin: request.stdin.then_some(stdin), tty: request.tty, output: output.clone() };
+        let code = command.run(&self.environment).await;
+        if !attaches_to_shell {
             return code;
         }
-        orders.send_replace(Order::Leave(code));
+        control.send_replace(Control::Leave(code));
         // As in Kubernetes, the exit code belongs to the container, and the attach itself succeeds.
         0
     }
 
     /// Returns the termination message, and removes the container's private files.
     pub fn take_message(&self, path: &str) -> String {
-        let written = self.place.files.seen_from("/").read(path).map(|value| readable(&value.text).into_owned());
-        self.place.files.clear();
+        let written = self.environment.files.seen_from("/").read(path).map(|value| readable(&value.text).into_owned());
+        self.environment.files.clear();
         written.unwrap_or_default()
     }
 }
 
 /// Returns warnings about behavior that differs from the pod spec.
 fn warnings(
-    chosen: &Chosen,
+    chosen: &Selection,
     image: &Image,
     request: &cri::StartContainerRequest,
     (ip, read): (IpAddr, Read<'_>),
@@ -124,20 +123,20 @@ fn warnings(
     ignored
         .into_iter()
         .chain(hooks)
-        .chain(carried(ip, ports, "another one carries it, which the container's log names"))
+        .chain(port_warnings(ip, ports, "another one carries it, which the container's log names"))
         .collect()
 }
 
 /// Returns a warning for each port that is served on a substitute port. `if_taken` describes the consequence of a port
 /// that is in use.
-pub fn carried(ip: IpAddr, ports: &[u16], if_taken: &str) -> impl Iterator<Item = String> {
+pub fn port_warnings(ip: IpAddr, ports: &[u16], if_taken: &str) -> impl Iterator<Item = String> {
     ports.iter().filter_map(move |port| {
         let address = SocketAddr::new(ip, *port);
         // The socket never listens, so the port is free again immediately.
-        let bound = app::open(address).and_then(|socket| socket.local_addr()).ok()?;
-        match carrier(address) {
+        let bound = app::bind_socket(address).and_then(|socket| socket.local_addr()).ok()?;
+        match fallback(address) {
             _ if bound == address => None,
-            Some(carrier) if bound == carrier => Some(refused(address, carrier)),
+            Some(carrier) if bound == carrier => Some(fallback_notice(address, carrier)),
             _ => Some(format!("Port {port} is taken: {if_taken}")),
         }
     })

@@ -4,9 +4,9 @@ use std::time::Duration;
 
 use rustix::io::Errno;
 
-use super::files::{Files, How, Problem};
+use super::files::{FileError, Files, WriteMode};
 use super::value::readable;
-use crate::catalogue::{Answer, Image};
+use crate::catalog::{HttpResponse, Image};
 
 /// The behavior of a simulated server.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -60,23 +60,23 @@ pub struct Page {
 }
 
 /// How long `liveness` is healthy.
-const HEALTHY: Duration = Duration::from_secs(10);
+const HEALTHY_PERIOD: Duration = Duration::from_secs(10);
 
 /// A file that the agnhost image contains.
 const CERTIFICATE: &str = "/localhost.crt";
 
 impl Site {
     /// Creates the image files that the server needs.
-    pub fn lay_out(self, files: &Files) {
+    pub fn create_files(self, files: &Files) {
         if self == Self::Files {
             // On a read-only file system, the file stays missing.
-            files.seen_from("/").write(CERTIFICATE, How::Replace).ok();
+            files.seen_from("/").write(CERTIFICATE, WriteMode::Replace).ok();
         }
     }
 
     /// Returns the response to a request.
     #[must_use]
-    pub fn answer(self, image: &Image, request: Request<'_>) -> Page {
+    pub fn respond(self, image: &Image, request: Request<'_>) -> Page {
         let page = |status: u16, body: String| Page { status, body, exit: None };
         match self {
             Self::Image => {
@@ -85,17 +85,18 @@ impl Site {
                 }
                 let is_spared = image.spares_probes && request.is_probe;
                 let failed = !is_spared && image.fail_after_requests.is_some_and(|limit| request.number >= limit);
-                let Answer { status, body } = image.failure.as_ref().filter(|_| failed).unwrap_or(&image.answer);
+                let HttpResponse { status, body } =
+                    image.failure.as_ref().filter(|_| failed).unwrap_or(&image.response);
                 page(*status, body.replace("{pod}", request.pod))
             }
             Self::Hostname => page(200, request.pod.to_owned()),
             Self::Files => match request.files.seen_from("/").read(request.path) {
                 Ok(value) => page(200, readable(&value.text).into_owned()),
-                Err(Problem::Refused(Errno::NOENT | Errno::NOTDIR)) => page(404, "404 page not found\n".to_owned()),
+                Err(FileError::Os(Errno::NOENT | Errno::NOTDIR)) => page(404, "404 page not found\n".to_owned()),
                 // A directory, or a file of the image.
                 Err(_) => page(200, String::new()),
             },
-            Self::Liveness if request.path == "/healthz" && request.age > HEALTHY => {
+            Self::Liveness if request.path == "/healthz" && request.age > HEALTHY_PERIOD => {
                 page(500, format!("error: {}", request.age.as_secs_f64()))
             }
             Self::Liveness | Self::Webhook => page(200, "ok".to_owned()),
@@ -124,17 +125,17 @@ fn netexec(request: Request<'_>) -> Page {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::catalogue::Catalogue;
+    use crate::catalog::Catalog;
 
     #[test]
-    fn a_server_of_files_has_those_that_are_there() {
-        let files = Files::alone();
-        let image = Catalogue::load(None).unwrap().find("busybox").unwrap();
+    fn file_server_serves_existing_files() {
+        let files = Files::for_test();
+        let image = Catalog::load(None).unwrap().find("busybox").unwrap();
         let status = |path| {
             let request = Request { path, ..request("", 0, &files) };
-            Site::Files.answer(&image, request).status
+            Site::Files.respond(&image, request).status
         };
-        Site::Files.lay_out(&files);
+        Site::Files.create_files(&files);
         assert_eq!([CERTIFICATE, "/", "/tmp/x"].map(status), [200, 200, 404]);
         files.seen_from("/").rename(CERTIFICATE, "/tmp/x").unwrap();
         assert_eq!(status("/tmp/x"), 200);
@@ -155,32 +156,32 @@ mod tests {
         }
     }
 
-    fn answer(site: Site, path: &str, query: &str, age: u64) -> (u16, String, Option<i32>) {
-        let image = Catalogue::load(None).unwrap().find("luksa/kubia:v3").unwrap();
-        let page = site.answer(&image, Request { query, ..request(path, age, &Files::alone()) });
+    fn respond(site: Site, path: &str, query: &str, age: u64) -> (u16, String, Option<i32>) {
+        let image = Catalog::load(None).unwrap().find("luksa/kubia:v3").unwrap();
+        let page = site.respond(&image, Request { query, ..request(path, age, &Files::for_test()) });
         (page.status, page.body, page.exit)
     }
 
     #[test]
-    fn an_image_may_fail_for_everybody_but_probes() {
+    fn spares_probes_keeps_probes_passing() {
         let text = "images: [{name: a, failAfterRequests: 0, failure: {status: 500, body: no}, sparesProbes: true}]";
-        let image = Catalogue::parse(text).unwrap().find("a").unwrap();
+        let image = Catalog::parse(text).unwrap().find("a").unwrap();
         let status =
-            |is_probe| Site::Image.answer(&image, Request { is_probe, ..request("/", 7, &Files::alone()) }).status;
+            |is_probe| Site::Image.respond(&image, Request { is_probe, ..request("/", 7, &Files::for_test()) }).status;
         assert_eq!([status(true), status(false)], [200, 500]);
     }
 
     #[test]
-    fn each_site_has_its_own_answers() {
+    fn each_site_has_expected_responses() {
         let text = |body: &str| body.to_owned();
-        assert_eq!(answer(Site::Image, "/", "", 0), (200, text("This is v3 running in pod p\n"), None));
-        assert_eq!(answer(Site::Image, "/", "", 9).0, 500);
-        assert_eq!(answer(Site::Hostname, "/x", "", 0), (200, text("p"), None));
-        assert_eq!(answer(Site::Netexec, "/echo", "msg=hi", 0), (200, text("hi"), None));
-        assert_eq!(answer(Site::Netexec, "/exit", "code=3", 0), (200, text(""), Some(3)));
-        assert_eq!(answer(Site::Netexec, "/nothing", "", 0).0, 404);
+        assert_eq!(respond(Site::Image, "/", "", 0), (200, text("This is v3 running in pod p\n"), None));
+        assert_eq!(respond(Site::Image, "/", "", 9).0, 500);
+        assert_eq!(respond(Site::Hostname, "/x", "", 0), (200, text("p"), None));
+        assert_eq!(respond(Site::Netexec, "/echo", "msg=hi", 0), (200, text("hi"), None));
+        assert_eq!(respond(Site::Netexec, "/exit", "code=3", 0), (200, text(""), Some(3)));
+        assert_eq!(respond(Site::Netexec, "/nothing", "", 0).0, 404);
         assert_eq!(
-            (answer(Site::Liveness, "/healthz", "", 9).0, answer(Site::Liveness, "/healthz", "", 11).0),
+            (respond(Site::Liveness, "/healthz", "", 9).0, respond(Site::Liveness, "/healthz", "", 11).0),
             (200, 500)
         );
     }

@@ -4,8 +4,8 @@ use std::sync::Arc;
 
 use parking_lot::Mutex;
 
-use super::files::Written;
-use super::input::Typed;
+use super::files::FileWriter;
+use super::input::StdinBuffer;
 use super::log::Log;
 use super::outlet::{Outlet, Stream};
 use super::value::{Basis, Value, bytes_of, readable};
@@ -18,11 +18,11 @@ pub enum Sink {
     /// The client that runs the command.
     Outlet(Arc<Outlet>, Stream),
     /// A buffer, for a pipe or a command substitution.
-    Kept(Arc<Mutex<Value>>),
+    Buffer(Arc<Mutex<Value>>),
     /// A file.
-    File(Arc<Written>),
+    File(Arc<FileWriter>),
     /// The output is discarded.
-    Nothing,
+    Discard,
 }
 
 impl Sink {
@@ -31,25 +31,25 @@ impl Sink {
         match self {
             Self::Log(log) => log.print(&readable(text)),
             Self::Outlet(outlet, stream) => outlet.write(*stream, &bytes_of(text)),
-            Self::Kept(value) => value.lock().pipe(text),
+            Self::Buffer(value) => value.lock().pipe(text),
             Self::File(file) => file.print(text),
-            Self::Nothing => {}
+            Self::Discard => {}
         }
     }
 
     /// Records that unknown output would be written.
-    pub fn assume(&self) {
+    pub fn mark_unknown(&self) {
         match self {
-            Self::Kept(value) => value.lock().basis = Basis::Assumed,
-            Self::File(file) => file.assume(),
-            Self::Log(_) | Self::Outlet(..) | Self::Nothing => {}
+            Self::Buffer(value) => value.lock().basis = Basis::Assumed,
+            Self::File(file) => file.mark_unknown(),
+            Self::Log(_) | Self::Outlet(..) | Self::Discard => {}
         }
     }
 
     /// Waits until the client has read enough of the buffered output.
-    pub async fn has_room(&self) {
+    pub async fn wait_for_capacity(&self) {
         if let Self::Outlet(outlet, _) = self {
-            outlet.has_room().await;
+            outlet.wait_for_capacity().await;
         }
     }
 }
@@ -60,7 +60,7 @@ pub struct Streams {
     /// The input from a pipe or a redirection.
     pub input: Option<Arc<Value>>,
     /// The client's input, which is used if `input` is not set.
-    pub typed: Option<Arc<Typed>>,
+    pub client_input: Option<Arc<StdinBuffer>>,
     /// Standard output.
     pub output: Sink,
     /// Standard error.
@@ -70,21 +70,21 @@ pub struct Streams {
 impl Streams {
     /// Creates streams without input that write to a log.
     pub fn to_log(log: &Arc<Log>) -> Self {
-        Self { input: None, typed: None, output: Sink::Log(log.clone()), errors: Sink::Log(log.clone()) }
+        Self { input: None, client_input: None, output: Sink::Log(log.clone()), errors: Sink::Log(log.clone()) }
     }
 
     /// Creates streams without input that write to the client.
     pub fn to_outlet(outlet: &Arc<Outlet>) -> Self {
         let sink = |stream| Sink::Outlet(outlet.clone(), stream);
-        Self { input: None, typed: None, output: sink(Stream::Output), errors: sink(Stream::Errors) }
+        Self { input: None, client_input: None, output: sink(Stream::Output), errors: sink(Stream::Errors) }
     }
 
     /// Reads the client's input into `input`, unless `input` is already set.
     pub async fn read(&mut self) {
         if self.input.is_none()
-            && let Some(typed) = &self.typed
+            && let Some(client_input) = &self.client_input
         {
-            self.input = Some(Arc::new(typed.read().await));
+            self.input = Some(Arc::new(client_input.read().await));
         }
     }
 }

@@ -1,7 +1,7 @@
 //! Line editing for input from a terminal or a pipe. Performs no I/O.
 
 /// The maximum length of a line, as for a Linux terminal. Further keys are dropped.
-const LONGEST: usize = 4_096;
+const MAX_LINE_BYTES: usize = 4_096;
 
 /// The effect of a key.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -33,7 +33,7 @@ impl Line {
     }
 
     /// Handles a byte, and appends the terminal's echo to `echo`.
-    pub fn take(&mut self, byte: u8, shown: &mut Vec<u8>) -> Key {
+    pub fn handle_byte(&mut self, byte: u8, echo: &mut Vec<u8>) -> Key {
         if self.in_sequence {
             self.in_sequence = byte == b'[' || !(0x40..0x7f).contains(&byte);
             return Key::More;
@@ -41,23 +41,23 @@ impl Line {
         match (byte, self.is_terminal) {
             (b'\n', _) | (b'\r', true) => {
                 if self.is_terminal {
-                    shown.extend(b"\r\n");
+                    echo.extend(b"\r\n");
                 }
                 return Key::Line(self.finish());
             }
             (0x03, true) => {
-                shown.extend(b"^C\r\n");
+                echo.extend(b"^C\r\n");
                 self.text.clear();
                 return Key::Interrupt;
             }
             (0x04, true) if self.text.is_empty() => return Key::End,
-            (0x08 | 0x7f, true) => self.erase(shown),
+            (0x08 | 0x7f, true) => self.erase(echo),
             (0x1b, true) => self.in_sequence = true,
             (0..0x20, true) => {}
-            _ if self.text.len() < LONGEST => {
+            _ if self.text.len() < MAX_LINE_BYTES => {
                 self.text.push(byte);
                 if self.is_terminal {
-                    shown.push(byte);
+                    echo.push(byte);
                 }
             }
             _ => {}
@@ -71,10 +71,10 @@ impl Line {
     }
 
     /// Removes the last character, which may have several bytes.
-    fn erase(&mut self, shown: &mut Vec<u8>) {
+    fn erase(&mut self, echo: &mut Vec<u8>) {
         while let Some(byte) = self.text.pop() {
             if byte & 0xc0 != 0x80 {
-                shown.extend(b"\x08 \x08");
+                echo.extend(b"\x08 \x08");
                 return;
             }
         }
@@ -87,13 +87,13 @@ mod tests {
 
     /// Types `keys`, and returns the events and the echo.
     fn typed(is_terminal: bool, keys: &str) -> (Vec<Key>, String) {
-        let (mut line, mut shown) = (Line::new(is_terminal), Vec::new());
-        let typed = keys.bytes().map(|byte| line.take(byte, &mut shown)).filter(|typed| *typed != Key::More);
-        (typed.collect(), String::from_utf8(shown).unwrap())
+        let (mut line, mut echo) = (Line::new(is_terminal), Vec::new());
+        let typed = keys.bytes().map(|byte| line.handle_byte(byte, &mut echo)).filter(|typed| *typed != Key::More);
+        (typed.collect(), String::from_utf8(echo).unwrap())
     }
 
     #[test]
-    fn a_terminal_shows_what_is_typed() {
+    fn terminal_echoes_and_edits_input() {
         let line = |text: &str| Key::Line(text.to_owned());
         assert_eq!(typed(true, "ls\r"), (vec![line("ls")], "ls\r\n".to_owned()));
         assert_eq!(typed(true, "é\x7f\x7fls\x1b[A\t\r").0, [line("ls")]);
@@ -101,6 +101,6 @@ mod tests {
         assert_eq!(typed(true, "x\x03\x04"), (vec![Key::Interrupt, Key::End], "x^C\r\n".to_owned()));
         assert_eq!(typed(true, "x\x04\r").0, [line("x")], "Ctrl-D only ends the input on an empty line");
         assert_eq!(typed(false, "a\nb\r\n"), (vec![line("a"), line("b\r")], String::new()));
-        assert_eq!(typed(true, &("x".repeat(9_000) + "\r")).0, [line(&"x".repeat(LONGEST))]);
+        assert_eq!(typed(true, &("x".repeat(9_000) + "\r")).0, [line(&"x".repeat(MAX_LINE_BYTES))]);
     }
 }

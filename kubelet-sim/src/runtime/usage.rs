@@ -9,7 +9,7 @@ use squall_proto::squall::cri::v1 as cri;
 use tokio::time::Instant;
 
 /// The length of a window in seconds of cluster time (the `--metric-resolution` of the Kubernetes metrics server).
-const SECONDS: u32 = 15;
+const WINDOW_SECONDS: u32 = 15;
 /// The CPU usage of an idle container, in nanocores.
 const IDLE_NANOS: u128 = 1_000_000;
 /// The memory usage of a simulated container.
@@ -17,28 +17,28 @@ const MEMORY_BYTES: i64 = 32 << 20;
 
 /// Measures the CPU and memory usage of a container.
 pub struct Meter {
-    began: Instant,
+    start: Instant,
     window: Duration,
-    counted: Mutex<Counted>,
+    counted: Mutex<WindowState>,
     memory: AtomicI64,
 }
 
 #[derive(Debug, Default)]
-struct Counted {
+struct WindowState {
     /// The zero-based number of the current window.
     number: u64,
     used: Duration,
     /// The CPU time used in the previous window.
-    before: Duration,
+    previous: Duration,
 }
 
-impl Counted {
-    fn turn_to(&mut self, number: u64) {
+impl WindowState {
+    fn advance_to(&mut self, number: u64) {
         // A request on another thread may already have advanced to a later window.
         if number > self.number {
             let is_next = self.number.checked_add(1) == Some(number);
-            let before = if is_next { self.used } else { Duration::ZERO };
-            *self = Self { number, used: Duration::ZERO, before };
+            let previous = if is_next { self.used } else { Duration::ZERO };
+            *self = Self { number, used: Duration::ZERO, previous };
         }
     }
 }
@@ -47,8 +47,8 @@ impl Meter {
     /// Creates a meter. `second` is the real duration of one second of cluster time.
     pub fn new(second: Duration, now: Instant) -> Self {
         Self {
-            began: now,
-            window: second.saturating_mul(SECONDS),
+            start: now,
+            window: second.saturating_mul(WINDOW_SECONDS),
             counted: Mutex::default(),
             memory: MEMORY_BYTES.into(),
         }
@@ -61,22 +61,22 @@ impl Meter {
     }
 
     /// Records the current memory usage of a real container.
-    pub fn note_memory(&self, bytes: u64) {
+    pub fn set_memory(&self, bytes: u64) {
         self.memory.store(i64::try_from(bytes).unwrap_or(i64::MAX), Ordering::Relaxed);
     }
 
-    fn counted(&self, now: Instant) -> MutexGuard<'_, Counted> {
-        let age = now.saturating_duration_since(self.began).as_nanos();
+    fn counted(&self, now: Instant) -> MutexGuard<'_, WindowState> {
+        let age = now.saturating_duration_since(self.start).as_nanos();
         let number = age.checked_div(self.window.as_nanos()).unwrap_or(0);
         let mut counted = self.counted.lock();
-        counted.turn_to(u64::try_from(number).unwrap_or(u64::MAX));
+        counted.advance_to(u64::try_from(number).unwrap_or(u64::MAX));
         counted
     }
 
     /// Returns the usage in the last complete window, or `None` if there is none yet.
     pub fn usage(&self, container: &cri::Container, now: Instant) -> Option<cri::ContainerUsage> {
         let counted = self.counted(now);
-        let (number, used) = (counted.number, counted.before);
+        let (number, used) = (counted.number, counted.previous);
         drop(counted);
         let window = self.window.as_nanos();
         let of_requests = used.as_nanos().saturating_mul(1_000_000_000).checked_div(window)?;
@@ -100,17 +100,17 @@ mod tests {
     /// Counts requests of 30 ms at the given tenths of a second, in a cluster where a second lasts 100 ms. Returns the
     /// end of the measurement in tenths of a second, and the usage in millicores.
     fn used(requests: &[u64], at: u64) -> Option<(i64, i64)> {
-        let (began, second) = (Instant::now(), Duration::from_millis(100));
-        let meter = Meter::new(second, began);
-        let moment = |tenths: u64| began + Duration::from_millis(100 * tenths);
-        requests.iter().for_each(|tenths| meter.add(Duration::from_millis(30), moment(*tenths)));
-        let usage = meter.usage(&cri::Container { name: "web".to_owned(), ..Default::default() }, moment(at))?;
+        let (start, second) = (Instant::now(), Duration::from_millis(100));
+        let meter = Meter::new(second, start);
+        let instant = |tenths: u64| start + Duration::from_millis(100 * tenths);
+        requests.iter().for_each(|tenths| meter.add(Duration::from_millis(30), instant(*tenths)));
+        let usage = meter.usage(&cri::Container { name: "web".to_owned(), ..Default::default() }, instant(at))?;
         assert_eq!((usage.window_nanos, usage.name.as_str()), (1_500_000_000, "web"));
         Some((usage.measured_at / 100_000_000, usage.cpu_nanos / 1_000_000))
     }
 
     #[test]
-    fn the_rate_is_that_of_the_last_whole_window() {
+    fn cpu_rate_comes_from_last_complete_window() {
         for (requests, at, expected) in [
             (&[][..], 14, None),
             (&[], 15, Some((15, 1))),
@@ -126,17 +126,17 @@ mod tests {
     }
 
     #[test]
-    fn a_request_that_comes_late_counts_in_the_present_window() {
-        let began = Instant::now();
-        let meter = Meter::new(Duration::from_secs(1), began);
-        meter.add(Duration::from_secs(3), began + Duration::from_secs(15));
-        meter.add(Duration::from_secs(3), began + Duration::from_secs(14));
-        let usage = meter.usage(&cri::Container::default(), began + Duration::from_secs(30)).unwrap();
+    fn late_request_counts_in_current_window() {
+        let start = Instant::now();
+        let meter = Meter::new(Duration::from_secs(1), start);
+        meter.add(Duration::from_secs(3), start + Duration::from_secs(15));
+        meter.add(Duration::from_secs(3), start + Duration::from_secs(14));
+        let usage = meter.usage(&cri::Container::default(), start + Duration::from_secs(30)).unwrap();
         assert_eq!(usage.cpu_nanos, 401_000_000);
     }
 
     #[test]
-    fn a_second_of_no_length_measures_nothing() {
+    fn zero_length_window_reports_no_usage() {
         let meter = Meter::new(Duration::ZERO, Instant::now());
         meter.add(Duration::from_secs(1), Instant::now());
         assert_eq!(meter.usage(&cri::Container::default(), Instant::now()), None);

@@ -3,11 +3,11 @@
 use std::borrow::Cow;
 
 /// The maximum length of a string in a script. Excess data is dropped, and the string becomes assumed.
-const LONGEST: usize = 1 << 18;
+const MAX_LEN: usize = 1 << 18;
 /// The maximum length of the data that passes through a pipe.
-const LONGEST_PIPED: usize = 1 << 25;
+const MAX_PIPED_LEN: usize = 1 << 25;
 /// The first of the Unicode private use characters that encode non-UTF-8 bytes.
-const BYTES: u32 = 0x10_ff00;
+const BYTE_ESCAPE_BASE: u32 = 0x10_ff00;
 
 /// Whether a string or an exit code is known or assumed.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -47,30 +47,31 @@ impl Value {
     /// Creates a value from arbitrary bytes. [`bytes_of`] restores them.
     pub fn of_bytes(bytes: &[u8]) -> Self {
         let mut text = String::with_capacity(bytes.len());
-        let stand_in = |byte: &u8| char::from_u32(BYTES | u32::from(*byte)).unwrap_or(char::REPLACEMENT_CHARACTER);
+        let escape =
+            |byte: &u8| char::from_u32(BYTE_ESCAPE_BASE | u32::from(*byte)).unwrap_or(char::REPLACEMENT_CHARACTER);
         for chunk in bytes.utf8_chunks() {
-            if chunk.valid().contains(|letter| byte_of(letter).is_some()) {
-                text.extend(chunk.valid().as_bytes().iter().map(stand_in));
+            if chunk.valid().contains(|ch| byte_of(ch).is_some()) {
+                text.extend(chunk.valid().as_bytes().iter().map(escape));
             } else {
                 text.push_str(chunk.valid());
             }
-            text.extend(chunk.invalid().iter().map(stand_in));
+            text.extend(chunk.invalid().iter().map(escape));
         }
         Self::of(text)
     }
 
     /// Appends a string.
     pub fn push(&mut self, text: &str) {
-        self.push_up_to(LONGEST, text);
+        self.push_up_to(MAX_LEN, text);
     }
 
     /// Appends the output of a command to a pipe.
     pub fn pipe(&mut self, text: &str) {
-        self.push_up_to(LONGEST_PIPED, text);
+        self.push_up_to(MAX_PIPED_LEN, text);
     }
 
-    fn push_up_to(&mut self, longest: usize, text: &str) {
-        if self.text.len().saturating_add(text.len()) <= longest {
+    fn push_up_to(&mut self, max_len: usize, text: &str) {
+        if self.text.len().saturating_add(text.len()) <= max_len {
             self.text.push_str(text);
         } else {
             self.basis = Basis::Assumed;
@@ -84,20 +85,20 @@ impl Value {
     }
 }
 
-fn byte_of(letter: char) -> Option<u8> {
-    u32::from(letter).checked_sub(BYTES).and_then(|byte| u8::try_from(byte).ok())
+fn byte_of(ch: char) -> Option<u8> {
+    u32::from(ch).checked_sub(BYTE_ESCAPE_BASE).and_then(|byte| u8::try_from(byte).ok())
 }
 
 /// Returns the bytes that a string encodes.
 pub fn bytes_of(text: &str) -> Cow<'_, [u8]> {
-    if !text.contains(|letter| byte_of(letter).is_some()) {
+    if !text.contains(|ch| byte_of(ch).is_some()) {
         return Cow::Borrowed(text.as_bytes());
     }
     let mut bytes = Vec::with_capacity(text.len());
-    for letter in text.chars() {
-        match byte_of(letter) {
+    for ch in text.chars() {
+        match byte_of(ch) {
             Some(byte) => bytes.push(byte),
-            None => bytes.extend_from_slice(letter.encode_utf8(&mut [0; 4]).as_bytes()),
+            None => bytes.extend_from_slice(ch.encode_utf8(&mut [0; 4]).as_bytes()),
         }
     }
     Cow::Owned(bytes)
@@ -151,7 +152,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_file_can_be_a_text_and_a_file_again() {
+    fn arbitrary_bytes_round_trip() {
         for bytes in [&b"a\nb"[..], b"", "\u{e9}\u{1f600}".as_bytes(), &[0, 0xff, b'a', 0xc3], "\u{10ff41}x".as_bytes()]
         {
             assert_eq!(*bytes_of(&Value::of_bytes(bytes).text), *bytes, "{bytes:?}");
@@ -160,9 +161,9 @@ mod tests {
     }
 
     #[test]
-    fn a_text_that_is_too_long_is_not_known() {
+    fn overlong_value_becomes_assumed() {
         let mut value = Value::of("a");
-        value.push(&"b".repeat(LONGEST));
+        value.push(&"b".repeat(MAX_LEN));
         assert_eq!((value.text.as_str(), value.basis), ("a", Basis::Assumed));
     }
 }

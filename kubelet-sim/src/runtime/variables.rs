@@ -5,18 +5,18 @@ use std::sync::Arc;
 
 use squall_proto::squall::cri::v1 as cri;
 
-use super::surroundings::Surroundings;
+use super::environment::Environment;
 use super::value::Value;
 
 /// The maximum number of variables that a script may set. Further ones are dropped.
-const MOST: usize = 1_000;
+const MAX_VARIABLES: usize = 1_000;
 
 /// The array in which bash stores the captures of `=~`: the whole match, then each group.
-pub const MATCHED: &str = "BASH_REMATCH";
+pub const REMATCH: &str = "BASH_REMATCH";
 
 /// Returns the variable name for one element of [`REMATCH`]. In bash, the bare name refers to element 0.
-pub fn matched(place: &str) -> String {
-    if place == "0" { MATCHED.to_owned() } else { format!("{MATCHED}[{place}]") }
+pub fn rematch_name(index: &str) -> String {
+    if index == "0" { REMATCH.to_owned() } else { format!("{REMATCH}[{index}]") }
 }
 
 /// The variables of a command. Clones are cheap, and independent of each other.
@@ -24,18 +24,22 @@ pub fn matched(place: &str) -> String {
 pub struct Variables {
     environment: Arc<[cri::Variable]>,
     pod: String,
-    own: Arc<BTreeMap<String, Value>>,
+    assigned: Arc<BTreeMap<String, Value>>,
 }
 
 impl Variables {
     /// Returns the initial variables of a container.
-    pub fn of(place: &Surroundings) -> Self {
-        Self { environment: place.environment.clone(), pod: place.network.pod().name.clone(), own: Arc::default() }
+    pub fn of(environment: &Environment) -> Self {
+        Self {
+            environment: environment.variables.clone(),
+            pod: environment.network.pod().name.clone(),
+            assigned: Arc::default(),
+        }
     }
 
     /// Returns the value of a variable; `None` if it is not set.
     pub fn get(&self, name: &str) -> Option<Value> {
-        if let Some(value) = self.own.get(name) {
+        if let Some(value) = self.assigned.get(name) {
             return Some(value.clone());
         }
         let found = self.environment.iter().find(|variable| variable.name == name);
@@ -49,17 +53,17 @@ impl Variables {
 
     /// Sets a variable.
     pub fn set(&mut self, name: &str, value: Value) {
-        if self.own.len() < MOST || self.own.contains_key(name) {
-            Arc::make_mut(&mut self.own).insert(name.to_owned(), value);
+        if self.assigned.len() < MAX_VARIABLES || self.assigned.contains_key(name) {
+            Arc::make_mut(&mut self.assigned).insert(name.to_owned(), value);
         }
     }
 
     /// Returns all variables as `env` prints them.
-    pub fn listed(&self) -> String {
-        let given = self.environment.iter().filter(|variable| !self.own.contains_key(&variable.name));
+    pub fn format_env(&self) -> String {
+        let given = self.environment.iter().filter(|variable| !self.assigned.contains_key(&variable.name));
         let given = given.map(|variable| format!("{}={}\n", variable.name, variable.value));
         // Bash does not export arrays.
-        let own = self.own.iter().filter(|(name, _)| !name.starts_with(MATCHED));
-        given.chain(own.map(|(name, value)| format!("{name}={}\n", value.text))).collect()
+        let assigned = self.assigned.iter().filter(|(name, _)| !name.starts_with(REMATCH));
+        given.chain(assigned.map(|(name, value)| format!("{name}={}\n", value.text))).collect()
     }
 }

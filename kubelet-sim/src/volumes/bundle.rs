@@ -7,7 +7,7 @@ use std::path::Path;
 use serde::{Deserialize, Serialize};
 
 /// The mount path of the service account token.
-pub const ACCOUNT: &str = "/run/secrets/kubernetes.io/serviceaccount";
+pub const SERVICE_ACCOUNT_DIR: &str = "/run/secrets/kubernetes.io/serviceaccount";
 
 /// The file system settings of a container.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -16,7 +16,8 @@ pub struct Bundle {
     /// The volume mounts.
     pub mounts: Vec<Mount>,
     /// The working directory, or empty for the image's default.
-    pub working_folder: String,
+    #[serde(rename = "workingFolder")]
+    pub working_dir: String,
     /// Whether only the volumes are writable.
     pub is_read_only: bool,
 }
@@ -28,13 +29,16 @@ pub struct Mount {
     /// The mount path in the container, such as `/etc/config`.
     pub at: String,
     /// The directory of the volume.
-    pub folder: String,
+    #[serde(rename = "folder")]
+    pub dir: String,
     /// The path inside the volume to mount, or empty for the whole volume.
-    pub inside: String,
+    #[serde(rename = "inside")]
+    pub sub_path: String,
     /// Whether the mount is read-only.
     pub is_read_only: bool,
     /// Who writes the volume's files.
-    pub filled: Filled,
+    #[serde(rename = "filled")]
+    pub filled_by: FilledBy,
     /// Whether a real node would keep the volume in memory.
     pub is_in_memory: bool,
     /// The `sizeLimit` of an `emptyDir` volume.
@@ -46,7 +50,7 @@ pub struct Mount {
 /// Who writes the files of a volume.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-pub enum Filled {
+pub enum FilledBy {
     /// The containers that mount the volume. It starts empty.
     #[default]
     Containers,
@@ -68,15 +72,15 @@ impl Bundle {
         if *self == Self::default() {
             return Ok(());
         }
-        if let Some(folder) = path.parent() {
-            std::fs::create_dir_all(folder)?;
+        if let Some(dir) = path.parent() {
+            std::fs::create_dir_all(dir)?;
         }
         std::fs::write(path, serde_json::to_vec(self)?)
     }
 }
 
 /// Normalizes a path: `/etc/../a//b/` becomes `/a/b`, and the root becomes the empty string.
-pub fn plain(path: &str) -> String {
+pub fn normalize_path(path: &str) -> String {
     let mut names: Vec<&str> = Vec::new();
     for name in path.split('/') {
         match name {
@@ -89,8 +93,8 @@ pub fn plain(path: &str) -> String {
 }
 
 /// Returns the canonical mount path in a container. In most images, `/var/run` is a link to `/run`.
-pub fn place(path: &str) -> String {
-    let path = plain(path);
+pub fn canonical_mount_path(path: &str) -> String {
+    let path = normalize_path(path);
     match path.strip_prefix("/var/run") {
         Some(rest) if rest.is_empty() || rest.starts_with('/') => format!("/run{rest}"),
         _ => path,
@@ -102,24 +106,24 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_bundle_is_read_as_it_was_written_and_an_empty_one_is_none() {
-        let folder = std::env::temp_dir().join(format!("squall-{}", uuid::Uuid::new_v4()));
-        let (none, some) = (folder.join("a.json"), folder.join("b.json"));
+    fn bundle_round_trips_and_empty_bundle_is_not_written() {
+        let dir = std::env::temp_dir().join(format!("squall-{}", uuid::Uuid::new_v4()));
+        let (none, some) = (dir.join("a.json"), dir.join("b.json"));
         Bundle::default().write(&none).unwrap();
         assert!(!none.exists());
-        let mount = Mount { at: "/a".to_owned(), filled: Filled::Kubelet, ..Mount::default() };
+        let mount = Mount { at: "/a".to_owned(), filled_by: FilledBy::Kubelet, ..Mount::default() };
         let bundle = Bundle { mounts: vec![mount], ..Bundle::default() };
         bundle.write(&some).unwrap();
         assert_eq!(Bundle::read(&some).unwrap(), bundle);
-        std::fs::remove_dir_all(folder).unwrap();
+        std::fs::remove_dir_all(dir).unwrap();
     }
 
     #[test]
-    fn paths_lose_their_detours() {
+    fn paths_are_normalized() {
         for (path, expected) in [("/", ""), ("/a//b/./c/", "/a/b/c"), ("/../../a/x/..", "/a")] {
-            assert_eq!(plain(path), expected, "{path}");
+            assert_eq!(normalize_path(path), expected, "{path}");
         }
-        let places = ["/var/run/secrets/x", "/var/run", "/var/running", "/run/x"].map(place);
-        assert_eq!(places, ["/run/secrets/x", "/run", "/var/running", "/run/x"]);
+        let paths = ["/var/run/secrets/x", "/var/run", "/var/running", "/run/x"].map(canonical_mount_path);
+        assert_eq!(paths, ["/run/secrets/x", "/run", "/var/running", "/run/x"]);
     }
 }

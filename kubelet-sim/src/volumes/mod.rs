@@ -6,7 +6,7 @@
 
 pub mod bundle;
 pub mod mounts;
+pub mod paths;
 pub mod payload;
-pub mod places;
 pub mod sources;
 pub mod writer;

@@ -4,21 +4,21 @@ use std::collections::BTreeMap;
 
 use squall_api::core::v1::{Container, Volume, VolumeMount};
 
-use super::bundle::{Bundle, Filled, Mount, place, plain};
-use super::payload::{Made, Payload, part};
-use super::places;
+use super::bundle::{Bundle, FilledBy, Mount, canonical_mount_path, normalize_path};
+use super::paths;
+use super::payload::{Payload, VolumeInputs, sub_payload};
 use super::sources::{claim_of, mounted};
-use crate::environment::{expand_with, whole};
+use crate::environment::{expand_with, whole_units};
 
 /// A volume that is ready to be mounted.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Ready {
+pub struct ReadyVolume {
     /// The directory of the volume.
-    pub folder: String,
+    pub dir: String,
     /// The path inside the directory, or empty for the whole directory.
-    pub inside: String,
+    pub sub_path: String,
     /// Who writes the volume's files.
-    pub filled: Filled,
+    pub filled_by: FilledBy,
     /// Whether the volume is read-only.
     pub is_read_only: bool,
     /// Whether a real node would keep the volume in memory.
@@ -33,7 +33,7 @@ pub struct Ready {
 
 /// The mounts of a container, and the files that must be written for this container only.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Mounted {
+pub struct ContainerMounts {
     /// The bundle.
     pub bundle: Bundle,
     /// The `subPath` copies of kubelet-written volumes, by directory. They are not updated after the container starts.
@@ -41,17 +41,17 @@ pub struct Mounted {
 }
 
 /// Returns the volumes of a pod by name, or the reason why one cannot be mounted on the node.
-pub fn volumes(made: Made<'_>, node: &str) -> Result<BTreeMap<String, Ready>, String> {
+pub fn volumes(inputs: VolumeInputs<'_>, node: &str) -> Result<BTreeMap<String, ReadyVolume>, String> {
     let mut volumes = BTreeMap::new();
-    for volume in mounted(made.pod) {
+    for volume in mounted(inputs.pod) {
         let name = &volume.name;
-        let found = match made.payload(volume) {
-            None => folder_of(made, volume, node)?,
+        let found = match inputs.payload(volume) {
+            None => external_volume(inputs, volume, node)?,
             Some(Err(problem)) => return Err(format!("MountVolume.SetUp failed for volume {name:?} : {problem}")),
             Some(Ok(payload)) => {
-                let folder = places::of_pod(&made.pod.metadata.uid, name);
+                let dir = paths::pod_volume_dir(&inputs.pod.metadata.uid, name);
                 let is_in_memory = volume.volume_source.config_map.is_none();
-                Ready { is_read_only: true, is_in_memory, payload, ..ready(folder, Filled::Kubelet) }
+                ReadyVolume { is_read_only: true, is_in_memory, payload, ..ready(dir, FilledBy::Kubelet) }
             }
         };
         volumes.insert(name.clone(), found);
@@ -60,49 +60,65 @@ pub fn volumes(made: Made<'_>, node: &str) -> Result<BTreeMap<String, Ready>, St
 }
 
 /// Returns a volume whose files the kubelet does not write.
-fn folder_of(made: Made<'_>, volume: &Volume, node: &str) -> Result<Ready, String> {
-    let (pod, source) = (made.pod, &volume.volume_source);
-    let own = || places::of_pod(&pod.metadata.uid, &volume.name);
+fn external_volume(inputs: VolumeInputs<'_>, volume: &Volume, node: &str) -> Result<ReadyVolume, String> {
+    let (pod, source) = (inputs.pod, &volume.volume_source);
+    let pod_dir = || paths::pod_volume_dir(&pod.metadata.uid, &volume.name);
     if let Some(name) = claim_of(pod, volume) {
         let is_read_only = source.persistent_volume_claim.as_ref().is_some_and(|claim| claim.read_only);
-        let folder = places::of_claim(&bound(made, volume, &name)?);
-        return Ok(Ready { is_read_only, ..ready(folder, Filled::Containers) });
+        let dir = paths::persistent_volume_dir(&bound_volume(inputs, volume, &name)?);
+        return Ok(ReadyVolume { is_read_only, ..ready(dir, FilledBy::Containers) });
     }
     if let Some(empty) = &source.empty_dir {
-        let bytes = empty.size_limit.as_ref().and_then(whole);
-        return Ok(Ready { is_in_memory: empty.medium == "Memory", bytes, ..ready(own(), Filled::Containers) });
+        let bytes = empty.size_limit.as_ref().and_then(whole_units);
+        return Ok(ReadyVolume {
+            is_in_memory: empty.medium == "Memory",
+            bytes,
+            ..ready(pod_dir(), FilledBy::Containers)
+        });
     }
     if let Some(host) = &source.host_path {
         // Keep the path relative to the node's directory, because containers may have left links along it.
-        let inside = plain(&host.path);
-        let is_new = host.r#type.as_deref() == Some("DirectoryOrCreate") && is_temporary(&inside);
-        let filled = if is_new { Filled::Containers } else { Filled::Others };
+        let sub_path = normalize_path(&host.path);
+        let is_new = host.r#type.as_deref() == Some("DirectoryOrCreate") && is_temporary(&sub_path);
+        let filled_by = if is_new { FilledBy::Containers } else { FilledBy::Others };
         let is_file = matches!(host.r#type.as_deref(), Some("File" | "FileOrCreate"));
-        return Ok(Ready { inside, is_file, ..ready(places::of_node(node), filled) });
+        return Ok(ReadyVolume { sub_path, is_file, ..ready(paths::host_path_dir(node), filled_by) });
     }
     if let Some(server) = &source.nfs {
-        let name = format!("{}{}", server.server, plain(&server.path));
-        return Ok(Ready { is_read_only: server.read_only, ..ready(places::of_claim(&name), Filled::Others) });
+        let name = format!("{}{}", server.server, normalize_path(&server.path));
+        return Ok(ReadyVolume {
+            is_read_only: server.read_only,
+            ..ready(paths::persistent_volume_dir(&name), FilledBy::Others)
+        });
     }
-    Ok(ready(own(), Filled::Others))
+    Ok(ready(pod_dir(), FilledBy::Others))
 }
 
 /// Returns whether a host path is below a temporary directory, which only contains what containers created.
 fn is_temporary(path: &str) -> bool {
-    ["tmp/", "var/tmp/"].iter().any(|folder| path.trim_start_matches('/').starts_with(folder))
+    ["tmp/", "var/tmp/"].iter().any(|dir| path.trim_start_matches('/').starts_with(dir))
 }
 
-fn ready(folder: String, filled: Filled) -> Ready {
-    let (inside, payload) = (String::new(), Payload::new());
-    Ready { folder, inside, filled, is_read_only: false, is_in_memory: false, bytes: None, is_file: false, payload }
+fn ready(dir: String, filled_by: FilledBy) -> ReadyVolume {
+    let (sub_path, payload) = (String::new(), Payload::new());
+    ReadyVolume {
+        dir,
+        sub_path,
+        filled_by,
+        is_read_only: false,
+        is_in_memory: false,
+        bytes: None,
+        is_file: false,
+        payload,
+    }
 }
 
 /// Returns the name of the persistent volume that is bound to a claim.
-fn bound(made: Made<'_>, volume: &Volume, name: &str) -> Result<String, String> {
-    let namespace = &made.pod.metadata.namespace;
-    let problem = match made.objects.claims.get(name) {
+fn bound_volume(inputs: VolumeInputs<'_>, volume: &Volume, name: &str) -> Result<String, String> {
+    let namespace = &inputs.pod.metadata.namespace;
+    let problem = match inputs.objects.claims.get(name) {
         // A running pod keeps a claim that is being deleted.
-        Some(Ok(Some(claim))) if claim.is_deleted && made.pod.status.phase != "Running" => {
+        Some(Ok(Some(claim))) if claim.is_deleted && inputs.pod.status.phase != "Running" => {
             "PVC is being deleted".to_owned()
         }
         Some(Ok(Some(claim))) if !claim.volume.is_empty() => return Ok(claim.volume.clone()),
@@ -123,33 +139,34 @@ fn bound(made: Made<'_>, volume: &Volume, name: &str) -> Result<String, String> 
 pub fn mounts(
     uid: &str,
     container: &Container,
-    volumes: &BTreeMap<String, Ready>,
+    volumes: &BTreeMap<String, ReadyVolume>,
     variables: &[(String, String)],
-) -> Result<Mounted, String> {
-    let mut mounted = Mounted::default();
+) -> Result<ContainerMounts, String> {
+    let mut mounted = ContainerMounts::default();
     let context = container.security_context.as_ref();
     mounted.bundle.is_read_only = context.is_some_and(|context| context.read_only_root_filesystem == Some(true));
-    mounted.bundle.working_folder.clone_from(&container.working_dir);
+    mounted.bundle.working_dir.clone_from(&container.working_dir);
     for (index, mount) in container.volume_mounts.iter().enumerate() {
         let Some(volume) = volumes.get(&mount.name) else { continue };
-        let inside = inside(mount, variables)?;
-        let is_part = !inside.is_empty() && volume.filled == Filled::Kubelet;
-        let (folder, inside) = if is_part {
-            let (folder, files) = (places::of_part(uid, &container.name, index), part(&volume.payload, &inside));
+        let sub_path = resolve_sub_path(mount, variables)?;
+        let is_part = !sub_path.is_empty() && volume.filled_by == FilledBy::Kubelet;
+        let (dir, sub_path) = if is_part {
+            let (dir, files) =
+                (paths::sub_path_dir(uid, &container.name, index), sub_payload(&volume.payload, &sub_path));
             // A single file is mounted as a file.
-            let name = inside.rsplit('/').next().unwrap_or_default().to_owned();
-            let is_file = volume.payload.contains_key(plain(&inside).trim_start_matches('/'));
-            mounted.parts.insert(folder.clone(), files);
-            (folder, if is_file { name } else { String::new() })
+            let name = sub_path.rsplit('/').next().unwrap_or_default().to_owned();
+            let is_file = volume.payload.contains_key(normalize_path(&sub_path).trim_start_matches('/'));
+            mounted.parts.insert(dir.clone(), files);
+            (dir, if is_file { name } else { String::new() })
         } else {
-            (volume.folder.clone(), format!("{}/{inside}", volume.inside).trim_matches('/').to_owned())
+            (volume.dir.clone(), format!("{}/{sub_path}", volume.sub_path).trim_matches('/').to_owned())
         };
         mounted.bundle.mounts.push(Mount {
-            at: place(&mount.mount_path),
-            folder,
-            inside,
+            at: canonical_mount_path(&mount.mount_path),
+            dir,
+            sub_path,
             is_read_only: mount.read_only || volume.is_read_only,
-            filled: volume.filled,
+            filled_by: volume.filled_by,
             is_in_memory: volume.is_in_memory,
             bytes: volume.bytes,
             is_file: volume.is_file,
@@ -159,7 +176,7 @@ pub fn mounts(
 }
 
 /// Returns the expanded `subPath` of a mount, or an empty string for the whole volume.
-fn inside(mount: &VolumeMount, variables: &[(String, String)]) -> Result<String, String> {
+fn resolve_sub_path(mount: &VolumeMount, variables: &[(String, String)]) -> Result<String, String> {
     let mut path = mount.sub_path.clone();
     if !mount.sub_path_expr.is_empty() {
         let mut missing = Vec::new();
@@ -197,7 +214,7 @@ mod tests {
     use crate::volumes::sources::{Claim, Objects};
 
     #[test]
-    fn a_volume_has_a_folder_that_lives_as_long_as_it() {
+    fn volume_dir_matches_volume_lifetime() {
         let claim =
             |volume: &str, is_deleted| Ok(Some(Claim { volume: volume.to_owned(), is_deleted, ..Claim::default() }));
         let mut objects = Objects::default();
@@ -209,7 +226,7 @@ mod tests {
         ] {
             objects.claims.insert(name.to_owned(), read);
         }
-        let folder = |source: Value| {
+        let dir = |source: Value| {
             let mut volume = source;
             volume["name"] = "v".into();
             let pod: Pod =
@@ -217,23 +234,23 @@ mod tests {
                 "containers": [{"name": "c", "volumeMounts": [{"name": "v"}]}], "volumes": [volume]}}))
                 .unwrap();
             let downward = Downward { pod_ip: "", host_ip: "", node: (Milli(0), Milli(0)) };
-            let found = volumes(Made { pod: &pod, objects: &objects, downward }, "node-0")?;
-            Ok::<_, String>(format!("{}{}", found["v"].folder, found["v"].inside))
+            let found = volumes(VolumeInputs { pod: &pod, objects: &objects, downward }, "node-0")?;
+            Ok::<_, String>(format!("{}{}", found["v"].dir, found["v"].sub_path))
         };
-        let of_claim = |name: &str| folder(json!({"persistentVolumeClaim": {"claimName": name}}));
+        let of_claim = |name: &str| dir(json!({"persistentVolumeClaim": {"claimName": name}}));
         for (found, expected) in [
             (of_claim("bound"), "volumes/pv"),
-            (folder(json!({"ephemeral": {}})), "volumes/own"),
-            (folder(json!({"emptyDir": {}})), "pods/u/volumes/v"),
-            (folder(json!({"downwardAPI": {"items": []}})), "pods/u/volumes/v"),
-            (folder(json!({"hostPath": {"path": "/var/../data/"}})), "hosts/node-0/data"),
+            (dir(json!({"ephemeral": {}})), "volumes/own"),
+            (dir(json!({"emptyDir": {}})), "pods/u/volumes/v"),
+            (dir(json!({"downwardAPI": {"items": []}})), "pods/u/volumes/v"),
+            (dir(json!({"hostPath": {"path": "/var/../data/"}})), "hosts/node-0/data"),
         ] {
             assert_eq!(found.unwrap(), expected);
         }
         let start = "Unable to attach or mount volumes: unmounted volumes=[v], unattached volumes=[], failed to process \
                      volumes=[v]: error processing PVC n/";
         assert_eq!(
-            folder(json!({"configMap": {"name": "y"}})).unwrap_err(),
+            dir(json!({"configMap": {"name": "y"}})).unwrap_err(),
             "MountVolume.SetUp failed for volume \"v\" : configmap \"y\" not found"
         );
         for (name, problem) in [
@@ -246,38 +263,42 @@ mod tests {
     }
 
     #[test]
-    fn a_new_folder_for_temporary_files_of_a_node_begins_empty() {
+    fn new_temporary_host_path_starts_empty() {
         for (path, kind, expected) in [
-            ("/tmp/job/1", Some("DirectoryOrCreate"), Filled::Containers),
-            ("/tmp/job/1", None, Filled::Others),
-            ("/tmp", Some("DirectoryOrCreate"), Filled::Others),
-            ("/var/log", Some("DirectoryOrCreate"), Filled::Others),
+            ("/tmp/job/1", Some("DirectoryOrCreate"), FilledBy::Containers),
+            ("/tmp/job/1", None, FilledBy::Others),
+            ("/tmp", Some("DirectoryOrCreate"), FilledBy::Others),
+            ("/var/log", Some("DirectoryOrCreate"), FilledBy::Others),
         ] {
             let volume = json!({"name": "v", "hostPath": {"path": path, "type": kind}});
             let pod: Pod =
                 serde_json::from_value(json!({"metadata": {"name": "p"}, "spec": {"volumes": [volume]}})).unwrap();
             let downward = Downward { pod_ip: "", host_ip: "", node: (Milli(0), Milli(0)) };
-            let made = Made { pod: &pod, objects: &Objects::default(), downward };
-            assert_eq!(folder_of(made, &pod.spec.volumes[0], "node-0").unwrap().filled, expected, "{path} {kind:?}");
+            let inputs = VolumeInputs { pod: &pod, objects: &Objects::default(), downward };
+            assert_eq!(
+                external_volume(inputs, &pod.spec.volumes[0], "node-0").unwrap().filled_by,
+                expected,
+                "{path} {kind:?}"
+            );
         }
     }
 
     #[test]
-    fn a_part_of_a_volume_is_mounted_as_it_is_now() {
+    fn sub_path_mounts_are_resolved_and_validated() {
         let file = |data: &str| File { data: data.into(), mode: 0o644 };
-        let ready = |folder: &str, filled, payload| Ready { payload, ..ready(folder.to_owned(), filled) };
+        let ready = |dir: &str, filled_by, payload| ReadyVolume { payload, ..ready(dir.to_owned(), filled_by) };
         let payload = Payload::from([("a".to_owned(), file("1")), ("b/c".to_owned(), file("2"))]);
         let volumes = BTreeMap::from([
-            ("map".to_owned(), ready("m", Filled::Kubelet, payload)),
-            ("data".to_owned(), ready("d", Filled::Containers, Payload::new())),
+            ("map".to_owned(), ready("m", FilledBy::Kubelet, payload)),
+            ("data".to_owned(), ready("d", FilledBy::Containers, Payload::new())),
         ]);
         let variables = [("POD".to_owned(), "p-0".to_owned()), ("EMPTY".to_owned(), String::new())];
         let mounted = |mount: Value| {
             let container: Container = serde_json::from_value(json!({"name": "c", "volumeMounts": [mount]})).unwrap();
             let found = mounts("u", &container, &volumes, &variables)?;
-            let Mount { at, folder, inside, .. } = found.bundle.mounts[0].clone();
+            let Mount { at, dir, sub_path: inside, .. } = found.bundle.mounts[0].clone();
             let files: Vec<String> = found.parts.into_values().flat_map(BTreeMap::into_keys).collect();
-            Ok::<_, String>(format!("{at} {folder} {inside:?} {}", files.join(",")))
+            Ok::<_, String>(format!("{at} {dir} {inside:?} {}", files.join(",")))
         };
         let mount = |name: &str, path: &str| json!({"name": name, "mountPath": "/x/", "subPath": path});
         for (mount, expected) in [

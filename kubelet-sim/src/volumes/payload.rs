@@ -7,14 +7,14 @@ use squall_api::core::v1::{
     ConfigMap, DownwardApiVolumeFile, KeyToPath, Pod, Secret, ServiceAccountTokenProjection, Volume, VolumeProjection,
 };
 
-use super::bundle::plain;
-use super::sources::{Objects, Read, Wanted};
-use crate::environment::{Downward, of_field, of_resource};
+use super::bundle::normalize_path;
+use super::sources::{Objects, Read, TokenSpec};
+use crate::environment::{Downward, field_value, resource_value};
 
 /// The default lifetime of a projected token, in seconds.
-pub const LIFETIME: i64 = 3_600;
+pub const DEFAULT_TOKEN_SECONDS: i64 = 3_600;
 /// The default file mode.
-const MODE: i32 = 0o644;
+const DEFAULT_MODE: i32 = 0o644;
 
 /// A file in a volume.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -30,7 +30,7 @@ pub type Payload = BTreeMap<String, File>;
 
 /// The inputs from which volume files are computed.
 #[derive(Clone, Copy)]
-pub struct Made<'a> {
+pub struct VolumeInputs<'a> {
     /// The pod.
     pub pod: &'a Pod,
     /// The objects that the pod refers to.
@@ -39,33 +39,36 @@ pub struct Made<'a> {
     pub downward: Downward<'a>,
 }
 
-impl Made<'_> {
+impl VolumeInputs<'_> {
     /// Returns the files of a volume or the reason why it cannot be set up, or `None` if the kubelet does not write
     /// this volume.
     pub fn payload(&self, volume: &Volume) -> Option<Result<Payload, String>> {
         let source = &volume.volume_source;
         let payload = if let Some(map) = &source.config_map {
-            let rule = Rule::new(&map.items, map.default_mode, map.optional);
-            self.config_map(&map.local_object_reference.name, rule)
+            let selection = KeySelection::new(&map.items, map.default_mode, map.optional);
+            self.config_map(&map.local_object_reference.name, selection)
         } else if let Some(secret) = &source.secret {
-            self.secret(&secret.secret_name, Rule::new(&secret.items, secret.default_mode, secret.optional))
+            self.secret(&secret.secret_name, KeySelection::new(&secret.items, secret.default_mode, secret.optional))
         } else if let Some(fields) = &source.downward_api {
             self.fields(&fields.items, fields.default_mode)
         } else {
             let projected = source.projected.as_ref()?;
-            self.all(&projected.sources, projected.default_mode)
+            self.projected(&projected.sources, projected.default_mode)
         };
-        Some(payload.map(|payload| self.owned(payload)))
+        Some(payload.map(|payload| self.apply_fs_group(payload)))
     }
 
     /// Combines the sources of a projected volume. A later file replaces an earlier one with the same name.
-    fn all(&self, sources: &[VolumeProjection], mode: Option<i32>) -> Result<Payload, String> {
+    fn projected(&self, sources: &[VolumeProjection], mode: Option<i32>) -> Result<Payload, String> {
         let (mut payload, mut problems) = (Payload::new(), Vec::new());
         for source in sources {
-            let part = if let Some(secret) = &source.secret {
-                self.secret(&secret.local_object_reference.name, Rule::new(&secret.items, mode, secret.optional))
+            let files = if let Some(secret) = &source.secret {
+                self.secret(
+                    &secret.local_object_reference.name,
+                    KeySelection::new(&secret.items, mode, secret.optional),
+                )
             } else if let Some(map) = &source.config_map {
-                self.config_map(&map.local_object_reference.name, Rule::new(&map.items, mode, map.optional))
+                self.config_map(&map.local_object_reference.name, KeySelection::new(&map.items, mode, map.optional))
             } else if let Some(fields) = &source.downward_api {
                 self.fields(&fields.items, mode)
             } else if let Some(token) = &source.service_account_token {
@@ -74,8 +77,8 @@ impl Made<'_> {
                 // Skip certificate sources, which Squall does not issue.
                 continue;
             };
-            match part {
-                Ok(part) => payload.extend(part),
+            match files {
+                Ok(files) => payload.extend(files),
                 Err(problem) => problems.push(problem),
             }
         }
@@ -86,25 +89,28 @@ impl Made<'_> {
         }
     }
 
-    fn config_map(&self, name: &str, rule: Rule<'_>) -> Result<Payload, String> {
+    fn config_map(&self, name: &str, selection: KeySelection<'_>) -> Result<Payload, String> {
         let contents = |map: &ConfigMap| -> BTreeMap<String, Vec<u8>> {
             let texts = map.data.iter().map(|(key, text)| (key.clone(), text.clone().into_bytes()));
             // Kubernetes allows each key in only one of the two maps.
             map.binary_data.clone().into_iter().chain(texts).collect()
         };
         let missing = |key: &str| format!("configmap references non-existent config key: {key}");
-        rule.choose(found(&self.objects.config_maps, "configmap", name, rule.is_optional)?.map(contents), missing)
+        selection.choose(
+            find_object(&self.objects.config_maps, "configmap", name, selection.is_optional)?.map(contents),
+            missing,
+        )
     }
 
-    fn secret(&self, name: &str, rule: Rule<'_>) -> Result<Payload, String> {
+    fn secret(&self, name: &str, selection: KeySelection<'_>) -> Result<Payload, String> {
         let missing = |key: &str| format!("references non-existent secret key: {key}");
-        let secret = found(&self.objects.secrets, "secret", name, rule.is_optional)?;
-        rule.choose(secret.map(|secret: &Secret| secret.data.clone()), missing)
+        let secret = find_object(&self.objects.secrets, "secret", name, selection.is_optional)?;
+        selection.choose(secret.map(|secret: &Secret| secret.data.clone()), missing)
     }
 
     fn token(&self, token: &ServiceAccountTokenProjection, mode: Option<i32>) -> Result<Payload, String> {
-        let seconds = token.expiration_seconds.unwrap_or(LIFETIME);
-        let issued = self.objects.tokens.get(&Wanted { audience: token.audience.clone(), seconds });
+        let seconds = token.expiration_seconds.unwrap_or(DEFAULT_TOKEN_SECONDS);
+        let issued = self.objects.tokens.get(&TokenSpec { audience: token.audience.clone(), seconds });
         let text = issued.cloned().unwrap_or_else(|| Err("no token was requested".to_owned()))?;
         // As in Kubernetes, only the owner can read the token if the pod sets a user or group.
         let context = self.pod.spec.security_context.as_ref();
@@ -117,7 +123,7 @@ impl Made<'_> {
         let mut payload = Payload::new();
         for item in items {
             let text = match (&item.field_ref, &item.resource_field_ref) {
-                (Some(field), _) => of_field(&field.field_path, self.pod, self.downward)
+                (Some(field), _) => field_value(&field.field_path, self.pod, self.downward)
                     .ok_or_else(|| format!("unsupported fieldPath: {}", field.field_path))?,
                 (None, Some(resource)) => {
                     let spec = &self.pod.spec;
@@ -125,7 +131,7 @@ impl Made<'_> {
                     let container = containers.find(|container| container.name == resource.container_name);
                     let container =
                         container.ok_or_else(|| format!("container {} not found", resource.container_name))?;
-                    of_resource(resource, container, self.downward)
+                    resource_value(resource, container, self.downward)
                         .ok_or_else(|| format!("unsupported container resource : {}", resource.resource))?
                 }
                 (None, None) => String::new(),
@@ -140,7 +146,7 @@ impl Made<'_> {
     }
 
     /// Makes the files group-readable if the pod sets `fsGroup`, as Kubernetes does.
-    fn owned(&self, mut payload: Payload) -> Payload {
+    fn apply_fs_group(&self, mut payload: Payload) -> Payload {
         if self.pod.spec.security_context.as_ref().is_some_and(|context| context.fs_group.is_some()) {
             payload.values_mut().for_each(|file| file.mode |= 0o440);
         }
@@ -149,13 +155,13 @@ impl Made<'_> {
 }
 
 /// Looks up an object. Returns `None` if it is optional and missing.
-fn found<'a, T>(
-    all: &'a BTreeMap<String, Read<T>>,
+fn find_object<'a, T>(
+    objects: &'a BTreeMap<String, Read<T>>,
     kind: &str,
     name: &str,
     is_optional: bool,
 ) -> Result<Option<&'a T>, String> {
-    match all.get(name) {
+    match objects.get(name) {
         Some(Ok(Some(object))) => Ok(Some(object)),
         Some(Err(problem)) => Err(problem.clone()),
         Some(Ok(None)) | None if is_optional => Ok(None),
@@ -165,14 +171,14 @@ fn found<'a, T>(
 
 /// Selects which keys of an object become files.
 #[derive(Clone, Copy)]
-struct Rule<'a> {
+struct KeySelection<'a> {
     /// The keys to project, or empty for all keys.
     items: &'a [KeyToPath],
     mode: Option<i32>,
     is_optional: bool,
 }
 
-impl<'a> Rule<'a> {
+impl<'a> KeySelection<'a> {
     fn new(items: &'a [KeyToPath], mode: Option<i32>, optional: Option<bool>) -> Self {
         Self { items, mode, is_optional: optional == Some(true) }
     }
@@ -203,16 +209,16 @@ impl<'a> Rule<'a> {
 }
 
 fn mode_of(mode: Option<i32>) -> u32 {
-    u32::try_from(mode.unwrap_or(MODE)).unwrap_or_default() & 0o777
+    u32::try_from(mode.unwrap_or(DEFAULT_MODE)).unwrap_or_default() & 0o777
 }
 
 /// Normalizes a path so that it stays inside the volume.
 fn relative(path: &str) -> String {
-    plain(path).trim_start_matches('/').to_owned()
+    normalize_path(path).trim_start_matches('/').to_owned()
 }
 
 /// Returns the part of a volume at `path`: the files below it, or the single file that it names.
-pub fn part(payload: &Payload, path: &str) -> Payload {
+pub fn sub_payload(payload: &Payload, path: &str) -> Payload {
     let path = relative(path);
     if path.is_empty() {
         return payload.clone();
@@ -242,7 +248,7 @@ mod tests {
         let map: ConfigMap =
             serde_json::from_value(json!({"data": {"a": "1", "b": "2"}, "binaryData": {"c": "/w=="}})).unwrap();
         let secret: Secret = serde_json::from_value(json!({"data": {"key": "aw=="}})).unwrap();
-        let wanted = Wanted { audience: String::new(), seconds: 3_600 };
+        let spec = TokenSpec { audience: String::new(), seconds: 3_600 };
         Objects {
             config_maps: BTreeMap::from([
                 ("m".to_owned(), Ok(Some(map))),
@@ -250,7 +256,7 @@ mod tests {
                 ("forbidden".to_owned(), Err("no".to_owned())),
             ]),
             secrets: BTreeMap::from([("s".to_owned(), Ok(Some(secret)))]),
-            tokens: BTreeMap::from([(wanted, Ok("token".to_owned()))]),
+            tokens: BTreeMap::from([(spec, Ok("token".to_owned()))]),
             ..Objects::default()
         }
     }
@@ -264,7 +270,7 @@ mod tests {
         .unwrap();
         let volume: Volume = serde_json::from_value(volume.clone()).unwrap();
         let objects = objects();
-        match (Made { pod: &pod, objects: &objects, downward: DOWNWARD }).payload(&volume) {
+        match (VolumeInputs { pod: &pod, objects: &objects, downward: DOWNWARD }).payload(&volume) {
             None => "not the kubelet's".to_owned(),
             Some(Err(problem)) => problem,
             Some(Ok(payload)) => {
@@ -277,7 +283,7 @@ mod tests {
     }
 
     #[test]
-    fn each_source_becomes_files_by_its_fields() {
+    fn config_map_and_secret_become_files() {
         let item = |key: &str, path: &str, mode: Option<i32>| json!({"key": key, "path": path, "mode": mode});
         for (source, expected) in [
             (json!({"configMap": {"name": "m"}}), "a=1 644, b=2 644, c=\u{fffd} 644"),
@@ -310,7 +316,7 @@ mod tests {
     }
 
     #[test]
-    fn fields_of_the_pod_become_sorted_lines() {
+    fn downward_api_lines_are_sorted() {
         let field = |path: &str, field: &str| json!({"path": path, "fieldRef": {"fieldPath": field}});
         let cpu = json!({"path": "cpu", "resourceFieldRef": {"containerName": "c", "resource": "limits.cpu"}});
         let items = [
@@ -326,7 +332,7 @@ mod tests {
     }
 
     #[test]
-    fn several_sources_share_a_volume() {
+    fn projected_volume_combines_sources() {
         let projected = |sources: Value| json!({"name": "v", "projected": {"defaultMode": 292, "sources": sources}});
         let token = json!({"serviceAccountToken": {"path": "token", "expirationSeconds": 3600}});
         let all = projected(json!([{"configMap": {"name": "m", "items": [{"key": "a", "path": "key"}]}},
@@ -339,10 +345,10 @@ mod tests {
     }
 
     #[test]
-    fn a_part_of_a_volume_is_a_folder_or_a_file() {
+    fn sub_payload_is_directory_or_single_file() {
         let file = File { data: Vec::new(), mode: 0 };
         let payload: Payload = ["a", "b/c", "b/d/e"].map(|name| (name.to_owned(), file.clone())).into();
-        let names = |path: &str| part(&payload, path).into_keys().collect::<Vec<_>>().join(" ");
+        let names = |path: &str| sub_payload(&payload, path).into_keys().collect::<Vec<_>>().join(" ");
         assert_eq!([names("a"), names("b"), names("b/d/"), names("b/c"), names("z")], ["a", "c d/e", "e", "c", ""]);
     }
 }

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use squall_api::core::v1::{ConfigMap, Pod, Secret, Volume};
 
-use super::payload::LIFETIME;
+use super::payload::DEFAULT_TOKEN_SECONDS;
 
 /// The objects that a pod needs before its containers start, by name.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -14,14 +14,14 @@ pub struct Sources<'a> {
     /// Secrets.
     pub secrets: BTreeSet<&'a str>,
     /// Service account tokens.
-    pub tokens: BTreeSet<Wanted>,
+    pub tokens: BTreeSet<TokenSpec>,
     /// Claims.
     pub claims: BTreeSet<String>,
 }
 
 /// The parameters of a service account token.
 #[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub struct Wanted {
+pub struct TokenSpec {
     /// The audience, or empty for the API servers.
     pub audience: String,
     /// The lifetime in seconds.
@@ -39,7 +39,7 @@ pub struct Objects {
     /// Secrets.
     pub secrets: BTreeMap<String, Read<Secret>>,
     /// Tokens.
-    pub tokens: BTreeMap<Wanted, Result<String, String>>,
+    pub tokens: BTreeMap<TokenSpec, Result<String, String>>,
     /// Claims.
     pub claims: BTreeMap<String, Read<Claim>>,
 }
@@ -82,9 +82,9 @@ pub fn sources(pod: &Pod) -> Sources<'_> {
         for part in source.projected.iter().flat_map(|projected| &projected.sources) {
             found.config_maps.extend(part.config_map.iter().map(|map| map.local_object_reference.name.as_str()));
             found.secrets.extend(part.secret.iter().map(|secret| secret.local_object_reference.name.as_str()));
-            found.tokens.extend(part.service_account_token.iter().map(|token| Wanted {
+            found.tokens.extend(part.service_account_token.iter().map(|token| TokenSpec {
                 audience: token.audience.clone(),
-                seconds: token.expiration_seconds.unwrap_or(LIFETIME),
+                seconds: token.expiration_seconds.unwrap_or(DEFAULT_TOKEN_SECONDS),
             }));
         }
     }
@@ -98,7 +98,7 @@ pub fn attached(pod: &Pod, objects: &Objects) -> BTreeSet<String> {
 }
 
 /// Returns whether the contents of a pod's volumes can change while it runs.
-pub fn changes(pod: &Pod) -> bool {
+pub fn needs_refresh(pod: &Pod) -> bool {
     mounted(pod).any(|volume| {
         let source = &volume.volume_source;
         source.config_map.is_some()
@@ -115,7 +115,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_what_a_container_mounts_is_needed() {
+    fn only_mounted_volumes_are_required() {
         let mount = |name: &str| json!({"name": name, "mountPath": format!("/{name}")});
         let pod: Pod = serde_json::from_value(json!({"metadata": {"name": "p"}, "spec": {
             "initContainers": [{"name": "i", "volumeMounts": [mount("a")]}],
@@ -128,9 +128,9 @@ mod tests {
         .unwrap();
         let found = sources(&pod);
         assert_eq!((found.config_maps, found.secrets), (BTreeSet::from(["one"]), BTreeSet::from(["two"])));
-        assert_eq!(found.tokens, BTreeSet::from([Wanted { audience: "vault".to_owned(), seconds: 600 }]));
+        assert_eq!(found.tokens, BTreeSet::from([TokenSpec { audience: "vault".to_owned(), seconds: 600 }]));
         assert_eq!(found.claims.iter().map(String::as_str).collect::<Vec<_>>(), ["data", "p-e"]);
-        assert!(changes(&pod) && !changes(&Pod::default()));
+        assert!(needs_refresh(&pod) && !needs_refresh(&Pod::default()));
         let claim = |name: Option<&str>| Ok(Some(Claim { attached_as: name.map(str::to_owned), ..Claim::default() }));
         let claims = BTreeMap::from([("data".to_owned(), claim(Some("disk"))), ("p-e".to_owned(), claim(None))]);
         let found = attached(&pod, &Objects { claims, ..Objects::default() });

@@ -12,36 +12,36 @@ use jiff::Timestamp;
 use super::payload::Payload;
 
 /// The link to the directory with the current files.
-const DATA: &str = "..data";
+const DATA_LINK: &str = "..data";
 /// The temporary link that is renamed to replace it.
-const NEXT: &str = "..data_tmp";
+const TEMP_LINK: &str = "..data_tmp";
 
 /// Makes `dir` contain exactly the files of `payload`. Returns whether anything changed.
-pub fn write(folder: &Path, payload: &Payload, now: Timestamp) -> io::Result<bool> {
-    let data = folder.join(DATA);
-    let old = existing(fs::read_link(&data))?.map(|link| folder.join(link));
+pub fn write(dir: &Path, payload: &Payload, now: Timestamp) -> io::Result<bool> {
+    let data = dir.join(DATA_LINK);
+    let old = existing(fs::read_link(&data))?.map(|link| dir.join(link));
     if let Some(old) = &old
         && is_same(&existing(contents(old))?.unwrap_or_default(), payload)
     {
         return Ok(false);
     }
     let name = format!("..{}.{:09}", now.strftime("%Y_%m_%d_%H_%M_%S"), now.subsec_nanosecond());
-    fill(&folder.join(&name), payload)?;
-    let shown: BTreeSet<&str> = payload.keys().filter_map(|path| path.split('/').next()).collect();
-    for first in &shown {
-        match symlink(format!("{DATA}/{first}"), folder.join(first)) {
+    fill(&dir.join(&name), payload)?;
+    let visible: BTreeSet<&str> = payload.keys().filter_map(|path| path.split('/').next()).collect();
+    for first in &visible {
+        match symlink(format!("{DATA_LINK}/{first}"), dir.join(first)) {
             Err(error) if error.kind() != ErrorKind::AlreadyExists => return Err(error),
             _ => {}
         }
     }
     // A killed kubelet may have left this link behind.
-    existing(fs::remove_file(folder.join(NEXT)))?;
-    symlink(&name, folder.join(NEXT))?;
-    fs::rename(folder.join(NEXT), &data)?;
-    for entry in fs::read_dir(folder)? {
+    existing(fs::remove_file(dir.join(TEMP_LINK)))?;
+    symlink(&name, dir.join(TEMP_LINK))?;
+    fs::rename(dir.join(TEMP_LINK), &data)?;
+    for entry in fs::read_dir(dir)? {
         let entry = entry?;
         let name = entry.file_name().to_string_lossy().into_owned();
-        if !name.starts_with("..") && !shown.contains(name.as_str()) {
+        if !name.starts_with("..") && !visible.contains(name.as_str()) {
             fs::remove_file(entry.path())?;
         }
     }
@@ -52,15 +52,15 @@ pub fn write(folder: &Path, payload: &Payload, now: Timestamp) -> io::Result<boo
 }
 
 /// Replaces a directory with one that contains the files of `payload`.
-pub fn replace(folder: &Path, payload: &Payload) -> io::Result<()> {
-    existing(fs::remove_dir_all(folder))?;
-    fill(folder, payload)
+pub fn replace(dir: &Path, payload: &Payload) -> io::Result<()> {
+    existing(fs::remove_dir_all(dir))?;
+    fill(dir, payload)
 }
 
-fn fill(folder: &Path, payload: &Payload) -> io::Result<()> {
-    fs::create_dir_all(folder)?;
+fn fill(dir: &Path, payload: &Payload) -> io::Result<()> {
+    fs::create_dir_all(dir)?;
     for (path, file) in payload {
-        let path = folder.join(path);
+        let path = dir.join(path);
         if let Some(parent) = path.parent() {
             fs::create_dir_all(parent)?;
         }
@@ -86,15 +86,15 @@ fn is_same(contents: &BTreeMap<String, Vec<u8>>, payload: &Payload) -> bool {
 }
 
 /// Reads all files below a directory.
-fn contents(folder: &Path) -> io::Result<BTreeMap<String, Vec<u8>>> {
-    let (mut found, mut folders) = (BTreeMap::new(), vec![folder.to_owned()]);
-    while let Some(next) = folders.pop() {
+fn contents(dir: &Path) -> io::Result<BTreeMap<String, Vec<u8>>> {
+    let (mut found, mut dirs) = (BTreeMap::new(), vec![dir.to_owned()]);
+    while let Some(next) = dirs.pop() {
         for entry in fs::read_dir(&next)? {
             let path = entry?.path();
             if path.is_dir() {
-                folders.push(path);
+                dirs.push(path);
             } else {
-                let name = path.strip_prefix(folder).unwrap_or(&path).to_string_lossy().into_owned();
+                let name = path.strip_prefix(dir).unwrap_or(&path).to_string_lossy().into_owned();
                 found.insert(name, fs::read(&path)?);
             }
         }
@@ -108,13 +108,13 @@ mod tests {
     use crate::volumes::payload::File;
 
     /// Lists the entries of a directory, with the targets of links.
-    fn seen(folder: &Path) -> Vec<String> {
-        let entries = fs::read_dir(folder).unwrap().map(|entry| entry.unwrap());
+    fn seen(dir: &Path) -> Vec<String> {
+        let entries = fs::read_dir(dir).unwrap().map(|entry| entry.unwrap());
         let mut seen: Vec<String> = entries
             .map(|entry| {
                 let name = entry.file_name().into_string().unwrap();
                 match fs::read_link(entry.path()) {
-                    Ok(link) if link.starts_with(DATA) => format!("{name} -> {}", link.display()),
+                    Ok(link) if link.starts_with(DATA_LINK) => format!("{name} -> {}", link.display()),
                     _ if name.starts_with("..19") => "the files".to_owned(),
                     _ => name,
                 }
@@ -125,31 +125,31 @@ mod tests {
     }
 
     #[test]
-    fn all_files_change_at_once_and_what_is_gone_goes() {
-        let folder = std::env::temp_dir().join(format!("squall-{}", uuid::Uuid::new_v4()));
+    fn write_is_atomic_and_removes_stale_files() {
+        let dir = std::env::temp_dir().join(format!("squall-{}", uuid::Uuid::new_v4()));
         let payload = |files: &[(&str, &str)]| -> Payload {
             let file = |data: &str| File { data: data.into(), mode: 0o640 };
             files.iter().map(|(name, data)| ((*name).to_owned(), file(data))).collect()
         };
         let at = |second| Timestamp::from_second(second).unwrap();
         let first = payload(&[("a", "1"), ("b/c", "2"), ("b/d", "3")]);
-        assert!(write(&folder, &first, at(1)).unwrap());
-        assert_eq!(seen(&folder), ["..data", "a -> ..data/a", "b -> ..data/b", "the files"]);
-        assert_eq!(fs::read_to_string(folder.join("b/d")).unwrap(), "3");
-        assert_eq!(fs::metadata(folder.join("a")).unwrap().permissions().mode() & 0o777, 0o640);
-        let before = fs::read_link(folder.join(DATA)).unwrap();
-        assert!(!write(&folder, &first, at(2)).unwrap());
-        assert_eq!(fs::read_link(folder.join(DATA)).unwrap(), before, "nothing changed");
+        assert!(write(&dir, &first, at(1)).unwrap());
+        assert_eq!(seen(&dir), ["..data", "a -> ..data/a", "b -> ..data/b", "the files"]);
+        assert_eq!(fs::read_to_string(dir.join("b/d")).unwrap(), "3");
+        assert_eq!(fs::metadata(dir.join("a")).unwrap().permissions().mode() & 0o777, 0o640);
+        let before = fs::read_link(dir.join(DATA_LINK)).unwrap();
+        assert!(!write(&dir, &first, at(2)).unwrap());
+        assert_eq!(fs::read_link(dir.join(DATA_LINK)).unwrap(), before, "nothing changed");
         // Simulate a kubelet that was killed while replacing the link.
-        symlink("nowhere", folder.join(NEXT)).unwrap();
-        assert!(write(&folder, &payload(&[("b/c", "4"), ("e", "5")]), at(3)).unwrap());
-        assert_eq!(seen(&folder), ["..data", "b -> ..data/b", "e -> ..data/e", "the files"]);
-        assert_eq!(fs::read_to_string(folder.join("b/c")).unwrap(), "4");
-        assert!(!folder.join("b/d").exists());
-        assert!(write(&folder, &Payload::new(), at(4)).unwrap());
-        assert_eq!(seen(&folder), ["..data", "the files"]);
-        replace(&folder, &payload(&[("x", "")])).unwrap();
-        assert_eq!(seen(&folder), ["x"]);
-        fs::remove_dir_all(folder).unwrap();
+        symlink("nowhere", dir.join(TEMP_LINK)).unwrap();
+        assert!(write(&dir, &payload(&[("b/c", "4"), ("e", "5")]), at(3)).unwrap());
+        assert_eq!(seen(&dir), ["..data", "b -> ..data/b", "e -> ..data/e", "the files"]);
+        assert_eq!(fs::read_to_string(dir.join("b/c")).unwrap(), "4");
+        assert!(!dir.join("b/d").exists());
+        assert!(write(&dir, &Payload::new(), at(4)).unwrap());
+        assert_eq!(seen(&dir), ["..data", "the files"]);
+        replace(&dir, &payload(&[("x", "")])).unwrap();
+        assert_eq!(seen(&dir), ["x"]);
+        fs::remove_dir_all(dir).unwrap();
     }
 }

@@ -11,42 +11,42 @@ pub const MAX_OBJECTS: usize = 100_000;
 /// Rejects values that contain too many objects. A two-byte `{}` can take much more memory once it is typed or
 /// normalized.
 pub fn check_objects<'a>(values: impl IntoIterator<Item = &'a Value>) -> Result<(), String> {
-    if values.into_iter().map(objects_in).fold(0, usize::saturating_add) > MAX_OBJECTS {
+    if values.into_iter().map(count_objects).fold(0, usize::saturating_add) > MAX_OBJECTS {
         return Err(format!("must contain at most {MAX_OBJECTS} objects"));
     }
     Ok(())
 }
 
-fn objects_in(json: &Value) -> usize {
+fn count_objects(json: &Value) -> usize {
     match json {
-        Value::Object(fields) => fields.values().map(objects_in).fold(1, usize::saturating_add),
-        Value::Array(items) => items.iter().map(objects_in).fold(0, usize::saturating_add),
+        Value::Object(fields) => fields.values().map(count_objects).fold(1, usize::saturating_add),
+        Value::Array(items) => items.iter().map(count_objects).fold(0, usize::saturating_add),
         _ => 0,
     }
 }
 
 /// Normalizes the fields of an object to Go's form, and drops the metadata and unknown fields. The error names a value
 /// that does not have the schema's type.
-pub fn tidy(fields: &mut Fields, message: &'static Message) -> Result<(), String> {
+pub fn normalize(fields: &mut Fields, message: &'static Message) -> Result<(), String> {
     check_objects(fields.values())?;
-    tidy_message(fields, message)?;
+    normalize_message(fields, message)?;
     fields.remove("metadata");
     Ok(())
 }
 
-fn tidy_message(fields: &mut Fields, message: &'static Message) -> Result<(), String> {
+fn normalize_message(fields: &mut Fields, message: &'static Message) -> Result<(), String> {
     fields.retain(|name, _| message.field(name).is_some());
-    tidy_known(fields, message)
+    normalize_known_fields(fields, message)
 }
 
-fn tidy_known(fields: &mut Fields, message: &'static Message) -> Result<(), String> {
+fn normalize_known_fields(fields: &mut Fields, message: &'static Message) -> Result<(), String> {
     for field in message.fields {
         if let (true, Kind::Message(index)) = (field.json.is_empty(), field.kind) {
-            tidy_known(fields, &MESSAGES[index])?;
+            normalize_known_fields(fields, &MESSAGES[index])?;
             continue;
         }
         let value = fields.remove(field.json).unwrap_or_default();
-        let value = tidied(value, field).map_err(|problem| format!("{}: {problem}", field.json))?;
+        let value = normalize_field(value, field).map_err(|problem| format!("{}: {problem}", field.json))?;
         if let Some(value) = value {
             fields.insert(field.json.to_owned(), value);
         }
@@ -55,24 +55,24 @@ fn tidy_known(fields: &mut Fields, message: &'static Message) -> Result<(), Stri
 }
 
 /// Returns the value as Go serializes it, or `None` if Go omits it.
-fn tidied(value: Value, field: &'static Field) -> Result<Option<Value>, String> {
-    let nothing = field.required.then_some(Value::Null);
+fn normalize_field(value: Value, field: &'static Field) -> Result<Option<Value>, String> {
+    let empty = field.required.then_some(Value::Null);
     Ok(match (field.shape, value) {
-        (Shape::Single, Value::Null) if field.pointer => nothing,
+        (Shape::Single, Value::Null) if field.pointer => empty,
         (Shape::Single, value) => {
-            let value = if value.is_null() { zero(field.kind)? } else { tidy_value(value, field.kind)? };
-            let is_left_out = !field.pointer && !field.required && is_omitted(&value, field.kind);
-            (!is_left_out).then_some(value)
+            let value = if value.is_null() { zero(field.kind)? } else { normalize_value(value, field.kind)? };
+            let is_skipped = !field.pointer && !field.required && is_omitted(&value, field.kind);
+            (!is_skipped).then_some(value)
         }
         (Shape::List, Value::Array(items)) if !items.is_empty() => {
-            let items = items.into_iter().map(|item| tidy_value(item, field.kind));
+            let items = items.into_iter().map(|item| normalize_value(item, field.kind));
             Some(Value::Array(items.collect::<Result<_, _>>()?))
         }
         (Shape::Map, Value::Object(entries)) if !entries.is_empty() => {
-            let entries = entries.into_iter().map(|(key, value)| Ok((key, tidy_value(value, field.kind)?)));
+            let entries = entries.into_iter().map(|(key, value)| Ok((key, normalize_value(value, field.kind)?)));
             Some(Value::Object(entries.collect::<Result<_, String>>()?))
         }
-        (Shape::List | Shape::Map, _) => nothing,
+        (Shape::List | Shape::Map, _) => empty,
     })
 }
 
@@ -97,11 +97,11 @@ fn zero(kind: Kind) -> Result<Value, String> {
         Kind::Message(index) if MESSAGES[index].custom_json => {
             special::from_protobuf(&MESSAGES[index], &[]).unwrap_or(Ok(Value::Null))?
         }
-        Kind::Message(_) => tidy_value(Value::Object(Fields::new()), kind)?,
+        Kind::Message(_) => normalize_value(Value::Object(Fields::new()), kind)?,
     })
 }
 
-fn tidy_value(value: Value, kind: Kind) -> Result<Value, String> {
+fn normalize_value(value: Value, kind: Kind) -> Result<Value, String> {
     let Kind::Message(index) = kind else { return Ok(value) };
     let message = &MESSAGES[index];
     if message.custom_json {
@@ -112,11 +112,11 @@ fn tidy_value(value: Value, kind: Kind) -> Result<Value, String> {
         };
     }
     let Value::Object(mut fields) = value else { return Err(format!("{value} is not an object")) };
-    tidy_message(&mut fields, message)?;
+    normalize_message(&mut fields, message)?;
     // An embedded object, such as a claim template in a StatefulSet, includes its kind.
-    if let Some(kept) = KEPT.iter().find(|kept| kept.message == index) {
-        fields.insert("apiVersion".to_owned(), kept.api_version().into());
-        fields.insert("kind".to_owned(), kept.kind.into());
+    if let Some(description) = KEPT.iter().find(|description| description.message == index) {
+        fields.insert("apiVersion".to_owned(), description.api_version().into());
+        fields.insert("kind".to_owned(), description.kind.into());
     }
     Ok(Value::Object(fields))
 }

@@ -10,10 +10,10 @@ mod write;
 
 use serde_json::{Map, Value};
 
-pub use form::{MAX_OBJECTS, check_objects, tidy};
+pub use form::{MAX_OBJECTS, check_objects, normalize};
 pub(crate) use raw::{raw_to_value, value_to_raw};
 pub use read::{from_base64, message_bytes, to_protobuf};
-pub use write::{Extent, Shown, from_protobuf};
+pub use write::{Extent, JsonView, from_protobuf};
 
 /// The fields of an object by their JSON names.
 pub type Fields = Map<String, Value>;

@@ -59,7 +59,8 @@ fn write_value(number: u32, kind: Kind, value: &Value, out: &mut Vec<u8>) -> Res
         (Kind::Bool, Value::Bool(value)) => write_number(number, u64::from(*value), out),
         (Kind::Int32 | Kind::Int64, Value::Number(value)) => {
             let fits = |value: &i64| kind == Kind::Int64 || i32::try_from(*value).is_ok();
-            let value = value.as_i64().filter(fits).ok_or_else(|| format!("{value} is not an integer in the field's range"))?;
+            let value =
+                value.as_i64().filter(fits).ok_or_else(|| format!("{value} is not an integer in the field's range"))?;
             write_number(number, value.cast_unsigned(), out);
         }
         (Kind::Double, Value::Number(value)) => {

@@ -37,7 +37,7 @@ impl<'a> Wire<'a> {
     }
 
     /// Returns the zero value of a kind.
-    pub const fn nothing(kind: Kind) -> Self {
+    pub const fn zero(kind: Kind) -> Self {
         match kind {
             Kind::Bool | Kind::Int32 | Kind::Int64 | Kind::Double => Self::Number(0),
             Kind::String | Kind::Bytes | Kind::Message(_) => Self::Bytes(&[]),
@@ -58,32 +58,32 @@ pub fn values<'a>(pieces: &[Wire<'a>], message: &'static Message) -> Result<Vec<
         while !bytes.is_empty() {
             let (number, wire) = decode_key(&mut bytes).map_err(text)?;
             let value = Wire::next(number, wire, &mut bytes)?;
-            let place = message.fields.iter().position(|field| field.number == number);
-            if let Some((place, value)) = place.zip(value) {
-                add(value, place, message, &mut found)?;
+            let index = message.fields.iter().position(|field| field.number == number);
+            if let Some((index, value)) = index.zip(value) {
+                add(value, index, message, &mut found)?;
             }
         }
     }
     // Field numbers usually follow the schema's order, so this is mostly sorted already.
-    found.sort_by_key(|(place, _)| *place);
+    found.sort_by_key(|(index, _)| *index);
     Ok(found)
 }
 
 /// Adds a value, or all values of a packed list.
 fn add<'a>(
     value: Wire<'a>,
-    place: usize,
+    index: usize,
     message: &'static Message,
     found: &mut Vec<(usize, Wire<'a>)>,
 ) -> Result<(), String> {
-    let field = message.fields.get(place).ok_or("field index out of range")?;
+    let field = message.fields.get(index).ok_or("field index out of range")?;
     match (field.shape, field.kind, value) {
         (Shape::List, Kind::Bool | Kind::Int32 | Kind::Int64, Wire::Bytes(mut packed)) => {
             while !packed.is_empty() {
-                found.push((place, Wire::Number(decode_varint(&mut packed).map_err(text)?)));
+                found.push((index, Wire::Number(decode_varint(&mut packed).map_err(text)?)));
             }
         }
-        (_, _, value) => found.push((place, value)),
+        (_, _, value) => found.push((index, value)),
     }
     Ok(())
 }
@@ -91,7 +91,7 @@ fn add<'a>(
 /// Returns the key and value of a map entry. A missing key or value is empty.
 pub fn entry<'a>(kind: Kind, entry: Wire<'a>) -> Result<(&'a str, Wire<'a>), String> {
     let Wire::Bytes(mut entry) = entry else { return Err("expected a map entry, found a number".to_owned()) };
-    let (mut key, mut value) = ("", Wire::nothing(kind));
+    let (mut key, mut value) = ("", Wire::zero(kind));
     while !entry.is_empty() {
         let (number, wire) = decode_key(&mut entry).map_err(text)?;
         match (number, Wire::next(number, wire, &mut entry)?) {

@@ -5,15 +5,15 @@ use base64::engine::general_purpose::STANDARD;
 use serde::ser::{Error as _, Serialize, SerializeMap, Serializer};
 
 use super::Fields;
-use super::form::tidy;
+use super::form::normalize;
 use super::special::{self, is_time};
 use super::wire::{Wire, entry, values};
 use crate::schema::{Field, Kind, MESSAGES, Message, Shape};
 
 /// The field number of an object's metadata.
-const METADATA: u32 = 1;
+const METADATA_TAG: u32 = 1;
 /// The bound (2^53) below which an `f64` represents every integer exactly.
-const EXACT: f64 = 9_007_199_254_740_992.0;
+const MAX_EXACT_INTEGER: f64 = 9_007_199_254_740_992.0;
 
 /// Which fields are written.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -25,7 +25,7 @@ pub enum Extent {
 }
 
 /// A protobuf message that serializes as JSON, with its fields in schema order.
-pub struct Shown<'a> {
+pub struct JsonView<'a> {
     message: &'static Message,
     pieces: Vec<Wire<'a>>,
     extent: Extent,
@@ -34,31 +34,31 @@ pub struct Shown<'a> {
 /// Returns the fields of an object except its metadata, in Go's form.
 pub fn from_protobuf(bytes: &[u8], message: &'static Message) -> Result<Fields, String> {
     let mut fields = Fields::new();
-    for part in Shown::new(message, bytes, Extent::Sent).parts()? {
-        if part.field.number != METADATA {
+    for part in JsonView::new(message, bytes, Extent::Sent).parts()? {
+        if part.field.number != METADATA_TAG {
             let value = serde_json::to_value(&part).map_err(|error| format!("{}: {error}", part.field.json))?;
             fields.insert(part.field.json.to_owned(), value);
         }
     }
-    tidy(&mut fields, message)?;
+    normalize(&mut fields, message)?;
     Ok(fields)
 }
 
 /// A field with all of its values.
-struct Part<'a> {
+struct FieldValues<'a> {
     field: &'static Field,
     values: Vec<Wire<'a>>,
     extent: Extent,
 }
 
 /// One value of a field.
-struct One<'a> {
+struct SingleValue<'a> {
     kind: Kind,
     value: Wire<'a>,
     extent: Extent,
 }
 
-impl<'a> Shown<'a> {
+impl<'a> JsonView<'a> {
     /// Wraps the encoded bytes of a message.
     #[must_use]
     pub fn new(message: &'static Message, bytes: &'a [u8], extent: Extent) -> Self {
@@ -66,20 +66,20 @@ impl<'a> Shown<'a> {
     }
 
     /// Returns the fields to write in schema order, with the fields of inlined messages expanded in place.
-    fn parts(&self) -> Result<Vec<Part<'a>>, String> {
+    fn parts(&self) -> Result<Vec<FieldValues<'a>>, String> {
         let mut parts = Vec::with_capacity(self.message.fields.len());
         let found = values(&self.pieces, self.message)?;
         let mut rest = found.as_slice();
-        for (place, field) in self.message.fields.iter().enumerate() {
-            let (own, others) = rest.split_at(rest.iter().take_while(|(at, _)| *at == place).count());
+        for (position, field) in self.message.fields.iter().enumerate() {
+            let (own, others) = rest.split_at(rest.iter().take_while(|(at, _)| *at == position).count());
             rest = others;
             let values = own.iter().map(|(_, value)| *value).collect();
-            let part = Part { field, values, extent: self.extent };
+            let part = FieldValues { field, values, extent: self.extent };
             match field.kind {
                 Kind::Message(index) if field.json.is_empty() => {
                     parts.extend(Self { message: &MESSAGES[index], pieces: part.values, extent: self.extent }.parts()?);
                 }
-                _ if part.is_left_out() => {}
+                _ if part.is_omitted() => {}
                 _ => parts.push(part),
             }
         }
@@ -97,12 +97,12 @@ impl<'a> Shown<'a> {
         }
         let found = values(&self.pieces, self.message).map_err(S::Error::custom)?;
         let Some((form, _)) = found.last() else { return serializer.serialize_none() };
-        let values = found.iter().filter(|(place, _)| place == form).map(|(_, value)| *value).collect();
-        Part { field: &self.message.fields[*form], values, extent: self.extent }.serialize(serializer)
+        let values = found.iter().filter(|(position, _)| position == form).map(|(_, value)| *value).collect();
+        FieldValues { field: &self.message.fields[*form], values, extent: self.extent }.serialize(serializer)
     }
 }
 
-impl Serialize for Shown<'_> {
+impl Serialize for JsonView<'_> {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         if self.message.custom_json {
             return self.write_special(serializer);
@@ -116,10 +116,10 @@ impl Serialize for Shown<'_> {
     }
 }
 
-impl Part<'_> {
+impl FieldValues<'_> {
     /// Returns whether the field is omitted. Go's `omitempty` and `omitzero` omit empty scalars, lists, maps and times,
     /// but not structs.
-    fn is_left_out(&self) -> bool {
+    fn is_omitted(&self) -> bool {
         let Field { kind, shape, pointer, required, .. } = *self.field;
         if self.extent == Extent::Sent || required {
             return self.values.is_empty() && self.extent == Extent::Sent;
@@ -140,37 +140,40 @@ impl Part<'_> {
         match (self.values.last(), kind) {
             (None, _) if pointer => serializer.serialize_none(),
             (_, Kind::Message(index)) => {
-                Shown { message: &MESSAGES[index], pieces: self.values.clone(), extent: self.extent }
+                JsonView { message: &MESSAGES[index], pieces: self.values.clone(), extent: self.extent }
                     .serialize(serializer)
             }
             (value, _) => {
-                let value = value.copied().unwrap_or(Wire::nothing(kind));
-                One { kind, value, extent: self.extent }.serialize(serializer)
+                let value = value.copied().unwrap_or(Wire::zero(kind));
+                SingleValue { kind, value, extent: self.extent }.serialize(serializer)
             }
         }
     }
 }
 
-impl Serialize for Part<'_> {
+impl Serialize for FieldValues<'_> {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         let Field { kind, shape, .. } = *self.field;
         match shape {
             Shape::Single => self.write_single(serializer),
             // Go writes a nil slice as null, but the `items` of a list object are never nil.
             Shape::List if self.values.is_empty() && self.field.json != "items" => serializer.serialize_none(),
-            Shape::List => {
-                serializer.collect_seq(self.values.iter().map(|value| One { kind, value: *value, extent: self.extent }))
-            }
+            Shape::List => serializer.collect_seq(self.values.iter().map(|value| SingleValue {
+                kind,
+                value: *value,
+                extent: self.extent,
+            })),
             Shape::Map => {
                 let entries: Result<Vec<_>, String> = self.values.iter().map(|value| entry(kind, *value)).collect();
                 let entries = entries.map_err(S::Error::custom)?.into_iter();
-                serializer.collect_map(entries.map(|(key, value)| (key, One { kind, value, extent: self.extent })))
+                serializer
+                    .collect_map(entries.map(|(key, value)| (key, SingleValue { kind, value, extent: self.extent })))
             }
         }
     }
 }
 
-impl Serialize for One<'_> {
+impl Serialize for SingleValue<'_> {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         match (self.kind, self.value) {
             (Kind::String, Wire::Bytes(bytes)) => {
@@ -184,7 +187,7 @@ impl Serialize for One<'_> {
             (Kind::Int64, Wire::Number(number)) => serializer.serialize_i64(number.cast_signed()),
             (Kind::Double, Wire::Number(bits)) => write_float(f64::from_bits(bits), serializer),
             (Kind::Message(index), value) => {
-                Shown { message: &MESSAGES[index], pieces: vec![value], extent: self.extent }.serialize(serializer)
+                JsonView { message: &MESSAGES[index], pieces: vec![value], extent: self.extent }.serialize(serializer)
             }
             _ => Err(S::Error::custom("the wire type does not match the field's type")),
         }
@@ -196,7 +199,7 @@ fn write_float<S: Serializer>(number: f64, serializer: S) -> Result<S::Ok, S::Er
     if !number.is_finite() {
         return Err(S::Error::custom("JSON cannot represent a non-finite number"));
     }
-    if number.fract() == 0.0 && number.abs() < EXACT {
+    if number.fract() == 0.0 && number.abs() < MAX_EXACT_INTEGER {
         #[expect(clippy::cast_possible_truncation, reason = "the number is whole and within the range")]
         return serializer.serialize_i64(number as i64);
     }

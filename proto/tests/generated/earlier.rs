@@ -6,12 +6,12 @@ use std::path::Path;
 
 use prost_reflect::{Cardinality, DescriptorPool, FieldDescriptor, Kind, MethodDescriptor};
 
-use super::{OWN, load};
+use super::{SQUALL_FILES, load};
 
-const LISTS: &str = "../tests/fixtures/releases";
+const RELEASES_DIR: &str = "../tests/fixtures/releases";
 /// The packages that external programs use or that are stored. The others are used only between processes of one
 /// release.
-const KEPT: [&str; 4] = ["squall.admin.", "squall.api.", "squall.journal.", "squall.raft."];
+const STABLE_PACKAGES: [&str; 4] = ["squall.admin.", "squall.api.", "squall.journal.", "squall.raft."];
 
 /// Formats a field as `3=name:string`, with a `*` if it is repeated.
 fn field(field: &FieldDescriptor) -> String {
@@ -27,37 +27,37 @@ fn field(field: &FieldDescriptor) -> String {
 fn call(method: &MethodDescriptor) -> Vec<String> {
     let streamed = |is_stream: bool| is_stream.then(|| "stream".to_owned());
     let (input, output) = (method.input().name().to_owned(), method.output().name().to_owned());
-    let words = streamed(method.is_client_streaming()).into_iter().chain([input]);
-    words.chain(streamed(method.is_server_streaming())).chain([output]).collect()
+    let tokens = streamed(method.is_client_streaming()).into_iter().chain([input]);
+    tokens.chain(streamed(method.is_server_streaming())).chain([output]).collect()
 }
 
 /// Returns each message with its fields, and each RPC with its messages.
-fn offered(pool: &DescriptorPool) -> BTreeMap<String, BTreeSet<String>> {
+fn api_surface(pool: &DescriptorPool) -> BTreeMap<String, BTreeSet<String>> {
     let messages = pool
         .all_messages()
         .map(|message| (message.full_name().to_owned(), message.fields().map(|f| field(&f)).collect()));
     let calls = pool.services().flat_map(|service| {
-        let of = service.full_name().to_owned();
+        let service_name = service.full_name().to_owned();
         service
             .methods()
-            .map(move |method| (format!("{of}/{}", method.name()), call(&method).into_iter().collect()))
+            .map(move |method| (format!("{service_name}/{}", method.name()), call(&method).into_iter().collect()))
             .collect::<Vec<_>>()
     });
     messages.chain(calls).collect()
 }
 
 #[test]
-fn what_earlier_releases_said_and_stored_is_understood() {
-    let today = offered(&load(OWN.map(|name| format!("squall/{name}.proto")).iter()).unwrap());
+fn messages_of_earlier_releases_are_supported() {
+    let current = api_surface(&load(SQUALL_FILES.map(|name| format!("squall/{name}.proto")).iter()).unwrap());
     if let Ok(release) = std::env::var("SQUALL_RELEASE") {
-        let own = today.iter().filter(|(name, _)| KEPT.iter().any(|package| name.starts_with(package)));
+        let own = current.iter().filter(|(name, _)| STABLE_PACKAGES.iter().any(|package| name.starts_with(package)));
         let lines =
             own.map(|(name, parts)| format!("{name}: {}", Vec::from_iter(parts.iter().map(String::as_str)).join(" ")));
         let text: String = lines.map(|line| line.trim_end().to_owned() + "\n").collect();
-        std::fs::write(Path::new(LISTS).join(release + ".messages"), text).unwrap();
+        std::fs::write(Path::new(RELEASES_DIR).join(release + ".messages"), text).unwrap();
     }
     let mut releases = 0;
-    for release in std::fs::read_dir(LISTS).unwrap().map(|entry| entry.unwrap().path()) {
+    for release in std::fs::read_dir(RELEASES_DIR).unwrap().map(|entry| entry.unwrap().path()) {
         if release.extension().is_none_or(|extension| extension != "messages") {
             continue;
         }
@@ -65,7 +65,7 @@ fn what_earlier_releases_said_and_stored_is_understood() {
         let release = release.display();
         for line in std::fs::read_to_string(release.to_string()).unwrap().lines() {
             let (name, parts) = line.split_once(':').unwrap();
-            let known = today.get(name).unwrap_or_else(|| panic!("{release} had {name}"));
+            let known = current.get(name).unwrap_or_else(|| panic!("{release} had {name}"));
             let missing: Vec<&str> = parts.split_whitespace().filter(|part| !known.contains(*part)).collect();
             assert!(missing.is_empty(), "in {release}, {name} had {missing:?}; it has {known:?}");
         }

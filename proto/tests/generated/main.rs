@@ -19,7 +19,7 @@ use schema::Schema;
 type Error = Box<dyn std::error::Error>;
 
 /// The Kubernetes files. Each is named after its package, except the last.
-const KUBERNETES: [&str; 15] = [
+const KUBERNETES_FILES: [&str; 15] = [
     "apiextensions.v1",
     "apps.v1",
     "authentication.v1",
@@ -38,12 +38,13 @@ const KUBERNETES: [&str; 15] = [
 ];
 /// The directory of the schema-defined kinds, with one file per kind. Only the kinds that Squall's controllers use get
 /// Rust types.
-const KEPT: &str = "kept/";
-const OWN: [&str; 8] = ["admin.v1", "api.v1", "cri.v1", "faults.v1", "journal.v1", "node.v1", "openapi.v2", "raft.v1"];
+const SCHEMA_DEFINED_DIR: &str = "kept/";
+const SQUALL_FILES: [&str; 8] =
+    ["admin.v1", "api.v1", "cri.v1", "faults.v1", "journal.v1", "node.v1", "openapi.v2", "raft.v1"];
 
 /// Large fields that most pods do not set. Boxing them shrinks a container to a quarter of its size, which makes moves
 /// cheaper.
-const RARE: [&str; 8] = [
+const BOXED_FIELDS: [&str; 8] = [
     "Container.lifecycle",
     "Container.liveness_probe",
     "Container.readiness_probe",
@@ -56,25 +57,25 @@ const RARE: [&str; 8] = [
 
 /// Writes the code into a directory.
 fn generate(out: &Path) -> Result<(), Error> {
-    let kubernetes = KUBERNETES.map(|name| format!("kubernetes/{name}.proto"));
-    let own = OWN.map(|name| format!("squall/{name}.proto"));
-    let kept = kept_files()?;
-    let pool = load(kubernetes.iter().chain(&kept).chain(&own))?;
+    let kubernetes = KUBERNETES_FILES.map(|name| format!("kubernetes/{name}.proto"));
+    let own = SQUALL_FILES.map(|name| format!("squall/{name}.proto"));
+    let schema_defined = schema_defined_files()?;
+    let pool = load(kubernetes.iter().chain(&schema_defined).chain(&own))?;
 
     let mut config = prost_build::Config::new();
     config.btree_map(["."]).bytes([".squall", ".google"]).out_dir(out).include_file("modules.rs");
-    for field in RARE {
+    for field in BOXED_FIELDS {
         config.boxed(format!(".core.v1.{field}"));
     }
     let mut schema = Schema::default();
     for message in pool.all_messages().filter(|message| !message.is_map_entry()) {
-        if is_kept(message.parent_file().name()) {
+        if is_schema_defined(message.parent_file().name()) {
             schema.add(&message);
             schema.add_kind(&message);
             if is_typed(&message.parent_file()) {
                 schema.add_type(&message);
             }
-        } else if KUBERNETES.contains(&message.package_name()) {
+        } else if KUBERNETES_FILES.contains(&message.package_name()) {
             schema.add(&message);
             schema.add_type(&message);
         }
@@ -85,7 +86,8 @@ fn generate(out: &Path) -> Result<(), Error> {
     std::fs::write(out.join("schema.rs"), schema.finish()?)?;
 
     let mut files = prost_types::FileDescriptorSet::decode(pool.encode_to_vec().as_slice())?;
-    let has_types = |name: &str| !is_kept(name) || pool.get_file_by_name(name).is_some_and(|file| is_typed(&file));
+    let has_types =
+        |name: &str| !is_schema_defined(name) || pool.get_file_by_name(name).is_some_and(|file| is_typed(&file));
     files.file.retain(|file| file.package() != "squall.options" && has_types(file.name()));
     for file in &mut files.file {
         prepare(file, &pool)?;
@@ -98,25 +100,25 @@ fn generate(out: &Path) -> Result<(), Error> {
 }
 
 /// Returns the files of a directory with their contents.
-fn files(folder: &Path) -> BTreeMap<String, String> {
-    let entries = std::fs::read_dir(folder).into_iter().flatten().flatten();
+fn files(dir: &Path) -> BTreeMap<String, String> {
+    let entries = std::fs::read_dir(dir).into_iter().flatten().flatten();
     let text = |path| std::fs::read_to_string(path).unwrap_or_default();
     entries.map(|entry| (entry.file_name().to_string_lossy().into_owned(), text(entry.path()))).collect()
 }
 
 #[test]
-fn the_generated_code_is_up_to_date() {
-    let folder = tempfile::tempdir().unwrap();
-    generate(folder.path()).unwrap();
-    let (new, kept) = (files(folder.path()), Path::new("src/generated"));
+fn generated_code_is_up_to_date() {
+    let dir = tempfile::tempdir().unwrap();
+    generate(dir.path()).unwrap();
+    let (new, checked_in) = (files(dir.path()), Path::new("src/generated"));
     if std::env::var_os("UPDATE_EXPECT").is_some() {
-        std::fs::remove_dir_all(kept).unwrap_or_default();
-        std::fs::create_dir_all(kept).unwrap();
+        std::fs::remove_dir_all(checked_in).unwrap_or_default();
+        std::fs::create_dir_all(checked_in).unwrap();
         for (name, text) in &new {
-            std::fs::write(kept.join(name), text).unwrap();
+            std::fs::write(checked_in.join(name), text).unwrap();
         }
     }
-    let old = files(kept);
+    let old = files(checked_in);
     assert_eq!(new.keys().collect::<Vec<_>>(), old.keys().collect::<Vec<_>>());
     for (name, text) in new {
         assert!(
@@ -137,17 +139,17 @@ fn load<'a>(files: impl Iterator<Item = &'a String>) -> Result<DescriptorPool, E
 }
 
 /// Lists the files of the schema-defined kinds, sorted by name.
-fn kept_files() -> Result<Vec<String>, Error> {
+fn schema_defined_files() -> Result<Vec<String>, Error> {
     let mut files = Vec::new();
-    for entry in std::fs::read_dir(format!("proto/{KEPT}"))? {
-        files.push(format!("{KEPT}{}", entry?.file_name().to_string_lossy()));
+    for entry in std::fs::read_dir(format!("proto/{SCHEMA_DEFINED_DIR}"))? {
+        files.push(format!("{SCHEMA_DEFINED_DIR}{}", entry?.file_name().to_string_lossy()));
     }
     files.sort_unstable();
     Ok(files)
 }
 
-fn is_kept(file: &str) -> bool {
-    file.starts_with(KEPT)
+fn is_schema_defined(file: &str) -> bool {
+    file.starts_with(SCHEMA_DEFINED_DIR)
 }
 
 /// Returns whether the messages in the file of a schema-defined kind have Rust types.
@@ -175,7 +177,7 @@ fn rust_name(name: &str) -> String {
 /// `required`, so that they do not become `Option`s.
 fn prepare(file: &mut prost_types::FileDescriptorProto, pool: &DescriptorPool) -> Result<(), Error> {
     // In proto3, scalars are plain values already.
-    let is_kubernetes = KUBERNETES.contains(&file.package()) || is_kept(file.name());
+    let is_kubernetes = KUBERNETES_FILES.contains(&file.package()) || is_schema_defined(file.name());
     if !is_kubernetes || file.syntax() == "proto3" {
         return Ok(());
     }

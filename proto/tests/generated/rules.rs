@@ -19,7 +19,7 @@ impl Rules {
     pub fn of(field: &FieldDescriptor) -> Self {
         let options = Options(extension(field.options(), "squall.options.field"));
         let (strategy, merge_key) = (options.texts("patch_strategy"), options.text("patch_merge_key"));
-        let merges_values = strategy.iter().any(|word| word == "merge") && merge_key.is_empty();
+        let merges_values = strategy.iter().any(|item| item == "merge") && merge_key.is_empty();
         Self {
             inline: options.flag("inline"),
             keep_zero: options.flag("keep_zero"),

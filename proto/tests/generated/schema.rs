@@ -12,8 +12,8 @@ use crate::rules::{Options, Rules, extension, has_custom_json, has_rule};
 /// Returns the comment before a message or a field.
 fn comment(file: &prost_reflect::FileDescriptor, path: &[i32]) -> String {
     let source = file.file_descriptor_proto().source_code_info.as_ref();
-    let place = source.and_then(|source| source.location.iter().find(|place| place.path == path));
-    place.and_then(|place| place.leading_comments.as_deref()).unwrap_or_default().trim().replace('\n', "")
+    let location = source.and_then(|source| source.location.iter().find(|location| location.path == path));
+    location.and_then(|location| location.leading_comments.as_deref()).unwrap_or_default().trim().replace('\n', "")
 }
 
 /// Returns the fields by which server-side apply matches list elements: the listed ones, or else the merge key.
@@ -37,7 +37,7 @@ pub struct Schema {
 }
 
 /// The messages whose JSON is hand-written (`src/scalars.rs`).
-const BY_HAND: [&str; 8] = [
+const HAND_WRITTEN_JSON: [&str; 8] = [
     "apiextensions.v1.JSON",
     "intstr.IntOrString",
     "meta.v1.FieldsV1",
@@ -97,7 +97,7 @@ impl Schema {
     }
 
     pub fn add_type(&mut self, message: &MessageDescriptor) {
-        if !BY_HAND.contains(&message.full_name()) {
+        if !HAND_WRITTEN_JSON.contains(&message.full_name()) {
             let package = message.package_name().replace('.', "::");
             let path = format!("crate::{package}::{}", message.name().to_upper_camel_case());
             self.types.insert(message.full_name().to_owned(), path);
@@ -159,7 +159,11 @@ impl Schema {
         for message in self.messages.values() {
             writeln!(text, "{message},")?;
         }
-        writeln!(text, "];\n/// The number of schema-defined kinds.\npub const KEPT_COUNT: usize = {};", self.kinds.len())?;
+        writeln!(
+            text,
+            "];\n/// The number of schema-defined kinds.\npub const KEPT_COUNT: usize = {};",
+            self.kinds.len()
+        )?;
         text.push_str("/// Every schema-defined kind, sorted by message.\npub static KEPT: &[Kept] = &[\n");
         for kind in self.kinds.values() {
             writeln!(text, "{kind},")?;
@@ -167,7 +171,7 @@ impl Schema {
         text.push_str("];\n");
         let indexes: BTreeMap<&String, usize> = self.messages.keys().zip(0..).collect();
         // A message reference is a name between two `@` signs, which occur nowhere else.
-        let parts = text.split('@').enumerate().map(|(place, part)| match place % 2 {
+        let parts = text.split('@').enumerate().map(|(position, part)| match position % 2 {
             0 => Ok(part.to_owned()),
             _ => indexes.get(&part.to_owned()).map(usize::to_string).ok_or(format!("{part} is not a message")),
         });

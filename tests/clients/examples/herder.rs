@@ -34,7 +34,7 @@ struct HerdStatus {
 }
 
 struct Herder {
-    mistake: String,
+    bug: String,
     herds: Api<Herd>,
     maps: Api<ConfigMap>,
     cache: Store<ConfigMap>,
@@ -42,14 +42,14 @@ struct Herder {
 
 impl Herder {
     /// Creates a child object. With a `number`, the name is deterministic, so creation is idempotent.
-    async fn child(&self, herd: &Herd, part: &str, number: Option<usize>) -> kube::Result<String> {
-        let beginning = format!("{}-{part}-", herd.name_any());
-        let name = number.map(|number| format!("{beginning}{number}"));
+    async fn create_child(&self, herd: &Herd, part: &str, number: Option<usize>) -> kube::Result<String> {
+        let prefix = format!("{}-{part}-", herd.name_any());
+        let name = number.map(|number| format!("{prefix}{number}"));
         let metadata = ObjectMeta {
-            generate_name: name.is_none().then_some(beginning),
+            generate_name: name.is_none().then_some(prefix),
             name: name.clone(),
             labels: Some([("part".to_owned(), part.to_owned())].into()),
-            owner_references: herd.controller_owner_ref(&()).filter(|_| self.mistake != "no-owner").map(|it| vec![it]),
+            owner_references: herd.controller_owner_ref(&()).filter(|_| self.bug != "no-owner").map(|it| vec![it]),
             ..ObjectMeta::default()
         };
         match self.maps.create(&PostParams::default(), &ConfigMap { metadata, ..ConfigMap::default() }).await {
@@ -68,24 +68,24 @@ impl Herder {
         let status = herd.status.clone().unwrap_or_default();
         // With a generated name, a crash between creating the key and recording it leads to a second key.
         if status.key.is_empty() {
-            let key = self.child(&herd, "key", (self.mistake != "records-late").then_some(0)).await?;
+            let key = self.create_child(&herd, "key", (self.bug != "records-late").then_some(0)).await?;
             self.record(&herd, json!({"key": key})).await?;
         }
         // The cache may not yet contain recently created objects.
         let is_member = |map: &&Arc<ConfigMap>| map.labels().get("part").is_some_and(|part| part == "member");
         for number in self.cache.state().iter().filter(is_member).count()..herd.spec.size {
-            self.child(&herd, "member", (self.mistake != "trusts-cache").then_some(number)).await?;
+            self.create_child(&herd, "member", (self.bug != "trusts-cache").then_some(number)).await?;
         }
         // A controller can miss intermediate versions.
         if herd.spec.version > status.version {
-            let first = if self.mistake == "sees-all" { herd.spec.version } else { status.version + 1 };
+            let first = if self.bug == "sees-all" { herd.spec.version } else { status.version + 1 };
             for version in first..=herd.spec.version {
-                self.child(&herd, "migration", Some(version)).await?;
+                self.create_child(&herd, "migration", Some(version)).await?;
             }
             self.record(&herd, json!({"version": herd.spec.version})).await?;
         }
         // Each status change triggers another reconcile.
-        if self.mistake == "notes-the-time" {
+        if self.bug == "notes-the-time" {
             self.record(&herd, json!({"at": format!("{:?}", SystemTime::now())})).await?;
         }
         Ok(Action::await_change())
@@ -101,10 +101,10 @@ async fn main() -> kube::Result<()> {
     let changes = watcher(maps.clone(), watcher::Config::default()).default_backoff().reflect(writer);
     tokio::spawn(changes.for_each(|_| std::future::ready(())));
     cache.wait_until_ready().await.ok();
-    let herder = Herder { mistake: std::env::args().nth(1).unwrap_or_default(), herds: herds.clone(), maps, cache };
+    let herder = Herder { bug: std::env::args().nth(1).unwrap_or_default(), herds: herds.clone(), maps, cache };
     let reconcile = |herd: Arc<Herd>, herder: Arc<Herder>| async move {
         // Simulates calls to external systems. The delay hides the stale cache unless a fault is injected.
-        tokio::time::sleep(Duration::from_millis(if herder.mistake == "trusts-cache" { 200 } else { 0 })).await;
+        tokio::time::sleep(Duration::from_millis(if herder.bug == "trusts-cache" { 200 } else { 0 })).await;
         herder.reconcile(&herd.name_any()).await
     };
     Controller::new(herds, watcher::Config::default())

@@ -10,7 +10,7 @@ use kube::{Client, Config};
 use squall_tests::Lab;
 
 /// Returns a client of the apiserver with the given index; `kube` supports only one address.
-pub async fn client_of(lab: &Lab, index: usize) -> Client {
+pub async fn client_for(lab: &Lab, index: usize) -> Client {
     let kubeconfig = Kubeconfig::read_from(lab.cluster.kubeconfig()).unwrap();
     let mut config = Config::from_custom_kubeconfig(kubeconfig, &KubeConfigOptions::default()).await.unwrap();
     config.cluster_url = lab.cluster.apiserver_url(index).parse().unwrap();

@@ -25,14 +25,14 @@ pub fn memory(lab: &Lab) -> [f64; 3] {
 
 /// Returns a map of twenty strings, about 2 KiB in total.
 #[must_use]
-pub fn parts() -> Value {
+pub fn payload() -> Value {
     (0..20).map(|number| (format!("part-{number}"), "x".repeat(90).into())).collect::<serde_json::Map<_, _>>().into()
 }
 
 /// Returns a ConfigMap of about 2 KiB.
 #[must_use]
-pub fn map(name: &str) -> Value {
-    json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": name}, "data": parts()})
+pub fn config_map(name: &str) -> Value {
+    json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": name}, "data": payload()})
 }
 
 /// Returns the median duration, in milliseconds.
@@ -48,11 +48,11 @@ pub struct Rest(pub Client);
 impl Rest {
     /// Sends a GET, and returns the body and the time in milliseconds.
     pub async fn get(&self, path: &str) -> (Vec<u8>, f64) {
-        let began = Instant::now();
+        let started = Instant::now();
         let response = self.0.send(Request::get(path).body(Body::empty()).unwrap()).await.unwrap();
         assert!(response.status().is_success(), "{path}: {}", response.status());
         let body = response.into_body().collect().await.unwrap().to_bytes();
-        (body.to_vec(), began.elapsed().as_secs_f64() * 1e3)
+        (body.to_vec(), started.elapsed().as_secs_f64() * 1e3)
     }
 
     /// Creates an object.

@@ -43,49 +43,48 @@ const PLANS: [(&str, &str, &str); 4] = [
 ];
 
 /// Runs the tests one at a time, because each exploration starts several clusters.
-static ALONE: Mutex<()> = Mutex::const_new(());
+static SERIAL: Mutex<()> = Mutex::const_new(());
 
 /// A project directory with the operator, its CRD and a sample object.
 struct Project {
     ctl: Ctl,
-    folder: PathBuf,
+    dir: PathBuf,
 }
 
 impl Project {
     fn new(name: &str) -> Self {
-        let folder = PathBuf::from(env!("CARGO_TARGET_TMPDIR")).join(format!("explore-{name}"));
-        drop(std::fs::remove_dir_all(&folder));
-        std::fs::create_dir_all(&folder).unwrap();
-        let project = Self { ctl: Ctl::in_folder(&folder).unwrap(), folder };
-        let built = project.ctl.program().with_file_name("examples").join("herder");
-        std::os::unix::fs::symlink(built, project.folder.join("herder")).unwrap();
+        let dir = PathBuf::from(env!("CARGO_TARGET_TMPDIR")).join(format!("explore-{name}"));
+        drop(std::fs::remove_dir_all(&dir));
+        std::fs::create_dir_all(&dir).unwrap();
+        let project = Self { ctl: Ctl::in_dir(&dir).unwrap(), dir };
+        let built = project.ctl.binary().with_file_name("examples").join("herder");
+        std::os::unix::fs::symlink(built, project.dir.join("herder")).unwrap();
         project.write("crd.yaml", DEFINITION);
         project.write("herd.yaml", HERD);
         project
     }
 
     fn write(&self, name: &str, text: &str) {
-        std::fs::write(self.folder.join(name), text).unwrap();
+        std::fs::write(self.dir.join(name), text).unwrap();
     }
 
     /// Runs `explore` and returns the exit code and the JSON report.
-    async fn explore(&self, words: &[&str]) -> (i32, Value) {
-        let mut command = tokio::process::Command::new(self.ctl.program());
-        let output =
-            command.args(["explore", "-o", "json"]).args(words).current_dir(&self.folder).output().await.unwrap();
+    async fn explore(&self, args: &[&str]) -> (i32, Value) {
+        let mut command = tokio::process::Command::new(self.ctl.binary());
+        let output = command.args(["explore", "-o", "json"]).args(args).current_dir(&self.dir).output().await.unwrap();
         let errors = || Value::from(String::from_utf8_lossy(&output.stderr));
         (output.status.code().unwrap(), serde_json::from_slice(&output.stdout).unwrap_or_else(|_| errors()))
     }
 }
 
 #[tokio::test]
-async fn each_mistake_is_found_by_its_plan_and_the_mended_operator_passes() {
-    let (_alone, project) = (ALONE.lock().await, Project::new("plans"));
-    for (mistake, plan, rule) in PLANS {
-        project.write("explore.yaml", &format!("run: ./herder {mistake}{STEPS}"));
+async fn each_bug_is_found_by_its_plan_and_fixed_operator_passes() {
+    let (_serial, project) = (SERIAL.lock().await, Project::new("plans"));
+    for (bug, plan, rule) in PLANS {
+        project.write("explore.yaml", &format!("run: ./herder {bug}{STEPS}"));
         let (code, report) = project.explore(&["--plan", plan]).await;
         let found = &report["findings"][0];
-        assert!(code == 1 && found["rule"] == rule, "{mistake}: {report:#}");
+        assert!(code == 1 && found["rule"] == rule, "{bug}: {report:#}");
         assert!(found["repeat"].as_str().unwrap().ends_with(&format!(" explore --plan '{plan}'")), "{found:#}");
     }
     project.write("explore.yaml", &format!("run: ./herder{STEPS}"));
@@ -96,8 +95,8 @@ async fn each_mistake_is_found_by_its_plan_and_the_mended_operator_passes() {
 }
 
 #[tokio::test]
-async fn a_program_alone_is_enough_and_a_failure_is_shrunk() {
-    let (_alone, project) = (ALONE.lock().await, Project::new("found"));
+async fn explore_works_without_config_and_shrinks_failures() {
+    let (_serial, project) = (SERIAL.lock().await, Project::new("found"));
     let (code, report) = project.explore(&["./herder", "no-owner", "--plans", "2"]).await;
     assert!(code == 1 && report["findings"][0]["rule"] == "left-over", "{report:#}");
     assert!(report["tried"].as_array().unwrap().len() == 2 && report["untried"].as_u64() > Some(20), "{report:#}");
@@ -113,8 +112,8 @@ async fn a_program_alone_is_enough_and_a_failure_is_shrunk() {
 }
 
 #[tokio::test]
-async fn shards_of_a_new_file_are_merged_into_one_report() {
-    let (_alone, project) = (ALONE.lock().await, Project::new("shards"));
+async fn shard_reports_merge_into_one_report() {
+    let (_serial, project) = (SERIAL.lock().await, Project::new("shards"));
     project.ctl.succeed("explore ./herder records-late --quiet 600ms --patience 2s --new").await.unwrap();
     let mut plans = Vec::new();
     for shard in [1, 2] {
@@ -125,14 +124,14 @@ async fn shards_of_a_new_file_are_merged_into_one_report() {
     assert_eq!(plans.iter().collect::<std::collections::BTreeSet<_>>().len(), 4, "{plans:?}");
     let (code, merged) = project.explore(&["--merge", "1.json", "2.json", "--junit", "all.xml"]).await;
     assert!(code == 1 && merged["tried"].as_array().unwrap().len() == 4, "{merged:#}");
-    let junit = std::fs::read_to_string(project.folder.join("all.xml")).unwrap();
+    let junit = std::fs::read_to_string(project.dir.join("all.xml")).unwrap();
     assert!(junit.contains("<failure") && junit.contains("second-child"), "{junit}");
 }
 
 #[tokio::test]
-async fn a_program_that_cannot_start_may_not_or_never_rests_gets_a_clear_line() {
-    let (_alone, project) = (ALONE.lock().await, Project::new("lines"));
-    for (words, expected) in [
+async fn controller_that_fails_lacks_permission_or_never_settles_gets_clear_error() {
+    let (_serial, project) = (SERIAL.lock().await, Project::new("lines"));
+    for (args, expected) in [
         (&["./missing"][..], "starting \""),
         (&["--", "sh", "-c", "echo no luck; exit 3"], "exited with code 3; last log lines:\\n  no luck"),
         (&["sleep", "60", "--patience", "2s"], "made no API request"),
@@ -140,11 +139,11 @@ async fn a_program_that_cannot_start_may_not_or_never_rests_gets_a_clear_line() 
         (&["./herder", "--service-account", "nobody"], "not allowed to list resource"),
         (&["./herder", "notes-the-time"], "never settles"),
     ] {
-        let (code, report) = project.explore(words).await;
+        let (code, report) = project.explore(args).await;
         let text = report.to_string();
         assert!(
             code == 1 && (text.contains(expected) || text.contains(&expected.replace('"', "\\\""))),
-            "{words:?}: {text}"
+            "{args:?}: {text}"
         );
     }
 }
@@ -173,12 +172,12 @@ arms:
 ";
 
 #[tokio::test]
-async fn a_scenario_breaks_single_requests_of_any_client() {
-    let (_alone, project) = (ALONE.lock().await, Project::new("scenario"));
+async fn scenario_injects_faults_into_single_requests_of_any_client() {
+    let (_serial, project) = (SERIAL.lock().await, Project::new("scenario"));
     project.write("api.yaml", SCENARIO);
-    let said = project.ctl.succeed("chaos run api.yaml").await.unwrap();
-    let said = said.stdout + &said.stderr;
-    for receipt in ["at POST configmaps one-key-* by admin", "by system:kube-controller-manager", "WATCH herds"] {
-        assert!(said.contains(receipt), "{receipt}: {said}");
+    let output = project.ctl.succeed("chaos run api.yaml").await.unwrap();
+    let output = output.stdout + &output.stderr;
+    for expected in ["at POST configmaps one-key-* by admin", "by system:kube-controller-manager", "WATCH herds"] {
+        assert!(output.contains(expected), "{expected}: {output}");
     }
 }

@@ -23,16 +23,16 @@ fn built() -> Option<PathBuf> {
         eprintln!("skipped: go is not installed");
         return None;
     }
-    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../go");
+    let dir = Path::new(env!("CARGO_MANIFEST_DIR")).join("../go");
     let program = Path::new(env!("CARGO_TARGET_TMPDIR")).join("go-operator");
     // Disable optimizations: optimizing the dependencies takes far longer than the test runs.
-    let quickly = ["build", "-gcflags=all=-N -l -dwarf=false", "-ldflags=-s -w", "-o"];
+    let build_args = ["build", "-gcflags=all=-N -l -dwarf=false", "-ldflags=-s -w", "-o"];
     let built = Command::new("go")
         .envs([("CGO_ENABLED", "0"), ("GOGC", "400")])
-        .args(quickly)
+        .args(build_args)
         .arg(&program)
         .arg("./operator")
-        .current_dir(folder)
+        .current_dir(dir)
         .status();
     assert!(built.unwrap().success(), "the operator does not compile");
     Some(program)
@@ -47,14 +47,14 @@ struct Operator {
 impl Operator {
     /// Starts the operator with its service account token, connected to one apiserver.
     async fn start(program: &Path, lab: &Lab, ctl: &Ctl, member: usize) -> Self {
-        let folder = lab.cluster.folder().parent().unwrap();
+        let dir = lab.cluster.dir().parent().unwrap();
         let text = ctl.succeed("create token go-operator -o kubeconfig").await.unwrap().stdout;
-        let mut own = Kubeconfig::from_yaml(&text).unwrap();
-        for cluster in own.clusters.iter_mut().filter_map(|named| named.cluster.as_mut()) {
+        let mut config = Kubeconfig::from_yaml(&text).unwrap();
+        for cluster in config.clusters.iter_mut().filter_map(|named| named.cluster.as_mut()) {
             cluster.server = Some(lab.cluster.apiserver_url(member));
         }
-        let (kubeconfig, log) = (folder.join("go.kubeconfig"), folder.join("go-operator.log"));
-        std::fs::write(&kubeconfig, serde_json::to_string(&own).unwrap()).unwrap();
+        let (kubeconfig, log) = (dir.join("go.kubeconfig"), dir.join("go-operator.log"));
+        std::fs::write(&kubeconfig, serde_json::to_string(&config).unwrap()).unwrap();
         let process = tokio::process::Command::new(program)
             .env("KUBECONFIG", kubeconfig)
             .stderr(std::fs::File::create(&log).unwrap())
@@ -65,21 +65,21 @@ impl Operator {
     }
 
     /// Waits until the Deployment has this number of replicas and the Website's status is up to date.
-    async fn serves(&self, rest: &Rest, replicas: u64) {
+    async fn wait_for_replicas(&self, rest: &Rest, replicas: u64) {
         let reached = wait_for("the operator to reconcile", || async {
             let deployment = rest.send("GET", DEPLOYMENT, "", &Value::Null).await.map_err(|error| error.to_string())?.1;
             let site = rest.send("GET", &format!("{SITES}/shop"), "", &Value::Null).await;
             let site = site.map_err(|error| error.to_string())?.1;
-            let is_seen = site["status"]["observedGeneration"] == site["metadata"]["generation"];
-            match deployment["spec"]["replicas"] == replicas && is_seen {
+            let is_observed = site["status"]["observedGeneration"] == site["metadata"]["generation"];
+            match deployment["spec"]["replicas"] == replicas && is_observed {
                 true => Ok(()),
-                false => Err(format!("{} {}\n{}", deployment["spec"], site, self.said())),
+                false => Err(format!("{} {}\n{}", deployment["spec"], site, self.log_tail())),
             }
         });
         reached.await.unwrap();
     }
 
-    fn said(&self) -> String {
+    fn log_tail(&self) -> String {
         let text = std::fs::read_to_string(&self.log).unwrap_or_default();
         let last: Vec<&str> = text.lines().rev().take(5).collect();
         last.join("\n")
@@ -87,15 +87,15 @@ impl Operator {
 }
 
 #[tokio::test]
-async fn an_operator_in_go_reconciles_with_its_own_rights_through_the_death_of_the_leader() {
+async fn go_operator_reconciles_with_own_rbac_across_leader_crash() {
     let Some(program) = &*BUILT else { return };
-    let mut lab = Lab::of(3, 2, 0).await.unwrap();
+    let mut lab = Lab::with_size(3, 2, 0).await.unwrap();
     let leader = lab.raft_leader().await.unwrap();
     let survivor = (leader.index + 1) % 3;
-    let (ctl, rest) = (lab.ctl().unwrap(), Rest::of_member(&lab, survivor).unwrap());
-    let folder = lab.cluster.folder().parent().unwrap();
+    let (ctl, rest) = (lab.ctl().unwrap(), Rest::for_member(&lab, survivor).unwrap());
+    let dir = lab.cluster.dir().parent().unwrap();
     let install = Path::new(env!("CARGO_MANIFEST_DIR")).join("../go/operator/install.yaml");
-    std::fs::copy(install, folder.join("install.yaml")).unwrap();
+    std::fs::copy(install, dir.join("install.yaml")).unwrap();
     ctl.succeed("apply -f install.yaml").await.unwrap();
     ctl.succeed("wait --for=condition=Established crd/websites.go.example.com").await.unwrap();
     let mut operator = Operator::start(program, &lab, &ctl, survivor).await;
@@ -104,48 +104,48 @@ async fn an_operator_in_go_reconciles_with_its_own_rights_through_the_death_of_t
         serde_json::json!({"apiVersion": "go.example.com/v1", "kind": "Website", "metadata": {"name": "shop"},
             "spec": {"replicas": replicas}})
     };
-    let (code, refused) = rest.send("POST", SITES, "application/json", &site(10)).await.unwrap();
-    assert!(code == 422 && refused["message"].as_str().unwrap().ends_with("at most nine"), "{refused}");
+    let (code, rejected) = rest.send("POST", SITES, "application/json", &site(10)).await.unwrap();
+    assert!(code == 422 && rejected["message"].as_str().unwrap().ends_with("at most nine"), "{rejected}");
     assert_eq!(rest.send("POST", SITES, "application/json", &site(2)).await.unwrap().0, 201);
-    operator.serves(&rest, 2).await;
+    operator.wait_for_replicas(&rest, 2).await;
 
     lab.cluster.kill(leader).unwrap();
-    let grown = wait_for("a new leader", || async {
+    let scaled = wait_for("a new leader", || async {
         let patch = serde_json::json!({"spec": {"replicas": 3}});
         match rest.send("PATCH", &format!("{SITES}/shop"), "application/merge-patch+json", &patch).await {
             Ok((200, _)) => Ok(()),
             other => Err(format!("{other:?}")),
         }
     });
-    grown.await.unwrap();
-    operator.serves(&rest, 3).await;
+    scaled.await.unwrap();
+    operator.wait_for_replicas(&rest, 3).await;
 
     assert_eq!(rest.send("DELETE", &format!("{SITES}/shop"), "application/json", &Value::Null).await.unwrap().0, 200);
     let gone = wait_for("the website and its Deployment to be deleted", || async {
-        let site = rest.send("GET", &format!("{SITES}/shop"), "", &Value::Null).await.map(|answer| answer.0);
-        let deployment = rest.send("GET", DEPLOYMENT, "", &Value::Null).await.map(|answer| answer.0);
+        let site = rest.send("GET", &format!("{SITES}/shop"), "", &Value::Null).await.map(|response| response.0);
+        let deployment = rest.send("GET", DEPLOYMENT, "", &Value::Null).await.map(|response| response.0);
         match (site, deployment) {
             (Ok(404), Ok(404)) => Ok(()),
-            left => Err(format!("{left:?}\n{}", operator.said())),
+            remaining => Err(format!("{remaining:?}\n{}", operator.log_tail())),
         }
     });
     gone.await.unwrap();
-    assert!(operator.process.try_wait().unwrap().is_none(), "the operator exited: {}", operator.said());
+    assert!(operator.process.try_wait().unwrap().is_none(), "the operator exited: {}", operator.log_tail());
 }
 
 #[tokio::test]
-async fn an_operator_in_go_that_drops_errors_or_outlives_its_lease_is_found_out() {
+async fn explore_detects_go_operator_that_drops_errors_or_outlives_its_lease() {
     let Some(program) = &*BUILT else { return };
-    let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join("explore-go");
-    std::fs::create_dir_all(&folder).unwrap();
+    let dir = Path::new(env!("CARGO_TARGET_TMPDIR")).join("explore-go");
+    std::fs::create_dir_all(&dir).unwrap();
     let install = Path::new(env!("CARGO_MANIFEST_DIR")).join("../go/operator/install.yaml");
-    std::fs::copy(install, folder.join("install.yaml")).unwrap();
+    std::fs::copy(install, dir.join("install.yaml")).unwrap();
     let site = "{apiVersion: go.example.com/v1, kind: Website, metadata: {name: shop}, spec: {replicas: 1}}";
-    std::fs::write(folder.join("site.yaml"), site).unwrap();
-    let ctl = Ctl::in_folder(&folder).unwrap();
-    let rules = async |mistakes: &[&str]| {
-        let mut command = tokio::process::Command::new(ctl.program());
-        command.arg("explore").arg(program).args(mistakes).current_dir(&folder);
+    std::fs::write(dir.join("site.yaml"), site).unwrap();
+    let ctl = Ctl::in_dir(&dir).unwrap();
+    let rules = async |bugs: &[&str]| {
+        let mut command = tokio::process::Command::new(ctl.binary());
+        command.arg("explore").arg(program).args(bugs).current_dir(&dir);
         command.args([
             "--service-account=go-operator",
             "-ojson",
@@ -154,14 +154,14 @@ async fn an_operator_in_go_that_drops_errors_or_outlives_its_lease_is_found_out(
         ]);
         let output = command.output().await.unwrap();
         let report: Value = serde_json::from_slice(&output.stdout).unwrap_or_default();
-        let said = |tried: &Value| {
+        let summarize = |tried: &Value| {
             format!("{} {}", tried["outcome"], tried["text"]).split(':').next().unwrap().replace('"', "")
         };
         assert!(report["tried"].is_array(), "{output:?}");
-        let mut all: Vec<String> = report["tried"].as_array().unwrap().iter().map(said).collect();
+        let mut all: Vec<String> = report["tried"].as_array().unwrap().iter().map(summarize).collect();
         all.sort();
         all
     };
-    let (mistaken, mended) = tokio::join!(rules(&["drops-errors", "outlives-its-lease"]), rules(&[]));
-    assert_eq!([mistaken, mended], [["fail lease", "fail same-end"], ["pass ", "pass "]]);
+    let (buggy, fixed) = tokio::join!(rules(&["drops-errors", "outlives-its-lease"]), rules(&[]));
+    assert_eq!([buggy, fixed], [["fail lease", "fail same-end"], ["pass ", "pass "]]);
 }

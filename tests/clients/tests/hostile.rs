@@ -22,10 +22,10 @@ use tokio_rustls::rustls::pki_types::pem::PemObject;
 use tokio_rustls::rustls::pki_types::{CertificateDer, ServerName};
 use tokio_rustls::rustls::{ClientConfig, RootCertStore, crypto::ring};
 
-use squall_client_tests::client_of;
+use squall_client_tests::client_for;
 
 /// The path of the ConfigMaps in the namespace `default`.
-const MAPS: &str = "/api/v1/namespaces/default/configmaps";
+const CONFIG_MAPS: &str = "/api/v1/namespaces/default/configmaps";
 
 fn address(lab: &Lab) -> String {
     lab.cluster.apiserver_url(0).trim_start_matches("https://").to_owned()
@@ -62,14 +62,14 @@ fn memory(lab: &Lab) -> (u64, u64) {
 }
 
 /// Asserts that the apiserver has not restarted and still serves requests.
-async fn serves(lab: &Lab, pid: i32) {
+async fn assert_serving(lab: &Lab, pid: i32) {
     lab.list(Kind::ConfigMap).await.unwrap();
     assert_eq!(pid_of(lab), pid);
 }
 
 /// Sends a POST with a raw body. Returns the status code and the message of the response.
 async fn post(client: &kube::Client, content_type: &str, bytes: Vec<u8>) -> (u16, String) {
-    let request = Request::post(MAPS).header("content-type", content_type).body(Body::from(bytes)).unwrap();
+    let request = Request::post(CONFIG_MAPS).header("content-type", content_type).body(Body::from(bytes)).unwrap();
     let response = client.send(request).await.unwrap();
     let code = response.status().as_u16();
     let body = response.into_body().collect().await.unwrap().to_bytes();
@@ -78,10 +78,10 @@ async fn post(client: &kube::Client, content_type: &str, bytes: Vec<u8>) -> (u16
 }
 
 #[tokio::test]
-async fn bodies_that_are_too_much_are_refused() {
-    let lab = Lab::of(1, 1, 0).await.unwrap();
+async fn oversized_and_malformed_bodies_are_rejected() {
+    let lab = Lab::with_size(1, 1, 0).await.unwrap();
     let pid = pid_of(&lab);
-    let client = client_of(&lab, 0).await;
+    let client = client_for(&lab, 0).await;
     let map =
         |data: &str| format!(r#"{{"kind":"ConfigMap","apiVersion":"v1","metadata":{{"name":"x"}},"data":{data}}}"#);
     let text = |length: usize| map(&format!(r#"{{"a":"{}"}}"#, "x".repeat(length)));
@@ -109,41 +109,41 @@ async fn bodies_that_are_too_much_are_refused() {
         ("application/x-nothing", text(1).into_bytes(), 415, ""),
     ] {
         let start = String::from_utf8_lossy(&body[..body.len().min(60)]).into_owned();
-        let (answered, said) = post(&client, content_type, body).await;
-        assert_eq!(answered, code, "{start}: {said}");
-        assert!(said.contains(message), "{start}: {}", &said[..said.len().min(300)]);
+        let (actual_code, actual_message) = post(&client, content_type, body).await;
+        assert_eq!(actual_code, code, "{start}: {actual_message}");
+        assert!(actual_message.contains(message), "{start}: {}", &actual_message[..actual_message.len().min(300)]);
     }
     assert_eq!(post(&client, json, text(1).into_bytes()).await.0, 201);
-    serves(&lab, pid).await;
+    assert_serving(&lab, pid).await;
 }
 
 #[tokio::test]
-async fn connections_that_lead_nowhere_keep_nobody_waiting() {
-    let lab = Lab::of(1, 1, 0).await.unwrap();
+async fn stalled_connections_do_not_block_other_clients() {
+    let lab = Lab::with_size(1, 1, 0).await.unwrap();
     let pid = pid_of(&lab);
     let mut held = Vec::new();
     for number in 0..300 {
         let mut raw = TcpStream::connect(address(&lab)).await.unwrap();
         // A truncated TLS ClientHello, plain text instead of TLS, or nothing.
-        let beginning: &[u8] =
+        let prefix: &[u8] =
             [&b"\x16\x03\x01\x02\x00\x01\x00\x01\xfc\x03\x03"[..], b"GET / HTTP/1.1\r\n\r\n", b""][number % 3];
-        raw.write_all(beginning).await.unwrap();
+        raw.write_all(prefix).await.unwrap();
         held.push(raw);
     }
     let mut slow = Vec::new();
     for number in 0..60 {
         let mut stream = connect(&lab).await;
         // An incomplete request head, HTTP/2 preface or request body.
-        let beginning: &[u8] = [
+        let prefix: &[u8] = [
             &b"GET /api/v1/pods HTTP/1.1\r\nHost: x\r\nX-Slow: "[..],
             b"PRI * HTTP/2.0\r\n",
             b"POST /api/v1/namespaces/default/configmaps HTTP/1.1\r\nHost: x\r\nContent-Length: 99999\r\n\r\n{",
         ][number % 3];
-        stream.write_all(beginning).await.unwrap();
+        stream.write_all(prefix).await.unwrap();
         slow.push(stream);
     }
     for _ in 0..20 {
-        serves(&lab, pid).await;
+        assert_serving(&lab, pid).await;
         for stream in &mut slow {
             // One more byte at a time; writing fails once the connection has been closed.
             let _ = stream.write_all(b"a").await;
@@ -152,10 +152,10 @@ async fn connections_that_lead_nowhere_keep_nobody_waiting() {
     drop((held, slow));
     let mut stream = connect(&lab).await;
     stream.write_all(b"GET /livez HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n").await.unwrap();
-    let mut answer = String::new();
-    stream.read_to_string(&mut answer).await.unwrap();
-    assert!(answer.starts_with("HTTP/1.1 200 OK") && answer.ends_with("ok"), "{answer}");
-    serves(&lab, pid).await;
+    let mut response = String::new();
+    stream.read_to_string(&mut response).await.unwrap();
+    assert!(response.starts_with("HTTP/1.1 200 OK") && response.ends_with("ok"), "{response}");
+    assert_serving(&lab, pid).await;
 }
 
 #[tokio::test]
@@ -163,13 +163,13 @@ async fn ten_thousand_idle_watches_are_served() {
     const CLIENTS: usize = 10;
     const WATCHES: usize = 1_000;
     /// The maximum memory per idle watch, including its stream, in a debug build.
-    const KIB_EACH: u64 = 40;
-    let lab = Lab::of(1, 1, 0).await.unwrap();
+    const MAX_KIB_PER_WATCH: u64 = 40;
+    let lab = Lab::with_size(1, 1, 0).await.unwrap();
     let (before, _) = memory(&lab);
     let mut watches = Vec::new();
     for _ in 0..CLIENTS {
         let client = lab.cluster.client().unwrap();
-        let mut beginning: FuturesUnordered<_> = (0..WATCHES)
+        let mut starting: FuturesUnordered<_> = (0..WATCHES)
             .map(|_| {
                 let selection = Selection { labels: "watched=yes".to_owned(), ..Selection::all(Kind::ConfigMap) };
                 let mut watch = Watch::new(client.clone(), selection);
@@ -179,20 +179,20 @@ async fn ten_thousand_idle_watches_are_served() {
                 }
             })
             .collect();
-        while let Some(watch) = beginning.next().await {
+        while let Some(watch) = starting.next().await {
             watches.push(watch);
         }
     }
     assert_eq!(watches.len(), CLIENTS * WATCHES);
     let (after, _) = memory(&lab);
-    let each = after.saturating_sub(before) / (CLIENTS * WATCHES) as u64;
-    assert!(each < KIB_EACH, "each watch costs {each} KiB");
+    let kib_per_watch = after.saturating_sub(before) / (CLIENTS * WATCHES) as u64;
+    assert!(kib_per_watch < MAX_KIB_PER_WATCH, "each watch costs {kib_per_watch} KiB");
 
     let mut map = ConfigMap::default();
     map.metadata.name = "told".to_owned();
     map.metadata.labels.insert("watched".to_owned(), "yes".to_owned());
     Api::<ConfigMap>::new(lab.client.clone(), "default").create(map).await.unwrap();
-    let mut telling: FuturesUnordered<_> = watches
+    let mut deliveries: FuturesUnordered<_> = watches
         .into_iter()
         .map(|mut watch| async move {
             loop {
@@ -204,17 +204,17 @@ async fn ten_thousand_idle_watches_are_served() {
             }
         })
         .collect();
-    while let Some(name) = telling.next().await {
+    while let Some(name) = deliveries.next().await {
         assert_eq!(name, "told");
     }
 }
 
 #[tokio::test]
-async fn a_list_of_fifty_thousand_objects_is_never_in_memory_as_a_whole() {
+async fn list_of_fifty_thousand_objects_is_streamed() {
     const OBJECTS: usize = 50_000;
     const WRITERS: usize = 64;
     const LISTS: usize = 4;
-    let lab = Lab::of(1, 1, 0).await.unwrap();
+    let lab = Lab::with_size(1, 1, 0).await.unwrap();
     let writers = (0..WRITERS).map(|writer| {
         let api: Api<ConfigMap> = Api::new(lab.client.clone(), "default");
         tokio::spawn(async move {
@@ -229,16 +229,16 @@ async fn a_list_of_fifty_thousand_objects_is_never_in_memory_as_a_whole() {
     for writer in writers.collect::<Vec<_>>() {
         writer.await.unwrap();
     }
-    let client = client_of(&lab, 0).await;
+    let client = client_for(&lab, 0).await;
     let (_, before) = memory(&lab);
     for accept in ["application/json", "application/vnd.kubernetes.protobuf"] {
         let mut lists: FuturesUnordered<_> = (0..LISTS)
             .map(|_| async {
-                let request = Request::get(MAPS).header("accept", accept).body(Body::empty()).unwrap();
+                let request = Request::get(CONFIG_MAPS).header("accept", accept).body(Body::empty()).unwrap();
                 let mut body = client.send(request).await.unwrap().into_body().into_data_stream();
                 let mut bytes = 0;
-                while let Some(piece) = body.next().await {
-                    bytes += piece.unwrap().len();
+                while let Some(chunk) = body.next().await {
+                    bytes += chunk.unwrap().len();
                 }
                 bytes
             })
@@ -249,7 +249,7 @@ async fn a_list_of_fifty_thousand_objects_is_never_in_memory_as_a_whole() {
     }
     let (_, after) = memory(&lab);
     // The concurrent lists together must use less memory than one fully buffered list.
-    let grown = after - before;
-    assert!(grown < (OBJECTS * 1_000 / 1_024) as u64, "memory grew by {grown} KiB");
+    let growth = after - before;
+    assert!(growth < (OBJECTS * 1_000 / 1_024) as u64, "memory grew by {growth} KiB");
     assert_eq!(lab.list(Kind::ConfigMap).await.unwrap().len(), OBJECTS + 1);
 }

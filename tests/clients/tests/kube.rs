@@ -20,11 +20,11 @@ use serde_json::json;
 use squall_cluster::MemberName;
 use squall_tests::{Lab, holds, wait_for};
 
-use squall_client_tests::client_of;
+use squall_client_tests::client_for;
 
 const KUBIA: &str = include_str!("../../../examples/chapter/kubia-deployment-v1.yaml");
 
-fn map(name: &str, value: &str) -> ConfigMap {
+fn config_map(name: &str, value: &str) -> ConfigMap {
     ConfigMap {
         metadata: ObjectMeta {
             name: Some(name.to_owned()),
@@ -41,22 +41,23 @@ fn value(map: &ConfigMap) -> &str {
 }
 
 #[tokio::test]
-async fn every_verb_of_kube_works() {
-    let lab = Lab::of(1, 1, 0).await.unwrap();
-    let client = client_of(&lab, 0).await;
+async fn all_kube_verbs_work() {
+    let lab = Lab::with_size(1, 1, 0).await.unwrap();
+    let client = client_for(&lab, 0).await;
     assert_eq!(client.apiserver_version().await.unwrap().major, "1");
     let maps: Api<ConfigMap> = Api::default_namespaced(client.clone());
     let ours = ListParams::default().labels("of=kube");
 
     for number in 0..5 {
-        maps.create(&PostParams::default(), &map(&format!("map-{number}"), "first")).await.unwrap();
+        maps.create(&PostParams::default(), &config_map(&format!("map-{number}"), "first")).await.unwrap();
     }
-    let error = maps.create(&PostParams::default(), &map("map-0", "again")).await.unwrap_err();
+    let error = maps.create(&PostParams::default(), &config_map("map-0", "again")).await.unwrap_err();
     assert!(matches!(error, kube::Error::Api(status) if status.is_already_exists()));
     let first = maps.list(&ours.clone().limit(2)).await.unwrap();
     assert_eq!(first.items.len(), 2);
-    let rest = maps.list(&ours.clone().limit(9).continue_token(&first.metadata.continue_.unwrap())).await.unwrap();
-    assert_eq!(rest.items.iter().map(ResourceExt::name_any).collect::<Vec<_>>(), ["map-2", "map-3", "map-4"]);
+    let second_page =
+        maps.list(&ours.clone().limit(9).continue_token(&first.metadata.continue_.unwrap())).await.unwrap();
+    assert_eq!(second_page.items.iter().map(ResourceExt::name_any).collect::<Vec<_>>(), ["map-2", "map-3", "map-4"]);
 
     let merge = json!({"data": {"value": "second"}});
     let patched = maps.patch("map-0", &PatchParams::default(), &Patch::Merge(&merge)).await.unwrap();
@@ -89,17 +90,17 @@ async fn every_verb_of_kube_works() {
 }
 
 #[tokio::test]
-async fn a_watch_of_kube_tells_what_happens() {
-    let lab = Lab::of(1, 1, 0).await.unwrap();
-    let maps: Api<ConfigMap> = Api::default_namespaced(client_of(&lab, 0).await);
+async fn kube_watch_receives_add_modify_and_delete_events() {
+    let lab = Lab::with_size(1, 1, 0).await.unwrap();
+    let maps: Api<ConfigMap> = Api::default_namespaced(client_for(&lab, 0).await);
     let version = maps.list(&ListParams::default()).await.unwrap().metadata.resource_version.unwrap();
-    maps.create(&PostParams::default(), &map("watched", "first")).await.unwrap();
+    maps.create(&PostParams::default(), &config_map("watched", "first")).await.unwrap();
     let change = json!({"data": {"value": "second"}});
     maps.patch("watched", &PatchParams::default(), &Patch::Merge(&change)).await.unwrap();
     maps.delete("watched", &DeleteParams::default()).await.unwrap();
     let events = maps.watch(&WatchParams::default().labels("of=kube"), &version).await.unwrap();
     let events: Vec<WatchEvent<ConfigMap>> = events.take(3).try_collect().await.unwrap();
-    let told: Vec<(&str, &str)> = events
+    let received: Vec<(&str, &str)> = events
         .iter()
         .map(|event| match event {
             WatchEvent::Added(map) => ("added", value(map)),
@@ -108,14 +109,14 @@ async fn a_watch_of_kube_tells_what_happens() {
             other => unreachable!("{other:?}"),
         })
         .collect();
-    assert_eq!(told, [("added", "first"), ("modified", "second"), ("deleted", "second")]);
+    assert_eq!(received, [("added", "first"), ("modified", "second"), ("deleted", "second")]);
 }
 
 #[tokio::test]
-async fn scale_and_status_of_a_deployment_work() {
+async fn deployment_scale_and_status_subresources_work() {
     let lab = Lab::start().await.unwrap();
     lab.create(KUBIA).await.unwrap();
-    let deployments: Api<Deployment> = Api::default_namespaced(client_of(&lab, 0).await);
+    let deployments: Api<Deployment> = Api::default_namespaced(client_for(&lab, 0).await);
     let scale = json!({"spec": {"replicas": 1}});
     deployments.patch_scale("kubia", &PatchParams::default(), &Patch::Merge(&scale)).await.unwrap();
     wait_for("one replica", || async {
@@ -145,11 +146,11 @@ fn retry(_: std::sync::Arc<ConfigMap>, _: &kube::Error, _: std::sync::Arc<Client
 }
 
 #[tokio::test]
-async fn a_controller_of_kube_lives_through_the_death_of_the_leader() {
-    let mut lab = Lab::of(3, 1, 0).await.unwrap();
+async fn kube_controller_survives_leader_crash() {
+    let mut lab = Lab::with_size(3, 1, 0).await.unwrap();
     let leader = lab.raft_leader().await.unwrap();
     // kube supports only one address. In production that is a load balancer; here it is a member that is not killed.
-    let client = client_of(&lab, (leader.index + 1) % 3).await;
+    let client = client_for(&lab, (leader.index + 1) % 3).await;
     let maps: Api<ConfigMap> = Api::default_namespaced(client.clone());
     let ours = watcher::Config::default().labels("of=kube");
 
@@ -160,9 +161,9 @@ async fn a_controller_of_kube_lives_through_the_death_of_the_leader() {
     let controlling = tokio::spawn(controller.for_each(|_| async {}));
 
     for number in 0..10 {
-        maps.create(&PostParams::default(), &map(&format!("map-{number}"), "before")).await.unwrap();
+        maps.create(&PostParams::default(), &config_map(&format!("map-{number}"), "before")).await.unwrap();
     }
-    kill_and_go_on(&mut lab, leader, &maps).await;
+    kill_leader_and_write(&mut lab, leader, &maps).await;
     wait_for("the controller and the reflector to observe all changes", || async {
         for number in 0..20 {
             let name = format!("map-{number}");
@@ -187,7 +188,7 @@ async fn a_controller_of_kube_lives_through_the_death_of_the_leader() {
     assert!(!controlling.is_finished() && !reflecting.is_finished());
 }
 
-async fn kill_and_go_on(lab: &mut Lab, leader: MemberName, maps: &Api<ConfigMap>) {
+async fn kill_leader_and_write(lab: &mut Lab, leader: MemberName, maps: &Api<ConfigMap>) {
     lab.cluster.kill(leader).unwrap();
     let change = json!({"data": {"value": "changed"}});
     for number in 0..5 {
@@ -199,6 +200,6 @@ async fn kill_and_go_on(lab: &mut Lab, leader: MemberName, maps: &Api<ConfigMap>
         .unwrap();
     }
     for number in 10..20 {
-        maps.create(&PostParams::default(), &map(&format!("map-{number}"), "after")).await.unwrap();
+        maps.create(&PostParams::default(), &config_map(&format!("map-{number}"), "after")).await.unwrap();
     }
 }

@@ -21,15 +21,15 @@ use kube::{Client, Config, CustomResource, CustomResourceExt, Resource, Resource
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
-use squall_client_tests::client_of;
+use squall_client_tests::client_for;
 use squall_tests::{Ctl, Lab, wait_for};
 
 const NAME: &str = "website-operator";
 
 /// The operator's most recent reconcile error.
-type Failure = Arc<Mutex<String>>;
+type LastError = Arc<Mutex<String>>;
 
-const RIGHTS: &str = r#"
+const RBAC: &str = r#"
 apiVersion: v1
 kind: ServiceAccount
 metadata: {name: website-operator}
@@ -94,18 +94,18 @@ async fn apply(website: &Website, client: &Client) -> Result<Action, kube::Error
             "metadata": {"labels": labels},
             "spec": {"containers": [{"name": "web", "image": website.spec.image}]}}},
     });
-    let ours = PatchParams::apply(NAME).force();
+    let params = PatchParams::apply(NAME).force();
     let deployments: Api<Deployment> = Api::default_namespaced(client.clone());
-    deployments.patch(&website.name_any(), &ours, &Patch::Apply(deployment)).await?;
+    deployments.patch(&website.name_any(), &params, &Patch::Apply(deployment)).await?;
     let websites: Api<Website> = Api::default_namespaced(client.clone());
     let status = json!({"apiVersion": Website::api_version(&()), "kind": Website::kind(&()),
         "status": {"observed_generation": website.metadata.generation}});
-    websites.patch_status(&website.name_any(), &ours, &Patch::Apply(status)).await?;
+    websites.patch_status(&website.name_any(), &params, &Patch::Apply(status)).await?;
     Ok(Action::requeue(Duration::from_secs(60)))
 }
 
 /// Returns a client of one apiserver that authenticates as the operator's service account.
-async fn own_client(lab: &Lab, ctl: &Ctl, index: usize) -> Client {
+async fn operator_client(lab: &Lab, ctl: &Ctl, index: usize) -> Client {
     let text = ctl.succeed(&format!("create token {NAME} -o kubeconfig")).await.unwrap().stdout;
     let kubeconfig = Kubeconfig::from_yaml(&text).unwrap();
     let mut config = Config::from_custom_kubeconfig(kubeconfig, &KubeConfigOptions::default()).await.unwrap();
@@ -114,15 +114,15 @@ async fn own_client(lab: &Lab, ctl: &Ctl, index: usize) -> Client {
 }
 
 /// Runs the operator. Failed reconciles are retried, and the last error is recorded for test diagnostics.
-async fn run(client: Client, failure: Failure) {
+async fn run(client: Client, last_error: LastError) {
     let websites: Api<Website> = Api::default_namespaced(client.clone());
     let deployments: Api<Deployment> = Api::default_namespaced(client.clone());
     Controller::new(websites, watcher::Config::default())
         .owns(deployments, watcher::Config::default())
         .run(reconcile, |_, _, _| Action::requeue(Duration::from_millis(200)), Arc::new(client))
-        .for_each(|done| {
-            if let Err(error) = done {
-                *failure.lock().unwrap() = format!("{error}: {:?}", std::error::Error::source(&error));
+        .for_each(|result| {
+            if let Err(error) = result {
+                *last_error.lock().unwrap() = format!("{error}: {:?}", std::error::Error::source(&error));
             }
             std::future::ready(())
         })
@@ -130,19 +130,19 @@ async fn run(client: Client, failure: Failure) {
 }
 
 /// Waits until the Deployment has this number of replicas and the Website's status is up to date.
-async fn serves(admin: &Client, failure: &Failure, replicas: i32) {
+async fn assert_serving(admin: &Client, last_error: &LastError, replicas: i32) {
     let deployments: Api<Deployment> = Api::default_namespaced(admin.clone());
     let websites: Api<Website> = Api::default_namespaced(admin.clone());
     let reached = wait_for("the operator to reconcile", || async {
         let deployment = deployments.get_opt("shop").await.map_err(|error| error.to_string())?;
         let website = websites.get("shop").await.map_err(|error| error.to_string())?;
-        let has = deployment.as_ref().and_then(|deployment| deployment.spec.as_ref()?.replicas);
-        let seen = website.status.as_ref().map(|status| status.observed_generation);
-        match has == Some(replicas) && seen == website.metadata.generation {
+        let actual = deployment.as_ref().and_then(|deployment| deployment.spec.as_ref()?.replicas);
+        let observed = website.status.as_ref().map(|status| status.observed_generation);
+        match actual == Some(replicas) && observed == website.metadata.generation {
             true => Ok(()),
             false => Err(format!(
-                "{has:?} replicas, generation {seen:?}; the operator's last failure: {}",
-                failure.lock().unwrap()
+                "{actual:?} replicas, generation {observed:?}; the operator's last failure: {}",
+                last_error.lock().unwrap()
             )),
         }
     });
@@ -150,49 +150,49 @@ async fn serves(admin: &Client, failure: &Failure, replicas: i32) {
 }
 
 #[tokio::test]
-async fn an_operator_brings_its_kind_and_works_with_its_own_rights_alone() {
-    let mut lab = Lab::of(3, 2, 0).await.unwrap();
+async fn operator_installs_crd_and_reconciles_with_own_rbac() {
+    let mut lab = Lab::with_size(3, 2, 0).await.unwrap();
     let leader = lab.raft_leader().await.unwrap();
     let survivor = (leader.index + 1) % 3;
-    let admin = client_of(&lab, survivor).await;
+    let admin = client_for(&lab, survivor).await;
     let definitions: Api<CustomResourceDefinition> = Api::all(admin.clone());
     definitions.create(&PostParams::default(), &Website::crd()).await.unwrap();
     await_condition(definitions, "websites.example.com", conditions::is_crd_established()).await.unwrap();
     let ctl = lab.ctl().unwrap();
-    std::fs::write(lab.cluster.folder().parent().unwrap().join("rights.yaml"), RIGHTS).unwrap();
+    std::fs::write(lab.cluster.dir().parent().unwrap().join("rights.yaml"), RBAC).unwrap();
     ctl.succeed("apply -f rights.yaml").await.unwrap();
 
-    let own = own_client(&lab, &ctl, survivor).await;
-    let secrets: Api<Secret> = Api::default_namespaced(own.clone());
-    let refused = secrets.list(&ListParams::default()).await.unwrap_err();
-    assert!(matches!(refused, kube::Error::Api(status) if status.is_forbidden()));
-    let failure = Failure::default();
-    let operator = tokio::spawn(run(own, failure.clone()));
+    let client = operator_client(&lab, &ctl, survivor).await;
+    let secrets: Api<Secret> = Api::default_namespaced(client.clone());
+    let rejected = secrets.list(&ListParams::default()).await.unwrap_err();
+    assert!(matches!(rejected, kube::Error::Api(status) if status.is_forbidden()));
+    let last_error = LastError::default();
+    let operator = tokio::spawn(run(client, last_error.clone()));
 
     let websites: Api<Website> = Api::default_namespaced(admin.clone());
-    let wrong = Website::new("shop", WebsiteSpec { image: "nginx:1".to_owned(), replicas: 10 });
-    let refused = websites.create(&PostParams::default(), &wrong).await.unwrap_err().to_string();
-    assert!(refused.contains("spec.replicas in body should be less than or equal to 9"), "{refused}");
+    let invalid = Website::new("shop", WebsiteSpec { image: "nginx:1".to_owned(), replicas: 10 });
+    let rejected = websites.create(&PostParams::default(), &invalid).await.unwrap_err().to_string();
+    assert!(rejected.contains("spec.replicas in body should be less than or equal to 9"), "{rejected}");
     let website = Website::new("shop", WebsiteSpec { image: "nginx:1".to_owned(), replicas: 2 });
     websites.create(&PostParams::default(), &website).await.unwrap();
-    serves(&admin, &failure, 2).await;
+    assert_serving(&admin, &last_error, 2).await;
 
     lab.cluster.kill(leader).unwrap();
     let more = json!({"spec": {"replicas": 3}});
-    let grown = wait_for("a new leader", || async {
+    let scaled = wait_for("a new leader", || async {
         let patched = websites.patch("shop", &PatchParams::default(), &Patch::Merge(&more)).await;
         patched.map(drop).map_err(|error| error.to_string())
     });
-    grown.await.unwrap();
-    serves(&admin, &failure, 3).await;
+    scaled.await.unwrap();
+    assert_serving(&admin, &last_error, 3).await;
 
     websites.delete("shop", &DeleteParams::default()).await.unwrap();
     let deployments: Api<Deployment> = Api::default_namespaced(admin.clone());
     let gone = wait_for("the website and its Deployment to be deleted", || async {
-        let left = (websites.get_opt("shop").await, deployments.get_opt("shop").await);
-        match left {
+        let remaining = (websites.get_opt("shop").await, deployments.get_opt("shop").await);
+        match remaining {
             (Ok(None), Ok(None)) => Ok(()),
-            left => Err(format!("{left:?}")),
+            remaining => Err(format!("{remaining:?}")),
         }
     });
     gone.await.unwrap();

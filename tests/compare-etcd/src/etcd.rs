@@ -9,7 +9,7 @@ use anyhow::{Context, bail};
 use pb::kv_client::KvClient;
 use pb::maintenance_client::MaintenanceClient;
 use squall_cluster::{Authority, Subject, Usage};
-use squall_lab::bench::load::{self, Figures, Load};
+use squall_lab::bench::load::{self, Load, Stats};
 use tokio::process::{Child, Command};
 use tonic::transport::{Certificate, Channel, ClientTlsConfig, Endpoint, Identity};
 
@@ -21,14 +21,14 @@ mod pb {
 
 const MEMBERS: u16 = 3;
 const FIRST_PORT: u16 = 23790;
-const PATIENCE: Duration = Duration::from_secs(30);
+const TIMEOUT: Duration = Duration::from_secs(30);
 
 /// A running etcd cluster.
 pub struct Etcd {
     members: Vec<Child>,
     /// `None` if the cluster does not use TLS.
     certificates: Option<Certificates>,
-    _folder: tempfile::TempDir,
+    _dir: tempfile::TempDir,
 }
 
 fn url(certificates: Option<&Certificates>, port: u16) -> String {
@@ -37,28 +37,28 @@ fn url(certificates: Option<&Certificates>, port: u16) -> String {
 
 impl Etcd {
     /// Starts three members of `binary` and waits for a leader. With `tls`, clients and peers use mutual TLS.
-    pub async fn start(program: &Path, tls: bool) -> anyhow::Result<Self> {
-        let folder = tempfile::tempdir()?;
-        let certificates = tls.then(|| Certificates::create(folder.path())).transpose()?;
+    pub async fn start(binary: &Path, tls: bool) -> anyhow::Result<Self> {
+        let dir = tempfile::tempdir()?;
+        let certificates = tls.then(|| Certificates::create(dir.path())).transpose()?;
         let client = |member: u16| url(certificates.as_ref(), FIRST_PORT + 2 * member);
         let peer = |member: u16| url(certificates.as_ref(), FIRST_PORT + 2 * member + 1);
         let cluster: Vec<String> = (0..MEMBERS).map(|member| format!("m{member}={}", peer(member))).collect();
         let start = |member: u16| {
-            Command::new(program)
+            Command::new(binary)
                 .args(["--name", &format!("m{member}"), "--initial-cluster", &cluster.join(",")])
                 .args(["--listen-client-urls", &client(member), "--advertise-client-urls", &client(member)])
                 .args(["--listen-peer-urls", &peer(member), "--initial-advertise-peer-urls", &peer(member)])
                 .args(certificates.iter().flat_map(Certificates::flags))
                 .arg("--data-dir")
-                .arg(folder.path().join(format!("m{member}")))
+                .arg(dir.path().join(format!("m{member}")))
                 .stdout(Stdio::null())
                 .stderr(Stdio::null())
                 .kill_on_drop(true)
                 .spawn()
-                .with_context(|| format!("starting {} (Debian: apt-get install etcd-server)", program.display()))
+                .with_context(|| format!("starting {} (Debian: apt-get install etcd-server)", binary.display()))
         };
         let members = (0..MEMBERS).map(start).collect::<Result<_, _>>()?;
-        let etcd = Self { members, certificates, _folder: folder };
+        let etcd = Self { members, certificates, _dir: dir };
         etcd.leader().await?;
         Ok(etcd)
     }
@@ -68,14 +68,14 @@ impl Etcd {
         let address = url(self.certificates.as_ref(), FIRST_PORT + 2 * member);
         let endpoint = Endpoint::from_shared(address)?.tcp_nodelay(true);
         match &self.certificates {
-            Some(certificates) => Ok(endpoint.tls_config(certificates.of_client())?),
+            Some(certificates) => Ok(endpoint.tls_config(certificates.client_config())?),
             None => Ok(endpoint),
         }
     }
 
     /// Waits for a leader and returns its client endpoint.
     async fn leader(&self) -> anyhow::Result<Endpoint> {
-        let deadline = Instant::now() + PATIENCE;
+        let deadline = Instant::now() + TIMEOUT;
         while Instant::now() < deadline {
             for member in 0..MEMBERS {
                 let endpoint = self.endpoint(member)?;
@@ -88,7 +88,7 @@ impl Etcd {
             }
             tokio::time::sleep(Duration::from_millis(100)).await;
         }
-        bail!("etcd had no leader after {PATIENCE:?}")
+        bail!("etcd had no leader after {TIMEOUT:?}")
     }
 
     fn cpu(&self) -> Duration {
@@ -110,14 +110,14 @@ impl Etcd {
         put: bool,
         keys: usize,
         value_bytes: usize,
-    ) -> anyhow::Result<(Figures, f64)> {
+    ) -> anyhow::Result<(Stats, f64)> {
         let leader = self.leader().await?;
         let channels: Vec<Channel> = (0..connections.clamp(1, load.clients)).map(|_| leader.connect_lazy()).collect();
         let mut filler = KvClient::new(channels[0].clone());
         for number in 0..keys {
             filler.put(pb::PutRequest { key: key(number), value: vec![b'x'; value_bytes] }).await?;
         }
-        let clients = (0..load.clients).map(|number| Asking {
+        let clients = (0..load.clients).map(|number| LoadClient {
             client: KvClient::new(channels[number % channels.len()].clone()),
             put,
             keys,
@@ -137,7 +137,7 @@ fn key(number: usize) -> Vec<u8> {
     format!("/registry/configmaps/default/key-{number:08}").into_bytes()
 }
 
-struct Asking {
+struct LoadClient {
     client: KvClient<Channel>,
     put: bool,
     keys: usize,
@@ -147,8 +147,8 @@ struct Asking {
     count: usize,
 }
 
-impl load::Client for Asking {
-    async fn ask(&mut self) -> anyhow::Result<()> {
+impl load::Client for LoadClient {
+    async fn send(&mut self) -> anyhow::Result<()> {
         self.count += 1;
         let key = key((self.number + self.count * self.stride) % self.keys);
         if self.put {
@@ -163,7 +163,7 @@ impl load::Client for Asking {
 
 /// A CA, and one certificate that all members and clients share.
 pub struct Certificates {
-    folder: PathBuf,
+    dir: PathBuf,
     ca: String,
     certificate: String,
     key: String,
@@ -171,28 +171,28 @@ pub struct Certificates {
 
 impl Certificates {
     /// Creates the CA and the certificate in `dir`.
-    pub fn create(folder: &Path) -> anyhow::Result<Self> {
-        let authority = Authority::create(folder)?;
+    pub fn create(dir: &Path) -> anyhow::Result<Self> {
+        let authority = Authority::create(dir)?;
         let addresses = ["127.0.0.1".to_owned()];
         let subject = Subject { user: "etcd", group: "etcd", addresses: &addresses, server_name: None };
-        authority.issue_to(folder, "etcd", &subject)?;
-        let read = |name: &str| fs::read_to_string(folder.join(name));
+        authority.issue_to(dir, "etcd", &subject)?;
+        let read = |name: &str| fs::read_to_string(dir.join(name));
         let (ca, certificate, key) = (read("ca.crt")?, read("etcd.crt")?, read("etcd.key")?);
-        Ok(Self { folder: folder.to_owned(), ca, certificate, key })
+        Ok(Self { dir: dir.to_owned(), ca, certificate, key })
     }
 
     /// Returns etcd's TLS flags for client and peer connections.
     pub fn flags(&self) -> Vec<String> {
-        let of = |prefix: &str| {
+        let cert_flags = |prefix: &str| {
             [("cert-file", "etcd.crt"), ("key-file", "etcd.key"), ("trusted-ca-file", "ca.crt")]
-                .map(|(flag, file)| format!("--{prefix}{flag}={}", self.folder.join(file).display()))
+                .map(|(flag, file)| format!("--{prefix}{flag}={}", self.dir.join(file).display()))
         };
-        let asked = ["--client-cert-auth", "--peer-client-cert-auth"].map(str::to_owned);
-        of("").into_iter().chain(of("peer-")).chain(asked).collect()
+        let auth_flags = ["--client-cert-auth", "--peer-client-cert-auth"].map(str::to_owned);
+        cert_flags("").into_iter().chain(cert_flags("peer-")).chain(auth_flags).collect()
     }
 
     /// Returns the TLS configuration for a client.
-    pub fn of_client(&self) -> ClientTlsConfig {
+    pub fn client_config(&self) -> ClientTlsConfig {
         let identity = Identity::from_pem(&self.certificate, &self.key);
         ClientTlsConfig::new().ca_certificate(Certificate::from_pem(&self.ca)).identity(identity)
     }

@@ -16,7 +16,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::Parser;
-use squall_lab::bench::load::{Figures, Load, median};
+use squall_lab::bench::load::{Load, Stats, median};
 use squall_lab::bench::store::{Bench, Options, Target, Workload};
 
 use etcd::Etcd;
@@ -54,7 +54,7 @@ const CONNECTIONS: usize = 8;
 /// One measurement of one store.
 #[derive(Clone)]
 struct Sample {
-    figures: Figures,
+    figures: Stats,
     cpu_micros: f64,
 }
 
@@ -112,7 +112,7 @@ fn print_row(name: &str, clients: usize, ours: &[Sample], theirs: &[Sample]) -> 
             anyhow::bail!("{name} with {clients} clients: {} errors, the first: {error}", sample.figures.errors);
         }
     }
-    let of = |samples: &[Sample], value: fn(&Sample) -> f64| median(samples.iter().map(value).collect());
+    let median_of = |samples: &[Sample], value: fn(&Sample) -> f64| median(samples.iter().map(value).collect());
     let ratio = |value: fn(&Sample) -> f64| {
         median(ours.iter().zip(theirs).map(|(one, other)| value(one) / value(other)).collect())
     };
@@ -122,16 +122,16 @@ fn print_row(name: &str, clients: usize, ours: &[Sample], theirs: &[Sample]) -> 
     let cpu = |sample: &Sample| sample.cpu_micros;
     println!(
         "| {name} | {clients} | {:.0} | {:.0} | {:.2} | {:.2} / {:.2} | {:.1} / {:.1} | {:.2} | {:.0} / {:.0} | {:.2} |",
-        of(ours, rate),
-        of(theirs, rate),
+        median_of(ours, rate),
+        median_of(theirs, rate),
         ratio(rate),
-        of(ours, p50),
-        of(theirs, p50),
-        of(ours, p99),
-        of(theirs, p99),
+        median_of(ours, p50),
+        median_of(theirs, p50),
+        median_of(ours, p99),
+        median_of(theirs, p99),
         ratio(p99),
-        of(ours, cpu),
-        of(theirs, cpu),
+        median_of(ours, cpu),
+        median_of(theirs, cpu),
         ratio(cpu)
     );
     Ok(())

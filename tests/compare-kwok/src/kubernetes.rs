@@ -17,43 +17,43 @@ use crate::programs::Kubectl;
 use crate::programs::{self, Ports};
 
 /// The maximum number of attempts of a command, which amounts to two minutes.
-const ATTEMPTS: usize = 600;
-const PAUSE: Duration = Duration::from_millis(200);
+const MAX_ATTEMPTS: usize = 600;
+const RETRY_INTERVAL: Duration = Duration::from_millis(200);
 
 /// A running control plane. Its processes are killed on drop.
 pub struct Kubernetes {
     /// A kubectl configured for this cluster.
     pub kubectl: Kubectl,
-    programs: Vec<Child>,
-    folder: TempDir,
+    children: Vec<Child>,
+    dir: TempDir,
 }
 
 impl Kubernetes {
     /// Starts the control plane from the binaries in `bin_dir`, and waits until the nodes are ready.
-    pub async fn start(programs: &Path, kubectl: &Path, nodes: usize) -> anyhow::Result<Self> {
-        let programs = fs::canonicalize(programs).with_context(|| format!("opening {}", programs.display()))?;
-        let folder = tempfile::tempdir()?;
+    pub async fn start(bin_dir: &Path, kubectl: &Path, nodes: usize) -> anyhow::Result<Self> {
+        let bin_dir = fs::canonicalize(bin_dir).with_context(|| format!("opening {}", bin_dir.display()))?;
+        let dir = tempfile::tempdir()?;
         let ports = Ports::free()?;
-        write_credentials(folder.path(), ports.apiserver)?;
-        let kubectl = Kubectl::new(kubectl, &folder.path().join("kubeconfig"));
-        let mut kubernetes = Self { kubectl, programs: Vec::new(), folder };
-        kubernetes.spawn(programs::store(&programs, &ports))?;
-        kubernetes.until(&["get", "--raw", "/readyz"]).await?;
-        kubernetes.spawn(programs::clients(&programs, &ports))?;
+        write_credentials(dir.path(), ports.apiserver)?;
+        let kubectl = Kubectl::new(kubectl, &dir.path().join("kubeconfig"));
+        let mut kubernetes = Self { kubectl, children: Vec::new(), dir };
+        kubernetes.spawn(programs::store(&bin_dir, &ports))?;
+        kubernetes.retry(&["get", "--raw", "/readyz"]).await?;
+        kubernetes.spawn(programs::clients(&bin_dir, &ports))?;
         // The controller manager creates the default service account; no pod can be created before that.
-        kubernetes.until(&["get", "serviceaccount", "default"]).await?;
+        kubernetes.retry(&["get", "serviceaccount", "default"]).await?;
         kubernetes.add_nodes(nodes).await?;
         Ok(kubernetes)
     }
 
     /// Returns the processes of the control plane.
     pub fn processes(&self) -> Processes {
-        Processes::new(self.programs.iter().filter_map(|program| i32::try_from(program.id()?).ok()))
+        Processes::new(self.children.iter().filter_map(|program| i32::try_from(program.id()?).ok()))
     }
 
     /// Stops the control plane, so that it does not affect the next measurement.
-    pub async fn end(mut self) -> anyhow::Result<()> {
-        for program in &mut self.programs {
+    pub async fn stop(mut self) -> anyhow::Result<()> {
+        for program in &mut self.children {
             program.kill().await?;
         }
         Ok(())
@@ -63,28 +63,24 @@ impl Kubernetes {
         for mut command in commands {
             let program = command.as_std().get_program().to_owned();
             let name = Path::new(&program).file_name().unwrap_or_default().to_string_lossy().into_owned();
-            let log = File::create(self.folder.path().join(format!("{name}.log")))?;
-            command.current_dir(self.folder.path()).stdin(Stdio::null()).stdout(Stdio::null()).stderr(log);
+            let log = File::create(self.dir.path().join(format!("{name}.log")))?;
+            command.current_dir(self.dir.path()).stdin(Stdio::null()).stdout(Stdio::null()).stderr(log);
             let child = command.kill_on_drop(true).spawn();
-            self.programs.push(child.with_context(|| format!("starting {}", Path::new(&program).display()))?);
+            self.children.push(child.with_context(|| format!("starting {}", Path::new(&program).display()))?);
         }
         Ok(())
     }
 
     /// Repeats a command until it succeeds.
-    async fn until(&mut self, command: &[&str]) -> anyhow::Result<()> {
-        for _ in 0..ATTEMPTS {
+    async fn retry(&mut self, command: &[&str]) -> anyhow::Result<()> {
+        for _ in 0..MAX_ATTEMPTS {
             if self.kubectl.succeeds(command).await? {
                 return Ok(());
             }
-            for program in &mut self.programs {
-                ensure!(
-                    program.try_wait()?.is_none(),
-                    "a Kubernetes component exited:\n{}",
-                    last_words(&self.folder)
-                );
+            for program in &mut self.children {
+                ensure!(program.try_wait()?.is_none(), "a Kubernetes component exited:\n{}", log_tails(&self.dir));
             }
-            tokio::time::sleep(PAUSE).await;
+            tokio::time::sleep(RETRY_INTERVAL).await;
         }
         // Run the command once more to return its error.
         self.kubectl.run(command).await
@@ -92,7 +88,7 @@ impl Kubernetes {
 
     async fn add_nodes(&mut self, nodes: usize) -> anyhow::Result<()> {
         let list = json!({"apiVersion": "v1", "kind": "List", "items": (0..nodes).map(node).collect::<Vec<_>>()});
-        let path = self.folder.path().join("nodes.json");
+        let path = self.dir.path().join("nodes.json");
         fs::write(&path, list.to_string())?;
         self.kubectl.run(&["create", "-f", &path.to_string_lossy()]).await?;
         self.kubectl.run(&["wait", "--for=condition=Ready", "node", "--all", "--timeout=10m"]).await
@@ -101,24 +97,24 @@ impl Kubernetes {
 
 /// Returns a Node with the same pod capacity as Squall's nodes.
 fn node(number: usize) -> Value {
-    let room = json!({"cpu": "32", "memory": "256Gi", "pods": "110"});
+    let capacity = json!({"cpu": "32", "memory": "256Gi", "pods": "110"});
     json!({
         "apiVersion": "v1",
         "kind": "Node",
         "metadata": {"name": format!("node-{number}"), "annotations": {"kwok.x-k8s.io/node": "fake"}},
-        "status": {"capacity": room, "allocatable": room},
+        "status": {"capacity": capacity, "allocatable": capacity},
     })
 }
 
 /// Writes the certificates and an administrator's kubeconfig.
-fn write_credentials(folder: &Path, port: u16) -> anyhow::Result<()> {
-    let authority = Authority::create(folder)?;
+fn write_credentials(dir: &Path, port: u16) -> anyhow::Result<()> {
+    let authority = Authority::create(dir)?;
     let addresses = ["127.0.0.1".to_owned()];
     let server = Subject { user: "kube-apiserver", group: "kubernetes", addresses: &addresses, server_name: None };
-    authority.issue_to(folder, "apiserver", &server)?;
+    authority.issue_to(dir, "apiserver", &server)?;
     let admin = Subject { user: "admin", group: "system:masters", addresses: &[], server_name: None };
     // The key of this certificate signs service account tokens.
-    authority.issue_to(folder, "tokens", &admin)?;
+    authority.issue_to(dir, "tokens", &admin)?;
     let (certificate, key) = authority.issue(&admin)?;
     let entry = ClusterEntry {
         name: "kubernetes".to_owned(),
@@ -130,19 +126,19 @@ fn write_credentials(folder: &Path, port: u16) -> anyhow::Result<()> {
         user: "admin".to_owned(),
         namespace: "default".to_owned(),
     };
-    fs::write(folder.join("kubeconfig"), Kubeconfig::of(&entry).to_text())?;
+    fs::write(dir.join("kubeconfig"), Kubeconfig::of(&entry).to_text())?;
     Ok(())
 }
 
 /// Returns the last lines of each component's log.
-fn last_words(folder: &TempDir) -> String {
-    let logs = fs::read_dir(folder.path()).into_iter().flatten().flatten().map(|entry| entry.path());
+fn log_tails(dir: &TempDir) -> String {
+    let logs = fs::read_dir(dir.path()).into_iter().flatten().flatten().map(|entry| entry.path());
     let logs = logs.filter(|path| path.extension().is_some_and(|extension| extension == "log"));
-    let ends = logs.map(|path| {
+    let tails = logs.map(|path| {
         let text = fs::read_to_string(&path).unwrap_or_default();
         let lines: Vec<&str> = text.lines().collect();
         let name = path.file_name().unwrap_or_default().to_string_lossy().into_owned();
         format!("{name}:\n{}", lines[lines.len().saturating_sub(3)..].join("\n"))
     });
-    ends.collect::<Vec<_>>().join("\n")
+    tails.collect::<Vec<_>>().join("\n")
 }

@@ -17,7 +17,7 @@ use std::time::{Duration, Instant};
 
 use clap::Parser;
 use squall_cluster::Options;
-use squall_lab::bench::Raised;
+use squall_lab::bench::BenchCluster;
 use squall_lab::bench::load::median;
 
 use kubernetes::Kubernetes;
@@ -86,22 +86,22 @@ async fn compare(arguments: &Arguments) -> anyhow::Result<()> {
 }
 
 async fn on_squall(kubectl: &Path, nodes: usize, pods: usize) -> anyhow::Result<Sample> {
-    let folder = tempfile::tempdir()?;
-    let squall = Raised::raise(folder.path(), &Options::default().with_nodes(nodes)).await?;
+    let dir = tempfile::tempdir()?;
+    let squall = BenchCluster::start(dir.path(), &Options::default().with_nodes(nodes)).await?;
     let cluster = &squall.cluster;
     let processes = Processes::new(cluster.members().into_iter().filter_map(|member| cluster.state(member).1));
-    play(&Kubectl::new(kubectl, &cluster.kubeconfig()), &processes, pods).await
+    measure(&Kubectl::new(kubectl, &cluster.kubeconfig()), &processes, pods).await
 }
 
 async fn on_kubernetes(arguments: &Arguments, nodes: usize, pods: usize) -> anyhow::Result<Sample> {
     let kubernetes = Kubernetes::start(&arguments.programs, &arguments.kubectl, nodes).await?;
-    let sample = play(&kubernetes.kubectl, &kubernetes.processes(), pods).await;
-    kubernetes.end().await?;
+    let sample = measure(&kubernetes.kubectl, &kubernetes.processes(), pods).await;
+    kubernetes.stop().await?;
     sample
 }
 
 /// Creates a Deployment, then rolls it to a new image.
-async fn play(kubectl: &Kubectl, processes: &Processes, pods: usize) -> anyhow::Result<Sample> {
+async fn measure(kubectl: &Kubectl, processes: &Processes, pods: usize) -> anyhow::Result<Sample> {
     let replicas = format!("--replicas={pods}");
     let create = step(kubectl, processes, &["create", "deployment", "web", "--image=bench:v1", &replicas]).await?;
     let roll = step(kubectl, processes, &["set", "image", "deployment/web", "bench=bench:v2"]).await?;
@@ -119,10 +119,10 @@ async fn step(kubectl: &Kubectl, processes: &Processes, command: &[&str]) -> any
 
 /// Prints the medians over the rounds; a ratio is the median of the rounds' ratios.
 fn print_row(pods: usize, name: &str, ours: &[Sample], theirs: &[Sample], step: fn(&Sample) -> Step) {
-    let compared = |value: fn(Step) -> f64| {
-        let of = |samples: &[Sample]| median(samples.iter().map(|sample| value(step(sample))).collect());
+    let columns = |value: fn(Step) -> f64| {
+        let median_of = |samples: &[Sample]| median(samples.iter().map(|sample| value(step(sample))).collect());
         let ratios = ours.iter().zip(theirs).map(|(one, other)| value(step(one)) / value(step(other)));
-        format!("{:.1} | {:.1} | {:.2}", of(ours), of(theirs), median(ratios.collect()))
+        format!("{:.1} | {:.1} | {:.2}", median_of(ours), median_of(theirs), median(ratios.collect()))
     };
-    println!("| {pods} | {name} | {} | {} |", compared(|step| step.seconds), compared(|step| step.cpu_seconds));
+    println!("| {pods} | {name} | {} | {} |", columns(|step| step.seconds), columns(|step| step.cpu_seconds));
 }

@@ -33,15 +33,15 @@ impl Ports {
 }
 
 /// Returns the commands for etcd and the apiserver. All commands must run in the certificate directory.
-pub fn store(programs: &Path, ports: &Ports) -> [Command; 2] {
+pub fn store(bin_dir: &Path, ports: &Ports) -> [Command; 2] {
     let etcd_url = format!("http://127.0.0.1:{}", ports.etcd);
     let peer_url = format!("http://127.0.0.1:{}", ports.etcd_peer);
-    let mut etcd = Command::new(programs.join("etcd"));
+    let mut etcd = Command::new(bin_dir.join("etcd"));
     etcd.args(["--data-dir=etcd", "--quota-backend-bytes=8000000000"])
         .args(["--listen-client-urls", &etcd_url, "--advertise-client-urls", &etcd_url])
         .args(["--listen-peer-urls", &peer_url, "--initial-advertise-peer-urls", &peer_url])
         .args(["--initial-cluster", &format!("default={peer_url}")]);
-    let mut apiserver = Command::new(programs.join("kube-apiserver"));
+    let mut apiserver = Command::new(bin_dir.join("kube-apiserver"));
     apiserver
         .args(["--etcd-servers", &etcd_url, "--bind-address=127.0.0.1"])
         .args(["--secure-port", &ports.apiserver.to_string()])
@@ -56,9 +56,9 @@ pub fn store(programs: &Path, ports: &Ports) -> [Command; 2] {
 }
 
 /// Returns the commands for the API clients: the controller manager, the scheduler and KWOK.
-pub fn clients(programs: &Path, ports: &Ports) -> [Command; 3] {
+pub fn clients(bin_dir: &Path, ports: &Ports) -> [Command; 3] {
     let client = |name: &str, port: u16| {
-        let mut command = Command::new(programs.join(name));
+        let mut command = Command::new(bin_dir.join(name));
         command
             .args(["--kubeconfig=kubeconfig", "--authentication-skip-lookup", "--bind-address=127.0.0.1"])
             .args(["--secure-port", &port.to_string(), "--cert-dir", name])
@@ -70,24 +70,24 @@ pub fn clients(programs: &Path, ports: &Ports) -> [Command; 3] {
         .args(["--service-account-private-key-file=tokens.key", "--root-ca-file=ca.crt"])
         .args(["--concurrent-deployment-syncs=20", "--concurrent-replicaset-syncs=20"]);
     let scheduler = client("kube-scheduler", ports.scheduler);
-    let mut kwok = Command::new(programs.join("kwok"));
+    let mut kwok = Command::new(bin_dir.join("kwok"));
     kwok.args(["--kubeconfig=kubeconfig", "--manage-all-nodes=true", "--node-ip=127.0.0.1"])
         // Without node leases, KWOK's nodes become unready every minute, and their pods never become ready again.
         .args(["--node-lease-duration-seconds=40", "--config"])
-        .arg(programs.join("kwok-stages.yaml"));
+        .arg(bin_dir.join("kwok-stages.yaml"));
     [controller_manager, scheduler, kwok]
 }
 
 /// A kubectl for one cluster.
 pub struct Kubectl {
-    program: PathBuf,
+    binary: PathBuf,
     kubeconfig: PathBuf,
 }
 
 impl Kubectl {
     /// Creates a runner for `binary` that uses `kubeconfig`.
-    pub fn new(program: &Path, kubeconfig: &Path) -> Self {
-        Self { program: program.to_owned(), kubeconfig: kubeconfig.to_owned() }
+    pub fn new(binary: &Path, kubeconfig: &Path) -> Self {
+        Self { binary: binary.to_owned(), kubeconfig: kubeconfig.to_owned() }
     }
 
     /// Runs a command. On failure, the error includes kubectl's stderr.
@@ -104,8 +104,8 @@ impl Kubectl {
     }
 
     async fn output(&self, command: &[&str]) -> anyhow::Result<Output> {
-        let mut kubectl = Command::new(&self.program);
+        let mut kubectl = Command::new(&self.binary);
         kubectl.arg("--kubeconfig").arg(&self.kubeconfig).args(command).stdin(Stdio::null()).kill_on_drop(true);
-        kubectl.output().await.with_context(|| format!("starting {}", self.program.display()))
+        kubectl.output().await.with_context(|| format!("starting {}", self.binary.display()))
     }
 }

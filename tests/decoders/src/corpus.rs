@@ -11,7 +11,7 @@ const MAX_BYTES: usize = 16 << 10;
 /// The maximum number of mutations of one input.
 const MAX_MUTATIONS: usize = 8;
 /// Boundary values of numeric types.
-const NUMBERS: [&str; 8] = [
+const BOUNDARY_NUMBERS: [&str; 8] = [
     "0",
     "-1",
     "2147483647",
@@ -24,14 +24,14 @@ const NUMBERS: [&str; 8] = [
 
 /// Reads the corpus of a decoder from two sources: the lines of `inputs.txt` that consist of its name, a tab and
 /// Rust-escaped bytes; and the files in the directory `NAME`, where `cargo fuzz` stores its findings.
-pub fn read(folder: &Path, name: &str) -> anyhow::Result<Vec<Vec<u8>>> {
-    let file = folder.join("inputs.txt");
+pub fn read(dir: &Path, name: &str) -> anyhow::Result<Vec<Vec<u8>>> {
+    let file = dir.join("inputs.txt");
     let text = if file.exists() { fs::read_to_string(&file)? } else { String::new() };
     let lines = text.lines().filter_map(|line| line.strip_prefix(name)?.strip_prefix('\t')).map(|line| {
-        unescaped(line).with_context(|| format!("{}: a line is not escaped as in Rust: {line}", file.display()))
+        unescape(line).with_context(|| format!("{}: a line is not escaped as in Rust: {line}", file.display()))
     });
     let mut inputs = lines.collect::<anyhow::Result<Vec<_>>>()?;
-    let mut paths = match fs::read_dir(folder.join(name)) {
+    let mut paths = match fs::read_dir(dir.join(name)) {
         Ok(files) => files.map(|file| Ok(file?.path())).collect::<anyhow::Result<Vec<_>>>()?,
         Err(_) => Vec::new(),
     };
@@ -39,22 +39,22 @@ pub fn read(folder: &Path, name: &str) -> anyhow::Result<Vec<Vec<u8>>> {
     for path in paths {
         inputs.push(fs::read(&path).with_context(|| path.display().to_string())?);
     }
-    ensure!(!inputs.is_empty(), "{} has no corpus of {name}", folder.display());
+    ensure!(!inputs.is_empty(), "{} has no corpus of {name}", dir.display());
     Ok(inputs)
 }
 
 /// Writes inputs as files into the directory where `cargo fuzz` expects them.
-pub fn spread(folder: &Path, name: &str, inputs: &[Vec<u8>]) -> anyhow::Result<()> {
-    let folder = folder.join(name);
-    fs::create_dir_all(&folder)?;
+pub fn export(dir: &Path, name: &str, inputs: &[Vec<u8>]) -> anyhow::Result<()> {
+    let dir = dir.join(name);
+    fs::create_dir_all(&dir)?;
     for (number, input) in inputs.iter().enumerate() {
-        fs::write(folder.join(number.to_string()), input)?;
+        fs::write(dir.join(number.to_string()), input)?;
     }
     Ok(())
 }
 
 /// The inverse of `escape_ascii`.
-fn unescaped(line: &str) -> Option<Vec<u8>> {
+fn unescape(line: &str) -> Option<Vec<u8>> {
     let (mut bytes, mut rest) = (Vec::new(), line.bytes());
     while let Some(byte) = rest.next() {
         bytes.push(match byte {
@@ -76,7 +76,7 @@ fn unescaped(line: &str) -> Option<Vec<u8>> {
 }
 
 /// Returns a mutation of one of the inputs.
-pub fn mutated(inputs: &[Vec<u8>], random: &mut Rng) -> Vec<u8> {
+pub fn random_mutation(inputs: &[Vec<u8>], random: &mut Rng) -> Vec<u8> {
     let any = |random: &mut Rng| inputs.get(random.usize(..inputs.len().max(1))).map_or(&[][..], Vec::as_slice);
     let mut bytes = any(random).to_vec();
     for _ in 0..random.usize(1..=MAX_MUTATIONS) {
@@ -112,7 +112,7 @@ fn mutate(bytes: &mut Vec<u8>, other: &[u8], random: &mut Rng) {
         6 => drop(bytes.splice(at..at, part_of(other, random))),
         7 => drop(bytes.splice(at..end, part_of(other, random))),
         _ => {
-            let number = NUMBERS.get(random.usize(..NUMBERS.len())).copied().unwrap_or_default();
+            let number = BOUNDARY_NUMBERS.get(random.usize(..BOUNDARY_NUMBERS.len())).copied().unwrap_or_default();
             drop(bytes.splice(digits(bytes, at), number.bytes()));
         }
     }
@@ -138,9 +138,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_byte_survives_in_a_line() {
+    fn unescape_inverts_escape_ascii() {
         let all: Vec<u8> = (0..=u8::MAX).collect();
-        assert_eq!(unescaped(&all.escape_ascii().to_string()), Some(all));
-        assert_eq!((unescaped("a\\"), unescaped("\\xg0"), unescaped("\\q")), (None, None, None));
+        assert_eq!(unescape(&all.escape_ascii().to_string()), Some(all));
+        assert_eq!((unescape("a\\"), unescape("\\xg0"), unescape("\\q")), (None, None, None));
     }
 }

@@ -34,7 +34,7 @@ static SCHEMA: LazyLock<Value> = LazyLock::new(|| {
 });
 
 /// Validates and compiles a schema. Asserts that every valid schema compiles.
-fn accepted(props: &JsonSchemaProps) -> Option<Schema> {
+fn compile_if_valid(props: &JsonSchemaProps) -> Option<Schema> {
     let mut errors = Errors::default();
     validate(props, &Path::new("schema"), &mut errors);
     if !errors.is_empty() {
@@ -50,7 +50,7 @@ pub fn expressions(bytes: &[u8]) {
     let Ok(text) = std::str::from_utf8(bytes) else { return };
     let spec = json!({"type": "object", "properties": &*SCHEMA, "x-kubernetes-validations": [{"rule": text}]});
     let Ok(props) = serde_json::from_value(json!({"type": "object", "properties": {"spec": spec}})) else { return };
-    if let Some(schema) = accepted(&props) {
+    if let Some(schema) = compile_if_valid(&props) {
         check_rules(&VALUE, Some(&VALUE), &schema, &Path::default(), &mut Errors::default());
         check_rules(&VALUE, Some(&json!({"spec": {"a": 2}})), &schema, &Path::default(), &mut Errors::default());
     }
@@ -60,7 +60,7 @@ pub fn expressions(bytes: &[u8]) {
 pub fn schemas(bytes: &[u8]) {
     let mut parts = split(bytes).into_iter();
     let Some(Ok(props)) = parts.next().map(serde_json::from_slice) else { return };
-    let Some(schema) = accepted(&props) else { return };
+    let Some(schema) = compile_if_valid(&props) else { return };
     let Some(Ok(mut value)) = parts.next().map(serde_json::from_slice::<Value>) else { return };
     let prepare = |value: &mut Value| {
         drop(prune(value, &schema, Root::Resource));

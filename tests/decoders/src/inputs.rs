@@ -37,7 +37,7 @@ pub fn messages(bytes: &[u8]) {
 
 /// Decodes a conversion webhook's response.
 pub fn conversions(bytes: &[u8]) {
-    drop(conversion::decoders::answer(bytes));
+    drop(conversion::decoders::response(bytes));
 }
 
 /// Parses a URL: its path, parameters and continue token.

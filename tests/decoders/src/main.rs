@@ -11,7 +11,7 @@ use anyhow::{anyhow, ensure};
 use clap::Parser;
 use squall_decoders::{ALL, Decoder};
 
-use crate::run::Length;
+use crate::run::RunLimit;
 
 mod corpus;
 mod run;
@@ -57,9 +57,9 @@ struct Args {
 }
 
 impl Args {
-    fn length(&self) -> Length {
+    fn run_limit(&self) -> RunLimit {
         let seconds = self.minutes.map_or(self.seconds, |minutes| minutes.saturating_mul(60));
-        self.executions.map_or(Length::Time(Duration::from_secs(seconds)), Length::Executions)
+        self.executions.map_or(RunLimit::Time(Duration::from_secs(seconds)), RunLimit::Executions)
     }
 }
 
@@ -71,17 +71,17 @@ fn main() -> anyhow::Result<ExitCode> {
     }
     let is_chosen = |decoder: &&Decoder| args.names.is_empty() || args.names.iter().any(|name| name == decoder.name);
     let chosen: Vec<&Decoder> = ALL.iter().filter(is_chosen).collect();
-    let held = fed_side_by_side(&args, &chosen)?;
-    Ok(if held { ExitCode::SUCCESS } else { ExitCode::FAILURE })
+    let passed = fuzz_in_parallel(&args, &chosen)?;
+    Ok(if passed { ExitCode::SUCCESS } else { ExitCode::FAILURE })
 }
 
 /// Fuzzes the decoders in parallel, one per CPU. Returns whether all of them passed.
-fn fed_side_by_side(args: &Args, chosen: &[&Decoder]) -> anyhow::Result<bool> {
-    let (next, held) = (AtomicUsize::new(0), AtomicBool::new(true));
+fn fuzz_in_parallel(args: &Args, chosen: &[&Decoder]) -> anyhow::Result<bool> {
+    let (next, passed) = (AtomicUsize::new(0), AtomicBool::new(true));
     let work = || -> anyhow::Result<()> {
         while let Some(decoder) = chosen.get(next.fetch_add(1, Ordering::Relaxed)) {
-            if fed(args, decoder)? == run::Outcome::Broken {
-                held.store(false, Ordering::Relaxed);
+            if fuzz_one(args, decoder)? == run::Outcome::Failed {
+                passed.store(false, Ordering::Relaxed);
             }
         }
         Ok(())
@@ -91,17 +91,17 @@ fn fed_side_by_side(args: &Args, chosen: &[&Decoder]) -> anyhow::Result<bool> {
         let workers: Vec<_> = (0..workers).map(|_| scope.spawn(work)).collect();
         workers.into_iter().try_for_each(|worker| worker.join().unwrap_or_else(|_| Err(anyhow!("a worker panicked"))))
     })?;
-    Ok(held.load(Ordering::Relaxed))
+    Ok(passed.load(Ordering::Relaxed))
 }
 
-fn fed(args: &Args, decoder: &Decoder) -> anyhow::Result<run::Outcome> {
-    let (inputs, length) = match &args.input {
-        Some(file) => (vec![std::fs::read(file)?], Length::Executions(0)),
-        None => (corpus::read(&args.corpus, decoder.name)?, args.length()),
+fn fuzz_one(args: &Args, decoder: &Decoder) -> anyhow::Result<run::Outcome> {
+    let (inputs, limit) = match &args.input {
+        Some(file) => (vec![std::fs::read(file)?], RunLimit::Executions(0)),
+        None => (corpus::read(&args.corpus, decoder.name)?, args.run_limit()),
     };
     if args.spread {
-        corpus::spread(&args.corpus, decoder.name, &inputs)?;
-        return Ok(run::Outcome::Held);
+        corpus::export(&args.corpus, decoder.name, &inputs)?;
+        return Ok(run::Outcome::Passed);
     }
-    run::feed(*decoder, inputs, length, args.seed, &args.found)
+    run::fuzz(*decoder, inputs, limit, args.seed, &args.found)
 }

@@ -7,42 +7,42 @@ use squall_api::decode::FieldValidation;
 use squall_api::metav1::v1::Time;
 use squall_api::patch::{Patch, PatchType};
 use squall_api::{Kind, Object, duplicates, manifest};
-use squall_apiserver::admission::{self, Birth};
+use squall_apiserver::admission::{self, CreateContext};
 
-use crate::objects::survives;
+use crate::objects::assert_round_trips;
 use crate::split;
 
 /// A patched object may be at most this many times the combined size of the original and the patch.
-const GROWTH: usize = 64;
+const MAX_GROWTH_FACTOR: usize = 64;
 
 /// Applies a JSON patch.
 pub fn json(bytes: &[u8]) {
-    patched(PatchType::Json, bytes);
+    apply_patch(PatchType::Json, bytes);
 }
 
 /// Applies a merge patch, and asserts that it is idempotent.
 pub fn merge(bytes: &[u8]) {
-    let Some((patch, once)) = patched(PatchType::Merge, bytes) else { return };
+    let Some((patch, once)) = apply_patch(PatchType::Merge, bytes) else { return };
     let twice = admission::patch(&once, &patch, FieldValidation::Ignore).map(|twice| twice.object);
     assert_eq!(twice.as_ref().ok(), Some(&once), "a merge patch changes its own result");
 }
 
 /// Applies a strategic merge patch.
 pub fn strategic(bytes: &[u8]) {
-    patched(PatchType::Strategic, bytes);
+    apply_patch(PatchType::Strategic, bytes);
 }
 
 /// Applies configurations from two field managers in turn. Asserts that each admitted configuration is idempotent.
 pub fn apply(bytes: &[u8]) {
-    let birth = Birth { uid: "u".to_owned(), now: Timestamp::UNIX_EPOCH, seed: 1, dry_run: false };
-    let Ok(mut object) = admission::create(stored(), &birth) else { return };
-    for (place, config) in split(bytes).into_iter().take(8).enumerate() {
+    let create_context = CreateContext { uid: "u".to_owned(), now: Timestamp::UNIX_EPOCH, seed: 1, dry_run: false };
+    let Ok(mut object) = admission::create(stored(), &create_context) else { return };
+    for (index, config) in split(bytes).into_iter().take(8).enumerate() {
         let Some(config) = document(config) else { continue };
-        let manager = ["one", "two"][place % 2];
+        let manager = ["one", "two"][index % 2];
         let applied = |object: &Object| {
-            let who = (manager, "", Time { seconds: 1, nanos: 0 });
-            let merged = admission::apply(object, &config, who, OnConflict::TakeOver, FieldValidation::Ignore)?;
-            survives(&merged.object);
+            let context = (manager, "", Time { seconds: 1, nanos: 0 });
+            let merged = admission::apply(object, &config, context, OnConflict::TakeOver, FieldValidation::Ignore)?;
+            assert_round_trips(&merged.object);
             admission::update(merged.object, object)
         };
         let Ok(once) = applied(&object) else { continue };
@@ -57,12 +57,12 @@ fn document(bytes: &[u8]) -> Option<Value> {
     json.or_else(|| manifest::parse(std::str::from_utf8(bytes).ok()?).ok())
 }
 
-fn patched(patch_type: PatchType, bytes: &[u8]) -> Option<(Patch, Object)> {
+fn apply_patch(patch_type: PatchType, bytes: &[u8]) -> Option<(Patch, Object)> {
     let patch = Patch::parse(patch_type, bytes).ok()?;
     let stored = stored();
     let object = admission::patch(&stored, &patch, FieldValidation::Warn).ok()?.object;
-    survives(&object);
-    let bound = GROWTH * (stored.encode().len() + bytes.len());
+    assert_round_trips(&object);
+    let bound = MAX_GROWTH_FACTOR * (stored.encode().len() + bytes.len());
     assert!(object.encode().len() <= bound, "the object grows to {} bytes", object.encode().len());
     Some((patch, object))
 }

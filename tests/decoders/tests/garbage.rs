@@ -28,7 +28,7 @@ fn nearly_json() -> impl Strategy<Value = String> {
         ],
         0..24,
     )
-    .prop_map(|pieces| pieces.concat())
+    .prop_map(|chunks| chunks.concat())
 }
 
 /// Generates documents with the names of real fields and directives.
@@ -93,7 +93,7 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 512, failure_persistence: None, ..ProptestConfig::default() })]
 
     #[test]
-    fn text_is_read_or_refused(text in prop_oneof!["\\PC{0,40}", nearly_json()]) {
+    fn arbitrary_text_does_not_panic(text in prop_oneof!["\\PC{0,40}", nearly_json()]) {
         let bytes = text.as_bytes();
         feed("json", bytes);
         feed("yaml", bytes);
@@ -101,26 +101,26 @@ proptest! {
         feed("quantities", bytes);
         patches(bytes);
         drop(squall_api::duration::parse(&text));
-        let _ = Kind::of_word(&text);
+        let _ = Kind::from_user_name(&text);
     }
 
     #[test]
-    fn selectors_are_read_or_refused(text in "[a-c!=<>, ()]{0,12}(in|notin)?[a-c!=, ()]{0,8}") {
+    fn selectors_do_not_panic(text in "[a-c!=<>, ()]{0,12}(in|notin)?[a-c!=, ()]{0,8}") {
         feed("selectors", text.as_bytes());
     }
 
     #[test]
-    fn quantities_are_read_or_refused(text in "[-+]?[0-9]{0,6}[.]?[0-9]{0,4}([KMGTPE]i|[numkMGTPE]|[eE][-+]?[0-9]{1,2})?") {
+    fn quantities_do_not_panic(text in "[-+]?[0-9]{0,6}[.]?[0-9]{0,4}([KMGTPE]i|[numkMGTPE]|[eE][-+]?[0-9]{1,2})?") {
         feed("quantities", text.as_bytes());
     }
 
     #[test]
-    fn bytes_are_decoded_or_refused(bytes in prop::collection::vec(any::<u8>(), 0..64)) {
+    fn arbitrary_protobuf_does_not_panic(bytes in prop::collection::vec(any::<u8>(), 0..64)) {
         feed("protobuf", &bytes);
     }
 
     #[test]
-    fn documents_are_read_or_refused(json in document()) {
+    fn arbitrary_documents_do_not_panic(json in document()) {
         for kind in Kind::ALL {
             drop(read(*kind, json.clone(), FieldValidation::Strict));
         }
@@ -129,12 +129,12 @@ proptest! {
     }
 
     #[test]
-    fn a_patched_object_is_an_object_or_an_error(document in document()) {
+    fn patch_yields_object_or_error(document in document()) {
         patches(document.to_string().as_bytes());
     }
 
     #[test]
-    fn what_is_applied_is_there_and_is_taken_back_when_it_is_no_longer_applied(
+    fn applied_fields_are_set_and_removed_when_no_longer_applied(
         replicas in prop::option::of(0_i32..9),
         labels in prop::collection::btree_map("[a-c]", "[a-c]", 0..3),
         image in prop::option::of("[a-z]{1,3}:1"),

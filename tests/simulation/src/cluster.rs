@@ -12,8 +12,8 @@ use std::time::Duration;
 use jiff::Timestamp;
 use squall_apiserver::admission::Range;
 use squall_apiserver::raft::{self, LogLimits};
-use squall_apiserver::raft::{DataFolder, Origin};
-use squall_apiserver::server::{self, Setup};
+use squall_apiserver::raft::{DataDirectory, Origin};
+use squall_apiserver::server::{self, ServerSetup};
 use squall_client::Client;
 use tokio_util::sync::CancellationToken;
 use turmoil::Sim;
@@ -30,9 +30,9 @@ const ELECTION: Duration = Duration::from_millis(250);
 const LOG: LogLimits = LogLimits {
     segment_bytes: 20_000,
     snapshot_bytes: 30_000,
-    kept_entries: 20,
-    kept_bytes: 8_000,
-    held_bytes: 4_000,
+    retained_entries: 20,
+    retained_bytes: 8_000,
+    cache_bytes: 4_000,
     history_bytes: 10_000,
 };
 
@@ -48,7 +48,7 @@ pub struct Machine {
     /// Stops the member. Each start needs a new token.
     pub stop: Rc<RefCell<CancellationToken>>,
     /// Whether the member has exited by itself.
-    pub ended: Arc<AtomicBool>,
+    pub exited: Arc<AtomicBool>,
 }
 
 impl Machine {
@@ -67,14 +67,14 @@ pub fn start(sim: &mut Sim<'_>, lying_disks: bool) -> Vec<Machine> {
             address: sim.lookup(name.as_str()),
             disk: SimulatedDisk::new(fastrand::u64(..), lying_disks),
             stop: Rc::default(),
-            ended: Arc::default(),
+            exited: Arc::default(),
             name,
         })
         .collect();
-    let founders: BTreeMap<u64, String> = (1..).zip(machines.iter().map(Machine::url)).collect();
+    let initial_members: BTreeMap<u64, String> = (1..).zip(machines.iter().map(Machine::url)).collect();
     for (id, machine) in (1..).zip(&machines) {
-        let (here, founders) = (machine.clone(), founders.clone());
-        sim.host(machine.name.as_str(), move || member(id, here.clone(), founders.clone()));
+        let (this_machine, initial_members) = (machine.clone(), initial_members.clone());
+        sim.host(machine.name.as_str(), move || member(id, this_machine.clone(), initial_members.clone()));
     }
     machines
 }
@@ -86,20 +86,20 @@ pub fn client(urls: &[String]) -> anyhow::Result<Client> {
 
 /// Runs one member. An error only stops this member. [`Machine::exited`] then crashes the machine, so that its
 /// remaining tasks end as they would with a process.
-async fn member(id: u64, machine: Machine, founders: BTreeMap<u64, String>) -> turmoil::Result {
-    if let Err(error) = serve(id, &machine, founders).await {
+async fn member(id: u64, machine: Machine, initial_members: BTreeMap<u64, String>) -> turmoil::Result {
+    if let Err(error) = serve(id, &machine, initial_members).await {
         tracing::info!(name = machine.name, "exited: {error:#}");
     }
-    machine.ended.store(true, Ordering::Relaxed);
+    machine.exited.store(true, Ordering::Relaxed);
     std::future::pending().await
 }
 
-async fn serve(id: u64, machine: &Machine, founders: BTreeMap<u64, String>) -> anyhow::Result<()> {
-    let folder = DataFolder::open(Arc::new(machine.disk.clone()), Path::new("/data"), id, Origin::New)?;
+async fn serve(id: u64, machine: &Machine, initial_members: BTreeMap<u64, String>) -> anyhow::Result<()> {
+    let dir = DataDirectory::open(Arc::new(machine.disk.clone()), Path::new("/data"), id, Origin::New)?;
     let member = raft::Config {
         id,
-        folder,
-        founders,
+        dir,
+        initial_members,
         network: Arc::new(SimulatedNetwork),
         link_port: None,
         heartbeat: HEARTBEAT,
@@ -107,7 +107,7 @@ async fn serve(id: u64, machine: &Machine, founders: BTreeMap<u64, String>) -> a
         log: LOG,
     };
     let service_range = Range::parse("127.64.0.0/20").map_err(anyhow::Error::msg)?;
-    let setup = Setup {
+    let setup = ServerSetup {
         name: machine.name.clone(),
         member,
         service_range,

@@ -7,16 +7,16 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use squall_apiserver::platform::{Disk, Note, Output, Work};
+use squall_apiserver::platform::{Disk, InPlaceFile, Work, WritableFile};
 
-use crate::slow::slowly;
+use crate::slow::with_latency;
 
 /// The unit that a disk writes completely or not at all.
 const SECTOR: usize = 512;
 /// The latency of an operation, in microseconds.
 const LATENCY: std::ops::Range<u64> = 100..4_000;
 /// The latency multiplier while the disk is slow.
-const SLOWNESS: u32 = 60;
+const SLOW_FACTOR: u32 = 60;
 
 /// The disk of one machine. Clones share it.
 #[derive(Clone)]
@@ -56,9 +56,9 @@ struct State {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum DiskFault {
     /// The machine stops after this many more operations.
-    StopsAfter(u64, End),
+    StopsAfter(u64, StopKind),
     /// The machine has stopped.
-    Stopped(End),
+    Stopped(StopKind),
     /// The next sync fails, and its data is lost.
     SyncFails,
     /// Every operation is slow.
@@ -67,7 +67,7 @@ pub enum DiskFault {
 
 /// How a machine stops.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum End {
+pub enum StopKind {
     /// The process is killed; the next one sees its written data.
     Kill,
     /// The power fails.
@@ -99,7 +99,7 @@ impl SimulatedDisk {
     }
 
     /// Prepares a stopped machine for its next start.
-    pub fn end(&self, kind: End) {
+    pub fn recover_from(&self, kind: StopKind) {
         let mut state = self.state();
         state.fault = None;
         for file in &mut state.files {
@@ -107,7 +107,7 @@ impl SimulatedDisk {
             let len = file.content.len().max(std::mem::take(&mut file.reserved));
             file.content.resize(len, 0);
         }
-        if kind == End::PowerLoss {
+        if kind == StopKind::PowerLoss {
             state.lose_power();
         }
     }
@@ -117,11 +117,11 @@ impl SimulatedDisk {
     }
 
     /// Starts an operation. Fails if the machine has stopped.
-    fn operate(&self) -> io::Result<MutexGuard<'_, State>> {
+    fn start_operation(&self) -> io::Result<MutexGuard<'_, State>> {
         let mut state = self.state();
         match &mut state.fault {
-            Some(DiskFault::StopsAfter(0, end)) => state.fault = Some(DiskFault::Stopped(*end)),
-            Some(DiskFault::StopsAfter(left, _)) => *left -= 1,
+            Some(DiskFault::StopsAfter(0, kind)) => state.fault = Some(DiskFault::Stopped(*kind)),
+            Some(DiskFault::StopsAfter(remaining, _)) => *remaining -= 1,
             _ => {}
         }
         match state.fault {
@@ -134,7 +134,7 @@ impl SimulatedDisk {
     pub fn latency(&self) -> Duration {
         let mut state = self.state();
         let latency = Duration::from_micros(state.random.u64(LATENCY));
-        if state.fault == Some(DiskFault::Slow) { latency * SLOWNESS } else { latency }
+        if state.fault == Some(DiskFault::Slow) { latency * SLOW_FACTOR } else { latency }
     }
 }
 
@@ -155,8 +155,8 @@ impl State {
 
     fn lose_power(&mut self) {
         // The file system's journal preserves the order of changes, so a prefix survives.
-        let kept = self.random.usize(..=self.unsynced_names.len());
-        for change in self.unsynced_names.drain(..).take(kept) {
+        let surviving = self.random.usize(..=self.unsynced_names.len());
+        for change in self.unsynced_names.drain(..).take(surviving) {
             set(&mut self.durable_names, &change.path, change.file);
         }
         self.names = self.durable_names.clone();
@@ -188,34 +188,34 @@ fn set(names: &mut BTreeMap<PathBuf, usize>, path: &Path, file: Option<usize>) {
 }
 
 impl Disk for SimulatedDisk {
-    fn create_folder(&self, _: &Path) -> io::Result<()> {
+    fn create_dir(&self, _: &Path) -> io::Result<()> {
         // Paths include their directory, and directories are durable immediately.
-        self.operate().map(drop)
+        self.start_operation().map(drop)
     }
 
-    fn files(&self, folder: &Path) -> io::Result<Vec<PathBuf>> {
-        let state = self.operate()?;
-        Ok(state.names.keys().filter(|path| path.parent() == Some(folder)).cloned().collect())
+    fn files(&self, dir: &Path) -> io::Result<Vec<PathBuf>> {
+        let state = self.start_operation()?;
+        Ok(state.names.keys().filter(|path| path.parent() == Some(dir)).cloned().collect())
     }
 
     fn size(&self, path: &Path) -> io::Result<u64> {
-        Ok(self.operate()?.file(path)?.content.len() as u64)
+        Ok(self.start_operation()?.file(path)?.content.len() as u64)
     }
 
     fn read(&self, path: &Path) -> io::Result<Box<dyn Read + Send>> {
-        Ok(Box::new(Cursor::new(self.operate()?.file(path)?.content.clone())))
+        Ok(Box::new(Cursor::new(self.start_operation()?.file(path)?.content.clone())))
     }
 
     fn read_at(&self, path: &Path, offset: u64, len: usize) -> io::Result<Vec<u8>> {
-        let mut state = self.operate()?;
+        let mut state = self.start_operation()?;
         let content = &state.file(path)?.content;
         let start = usize::try_from(offset).map_err(io::Error::other)?;
         let bytes = start.checked_add(len).and_then(|end| content.get(start..end));
         bytes.map(<[u8]>::to_vec).ok_or_else(|| io::ErrorKind::UnexpectedEof.into())
     }
 
-    fn create(&self, path: &Path) -> io::Result<Box<dyn Output>> {
-        let mut state = self.operate()?;
+    fn create(&self, path: &Path) -> io::Result<Box<dyn WritableFile>> {
+        let mut state = self.start_operation()?;
         if state.names.contains_key(path) {
             return Err(io::Error::new(io::ErrorKind::AlreadyExists, path.display().to_string()));
         }
@@ -225,25 +225,25 @@ impl Disk for SimulatedDisk {
         Ok(Box::new(OpenFile { disk: self.clone(), number }))
     }
 
-    fn append(&self, path: &Path) -> io::Result<Box<dyn Output>> {
-        let number = self.operate()?.number(path)?;
+    fn append(&self, path: &Path) -> io::Result<Box<dyn WritableFile>> {
+        let number = self.start_operation()?.number(path)?;
         Ok(Box::new(OpenFile { disk: self.clone(), number }))
     }
 
-    fn note(&self, path: &Path) -> io::Result<Box<dyn Note>> {
-        let known = self.operate()?.number(path);
+    fn open_in_place(&self, path: &Path) -> io::Result<Box<dyn InPlaceFile>> {
+        let known = self.start_operation()?.number(path);
         let number = match known {
             Ok(number) => number,
             Err(_) => {
                 drop(self.create(path)?);
-                self.operate()?.number(path)?
+                self.start_operation()?.number(path)?
             }
         };
         Ok(Box::new(OpenFile { disk: self.clone(), number }))
     }
 
     fn truncate(&self, path: &Path, len: u64) -> io::Result<()> {
-        let mut state = self.operate()?;
+        let mut state = self.start_operation()?;
         let file = state.file(path)?;
         file.content.truncate(usize::try_from(len).map_err(io::Error::other)?);
         file.durable = file.content.len();
@@ -251,7 +251,7 @@ impl Disk for SimulatedDisk {
     }
 
     fn rename(&self, from: &Path, to: &Path) -> io::Result<()> {
-        let mut state = self.operate()?;
+        let mut state = self.start_operation()?;
         let number = state.number(from)?;
         state.name(to, Some(number));
         state.name(from, None);
@@ -259,16 +259,16 @@ impl Disk for SimulatedDisk {
     }
 
     fn remove(&self, path: &Path) -> io::Result<()> {
-        let mut state = self.operate()?;
+        let mut state = self.start_operation()?;
         state.number(path)?;
         state.name(path, None);
         Ok(())
     }
 
-    fn sync_folder(&self, folder: &Path) -> io::Result<()> {
-        let mut state = self.operate()?;
+    fn sync_dir(&self, dir: &Path) -> io::Result<()> {
+        let mut state = self.start_operation()?;
         let State { unsynced_names, durable_names, .. } = &mut *state;
-        for change in unsynced_names.extract_if(.., |change| change.path.parent() == Some(folder)) {
+        for change in unsynced_names.extract_if(.., |change| change.path.parent() == Some(dir)) {
             set(durable_names, &change.path, change.file);
         }
         Ok(())
@@ -281,8 +281,8 @@ impl Disk for SimulatedDisk {
     fn run(&self, work: Work) -> io::Result<()> {
         let disk = self.clone();
         match work {
-            Work::Log(writer) => drop(tokio::spawn(slowly(writer, move || disk.latency()))),
-            Work::Waited(work) | Work::Background(work) => drop(tokio::spawn(async move {
+            Work::Log(writer) => drop(tokio::spawn(with_latency(writer, move || disk.latency()))),
+            Work::Foreground(work) | Work::Background(work) => drop(tokio::spawn(async move {
                 tokio::time::sleep(disk.latency()).await;
                 work();
             })),
@@ -299,7 +299,7 @@ struct OpenFile {
 
 impl Write for OpenFile {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
-        self.disk.operate()?.files[self.number].content.extend(bytes);
+        self.disk.start_operation()?.files[self.number].content.extend(bytes);
         Ok(bytes.len())
     }
 
@@ -308,9 +308,9 @@ impl Write for OpenFile {
     }
 }
 
-impl Note for OpenFile {
-    fn put(&mut self, bytes: &[u8]) -> io::Result<()> {
-        let mut state = self.disk.operate()?;
+impl InPlaceFile for OpenFile {
+    fn overwrite(&mut self, bytes: &[u8]) -> io::Result<()> {
+        let mut state = self.disk.start_operation()?;
         let file = &mut state.files[self.number];
         let replaced = std::mem::replace(&mut file.content, bytes.to_vec());
         file.earlier.get_or_insert(replaced);
@@ -318,16 +318,16 @@ impl Note for OpenFile {
     }
 }
 
-impl Output for OpenFile {
+impl WritableFile for OpenFile {
     fn reserve(&mut self, len: usize) -> io::Result<()> {
-        let mut state = self.disk.operate()?;
+        let mut state = self.disk.start_operation()?;
         let file = &mut state.files[self.number];
         file.reserved = file.content.len() + len;
         Ok(())
     }
 
     fn sync(&mut self) -> io::Result<()> {
-        let mut state = self.disk.operate()?;
+        let mut state = self.disk.start_operation()?;
         let fails = state.fault == Some(DiskFault::SyncFails);
         let lies = state.lies && state.random.bool();
         let file = &mut state.files[self.number];
@@ -354,38 +354,38 @@ mod tests {
     }
 
     #[test]
-    fn what_was_synced_stays_and_of_the_rest_any_part_may_be_lost() {
+    fn power_loss_keeps_synced_data_and_may_lose_unsynced() {
         let (mut lost, mut torn) = (0, 0);
         for seed in 0..100 {
             let disk = SimulatedDisk::new(seed, false);
             let mut file = disk.create(Path::new("/a/synced")).unwrap();
             file.write_all(b"kept").unwrap();
             file.sync().unwrap();
-            disk.sync_folder(Path::new("/a")).unwrap();
+            disk.sync_dir(Path::new("/a")).unwrap();
             file.write_all(b"and more").unwrap();
             drop(disk.create(Path::new("/a/unsynced")).unwrap());
-            disk.end(End::PowerLoss);
-            let left = content(&disk, "/a/synced").unwrap();
-            assert!(left.starts_with(b"kept") && left.len() <= 12, "{left:?}");
-            torn += u32::from(left.len() > 4);
+            disk.recover_from(StopKind::PowerLoss);
+            let remaining = content(&disk, "/a/synced").unwrap();
+            assert!(remaining.starts_with(b"kept") && remaining.len() <= 12, "{remaining:?}");
+            torn += u32::from(remaining.len() > 4);
             lost += u32::from(content(&disk, "/a/unsynced").is_none());
         }
         assert!(lost > 10 && lost < 90 && torn > 10, "lost {lost}, torn {torn}");
     }
 
     #[test]
-    fn a_machine_stops_in_the_middle_of_things() {
+    fn operations_fail_after_machine_stops() {
         let disk = SimulatedDisk::new(1, false);
-        disk.set_fault(Some(DiskFault::StopsAfter(1, End::Kill)));
+        disk.set_fault(Some(DiskFault::StopsAfter(1, StopKind::Kill)));
         let mut file = disk.create(Path::new("/a/b")).unwrap();
         assert!(file.write_all(b"x").is_err());
-        assert_eq!(disk.fault(), Some(DiskFault::Stopped(End::Kill)));
-        disk.end(End::Kill);
+        assert_eq!(disk.fault(), Some(DiskFault::Stopped(StopKind::Kill)));
+        disk.recover_from(StopKind::Kill);
         assert_eq!((disk.fault(), content(&disk, "/a/b")), (None, Some(Vec::new())));
     }
 
     #[test]
-    fn a_sync_that_fails_loses_what_it_was_for() {
+    fn failed_sync_discards_unsynced_data() {
         let disk = SimulatedDisk::new(1, false);
         let mut file = disk.create(Path::new("/a/b")).unwrap();
         file.write_all(b"x").unwrap();

@@ -9,14 +9,14 @@ use tokio_util::sync::CancellationToken;
 use turmoil::Sim;
 
 use crate::cluster::Machine;
-use crate::disk::{DiskFault, End};
+use crate::disk::{DiskFault, StopKind};
 
 /// The pause before the next fault, in milliseconds.
-const PAUSE: std::ops::Range<u64> = 50..1_200;
+const PAUSE_MILLIS: std::ops::Range<u64> = 50..1_200;
 /// The duration of a fault, in milliseconds.
-const BROKEN: std::ops::Range<u64> = 50..2_500;
+const DURATION_MILLIS: std::ops::Range<u64> = 50..2_500;
 /// The number of disk operations before a machine stops.
-const OPERATIONS: std::ops::Range<u64> = 0..60;
+const OPERATIONS_BEFORE_STOP: std::ops::Range<u64> = 0..60;
 
 /// A fault of simulated machines.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, ValueEnum)]
@@ -64,122 +64,123 @@ impl Fault {
 
 /// A pending repair.
 #[derive(Debug, Clone, Copy)]
-enum Mend {
+enum Repair {
     Start(usize),
-    Quicken(usize),
-    Link(usize, usize),
+    RestoreDiskSpeed(usize),
+    Reconnect(usize, usize),
     Release(usize, usize),
 }
 
 /// The schedule of faults and repairs.
 pub struct Faults {
     kinds: Vec<Fault>,
-    left: u64,
+    remaining: u64,
     next: Duration,
-    mends: Vec<(Duration, Mend)>,
+    repairs: Vec<(Duration, Repair)>,
     /// The number of injected faults of each kind.
-    pub made: BTreeMap<Fault, u64>,
+    pub injected: BTreeMap<Fault, u64>,
 }
 
 impl Faults {
     /// Creates a schedule of `count` faults of the given kinds, starting at `start`.
-    pub fn new(kinds: Vec<Fault>, count: u64, begin: Duration) -> Self {
-        Self { kinds, left: count, next: begin, mends: Vec::new(), made: BTreeMap::new() }
+    pub fn new(kinds: Vec<Fault>, count: u64, start: Duration) -> Self {
+        Self { kinds, remaining: count, next: start, repairs: Vec::new(), injected: BTreeMap::new() }
     }
 
     /// Returns whether all faults have been injected and healed.
     pub fn is_over(&self, sim: &mut Sim<'_>, machines: &[Machine]) -> bool {
         let runs = |machine: &Machine| sim.is_host_running(machine.name.as_str());
-        self.left == 0 && self.mends.is_empty() && machines.iter().all(runs)
+        self.remaining == 0 && self.repairs.is_empty() && machines.iter().all(runs)
     }
 
     /// Injects and heals what is due. Call this at each step.
     pub fn step(&mut self, sim: &mut Sim<'_>, machines: &[Machine]) {
         let now = sim.elapsed();
-        let (due, later) = self.mends.drain(..).partition(|(at, _)| *at <= now);
-        self.mends = later;
-        let due: Vec<(Duration, Mend)> = due;
-        due.into_iter().for_each(|(_, mend)| make_good(mend, sim, machines));
-        for (place, machine) in machines.iter().enumerate() {
+        let (due, later) = self.repairs.drain(..).partition(|(at, _)| *at <= now);
+        self.repairs = later;
+        let due: Vec<(Duration, Repair)> = due;
+        due.into_iter().for_each(|(_, repair)| heal(repair, sim, machines));
+        for (index, machine) in machines.iter().enumerate() {
             if let Some(DiskFault::Stopped(end)) = machine.disk.fault() {
                 tracing::info!(name = machine.name, ?end, "stopped");
                 sim.crash(machine.name.as_str());
-                machine.disk.end(end);
+                machine.disk.recover_from(end);
             }
-            if machine.ended.swap(false, Ordering::Relaxed) {
+            if machine.exited.swap(false, Ordering::Relaxed) {
                 sim.crash(machine.name.as_str());
             }
-            let starts = self.mends.iter().any(|(_, mend)| matches!(mend, Mend::Start(which) if *which == place));
+            let starts =
+                self.repairs.iter().any(|(_, repair)| matches!(repair, Repair::Start(which) if *which == index));
             if !starts && !sim.is_host_running(machine.name.as_str()) {
-                self.mends.push((now + random(BROKEN), Mend::Start(place)));
+                self.repairs.push((now + random(DURATION_MILLIS), Repair::Start(index)));
             }
         }
-        if self.left > 0 && now >= self.next {
-            self.left -= 1;
-            self.next = now + random(PAUSE);
+        if self.remaining > 0 && now >= self.next {
+            self.remaining -= 1;
+            self.next = now + random(PAUSE_MILLIS);
             let fault = self.kinds[fastrand::usize(..self.kinds.len())];
-            *self.made.entry(fault).or_default() += 1;
-            self.break_it(fault, now, sim, machines);
+            *self.injected.entry(fault).or_default() += 1;
+            self.inject(fault, now, sim, machines);
         }
     }
 
-    fn break_it(&mut self, fault: Fault, now: Duration, sim: &mut Sim<'_>, machines: &[Machine]) {
-        let place = fastrand::usize(..machines.len());
-        let (machine, until) = (&machines[place], now + random(BROKEN));
-        let others = (0..machines.len()).filter(|other| *other != place);
+    fn inject(&mut self, fault: Fault, now: Duration, sim: &mut Sim<'_>, machines: &[Machine]) {
+        let index = fastrand::usize(..machines.len());
+        let (machine, until) = (&machines[index], now + random(DURATION_MILLIS));
+        let others = (0..machines.len()).filter(|other| *other != index);
         tracing::info!(?fault, name = machine.name, until = ?until, "injecting fault");
         match fault {
-            Fault::Kill => machine.disk.set_fault(Some(DiskFault::Stopped(End::Kill))),
-            Fault::KillMidway => machine.disk.set_fault(stops_soon(End::Kill)),
-            Fault::PowerLoss => machine.disk.set_fault(Some(DiskFault::Stopped(End::PowerLoss))),
-            Fault::PowerLossMidway => machine.disk.set_fault(stops_soon(End::PowerLoss)),
+            Fault::Kill => machine.disk.set_fault(Some(DiskFault::Stopped(StopKind::Kill))),
+            Fault::KillMidway => machine.disk.set_fault(stops_soon(StopKind::Kill)),
+            Fault::PowerLoss => machine.disk.set_fault(Some(DiskFault::Stopped(StopKind::PowerLoss))),
+            Fault::PowerLossMidway => machine.disk.set_fault(stops_soon(StopKind::PowerLoss)),
             Fault::PowerCut => {
                 let all = machines.iter();
-                all.for_each(|machine| machine.disk.set_fault(Some(DiskFault::Stopped(End::PowerLoss))));
+                all.for_each(|machine| machine.disk.set_fault(Some(DiskFault::Stopped(StopKind::PowerLoss))));
             }
             Fault::SyncFails => machine.disk.set_fault(Some(DiskFault::SyncFails)),
             Fault::SlowDisk => {
                 machine.disk.set_fault(Some(DiskFault::Slow));
-                self.mends.push((until, Mend::Quicken(place)));
+                self.repairs.push((until, Repair::RestoreDiskSpeed(index)));
             }
             Fault::Restart => machine.stop.borrow().cancel(),
             Fault::CutOff => others.for_each(|other| {
                 sim.partition(machine.address, machines[other].address);
-                self.mends.push((until, Mend::Link(place, other)));
+                self.repairs.push((until, Repair::Reconnect(index, other)));
             }),
             Fault::CutOneWay => {
-                let other = (place + 1) % machines.len();
+                let other = (index + 1) % machines.len();
                 sim.partition_oneway(machine.address, machines[other].address);
-                self.mends.push((until, Mend::Link(place, other)));
+                self.repairs.push((until, Repair::Reconnect(index, other)));
             }
             Fault::Hold => others.for_each(|other| {
                 sim.hold(machine.address, machines[other].address);
-                self.mends.push((until, Mend::Release(place, other)));
+                self.repairs.push((until, Repair::Release(index, other)));
             }),
         }
     }
 }
 
-fn make_good(mend: Mend, sim: &mut Sim<'_>, machines: &[Machine]) {
-    tracing::info!(?mend, "healed");
-    match mend {
-        Mend::Start(place) => {
-            machines[place].stop.replace(CancellationToken::new());
-            sim.bounce(machines[place].name.as_str());
+fn heal(repair: Repair, sim: &mut Sim<'_>, machines: &[Machine]) {
+    tracing::info!(?repair, "healed");
+    match repair {
+        Repair::Start(index) => {
+            machines[index].stop.replace(CancellationToken::new());
+            sim.bounce(machines[index].name.as_str());
         }
-        Mend::Quicken(place) => {
-            let disk = &machines[place].disk;
+        Repair::RestoreDiskSpeed(index) => {
+            let disk = &machines[index].disk;
             if disk.fault() == Some(DiskFault::Slow) {
                 disk.set_fault(None);
             }
         }
-        Mend::Link(a, b) => sim.repair(machines[a].address, machines[b].address),
-        Mend::Release(a, b) => sim.release(machines[a].address, machines[b].address),
+        Repair::Reconnect(a, b) => sim.repair(machines[a].address, machines[b].address),
+        Repair::Release(a, b) => sim.release(machines[a].address, machines[b].address),
     }
 }
 
-fn stops_soon(end: End) -> Option<DiskFault> {
-    Some(DiskFault::StopsAfter(random_count(OPERATIONS), end))
+fn stops_soon(end: StopKind) -> Option<DiskFault> {
+    Some(DiskFault::StopsAfter(random_count(OPERATIONS_BEFORE_STOP), end))
 }
 
 fn random(millis: std::ops::Range<u64>) -> Duration {

@@ -27,7 +27,7 @@ use tracing_subscriber::prelude::*;
 use faults::Fault;
 
 /// The real-time limit for one seed: a hundred times its usual duration.
-const PATIENCE: Duration = Duration::from_secs(200);
+const WALL_CLOCK_TIMEOUT: Duration = Duration::from_secs(200);
 
 /// Simulate three apiservers under faults
 ///
@@ -74,16 +74,16 @@ struct Arguments {
 
 fn main() -> ExitCode {
     let arguments = Arguments::parse();
-    let (told, code) = if arguments.count == 1 { one(&arguments) } else { many(&arguments) };
-    match writeln!(stdout(), "{told}") {
+    let (summary, code) = if arguments.count == 1 { run_one_seed(&arguments) } else { run_many_seeds(&arguments) };
+    match writeln!(stdout(), "{summary}") {
         Ok(()) => ExitCode::from(code),
         Err(_) => ExitCode::from(2),
     }
 }
 
-fn one(arguments: &Arguments) -> (String, u8) {
+fn run_one_seed(arguments: &Arguments) -> (String, u8) {
     entropy::seed(arguments.seed);
-    let _running = end_if_it_never_does(arguments.seed);
+    let _watchdog = start_watchdog(arguments.seed);
     let lines = tracing_subscriber::fmt::layer().with_writer(stderr).with_ansi(false).with_timer(run::VirtualTime);
     tracing_subscriber::registry().with(lines.with_filter(arguments.log.clone())).init();
     let plan = run::Plan {
@@ -101,27 +101,29 @@ fn one(arguments: &Arguments) -> (String, u8) {
 
 /// Aborts the process if the run hangs. Simulated time stands still in an endless loop, so the simulation's own limit
 /// does not apply. Keep the returned sender until the run has finished.
-fn end_if_it_never_does(seed: u64) -> mpsc::Sender<()> {
+fn start_watchdog(seed: u64) -> mpsc::Sender<()> {
     let (running, ended) = mpsc::channel();
     thread::spawn(move || {
-        if ended.recv_timeout(PATIENCE) == Err(RecvTimeoutError::Timeout) {
+        if ended.recv_timeout(WALL_CLOCK_TIMEOUT) == Err(RecvTimeoutError::Timeout) {
             // There is no other place to report a failure.
-            drop(writeln!(stdout(), "seed {seed}: did not finish within {PATIENCE:?}"));
+            drop(writeln!(stdout(), "seed {seed}: did not finish within {WALL_CLOCK_TIMEOUT:?}"));
             std::process::abort();
         }
     });
     running
 }
 
-fn many(arguments: &Arguments) -> (String, u8) {
-    let mut others = vec![format!("--faults={}", arguments.faults), format!("--writers={}", arguments.writers)];
-    others.extend(
+fn run_many_seeds(arguments: &Arguments) -> (String, u8) {
+    let mut forwarded_args = vec![format!("--faults={}", arguments.faults), format!("--writers={}", arguments.writers)];
+    forwarded_args.extend(
         arguments.only.iter().filter_map(|kind| Some(format!("--only={}", kind.to_possible_value()?.get_name()))),
     );
-    others.extend(arguments.lying_disks.then(|| "--lying-disks".to_owned()));
+    forwarded_args.extend(arguments.lying_disks.then(|| "--lying-disks".to_owned()));
     let seeds = arguments.seed..arguments.seed.saturating_add(arguments.count);
-    match many::run(seeds, arguments.seconds.map_or(Duration::MAX, Duration::from_secs), &others) {
-        Ok(sum) => (format!("{} seeds, {} failed", sum.run, sum.failed.len()), u8::from(!sum.failed.is_empty())),
+    match many::run(seeds, arguments.seconds.map_or(Duration::MAX, Duration::from_secs), &forwarded_args) {
+        Ok(totals) => {
+            (format!("{} seeds, {} failed", totals.run, totals.failed.len()), u8::from(!totals.failed.is_empty()))
+        }
         Err(error) => (format!("{error:#}"), 2),
     }
 }

@@ -12,11 +12,11 @@ use std::time::Duration;
 use anyhow::Context;
 
 /// The number of runs between two progress lines.
-const TELL_EVERY: u64 = 50;
+const PROGRESS_INTERVAL: u64 = 50;
 
 /// The results of all runs.
 #[derive(Debug, Default)]
-pub struct Sum {
+pub struct Totals {
     /// The number of seeds that were run.
     pub run: u64,
     /// The output of each failed run.
@@ -24,7 +24,7 @@ pub struct Sum {
 }
 
 /// Returns the CPU time that finished runs have used.
-fn spent() -> anyhow::Result<Duration> {
+fn cpu_time_used() -> anyhow::Result<Duration> {
     let text = std::fs::read_to_string("/proc/self/stat").context("reading the CPU time of the runs")?;
     let fields = text.rsplit(')').next().unwrap_or_default().split_whitespace();
     // proc_pid_stat(5): fields 16 and 17 are the CPU times of reaped children. The first field after the name is field
@@ -34,44 +34,45 @@ fn spent() -> anyhow::Result<Duration> {
 }
 
 /// Runs seeds with the given `arguments`. Starts no new seed once the runs have used `time` of CPU time.
-pub fn run(seeds: Range<u64>, time: Duration, arguments: &[String]) -> anyhow::Result<Sum> {
-    let (next, sum) = (AtomicU64::new(seeds.start), Mutex::new(Sum::default()));
+pub fn run(seeds: Range<u64>, time: Duration, arguments: &[String]) -> anyhow::Result<Totals> {
+    let (next, totals) = (AtomicU64::new(seeds.start), Mutex::new(Totals::default()));
     let workers = thread::available_parallelism().map_or(1, usize::from);
     thread::scope(|scope| {
         let worker = || -> anyhow::Result<()> {
             loop {
                 let seed = next.fetch_add(1, Ordering::Relaxed);
-                if seed >= seeds.end || spent()? >= time {
+                if seed >= seeds.end || cpu_time_used()? >= time {
                     return Ok(());
                 }
-                let output = one(seed, arguments)?;
-                note(&mut sum.lock().unwrap_or_else(PoisonError::into_inner), seed, &output, arguments);
+                let output = run_seed(seed, arguments)?;
+                record(&mut totals.lock().unwrap_or_else(PoisonError::into_inner), seed, &output, arguments);
             }
         };
         let running: Vec<_> = (0..workers).map(|_| scope.spawn(worker)).collect();
         running.into_iter().try_for_each(|worker| worker.join().map_err(|_| anyhow::anyhow!("a worker panicked"))?)
     })?;
-    Ok(sum.into_inner().unwrap_or_else(PoisonError::into_inner))
+    Ok(totals.into_inner().unwrap_or_else(PoisonError::into_inner))
 }
 
-fn one(seed: u64, arguments: &[String]) -> anyhow::Result<Output> {
+fn run_seed(seed: u64, arguments: &[String]) -> anyhow::Result<Output> {
     let program = std::env::current_exe().context("finding the current executable")?;
     Command::new(program).args(["--seed", &seed.to_string()]).args(arguments).output().context("starting a run")
 }
 
-fn note(sum: &mut Sum, seed: u64, output: &Output, arguments: &[String]) {
-    sum.run += 1;
-    let mut told = stderr();
+fn record(totals: &mut Totals, seed: u64, output: &Output, arguments: &[String]) {
+    totals.run += 1;
+    let mut out = stderr();
     if !output.status.success() {
-        let said = [&output.stdout, &output.stderr].map(|bytes| String::from_utf8_lossy(bytes).into_owned()).concat();
-        let with: String = arguments.iter().map(|argument| format!(" {argument}")).collect();
-        let command = format!("cargo run -p squall-simulation -- --seed {seed}{with}");
-        let said = format!("seed {seed} failed ({}); repeat it with: {command}\n{said}", output.status);
+        let message =
+            [&output.stdout, &output.stderr].map(|bytes| String::from_utf8_lossy(bytes).into_owned()).concat();
+        let extra_args: String = arguments.iter().map(|argument| format!(" {argument}")).collect();
+        let command = format!("cargo run -p squall-simulation -- --seed {seed}{extra_args}");
+        let message = format!("seed {seed} failed ({}); repeat it with: {command}\n{message}", output.status);
         // There is no other place to report a failure.
-        drop(writeln!(told, "{said}"));
-        sum.failed.push(said);
+        drop(writeln!(out, "{message}"));
+        totals.failed.push(message);
     }
-    if sum.run.is_multiple_of(TELL_EVERY) {
-        drop(writeln!(told, "{} seeds, {} failed", sum.run, sum.failed.len()));
+    if totals.run.is_multiple_of(PROGRESS_INTERVAL) {
+        drop(writeln!(out, "{} seeds, {} failed", totals.run, totals.failed.len()));
     }
 }

@@ -8,8 +8,8 @@ use std::time::{Duration, SystemTime};
 use futures_util::future::{join, join_all};
 use squall_api::Kind;
 use squall_checkers::agreement;
-use squall_checkers::clients::{self, KEYS_OF_A_WRITER, Others};
-use squall_checkers::definitions::{Used, change_a_kind};
+use squall_checkers::clients::{self, KEYS_PER_WRITER, ReadClients};
+use squall_checkers::definitions::{CrdStats, churn_crd};
 use squall_checkers::ledger::Ledger;
 use squall_client::{ResourceRef, wait_for};
 use tokio_util::sync::CancellationToken;
@@ -28,13 +28,13 @@ const TICK: Duration = Duration::from_millis(2);
 /// The start time of every simulation: 2026-01-01.
 const EPOCH: Duration = Duration::from_secs(1_767_225_600);
 /// The limit of simulated time.
-const LONGEST: Duration = Duration::from_secs(300);
+const MAX_SIMULATED_TIME: Duration = Duration::from_secs(300);
 /// The maximum number of connection attempts per second across all machines; more counts as a reconnect storm. Among
 /// the first 200 seeds, the highest rate is 88, in a short run with many concurrent faults, and the next is 80.
-const MOST_ATTEMPTS: u64 = 160;
+const MAX_CONNECTS_PER_SECOND: u64 = 160;
 /// How long the clients continue after all faults are healed.
-const AFTERWARDS: Duration = Duration::from_millis(1_500);
-const OTHERS: Others = Others { readers: 2, watchers: 3 };
+const POST_HEAL_DURATION: Duration = Duration::from_millis(1_500);
+const OTHERS: ReadClients = ReadClients { readers: 2, watchers: 3 };
 
 /// The parameters of a run.
 #[derive(Debug, Clone)]
@@ -63,7 +63,7 @@ pub struct Report {
     /// The revision and the checksum of the members' common state.
     state: (u64, u64),
     /// The operations performed on a CRD that changes during the run.
-    kind: Used,
+    kind: CrdStats,
     /// The contradictions found; empty if everything held.
     pub violations: Vec<String>,
 }
@@ -74,7 +74,7 @@ enum Phase {
     /// The clients create their keys.
     Preparing,
     /// The clients send requests.
-    Asking,
+    Running,
 }
 
 /// Runs a plan. An error means that the run did not finish.
@@ -82,7 +82,7 @@ pub fn run(plan: Plan) -> anyhow::Result<Report> {
     let mut sim = Builder::new()
         .rng_seed(plan.seed)
         .epoch(SystemTime::UNIX_EPOCH + EPOCH)
-        .simulation_duration(LONGEST)
+        .simulation_duration(MAX_SIMULATED_TIME)
         .tick_duration(TICK)
         .min_message_latency(LATENCY.0)
         .max_message_latency(LATENCY.1)
@@ -90,16 +90,17 @@ pub fn run(plan: Plan) -> anyhow::Result<Report> {
         .build();
     let machines = cluster::start(&mut sim, plan.lying_disks);
     let urls = machines.iter().map(Machine::url).collect();
-    let ledger = Rc::new(RefCell::new(Ledger::new(plan.writers * KEYS_OF_A_WRITER)));
-    let (phase, enough) = (Rc::new(RefCell::new(Phase::Preparing)), CancellationToken::new());
+    let ledger = Rc::new(RefCell::new(Ledger::new(plan.writers * KEYS_PER_WRITER)));
+    let (phase, stop) = (Rc::new(RefCell::new(Phase::Preparing)), CancellationToken::new());
     let state = Rc::new(RefCell::new((0, 0)));
     // In every other run, a CRD is created, changed and deleted.
-    let kind = Rc::new(RefCell::new(Used::default()));
+    let kind = Rc::new(RefCell::new(CrdStats::default()));
     let changing = plan.seed.is_multiple_of(2).then(|| kind.clone());
-    let asking = ask(urls, plan.writers, ledger.clone(), phase.clone(), enough.clone(), state.clone(), changing);
-    sim.client("clients", async { asking.await.map_err(Into::into) });
+    let workload =
+        run_clients(urls, plan.writers, ledger.clone(), phase.clone(), stop.clone(), state.clone(), changing);
+    sim.client("clients", async { workload.await.map_err(Into::into) });
 
-    let (mut faults, mut over) = (None, None);
+    let (mut faults, mut healed_at) = (None, None);
     while !sim.step().map_err(|error| anyhow::anyhow!("{error}"))? {
         if *phase.borrow() == Phase::Preparing {
             continue;
@@ -110,15 +111,15 @@ pub fn run(plan: Plan) -> anyhow::Result<Report> {
         if !faults.is_over(&mut sim, &machines) {
             continue;
         }
-        let (since, acknowledged) = *over.get_or_insert_with(|| (now, ledger.borrow().acknowledged()));
+        let (since, acknowledged) = *healed_at.get_or_insert_with(|| (now, ledger.borrow().acknowledged()));
         // After all faults, the clients must make progress.
-        if now >= since + AFTERWARDS && ledger.borrow().acknowledged() > acknowledged {
-            enough.cancel();
+        if now >= since + POST_HEAL_DURATION && ledger.borrow().acknowledged() > acknowledged {
+            stop.cancel();
         }
     }
     let mut ledger = ledger.borrow_mut();
     ledger.check_watches();
-    if let Some(storm) = storm(sim.elapsed()) {
+    if let Some(storm) = reconnect_storm(sim.elapsed()) {
         ledger.violation(storm);
     }
     Ok(Report {
@@ -127,7 +128,7 @@ pub fn run(plan: Plan) -> anyhow::Result<Report> {
         unknown: ledger.unknown,
         reads: ledger.reads,
         watched: ledger.watched(),
-        faults: faults.map(|faults| faults.made.into_iter().collect()).unwrap_or_default(),
+        faults: faults.map(|faults| faults.injected.into_iter().collect()).unwrap_or_default(),
         elapsed: sim.elapsed(),
         state: *state.borrow(),
         kind: *kind.borrow(),
@@ -136,37 +137,38 @@ pub fn run(plan: Plan) -> anyhow::Result<Report> {
 }
 
 /// Returns a violation if unreachable members caused a reconnect storm.
-fn storm(elapsed: Duration) -> Option<String> {
-    let most = MOST_ATTEMPTS * (elapsed.as_secs() + 1);
+fn reconnect_storm(elapsed: Duration) -> Option<String> {
+    let max = MAX_CONNECTS_PER_SECOND * (elapsed.as_secs() + 1);
     let attempts = network::attempts();
-    (attempts > most).then(|| format!("{attempts} connection attempts in {elapsed:?}: more than {most} is a reconnect storm"))
+    (attempts > max)
+        .then(|| format!("{attempts} connection attempts in {elapsed:?}: more than {max} is a reconnect storm"))
 }
 
 /// Runs the clients from setup to the final read-back.
-async fn ask(
+async fn run_clients(
     urls: Vec<String>,
     writers: usize,
     ledger: Rc<RefCell<Ledger>>,
     phase: Rc<RefCell<Phase>>,
-    enough: CancellationToken,
+    stop: CancellationToken,
     state: Rc<RefCell<(u64, u64)>>,
-    changing: Option<Rc<RefCell<Used>>>,
+    changing: Option<Rc<RefCell<CrdStats>>>,
 ) -> anyhow::Result<()> {
     let client = cluster::client(&urls)?;
     let namespace = ResourceRef::object(Kind::Namespace, "", "default");
     wait_for("the first objects", || client.get(&namespace, "")).await?;
     let writers: Vec<_> = clients::writers(&client, writers).collect();
     join_all(writers.iter().map(|writer| writer.prepare(&ledger))).await.into_iter().collect::<Result<(), _>>()?;
-    phase.replace(Phase::Asking);
-    let asking = clients::ask(&client, writers, OTHERS, &ledger, enough.clone());
+    phase.replace(Phase::Running);
+    let workload = clients::run(&client, writers, OTHERS, &ledger, stop.clone());
     match changing {
         Some(kind) => {
-            let ((), used) = join(asking, change_a_kind(&client, &ledger, enough)).await;
+            let ((), used) = join(workload, churn_crd(&client, &ledger, stop)).await;
             kind.replace(used);
         }
-        None => asking.await,
+        None => workload.await,
     }
-    let members = wait_for("all members to agree", || agreement::agreed(&client)).await?;
+    let members = wait_for("all members to agree", || agreement::check_agreement(&client)).await?;
     state.replace(members.first().map_or((0, 0), |member| (member.revision, member.state_hash)));
     clients::read_back(&client, &ledger).await
 }

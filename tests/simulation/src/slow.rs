@@ -8,7 +8,7 @@ use std::time::Duration;
 use futures_util::future::BoxFuture;
 
 /// Runs `work`, with a pause after each wakeup.
-pub async fn slowly(mut work: BoxFuture<'static, ()>, pause: impl Fn() -> Duration) {
+pub async fn with_latency(mut work: BoxFuture<'static, ()>, pause: impl Fn() -> Duration) {
     let mut waiting = None;
     poll_fn(|cx| {
         let wait = waiting.get_or_insert_with(|| Box::pin(tokio::time::sleep(pause())));

@@ -17,13 +17,13 @@ fn text(bytes: &[u8]) -> String {
 }
 
 /// Returns the value of an environment variable that `./check` sets.
-fn number(variable: &str, default: u64) -> u64 {
+fn env_number(variable: &str, default: u64) -> u64 {
     std::env::var(variable).map_or(default, |value| value.parse().unwrap())
 }
 
 #[test]
-fn simulated_members_lose_nothing_acknowledged_whatever_the_seed() {
-    let (first, seconds) = (number("SQUALL_DAY", 0) * 100_000, number("SQUALL_SHARE", 60));
+fn simulated_members_keep_acknowledged_writes_for_all_seeds() {
+    let (first, seconds) = (env_number("SQUALL_DAY", 0) * 100_000, env_number("SQUALL_SHARE", 60));
     let output = simulate(&format!("--seed {first} --count 100000 --seconds {seconds}"));
     assert!(output.status.success(), "{}{}", text(&output.stderr), text(&output.stdout));
     let seeds = text(&output.stdout).strip_suffix(" seeds, 0 failed\n").and_then(|count| count.parse::<u64>().ok());
@@ -31,7 +31,7 @@ fn simulated_members_lose_nothing_acknowledged_whatever_the_seed() {
 }
 
 #[test]
-fn simulated_members_do_what_the_seed_decides() {
+fn simulated_runs_are_deterministic_per_seed() {
     let (first, second) = (simulate("--seed 7"), simulate("--seed 7"));
     assert!(first.status.success(), "{}", text(&first.stdout));
     assert_eq!(text(&first.stdout), text(&second.stdout));
@@ -40,7 +40,7 @@ fn simulated_members_do_what_the_seed_decides() {
 
 /// Checks that the simulation can detect lost writes.
 #[test]
-fn simulated_disks_that_lie_are_found_out() {
+fn simulated_lying_disks_are_detected() {
     let output = simulate("--seed 0 --count 20 --lying-disks");
     assert_eq!(output.status.code(), Some(1), "{}{}", text(&output.stderr), text(&output.stdout));
     assert!(

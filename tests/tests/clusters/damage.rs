@@ -16,7 +16,7 @@ use squall_tests::{Ctl, Output, Scratch};
 /// More than the number of log entries retained after a snapshot. Sequential writes get one entry each.
 const WRITES: usize = 2_600;
 /// The number of writes before the old copy is taken; fewer than the log has purged by the end.
-const EARLY: usize = 200;
+const EARLY_WRITES: usize = 200;
 
 const UP: &str = "cluster up --detach --apiservers 3 --controller-managers 1 --nodes 0";
 
@@ -32,26 +32,26 @@ enum File {
 /// A way to damage a file.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Damage {
-    Gone,
+    Missing,
     Empty,
-    Cut,
-    Flipped,
-    Older,
-    Anothers,
+    Truncated,
+    BitFlip,
+    Stale,
+    FromOtherMember,
 }
 
 const FILES: [File; 4] = [File::Mark, File::LogMark, File::Log, File::Snapshot];
 const DAMAGES: [Damage; 6] =
-    [Damage::Gone, Damage::Empty, Damage::Cut, Damage::Flipped, Damage::Older, Damage::Anothers];
+    [Damage::Missing, Damage::Empty, Damage::Truncated, Damage::BitFlip, Damage::Stale, Damage::FromOtherMember];
 
 impl File {
     /// Returns the path of the file in a member's data directory. For the log, this is the newest segment.
     fn path(self, data: &Path) -> PathBuf {
-        let newest = |folder: &str| {
+        let newest = |dir: &str| {
             let mut files: Vec<PathBuf> =
-                fs::read_dir(data.join(folder)).unwrap().map(|entry| entry.unwrap().path()).collect();
+                fs::read_dir(data.join(dir)).unwrap().map(|entry| entry.unwrap().path()).collect();
             files.sort();
-            files.pop().unwrap_or_else(|| panic!("{} has no {folder}", data.display()))
+            files.pop().unwrap_or_else(|| panic!("{} has no {dir}", data.display()))
         };
         match self {
             Self::Mark => data.join("member.json"),
@@ -65,59 +65,59 @@ impl File {
     fn recovers_from(self, damage: Damage) -> bool {
         match (self, damage) {
             // The old copy is identical: the file changes only when the log is created.
-            (Self::Mark, Damage::Older) => true,
+            (Self::Mark, Damage::Stale) => true,
             // The mark only serves to detect a truncated log, and this log is intact.
-            (Self::LogMark, damage) => damage != Damage::Anothers,
+            (Self::LogMark, damage) => damage != Damage::FromOtherMember,
             // All members have the same state.
-            (Self::Snapshot, Damage::Anothers) => true,
+            (Self::Snapshot, Damage::FromOtherMember) => true,
             _ => false,
         }
     }
 }
 
 /// A stopped cluster with all acknowledged writes, and an older copy of its directory.
-struct Prepared {
+struct Fixture {
     scratch: Scratch,
     ctl: Ctl,
 }
 
-impl Prepared {
-    fn folder(&self, name: &str) -> PathBuf {
+impl Fixture {
+    fn dir(&self, name: &str) -> PathBuf {
         self.scratch.path().join(name)
     }
 
     fn data(&self, cluster: &str, member: usize) -> PathBuf {
-        self.folder(cluster).join(format!("data/apiserver-{member}"))
+        self.dir(cluster).join(format!("data/apiserver-{member}"))
     }
 
-    async fn ctl(&self, words: &str) -> Output {
-        let taken = |output: &Output| {
+    async fn ctl(&self, args: &str) -> Output {
+        let is_address_in_use = |output: &Output| {
             ["are in use by another cluster", "Address already in use"].iter().any(|text| output.stderr.contains(text))
         };
         // While this cluster is stopped, another test's cluster may take its addresses.
-        let done = wait_for("the cluster's addresses to be free", || async {
-            let output = self.ctl.run(words).await.unwrap();
-            if taken(&output) { Err(output.stderr) } else { Ok(output) }
+        let result = wait_for("the cluster's addresses to be free", || async {
+            let output = self.ctl.run(args).await.unwrap();
+            if is_address_in_use(&output) { Err(output.stderr) } else { Ok(output) }
         });
-        done.await.unwrap()
+        result.await.unwrap()
     }
 
-    async fn succeeds(&self, words: &str) {
-        let output = self.ctl(words).await;
-        assert_eq!(output.code, 0, "ctl {words}: {output:?}");
+    async fn succeed(&self, args: &str) {
+        let output = self.ctl(args).await;
+        assert_eq!(output.code, 0, "ctl {args}: {output:?}");
     }
 
     /// Makes each member write a snapshot to its data directory.
-    async fn snapshots(&self) {
-        let cluster = Cluster::open(&self.folder(".squall"), Lifetime::Detached).unwrap();
+    async fn save_snapshots(&self) {
+        let cluster = Cluster::open(&self.dir(".squall"), Lifetime::Detached).unwrap();
         for member in 0..3 {
-            self.succeeds(&format!("snapshot save saved-{member} -s {}", cluster.apiserver_url(member))).await;
+            self.succeed(&format!("snapshot save saved-{member} -s {}", cluster.apiserver_url(member))).await;
         }
     }
 
     /// Stops the cluster with a simulated power loss.
     fn cut_power(&self) {
-        Cluster::open(&self.folder(".squall"), Lifetime::Detached).unwrap().power_cut().unwrap();
+        Cluster::open(&self.dir(".squall"), Lifetime::Detached).unwrap().power_cut().unwrap();
     }
 
     /// Damages a file of one member.
@@ -125,25 +125,25 @@ impl Prepared {
         let path = file.path(&self.data(".squall", member));
         let bytes = fs::read(&path).unwrap();
         match damage {
-            Damage::Gone => fs::remove_file(&path).unwrap(),
+            Damage::Missing => fs::remove_file(&path).unwrap(),
             Damage::Empty => fs::write(&path, "").unwrap(),
-            Damage::Cut => fs::write(&path, &bytes[..bytes.len() / 2]).unwrap(),
-            Damage::Flipped => {
+            Damage::Truncated => fs::write(&path, &bytes[..bytes.len() / 2]).unwrap(),
+            Damage::BitFlip => {
                 let mut bytes = bytes;
                 let middle = bytes.len() / 2;
                 bytes[middle] ^= 0x10;
                 fs::write(&path, bytes).unwrap();
             }
-            Damage::Older => take(file, &self.data("earlier", member), &path),
-            Damage::Anothers => take(file, &self.data("pristine", 2 - member), &path),
+            Damage::Stale => replace_from(file, &self.data("earlier", member), &path),
+            Damage::FromOtherMember => replace_from(file, &self.data("pristine", 2 - member), &path),
         }
     }
 
     /// Asserts that all members agree and have every acknowledged write.
-    async fn is_whole(&self, case: &str) {
-        let cluster = Cluster::open(&self.folder(".squall"), Lifetime::Detached).unwrap();
+    async fn assert_intact(&self, case: &str) {
+        let cluster = Cluster::open(&self.dir(".squall"), Lifetime::Detached).unwrap();
         let client = cluster.client().unwrap();
-        let agreed = wait_for("all members to agree", || agreement::agreed(&client)).await;
+        let agreed = wait_for("all members to agree", || agreement::check_agreement(&client)).await;
         assert!(agreed.is_ok(), "{case}: {agreed:?}");
         let maps: Api<ConfigMap> = Api::new(client, "default");
         let found = maps.list("", "").await.unwrap().iter().filter(|map| map.metadata.name.starts_with("w-")).count();
@@ -152,7 +152,7 @@ impl Prepared {
 }
 
 /// Replaces the file at `path` with the corresponding file from the directory `from`, keeping the replacement's name.
-fn take(file: File, from: &Path, path: &Path) {
+fn replace_from(file: File, from: &Path, path: &Path) {
     let other = file.path(from);
     fs::remove_file(path).unwrap();
     fs::copy(&other, path.with_file_name(other.file_name().unwrap())).unwrap();
@@ -172,11 +172,11 @@ fn copy(from: &Path, to: &Path) {
     }
 }
 
-async fn prepare() -> Prepared {
+async fn prepare() -> Fixture {
     let (scratch, ctl) = Scratch::new().unwrap();
-    let prepared = Prepared { scratch, ctl };
-    prepared.succeeds(UP).await;
-    let cluster = Cluster::open(&prepared.folder(".squall"), Lifetime::Detached).unwrap();
+    let fixture = Fixture { scratch, ctl };
+    fixture.succeed(UP).await;
+    let cluster = Cluster::open(&fixture.dir(".squall"), Lifetime::Detached).unwrap();
     let maps: Api<ConfigMap> = Api::new(cluster.client().unwrap(), "default");
     let write = async |from: usize, to: usize| {
         for number in from..to {
@@ -185,32 +185,32 @@ async fn prepare() -> Prepared {
             maps.create(map).await.unwrap();
         }
     };
-    write(0, EARLY).await;
-    prepared.snapshots().await;
-    prepared.cut_power();
-    copy(&prepared.folder(".squall"), &prepared.folder("earlier"));
-    prepared.succeeds("cluster up --detach").await;
-    write(EARLY, WRITES - 10).await;
-    prepared.snapshots().await;
+    write(0, EARLY_WRITES).await;
+    fixture.save_snapshots().await;
+    fixture.cut_power();
+    copy(&fixture.dir(".squall"), &fixture.dir("earlier"));
+    fixture.succeed("cluster up --detach").await;
+    write(EARLY_WRITES, WRITES - 10).await;
+    fixture.save_snapshots().await;
     // The last writes exist only in the log.
     write(WRITES - 10, WRITES).await;
-    prepared.succeeds("snapshot save last").await;
-    prepared.cut_power();
-    copy(&prepared.folder(".squall"), &prepared.folder("pristine"));
-    prepared
+    fixture.succeed("snapshot save last").await;
+    fixture.cut_power();
+    copy(&fixture.dir(".squall"), &fixture.dir("pristine"));
+    fixture
 }
 
 /// Runs one case: damages a file on the given members, starts the cluster, and repairs it if necessary.
-async fn play(prepared: &Prepared, file: File, damage: Damage, members: &[usize]) {
+async fn run_case(fixture: &Fixture, file: File, damage: Damage, members: &[usize]) {
     let case = format!("{file:?} {damage:?} on {members:?}");
-    fs::remove_dir_all(prepared.folder(".squall")).unwrap();
-    copy(&prepared.folder("pristine"), &prepared.folder(".squall"));
-    members.iter().for_each(|member| prepared.damage(file, damage, *member));
-    let up = prepared.ctl("cluster up --detach").await;
+    fs::remove_dir_all(fixture.dir(".squall")).unwrap();
+    copy(&fixture.dir("pristine"), &fixture.dir(".squall"));
+    members.iter().for_each(|member| fixture.damage(file, damage, *member));
+    let up = fixture.ctl("cluster up --detach").await;
     if file.recovers_from(damage) {
         assert_eq!(up.code, 0, "{case}: {up:?}");
-        prepared.is_whole(&case).await;
-        prepared.cut_power();
+        fixture.assert_intact(&case).await;
+        fixture.cut_power();
         return;
     }
     assert_eq!(up.code, 1, "{case}: {up:?}");
@@ -221,60 +221,60 @@ async fn play(prepared: &Prepared, file: File, damage: Damage, members: &[usize]
     if members.len() == 1 {
         assert_eq!(commands.len(), 2, "{case}: {up:?}");
         for command in commands {
-            prepared.succeeds(command).await;
+            fixture.succeed(command).await;
         }
     } else {
         assert!(up.stderr.contains("1 of 3 apiservers are left") && commands.is_empty(), "{case}: {up:?}");
         assert!(up.stderr.contains("\"ctl snapshot restore FILE --dir DIR\""), "{case}: {up:?}");
-        prepared.succeeds("snapshot restore last --dir restored --nodes 0").await;
-        fs::remove_dir_all(prepared.folder(".squall")).unwrap();
-        fs::rename(prepared.folder("restored"), prepared.folder(".squall")).unwrap();
-        prepared.succeeds("cluster up --detach").await;
+        fixture.succeed("snapshot restore last --dir restored --nodes 0").await;
+        fs::remove_dir_all(fixture.dir(".squall")).unwrap();
+        fs::rename(fixture.dir("restored"), fixture.dir(".squall")).unwrap();
+        fixture.succeed("cluster up --detach").await;
     }
-    prepared.is_whole(&case).await;
-    prepared.cut_power();
+    fixture.assert_intact(&case).await;
+    fixture.cut_power();
 }
 
 #[tokio::test]
-async fn each_file_damaged_in_each_way_is_recovered_or_refused_and_the_printed_steps_repair_it() {
-    let prepared = prepare().await;
+async fn damaged_files_are_recovered_or_rejected_and_printed_steps_repair_them() {
+    let fixture = prepare().await;
     for file in FILES {
         for damage in DAMAGES {
-            play(&prepared, file, damage, &[0]).await;
+            run_case(&fixture, file, damage, &[0]).await;
         }
     }
     for (file, damage) in [
-        (File::Log, Damage::Gone),
+        (File::Log, Damage::Missing),
         (File::Log, Damage::Empty),
-        (File::Log, Damage::Cut),
-        (File::Log, Damage::Older),
-        (File::Log, Damage::Anothers),
-        (File::Snapshot, Damage::Gone),
-        (File::Snapshot, Damage::Older),
-        (File::LogMark, Damage::Gone),
-        (File::Mark, Damage::Flipped),
+        (File::Log, Damage::Truncated),
+        (File::Log, Damage::Stale),
+        (File::Log, Damage::FromOtherMember),
+        (File::Snapshot, Damage::Missing),
+        (File::Snapshot, Damage::Stale),
+        (File::LogMark, Damage::Missing),
+        (File::Mark, Damage::BitFlip),
     ] {
-        play(&prepared, file, damage, &[0, 2]).await;
+        run_case(&fixture, file, damage, &[0, 2]).await;
     }
 }
 
 /// Removes the log directory, the snapshot directory, or both. A member that started anyway could vote twice in one
 /// term.
 #[tokio::test]
-async fn a_member_without_its_log_never_votes_again() {
-    let prepared = prepare().await;
-    for folders in [&["log"][..], &["snapshots"], &["log", "snapshots"]] {
+async fn member_without_its_log_does_not_start() {
+    let fixture = prepare().await;
+    for dirs in [&["log"][..], &["snapshots"], &["log", "snapshots"]] {
         let mut case = String::new();
-        fs::remove_dir_all(prepared.folder(".squall")).unwrap();
-        copy(&prepared.folder("pristine"), &prepared.folder(".squall"));
-        for folder in folders {
-            write!(case, "{folder} ").unwrap();
+        fs::remove_dir_all(fixture.dir(".squall")).unwrap();
+        copy(&fixture.dir("pristine"), &fixture.dir(".squall"));
+        for dir in dirs {
+            write!(case, "{dir} ").unwrap();
             for member in [0, 1] {
-                let path = prepared.data(".squall", member).join(folder);
+                let path = fixture.data(".squall", member).join(dir);
                 fs::remove_dir_all(&path).unwrap();
             }
         }
-        let up = prepared.ctl("cluster up --detach").await;
+        let up = fixture.ctl("cluster up --detach").await;
         assert!(up.code == 1 && up.stderr.contains("1 of 3 apiservers are left"), "{case}: {up:?}");
     }
 }

@@ -14,19 +14,19 @@ use squall_tests::{Ctl, Rest, Scratch};
 struct Release {
     name: &'static str,
     /// The names of the cluster directory and the snapshot file.
-    folder: &'static str,
+    dir: &'static str,
     snapshot: &'static str,
     /// Queries and their expected output.
-    kept: &'static [(&'static str, &'static str)],
+    queries: &'static [(&'static str, &'static str)],
     /// Workloads that the release stored but did not run: a wait command, a query, and the expected output.
-    woken: &'static [[&'static str; 3]],
+    newly_running: &'static [[&'static str; 3]],
 }
 
 const B4FD6EA: Release = Release {
     name: "b4fd6ea",
-    folder: "squall-b4fd6ea",
+    dir: "squall-b4fd6ea",
     snapshot: "b4fd6ea.snapshot",
-    kept: &[
+    queries: &[
         ("get cm settings -o jsonpath={.data.a}", "40"),
         ("get cm settings -o jsonpath={.metadata.annotations.note}", "über, 한글, \u{1f600}"),
         ("get cm settings -o jsonpath={.binaryData.b}", "AAEC/w=="),
@@ -34,7 +34,7 @@ const B4FD6EA: Release = Release {
         ("get train express -o jsonpath={.spec.cars}", "4"),
         ("get statefulset db -o jsonpath={.spec.serviceName}", "db"),
     ],
-    woken: &[
+    newly_running: &[
         ["rollout status statefulset db", "get pods -l app=db -o jsonpath={.items[*].metadata.name}", "db-0 db-1"],
         ["rollout status statefulset db", "get pvc -o jsonpath={.items[*].status.phase}", "Bound Bound"],
         [
@@ -47,13 +47,13 @@ const B4FD6EA: Release = Release {
 
 const COMMIT_5881AA6: Release = Release {
     name: "5881aa6",
-    folder: "c",
+    dir: "c",
     snapshot: "old.snapshot",
-    kept: &[
+    queries: &[
         ("get cm settings -o jsonpath={.data.a}", "30"),
         ("get deployment web -o jsonpath={.metadata.name}", "web"),
     ],
-    woken: &[],
+    newly_running: &[],
 };
 
 impl Release {
@@ -67,30 +67,30 @@ impl Release {
     }
 
     /// Starts the cluster in `dir`, and asserts that its objects are intact and its rollout completes.
-    async fn opens(&self, ctl: &Ctl, folder: &str) {
-        ctl.succeed(&format!("cluster up --detach --dir {folder}")).await.unwrap();
-        let namespace = format!("--kubeconfig {folder}/kubeconfig -n {}", self.namespace(ctl, folder).await);
-        for (query, answer) in self.kept {
+    async fn assert_opens(&self, ctl: &Ctl, dir: &str) {
+        ctl.succeed(&format!("cluster up --detach --dir {dir}")).await.unwrap();
+        let namespace = format!("--kubeconfig {dir}/kubeconfig -n {}", self.namespace(ctl, dir).await);
+        for (query, expected) in self.queries {
             let found = ctl.succeed(&format!("{query} {namespace}")).await.unwrap().stdout;
-            assert_eq!(&found, answer, "{}: {query}", self.name);
+            assert_eq!(&found, expected, "{}: {query}", self.name);
         }
         ctl.succeed(&format!("rollout status deployment web {namespace}")).await.unwrap();
-        for [wait, query, answer] in self.woken {
+        for [wait, query, expected] in self.newly_running {
             ctl.succeed(&format!("{wait} {namespace}")).await.unwrap();
             let found = ctl.succeed(&format!("{query} {namespace}")).await.unwrap().stdout;
-            assert_eq!(&found, answer, "{}: {query}", self.name);
+            assert_eq!(&found, expected, "{}: {query}", self.name);
         }
     }
 
-    async fn namespace(&self, ctl: &Ctl, folder: &str) -> String {
+    async fn namespace(&self, ctl: &Ctl, dir: &str) -> String {
         let query = "get deployment -A -o jsonpath={.items[0].metadata.namespace}";
-        ctl.succeed(&format!("{query} --kubeconfig {folder}/kubeconfig")).await.unwrap().stdout
+        ctl.succeed(&format!("{query} --kubeconfig {dir}/kubeconfig")).await.unwrap().stdout
     }
 
     /// Restores the snapshot as a new cluster, and asserts that the Secret is restored too.
-    async fn restores(&self, ctl: &Ctl) {
+    async fn assert_restores(&self, ctl: &Ctl) {
         ctl.succeed(&format!("snapshot restore {} --dir restored", self.snapshot)).await.unwrap();
-        self.opens(ctl, "restored").await;
+        self.assert_opens(ctl, "restored").await;
         let query = "get secrets -A -o jsonpath={.items[*].metadata.name} --kubeconfig restored/kubeconfig";
         let secrets = ctl.succeed(query).await.unwrap().stdout;
         assert!(secrets.split(' ').any(|name| name == "key"), "{secrets}");
@@ -99,15 +99,15 @@ impl Release {
 }
 
 #[tokio::test]
-async fn what_b4fd6ea_stored_opens_whole_with_its_journal() {
+async fn data_from_b4fd6ea_loads_with_its_journal() {
     let (scratch, ctl) = B4FD6EA.unpack();
-    let folder = B4FD6EA.folder;
-    B4FD6EA.opens(&ctl, folder).await;
-    let kubeconfig = scratch.path().join(folder).join("kubeconfig");
+    let dir = B4FD6EA.dir;
+    B4FD6EA.assert_opens(&ctl, dir).await;
+    let kubeconfig = scratch.path().join(dir).join("kubeconfig");
     let server = Kubeconfig::read(&kubeconfig).unwrap().server().unwrap().to_owned();
     assert!(server.ends_with(".48.254:6443"), "the apiservers should now share one address: {server}");
-    assert_eq!(Rest::behind(&kubeconfig).unwrap().send("GET", "/api", "", &Value::Null).await.unwrap().0, 200);
-    let shop = format!("-n shop --kubeconfig {folder}/kubeconfig");
+    assert_eq!(Rest::from_kubeconfig(&kubeconfig).unwrap().send("GET", "/api", "", &Value::Null).await.unwrap().0, 200);
+    let shop = format!("-n shop --kubeconfig {dir}/kubeconfig");
     let before = ctl.succeed(&format!("get cm settings --at 300 -o jsonpath={{.data.a}} {shop}")).await.unwrap();
     assert_eq!(before.stdout, "18");
     let history = ctl.succeed(&format!("history cm/settings {shop}")).await.unwrap().stdout;
@@ -115,14 +115,14 @@ async fn what_b4fd6ea_stored_opens_whole_with_its_journal() {
     assert!(first.contains("created"), "{history}");
     let gone = ctl.run(&format!("get secret key {shop}")).await.unwrap();
     assert!(gone.stderr.contains("not found"), "{gone:?}");
-    ctl.succeed(&format!("cluster down --dir {folder} --delete")).await.unwrap();
-    B4FD6EA.restores(&ctl).await;
+    ctl.succeed(&format!("cluster down --dir {dir} --delete")).await.unwrap();
+    B4FD6EA.assert_restores(&ctl).await;
 }
 
 #[tokio::test]
-async fn what_5881aa6_stored_opens_whole() {
+async fn data_from_5881aa6_loads() {
     let (_scratch, ctl) = COMMIT_5881AA6.unpack();
-    COMMIT_5881AA6.opens(&ctl, COMMIT_5881AA6.folder).await;
-    ctl.succeed(&format!("cluster down --dir {} --delete", COMMIT_5881AA6.folder)).await.unwrap();
-    COMMIT_5881AA6.restores(&ctl).await;
+    COMMIT_5881AA6.assert_opens(&ctl, COMMIT_5881AA6.dir).await;
+    ctl.succeed(&format!("cluster down --dir {} --delete", COMMIT_5881AA6.dir)).await.unwrap();
+    COMMIT_5881AA6.assert_restores(&ctl).await;
 }

@@ -11,14 +11,14 @@ use tokio::process::Child;
 
 const SERVICE: &str = "examples/chapter/kubia-deployment-and-service-v1.yaml";
 
-fn list(hosts: &[(&str, u8)]) -> String {
+fn hosts_yaml(hosts: &[(&str, u8)]) -> String {
     let hosts = hosts.iter().map(|(name, last)| format!("- {{name: {name}, address: 10.0.0.{last}}}\n"));
     format!("timing: fast\nhosts:\n{}", hosts.collect::<String>())
 }
 
 /// Runs the steps of a plan in order, and returns the `cluster join` processes, which keep running. Steps labeled
 /// `here` run on the host named by `here`.
-async fn follow(hosts: &Hosts, plan: &str, here: &str) -> anyhow::Result<Vec<Child>> {
+async fn run_plan(hosts: &Hosts, plan: &str, here: &str) -> anyhow::Result<Vec<Child>> {
     let mut joined = Vec::new();
     let steps = plan.lines().filter_map(|line| line.strip_prefix("  ")?.split_once(' '));
     for (host, command) in steps {
@@ -38,12 +38,12 @@ async fn follow(hosts: &Hosts, plan: &str, here: &str) -> anyhow::Result<Vec<Chi
     Ok(joined)
 }
 
-async fn says(hosts: &Hosts, host: &str, line: &str, expected: impl Fn(&str) -> bool) {
-    let look = || async {
+async fn wait_for_output(hosts: &Hosts, host: &str, line: &str, expected: impl Fn(&str) -> bool) {
+    let poll = || async {
         let output = hosts.run(host, line).await.map_err(|error| error.to_string())?;
         holds(output.code == 0 && expected(&output.stdout), format!("{output:?}"))
     };
-    wait_for(line, look).await.unwrap();
+    wait_for(line, poll).await.unwrap();
 }
 
 fn ready(nodes: usize) -> impl Fn(&str) -> bool {
@@ -53,61 +53,63 @@ fn ready(nodes: usize) -> impl Fn(&str) -> bool {
 const CTL: &str = "ctl --kubeconfig squall-plan/kubeconfig --request-timeout 10s";
 
 #[tokio::test]
-async fn hosts_die_are_cut_off_and_replaced() {
+async fn cluster_survives_host_partition_failure_and_replacement() {
     if !may_have_hosts() {
         eprintln!("not tested: only root can make hosts, with iproute2");
         return;
     }
     let (scratch, _) = Scratch::new().unwrap();
-    let ctl = Ctl::in_folder(scratch.path()).unwrap();
-    let mut hosts = Hosts::new(&["alpha", "beta", "gamma"], scratch.path(), ctl.program().parent().unwrap()).unwrap();
-    fs::write(scratch.path().join("hosts.yaml"), list(&[("alpha", 1), ("beta", 2), ("gamma", 3)])).unwrap();
+    let ctl = Ctl::in_dir(scratch.path()).unwrap();
+    let mut hosts = Hosts::new(&["alpha", "beta", "gamma"], scratch.path(), ctl.binary().parent().unwrap()).unwrap();
+    fs::write(scratch.path().join("hosts.yaml"), hosts_yaml(&[("alpha", 1), ("beta", 2), ("gamma", 3)])).unwrap();
     let plan = ctl.succeed("cluster plan --hosts hosts.yaml").await.unwrap().stdout;
-    let joined = follow(&hosts, &plan, "alpha").await.unwrap();
+    let joined = run_plan(&hosts, &plan, "alpha").await.unwrap();
     assert_eq!(joined.len(), 3, "{plan}");
-    says(&hosts, "alpha", &format!("{CTL} get nodes"), ready(3)).await;
+    wait_for_output(&hosts, "alpha", &format!("{CTL} get nodes"), ready(3)).await;
 
     // A Service on one host reaches the pods on all hosts.
     let manifest = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).parent().unwrap().join(SERVICE);
     hosts.succeed("beta", &format!("{CTL} create -f {}", manifest.display())).await.unwrap();
     hosts.succeed("beta", &format!("{CTL} rollout status deployment kubia --timeout 100s")).await.unwrap();
     let address = format!("$({CTL} get svc kubia -o jsonpath='{{.spec.clusterIP}}')");
-    let many = format!("for i in $(seq 40); do curl -sS http://{address}/; done | sort -u | wc -l");
-    says(&hosts, "gamma", &many, |text| text.trim() == "3").await;
+    let count_backends = format!("for i in $(seq 40); do curl -sS http://{address}/; done | sort -u | wc -l");
+    wait_for_output(&hosts, "gamma", &count_backends, |text| text.trim() == "3").await;
 
     // A host's certificates give no access to the objects of other hosts.
     let as_node = "curl -sS --cacert pki/ca.crt --cert pki/kubelet-1.crt --key pki/kubelet-1.key \
                    --connect-to ::10.0.0.1:6443 -o /dev/null -w %{http_code}";
-    let own = format!("cd at/beta/beta && {as_node} https://apiserver.squall:6443");
+    let curl = format!("cd at/beta/beta && {as_node} https://apiserver.squall:6443");
     for (path, code) in
         [("/api/v1/nodes/node-1", "200"), ("/api/v1/secrets", "403"), ("/api/v1/namespaces/default/pods", "403")]
     {
-        assert_eq!(hosts.succeed("beta", &format!("{own}{path}")).await.unwrap(), code, "{path}");
+        assert_eq!(hosts.succeed("beta", &format!("{curl}{path}")).await.unwrap(), code, "{path}");
     }
-    let other = format!("{own}/api/v1/nodes/node-0 -X DELETE");
+    let other = format!("{curl}/api/v1/nodes/node-0 -X DELETE");
     assert_eq!(hosts.succeed("beta", &other).await.unwrap(), "403");
 
     // A partitioned host cannot write, and the other hosts continue without it.
-    hosts.connect("beta", false).unwrap();
-    says(&hosts, "alpha", &format!("{CTL} get nodes"), |text| text.contains(" NotReady ")).await;
+    hosts.set_connected("beta", false).unwrap();
+    wait_for_output(&hosts, "alpha", &format!("{CTL} get nodes"), |text| text.contains(" NotReady ")).await;
     hosts.succeed("gamma", &format!("{CTL} create namespace meanwhile")).await.unwrap();
     let alone = hosts.run("beta", &format!("{CTL} create namespace alone")).await.unwrap();
     assert_ne!(alone.code, 0, "{alone:?}");
-    hosts.connect("beta", true).unwrap();
-    says(&hosts, "beta", &format!("{CTL} -s https://10.0.0.2:6443 get namespace meanwhile"), |_| true).await;
+    hosts.set_connected("beta", true).unwrap();
+    wait_for_output(&hosts, "beta", &format!("{CTL} -s https://10.0.0.2:6443 get namespace meanwhile"), |_| true).await;
 
     // A host fails permanently and is replaced.
     hosts.kill("gamma").unwrap();
-    hosts.connect("gamma", false).unwrap();
+    hosts.set_connected("gamma", false).unwrap();
     hosts.add("delta").unwrap();
-    fs::write(scratch.path().join("hosts.yaml"), list(&[("alpha", 1), ("beta", 2), ("delta", 4)])).unwrap();
+    fs::write(scratch.path().join("hosts.yaml"), hosts_yaml(&[("alpha", 1), ("beta", 2), ("delta", 4)])).unwrap();
     let plan = ctl.succeed("cluster plan --hosts hosts.yaml").await.unwrap().stdout;
-    let added = follow(&hosts, &plan, "alpha").await.unwrap();
+    let added = run_plan(&hosts, &plan, "alpha").await.unwrap();
     assert_eq!(added.len(), 1, "{plan}");
-    says(&hosts, "delta", &format!("{CTL} get nodes"), |text| ready(3)(text) && text.contains("node-3")).await;
+    wait_for_output(&hosts, "delta", &format!("{CTL} get nodes"), |text| ready(3)(text) && text.contains("node-3"))
+        .await;
     // Once the new apiserver has joined the Raft group, the cluster survives the loss of an original host.
-    says(&hosts, "delta", "ls at/delta/delta/apiserver-3.begun", |_| true).await;
+    wait_for_output(&hosts, "delta", "ls at/delta/delta/apiserver-3.begun", |_| true).await;
     hosts.kill("alpha").unwrap();
-    says(&hosts, "delta", &format!("{CTL} set image deployment kubia nodejs=luksa/kubia:v2"), |_| true).await;
+    wait_for_output(&hosts, "delta", &format!("{CTL} set image deployment kubia nodejs=luksa/kubia:v2"), |_| true)
+        .await;
     hosts.succeed("beta", &format!("{CTL} rollout status deployment kubia --timeout 100s")).await.unwrap();
 }

@@ -7,10 +7,10 @@ use anyhow::{Context, bail, ensure};
 use rustix::process::Signal;
 use squall_client::{Client, ClusterEntry, Kubeconfig};
 use squall_process::journal::Step;
-use squall_tests::processes::send;
+use squall_tests::processes::send_signal;
 use squall_tests::{Ctl, Scratch, holds, wait_for};
 
-const KIND: &str = r#"{"apiVersion": "apiextensions.k8s.io/v1", "kind": "CustomResourceDefinition",
+const CRD: &str = r#"{"apiVersion": "apiextensions.k8s.io/v1", "kind": "CustomResourceDefinition",
  "metadata": {"name": "gates.lab.example.com"},
  "spec": {"group": "lab.example.com", "scope": "Namespaced", "names": {"plural": "gates", "kind": "Gate"},
   "versions": [{"name": "v1", "served": true, "storage": true, "schema": {"openAPIV3Schema": {"type": "object",
@@ -20,7 +20,7 @@ const KIND: &str = r#"{"apiVersion": "apiextensions.k8s.io/v1", "kind": "CustomR
 type Change = (u64, String, String);
 
 /// Reads the journal of one apiserver. Fails unless the journal starts at the empty store and has no gaps.
-async fn journal_of(entry: &ClusterEntry, endpoint: &str) -> anyhow::Result<Vec<Change>> {
+async fn read_journal(entry: &ClusterEntry, endpoint: &str) -> anyhow::Result<Vec<Change>> {
     let entry = ClusterEntry { endpoints: vec![endpoint.to_owned()], ..entry.clone() };
     let mut journal = Client::new(&entry)?.journal(0, false);
     let mut changes = Vec::new();
@@ -46,28 +46,28 @@ fn gate(width: u32) -> String {
 }
 
 #[tokio::test]
-async fn every_apiserver_has_every_change_across_the_death_of_each() {
-    let (folder, ctl) = Scratch::new().unwrap();
+async fn every_apiserver_journals_every_change_across_crashes() {
+    let (dir, ctl) = Scratch::new().unwrap();
     ctl.succeed("cluster up --detach --nodes 1").await.unwrap();
-    assert_eq!(ctl.run_with("create -f -", KIND).await.unwrap().code, 0);
+    assert_eq!(ctl.run_with_input("create -f -", CRD).await.unwrap().code, 0);
     wait_for("the kind to be served", || async {
-        let created = ctl.run_with("apply -f -", &gate(0)).await.map_err(|error| error.to_string())?;
+        let created = ctl.run_with_input("apply -f -", &gate(0)).await.map_err(|error| error.to_string())?;
         holds(created.code == 0, format!("{created:?}"))
     })
     .await
     .unwrap();
     for index in 0..3 {
         ctl.succeed(&format!("cluster kill apiserver-{index}")).await.unwrap();
-        let applied = ctl.run_with("apply -f -", &gate(index + 1)).await.unwrap();
+        let applied = ctl.run_with_input("apply -f -", &gate(index + 1)).await.unwrap();
         assert_eq!(applied.code, 0, "{applied:?}");
         ctl.succeed(&format!("create deployment web-{index} --image=luksa/kubia:v1")).await.unwrap();
         ctl.succeed(&format!("cluster restart apiserver-{index}")).await.unwrap();
     }
 
-    let entry = Kubeconfig::read(&folder.path().join(".squall/kubeconfig")).unwrap().current().unwrap();
+    let entry = Kubeconfig::read(&dir.path().join(".squall/kubeconfig")).unwrap().current().unwrap();
     let mut journals = Vec::new();
     for endpoint in &entry.endpoints {
-        journals.push(journal_of(&entry, endpoint).await.unwrap());
+        journals.push(read_journal(&entry, endpoint).await.unwrap());
     }
     // Reading has already checked that the revisions are consecutive.
     let common = journals.iter().map(Vec::len).min().unwrap();
@@ -75,16 +75,20 @@ async fn every_apiserver_has_every_change_across_the_death_of_each() {
     let gates = journals[0].iter().filter(|(_, key, user)| key == "gates.lab.example.com/default/g" && user == "admin");
     assert_eq!(gates.count(), 4, "expected one create and three updates");
 
-    let told = ctl.succeed("history gate g").await.unwrap().stdout;
-    assert!(told.contains("gate.lab.example.com/g created by admin") && told.contains("spec.width: 2 → 3"), "{told}");
-    replays(&ctl, &folder.path().join(".squall/data/apiserver-1/journal")).await.unwrap();
+    let history = ctl.succeed("history gate g").await.unwrap().stdout;
+    assert!(
+        history.contains("gate.lab.example.com/g created by admin") && history.contains("spec.width: 2 → 3"),
+        "{history}"
+    );
+    check_replay(&ctl, &dir.path().join(".squall/data/apiserver-1/journal")).await.unwrap();
     ctl.succeed("cluster down --delete").await.unwrap();
 }
 
 /// Replays the journal of a running cluster at the revision of the Gate's second change.
-async fn replays(ctl: &Ctl, journal: &Path) -> anyhow::Result<()> {
+async fn check_replay(ctl: &Ctl, journal: &Path) -> anyhow::Result<()> {
     let history = ctl.succeed("history gate g").await?.stdout;
-    let second = history.lines().filter(|line| line.contains(" by ")).nth(2).context("the history has no second change")?;
+    let second =
+        history.lines().filter(|line| line.contains(" by ")).nth(2).context("the history has no second change")?;
     let revision = second.split(' ').next().context("the history line has no revision")?;
     let past = ctl.succeed(&format!("get gate g -o jsonpath={{.spec.width}} --at {revision}")).await?;
     ensure!(past.stdout == "2", "{past:?}");
@@ -96,11 +100,11 @@ async fn replays(ctl: &Ctl, journal: &Path) -> anyhow::Result<()> {
         holds(output.stdout == "2", format!("{output:?}"))
     })
     .await?;
-    let refused = ctl.run("--kubeconfig replay/kubeconfig delete gate g").await?;
-    ensure!(refused.code == 1 && refused.stderr.contains("nothing in it can be changed"), "{refused:?}");
+    let rejected = ctl.run("--kubeconfig replay/kubeconfig delete gate g").await?;
+    ensure!(rejected.code == 1 && rejected.stderr.contains("nothing in it can be changed"), "{rejected:?}");
     let later = "--kubeconfig replay/kubeconfig get gate g -o jsonpath={.spec.width} --at 0s";
     ensure!(ctl.succeed(later).await?.stdout == "3", "the replay lacks later revisions");
-    send(replay.id(), Signal::INT)?;
+    send_signal(replay.id(), Signal::INT)?;
     replay.wait_with_output().await?;
     let gone = ctl.run("--kubeconfig replay/kubeconfig get gate g").await?;
     ensure!(gone.stderr.contains("No such file"), "the replay left its kubeconfig behind: {gone:?}");

@@ -4,20 +4,21 @@
 use std::fs;
 
 use rustix::process::Signal;
-use squall_tests::processes::{folder_of_cluster, nothing_runs_in, processes_in, send};
-use squall_tests::{Scratch, running, wait_for};
+use squall_tests::processes::{cluster_dir, processes_in, send_signal, wait_for_no_processes_in};
+use squall_tests::{Scratch, running_members, wait_for};
 
 const UP: &str = "cluster up --detach --apiservers 1 --controller-managers 1 --nodes 1";
 
 #[tokio::test]
-async fn two_launchers_at_once_make_one_cluster() {
-    let (folder, ctl) = Scratch::new().unwrap();
+async fn concurrent_launchers_create_one_cluster() {
+    let (dir, ctl) = Scratch::new().unwrap();
     let (one, other) = tokio::join!(ctl.run(UP), ctl.run(UP));
     for output in [one.unwrap(), other.unwrap()] {
         assert_eq!(output.code, 0, "{output:?}");
     }
-    let mut known: Vec<i32> = running(&ctl).await.unwrap().into_values().map(|pid| pid.try_into().unwrap()).collect();
-    let mut running = processes_in(folder.path());
+    let mut known: Vec<i32> =
+        running_members(&ctl).await.unwrap().into_values().map(|pid| pid.try_into().unwrap()).collect();
+    let mut running = processes_in(dir.path());
     known.sort_unstable();
     running.sort_unstable();
     assert_eq!(running, known);
@@ -27,42 +28,42 @@ async fn two_launchers_at_once_make_one_cluster() {
     let (down, up) = tokio::join!(ctl.run("cluster down --delete"), ctl.run(UP));
     let (down, up) = (down.unwrap(), up.unwrap());
     assert_eq!(down.code, 0, "{down:?}");
-    if folder.path().join(".squall").exists() {
+    if dir.path().join(".squall").exists() {
         ctl.succeed("cluster down --delete").await.unwrap();
     }
-    assert_eq!(processes_in(folder.path()), [0; 0], "{up:?}");
+    assert_eq!(processes_in(dir.path()), [0; 0], "{up:?}");
 }
 
 #[tokio::test]
-async fn an_up_that_fails_ends_only_what_it_has_started() {
-    let (folder, ctl) = Scratch::new().unwrap();
+async fn failed_up_stops_only_the_processes_it_started() {
+    let (dir, ctl) = Scratch::new().unwrap();
     ctl.succeed(UP).await.unwrap();
-    let mut healthy = running(&ctl).await.unwrap();
+    let mut healthy = running_members(&ctl).await.unwrap();
     ctl.succeed("cluster kill kubelet-0").await.unwrap();
     healthy.remove("kubelet-0");
-    fs::remove_file(folder.path().join(".squall/pki/kubelet-0.crt")).unwrap();
+    fs::remove_file(dir.path().join(".squall/pki/kubelet-0.crt")).unwrap();
 
     let output = ctl.run(UP).await.unwrap();
     assert_eq!(output.code, 1, "{output:?}");
     assert!(output.stderr.starts_with("error: kubelet-0 ended: "), "{output:?}");
     assert!(!output.stdout.contains("ready"), "{output:?}");
-    assert_eq!(running(&ctl).await.unwrap(), healthy);
+    assert_eq!(running_members(&ctl).await.unwrap(), healthy);
     ctl.succeed("cluster down").await.unwrap();
-    nothing_runs_in(folder.path()).await.unwrap();
+    wait_for_no_processes_in(dir.path()).await.unwrap();
 }
 
 #[tokio::test]
-async fn a_member_that_is_paused_is_not_ready() {
-    let (_folder, ctl) = Scratch::new().unwrap();
+async fn up_fails_if_a_member_is_paused() {
+    let (_dir, ctl) = Scratch::new().unwrap();
     ctl.succeed(UP).await.unwrap();
-    let before = running(&ctl).await.unwrap();
+    let before = running_members(&ctl).await.unwrap();
     for member in ["runtime-0", "controller-manager-0", "apiserver-0"] {
         ctl.succeed(&format!("cluster pause {member}")).await.unwrap();
         let output = ctl.run(UP).await.unwrap();
         assert_eq!(output.code, 1, "{output:?}");
         let hint = format!("error: {member} is paused; resume it with \"ctl cluster resume {member}\"\n");
         assert_eq!(output.stderr, hint);
-        assert_eq!(running(&ctl).await.unwrap(), before);
+        assert_eq!(running_members(&ctl).await.unwrap(), before);
         ctl.succeed(&format!("cluster resume {member}")).await.unwrap();
     }
     ctl.succeed(UP).await.unwrap();
@@ -70,15 +71,15 @@ async fn a_member_that_is_paused_is_not_ready() {
 }
 
 #[tokio::test]
-async fn a_signal_before_the_cluster_is_ready_leaves_nothing_running() {
-    for (sent, name) in [(Signal::INT, "SIGINT"), (Signal::TERM, "SIGTERM"), (Signal::HUP, "SIGHUP")] {
-        let (folder, ctl) = Scratch::new().unwrap();
+async fn signal_during_startup_leaves_no_processes() {
+    for (signal, name) in [(Signal::INT, "SIGINT"), (Signal::TERM, "SIGTERM"), (Signal::HUP, "SIGHUP")] {
+        let (dir, ctl) = Scratch::new().unwrap();
         let output = loop {
             let launcher = ctl.start("cluster up --detach").unwrap();
-            let first = folder.path().join(".squall/members/apiserver-0.json");
+            let first = dir.path().join(".squall/members/apiserver-0.json");
             let started = || async { first.exists().then_some(()).ok_or("the member record does not exist") };
             wait_for("the first member", started).await.unwrap();
-            send(launcher.id(), sent).unwrap();
+            send_signal(launcher.id(), signal).unwrap();
             let output = launcher.wait_with_output().await.unwrap();
             if output.status.code() != Some(0) {
                 break output;
@@ -88,7 +89,7 @@ async fn a_signal_before_the_cluster_is_ready_leaves_nothing_running() {
         };
         assert_eq!(output.status.code(), Some(1));
         assert_eq!(String::from_utf8(output.stderr).unwrap(), format!("error: interrupted by {name}\n"));
-        assert_eq!(processes_in(folder.path()), [0; 0], "after {name}");
+        assert_eq!(processes_in(dir.path()), [0; 0], "after {name}");
         // The next start recovers from whatever state was left.
         let output = ctl.run("cluster up --detach").await.unwrap();
         assert_eq!(output.code, 0, "after {name}: {output:?}");
@@ -97,12 +98,12 @@ async fn a_signal_before_the_cluster_is_ready_leaves_nothing_running() {
 }
 
 #[tokio::test]
-async fn a_signal_to_the_demo_leaves_neither_processes_nor_its_folder() {
-    let (_folder, ctl) = Scratch::new().unwrap();
+async fn signal_to_demo_removes_processes_and_directory() {
+    let (_dir, ctl) = Scratch::new().unwrap();
     let launcher = ctl.start("demo").unwrap();
-    let folder = || async { folder_of_cluster(launcher.id()).ok_or("no cluster directory yet") };
-    let cluster = wait_for("the demo's cluster", folder).await.unwrap();
-    send(launcher.id(), Signal::TERM).unwrap();
+    let dir = || async { cluster_dir(launcher.id()).ok_or("no cluster directory yet") };
+    let cluster = wait_for("the demo's cluster", dir).await.unwrap();
+    send_signal(launcher.id(), Signal::TERM).unwrap();
     let output = launcher.wait_with_output().await.unwrap();
     assert_eq!(output.status.code(), Some(1));
     assert!(!cluster.exists(), "{} still exists", cluster.display());
@@ -110,31 +111,31 @@ async fn a_signal_to_the_demo_leaves_neither_processes_nor_its_folder() {
 }
 
 #[tokio::test]
-async fn processes_that_were_not_written_down_are_found_again() {
-    let (folder, ctl) = Scratch::new().unwrap();
+async fn processes_without_member_records_are_rediscovered() {
+    let (dir, ctl) = Scratch::new().unwrap();
     ctl.succeed(UP).await.unwrap();
-    let before = running(&ctl).await.unwrap();
-    let records = folder.path().join(".squall/members");
+    let before = running_members(&ctl).await.unwrap();
+    let records = dir.path().join(".squall/members");
     for entry in fs::read_dir(&records).unwrap() {
         fs::remove_file(entry.unwrap().path()).unwrap();
     }
     ctl.succeed(UP).await.unwrap();
-    assert_eq!(running(&ctl).await.unwrap(), before, "the same processes should be rediscovered");
+    assert_eq!(running_members(&ctl).await.unwrap(), before, "the same processes should be rediscovered");
 
     for entry in fs::read_dir(&records).unwrap() {
         fs::remove_file(entry.unwrap().path()).unwrap();
     }
     ctl.succeed("cluster down").await.unwrap();
-    nothing_runs_in(folder.path()).await.unwrap();
+    wait_for_no_processes_in(dir.path()).await.unwrap();
 }
 
 #[tokio::test]
-async fn a_cluster_is_known_by_its_folder_and_not_by_the_path() {
-    let (folder, ctl) = Scratch::new().unwrap();
-    let (moved, copied) = (folder.path().join("moved"), folder.path().join("copied"));
+async fn cluster_identity_follows_a_moved_directory() {
+    let (dir, ctl) = Scratch::new().unwrap();
+    let (moved, copied) = (dir.path().join("moved"), dir.path().join("copied"));
     ctl.succeed(UP).await.unwrap();
-    let before = running(&ctl).await.unwrap();
-    fs::rename(folder.path().join(".squall"), &moved).unwrap();
+    let before = running_members(&ctl).await.unwrap();
+    fs::rename(dir.path().join(".squall"), &moved).unwrap();
 
     // Neither a new cluster at the old path nor a copy of the directory may affect the running processes.
     ctl.succeed(UP).await.unwrap();
@@ -152,68 +153,68 @@ async fn a_cluster_is_known_by_its_folder_and_not_by_the_path() {
     assert_eq!(output.code, 0, "{output:?}");
     ctl.succeed("cluster up --detach --dir moved").await.unwrap();
     ctl.succeed("cluster down --dir moved").await.unwrap();
-    assert_eq!(processes_in(folder.path()), [0; 0]);
+    assert_eq!(processes_in(dir.path()), [0; 0]);
 }
 
 #[tokio::test]
-async fn processes_of_a_folder_that_was_removed_are_ended() {
-    let (folder, ctl) = Scratch::new().unwrap();
-    let cluster = folder.path().join(".squall");
-    for end in ["cluster down", UP] {
+async fn processes_of_a_deleted_directory_are_stopped() {
+    let (dir, ctl) = Scratch::new().unwrap();
+    let cluster = dir.path().join(".squall");
+    for command in ["cluster down", UP] {
         ctl.succeed(UP).await.unwrap();
-        let before = processes_in(folder.path());
+        let before = processes_in(dir.path());
         fs::remove_dir_all(&cluster).unwrap();
-        let output = ctl.run(end).await.unwrap();
+        let output = ctl.run(command).await.unwrap();
         assert_eq!(output.code, 0, "{output:?}");
         assert!(output.stderr.contains("4 processes "), "{output:?}");
-        assert!(processes_in(folder.path()).iter().all(|pid| !before.contains(pid)), "after {end}");
+        assert!(processes_in(dir.path()).iter().all(|pid| !before.contains(pid)), "after {command}");
     }
     ctl.succeed("cluster down --delete").await.unwrap();
-    assert_eq!(processes_in(folder.path()), [0; 0]);
+    assert_eq!(processes_in(dir.path()), [0; 0]);
 }
 
 #[tokio::test]
-async fn down_ends_everything_whatever_the_files_say() {
-    let (folder, ctl) = Scratch::new().unwrap();
-    let description = folder.path().join(".squall/cluster.json");
-    let record = folder.path().join(".squall/members/kubelet-0.json");
+async fn down_stops_all_processes_despite_corrupt_state_files() {
+    let (dir, ctl) = Scratch::new().unwrap();
+    let cluster_json = dir.path().join(".squall/cluster.json");
+    let record = dir.path().join(".squall/members/kubelet-0.json");
     ctl.succeed(UP).await.unwrap();
-    let whole = fs::read_to_string(&description).unwrap();
+    let original = fs::read_to_string(&cluster_json).unwrap();
 
     // A corrupt member record does not hide the process.
-    let before = running(&ctl).await.unwrap();
+    let before = running_members(&ctl).await.unwrap();
     for damaged in ["{", r#"{"process": {"pid": 1, "started": 0}}"#] {
         fs::write(&record, damaged).unwrap();
-        assert_eq!(running(&ctl).await.unwrap(), before, "{damaged}");
+        assert_eq!(running_members(&ctl).await.unwrap(), before, "{damaged}");
         ctl.succeed(UP).await.unwrap();
     }
-    assert_eq!(processes_in(folder.path()).len(), before.len());
+    assert_eq!(processes_in(dir.path()).len(), before.len());
 
     // `cluster.json` lists fewer members than are running.
-    fs::write(&description, whole.replace("\"nodes\": 1", "\"nodes\": 0")).unwrap();
+    fs::write(&cluster_json, original.replace("\"nodes\": 1", "\"nodes\": 0")).unwrap();
     ctl.succeed("cluster down").await.unwrap();
-    assert_eq!(processes_in(folder.path()), [0; 0]);
+    assert_eq!(processes_in(dir.path()), [0; 0]);
 
     // `cluster.json` is unreadable.
-    fs::write(&description, &whole).unwrap();
+    fs::write(&cluster_json, &original).unwrap();
     ctl.succeed(UP).await.unwrap();
-    fs::write(&description, "{").unwrap();
+    fs::write(&cluster_json, "{").unwrap();
     let output = ctl.run("cluster down").await.unwrap();
     assert_eq!(output.code, 1, "{output:?}");
     assert!(output.stderr.contains("stopped 4 processes that were running in .squall"), "{output:?}");
     assert!(output.stderr.contains("is damaged"), "{output:?}");
-    assert_eq!(processes_in(folder.path()), [0; 0]);
+    assert_eq!(processes_in(dir.path()), [0; 0]);
 }
 
 #[tokio::test]
-async fn a_folder_half_made_is_made_anew() {
-    let (folder, ctl) = Scratch::new().unwrap();
-    fs::create_dir_all(folder.path().join(".squall/pki")).unwrap();
+async fn partly_created_directory_is_recreated() {
+    let (dir, ctl) = Scratch::new().unwrap();
+    fs::create_dir_all(dir.path().join(".squall/pki")).unwrap();
     // A user's file with the same name as the marker file must not cause anything to be removed.
-    fs::write(folder.path().join(".squall/unfinished"), "mine").unwrap();
-    let refused = ctl.run(UP).await.unwrap();
-    assert!(refused.code == 1 && refused.stderr.contains("belongs to no cluster"), "{refused:?}");
-    fs::write(folder.path().join(".squall/unfinished"), "ctl is creating a cluster in this folder\n").unwrap();
+    fs::write(dir.path().join(".squall/unfinished"), "mine").unwrap();
+    let rejected = ctl.run(UP).await.unwrap();
+    assert!(rejected.code == 1 && rejected.stderr.contains("belongs to no cluster"), "{rejected:?}");
+    fs::write(dir.path().join(".squall/unfinished"), "ctl is creating a cluster in this folder\n").unwrap();
     ctl.succeed(UP).await.unwrap();
     assert_eq!(ctl.run("cluster down --delete").await.unwrap().stdout, "all members have stopped\nremoved .squall\n");
 }

@@ -18,7 +18,7 @@ const WRITERS: usize = 32;
 /// The number of objects that each writer updates while the member is killed.
 const CHANGES: usize = 40;
 
-fn numbered(number: usize, value: &str) -> ConfigMap {
+fn config_map(number: usize, value: &str) -> ConfigMap {
     let mut object = ConfigMap::default();
     object.metadata.name = format!("map-{number}");
     object.data.insert("value".to_owned(), value.to_owned());
@@ -30,7 +30,7 @@ async fn create_all(client: &Client) {
         let api: Api<ConfigMap> = Api::new(client.clone(), "default");
         tokio::spawn(async move {
             for number in (writer..OBJECTS).step_by(WRITERS) {
-                api.create(numbered(number, "first")).await.unwrap();
+                api.create(config_map(number, "first")).await.unwrap();
             }
         })
     });
@@ -45,13 +45,13 @@ fn revision_of(object: &Object) -> u64 {
 
 /// The events received after the initial state, as a list of revisions per object.
 #[derive(Default)]
-struct Told {
+struct EventLog {
     changes: BTreeMap<String, Vec<u64>>,
     last: u64,
 }
 
-impl Told {
-    fn of(&mut self, object: &Object) {
+impl EventLog {
+    fn record(&mut self, object: &Object) {
         let revision = revision_of(object);
         assert!(revision > self.last, "revision {revision} comes after {}", self.last);
         self.last = revision;
@@ -60,11 +60,11 @@ impl Told {
 }
 
 /// Records watch events until the object named "end" arrives.
-async fn follow(mut watch: Watch, mut told: Told) -> Told {
+async fn record_events(mut watch: Watch, mut events: EventLog) -> EventLog {
     loop {
         match watch.next().await.unwrap() {
-            Event::Applied(object, _) if object.meta().name == "end" => return told,
-            Event::Applied(object, _) => told.of(&object),
+            Event::Applied(object, _) if object.meta().name == "end" => return events,
+            Event::Applied(object, _) => events.record(&object),
             Event::Progress(_) => {}
             other => unreachable!("the watch restarted or lost objects: {other:?}"),
         }
@@ -72,18 +72,18 @@ async fn follow(mut watch: Watch, mut told: Told) -> Told {
 }
 
 #[tokio::test]
-async fn a_watch_goes_on_where_it_was_when_its_member_dies() {
-    let mut lab = Lab::of(3, 1, 0).await.unwrap();
+async fn watch_resumes_without_gaps_when_its_member_crashes() {
+    let mut lab = Lab::with_size(3, 1, 0).await.unwrap();
     create_all(&lab.client).await;
     // The watcher connects to the member that will be killed; the writers connect to another member.
-    let watcher = lab.client.beginning_with(1);
+    let watcher = lab.client.with_first_endpoint(1);
     let mut watch = Watch::new(watcher.clone(), Selection::all(Kind::ConfigMap));
-    let (mut listed, mut told) = (0, Told::default());
+    let (mut listed, mut events) = (0, EventLog::default());
     loop {
         match watch.next().await.unwrap() {
             Event::Applied(..) => listed += 1,
             Event::Complete(revision) => {
-                told.last = revision;
+                events.last = revision;
                 break;
             }
             _ => {}
@@ -91,14 +91,14 @@ async fn a_watch_goes_on_where_it_was_when_its_member_dies() {
     }
     assert!(listed >= OBJECTS, "{listed}");
     let served_by = watcher.endpoints()[1].clone();
-    let following = tokio::spawn(follow(watch, told));
+    let recorder = tokio::spawn(record_events(watch, events));
 
     let writers = (0..WRITERS).map(|writer| {
-        let api: Api<ConfigMap> = Api::new(lab.client.beginning_with(2), "default");
+        let api: Api<ConfigMap> = Api::new(lab.client.with_first_endpoint(2), "default");
         tokio::spawn(async move {
             let mut written = Vec::new();
             for number in (writer..OBJECTS).step_by(WRITERS).take(CHANGES) {
-                let object = api.update(numbered(number, "second")).await.unwrap();
+                let object = api.update(config_map(number, "second")).await.unwrap();
                 written.push((object.metadata.name.clone(), object.metadata.resource_version.parse::<u64>().unwrap()));
             }
             written
@@ -112,26 +112,26 @@ async fn a_watch_goes_on_where_it_was_when_its_member_dies() {
     for writer in writers {
         written.extend(writer.await.unwrap().into_iter().map(|(name, revision)| (name, vec![revision])));
     }
-    let mut end = numbered(0, "end");
+    let mut end = config_map(0, "end");
     end.metadata.name = "end".to_owned();
-    Api::<ConfigMap>::new(lab.client.beginning_with(2), "default").create(end).await.unwrap();
+    Api::<ConfigMap>::new(lab.client.with_first_endpoint(2), "default").create(end).await.unwrap();
 
-    let told = following.await.unwrap();
+    let events = recorder.await.unwrap();
     assert_eq!(written.len(), WRITERS * CHANGES);
-    assert_eq!(told.changes, written);
+    assert_eq!(events.changes, written);
 }
 
 #[tokio::test]
-async fn a_long_list_outlasts_the_history() {
-    let lab = Lab::of(1, 1, 0).await.unwrap();
-    let maps: Api<ConfigMap> = Api::new(lab.client.writing_together(), "default");
+async fn paginated_list_survives_history_compaction() {
+    let lab = Lab::with_size(1, 1, 0).await.unwrap();
+    let maps: Api<ConfigMap> = Api::new(lab.client.with_write_batching(), "default");
     let created = stream::iter(0..5_000).map(|number| {
         let mut map = ConfigMap::default();
         map.metadata.name = format!("a-{number:04}");
         maps.create(map)
     });
     created.buffer_unordered(128).try_collect::<Vec<_>>().await.unwrap();
-    let rest = Rest::of(&lab).unwrap();
+    let rest = Rest::new(&lab).unwrap();
     let page = async |query: String| {
         let path = format!("/api/v1/namespaces/default/configmaps?limit=2&{query}");
         rest.send("GET", &path, "application/json", &Value::Null).await.unwrap()

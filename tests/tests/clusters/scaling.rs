@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 use serde_json::Value;
 use squall_api::Kind;
 use squall_api::core::v1::ConfigMap;
-use squall_client::{Api, Client, PATIENCE};
+use squall_client::{Api, Client, WAIT_TIMEOUT};
 use squall_cluster::{MemberName, Role, wait_until_ready};
 use squall_tests::{Lab, Rest, Scratch, holds, wait_for};
 
@@ -31,7 +31,7 @@ async fn write(client: Client, stop: Arc<AtomicBool>, written: Arc<AtomicU64>) -
 async fn all_apiservers_are_replaced_under_load() {
     let mut lab = Lab::start().await.unwrap();
     lab.create(KUBIA).await.unwrap();
-    lab.rolled_out("kubia").await.unwrap();
+    lab.wait_for_rollout("kubia").await.unwrap();
     let (stop, written) = (Arc::new(AtomicBool::new(false)), Arc::new(AtomicU64::new(0)));
     let follower = lab.cluster.client().unwrap();
     let following = {
@@ -78,13 +78,13 @@ async fn all_apiservers_are_replaced_under_load() {
     let stored = stored.iter().filter(|object| object.meta().name.starts_with("written-")).count();
     assert_eq!(stored as u64, written.load(Ordering::Relaxed));
     lab.set_image("kubia", "luksa/kubia:v2").await.unwrap();
-    lab.rolled_out("kubia").await.unwrap();
-    lab.members_agree().await.unwrap();
+    lab.wait_for_rollout("kubia").await.unwrap();
+    lab.wait_for_agreement().await.unwrap();
 }
 
 #[tokio::test]
-async fn what_cannot_be_added_or_removed_is_said_and_nothing_is_changed() {
-    let mut lab = Lab::of(1, 1, 0).await.unwrap();
+async fn invalid_membership_changes_are_rejected_without_effect() {
+    let mut lab = Lab::with_size(1, 1, 0).await.unwrap();
     let ctl = lab.ctl().unwrap();
     for (command, expected) in [
         ("cluster remove apiserver-0", "error: apiserver-0 is the only apiserver; a cluster needs at least one\n"),
@@ -120,16 +120,16 @@ async fn what_cannot_be_added_or_removed_is_said_and_nothing_is_changed() {
 }
 
 #[tokio::test]
-async fn a_removal_that_would_leave_too_few_is_refused() {
-    let mut lab = Lab::of(3, 1, 0).await.unwrap();
+async fn removal_that_would_lose_quorum_is_rejected() {
+    let mut lab = Lab::with_size(3, 1, 0).await.unwrap();
     let leader = lab.raft_leader().await.unwrap();
     let members = lab.cluster.members().into_iter().take(3);
     let others: Vec<MemberName> = members.filter(|member| *member != leader).collect();
     lab.cluster.kill(others[0]).unwrap();
     let killed = Instant::now();
     // A member counts as available until it has been unresponsive for a few seconds.
-    let missed = || async { holds(killed.elapsed() > Duration::from_secs(3), killed.elapsed()) };
-    wait_for("the killed member to count as unavailable", missed).await.unwrap();
+    let timed_out = || async { holds(killed.elapsed() > Duration::from_secs(3), killed.elapsed()) };
+    wait_for("the killed member to count as unavailable", timed_out).await.unwrap();
     let ctl = lab.ctl().unwrap();
     let output = ctl.run(&format!("cluster remove {}", others[1])).await.unwrap();
     let expected = "error: this removal would leave 2 voters, 1 responding: start the others, or remove them first\n";
@@ -147,47 +147,47 @@ async fn request(rest: &Rest) -> anyhow::Result<u16> {
     Ok(rest.send("GET", "/api/v1/namespaces/default", "", &Value::Null).await?.0)
 }
 
-async fn answers(rest: &Rest) {
-    let answer = wait_for("a response from the shared address", || async {
-        let answer = request(rest).await;
-        holds(matches!(answer, Ok(200)), format!("{answer:?}"))
+async fn wait_until_serving(rest: &Rest) {
+    let response = wait_for("a response from the shared address", || async {
+        let response = request(rest).await;
+        holds(matches!(response, Ok(200)), format!("{response:?}"))
     });
-    answer.await.unwrap();
+    response.await.unwrap();
 }
 
 #[tokio::test]
-async fn one_address_answers_as_long_as_an_apiserver_lives() {
-    let mut lab = Lab::of(3, 1, 0).await.unwrap();
-    let rest = Rest::behind(&lab.cluster.kubeconfig()).unwrap();
-    answers(&rest).await;
+async fn shared_address_serves_while_any_apiserver_runs() {
+    let mut lab = Lab::with_size(3, 1, 0).await.unwrap();
+    let rest = Rest::from_kubeconfig(&lab.cluster.kubeconfig()).unwrap();
+    wait_until_serving(&rest).await;
     // After the loop, every apiserver that originally opened the address is gone, so the listener must have been handed
     // over.
     for index in 0..3 {
         let apiserver = MemberName { role: Role::Apiserver, index };
         lab.cluster.kill(apiserver).unwrap();
-        answers(&rest).await;
+        wait_until_serving(&rest).await;
         lab.cluster.start(apiserver).unwrap();
-        wait_until_ready(&mut lab.cluster, &lab.client, PATIENCE).await.unwrap();
+        wait_until_ready(&mut lab.cluster, &lab.client, WAIT_TIMEOUT).await.unwrap();
     }
     let leader = lab.raft_leader().await.unwrap();
     lab.cluster.pause(leader).unwrap();
     for _ in 0..5 {
-        answers(&rest).await;
+        wait_until_serving(&rest).await;
     }
     lab.cluster.resume(leader).unwrap();
 }
 
 #[tokio::test]
-async fn a_client_that_can_be_cut_off_has_one_address_too() {
+async fn client_behind_link_proxy_also_has_a_shared_address() {
     let (scratch, ctl) = Scratch::new().unwrap();
     ctl.succeed("cluster up --detach --links --controller-managers 1 --nodes 0").await.unwrap();
-    let rest = Rest::behind(&scratch.path().join(".squall/run/client-0.kubeconfig")).unwrap();
-    answers(&rest).await;
+    let rest = Rest::from_kubeconfig(&scratch.path().join(".squall/run/client-0.kubeconfig")).unwrap();
+    wait_until_serving(&rest).await;
     ctl.succeed("cluster kill apiserver-0").await.unwrap();
-    answers(&rest).await;
+    wait_until_serving(&rest).await;
     ctl.succeed("fault cut client any --reset").await.unwrap();
     assert!(request(&rest).await.is_err(), "the client is cut off");
     ctl.succeed("fault heal --all").await.unwrap();
-    answers(&rest).await;
+    wait_until_serving(&rest).await;
     ctl.succeed("cluster down --delete").await.unwrap();
 }

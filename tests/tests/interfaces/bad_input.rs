@@ -5,7 +5,7 @@ use std::net::TcpListener;
 
 use squall_api::Kind;
 use squall_tests::processes::processes_in;
-use squall_tests::{Ctl, Lab, Scratch, holds, running, wait_for};
+use squall_tests::{Ctl, Lab, Scratch, holds, running_members, wait_for};
 
 /// Returns a Deployment with `spec` inserted as a line.
 fn deployment(spec: &str) -> String {
@@ -121,11 +121,11 @@ const BAD_COMMANDS: &[(&str, &str)] = &[
 ];
 
 #[tokio::test]
-async fn bad_input_gets_kubectls_words_and_changes_nothing() {
-    let lab = Lab::of(1, 1, 0).await.unwrap();
+async fn bad_input_gets_kubectl_errors_and_changes_nothing() {
+    let lab = Lab::with_size(1, 1, 0).await.unwrap();
     let ctl = lab.ctl().unwrap();
     for (manifest, expected) in bad_specs().into_iter().chain(bad_manifests()) {
-        let output = ctl.run_with("create -f -", &manifest).await.unwrap();
+        let output = ctl.run_with_input("create -f -", &manifest).await.unwrap();
         assert_eq!((output.stderr.trim_end_matches('\n'), output.code), (expected, 1), "{manifest}");
         assert_eq!(output.stdout, "", "{manifest}");
     }
@@ -139,8 +139,8 @@ async fn bad_input_gets_kubectls_words_and_changes_nothing() {
 }
 
 #[tokio::test]
-async fn what_every_cluster_has_cannot_be_deleted_or_comes_back() {
-    let lab = Lab::of(1, 1, 0).await.unwrap();
+async fn system_objects_are_protected_or_recreated() {
+    let lab = Lab::with_size(1, 1, 0).await.unwrap();
     let ctl = lab.ctl().unwrap();
     let output = ctl.run("delete namespace default kube-system").await.unwrap();
     let expected = "Error from server (Forbidden): namespaces \"default\" is forbidden: this namespace may not be deleted\n\
@@ -159,18 +159,18 @@ async fn what_every_cluster_has_cannot_be_deleted_or_comes_back() {
 }
 
 #[tokio::test]
-async fn good_documents_are_stored_beside_bad_ones() {
-    let lab = Lab::of(1, 1, 0).await.unwrap();
+async fn valid_documents_are_created_despite_invalid_ones() {
+    let lab = Lab::with_size(1, 1, 0).await.unwrap();
     let documents = format!("{}---\n{}", deployment("replicas: -1"), deployment("replicas: 0").replace("k3", "k4"));
-    let output = lab.ctl().unwrap().run_with("create -f -", &documents).await.unwrap();
+    let output = lab.ctl().unwrap().run_with_input("create -f -", &documents).await.unwrap();
     assert_eq!((output.stdout.as_str(), output.code), ("deployment.apps/k4 created\n", 1));
     assert!(output.stderr.contains("\"k3\" is invalid"), "{}", output.stderr);
 }
 
 #[tokio::test]
-async fn where_no_cluster_is_it_is_said_so() {
-    let folder = tempfile::tempdir().unwrap();
-    let ctl = Ctl::in_folder(folder.path()).unwrap();
+async fn missing_or_stopped_cluster_gets_clear_error() {
+    let dir = tempfile::tempdir().unwrap();
+    let ctl = Ctl::in_dir(dir.path()).unwrap();
     let output = ctl.run("get po").await.unwrap();
     assert_eq!(output.code, 1);
     assert!(output.stderr.contains("ctl cluster up"), "{}", output.stderr);
@@ -180,7 +180,7 @@ async fn where_no_cluster_is_it_is_said_so() {
         ("error: there is no cluster in .squall; start one with \"ctl cluster up\"\n", 1)
     );
 
-    let mut lab = Lab::of(1, 1, 0).await.unwrap();
+    let mut lab = Lab::with_size(1, 1, 0).await.unwrap();
     lab.cluster.down().unwrap();
     let output = lab.ctl().unwrap().run("get po").await.unwrap();
     assert_eq!(output.code, 1);
@@ -188,26 +188,26 @@ async fn where_no_cluster_is_it_is_said_so() {
 }
 
 #[tokio::test]
-async fn verbs_agree_on_the_cluster_in_a_subfolder() {
-    let (folder, ctl) = Scratch::new().unwrap();
-    fs::create_dir_all(folder.path().join("a/b")).unwrap();
-    let (up, sub) = ("cluster up --detach --apiservers 1 --controller-managers 1 --nodes 0", ctl.in_subfolder("a/b"));
+async fn commands_find_the_cluster_from_a_subdirectory() {
+    let (dir, ctl) = Scratch::new().unwrap();
+    fs::create_dir_all(dir.path().join("a/b")).unwrap();
+    let (up, sub) = ("cluster up --detach --apiservers 1 --controller-managers 1 --nodes 0", ctl.in_subdir("a/b"));
     ctl.succeed(up).await.unwrap();
-    let whole = folder.path().canonicalize().unwrap().join(".squall");
-    let whole = whole.display();
+    let cluster_dir = dir.path().canonicalize().unwrap().join(".squall");
+    let cluster_dir = cluster_dir.display();
     let found = sub.run(up).await.unwrap();
-    assert!(found.stdout.starts_with(&format!("found a cluster in {whole}\n")), "{found:?}");
-    for same in ["get ns -o name", "fault list", "config view"] {
-        let (above, below) = (ctl.run(same).await.unwrap(), sub.run(same).await.unwrap());
-        assert_eq!((above.code, above.stdout), (below.code, below.stdout), "{same}");
+    assert!(found.stdout.starts_with(&format!("found a cluster in {cluster_dir}\n")), "{found:?}");
+    for command in ["get ns -o name", "fault list", "config view"] {
+        let (in_parent, in_subdir) = (ctl.run(command).await.unwrap(), sub.run(command).await.unwrap());
+        assert_eq!((in_parent.code, in_parent.stdout), (in_subdir.code, in_subdir.stdout), "{command}");
     }
-    assert_eq!(running(&ctl).await.unwrap(), running(&sub).await.unwrap());
+    assert_eq!(running_members(&ctl).await.unwrap(), running_members(&sub).await.unwrap());
     // Running the command from a subdirectory must not delete the cluster by accident.
-    let refused = sub.run("cluster down --delete").await.unwrap();
-    assert_eq!(refused.code, 1);
-    assert!(refused.stderr.contains(&format!("to delete it, add --dir {whole}")), "{refused:?}");
-    sub.succeed(&format!("cluster down --delete --dir {whole}")).await.unwrap();
-    assert!(!folder.path().join(".squall").exists());
+    let rejected = sub.run("cluster down --delete").await.unwrap();
+    assert_eq!(rejected.code, 1);
+    assert!(rejected.stderr.contains(&format!("to delete it, add --dir {cluster_dir}")), "{rejected:?}");
+    sub.succeed(&format!("cluster down --delete --dir {cluster_dir}")).await.unwrap();
+    assert!(!dir.path().join(".squall").exists());
 }
 
 /// Invalid `cluster up` options and their errors.
@@ -222,20 +222,20 @@ const BAD_OPTIONS: &[(&str, &str)] = &[
 ];
 
 #[tokio::test]
-async fn a_cluster_that_cannot_be_is_not_begun() {
-    let (folder, ctl) = Scratch::new().unwrap();
-    fs::write(folder.path().join("images.yaml"), "images: [{name: a, answer: {status: 99, body: x}}]").unwrap();
+async fn invalid_cluster_options_create_nothing() {
+    let (dir, ctl) = Scratch::new().unwrap();
+    fs::write(dir.path().join("images.yaml"), "images: [{name: a, answer: {status: 99, body: x}}]").unwrap();
     for (command, expected) in BAD_OPTIONS {
         let output = ctl.run(command).await.unwrap();
         assert_eq!((output.stdout.as_str(), output.code), ("", 1), "{command}");
         assert!(output.stderr.starts_with(&format!("error: {expected}")), "{}", output.stderr);
-        assert!(!folder.path().join(".squall").exists(), "{command}");
+        assert!(!dir.path().join(".squall").exists(), "{command}");
     }
 }
 
 #[tokio::test]
-async fn a_cluster_that_is_there_is_not_brought_up_as_another() {
-    let (folder, ctl) = Scratch::new().unwrap();
+async fn existing_cluster_rejects_different_options() {
+    let (dir, ctl) = Scratch::new().unwrap();
     let up = "cluster up --detach --apiservers 1 --controller-managers 1 --nodes 0";
     ctl.succeed(up).await.unwrap();
     for other in ["--apiservers 3", "--controller-managers 2", "--nodes 1", "--timing k8s"] {
@@ -246,14 +246,14 @@ async fn a_cluster_that_is_there_is_not_brought_up_as_another() {
         assert!(output.stderr.starts_with(expected), "{}", output.stderr);
     }
     ctl.succeed("cluster up --detach --apiservers 1").await.unwrap();
-    assert_eq!(running(&ctl).await.unwrap().len(), 2);
+    assert_eq!(running_members(&ctl).await.unwrap().len(), 2);
     ctl.succeed("cluster down").await.unwrap();
-    assert_eq!(processes_in(folder.path()), [0; 0]);
+    assert_eq!(processes_in(dir.path()), [0; 0]);
 }
 
 #[tokio::test]
-async fn output_that_cannot_be_written_is_a_failure() {
-    let lab = Lab::of(1, 1, 0).await.unwrap();
+async fn stdout_write_error_fails_the_command() {
+    let lab = Lab::with_size(1, 1, 0).await.unwrap();
     let ctl = lab.ctl().unwrap();
     for command in ["get namespaces", "get namespaces -o yaml", "cluster status", "--help"] {
         let output = ctl.run_into("/dev/full", command).await.unwrap();
@@ -263,26 +263,26 @@ async fn output_that_cannot_be_written_is_a_failure() {
 }
 
 #[tokio::test]
-async fn a_port_that_is_taken_is_named_and_nothing_is_left_running() {
-    let mut lab = Lab::of(1, 1, 0).await.unwrap();
+async fn port_in_use_is_reported_and_no_process_remains() {
+    let mut lab = Lab::with_size(1, 1, 0).await.unwrap();
     lab.cluster.down().unwrap();
     let address = lab.client.endpoints()[0].trim_start_matches("https://").to_owned();
-    let taken = TcpListener::bind(&address).unwrap();
+    let listener = TcpListener::bind(&address).unwrap();
     let output = lab.ctl().unwrap().run("cluster up --detach").await.unwrap();
     assert_eq!(output.code, 1);
     assert!(output.stderr.contains(&format!("listening on {address}: Address already in use")), "{}", output.stderr);
     for member in lab.cluster.members() {
         assert_eq!(lab.cluster.state(member).1, None, "{member} was left running");
     }
-    drop(taken);
+    drop(listener);
 }
 
 #[tokio::test]
-async fn a_folder_of_another_version_or_a_damaged_one_is_refused() {
-    let mut lab = Lab::of(1, 1, 0).await.unwrap();
+async fn unsupported_format_version_or_corrupt_data_is_rejected() {
+    let mut lab = Lab::with_size(1, 1, 0).await.unwrap();
     lab.cluster.down().unwrap();
     let ctl = lab.ctl().unwrap();
-    let data = lab.cluster.folder().join("data/apiserver-0");
+    let data = lab.cluster.dir().join("data/apiserver-0");
 
     let mark = data.join("member.json");
     let good = fs::read_to_string(&mark).unwrap();
@@ -305,9 +305,9 @@ async fn a_folder_of_another_version_or_a_damaged_one_is_refused() {
     assert_eq!(output.code, 1);
     assert!(output.stderr.contains(segment.file_name().unwrap().to_str().unwrap()), "{}", output.stderr);
 
-    let description = lab.cluster.folder().join("cluster.json");
-    let text = fs::read_to_string(&description).unwrap();
-    fs::write(&description, text.replace("\"formatVersion\": 2", "\"formatVersion\": 9")).unwrap();
+    let cluster_json = lab.cluster.dir().join("cluster.json");
+    let text = fs::read_to_string(&cluster_json).unwrap();
+    fs::write(&cluster_json, text.replace("\"formatVersion\": 2", "\"formatVersion\": 9")).unwrap();
     let output = ctl.run("cluster status").await.unwrap();
     assert_eq!(output.code, 1);
     assert!(output.stderr.contains("has format version 9, but this binary reads version 2"), "{}", output.stderr);

@@ -19,80 +19,80 @@ fn is_update() -> bool {
 }
 
 /// Returns a directory with a copy of `examples/chapter` at the same relative path.
-fn folder_with_manifests() -> Scratch {
+fn dir_with_manifests() -> Scratch {
     let (scratch, _) = Scratch::new().unwrap();
-    let folder = scratch.path().join("examples/chapter");
-    std::fs::create_dir_all(&folder).unwrap();
+    let dir = scratch.path().join("examples/chapter");
+    std::fs::create_dir_all(&dir).unwrap();
     for entry in std::fs::read_dir(root().join("examples/chapter")).unwrap() {
         let path = entry.unwrap().path();
-        std::fs::copy(&path, folder.join(path.file_name().unwrap())).unwrap();
+        std::fs::copy(&path, dir.join(path.file_name().unwrap())).unwrap();
     }
     scratch
 }
 
-fn shell(lab: &Lab, folder: &Path) -> Shell {
-    Ctl::in_folder(folder).unwrap().shell(&lab.cluster.kubeconfig())
+fn shell(lab: &Lab, dir: &Path) -> Shell {
+    Ctl::in_dir(dir).unwrap().shell(&lab.cluster.kubeconfig())
 }
 
-fn same(name: &str, expected: &str, printed: &str, whole: &str) {
+fn assert_same(name: &str, expected: &str, printed: &str, full_output: &str) {
     let first = expected.lines().zip(printed.lines()).find(|(expected, printed)| expected != printed);
-    assert!(expected == printed, "{name} differs, first in {first:#?}\nactual output:\n{whole}");
+    assert!(expected == printed, "{name} differs, first in {first:#?}\nactual output:\n{full_output}");
 }
 
 #[tokio::test]
-async fn the_tour_is_as_it_says() {
-    let (lab, scratch) = (Lab::start().await.unwrap(), folder_with_manifests());
-    let shell = Ctl::in_folder(scratch.path()).unwrap().squall_shell(&lab.cluster.kubeconfig());
+async fn tour_output_matches_docs() {
+    let (lab, scratch) = (Lab::start().await.unwrap(), dir_with_manifests());
+    let shell = Ctl::in_dir(scratch.path()).unwrap().squall_shell(&lab.cluster.kubeconfig());
     let curl = shell.run("command -v curl").await.unwrap();
     assert_eq!(curl.code, 0, "the tour needs curl, which is not installed here");
     let file = root().join("docs/tour.md");
     let page = Page::parse(&std::fs::read_to_string(&file).unwrap());
     assert!(page.commands().len() > 50, "too few commands found in the tour");
-    let now = page.play(&shell).await.unwrap();
+    let actual = page.run(&shell).await.unwrap();
     if is_update() {
-        std::fs::write(&file, now.text()).unwrap();
+        std::fs::write(&file, actual.text()).unwrap();
         return;
     }
-    same("the tour", &page.compared().unwrap(), &now.compared().unwrap(), &now.text());
+    assert_same("the tour", &page.normalized().unwrap(), &actual.normalized().unwrap(), &actual.text());
 }
 
 /// The Korean translation must have the same commands, in the same order, with the same output.
 #[test]
-fn the_tour_in_korean_is_the_same_tour() {
+fn korean_tour_matches_english_tour() {
     let read = |name: &str| Page::parse(&std::fs::read_to_string(root().join("docs").join(name)).unwrap());
     let (english, korean) = (read("tour.md"), read("tour.ko.md"));
     assert_eq!(english.commands(), korean.commands());
     assert_eq!(english.outputs(), korean.outputs());
 }
 
-async fn follows_its_transcript(name: &str) {
-    let (lab, scratch) = (Lab::start().await.unwrap(), folder_with_manifests());
+async fn check_transcript(name: &str) {
+    let (lab, scratch) = (Lab::start().await.unwrap(), dir_with_manifests());
     let file = root().join("tests/ctl").join(name);
     let expected = std::fs::read_to_string(&file).unwrap();
-    let printed = Transcript::parse(&expected).play(&shell(&lab, scratch.path())).await.unwrap();
+    let printed = Transcript::parse(&expected).run(&shell(&lab, scratch.path())).await.unwrap();
     if is_update() {
         std::fs::write(&file, &printed).unwrap();
         return;
     }
-    same(name, &expected, &printed, &printed);
+    assert_same(name, &expected, &printed, &printed);
 }
 
 #[tokio::test]
-async fn verbs_say_what_kubectls_say() {
-    follows_its_transcript("verbs.txt").await;
+async fn command_output_matches_kubectl() {
+    check_transcript("verbs.txt").await;
 }
 
 #[tokio::test]
-async fn what_is_wrong_is_told_as_by_kubectl() {
-    follows_its_transcript("errors.txt").await;
+async fn error_output_matches_kubectl() {
+    check_transcript("errors.txt").await;
 }
 
 #[tokio::test]
-async fn rollouts_are_told_as_by_kubectl() {
-    follows_its_transcript("rollouts.txt").await;
+async fn rollout_output_matches_kubectl() {
+    check_transcript("rollouts.txt").await;
 }
 
 #[tokio::test]
-async fn a_client_side_update_is_told_as_by_kubectl_1_17() {
-    follows_its_transcript("rolling-update.txt").await;
+async fn rolling_update_output_matches_kubectl_1_17() {
+    check_transcript("rolling-update.txt").await;
 }

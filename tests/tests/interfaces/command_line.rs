@@ -6,7 +6,7 @@ use tokio::io::{AsyncBufReadExt, BufReader};
 const KUBIA: &str = include_str!("../../../examples/chapter/kubia-deployment-v1.yaml");
 
 #[tokio::test]
-async fn a_cluster_without_a_quorum_is_told_in_time_and_so_is_none_at_all() {
+async fn commands_fail_promptly_without_quorum_or_cluster() {
     let mut lab = Lab::start().await.unwrap();
     let leader = lab.raft_leader().await.unwrap();
     let others: Vec<_> = lab.cluster.members().into_iter().filter(|m| m.role == leader.role && *m != leader).collect();
@@ -28,10 +28,10 @@ async fn a_cluster_without_a_quorum_is_told_in_time_and_so_is_none_at_all() {
 }
 
 #[tokio::test]
-async fn pipes_terminals_and_interruptions_end_between_lines() {
-    let lab = Lab::of(1, 1, 2).await.unwrap();
+async fn closed_pipes_and_ctrl_c_exit_cleanly() {
+    let lab = Lab::with_size(1, 1, 2).await.unwrap();
     lab.create(KUBIA).await.unwrap();
-    lab.rolled_out("kubia").await.unwrap();
+    lab.wait_for_rollout("kubia").await.unwrap();
     let ctl = lab.ctl().unwrap();
     let shell = ctl.shell(&lab.cluster.kubeconfig());
     // A reader that closes the pipe is not an error.
@@ -62,10 +62,10 @@ async fn pipes_terminals_and_interruptions_end_between_lines() {
 }
 
 #[tokio::test]
-async fn on_a_terminal_a_rollout_is_drawn() {
-    let lab = Lab::of(1, 1, 2).await.unwrap();
+async fn rollout_status_draws_progress_on_a_terminal() {
+    let lab = Lab::with_size(1, 1, 2).await.unwrap();
     lab.create(KUBIA).await.unwrap();
-    lab.rolled_out("kubia").await.unwrap();
+    lab.wait_for_rollout("kubia").await.unwrap();
     let shell = lab.ctl().unwrap().shell(&lab.cluster.kubeconfig());
     if shell.run("command -v script").await.unwrap().code != 0 {
         eprintln!("skipped: `script`, which makes a terminal, is not installed here");
@@ -84,8 +84,8 @@ async fn on_a_terminal_a_rollout_is_drawn() {
 }
 
 #[tokio::test]
-async fn requests_are_logged_when_asked_for() {
-    let lab = Lab::of(1, 1, 1).await.unwrap();
+async fn verbose_flag_logs_requests() {
+    let lab = Lab::with_size(1, 1, 1).await.unwrap();
     lab.create(KUBIA).await.unwrap();
     let ctl = lab.ctl().unwrap();
     let quiet = ctl.run("get deploy kubia").await.unwrap();
@@ -94,8 +94,8 @@ async fn requests_are_logged_when_asked_for() {
     let path = "/apis/apps/v1/namespaces/default/deployments/kubia 200 OK in";
     assert!(logged.stderr.contains("Config loaded from file:  ") && logged.stderr.contains(path), "{logged:?}");
     assert!(!logged.stderr.contains("Body:"));
-    let refused = ctl.run("get deploy nosuch --v=6").await.unwrap();
-    assert!(refused.stderr.contains("404 Not Found in"), "{refused:?}");
+    let rejected = ctl.run("get deploy nosuch --v=6").await.unwrap();
+    assert!(rejected.stderr.contains("404 Not Found in"), "{rejected:?}");
     let bodies = ctl.run("scale deploy kubia --replicas=2 -v 8").await.unwrap();
     let patch = "Request Body: {\"spec\":{\"replicas\":2}}";
     assert!(bodies.stderr.contains(patch) && bodies.stderr.contains("Response Body: {"), "{bodies:?}");

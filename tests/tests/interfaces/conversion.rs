@@ -8,23 +8,23 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use serde_json::{Value, json};
 use squall_tests::{Lab, Rest, Webhook, wait_for};
 
-const DEFINITIONS: &str = "/apis/apiextensions.k8s.io/v1/customresourcedefinitions";
+const CRDS: &str = "/apis/apiextensions.k8s.io/v1/customresourcedefinitions";
 const JSON: &str = "application/json";
 
 /// Handles a ConversionReview: converts `spec.host` and `spec.port` in v1 to `spec.address` in v2, and back.
-fn answer(review: &Value, refuses: bool) -> String {
-    let asked = &review["request"];
-    let version = asked["desiredAPIVersion"].as_str().unwrap();
+fn handle_review(review: &Value, should_fail: bool) -> String {
+    let request = &review["request"];
+    let version = request["desiredAPIVersion"].as_str().unwrap();
     let objects: Vec<Value> =
-        asked["objects"].as_array().unwrap().iter().map(|object| converted(object, version)).collect();
+        request["objects"].as_array().unwrap().iter().map(|object| convert(object, version)).collect();
     let result =
-        if refuses { json!({"status": "Failed", "message": "not today"}) } else { json!({"status": "Success"}) };
-    let answer = json!({"apiVersion": review["apiVersion"], "kind": "ConversionReview",
-        "response": {"uid": asked["uid"], "result": result, "convertedObjects": objects}});
-    answer.to_string()
+        if should_fail { json!({"status": "Failed", "message": "not today"}) } else { json!({"status": "Success"}) };
+    let response = json!({"apiVersion": review["apiVersion"], "kind": "ConversionReview",
+        "response": {"uid": request["uid"], "result": result, "convertedObjects": objects}});
+    response.to_string()
 }
 
-fn converted(object: &Value, version: &str) -> Value {
+fn convert(object: &Value, version: &str) -> Value {
     let mut object = object.clone();
     let spec = object["spec"].clone();
     object["spec"] = match version.ends_with("v2") {
@@ -55,20 +55,21 @@ fn definition(webhook: &Webhook) -> Value {
 }
 
 #[tokio::test]
-async fn each_version_is_read_and_written_and_watched() {
-    let lab = Lab::of(3, 1, 0).await.unwrap();
-    let refuses = Arc::new(AtomicBool::new(false));
-    let shared = refuses.clone();
-    let webhook = Webhook::start(&lab, move |review| Some(answer(review, shared.load(Ordering::Relaxed))));
-    let (rest, webhook) = (Rest::of(&lab).unwrap(), webhook.await.unwrap());
-    let ask =
-        async |method: &str, path: &str, kind: &str, body: &Value| rest.send(method, path, kind, body).await.unwrap();
-    assert_eq!(ask("POST", DEFINITIONS, JSON, &definition(&webhook)).await.0, 201);
+async fn every_version_can_be_read_written_and_watched() {
+    let lab = Lab::with_size(3, 1, 0).await.unwrap();
+    let should_fail = Arc::new(AtomicBool::new(false));
+    let shared = should_fail.clone();
+    let webhook = Webhook::start(&lab, move |review| Some(handle_review(review, shared.load(Ordering::Relaxed))));
+    let (rest, webhook) = (Rest::new(&lab).unwrap(), webhook.await.unwrap());
+    let send = async |method: &str, path: &str, content_type: &str, body: &Value| {
+        rest.send(method, path, content_type, body).await.unwrap()
+    };
+    assert_eq!(send("POST", CRDS, JSON, &definition(&webhook)).await.0, 201);
     let path = |version: &str, rest: &str| format!("/apis/example.com/{version}/namespaces/default/servers{rest}");
     let served = wait_for("both versions", || async {
         match (
-            ask("GET", &path("v1", ""), "", &Value::Null).await.0,
-            ask("GET", &path("v2", ""), "", &Value::Null).await.0,
+            send("GET", &path("v1", ""), "", &Value::Null).await.0,
+            send("GET", &path("v2", ""), "", &Value::Null).await.0,
         ) {
             (200, 200) => Ok(()),
             codes => Err(codes),
@@ -77,16 +78,16 @@ async fn each_version_is_read_and_written_and_watched() {
     served.await.unwrap();
     let server = |version: &str, name: &str, spec: Value| json!({"apiVersion": format!("example.com/{version}"), "kind": "Server", "metadata": {"name": name}, "spec": spec});
     // Create in one version and read in the other.
-    let (code, made) = ask("POST", &path("v2", ""), JSON, &server("v2", "a", json!({"address": "a:80"}))).await;
+    let (code, created) = send("POST", &path("v2", ""), JSON, &server("v2", "a", json!({"address": "a:80"}))).await;
     assert_eq!(
-        (code, &made["apiVersion"], &made["spec"]),
+        (code, &created["apiVersion"], &created["spec"]),
         (201, &json!("example.com/v2"), &json!({"address": "a:80"}))
     );
-    let (_, read) = ask("GET", &path("v1", "/a"), "", &Value::Null).await;
+    let (_, read) = send("GET", &path("v1", "/a"), "", &Value::Null).await;
     assert_eq!(read["spec"], json!({"host": "a", "port": 80}));
-    assert_eq!(ask("POST", &path("v1", ""), JSON, &server("v1", "b", json!({"host": "b", "port": 81}))).await.0, 201);
+    assert_eq!(send("POST", &path("v1", ""), JSON, &server("v1", "b", json!({"host": "b", "port": 81}))).await.0, 201);
     // With `pretty=true`, the list is not streamed.
-    let (_, all) = ask("GET", &path("v2", "?pretty=true"), "", &Value::Null).await;
+    let (_, all) = send("GET", &path("v2", "?pretty=true"), "", &Value::Null).await;
     assert!(all["items"].is_array(), "{all}");
     let specs: Vec<&Value> = all["items"].as_array().unwrap().iter().map(|item| &item["spec"]).collect();
     assert_eq!(
@@ -96,13 +97,13 @@ async fn each_version_is_read_and_written_and_watched() {
 
     // Use each kind of update on the version that is not the storage version.
     let merge = json!({"spec": {"address": "c:82"}});
-    let (code, patched) = ask("PATCH", &path("v2", "/a"), "application/merge-patch+json", &merge).await;
+    let (code, patched) = send("PATCH", &path("v2", "/a"), "application/merge-patch+json", &merge).await;
     assert_eq!((code, &patched["spec"]), (200, &merge["spec"]));
     let applied = server("v2", "a", json!({"address": "d:83"}));
     let (code, found) =
-        ask("PATCH", &path("v2", "/a?fieldManager=me&force=true"), "application/apply-patch+yaml", &applied).await;
+        send("PATCH", &path("v2", "/a?fieldManager=me&force=true"), "application/apply-patch+yaml", &applied).await;
     assert_eq!((code, &found["spec"]), (200, &applied["spec"]), "{found}");
-    let (code, new) = ask(
+    let (code, new) = send(
         "PATCH",
         &path("v2", "/new?fieldManager=me"),
         "application/apply-patch+yaml",
@@ -110,60 +111,65 @@ async fn each_version_is_read_and_written_and_watched() {
     )
     .await;
     assert_eq!((code, &new["spec"]["address"]), (201, &json!("e:84")), "{new}");
-    let mut whole = found.clone();
-    whole["spec"]["address"] = json!("f:85");
-    assert_eq!(ask("PUT", &path("v2", "/a"), JSON, &whole).await.0, 200);
-    let (code, refused) = ask("PUT", &path("v2", "/a"), JSON, &whole).await;
-    assert_eq!(code, 409, "{refused}");
-    assert_eq!(ask("GET", &path("v1", "/a"), "", &Value::Null).await.1["spec"], json!({"host": "f", "port": 85}));
+    let mut updated = found.clone();
+    updated["spec"]["address"] = json!("f:85");
+    assert_eq!(send("PUT", &path("v2", "/a"), JSON, &updated).await.0, 200);
+    let (code, rejected) = send("PUT", &path("v2", "/a"), JSON, &updated).await;
+    assert_eq!(code, 409, "{rejected}");
+    assert_eq!(send("GET", &path("v1", "/a"), "", &Value::Null).await.1["spec"], json!({"host": "f", "port": 85}));
 
     let watched = rest.text(&path("v2", "?watch=true&timeoutSeconds=1&fieldSelector=metadata.name%3Da")).await.unwrap();
     assert!(watched.contains("ADDED") && watched.contains(r#""address":"f:85""#), "{watched}");
 
-    refuses.store(true, Ordering::Relaxed);
-    let (code, failed) = ask("GET", &path("v2", "/a"), "", &Value::Null).await;
+    should_fail.store(true, Ordering::Relaxed);
+    let (code, failed) = send("GET", &path("v2", "/a"), "", &Value::Null).await;
     let message = failed["message"].as_str().unwrap_or_default();
     assert!(
         code == 500 && message.contains("conversion webhook for example.com/v1, Kind=Server failed: not today"),
         "{code} {failed}"
     );
-    assert_eq!(ask("GET", &path("v1", "/a"), "", &Value::Null).await.0, 200, "reading the storage version needs no webhook");
-    the_stored_version_changes(&rest, &refuses).await;
+    assert_eq!(
+        send("GET", &path("v1", "/a"), "", &Value::Null).await.0,
+        200,
+        "reading the storage version needs no webhook"
+    );
+    check_storage_version_change(&rest, &should_fail).await;
 }
 
 /// Objects stored as v1 remain readable when v2 becomes the storage version, and migrate on their next write.
-async fn the_stored_version_changes(rest: &Rest, refuses: &AtomicBool) {
-    let ask =
-        async |method: &str, path: &str, kind: &str, body: &Value| rest.send(method, path, kind, body).await.unwrap();
+async fn check_storage_version_change(rest: &Rest, should_fail: &AtomicBool) {
+    let send = async |method: &str, path: &str, content_type: &str, body: &Value| {
+        rest.send(method, path, content_type, body).await.unwrap()
+    };
     let path = |version: &str, name: &str| format!("/apis/example.com/{version}/namespaces/default/servers{name}");
-    let get = async |version: &str, name: &str| ask("GET", &path(version, name), "", &Value::Null).await;
+    let get = async |version: &str, name: &str| send("GET", &path(version, name), "", &Value::Null).await;
     let change = json!([{"op": "add", "path": "/spec/versions/0/storage", "value": false},
         {"op": "add", "path": "/spec/versions/1/storage", "value": true}]);
-    let definition = format!("{DEFINITIONS}/servers.example.com");
-    let (code, changed) = ask("PATCH", &definition, "application/json-patch+json", &change).await;
+    let definition = format!("{CRDS}/servers.example.com");
+    let (code, changed) = send("PATCH", &definition, "application/json-patch+json", &change).await;
     assert_eq!((code, &changed["status"]["storedVersions"]), (200, &json!(["v1", "v2"])), "{changed}");
 
     // The webhook is still failing.
     assert_eq!(get("v1", "/b").await.1["spec"], json!({"host": "b", "port": 81}));
     assert_eq!(get("v2", "/b").await.0, 500);
-    refuses.store(false, Ordering::Relaxed);
+    should_fail.store(false, Ordering::Relaxed);
     let (_, read) = get("v2", "/b").await;
     assert_eq!(read["spec"], json!({"address": "b:81"}));
     let (_, all) = get("v2", "?pretty=true").await;
     let addresses: Vec<&Value> = all["items"].as_array().unwrap().iter().map(|item| &item["spec"]["address"]).collect();
     assert_eq!(addresses, ["f:85", "b:81", "e:84"]);
     let label = json!({"metadata": {"labels": {"app": "a"}}});
-    let (code, labelled) = ask("PATCH", &path("v2", "/a"), "application/merge-patch+json", &label).await;
+    let (code, labelled) = send("PATCH", &path("v2", "/a"), "application/merge-patch+json", &label).await;
     assert_eq!((code, &labelled["spec"]), (200, &json!({"address": "f:85"})), "{labelled}");
     // As in Kubernetes, even a no-op write migrates the object.
-    let (code, written) = ask("PUT", &path("v2", "/b"), JSON, &read).await;
+    let (code, written) = send("PUT", &path("v2", "/b"), JSON, &read).await;
     assert_eq!((code, &written["spec"]), (200, &read["spec"]));
     assert_ne!(written["metadata"]["resourceVersion"], read["metadata"]["resourceVersion"]);
-    let (_, again) = ask("PUT", &path("v2", "/b"), JSON, &written).await;
+    let (_, again) = send("PUT", &path("v2", "/b"), JSON, &written).await;
     assert_eq!(again["metadata"]["resourceVersion"], written["metadata"]["resourceVersion"]);
     assert_eq!(get("v1", "/b").await.1["spec"], json!({"host": "b", "port": 81}));
 
-    refuses.store(true, Ordering::Relaxed);
+    should_fail.store(true, Ordering::Relaxed);
     let codes = [get("v2", "/a").await.0, get("v2", "/b").await.0, get("v1", "/b").await.0, get("v1", "/new").await.0];
     assert_eq!(codes, [200, 200, 500, 200], "each object is stored in the version of its last write");
 }

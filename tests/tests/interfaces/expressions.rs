@@ -13,7 +13,7 @@ use squall_client::{ResourceRef, WriteOptions};
 use squall_tests::{Lab, Rest, wait_for};
 
 const CASES: &str = include_str!("../../../crates/api/tests/expressions.jsonl");
-const DEFINITIONS: &str = "/apis/apiextensions.k8s.io/v1/customresourcedefinitions";
+const CRDS: &str = "/apis/apiextensions.k8s.io/v1/customresourcedefinitions";
 
 /// A CRD with a validation rule, and an object to validate.
 struct Case {
@@ -71,47 +71,49 @@ fn fields(status: &Status) -> BTreeSet<String> {
 
 /// Returns whether a response names the same fields as Kubernetes. The messages are compared in
 /// `api/tests/expressions.rs`.
-fn agrees(code: i32, status: &Status, errors: &[String]) -> bool {
-    let wanted: BTreeSet<String> =
+fn matches_expected(code: i32, status: &Status, errors: &[String]) -> bool {
+    let expected: BTreeSet<String> =
         errors.iter().filter_map(|error| error.split_once(": ")).map(|(field, _)| field.to_owned()).collect();
     match errors.is_empty() {
         true => (200..300).contains(&code),
         // Responses use the versioned schema path, whereas Kubernetes' validator uses the legacy `spec.validation`
         // path.
-        false => code == 422 && fields(status).iter().map(|field| older(field)).collect::<BTreeSet<_>>() == wanted,
+        false => {
+            code == 422 && fields(status).iter().map(|field| legacy_path(field)).collect::<BTreeSet<_>>() == expected
+        }
     }
 }
 
-fn refused_so(error: &squall_client::Error, errors: &[String]) -> bool {
-    matches!(error, squall_client::Error::Api(error) if agrees(error.status.code, &error.status, errors))
+fn is_expected_rejection(error: &squall_client::Error, errors: &[String]) -> bool {
+    matches!(error, squall_client::Error::Api(error) if matches_expected(error.status.code, &error.status, errors))
 }
 
-fn older(field: &str) -> String {
+fn legacy_path(field: &str) -> String {
     field.replace("spec.versions[0].schema.openAPIV3Schema", "spec.validation.openAPIV3Schema")
 }
 
 #[tokio::test]
-async fn rules_are_judged_over_rest_and_grpc() {
-    let lab = Lab::of(1, 1, 0).await.unwrap();
-    let rest = Rest::of(&lab).unwrap();
-    let (mut wrong, mut served) = (Vec::new(), Vec::new());
+async fn cel_rules_are_evaluated_over_rest_and_grpc() {
+    let lab = Lab::with_size(1, 1, 0).await.unwrap();
+    let rest = Rest::new(&lab).unwrap();
+    let (mut mismatches, mut served) = (Vec::new(), Vec::new());
     for case in cases() {
-        let (code, answer) = rest.send("POST", DEFINITIONS, "application/json", &case.definition).await.unwrap();
-        let refused = case.errors.iter().any(|error| error.starts_with("spec.validation"));
-        let errors = if refused { case.errors.as_slice() } else { &[] };
-        let status: Status = serde_json::from_value(answer.clone()).unwrap_or_default();
-        if !agrees(code.into(), &status, errors) {
-            wrong.push(format!("definition over REST: {code} {answer}\n  expected {errors:#?}"));
+        let (code, response) = rest.send("POST", CRDS, "application/json", &case.definition).await.unwrap();
+        let rejected = case.errors.iter().any(|error| error.starts_with("spec.validation"));
+        let errors = if rejected { case.errors.as_slice() } else { &[] };
+        let status: Status = serde_json::from_value(response.clone()).unwrap_or_default();
+        if !matches_expected(code.into(), &status, errors) {
+            mismatches.push(format!("definition over REST: {code} {response}\n  expected {errors:#?}"));
         }
-        if !refused {
+        if !rejected {
             served.push(case);
             continue;
         }
         let definition = Object::from_json(Kind::CustomResourceDefinition, case.definition.clone()).unwrap();
         let all = ResourceRef::collection(Kind::CustomResourceDefinition, "");
-        let answer = lab.client.create(&all, squall_client::manifest(&definition), WriteOptions::default()).await;
-        if !answer.is_err_and(|error| refused_so(&error, errors)) {
-            wrong.push(format!("definition over gRPC, expected {errors:#?}"));
+        let response = lab.client.create(&all, squall_client::manifest(&definition), WriteOptions::default()).await;
+        if !response.is_err_and(|error| is_expected_rejection(&error, errors)) {
+            mismatches.push(format!("definition over gRPC, expected {errors:#?}"));
         }
     }
     assert!(served.len() > 250, "only {} rules were accepted", served.len());
@@ -120,28 +122,28 @@ async fn rules_are_judged_over_rest_and_grpc() {
         let known = wait_for("the kind to be served", || async {
             match rest.send("GET", &path, "", &Value::Null).await.unwrap() {
                 (200, _) => Ok(()),
-                (code, answer) => Err(format!("{code} {answer}")),
+                (code, response) => Err(format!("{code} {response}")),
             }
         });
         known.await.unwrap();
         let object = object.as_ref().unwrap();
-        let dry = format!("{path}?dryRun=All");
-        let (code, answer) = rest.send("POST", &dry, "application/json", object).await.unwrap();
-        let status: Status = serde_json::from_value(answer.clone()).unwrap_or_default();
-        if !agrees(code.into(), &status, errors) {
-            wrong.push(format!("{object} over REST: {code} {answer}\n  expected {errors:#?}"));
+        let dry_run_path = format!("{path}?dryRun=All");
+        let (code, response) = rest.send("POST", &dry_run_path, "application/json", object).await.unwrap();
+        let status: Status = serde_json::from_value(response.clone()).unwrap_or_default();
+        if !matches_expected(code.into(), &status, errors) {
+            mismatches.push(format!("{object} over REST: {code} {response}\n  expected {errors:#?}"));
         }
         let object = Object::from_json(*kind, object.clone()).unwrap();
         let options = WriteOptions { dry_run: true, ..WriteOptions::default() };
-        let answer =
+        let response =
             lab.client.create(&ResourceRef::collection(*kind, ""), squall_client::manifest(&object), options).await;
-        let agreed = match &answer {
+        let is_match = match &response {
             Ok(_) => errors.is_empty(),
-            Err(error) => refused_so(error, errors),
+            Err(error) => is_expected_rejection(error, errors),
         };
-        if !agreed {
-            wrong.push(format!("{} over gRPC: {answer:?}\n  expected {errors:#?}", kind.info().kind));
+        if !is_match {
+            mismatches.push(format!("{} over gRPC: {response:?}\n  expected {errors:#?}", kind.info().kind));
         }
     }
-    assert!(wrong.is_empty(), "{} differ:\n{}", wrong.len(), wrong.join("\n"));
+    assert!(mismatches.is_empty(), "{} differ:\n{}", mismatches.len(), mismatches.join("\n"));
 }

@@ -18,7 +18,7 @@ fn root() -> PathBuf {
 }
 
 /// Returns a directory with a copy of the manifests in `examples/chapter`.
-fn folder_with_manifests() -> Scratch {
+fn dir_with_manifests() -> Scratch {
     let (scratch, _) = Scratch::new().unwrap();
     for entry in std::fs::read_dir(root().join("examples/chapter")).unwrap() {
         let path = entry.unwrap().path();
@@ -33,15 +33,15 @@ pub fn skipped(why: &str) {
     eprintln!("skipped: {why}");
 }
 
-async fn follows_its_transcript(name: &str) {
+async fn check_transcript(name: &str) {
     let Some(kubectl) = Kubectl::installed().into_iter().find(|kubectl| kubectl.version == WRITTEN_WITH) else {
         return skipped(&format!("kubectl {WRITTEN_WITH} is not installed here"));
     };
-    let (lab, scratch) = (Lab::start().await.unwrap(), folder_with_manifests());
+    let (lab, scratch) = (Lab::start().await.unwrap(), dir_with_manifests());
     let file = root().join("tests/kubectl").join(name);
     let expected = std::fs::read_to_string(&file).unwrap();
     let transcript = Transcript::parse(&expected);
-    let printed = transcript.play(&kubectl.shell(scratch.path(), &lab.cluster.kubeconfig())).await.unwrap();
+    let printed = transcript.run(&kubectl.shell(scratch.path(), &lab.cluster.kubeconfig())).await.unwrap();
     if std::env::var_os("UPDATE_TRANSCRIPTS").is_some() {
         std::fs::write(&file, &printed).unwrap();
     }
@@ -51,17 +51,17 @@ async fn follows_its_transcript(name: &str) {
 
 #[tokio::test]
 async fn kubectl_applies_replaces_and_edits() {
-    follows_its_transcript("apply.txt").await;
+    check_transcript("apply.txt").await;
 }
 
 #[tokio::test]
-async fn kubectl_is_told_what_is_wrong() {
-    follows_its_transcript("errors.txt").await;
+async fn kubectl_errors_match_transcript() {
+    check_transcript("errors.txt").await;
 }
 
 #[tokio::test]
-async fn kubectl_does_everything_else() {
-    follows_its_transcript("verbs.txt").await;
+async fn kubectl_commands_match_transcript() {
+    check_transcript("verbs.txt").await;
 }
 
 #[tokio::test]
@@ -70,7 +70,7 @@ async fn every_installed_kubectl_works() {
     if installed.is_empty() {
         return skipped("kubectl is not installed here");
     }
-    let (lab, scratch) = (Lab::start().await.unwrap(), folder_with_manifests());
+    let (lab, scratch) = (Lab::start().await.unwrap(), dir_with_manifests());
     let kubeconfig = lab.cluster.kubeconfig();
     for kubectl in installed {
         for command in [

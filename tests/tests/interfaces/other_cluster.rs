@@ -38,9 +38,9 @@ async fn respond(cluster: Arc<Rest>, request: Request<Incoming>) -> Result<Respo
 }
 
 #[tokio::test]
-async fn a_cluster_of_others_is_explained_and_never_written() {
-    let lab = Lab::of(1, 1, 1).await.unwrap();
-    let cluster = Arc::new(Rest::of(&lab).unwrap());
+async fn foreign_cluster_is_explained_but_never_written() {
+    let lab = Lab::with_size(1, 1, 1).await.unwrap();
+    let cluster = Arc::new(Rest::new(&lab).unwrap());
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let server = format!("http://{}", listener.local_addr().unwrap());
     tokio::spawn(async move {
@@ -56,8 +56,8 @@ async fn a_cluster_of_others_is_explained_and_never_written() {
         "users": [{"name": "eve", "user": {"token": "secret"}}],
         "contexts": [{"name": "prod", "context": {"cluster": "prod", "user": "eve"}}],
     });
-    let folder = tempfile::tempdir().unwrap();
-    let file = folder.path().join("config");
+    let dir = tempfile::tempdir().unwrap();
+    let file = dir.path().join("config");
     std::fs::write(&file, config.to_string()).unwrap();
     let (ctl, flag) = (lab.ctl().unwrap(), format!("--kubeconfig {}", file.display()));
     ctl.succeed("create deployment web --image=nginx:missing").await.unwrap();
@@ -72,6 +72,6 @@ async fn a_cluster_of_others_is_explained_and_never_written() {
     assert!(pods.stdout.starts_with("pod/web-"), "{pods:?}");
     let history = ctl.run(&format!("history deployment web {flag}")).await.unwrap();
     assert!(history.stdout.contains("deployment.apps/web created"), "{history:?}");
-    let refused = ctl.run(&format!("delete deployment web {flag}")).await.unwrap();
-    assert!(refused.code == 1 && refused.stderr.contains("not a Squall cluster"), "{refused:?}");
+    let rejected = ctl.run(&format!("delete deployment web {flag}")).await.unwrap();
+    assert!(rejected.code == 1 && rejected.stderr.contains("not a Squall cluster"), "{rejected:?}");
 }

@@ -15,53 +15,53 @@ fn project() -> PathBuf {
 /// Runs a command that must succeed, and returns its standard output.
 fn run(command: &mut Command) -> String {
     let output = command.output().unwrap();
-    let (said, errors) = (String::from_utf8_lossy(&output.stdout), String::from_utf8_lossy(&output.stderr));
-    assert!(output.status.success(), "{command:?}: {errors}{said}");
-    said.into_owned()
+    let (stdout, stderr) = (String::from_utf8_lossy(&output.stdout), String::from_utf8_lossy(&output.stderr));
+    assert!(output.status.success(), "{command:?}: {stderr}{stdout}");
+    stdout.into_owned()
 }
 
 /// Finds a tool on `PATH` or in the directory where `.ci/run` installs tools.
 fn find(program: &str) -> Option<PathBuf> {
     let path = std::env::var_os("PATH").unwrap_or_default();
-    let folders = std::env::split_paths(&path).chain([project().join("target/tools")]);
-    folders.map(|folder| folder.join(program)).find(|file| file.is_file())
+    let dirs = std::env::split_paths(&path).chain([project().join("target/tools")]);
+    dirs.map(|dir| dir.join(program)).find(|file| file.is_file())
 }
 
 /// Writes the contents of a release archive as `./dist` lays them out, using the binary of this build.
-fn archive(folder: &Path) {
-    let program = Ctl::in_folder(folder).unwrap().program().with_file_name("squall");
-    run(Command::new("strip").arg("-o").arg(folder.join("squall")).arg(&program));
-    fs::copy(project().join("LICENSE"), folder.join("LICENSE")).unwrap();
-    fs::write(folder.join("squall.cdx.json"), "{}").unwrap();
-    fs::create_dir(folder.join("completions")).unwrap();
+fn write_release_files(dir: &Path) {
+    let program = Ctl::in_dir(dir).unwrap().binary().with_file_name("squall");
+    run(Command::new("strip").arg("-o").arg(dir.join("squall")).arg(&program));
+    fs::copy(project().join("LICENSE"), dir.join("LICENSE")).unwrap();
+    fs::write(dir.join("squall.cdx.json"), "{}").unwrap();
+    fs::create_dir(dir.join("completions")).unwrap();
     for shell in ["bash", "zsh", "fish"] {
         let script = run(Command::new(&program).args(["completion", shell]));
-        fs::write(folder.join(format!("completions/squall.{shell}")), script).unwrap();
+        fs::write(dir.join(format!("completions/squall.{shell}")), script).unwrap();
     }
-    run(Command::new(&program).arg("man-pages").arg(folder.join("man")));
+    run(Command::new(&program).arg("man-pages").arg(dir.join("man")));
 }
 
 #[test]
-fn the_debian_package_is_installed_and_removed() {
+fn debian_package_installs_and_purges() {
     if find("dpkg-deb").is_none() || !rustix::process::geteuid().is_root() {
         eprintln!("not tested: it needs dpkg, and only root can install packages");
         return;
     }
     let scratch = tempfile::tempdir().unwrap();
     let (files, out, root) = (scratch.path().join("files"), scratch.path().join("out"), scratch.path().join("root"));
-    [&files, &out].iter().for_each(|folder| fs::create_dir(folder).unwrap());
-    archive(&files);
+    [&files, &out].iter().for_each(|dir| fs::create_dir(dir).unwrap());
+    write_release_files(&files);
     let mut debian = Command::new(project().join("packaging/debian"));
     // Skip compression: the package is unpacked right away.
     debian.env("DPKG_DEB_COMPRESSOR_TYPE", "none").arg(&files).args(["1.2.3", "x86_64-unknown-linux-gnu"]).arg(&out);
     run(&mut debian);
 
     // A root directory that contains only an empty dpkg database.
-    let known = root.join("var/lib/dpkg");
-    ["info", "updates"].iter().for_each(|folder| fs::create_dir_all(known.join(folder)).unwrap());
-    fs::write(known.join("status"), "").unwrap();
-    let dpkg = |words: &[&str]| {
-        run(Command::new("dpkg").arg(format!("--root={}", root.display())).arg("--force-architecture").args(words))
+    let dpkg_db = root.join("var/lib/dpkg");
+    ["info", "updates"].iter().for_each(|dir| fs::create_dir_all(dpkg_db.join(dir)).unwrap());
+    fs::write(dpkg_db.join("status"), "").unwrap();
+    let dpkg = |args: &[&str]| {
+        run(Command::new("dpkg").arg(format!("--root={}", root.display())).arg("--force-architecture").args(args))
     };
     dpkg(&["--install", &out.join("squall_1.2.3_amd64.deb").display().to_string()]);
     let version = run(Command::new(root.join("usr/bin/squall")).args(["version", "--client"]));
@@ -75,7 +75,7 @@ fn the_debian_package_is_installed_and_removed() {
 
 /// Runs the Python package's own tests against the binary of this build.
 #[test]
-fn the_python_package_keeps_its_promises() {
+fn python_package_tests_pass() {
     let package = project().join("packaging/python");
     let modules = [project().join("target/python"), package.clone()];
     let mut python = Command::new("python3");
@@ -85,20 +85,20 @@ fn the_python_package_keeps_its_promises() {
         eprintln!("not tested: pytest is not installed; .ci/run does that");
         return;
     }
-    let program = Ctl::in_folder(&package).unwrap().program().with_file_name("squall");
+    let program = Ctl::in_dir(&package).unwrap().binary().with_file_name("squall");
     let mut tests = Command::new("python3");
     tests.current_dir(&package).envs(python.get_envs().filter_map(|(name, value)| Some((name, value?))));
     run(tests.env("SQUALL", program).args(["-m", "pytest", "-p", "squall.plugin", "-p", "no:cacheprovider", "tests"]));
 }
 
 #[tokio::test]
-async fn the_chart_is_rendered_and_an_apiserver_takes_it() {
+async fn helm_chart_renders_and_is_accepted() {
     let Some(helm) = find("helm") else {
         eprintln!("not tested: helm is not installed; .ci/run does that");
         return;
     };
     let (scratch, _) = Scratch::new().unwrap();
-    let ctl = Ctl::in_folder(scratch.path()).unwrap();
+    let ctl = Ctl::in_dir(scratch.path()).unwrap();
     ctl.succeed("cluster up --detach --apiservers 1 --nodes 0").await.unwrap();
     let service = ctl.succeed("get svc kubernetes -o jsonpath={.spec.clusterIP}").await.unwrap().stdout;
     let range = service.rsplit_once('.').unwrap().0;

@@ -10,7 +10,7 @@ const RC: &str = include_str!("../../../examples/chapter/kubia-rc-and-service-v2
 /// differ.
 const VERSION: &str = "1.36";
 
-const OTHERS: &str = "
+const OTHER_OBJECTS: &str = "
 {apiVersion: v1, kind: ConfigMap, metadata: {name: settings, labels: {a: b}}, data: {file.txt: \"a\\nb\\n\"}, binaryData: {bin: AAEC}}
 ---
 {apiVersion: v1, kind: Secret, metadata: {name: keys}, data: {password: czNjcmV0}}
@@ -22,7 +22,7 @@ const OTHERS: &str = "
 {apiVersion: v1, kind: LimitRange, metadata: {name: sizes}, spec: {limits: [{type: Pod, max: {memory: 8Gi}, min: {memory: 1Mi}}]}}";
 
 /// The commands to compare. Their output must not change between two runs, except for ages.
-const QUESTIONS: [&str; 43] = [
+const COMMANDS: [&str; 43] = [
     "get deploy",
     "get deploy,rs,rc,svc,po -o wide",
     "get all --show-labels",
@@ -69,7 +69,7 @@ const QUESTIONS: [&str; 43] = [
 ];
 
 #[tokio::test]
-async fn kubectl_and_ctl_say_the_same() {
+async fn kubectl_and_ctl_print_the_same_output() {
     let Some(kubectl) = Kubectl::installed().into_iter().find(|kubectl| kubectl.version == VERSION) else {
         // The gate installs it.
         assert!(std::env::var_os("CI").is_none(), "kubectl {VERSION} is not installed here");
@@ -79,10 +79,10 @@ async fn kubectl_and_ctl_say_the_same() {
     let lab = Lab::start().await.unwrap();
     lab.create(KUBIA).await.unwrap();
     lab.create(RC.split("---").next().unwrap()).await.unwrap();
-    lab.rolled_out("kubia").await.unwrap();
+    lab.wait_for_rollout("kubia").await.unwrap();
     lab.set_image("kubia", "luksa/kubia:v2").await.unwrap();
-    lab.rolled_out("kubia").await.unwrap();
-    lab.create(OTHERS).await.unwrap();
+    lab.wait_for_rollout("kubia").await.unwrap();
+    lab.create(OTHER_OBJECTS).await.unwrap();
     let ctl = lab.ctl().unwrap().shell(&lab.cluster.kubeconfig());
     wait_for("the old pods to be gone", || async {
         let pods = ctl.run("ctl get po --no-headers").await.unwrap().stdout;
@@ -90,32 +90,30 @@ async fn kubectl_and_ctl_say_the_same() {
     })
     .await
     .unwrap();
-    let real = kubectl.shell(&ctl.folder, &lab.cluster.kubeconfig());
-    let mut different = Vec::new();
-    for question in QUESTIONS {
+    let real = kubectl.shell(&ctl.dir, &lab.cluster.kubeconfig());
+    let mut differences = Vec::new();
+    for command in COMMANDS {
         // By default, kubectl 1.36 shows events only when it describes a single object. `ctl` follows 1.32, which
         // always shows them.
-        let question = question.replace("describe ", "describe --show-events=true ");
+        let command = command.replace("describe ", "describe --show-events=true ");
         // An age can change between the two commands.
-        let (one, other) = (
-            ctl.run(&format!("ctl {question}")).await.unwrap(),
-            real.run(&format!("kubectl {question}")).await.unwrap(),
-        );
+        let (one, other) =
+            (ctl.run(&format!("ctl {command}")).await.unwrap(), real.run(&format!("kubectl {command}")).await.unwrap());
         let text = |output: &squall_tests::Output| {
-            let stdout = as_both_say(&masked(&output.stdout).unwrap());
+            let stdout = without_version_differences(&masked(&output.stdout).unwrap());
             (output.code, stdout, output.stderr.replace("kubectl", "ctl"))
         };
         let (ours, theirs) = (text(&one), text(&other));
         if ours != theirs {
             let first = ours.1.lines().zip(theirs.1.lines()).find(|(one, other)| one != other);
-            different.push(format!("{question}: first in {first:#?}\nctl: {ours:#?}\nkubectl: {theirs:#?}"));
+            differences.push(format!("{command}: first in {first:#?}\nctl: {ours:#?}\nkubectl: {theirs:#?}"));
         }
     }
-    assert!(different.is_empty(), "{}", different.join("\n"));
+    assert!(differences.is_empty(), "{}", differences.join("\n"));
 }
 
 /// Removes lines that only one version prints: 1.32 lists the secrets of a service account.
-fn as_both_say(text: &str) -> String {
-    let of_one = |line: &&str| ["Mountable secrets:", "Tokens:"].iter().all(|start| !line.starts_with(start));
-    text.lines().filter(of_one).collect::<Vec<_>>().join("\n")
+fn without_version_differences(text: &str) -> String {
+    let is_common = |line: &&str| ["Mountable secrets:", "Tokens:"].iter().all(|start| !line.starts_with(start));
+    text.lines().filter(is_common).collect::<Vec<_>>().join("\n")
 }

@@ -5,8 +5,8 @@ use squall_tests::{Lab, holds, wait_for};
 const KUBIA: &str = include_str!("../../../examples/chapter/kubia-deployment-v1.yaml");
 
 #[tokio::test]
-async fn each_kind_of_patch_does_what_it_says() {
-    let lab = Lab::of(1, 1, 0).await.unwrap();
+async fn merge_strategic_and_json_patches_apply() {
+    let lab = Lab::with_size(1, 1, 0).await.unwrap();
     lab.create(KUBIA).await.unwrap();
     let ctl = lab.ctl().unwrap();
     for (arguments, printed) in [
@@ -30,18 +30,18 @@ async fn each_kind_of_patch_does_what_it_says() {
     let spec = lab.deployments().get("kubia").await.unwrap().spec;
     let names: Vec<&str> = spec.template.spec.containers.iter().map(|container| container.name.as_str()).collect();
     assert_eq!((names.as_slice(), spec.min_ready_seconds), (&["more", "nodejs"][..], 0), "lists merge by name");
-    let refused = ctl
+    let rejected = ctl
         .run("patch deployment kubia --type json -p [{\"op\":\"test\",\"path\":\"/spec/replicas\",\"value\":99}]")
         .await
         .unwrap();
-    assert_eq!(refused.code, 1, "{}", refused.stdout);
+    assert_eq!(rejected.code, 1, "{}", rejected.stdout);
 }
 
 #[tokio::test]
-async fn apply_leaves_alone_what_others_added() {
-    let lab = Lab::of(1, 1, 0).await.unwrap();
+async fn apply_keeps_fields_added_by_others() {
+    let lab = Lab::with_size(1, 1, 0).await.unwrap();
     let ctl = lab.ctl().unwrap();
-    let file = lab.cluster.folder().join("kubia.yaml");
+    let file = lab.cluster.dir().join("kubia.yaml");
     let apply = async |manifest: &str| {
         std::fs::write(&file, manifest).unwrap();
         let output = ctl.run(&format!("apply -f {}", file.display())).await.unwrap();

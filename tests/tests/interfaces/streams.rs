@@ -8,7 +8,7 @@ use squall_api::kinds::is_pod_ready;
 use squall_api::{Kind, Object};
 use squall_client::Kubeconfig;
 use squall_tests::kubectl::Kubectl;
-use squall_tests::raw::{Identity, Protocol, Raw};
+use squall_tests::raw::{Identity, Protocol, RawClient};
 use squall_tests::{Lab, Scratch, holds, wait_for};
 use tokio::net::TcpStream;
 use tokio_rustls::client::TlsStream;
@@ -34,28 +34,28 @@ spec:
 /// Opens a WebSocket with the given subprotocol, if not empty. If the upgrade is rejected, returns the status code and
 /// body.
 async fn open(lab: &Lab, path: &str, protocol: &str) -> Result<Socket, (u16, String)> {
-    let raw = Raw::of(Kubeconfig::read(&lab.cluster.kubeconfig()).unwrap().current().unwrap()).unwrap();
+    let raw = RawClient::new(Kubeconfig::read(&lab.cluster.kubeconfig()).unwrap().current().unwrap()).unwrap();
     let stream = raw.connect(Identity::User, Protocol::Http1).await.unwrap();
     let mut request = format!("wss://apiserver.squall{path}").into_client_request().unwrap();
     if !protocol.is_empty() {
         request.headers_mut().insert("sec-websocket-protocol", protocol.parse().unwrap());
     }
     match tokio_tungstenite::client_async(request, stream).await {
-        Ok((socket, answer)) => {
-            let chosen = answer.headers().get("sec-websocket-protocol").map(|value| value.to_str().unwrap());
+        Ok((socket, response)) => {
+            let chosen = response.headers().get("sec-websocket-protocol").map(|value| value.to_str().unwrap());
             assert_eq!(chosen.unwrap_or_default(), protocol);
             Ok(socket)
         }
-        Err(Error::Http(answer)) => {
-            let text = String::from_utf8_lossy(answer.body().as_deref().unwrap_or_default()).into_owned();
-            Err((answer.status().as_u16(), text))
+        Err(Error::Http(response)) => {
+            let text = String::from_utf8_lossy(response.body().as_deref().unwrap_or_default()).into_owned();
+            Err((response.status().as_u16(), text))
         }
         Err(error) => Err((0, error.to_string())),
     }
 }
 
 /// Reads all data messages until the server closes the socket.
-async fn all(mut socket: Socket) -> Vec<Message> {
+async fn read_all(mut socket: Socket) -> Vec<Message> {
     let mut messages = Vec::new();
     while let Some(Ok(message)) = socket.next().await {
         if matches!(message, Message::Text(_) | Message::Binary(_)) {
@@ -67,15 +67,15 @@ async fn all(mut socket: Socket) -> Vec<Message> {
 
 /// Concatenates the data of one channel.
 fn channel(messages: &[Message], number: u8) -> String {
-    let of = |message: &Message| match message {
+    let payload = |message: &Message| match message {
         Message::Binary(bytes) => bytes.strip_prefix(&[number]).map(<[u8]>::to_vec),
         _ => None,
     };
-    String::from_utf8(messages.iter().filter_map(of).collect::<Vec<_>>().concat()).unwrap()
+    String::from_utf8(messages.iter().filter_map(payload).collect::<Vec<_>>().concat()).unwrap()
 }
 
-async fn with_pod() -> Lab {
-    let lab = Lab::of(1, 1, 1).await.unwrap();
+async fn lab_with_pod() -> Lab {
+    let lab = Lab::with_size(1, 1, 1).await.unwrap();
     lab.create(POD).await.unwrap();
     wait_for("the pod to be ready", || async {
         let pods = lab.list(Kind::Pod).await.map_err(|error| error.to_string())?;
@@ -88,12 +88,12 @@ async fn with_pod() -> Lab {
 }
 
 #[tokio::test]
-async fn a_command_answers_in_every_protocol() {
-    let lab = with_pod().await;
+async fn exec_works_with_every_websocket_protocol() {
+    let lab = lab_with_pod().await;
     let pod = "/api/v1/namespaces/default/pods/x";
     let exec = format!("{pod}/exec?stdout=1&stderr=1&container=main&command=sh&command=-c&command=");
     for protocol in ["v5.channel.k8s.io", "v4.channel.k8s.io", "channel.k8s.io", ""] {
-        let messages = all(open(&lab, &format!("{exec}echo%20hi;exit%203"), protocol).await.unwrap()).await;
+        let messages = read_all(open(&lab, &format!("{exec}echo%20hi;exit%203"), protocol).await.unwrap()).await;
         assert_eq!(channel(&messages, 1), "hi\n", "{protocol}");
         let status = channel(&messages, 3);
         let text = "command terminated with non-zero exit code: exit status 3";
@@ -104,7 +104,7 @@ async fn a_command_answers_in_every_protocol() {
             assert_eq!(status, text);
         }
     }
-    let texts = all(open(&lab, &format!("{exec}echo%20hi"), "v4.base64.channel.k8s.io").await.unwrap()).await;
+    let texts = read_all(open(&lab, &format!("{exec}echo%20hi"), "v4.base64.channel.k8s.io").await.unwrap()).await;
     assert!(texts.contains(&Message::text("1aGkK")), "{texts:?}");
     for (path, protocol, code, text) in [
         (format!("{pod}/exec?stdout=1"), "v4.channel.k8s.io", 400, "must specify a command"),
@@ -113,32 +113,32 @@ async fn a_command_answers_in_every_protocol() {
         (format!("{pod}/exec?stdout=1&command=ls&container=no"), "", 400, "container no is not valid for pod x"),
         (format!("{pod}no/exec?stdout=1&command=ls"), "", 404, "pods \\\"xno\\\" not found"),
     ] {
-        let refused = open(&lab, &path, protocol).await.err().unwrap();
-        assert!(refused.0 == code && refused.1.contains(text), "{path}: {refused:?}");
+        let rejected = open(&lab, &path, protocol).await.err().unwrap();
+        assert!(rejected.0 == code && rejected.1.contains(text), "{path}: {rejected:?}");
     }
 }
 
 #[tokio::test]
-async fn a_port_is_forwarded_and_the_log_is_read() {
-    let lab = with_pod().await;
+async fn port_forward_and_logs_work_over_websocket() {
+    let lab = lab_with_pod().await;
     let pod = "/api/v1/namespaces/default/pods/x";
     let mut socket = open(&lab, &format!("{pod}/portforward?ports=8080,9"), "v4.channel.k8s.io").await.unwrap();
     let request = b"\0GET / HTTP/1.1\r\nhost: x\r\nconnection: close\r\n\r\n";
     socket.send(Message::binary(request.to_vec())).await.unwrap();
-    let messages = all(socket).await;
+    let messages = read_all(socket).await;
     assert!(messages.contains(&Message::binary(b"\0\x90\x1f".to_vec())), "the port comes first");
     assert!(channel(&messages[4..], 0).contains("This is v1 running in pod x"), "{messages:?}");
-    let refused = channel(&messages[4..], 3);
-    assert!(refused.starts_with("error forwarding port 9 to pod x") && refused.contains("refused"), "{refused}");
+    let error = channel(&messages[4..], 3);
+    assert!(error.starts_with("error forwarding port 9 to pod x") && error.contains("refused"), "{error}");
 
-    let log = all(open(&lab, &format!("{pod}/log"), "binary.k8s.io").await.unwrap()).await;
+    let log = read_all(open(&lab, &format!("{pod}/log"), "binary.k8s.io").await.unwrap()).await;
     let log: Vec<u8> = log.into_iter().flat_map(Message::into_data).collect();
     assert!(String::from_utf8(log).unwrap().contains("GET / 200"));
 }
 
 #[tokio::test]
-async fn a_page_watches() {
-    let lab = Lab::of(1, 1, 0).await.unwrap();
+async fn watch_works_over_websocket() {
+    let lab = Lab::with_size(1, 1, 0).await.unwrap();
     let path = "/api/v1/namespaces/default/configmaps?watch=true&allowWatchBookmarks=true";
     let mut socket = open(&lab, path, "base64.binary.k8s.io").await.unwrap();
     lab.create("{apiVersion: v1, kind: ConfigMap, metadata: {name: seen}}").await.unwrap();
@@ -160,7 +160,7 @@ async fn every_installed_kubectl_runs_commands_and_forwards_ports() {
     if installed.is_empty() {
         return skipped("kubectl is not installed here");
     }
-    let (lab, (scratch, _)) = (with_pod().await, Scratch::new().unwrap());
+    let (lab, (scratch, _)) = (lab_with_pod().await, Scratch::new().unwrap());
     // Truncate the file first: it may still contain the port of the previous kubectl.
     let forwarded = "
         : >ports

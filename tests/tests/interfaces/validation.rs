@@ -5,7 +5,7 @@
 use serde_json::{Map, Value, json};
 use squall_api::{Kind, KindInfo, Object, manifest};
 use squall_client::{Kubeconfig, ResourceRef, WriteOptions};
-use squall_tests::raw::{Identity, Raw};
+use squall_tests::raw::{Identity, RawClient};
 use squall_tests::{Lab, holds, wait_for};
 
 /// An object to create, with the expected errors and warnings.
@@ -51,9 +51,9 @@ impl Case {
 
     fn path(&self) -> String {
         let info = self.kind.info();
-        let place = if info.is_namespaced() { "namespaces/default/" } else { "" };
+        let scope = if info.is_namespaced() { "namespaces/default/" } else { "" };
         let root = if info.group.is_empty() { "api" } else { "apis" };
-        format!("/{root}/{}/{place}{}?dryRun=All", info.api_version(), info.plural)
+        format!("/{root}/{}/{scope}{}?dryRun=All", info.api_version(), info.plural)
     }
 }
 
@@ -72,34 +72,34 @@ fn cases() -> Vec<Case> {
 }
 
 #[tokio::test]
-async fn a_pod_needs_what_it_refers_to() {
-    let lab = Lab::of(1, 1, 0).await.unwrap();
-    let of = async |fields: &str| {
+async fn pod_with_missing_account_or_class_is_rejected() {
+    let lab = Lab::with_size(1, 1, 0).await.unwrap();
+    let create_error = async |fields: &str| {
         let pod = format!(
             "{{apiVersion: v1, kind: Pod, metadata: {{name: x}}, spec: {{{fields}, containers: [{{name: a, image: b}}]}}}}"
         );
         lab.create(&pod).await.err().map(|error| error.to_string()).unwrap_or_default()
     };
     assert_eq!(
-        of("serviceAccountName: nobody").await,
+        create_error("serviceAccountName: nobody").await,
         "pods \"x\" is forbidden: error looking up service account default/nobody: serviceaccount \"nobody\" not found"
     );
     assert_eq!(
-        of("priorityClassName: mine").await,
+        create_error("priorityClassName: mine").await,
         "pods \"x\" is forbidden: no PriorityClass with name mine was found"
     );
     assert_eq!(
-        of("runtimeClassName: mine").await,
+        create_error("runtimeClassName: mine").await,
         "pods \"x\" is forbidden: pod rejected: RuntimeClass \"mine\" not found"
     );
-    assert_eq!(of("priorityClassName: system-node-critical").await, "");
+    assert_eq!(create_error("priorityClassName: system-node-critical").await, "");
 }
 
 #[tokio::test]
-async fn limits_hold_for_what_is_new_and_for_what_changes() {
-    let lab = Lab::of(1, 1, 0).await.unwrap();
+async fn admission_defaults_and_limits_apply_to_creates_and_updates() {
+    let lab = Lab::with_size(1, 1, 0).await.unwrap();
     let ctl = lab.ctl().unwrap();
-    let given = r#"
+    let objects = r#"
 {apiVersion: v1, kind: LimitRange, metadata: {name: l}, spec: {limits: [{type: PersistentVolumeClaim, max: {storage: 1Gi}},
   {type: Container, default: {cpu: 500m}}]}}
 ---
@@ -115,16 +115,16 @@ async fn limits_hold_for_what_is_new_and_for_what_changes() {
 ---
 {apiVersion: v1, kind: Pod, metadata: {name: p}, spec: {containers: [{name: a, image: b}]}}
 "#;
-    let created = ctl.run_with("create -f -", given).await.unwrap();
+    let created = ctl.run_with_input("create -f -", objects).await.unwrap();
     assert_eq!(created.code, 0, "{created:?}");
-    for (question, answer) in [
+    for (query, result) in [
         ("get pvc c -o jsonpath={.spec.storageClassName}", "fast"),
         ("get pod p -o jsonpath={.spec.priorityClassName}/{.spec.priority}", "usual/7"),
         ("get pod p -o jsonpath={.spec.containers[0].resources.limits.cpu}", "500m"),
     ] {
-        assert_eq!(ctl.run(question).await.unwrap().stdout.trim(), answer, "{question}");
+        assert_eq!(ctl.run(query).await.unwrap().stdout.trim(), result, "{query}");
     }
-    for (change, refusal) in [
+    for (change, expected_error) in [
         (
             "patch pvc c --type=merge -p {\"metadata\":{\"labels\":{\"a\":\"b\"}},\"spec\":{\"resources\":{\"requests\":{\"storage\":\"2Gi\"}}}}",
             // The claim is not bound yet.
@@ -132,12 +132,12 @@ async fn limits_hold_for_what_is_new_and_for_what_changes() {
         ),
         ("patch pc other -p {\"globalDefault\":true}", "PriorityClass usual is already marked as default"),
     ] {
-        let answer = ctl.run(change).await.unwrap();
-        assert!(answer.code != 0 && answer.stderr.contains(refusal), "{change}: {answer:?}");
+        let result = ctl.run(change).await.unwrap();
+        assert!(result.code != 0 && result.stderr.contains(expected_error), "{change}: {result:?}");
     }
     let volume = "{apiVersion: v1, kind: PersistentVolume, metadata: {name: v}, spec: {capacity: {storage: 1Gi}, \
                   accessModes: [ReadWriteOnce], hostPath: {path: /data}, claimRef: {namespace: default, name: c}}}";
-    assert_eq!(ctl.run_with("create -f -", volume).await.unwrap().code, 0);
+    assert_eq!(ctl.run_with_input("create -f -", volume).await.unwrap().code, 0);
     wait_for("the claim to be bound", || async {
         let phase = ctl.run("get pvc c -o jsonpath={.status.phase}").await.unwrap().stdout;
         holds(phase.trim() == "Bound", phase)
@@ -145,16 +145,16 @@ async fn limits_hold_for_what_is_new_and_for_what_changes() {
     .await
     .unwrap();
     let larger = "patch pvc c --type=merge -p {\"spec\":{\"resources\":{\"requests\":{\"storage\":\"2Gi\"}}}}";
-    let answer = ctl.run(larger).await.unwrap();
-    let refusal = "maximum storage usage per PersistentVolumeClaim is 1Gi, but request is 2Gi";
-    assert!(answer.stderr.contains(refusal), "{answer:?}");
+    let result = ctl.run(larger).await.unwrap();
+    let expected_error = "maximum storage usage per PersistentVolumeClaim is 1Gi, but request is 2Gi";
+    assert!(result.stderr.contains(expected_error), "{result:?}");
 }
 
 #[tokio::test]
-async fn faulty_objects_are_refused_with_the_words_of_kubernetes_over_rest_and_grpc() {
-    let lab = Lab::of(1, 1, 0).await.unwrap();
+async fn invalid_objects_get_kubernetes_errors_over_rest_and_grpc() {
+    let lab = Lab::with_size(1, 1, 0).await.unwrap();
     let entry = Kubeconfig::read(&lab.cluster.kubeconfig()).unwrap().current().unwrap();
-    let raw = Raw::of(entry).unwrap();
+    let raw = RawClient::new(entry).unwrap();
     // Some pods refer to this service account. Cases that refer to an account or class with an invalid name are
     // skipped, because such an object cannot exist.
     lab.create("{apiVersion: v1, kind: ServiceAccount, metadata: {name: d}}").await.unwrap();
@@ -163,50 +163,50 @@ async fn faulty_objects_are_refused_with_the_words_of_kubernetes_over_rest_and_g
         .filter(|case| {
             let names = ["serviceAccountName", "priorityClassName", "runtimeClassName"];
             // As in Kubernetes, admission checks these fields against the pod's classes before validation runs.
-            let is_of_classes =
+            let is_set_by_class =
                 ["preemptionPolicy", "overhead"].iter().any(|name| !case.object["spec"][name].is_null());
-            names.iter().all(|name| case.object["spec"][name] != "A") && !(case.kind == Kind::Pod && is_of_classes)
+            names.iter().all(|name| case.object["spec"][name] != "A") && !(case.kind == Kind::Pod && is_set_by_class)
         })
         .collect();
-    let faulty = cases.iter().filter_map(|case| Some((case, case.message()?)));
-    let (mut count, mut wrong) = (0, Vec::new());
-    for (case, message) in faulty {
+    let invalid = cases.iter().filter_map(|case| Some((case, case.message()?)));
+    let (mut count, mut mismatches) = (0, Vec::new());
+    for (case, message) in invalid {
         count += 1;
-        let (code, answer) = raw
-            .ask(Identity::User, "POST", &case.path(), "application/json", case.object.to_string().as_bytes())
+        let (code, response) = raw
+            .request(Identity::User, "POST", &case.path(), "application/json", case.object.to_string().as_bytes())
             .await
             .unwrap();
-        let status = answer.split_once("\r\n\r\n").map_or("", |(_, body)| body);
+        let status = response.split_once("\r\n\r\n").map_or("", |(_, body)| body);
         let status: Value = serde_json::from_str(status.trim()).unwrap_or(Value::Null);
         if code != 422 || status["message"] != message.as_str() {
-            wrong.push(format!("{} over REST: {code} {}\n  expected {message}", case.name, status["message"]));
+            mismatches.push(format!("{} over REST: {code} {}\n  expected {message}", case.name, status["message"]));
         }
         let object = Object::from_json(case.kind, case.object.clone()).unwrap();
         let resource = ResourceRef::collection(case.kind, &object.meta().namespace);
         let options = WriteOptions { dry_run: true, ..WriteOptions::default() };
-        let answer = lab.client.create(&resource, squall_client::manifest(&object), options).await;
-        let got = answer.err().map(|error| error.to_string());
-        if got.as_deref() != Some(message.as_str()) {
-            wrong.push(format!("{} over gRPC: {got:?}\n  expected {message}", case.name));
+        let response = lab.client.create(&resource, squall_client::manifest(&object), options).await;
+        let actual = response.err().map(|error| error.to_string());
+        if actual.as_deref() != Some(message.as_str()) {
+            mismatches.push(format!("{} over gRPC: {actual:?}\n  expected {message}", case.name));
         }
     }
-    assert!(wrong.is_empty(), "{} of {count} differ:\n{}", wrong.len(), wrong.join("\n"));
+    assert!(mismatches.is_empty(), "{} of {count} differ:\n{}", mismatches.len(), mismatches.join("\n"));
     assert!(count >= 400, "only {count} invalid objects");
 }
 
 #[tokio::test]
-async fn valid_objects_are_taken_with_the_warnings_of_kubernetes() {
-    let lab = Lab::of(1, 1, 0).await.unwrap();
-    let raw = Raw::of(Kubeconfig::read(&lab.cluster.kubeconfig()).unwrap().current().unwrap()).unwrap();
+async fn valid_objects_get_kubernetes_warnings() {
+    let lab = Lab::with_size(1, 1, 0).await.unwrap();
+    let raw = RawClient::new(Kubeconfig::read(&lab.cluster.kubeconfig()).unwrap().current().unwrap()).unwrap();
     // Skip Services: their addresses are outside this cluster's range, so they would be rejected.
-    let remarked = cases().into_iter().filter(|case| !case.warnings.is_empty() && case.kind != Kind::Service);
+    let with_warnings = cases().into_iter().filter(|case| !case.warnings.is_empty() && case.kind != Kind::Service);
     let mut count = 0;
-    for case in remarked {
+    for case in with_warnings {
         count += 1;
         let body = case.object.to_string();
-        let answer = raw.ask(Identity::User, "POST", &case.path(), "application/json", body.as_bytes()).await;
-        let (code, answer) = answer.unwrap();
-        let head = answer.split_once("\r\n\r\n").map_or("", |(head, _)| head);
+        let response = raw.request(Identity::User, "POST", &case.path(), "application/json", body.as_bytes()).await;
+        let (code, response) = response.unwrap();
+        let head = response.split_once("\r\n\r\n").map_or("", |(head, _)| head);
         let texts = head.lines().filter_map(|line| line.strip_prefix("warning: 299 - \"")?.strip_suffix('"'));
         // Ignore Squall's own warning about kinds that have no controller.
         let texts = texts.filter(|text| !text.starts_with("Squall only keeps"));
@@ -220,11 +220,11 @@ async fn valid_objects_are_taken_with_the_warnings_of_kubernetes() {
                     template: {metadata: {labels: {a: b}}, spec: {containers: [{name: a, image: b, env: [{name: A, value: x}, \
                     {name: A, value: z}]}]}}}}";
     let ctl = lab.ctl().unwrap();
-    let remark = "Warning: spec.template.spec.containers[0].env[1]: hides previous definition of \"A\"";
-    let created = ctl.run_with("create -f -", manifest).await.unwrap();
-    assert!(created.code == 0 && created.stderr.contains(remark), "{created:?}");
+    let warning = "Warning: spec.template.spec.containers[0].env[1]: hides previous definition of \"A\"";
+    let created = ctl.run_with_input("create -f -", manifest).await.unwrap();
+    assert!(created.code == 0 && created.stderr.contains(warning), "{created:?}");
     let labelled = ctl.run("label deployment x tier=web").await.unwrap();
     assert_eq!((labelled.code, labelled.stderr.as_str()), (0, ""));
     let scaled = ctl.run("patch deployment x -p {\"spec\":{\"replicas\":2}}").await.unwrap();
-    assert!(scaled.code == 0 && scaled.stderr.contains(remark), "{scaled:?}");
+    assert!(scaled.code == 0 && scaled.stderr.contains(warning), "{scaled:?}");
 }

@@ -12,7 +12,7 @@ use serde_json::Value;
 use squall_lab::scenario::built_in;
 use squall_tests::{Ctl, Output, Scratch, wait_for};
 
-use crate::ALONE;
+use crate::SERIAL;
 
 /// The common prefix of the two stale-read findings. A client detects stale state either by rereading a key or through
 /// a counter.
@@ -47,15 +47,15 @@ const SCENARIOS: [(&str, &str); 23] = [
 ];
 
 /// The number of leading scenarios that are fast enough for every test run.
-const FAST: usize = 6;
+const FAST_SCENARIO_COUNT: usize = 6;
 
 /// The directory of the incident scenarios.
-const INCIDENTS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../examples/incidents");
+const INCIDENTS_DIR: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../examples/incidents");
 /// The incidents that are fast enough for every test run.
 const FAST_INCIDENTS: [&str; 2] = ["recreate-downtime", "reddit-node-labels"];
 
 /// The maximum number of runs for a scenario to be conclusive, or for a mutant to fail.
-const TRIES: usize = 3;
+const MAX_ATTEMPTS: usize = 3;
 /// The exit code of an inconclusive run.
 const INCONCLUSIVE: i32 = 4;
 
@@ -68,40 +68,40 @@ fn outcome(output: &Output) -> (String, String) {
 }
 
 #[tokio::test]
-async fn the_chapters_point_takes_one_command() {
-    let _alone = ALONE.lock().await;
-    let folder = tempfile::tempdir().unwrap();
-    let ctl = Ctl::in_folder(folder.path()).unwrap();
+async fn client_interrupted_scenario_passes_and_writes_reports() {
+    let _serial = SERIAL.lock().await;
+    let dir = tempfile::tempdir().unwrap();
+    let ctl = Ctl::in_dir(dir.path()).unwrap();
     let output = ctl.run("chaos run client-interrupted --report out.html --junit out.xml -o json").await.unwrap();
     assert_eq!((output.code, outcome(&output)), (0, ("pass".to_owned(), String::new())), "{}", output.stderr);
     let record: Value = serde_json::from_str(&output.stdout).unwrap();
     let arms = record[0]["arms"].as_array().unwrap();
     assert_eq!(arms.len(), 4);
     assert!(arms.iter().all(|arm| arm["requests"]["answered"]["v2"].as_u64() > Some(100)), "{arms:?}");
-    let html = std::fs::read_to_string(folder.path().join("out.html")).unwrap();
+    let html = std::fs::read_to_string(dir.path().join("out.html")).unwrap();
     assert_eq!(html.matches("<svg").count(), 4);
-    for outside in ["<script", "<link", "src=", "url(", "href=\"http"] {
-        assert!(!html.contains(outside), "the report loads an external resource: {outside}");
+    for external in ["<script", "<link", "src=", "url(", "href=\"http"] {
+        assert!(!html.contains(external), "the report loads an external resource: {external}");
     }
-    let xml = std::fs::read_to_string(folder.path().join("out.xml")).unwrap();
+    let xml = std::fs::read_to_string(dir.path().join("out.xml")).unwrap();
     assert!(xml.contains("tests=\"1\"") && xml.contains("failures=\"0\"") && xml.contains("errors=\"0\""), "{xml}");
-    seen_in_a_browser(&ctl, folder.path()).await;
+    check_report_in_browser(&ctl, dir.path()).await;
 }
 
 /// Opens a report in a browser, in both color schemes.
-async fn seen_in_a_browser(ctl: &Ctl, folder: &std::path::Path) {
-    let shell = ctl.shell(&folder.join("none"));
+async fn check_report_in_browser(ctl: &Ctl, dir: &std::path::Path) {
+    let shell = ctl.shell(&dir.join("none"));
     if shell.run("command -v chromium").await.unwrap().code != 0 {
         eprintln!("skipped: the report is not opened in a browser, chromium is not installed here");
         return;
     }
     let browser = "chromium --headless --no-sandbox --disable-gpu --user-data-dir=browser --window-size=1300,1400";
-    let page = format!("file://{}/out.html", folder.display());
+    let page = format!("file://{}/out.html", dir.display());
     for (name, flag) in [("light", ""), ("dark", "--blink-settings=preferredColorScheme=0")] {
-        let seen = shell.run(&format!("{browser} {flag} --screenshot={name}.png {page}")).await.unwrap();
-        assert_eq!(seen.code, 0, "{seen:?}");
+        let screenshot = shell.run(&format!("{browser} {flag} --screenshot={name}.png {page}")).await.unwrap();
+        assert_eq!(screenshot.code, 0, "{screenshot:?}");
         // A screenshot of an empty page is only a few kilobytes.
-        let bytes = std::fs::metadata(folder.join(format!("{name}.png"))).unwrap().len();
+        let bytes = std::fs::metadata(dir.join(format!("{name}.png"))).unwrap().len();
         assert!(bytes > 40_000, "the screenshot has only {bytes} bytes");
     }
     let dom = shell.run(&format!("{browser} --dump-dom {page}")).await.unwrap();
@@ -111,44 +111,44 @@ async fn seen_in_a_browser(ctl: &Ctl, folder: &std::path::Path) {
 }
 
 /// Runs a scenario that must pass.
-async fn pass(ctl: &Ctl, scenario: &str) -> Result<(), String> {
-    let mut played = ctl.run(&format!("chaos run {scenario} -o json")).await.unwrap();
-    for _ in 1..TRIES {
+async fn expect_pass(ctl: &Ctl, scenario: &str) -> Result<(), String> {
+    let mut result = ctl.run(&format!("chaos run {scenario} -o json")).await.unwrap();
+    for _ in 1..MAX_ATTEMPTS {
         // Retry: a run in which a fault had no effect proves nothing.
-        if played.code == INCONCLUSIVE {
-            played = ctl.run(&format!("chaos run {scenario} -o json")).await.unwrap();
+        if result.code == INCONCLUSIVE {
+            result = ctl.run(&format!("chaos run {scenario} -o json")).await.unwrap();
         }
     }
-    let (word, reasons) = outcome(&played);
-    if (played.code, word.as_str()) == (0, "pass") { Ok(()) } else { Err(format!("{word}: {reasons}")) }
+    let (verdict, reasons) = outcome(&result);
+    if (result.code, verdict.as_str()) == (0, "pass") { Ok(()) } else { Err(format!("{verdict}: {reasons}")) }
 }
 
 /// Runs a scenario, which must pass, and then its mutant until the mutant fails with `finding`. Returns the number of
 /// mutant runs and the first failure reason.
-async fn play(ctl: &Ctl, scenario: &str, finding: &str) -> Result<(usize, String), String> {
-    pass(ctl, scenario).await?;
+async fn check_with_mutant(ctl: &Ctl, scenario: &str, finding: &str) -> Result<(usize, String), String> {
+    expect_pass(ctl, scenario).await?;
     // A protection only matters with unlucky timing, which does not occur in every run.
-    for tries in 1..=TRIES {
+    for attempts in 1..=MAX_ATTEMPTS {
         let mutant = ctl.run(&format!("chaos run {scenario} --mutant own -o json")).await.unwrap();
-        let (word, reasons) = outcome(&mutant);
-        match (mutant.code, word.as_str()) {
+        let (verdict, reasons) = outcome(&mutant);
+        match (mutant.code, verdict.as_str()) {
             (0, "pass") | (INCONCLUSIVE, _) => {}
             (1, "fail") if finding.split('|').any(|finding| reasons.contains(finding)) => {
-                return Ok((tries, reasons.lines().next().unwrap_or_default().to_owned()));
+                return Ok((attempts, reasons.lines().next().unwrap_or_default().to_owned()));
             }
-            _ => return Err(format!("without its protection, expected {finding:?} but got {word}: {reasons}")),
+            _ => return Err(format!("without its protection, expected {finding:?} but got {verdict}: {reasons}")),
         }
     }
-    Err(format!("did not fail in {TRIES} runs without its protection"))
+    Err(format!("did not fail in {MAX_ATTEMPTS} runs without its protection"))
 }
 
 #[tokio::test]
 async fn fast_scenarios_pass_and_fail_without_their_protection() {
-    let _alone = ALONE.lock().await;
-    let folder = tempfile::tempdir().unwrap();
-    let ctl = Ctl::in_folder(folder.path()).unwrap();
-    for (scenario, finding) in &SCENARIOS[..FAST] {
-        if let Err(reason) = play(&ctl, scenario, finding).await {
+    let _serial = SERIAL.lock().await;
+    let dir = tempfile::tempdir().unwrap();
+    let ctl = Ctl::in_dir(dir.path()).unwrap();
+    for (scenario, finding) in &SCENARIOS[..FAST_SCENARIO_COUNT] {
+        if let Err(reason) = check_with_mutant(&ctl, scenario, finding).await {
             panic!("{scenario}: {reason}");
         }
     }
@@ -158,39 +158,39 @@ async fn fast_scenarios_pass_and_fail_without_their_protection() {
 #[tokio::test]
 #[ignore = "takes minutes; ./check full runs it"]
 async fn every_scenario_passes_and_fails_without_its_protection() {
-    let _alone = ALONE.lock().await;
-    let folder = tempfile::tempdir().unwrap();
-    let ctl = Ctl::in_folder(folder.path()).unwrap();
+    let _serial = SERIAL.lock().await;
+    let dir = tempfile::tempdir().unwrap();
+    let ctl = Ctl::in_dir(dir.path()).unwrap();
     let mut failed = Vec::new();
     eprintln!(
         "| scenario | with its protection | runs until it failed without | the first reason | time |\n| --- | --- | --- | --- | --- |"
     );
     for (scenario, finding) in SCENARIOS {
-        let begun = std::time::Instant::now();
-        let played = play(&ctl, scenario, finding).await;
-        let told = match &played {
-            Ok((tries, reason)) => format!("passed | {tries} | {reason}"),
+        let started = std::time::Instant::now();
+        let result = check_with_mutant(&ctl, scenario, finding).await;
+        let summary = match &result {
+            Ok((attempts, reason)) => format!("passed | {attempts} | {reason}"),
             Err(reason) => format!("**failed** | | {}", reason.replace('\n', "; ")),
         };
-        eprintln!("| `{scenario}` | {told} | {:.0} s |", begun.elapsed().as_secs_f64());
-        failed.extend(played.err().map(|_| scenario));
+        eprintln!("| `{scenario}` | {summary} | {:.0} s |", started.elapsed().as_secs_f64());
+        failed.extend(result.err().map(|_| scenario));
     }
     assert!(failed.is_empty(), "{failed:?}");
 }
 
 /// Returns the path of an incident's scenario file.
 fn incident(name: &str) -> String {
-    format!("{INCIDENTS}/{name}.yaml")
+    format!("{INCIDENTS_DIR}/{name}.yaml")
 }
 
 /// An incident passes if its flawed arm fails as described and its fixed arm does not.
 #[tokio::test]
-async fn fast_incidents_go_as_they_are_told() {
-    let _alone = ALONE.lock().await;
-    let folder = tempfile::tempdir().unwrap();
-    let ctl = Ctl::in_folder(folder.path()).unwrap();
+async fn fast_incidents_pass() {
+    let _serial = SERIAL.lock().await;
+    let dir = tempfile::tempdir().unwrap();
+    let ctl = Ctl::in_dir(dir.path()).unwrap();
     for name in FAST_INCIDENTS {
-        if let Err(reason) = pass(&ctl, &incident(name)).await {
+        if let Err(reason) = expect_pass(&ctl, &incident(name)).await {
             panic!("{name}: {reason}");
         }
     }
@@ -199,29 +199,29 @@ async fn fast_incidents_go_as_they_are_told() {
 /// Run by `./check full`.
 #[tokio::test]
 #[ignore = "takes minutes; ./check full runs it"]
-async fn every_incident_goes_as_it_is_told() {
-    let _alone = ALONE.lock().await;
-    let folder = tempfile::tempdir().unwrap();
-    let ctl = Ctl::in_folder(folder.path()).unwrap();
-    let files = std::fs::read_dir(INCIDENTS).unwrap().map(|file| file.unwrap().path());
+async fn every_incident_passes() {
+    let _serial = SERIAL.lock().await;
+    let dir = tempfile::tempdir().unwrap();
+    let ctl = Ctl::in_dir(dir.path()).unwrap();
+    let files = std::fs::read_dir(INCIDENTS_DIR).unwrap().map(|file| file.unwrap().path());
     let mut names: Vec<String> = files
-        .filter(|path| path.extension().is_some_and(|end| end == "yaml"))
+        .filter(|path| path.extension().is_some_and(|extension| extension == "yaml"))
         .map(|path| path.file_stem().unwrap().to_string_lossy().into_owned())
         .collect();
     names.sort_unstable();
     let mut failed = Vec::new();
     for name in names {
-        let begun = std::time::Instant::now();
-        let played = pass(&ctl, &incident(&name)).await;
-        let told = played.as_ref().err().map_or("passed", String::as_str);
-        eprintln!("{name}: {told} ({:.0} s)", begun.elapsed().as_secs_f64());
-        failed.extend(played.err().map(|_| name));
+        let started = std::time::Instant::now();
+        let result = expect_pass(&ctl, &incident(&name)).await;
+        let summary = result.as_ref().err().map_or("passed", String::as_str);
+        eprintln!("{name}: {summary} ({:.0} s)", started.elapsed().as_secs_f64());
+        failed.extend(result.err().map(|_| name));
     }
     assert!(failed.is_empty(), "{failed:?}");
 }
 
 #[test]
-fn the_list_has_every_scenario() {
+fn scenario_table_lists_every_built_in_scenario() {
     let mut listed: Vec<&str> = SCENARIOS.iter().map(|(name, _)| *name).collect();
     let mut built_in: Vec<&str> = built_in::names().collect();
     listed.sort_unstable();
@@ -230,7 +230,7 @@ fn the_list_has_every_scenario() {
 }
 
 /// A scenario that kills a user's controller with its child processes, restarts it, and partitions it.
-const OWN: &str = "
+const CUSTOM_CONTROLLER_SCENARIO: &str = "
 name: own
 title: The user's own controller is killed and cut off
 explain: It must bring the Deployment back to three pods, whatever happens to it.
@@ -255,29 +255,29 @@ arms:
 ";
 
 #[tokio::test]
-async fn a_program_of_ones_own_is_one_more_member() {
-    let _alone = ALONE.lock().await;
-    let folder = tempfile::tempdir().unwrap();
-    let ctl = Ctl::in_folder(folder.path()).unwrap();
-    let scale = format!("{} scale deployment web -n work --replicas=3 --request-timeout=1s", ctl.program().display());
-    let script = folder.path().join("controller");
+async fn user_controller_can_be_the_target_of_faults() {
+    let _serial = SERIAL.lock().await;
+    let dir = tempfile::tempdir().unwrap();
+    let ctl = Ctl::in_dir(dir.path()).unwrap();
+    let scale = format!("{} scale deployment web -n work --replicas=3 --request-timeout=1s", ctl.binary().display());
+    let script = dir.path().join("controller");
     std::fs::write(&script, format!("#!/bin/sh\nwhile true; do {scale}; done\n")).unwrap();
     std::fs::set_permissions(&script, std::os::unix::fs::PermissionsExt::from_mode(0o755)).unwrap();
-    std::fs::write(folder.path().join("own.yaml"), OWN).unwrap();
+    std::fs::write(dir.path().join("own.yaml"), CUSTOM_CONTROLLER_SCENARIO).unwrap();
     let output = ctl.run("chaos run own.yaml -o json").await.unwrap();
     assert_eq!((output.code, outcome(&output)), (0, ("pass".to_owned(), String::new())), "{}", output.stderr);
 }
 
 #[tokio::test]
-async fn what_a_seed_draws_is_played_again() {
-    let _alone = ALONE.lock().await;
-    let folder = tempfile::tempdir().unwrap();
-    let ctl = Ctl::in_folder(folder.path()).unwrap();
+async fn same_seed_generates_same_faults() {
+    let _serial = SERIAL.lock().await;
+    let dir = tempfile::tempdir().unwrap();
+    let ctl = Ctl::in_dir(dir.path()).unwrap();
     let mut faults = Vec::new();
     for _ in 0..2 {
         let output = ctl.run("chaos random --seed 11 --duration 6s -o json").await.unwrap();
-        let (word, reasons) = outcome(&output);
-        assert_ne!(word, "fail", "{reasons}");
+        let (verdict, reasons) = outcome(&output);
+        assert_ne!(verdict, "fail", "{reasons}");
         let record: Value = serde_json::from_str(&output.stdout).unwrap();
         let mut names: Vec<String> =
             record[0]["faults"].as_array().unwrap().iter().map(|fault| fault["text"].to_string()).collect();
@@ -289,7 +289,7 @@ async fn what_a_seed_draws_is_played_again() {
 }
 
 #[tokio::test]
-async fn a_cluster_is_broken_by_hand() {
+async fn fault_command_injects_lists_and_heals_faults() {
     let (_scratch, ctl) = Scratch::new().unwrap();
     let up = ctl.run("cluster up --detach --links --apiservers 1 --controller-managers 1 --nodes 1").await.unwrap();
     assert_eq!(up.code, 0, "{up:?}");
@@ -297,8 +297,8 @@ async fn a_cluster_is_broken_by_hand() {
     let cut = ctl.run("fault cut client any").await.unwrap();
     assert_eq!((cut.code, cut.stdout.as_str()), (0, "cut-1: cut client ↔ any\n"), "{cut:?}");
     let linked = "--kubeconfig .squall/run/client-0.kubeconfig --request-timeout=1s get ns";
-    let refused = ctl.run(linked).await.unwrap();
-    assert!(refused.code == 1 && refused.stderr.starts_with("Unable to connect"), "{refused:?}");
+    let rejected = ctl.run(linked).await.unwrap();
+    assert!(rejected.code == 1 && rejected.stderr.starts_with("Unable to connect"), "{rejected:?}");
     // The admin's connection is not cut.
     ctl.succeed("get ns").await.unwrap();
     for command in ["clock kubelet-0 -1h", "hold controller-manager-0 --kind Pod", "disk apiserver-0 --sync 5ms"] {
@@ -329,10 +329,10 @@ async fn a_cluster_is_broken_by_hand() {
 }
 
 #[tokio::test]
-async fn nodes_are_cut_off_by_hand_and_writes_have_authors() {
+async fn node_partition_blocks_logs_and_history_shows_authors() {
     let (_scratch, ctl) = Scratch::new().unwrap();
-    let shape = "--links --apiservers 1 --controller-managers 1 --nodes 1";
-    let up = ctl.run(&format!("cluster up --detach {shape}")).await.unwrap();
+    let size_flags = "--links --apiservers 1 --controller-managers 1 --nodes 1";
+    let up = ctl.run(&format!("cluster up --detach {size_flags}")).await.unwrap();
     assert_eq!(up.code, 0, "{up:?}");
     for command in ["create deployment kubia --image=luksa/kubia:v1", "rollout status deployment kubia"] {
         let done = ctl.run(command).await.unwrap();
@@ -341,31 +341,35 @@ async fn nodes_are_cut_off_by_hand_and_writes_have_authors() {
     let logs = "logs deployment/kubia --request-timeout=2s";
     // Without a readiness probe, the pod is ready before it listens.
     let listening = wait_for("the pod to listen", || async {
-        let told = ctl.run(logs).await.unwrap();
-        if told.stdout.contains("luksa/kubia:v1 listens") { Ok(told) } else { Err(format!("{told:?}")) }
+        let log_output = ctl.run(logs).await.unwrap();
+        if log_output.stdout.contains("luksa/kubia:v1 listens") {
+            Ok(log_output)
+        } else {
+            Err(format!("{log_output:?}"))
+        }
     });
-    let told = listening.await.unwrap();
+    let log_output = listening.await.unwrap();
     ctl.succeed("fault cut apiservers node-0 --one-way --reset").await.unwrap();
-    let refused = ctl.run(logs).await.unwrap();
-    assert_eq!((refused.code, refused.stdout.as_str()), (1, ""), "{refused:?}");
+    let rejected = ctl.run(logs).await.unwrap();
+    assert_eq!((rejected.code, rejected.stdout.as_str()), (1, ""), "{rejected:?}");
     let healed = ctl.run("fault heal --all").await.unwrap();
     assert!(
         healed.stdout.contains("apiserver-0 → kubelet-0") && healed.stdout.contains("connections broken off"),
         "{healed:?}"
     );
-    assert_eq!(ctl.run(logs).await.unwrap().stdout, told.stdout);
+    assert_eq!(ctl.run(logs).await.unwrap().stdout, log_output.stdout);
     let history = ctl.succeed("history deployment kubia -o json").await.unwrap().stdout;
     let first: Value = serde_json::from_str(history.lines().next().unwrap()).unwrap();
     assert_eq!((&first["user"], &first["elected"]), (&Value::from("admin"), &Value::Null), "{first}");
     let pods = ctl.succeed("history po -o json").await.unwrap().stdout;
-    let of_controllers = |line: &str| line.contains("pod/kubia-") && line.contains("controller-manager-0");
-    assert!(pods.lines().any(of_controllers), "{pods}");
+    let is_controller_write = |line: &str| line.contains("pod/kubia-") && line.contains("controller-manager-0");
+    assert!(pods.lines().any(is_controller_write), "{pods}");
     let down = ctl.run("cluster down --delete").await.unwrap();
     assert_eq!(down.code, 0, "{down:?}");
 }
 
 #[tokio::test]
-async fn what_is_wrong_with_a_scenario_or_a_fault_is_told() {
+async fn invalid_scenario_or_fault_gets_clear_error() {
     let (scratch, ctl) = Scratch::new().unwrap();
     let text = "name: x\ntitle: x\nexplain: x\narms:\n- name: a\n  steps:\n  - fault: {kill: the-moon}\n";
     std::fs::write(scratch.path().join("bad.yaml"), text).unwrap();
@@ -373,11 +377,14 @@ async fn what_is_wrong_with_a_scenario_or_a_fault_is_told() {
     assert_eq!(bad.code, 2);
     assert!(bad.stderr.starts_with("error: bad.yaml:7:") && bad.stderr.contains("unknown victim"), "{bad:?}");
     let unknown = ctl.run("chaos run nosuch").await.unwrap();
-    assert!(unknown.code == 2 && unknown.stderr.contains("no built-in scenario or file named \"nosuch\""), "{unknown:?}");
-    let nobody = ctl.run("fault kill the-moon").await.unwrap();
-    assert!(nobody.code == 2 && nobody.stderr.contains("unknown victim"), "{nobody:?}");
-    let nowhere = ctl.run("fault list").await.unwrap();
-    assert!(nowhere.code == 1 && nowhere.stderr.contains("there is no cluster"), "{nowhere:?}");
+    assert!(
+        unknown.code == 2 && unknown.stderr.contains("no built-in scenario or file named \"nosuch\""),
+        "{unknown:?}"
+    );
+    let unknown_victim = ctl.run("fault kill the-moon").await.unwrap();
+    assert!(unknown_victim.code == 2 && unknown_victim.stderr.contains("unknown victim"), "{unknown_victim:?}");
+    let no_cluster = ctl.run("fault list").await.unwrap();
+    assert!(no_cluster.code == 1 && no_cluster.stderr.contains("there is no cluster"), "{no_cluster:?}");
     let explained = ctl.run("chaos explain client-interrupted").await.unwrap();
     assert!(
         explained.stdout.contains("kill command updater") && explained.stdout.contains("no-floor"),
@@ -387,16 +394,15 @@ async fn what_is_wrong_with_a_scenario_or_a_fault_is_told() {
 
 /// The runs may pass or fail; this test only checks that none is lost in the merge.
 #[tokio::test]
-async fn the_runs_of_several_machines_become_one_report() {
-    let _alone = ALONE.lock().await;
+async fn sharded_runs_merge_into_one_report() {
+    let _serial = SERIAL.lock().await;
     let (scratch, _) = Scratch::new().unwrap();
-    let ctl = Ctl::in_folder(scratch.path()).unwrap();
+    let ctl = Ctl::in_dir(scratch.path()).unwrap();
     let mut worst = 0;
     for shard in ["1/2", "2/2"] {
         let file = shard.replace('/', "-");
-        let words =
-            format!("chaos random --seed 3 --runs 2 --duration 2s --no-shrink --shard {shard} --results {file}");
-        worst = worst.max(ctl.run(&words).await.unwrap().code);
+        let args = format!("chaos random --seed 3 --runs 2 --duration 2s --no-shrink --shard {shard} --results {file}");
+        worst = worst.max(ctl.run(&args).await.unwrap().code);
     }
     let merged = ctl.run("chaos merge 1-2 2-2 --junit all.xml --report all.html").await.unwrap();
     assert_eq!(merged.code == 0, worst == 0, "{merged:?}");

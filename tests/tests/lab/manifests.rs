@@ -4,7 +4,7 @@ use serde_json::Value;
 use squall_api::manifest;
 use squall_tests::Ctl;
 
-use crate::ALONE;
+use crate::SERIAL;
 
 /// Three bugs: `web` stops all pods before it starts a new one, `api` is unreachable, and the ConfigMap `typo` is
 /// invalid.
@@ -59,90 +59,82 @@ dta: {a: b}
 ";
 
 #[tokio::test]
-async fn a_service_that_selects_no_pod_fails_though_no_request_is_lost() {
-    let _alone = ALONE.lock().await;
-    let folder = tempfile::tempdir().unwrap();
+async fn service_that_selects_no_pod_fails_without_lost_requests() {
+    let _serial = SERIAL.lock().await;
+    let dir = tempfile::tempdir().unwrap();
     let service = "{apiVersion: v1, kind: Service, metadata: {name: web-svc}, spec: {selector: {app: wep}, ports: [{port: 8080}]}}";
     let foreign = service.replace("web-svc", "mail").replace("8080", "25");
     let text = format!("{}---\n{service}\n---\n{foreign}", SHOP.split("---").next().unwrap());
-    std::fs::write(folder.path().join("web.yaml"), text).unwrap();
-    let output = Ctl::in_folder(folder.path()).unwrap().run("test web.yaml --only undo").await.unwrap();
+    std::fs::write(dir.path().join("web.yaml"), text).unwrap();
+    let output = Ctl::in_dir(dir.path()).unwrap().run("test web.yaml --only undo").await.unwrap();
     assert!(output.code == 1 && output.stdout.contains("selector:\n        app: web\n"), "{output:?}");
     let untested: Vec<&str> = output.stdout.lines().filter(|line| line.starts_with("NOT TESTED")).collect();
     assert_eq!(untested, ["NOT TESTED  Service mail (web.yaml:22: it selects no pod of these files)"]);
 }
 
 #[tokio::test]
-async fn a_recreated_workload_is_undone_however_long_its_old_pods_take_to_stop() {
-    let _alone = ALONE.lock().await;
-    let folder = tempfile::tempdir().unwrap();
+async fn recreate_workload_with_slow_shutdown_can_be_undone() {
+    let _serial = SERIAL.lock().await;
+    let dir = tempfile::tempdir().unwrap();
     let text = SHOP.split("---").next().unwrap().replace("seconds: 5", "seconds: 20");
-    std::fs::write(folder.path().join("web.yaml"), text).unwrap();
-    let output = Ctl::in_folder(folder.path()).unwrap().run("test web.yaml --only undo").await.unwrap();
+    std::fs::write(dir.path().join("web.yaml"), text).unwrap();
+    let output = Ctl::in_dir(dir.path()).unwrap().run("test web.yaml --only undo").await.unwrap();
     assert!(output.code == 0 && !output.stdout.contains("WARNING"), "{output:?}");
 }
 
 #[tokio::test]
-async fn mistakes_in_manifests_are_found_and_their_fixes_verified_with_the_flags_and_keys_of_earlier_releases() {
-    let _alone = ALONE.lock().await;
-    let folder = tempfile::tempdir().unwrap();
-    std::fs::write(folder.path().join("shop.yaml"), SHOP).unwrap();
-    let ctl = Ctl::in_folder(folder.path()).unwrap();
+async fn bugs_are_found_and_fixes_verified_with_flags_and_keys_of_earlier_releases() {
+    let _serial = SERIAL.lock().await;
+    let dir = tempfile::tempdir().unwrap();
+    std::fs::write(dir.path().join("shop.yaml"), SHOP).unwrap();
+    let ctl = Ctl::in_dir(dir.path()).unwrap();
     assert_eq!(ctl.run("test . --mended shop.yaml").await.unwrap().code, 2, "a manifest is never replaced");
     let files = "--sarif out.sarif --report out.html --mended out.yaml";
     let output = ctl.run(&format!("test shop.yaml --only rollout -o json {files}")).await.unwrap();
     assert_eq!(output.code, 1, "{}{}", output.stdout, output.stderr);
-    let told: Value = serde_json::from_str(&output.stdout).unwrap();
-    let mends = told["mends"].as_array().unwrap();
-    let found = mends.iter().map(|mend| {
-        let text = |field: &str| mend[field].as_str().unwrap();
-        (
-            text("rule"),
-            text("file"),
-            mend["line"].as_u64().unwrap(),
-            text("change"),
-            mend["isProven"].as_bool().unwrap(),
-        )
+    let report: Value = serde_json::from_str(&output.stdout).unwrap();
+    let fixes = report["mends"].as_array().unwrap();
+    let found = fixes.iter().map(|fix| {
+        let text = |field: &str| fix[field].as_str().unwrap();
+        (text("rule"), text("file"), fix["line"].as_u64().unwrap(), text("change"), fix["isProven"].as_bool().unwrap())
     });
     let expected = [
         ("strategy", "shop.yaml", 8, "type: RollingUpdate", true),
         ("target-port", "shop.yaml", 43, "targetPort: http", true),
     ];
-    assert_eq!(found.collect::<Vec<_>>(), expected, "{told:#}");
-    assert_eq!(told["refused"][0][0], "shop.yaml:48", "{told:#}");
-    let rows = &told["apps"][0]["rows"][0];
-    assert!(rows["lost"].as_u64() > Some(0) && rows["causes"][0]["breaker"] == "gap", "{told:#}");
-    assert!(told["apps"][1]["unsettled"].is_string(), "{told:#}");
-    let sarif: Value =
-        serde_json::from_str(&std::fs::read_to_string(folder.path().join("out.sarif")).unwrap()).unwrap();
+    assert_eq!(found.collect::<Vec<_>>(), expected, "{report:#}");
+    assert_eq!(report["refused"][0][0], "shop.yaml:48", "{report:#}");
+    let rows = &report["apps"][0]["rows"][0];
+    assert!(rows["lost"].as_u64() > Some(0) && rows["causes"][0]["breaker"] == "gap", "{report:#}");
+    assert!(report["apps"][1]["unsettled"].is_string(), "{report:#}");
+    let sarif: Value = serde_json::from_str(&std::fs::read_to_string(dir.path().join("out.sarif")).unwrap()).unwrap();
     let lines = sarif["runs"][0]["results"].as_array().unwrap().iter();
     let lines = lines.map(|result| result["locations"][0]["physicalLocation"]["region"]["startLine"].as_u64().unwrap());
     assert!(lines.take(3).eq([48, 8, 43]), "{sarif:#}");
-    assert!(std::fs::read_to_string(folder.path().join("out.html")).unwrap().contains("shop.yaml:8"));
-    let mended = std::fs::read_to_string(folder.path().join("out.yaml")).unwrap();
-    let by_hand = SHOP.replace("Recreate", "RollingUpdate").replace("htp", "http");
-    assert_eq!(manifest::documents(&mended), manifest::documents(&by_hand));
+    assert!(std::fs::read_to_string(dir.path().join("out.html")).unwrap().contains("shop.yaml:8"));
+    let fixed = std::fs::read_to_string(dir.path().join("out.yaml")).unwrap();
+    let manually_fixed = SHOP.replace("Recreate", "RollingUpdate").replace("htp", "http");
+    assert_eq!(manifest::documents(&fixed), manifest::documents(&manually_fixed));
 }
 
 #[tokio::test]
-async fn a_file_that_cannot_be_read_fails_the_test_of_the_others() {
-    let folder = tempfile::tempdir().unwrap();
-    std::fs::write(folder.path().join("good.yaml"), "{apiVersion: v1, kind: ConfigMap, metadata: {name: a}}").unwrap();
-    std::fs::write(folder.path().join("torn.yaml"), "kind: Service\nmetadata: {name: web\n").unwrap();
-    let output = Ctl::in_folder(folder.path()).unwrap().run("test good.yaml torn.yaml").await.unwrap();
+async fn invalid_yaml_file_fails_the_run() {
+    let dir = tempfile::tempdir().unwrap();
+    std::fs::write(dir.path().join("good.yaml"), "{apiVersion: v1, kind: ConfigMap, metadata: {name: a}}").unwrap();
+    std::fs::write(dir.path().join("torn.yaml"), "kind: Service\nmetadata: {name: web\n").unwrap();
+    let output = Ctl::in_dir(dir.path()).unwrap().run("test good.yaml torn.yaml").await.unwrap();
     assert!(output.code == 1 && output.stdout.contains("ERROR  torn.yaml:2: invalid YAML"), "{output:?}");
 }
 
 #[tokio::test]
-async fn a_real_program_is_tested_and_its_log_stands_beside_what_it_has_lost() {
-    let _alone = ALONE.lock().await;
-    let (folder, examples) =
-        (tempfile::tempdir().unwrap(), concat!(env!("CARGO_MANIFEST_DIR"), "/../examples/processes"));
+async fn real_process_is_tested_and_its_log_is_shown_with_lost_requests() {
+    let _serial = SERIAL.lock().await;
+    let (dir, examples) = (tempfile::tempdir().unwrap(), concat!(env!("CARGO_MANIFEST_DIR"), "/../examples/processes"));
     let built = std::process::Command::new("clippy-driver")
         .args(["--edition=2024", "-Dwarnings", "-o", "web", &format!("{examples}/server.rs")])
         // The example is not part of the workspace, so use clippy's default configuration.
-        .env("CLIPPY_CONF_DIR", folder.path())
-        .current_dir(folder.path())
+        .env("CLIPPY_CONF_DIR", dir.path())
+        .current_dir(dir.path())
         .status();
     assert!(built.unwrap().success());
     let annotated = "metadata: {labels: {app: web}, annotations: {squall.dev/process: ./web}}";
@@ -150,15 +142,14 @@ async fn a_real_program_is_tested_and_its_log_stands_beside_what_it_has_lost() {
     let manifest = manifest.replace("process:./web", "shop/web:1").replace("metadata: {labels: {app: web}}", annotated);
     // The program ignores SIGTERM, so it is killed after the grace period.
     let manifest = manifest.replace("      containers:", "      terminationGracePeriodSeconds: 5\n      containers:");
-    std::fs::write(folder.path().join("web.yaml"), manifest).unwrap();
-    let output =
-        Ctl::in_folder(folder.path()).unwrap().run("test web.yaml --only rollout --report out.html").await.unwrap();
+    std::fs::write(dir.path().join("web.yaml"), manifest).unwrap();
+    let output = Ctl::in_dir(dir.path()).unwrap().run("test web.yaml --only rollout --report out.html").await.unwrap();
     assert!(output.code == 1 && output.stdout.contains("new pods get requests before they listen"), "{output:?}");
     assert!(
         output.stdout.lines().any(|line| line.contains(" | ") && line.ends_with(": filling the cache")),
         "{output:?}"
     );
-    let page = std::fs::read_to_string(folder.path().join("out.html")).unwrap();
+    let page = std::fs::read_to_string(dir.path().join("out.html")).unwrap();
     assert!(page.contains("» client error: ") && page.contains("s  listening"));
 }
 
@@ -195,9 +186,9 @@ fn workloads(cases: &[[&str; 3]]) -> String {
 }
 
 #[tokio::test]
-async fn working_software_is_not_called_broken() {
-    let _alone = ALONE.lock().await;
-    let folder = tempfile::tempdir().unwrap();
+async fn working_manifests_have_no_false_positives() {
+    let _serial = SERIAL.lock().await;
+    let dir = tempfile::tempdir().unwrap();
     let text = workloads(&[
         [
             "cluster",
@@ -216,15 +207,15 @@ async fn working_software_is_not_called_broken() {
         ],
         ["shared", "volumes: [{name: a, persistentVolumeClaim: {claimName: efs}}]", "image: alpine, args: [./serve]"],
     ]);
-    std::fs::write(folder.path().join("k8s.yaml"), text).unwrap();
-    let output = Ctl::in_folder(folder.path()).unwrap().run("test k8s.yaml --only rollout,drain").await.unwrap();
+    std::fs::write(dir.path().join("k8s.yaml"), text).unwrap();
+    let output = Ctl::in_dir(dir.path()).unwrap().run("test k8s.yaml --only rollout,drain").await.unwrap();
     assert!(output.code == 0 && output.stdout.contains("4 workloads tested in 8 checks"), "{output:?}");
 }
 
 #[tokio::test]
-async fn a_workload_that_cannot_start_is_diagnosed_and_the_others_are_tested() {
-    let _alone = ALONE.lock().await;
-    let folder = tempfile::tempdir().unwrap();
+async fn workload_that_cannot_start_is_diagnosed_and_others_are_tested() {
+    let _serial = SERIAL.lock().await;
+    let dir = tempfile::tempdir().unwrap();
     let text = workloads(&[
         ["exits", "", "image: busybox, command: [sh, -c, 'exit 3']"],
         ["huge", "", "image: a, resources: {requests: {cpu: 500}}"],
@@ -233,13 +224,13 @@ async fn a_workload_that_cannot_start_is_diagnosed_and_the_others_are_tested() {
     ]);
     let settings =
         "{apiVersion: v1, kind: ConfigMap, metadata: {name: settings, namespace: kube-system}, data: {color: red}}";
-    std::fs::write(folder.path().join("k8s.yaml"), text + settings).unwrap();
-    let output = Ctl::in_folder(folder.path()).unwrap().run("test k8s.yaml --only rollout -o json").await.unwrap();
+    std::fs::write(dir.path().join("k8s.yaml"), text + settings).unwrap();
+    let output = Ctl::in_dir(dir.path()).unwrap().run("test k8s.yaml --only rollout -o json").await.unwrap();
     let report: Value = serde_json::from_str(&output.stdout).unwrap();
     let findings = report["findings"].as_array().unwrap();
     assert_eq!((output.code, findings.len()), (1, 3), "{report:#}");
-    for (finding, word) in findings.iter().zip(["code 3", "Insufficient cpu", "colour"]) {
-        assert!(finding["rule"] == "never-works" && finding["details"].to_string().contains(word), "{finding:#}");
+    for (finding, detail) in findings.iter().zip(["code 3", "Insufficient cpu", "colour"]) {
+        assert!(finding["rule"] == "never-works" && finding["details"].to_string().contains(detail), "{finding:#}");
     }
     assert!(report["apps"][3]["rows"][0]["requests"].as_u64() > Some(0), "{report:#}");
 }

@@ -8,7 +8,7 @@ use serde_json::Value;
 use squall_api::manifest;
 use squall_tests::Ctl;
 
-use crate::ALONE;
+use crate::SERIAL;
 
 /// Manifests that follow all recommendations.
 const GOOD: &str = "
@@ -66,23 +66,23 @@ spec: {selector: {app: cache}, ports: [{port: 6379}]}
 const PLANTED: &str = include_str!("../../fixtures/planted.yaml");
 
 /// Runs `squall test` on the manifests, and returns the exit code and the JSON report.
-async fn report(folder: &Path, text: &str, flags: &str) -> anyhow::Result<(i32, Value)> {
-    std::fs::write(folder.join("k8s.yaml"), text)?;
-    let output = Ctl::in_folder(folder)?.run(format!("test k8s.yaml -o json {flags}").trim_end()).await?;
+async fn report(dir: &Path, text: &str, flags: &str) -> anyhow::Result<(i32, Value)> {
+    std::fs::write(dir.join("k8s.yaml"), text)?;
+    let output = Ctl::in_dir(dir)?.run(format!("test k8s.yaml -o json {flags}").trim_end()).await?;
     Ok((output.code, serde_json::from_str(&output.stdout).with_context(|| format!("{output:?}"))?))
 }
 
 #[tokio::test]
 #[ignore = "takes minutes; ./check full runs it"]
 async fn each_planted_fault_is_found_with_its_remedy() {
-    let _alone = ALONE.lock().await;
-    let folder = tempfile::tempdir().unwrap();
-    let (code, good) = report(folder.path(), GOOD, "").await.unwrap();
+    let _serial = SERIAL.lock().await;
+    let dir = tempfile::tempdir().unwrap();
+    let (code, good) = report(dir.path(), GOOD, "").await.unwrap();
     assert!(
         code == 0 && good["findings"].as_array().unwrap().iter().all(|finding| finding["severity"] == "note"),
         "{good:#}"
     );
-    let mut wrong = Vec::new();
+    let mut mismatches = Vec::new();
     for planted in manifest::parse(PLANTED).unwrap().as_array().unwrap() {
         let [rule, only, severity, remedy] =
             ["rule", "only", "severity", "remedy"].map(|field| planted[field].as_str().unwrap());
@@ -95,12 +95,13 @@ async fn each_planted_fault_is_found_with_its_remedy() {
         if only == "back-end" {
             text = format!("{text}---\n{CACHE}");
         }
-        let (code, result) = report(folder.path(), &text, &format!("--only {only}")).await.unwrap();
+        let (code, result) = report(dir.path(), &text, &format!("--only {only}")).await.unwrap();
         let is_expected =
             |finding: &Value| finding["rule"] == rule && finding["severity"] == severity && finding[remedy].is_object();
         if code != i32::from(severity == "error") || !result["findings"].as_array().unwrap().iter().any(is_expected) {
-            wrong.push(format!("{rule}, {only}: exit code {code}, {}\n{}", result["sentence"], result["findings"]));
+            mismatches
+                .push(format!("{rule}, {only}: exit code {code}, {}\n{}", result["sentence"], result["findings"]));
         }
     }
-    assert!(wrong.is_empty(), "{}", wrong.join("\n"));
+    assert!(mismatches.is_empty(), "{}", mismatches.join("\n"));
 }

@@ -8,11 +8,11 @@ use std::path::Path;
 use rustix::process::Signal;
 use serde_json::Value;
 use squall_tests::Ctl;
-use squall_tests::processes::{nothing_runs_in, send};
+use squall_tests::processes::{send_signal, wait_for_no_processes_in};
 use tempfile::TempDir;
 use tokio::io::{AsyncBufReadExt, BufReader};
 
-use crate::ALONE;
+use crate::SERIAL;
 
 /// A Deployment without a preStop hook, with the baseline (format 1) and result that release 7c5fff9 wrote for it.
 const WEB: &str = include_str!("../../fixtures/7c5fff9/web.yaml");
@@ -31,7 +31,7 @@ fn repository(files: &[(&str, &str)]) -> (TempDir, Ctl) {
     }
     let installed = concat!(env!("CARGO_MANIFEST_DIR"), "/../target");
     let path = format!("{installed}/tools:{installed}/kubectl/1.36/bin:{}", std::env::var("PATH").unwrap());
-    let ctl = Ctl::in_folder(directory.path()).unwrap().with_variable("PATH", &path);
+    let ctl = Ctl::in_dir(directory.path()).unwrap().with_env("PATH", &path);
     (directory, ctl)
 }
 
@@ -47,8 +47,8 @@ fn keys(value: &Value, path: &str) -> Vec<String> {
 }
 
 #[tokio::test]
-async fn the_baseline_and_the_json_keys_of_an_earlier_release_still_work() {
-    let _alone = ALONE.lock().await;
+async fn baseline_and_json_keys_of_earlier_release_still_work() {
+    let _serial = SERIAL.lock().await;
     let (_directory, ctl) = repository(&[("web.yaml", WEB), ("baseline.txt", OLD_BASELINE)]);
     let output =
         ctl.succeed("test web.yaml --only rollout --baseline baseline.txt --fail-on mendable -o json").await.unwrap();
@@ -61,7 +61,7 @@ async fn the_baseline_and_the_json_keys_of_an_earlier_release_still_work() {
 
 #[tokio::test]
 async fn charts_overlays_and_plain_manifests_are_found_and_tested_separately() {
-    let _alone = ALONE.lock().await;
+    let _serial = SERIAL.lock().await;
     // With one replica, a drain always exposes the missing PodDisruptionBudget.
     let template = WEB
         .replace("replicas: 3", "replicas: 1")
@@ -80,8 +80,7 @@ async fn charts_overlays_and_plain_manifests_are_found_and_tested_separately() {
         ("plain/apps/web.yaml", WEB),
         ("plain/apps/rollout.yaml", ROLLOUT),
     ]);
-    let output =
-        ctl.in_subfolder("deploy").run("test .. -n shop --release blue --only rollout -o sarif").await.unwrap();
+    let output = ctl.in_subdir("deploy").run("test .. -n shop --release blue --only rollout -o sarif").await.unwrap();
     assert_eq!(output.code, 1, "this test needs Helm and kubectl, which .ci/run installs: {output:?}");
     let sarif: Value = serde_json::from_str(&output.stdout).unwrap();
     let results = sarif["runs"][0]["results"].as_array().unwrap().iter().map(|result| {
@@ -104,8 +103,8 @@ async fn charts_overlays_and_plain_manifests_are_found_and_tested_separately() {
 }
 
 #[tokio::test]
-async fn the_project_file_states_facts_and_ignores_findings_from_any_subdirectory() {
-    let _alone = ALONE.lock().await;
+async fn project_file_applies_from_any_subdirectory() {
+    let _serial = SERIAL.lock().await;
     let (directory, ctl) = repository(&[("k8s/web.yaml", WEB), ("k8s/api.yaml", &WEB.replace("web", "api"))]);
     ctl.succeed("test --init").await.unwrap();
     assert_eq!(ctl.run("test --init").await.unwrap().code, 2, "the file is never replaced");
@@ -113,7 +112,7 @@ async fn the_project_file_states_facts_and_ignores_findings_from_any_subdirector
     let text = fs::read_to_string(&file).unwrap();
     let text = text.replace("\napps:\n", "\napps:\n  api: {users: false}\n  wbe: {}\n");
     fs::write(&file, text + "- {rule: pre-stop, workload: web, reason: Clients retry.}\n").unwrap();
-    let output = ctl.in_subfolder("k8s").succeed("test --only rollout").await.unwrap();
+    let output = ctl.in_subdir("k8s").succeed("test --only rollout").await.unwrap();
     assert!(output.stderr.contains("refers to the workload wbe, which is not in any target"), "{output:?}");
     let output = output.stdout;
     assert!(
@@ -123,7 +122,7 @@ async fn the_project_file_states_facts_and_ignores_findings_from_any_subdirector
 }
 
 #[tokio::test]
-async fn what_cannot_be_tested_or_written_is_reported_without_starting_a_cluster() {
+async fn untestable_input_is_reported_without_starting_a_cluster() {
     let job = "{apiVersion: batch/v1, kind: Job, metadata: {name: a}, spec: {template: {spec: {restartPolicy: Never, \
                containers: [{name: a, image: 'process:/etc/passwd'}]}}}}";
     let (_directory, ctl) = repository(&[
@@ -132,7 +131,7 @@ async fn what_cannot_be_tested_or_written_is_reported_without_starting_a_cluster
         ("job.yaml", job),
         ("web.yaml", WEB),
     ]);
-    for (words, code, expected) in [
+    for (args, code, expected) in [
         ("test rollout.yaml", 4, "no workload was tested (Rollout shop: "),
         ("test old.yaml", 1, "use apiVersion apps/v1"),
         ("test job.yaml", 1, "outside the project directory"),
@@ -140,30 +139,29 @@ async fn what_cannot_be_tested_or_written_is_reported_without_starting_a_cluster
         ("test web.yaml --junit missing/out.xml", 2, "cannot write missing/out.xml"),
         ("test web.yaml --only rolout", 2, "no check is named"),
     ] {
-        let output = ctl.run(words).await.unwrap();
+        let output = ctl.run(args).await.unwrap();
         let text = format!("{}{}", output.stdout, output.stderr);
         assert!(
             output.code == code && text.contains(expected) && !text.contains("takes requests"),
-            "{words}: {output:?}"
+            "{args}: {output:?}"
         );
     }
 }
 
 #[tokio::test]
-async fn an_exported_scenario_runs() {
-    let _alone = ALONE.lock().await;
+async fn exported_scenario_runs() {
+    let _serial = SERIAL.lock().await;
     let (_directory, ctl) = repository(&[("web.yaml", WEB)]);
     ctl.succeed("test web.yaml --only undo --keep out").await.unwrap();
     ctl.succeed("chaos run out/undo.yaml").await.unwrap();
 }
 
 #[tokio::test]
-async fn sigterm_ends_the_run_and_leaves_nothing() {
-    let _alone = ALONE.lock().await;
+async fn sigterm_stops_the_run_and_cleans_up() {
+    let _serial = SERIAL.lock().await;
     let (directory, ctl) = repository(&[("web.yaml", &WEB.replace("replicas: 3", "replicas: 100000"))]);
     let temporary = directory.path().join("tmp");
-    let mut child =
-        ctl.with_variable("TMPDIR", temporary.to_str().unwrap()).start("test web.yaml --clusters 1").unwrap();
+    let mut child = ctl.with_env("TMPDIR", temporary.to_str().unwrap()).start("test web.yaml --clusters 1").unwrap();
     let mut lines = BufReader::new(child.stderr.take().unwrap()).lines();
     while !lines.next_line().await.unwrap().unwrap().contains("takes requests") {}
     let runs = |directory: &Path| -> Vec<_> {
@@ -171,8 +169,8 @@ async fn sigterm_ends_the_run_and_leaves_nothing() {
         entries.filter(|path| path.file_name().unwrap().to_string_lossy().starts_with("squall-test-")).collect()
     };
     let cluster = runs(&temporary)[0].join("run-1/cluster");
-    send(child.id(), Signal::TERM).unwrap();
+    send_signal(child.id(), Signal::TERM).unwrap();
     assert_eq!(child.wait().await.unwrap().code(), Some(1));
-    nothing_runs_in(&cluster).await.unwrap();
+    wait_for_no_processes_in(&cluster).await.unwrap();
     assert!(runs(&temporary).is_empty());
 }

@@ -6,11 +6,11 @@ use std::time::Instant;
 
 use serde_json::{Value, json};
 use squall_cluster::{Cluster, Lifetime};
-use squall_lab::faults::{Commands, Fault, Scene};
+use squall_lab::faults::{Commands, Fault, FaultContext};
 use squall_tests::{Ctl, Lab, Output, Rest};
 use tempfile::TempDir;
 
-use crate::ALONE;
+use crate::SERIAL;
 
 /// Returns the steps that create a Deployment with the given spec, expose it as a Service and put it under load.
 fn app(spec: &str) -> String {
@@ -37,8 +37,8 @@ fn spec(replicas: u32, strategy: &str, pod: &str) -> String {
     )
 }
 
-fn pod(image: &str, more: &str) -> String {
-    format!("{{containers: [{{name: app, image: \"{image}\"{more}}}]}}")
+fn pod(image: &str, extra: &str) -> String {
+    format!("{{containers: [{{name: app, image: \"{image}\"{extra}}}]}}")
 }
 
 const IMAGES: &str = r#"images:
@@ -58,29 +58,29 @@ struct Run {
     outcome: String,
     reasons: String,
     output: Output,
-    _folder: TempDir,
+    _dir: TempDir,
 }
 
 async fn run(text: &str) -> Run {
-    let folder = tempfile::tempdir().unwrap();
-    std::fs::write(folder.path().join("mine.yaml"), text).unwrap();
-    let ctl = Ctl::in_folder(folder.path()).unwrap();
+    let dir = tempfile::tempdir().unwrap();
+    std::fs::write(dir.path().join("mine.yaml"), text).unwrap();
+    let ctl = Ctl::in_dir(dir.path()).unwrap();
     let output = ctl.run("chaos run mine.yaml -o json").await.unwrap();
     let records: Value = serde_json::from_str(&output.stdout).unwrap_or_else(|_| panic!("no JSON: {output:?}\n{text}"));
     let verdict = &records[0]["verdict"];
     let reasons = verdict["reasons"].as_array().unwrap().iter();
     let reasons: Vec<&str> = reasons.filter_map(|reason| reason["text"].as_str()).collect();
     let (outcome, reasons) = (verdict["outcome"].as_str().unwrap().to_owned(), reasons.join("\n"));
-    Run { outcome, reasons, output, _folder: folder }
+    Run { outcome, reasons, output, _dir: dir }
 }
 
 /// Returns whether the run was inconclusive because the machine was too busy. The verdict still lists its observations.
-fn is_unsure(run: &Run) -> bool {
+fn is_inconclusive(run: &Run) -> bool {
     run.outcome == "inconclusive" && run.reasons.starts_with("this machine was too busy")
 }
 
-fn assert_says(run: &Run, outcome: &str, parts: &[&str]) {
-    assert!(run.outcome == outcome || is_unsure(run), "{}: {}\n{}", run.outcome, run.reasons, run.output.stderr);
+fn assert_verdict(run: &Run, outcome: &str, parts: &[&str]) {
+    assert!(run.outcome == outcome || is_inconclusive(run), "{}: {}\n{}", run.outcome, run.reasons, run.output.stderr);
     for part in parts {
         assert!(run.reasons.contains(part), "no {part:?} in:\n{}", run.reasons);
     }
@@ -88,19 +88,23 @@ fn assert_says(run: &Run, outcome: &str, parts: &[&str]) {
 
 /// The scenario sets no limit on failed requests, but a period without a ready pod still prevents a pass.
 #[tokio::test]
-async fn a_rollout_without_a_surge_of_one_replica_is_degraded() {
-    let _alone = ALONE.lock().await;
+async fn single_replica_rollout_without_surge_is_degraded() {
+    let _serial = SERIAL.lock().await;
     let strategy = "{rollingUpdate: {maxSurge: 0, maxUnavailable: 1}}";
     let steps = app(&spec(1, strategy, &pod("web:v1", "")))
         + "  - ctl: set image deployment web app=web:v2\n  - await: {rolledOut: {deployment: web, image: \"web:v2\"}}\n";
     let run = run(&scenario(&steps, "")).await;
-    assert_says(&run, "degraded", &["web had no ready endpoint", "attributed to the step \"ctl set image deployment web"]);
-    assert!(run.output.code == 3 || is_unsure(&run), "{}", run.output.code);
+    assert_verdict(
+        &run,
+        "degraded",
+        &["web had no ready endpoint", "attributed to the step \"ctl set image deployment web"],
+    );
+    assert!(run.output.code == 3 || is_inconclusive(&run), "{}", run.output.code);
 }
 
 #[tokio::test]
-async fn two_drains_without_a_budget_are_charged_to_the_drains() {
-    let _alone = ALONE.lock().await;
+async fn outage_from_drains_without_budget_is_charged_to_the_drains() {
+    let _serial = SERIAL.lock().await;
     let probe = ", readinessProbe: {initialDelaySeconds: 20, periodSeconds: 1, httpGet: {path: /, port: 8080}}";
     let steps = "  - ctl: cordon node-2\n".to_owned()
         + &app(&spec(2, "{}", &pod("web:v1", probe)))
@@ -112,26 +116,28 @@ async fn two_drains_without_a_budget_are_charged_to_the_drains() {
         "attributed to the step \"drain node-1\"",
         "expected that there are never fewer than 1 ready pods with app=web; there were 0 ready pods at",
     ];
-    assert_says(&run, "fail", &parts);
+    assert_verdict(&run, "fail", &parts);
     assert!(run.output.stderr.contains("healed: drain node-0"), "{}", run.output.stderr);
 }
 
 #[tokio::test]
-async fn a_service_that_selects_nobody_fails_and_names_the_label() {
-    let _alone = ALONE.lock().await;
+async fn service_that_selects_no_pod_fails_and_names_the_label() {
+    let _serial = SERIAL.lock().await;
     let without = spec(2, "{}", &pod("web:v2", "")).replace(", tier: front", "");
     let steps = app(&spec(2, "{}", &pod("web:v1", "")))
         + &format!("  - apply: {{apiVersion: apps/v1, kind: Deployment, metadata: {{name: web}}, spec: {without}}}\n")
         + "  - await: {rolledOut: {deployment: web, image: \"web:v2\"}}\n  - await: {endpoints: {service: web, ready: 0}}\n";
     let run = run(&scenario(&steps, "")).await;
-    let parts =
-        ["its selector matches no pod: none has the label tier=front", "attributed to the step \"apply Deployment/web\""];
-    assert_says(&run, "fail", &parts);
+    let parts = [
+        "its selector matches no pod: none has the label tier=front",
+        "attributed to the step \"apply Deployment/web\"",
+    ];
+    assert_verdict(&run, "fail", &parts);
 }
 
 #[tokio::test]
-async fn an_app_that_is_slow_to_listen_is_restarted_by_its_probe_and_blamed_on_it() {
-    let _alone = ALONE.lock().await;
+async fn slow_start_restarts_are_attributed_to_the_liveness_probe() {
+    let _serial = SERIAL.lock().await;
     let probe = ", livenessProbe: {periodSeconds: 3, failureThreshold: 3, httpGet: {path: /, port: 8080}}";
     let steps = app(&spec(2, "{rollingUpdate: {maxSurge: 1, maxUnavailable: 0}}", &pod("web:v1", probe)))
         + "  - ctl: set image deployment web app=web:slow\n  - await: {restarts: {labels: {app: web}, count: '>=2'}}\n"
@@ -140,29 +146,29 @@ async fn an_app_that_is_slow_to_listen_is_restarted_by_its_probe_and_blamed_on_i
     let run = run(&scenario(&steps, expect)).await;
     let parts =
         ["deployment.apps/web is waiting for a new pod", "failed liveness probe, will be restarted (Liveness probe"];
-    assert_says(&run, "fail", &parts);
+    assert_verdict(&run, "fail", &parts);
 }
 
 /// A node fails before a rollout in which every pod shuts down gracefully.
 #[tokio::test]
-async fn a_dead_node_is_charged_with_what_it_costs_and_not_a_pod_that_left_in_time() {
-    let _alone = ALONE.lock().await;
+async fn lost_requests_are_charged_to_dead_node_not_to_graceful_pods() {
+    let _serial = SERIAL.lock().await;
     let probe = ", lifecycle: {preStop: {sleep: {seconds: 10}}}, readinessProbe: {httpGet: {path: /, port: 8080}}";
     let steps = app(&spec(3, "{rollingUpdate: {maxSurge: 1, maxUnavailable: 0}}", &pod("web:v1", probe)))
         + "  - fault: {kill: node-1}\n    name: death\n    for: 4s\n  - ctl: set image deployment web app=web:v2\n"
         + "  - await: {rolledOut: {deployment: web, image: \"web:v2\"}}\n";
     let run = run(&scenario(&steps, "  expect:\n  - that: {failedRequests: 0}\n")).await;
-    assert_says(&run, "fail", &["can no longer hold", "attributed to the fault death (kill node-1)"]);
+    assert_verdict(&run, "fail", &["can no longer hold", "attributed to the fault death (kill node-1)"]);
     let records: Value = serde_json::from_str(&run.output.stdout).unwrap();
     let lost = records[0]["arms"][0]["requests"]["failures"].as_array().unwrap();
-    let of_fault = lost.iter().filter(|lost| lost["chargedTo"].as_str().unwrap().contains("death")).count();
-    assert!(of_fault * 10 >= lost.len() * 9, "{of_fault} of {}:\n{}", lost.len(), run.reasons);
+    let charged_to_fault = lost.iter().filter(|lost| lost["chargedTo"].as_str().unwrap().contains("death")).count();
+    assert!(charged_to_fault * 10 >= lost.len() * 9, "{charged_to_fault} of {}:\n{}", lost.len(), run.reasons);
 }
 
 /// Each arm reaches its Service in a different way. The last arm runs a program that exits immediately.
 #[tokio::test]
-async fn a_load_reaches_every_service_and_a_dead_program_ends_its_arm() {
-    let _alone = ALONE.lock().await;
+async fn load_reaches_every_service_type_and_exited_program_fails_its_arm() {
+    let _serial = SERIAL.lock().await;
     let app = |spec: &str| {
         format!(
             "  steps:
@@ -193,50 +199,50 @@ async fn a_load_reaches_every_service_and_a_dead_program_ends_its_arm() {
         app(""),
     );
     let run = run(&text).await;
-    assert_says(&run, "fail", &["dead: a step failed: the program mine exited with 3: no settings"]);
+    assert_verdict(&run, "fail", &["dead: a step failed: the program mine exited with 3: no settings"]);
     assert!(!run.reasons.contains("plain") && !run.reasons.contains("headless"), "{}", run.reasons);
     assert!(!run.reasons.contains("ingress"), "{}", run.reasons);
 }
 
 /// If the arm continued, each expectation would wait for a minute.
 #[tokio::test]
-async fn an_arm_whose_step_fails_ends_at_once_and_names_the_step_and_its_last_line() {
-    let _alone = ALONE.lock().await;
+async fn failed_step_stops_its_arm_and_is_reported_with_its_last_line() {
+    let _serial = SERIAL.lock().await;
     let steps = "  - ctl: create -f nowhere.yaml\n  - rest: 60s\n";
     let expect = "  expect:\n  - that: {rolledOut: {deployment: web}}\n";
     let start = Instant::now();
     let run = run(&scenario(steps, expect)).await;
     let parts = ["arm: a step failed: $ squall create -f nowhere.yaml exited with 1: error: the path \"nowhere.yaml\""];
-    assert_says(&run, "fail", &parts);
+    assert_verdict(&run, "fail", &parts);
     assert!(!run.reasons.contains("expected that"), "{}", run.reasons);
     assert!(start.elapsed().as_secs() < 50, "it took {:?}", start.elapsed());
 }
 
 #[tokio::test]
-async fn a_mistake_in_an_image_an_object_or_a_node_is_found_before_anything_starts() {
-    let folder = tempfile::tempdir().unwrap();
-    let ctl = Ctl::in_folder(folder.path()).unwrap();
+async fn invalid_image_object_or_node_is_rejected_before_start() {
+    let dir = tempfile::tempdir().unwrap();
+    let ctl = Ctl::in_dir(dir.path()).unwrap();
     let good = scenario("  - drain: node-1\n  - apply: {apiVersion: v1, kind: ConfigMap, metadata: {name: a}}\n", "");
-    for (from, to, told) in [
+    for (from, to, expected) in [
         ("startTime: 5s", "startTime: soon", "mine.yaml: images: "),
         ("kind: ConfigMap, ", "", "mine.yaml:12:5: an object to apply has no kind"),
         ("drain: node-1", "drain: node-3", "mine.yaml:11:5: this cluster has no node \"node-3\": it has 3 nodes"),
         ("drain: node-1", "drain: node-1\n    for: 5s", "mine.yaml:12:5: unknown field `for`"),
     ] {
         assert!(good.contains(from), "{from}");
-        std::fs::write(folder.path().join("mine.yaml"), good.replace(from, to)).unwrap();
+        std::fs::write(dir.path().join("mine.yaml"), good.replace(from, to)).unwrap();
         let output = ctl.run("chaos run mine.yaml").await.unwrap();
         assert_eq!(output.code, 2, "{output:?}");
-        assert!(output.stderr.contains(told), "no {told:?} in {}", output.stderr);
+        assert!(output.stderr.contains(expected), "no {expected:?} in {}", output.stderr);
     }
 }
 
 /// The bundled examples are ordinary scenario files.
 #[tokio::test]
-async fn an_example_runs_as_a_file_from_another_folder() {
-    let _alone = ALONE.lock().await;
-    let folder = tempfile::tempdir().unwrap();
-    let ctl = Ctl::in_folder(folder.path()).unwrap();
+async fn example_runs_as_a_file_from_another_directory() {
+    let _serial = SERIAL.lock().await;
+    let dir = tempfile::tempdir().unwrap();
+    let ctl = Ctl::in_dir(dir.path()).unwrap();
     let example = concat!(env!("CARGO_MANIFEST_DIR"), "/../examples/chaos/late-endpoints.yaml");
     let output = ctl.run(&format!("chaos run {example}")).await.unwrap();
     assert_eq!(output.code, 0, "{}\n{}", output.stdout, output.stderr);
@@ -249,36 +255,37 @@ struct Tapped {
     commands: Commands,
 }
 
-const MAPS: &str = "/api/v1/namespaces/default/configmaps";
+const CONFIG_MAPS: &str = "/api/v1/namespaces/default/configmaps";
 
 impl Tapped {
     /// Runs `work` while the fault is active. Returns the result and whether the fault took effect.
-    async fn under<T>(&self, mut fault: Value, work: impl Future<Output = T>) -> (T, bool) {
+    async fn with_fault<T>(&self, mut fault: Value, work: impl Future<Output = T>) -> (T, bool) {
         (fault["user"], fault["kind"]) = ("admin".into(), "ConfigMap".into());
         let fault: Fault = serde_json::from_value(json!({"api": fault})).unwrap();
-        let scene = Scene { cluster: &self.cluster, client: &self.lab.client, commands: &self.commands, slot: 0 };
+        let scene =
+            FaultContext { cluster: &self.cluster, client: &self.lab.client, commands: &self.commands, slot: 0 };
         let (mut active, mut result) = (fault.inject("api", &scene).await.unwrap(), None);
-        active.during(&scene, async { result = Some(work.await) }).await;
-        (result.unwrap(), active.heal(&scene).await.unwrap().bit)
+        active.poll_during(&scene, async { result = Some(work.await) }).await;
+        (result.unwrap(), active.heal(&scene).await.unwrap().took_effect)
     }
 
     /// Creates a ConfigMap through one apiserver. Returns the status code, or 0 if there is no response.
     async fn create(&self, member: usize, name: &str) -> u16 {
-        let (rest, map) = (Rest::of_member(&self.lab, member).unwrap(), json!({"metadata": {"name": name}}));
-        rest.send("POST", MAPS, "application/json", &map).await.map_or(0, |(code, _)| code)
+        let (rest, map) = (Rest::for_member(&self.lab, member).unwrap(), json!({"metadata": {"name": name}}));
+        rest.send("POST", CONFIG_MAPS, "application/json", &map).await.map_or(0, |(code, _)| code)
     }
 
     async fn text(&self, query: &str) -> String {
-        Rest::of(&self.lab).unwrap().text(&format!("{MAPS}{query}")).await.unwrap()
+        Rest::new(&self.lab).unwrap().text(&format!("{CONFIG_MAPS}{query}")).await.unwrap()
     }
 }
 
 #[tokio::test]
-async fn a_client_meets_at_the_api_what_its_fault_says() {
-    let lab = Lab::of(3, 1, 0).await.unwrap();
-    let cluster = Cluster::open(lab.cluster.folder(), Lifetime::Detached).unwrap().into();
+async fn api_faults_have_the_configured_effect() {
+    let lab = Lab::with_size(3, 1, 0).await.unwrap();
+    let cluster = Cluster::open(lab.cluster.dir(), Lifetime::Detached).unwrap().into();
     let tapped = Tapped { lab, cluster, commands: Commands::default() };
-    for (name, fault, second, is_done) in [
+    for (name, fault, second, is_stored) in [
         ("busy", json!({"answer": 429, "write": 2}), 429, false),
         ("broken", json!({"answer": 500, "request": "POST configmaps #2"}), 500, false),
         ("late", json!({"answer": 504, "name": "late-1"}), 504, true),
@@ -293,22 +300,22 @@ async fn a_client_meets_at_the_api_what_its_fault_says() {
             }
             codes
         };
-        assert_eq!(tapped.under(fault, writes).await, (vec![201, second, 201], true), "{name}");
-        assert_eq!(tapped.text("").await.contains(&format!("{name}-1")), is_done, "{name}");
+        assert_eq!(tapped.with_fault(fault, writes).await, (vec![201, second, 201], true), "{name}");
+        assert_eq!(tapped.text("").await.contains(&format!("{name}-1")), is_stored, "{name}");
     }
     let lists =
         async { [tapped.text("?resourceVersion=0").await, tapped.text("").await].map(|it| it.contains("slow-2")) };
-    assert_eq!(tapped.under(json!({"older": 20}), lists).await, ([false, true], true));
-    assert_eq!(tapped.under(json!({"answer": 409}), tapped.create(0, "new")).await, (201, false));
+    assert_eq!(tapped.with_fault(json!({"older": 20}), lists).await, ([false, true], true));
+    assert_eq!(tapped.with_fault(json!({"answer": 409}), tapped.create(0, "new")).await, (201, false));
 
-    let (_, list) = Rest::of(&tapped.lab).unwrap().send("GET", MAPS, "", &Value::Null).await.unwrap();
+    let (_, list) = Rest::new(&tapped.lab).unwrap().send("GET", CONFIG_MAPS, "", &Value::Null).await.unwrap();
     let watch = format!("?watch=1&resourceVersion={}", list["metadata"]["resourceVersion"].as_str().unwrap());
     assert_eq!([tapped.create(0, "first").await, tapped.create(0, "second").await], [201; 2]);
-    for (how, is_expired) in [("expire", true), ("close", false)] {
-        let fault = json!({"watch": how, "request": "EVENT configmaps #2"});
-        let (shown, bit) = tapped.under(fault, tapped.text(&watch)).await;
+    for (mode, is_expired) in [("expire", true), ("close", false)] {
+        let fault = json!({"watch": mode, "request": "EVENT configmaps #2"});
+        let (events, took_effect) = tapped.with_fault(fault, tapped.text(&watch)).await;
         assert_eq!(
-            [bit, shown.contains("first"), shown.contains("second"), shown.contains(":410")],
+            [took_effect, events.contains("first"), events.contains("second"), events.contains(":410")],
             [true, true, false, is_expired]
         );
     }

@@ -35,40 +35,40 @@ spec:
   behavior: {scaleDown: {stabilizationWindowSeconds: 15}}
 ";
 
-async fn has_size(lab: &Lab, size: i32) {
+async fn wait_for_replicas(lab: &Lab, replicas: i32) {
     wait_for("the Deployment to be scaled", || async {
         let deployment = lab.deployments().get("web").await.map_err(|error| error.to_string())?;
-        holds(deployment.spec.replicas == Some(size), format!("{:?}", deployment.spec.replicas))
+        holds(deployment.spec.replicas == Some(replicas), format!("{:?}", deployment.spec.replicas))
     })
     .await
     .unwrap();
 }
 
 #[tokio::test]
-async fn a_deployment_follows_what_its_pods_say() {
-    let lab = Lab::of(1, 1, 1).await.unwrap();
+async fn deployment_scales_with_annotated_cpu_usage() {
+    let lab = Lab::with_size(1, 1, 1).await.unwrap();
     lab.create(&APP.replace("NOTES", "squall.dev/cpu: 90m")).await.unwrap();
-    has_size(&lab, 3).await;
-    lab.rolled_out("web").await.unwrap();
+    wait_for_replicas(&lab, 3).await;
+    lab.wait_for_rollout("web").await.unwrap();
     let pods: Api<Pod> = Api::new(lab.client.clone(), "default");
     let idle = json!({"metadata": {"annotations": {"squall.dev/cpu": "10m"}}});
     for pod in pods.list("", "").await.unwrap() {
         pods.patch(&pod.metadata.name, &idle).await.unwrap();
     }
-    has_size(&lab, 1).await;
+    wait_for_replicas(&lab, 1).await;
 }
 
 #[tokio::test]
-async fn pods_come_with_the_requests_and_go_without_them() {
-    let lab = Lab::of(1, 1, 2).await.unwrap();
+async fn deployment_scales_with_request_load() {
+    let lab = Lab::with_size(1, 1, 2).await.unwrap();
     lab.create(&APP.replace("NOTES", "")).await.unwrap();
-    lab.rolled_out("web").await.unwrap();
+    lab.wait_for_rollout("web").await.unwrap();
     let services: Api<Service> = Api::new(lab.client.clone(), "default");
     let address = services.get("web").await.unwrap().spec.cluster_ip.parse().unwrap();
     let traffic = Traffic::start(SocketAddr::new(address, 8080), 1);
-    has_size(&lab, 3).await;
+    wait_for_replicas(&lab, 3).await;
     let top = lab.ctl().unwrap().run("top pod --no-headers").await.unwrap();
     assert!(top.code == 0 && top.stdout.starts_with("web-"), "{top:?}");
-    traffic.end().await;
-    has_size(&lab, 1).await;
+    traffic.stop().await;
+    wait_for_replicas(&lab, 1).await;
 }

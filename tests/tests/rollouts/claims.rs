@@ -37,7 +37,7 @@ fn pod(name: &str, claim: &str) -> String {
 }
 
 /// Waits until `command` prints exactly `expected`.
-async fn says(ctl: &Ctl, command: &str, expected: &str) {
+async fn wait_for_output(ctl: &Ctl, command: &str, expected: &str) {
     wait_for(command, || async {
         let output = ctl.run(command).await.unwrap();
         holds(output.stdout.trim() == expected, output)
@@ -47,21 +47,22 @@ async fn says(ctl: &Ctl, command: &str, expected: &str) {
 }
 
 async fn create(ctl: &Ctl, objects: &str) {
-    let created = ctl.run_with("create -f -", objects).await.unwrap();
+    let created = ctl.run_with_input("create -f -", objects).await.unwrap();
     assert_eq!(created.code, 0, "{created:?}");
 }
 
 #[tokio::test]
-async fn a_claim_gets_a_volume_and_keeps_it_while_a_pod_uses_it() {
-    let lab = Lab::of(1, 1, 2).await.unwrap();
+async fn claim_is_bound_and_protected_while_in_use() {
+    let lab = Lab::with_size(1, 1, 2).await.unwrap();
     let ctl = lab.ctl().unwrap();
     create(&ctl, CLAIMS).await;
-    says(&ctl, "get pvc now -o jsonpath={.status.phase}/{.status.capacity.storage}", "Bound/1Gi").await;
-    says(&ctl, "get pvc later -o jsonpath={.status.phase}/{.spec.storageClassName}", "Pending/standard").await;
+    wait_for_output(&ctl, "get pvc now -o jsonpath={.status.phase}/{.status.capacity.storage}", "Bound/1Gi").await;
+    wait_for_output(&ctl, "get pvc later -o jsonpath={.status.phase}/{.spec.storageClassName}", "Pending/standard")
+        .await;
     create(&ctl, &(pod("web", "later") + "---" + &pod("lost", "nowhere"))).await;
-    says(&ctl, "get pod web -o jsonpath={.status.phase}", "Running").await;
+    wait_for_output(&ctl, "get pod web -o jsonpath={.status.phase}", "Running").await;
     let reason = "0/2 nodes are available: persistentvolumeclaim \"nowhere\" not found.";
-    says(&ctl, "get pod lost -o jsonpath={.status.conditions[0].message}", reason).await;
+    wait_for_output(&ctl, "get pod lost -o jsonpath={.status.conditions[0].message}", reason).await;
     let bound = ctl.succeed("get pvc later -o jsonpath={.status.phase}/{.spec.volumeName}").await.unwrap().stdout;
     let volume = bound.trim().strip_prefix("Bound/").unwrap().to_owned();
     assert!(volume.starts_with("pvc-"), "{volume}");
@@ -69,10 +70,10 @@ async fn a_claim_gets_a_volume_and_keeps_it_while_a_pod_uses_it() {
     ctl.succeed("delete pvc later --wait=false").await.unwrap();
     create(&ctl, &pod("late", "later")).await;
     let reason = "0/2 nodes are available: persistentvolumeclaim \"later\" is being deleted.";
-    says(&ctl, "get pod late -o jsonpath={.status.conditions[0].message}", reason).await;
-    says(&ctl, &format!("get pv {volume} -o jsonpath={{.status.phase}}"), "Bound").await;
+    wait_for_output(&ctl, "get pod late -o jsonpath={.status.conditions[0].message}", reason).await;
+    wait_for_output(&ctl, &format!("get pv {volume} -o jsonpath={{.status.phase}}"), "Bound").await;
     ctl.succeed("delete pod web late").await.unwrap();
-    says(&ctl, "get pvc -o name", "persistentvolumeclaim/now").await;
+    wait_for_output(&ctl, "get pvc -o name", "persistentvolumeclaim/now").await;
     wait_for("the volume to be gone", || async {
         let found = ctl.run(&format!("get pv {volume}")).await.unwrap();
         holds(found.code == 1, found)
@@ -82,8 +83,8 @@ async fn a_claim_gets_a_volume_and_keeps_it_while_a_pod_uses_it() {
 }
 
 #[tokio::test]
-async fn every_claim_is_bound_once_although_the_binder_dies() {
-    let mut lab = Lab::of(1, 2, 1).await.unwrap();
+async fn every_claim_is_bound_once_across_controller_crash() {
+    let mut lab = Lab::with_size(1, 2, 1).await.unwrap();
     let ctl = lab.ctl().unwrap();
     let claim = |number: usize| {
         format!(
@@ -93,7 +94,7 @@ async fn every_claim_is_bound_once_although_the_binder_dies() {
              accessModes: [ReadWriteOnce], hostPath: {{path: /data}}}}}}\n---\n"
         )
     };
-    let leader = lab.elected().await.unwrap();
+    let leader = lab.controller_leader().await.unwrap();
     create(&ctl, &(0..20).map(claim).collect::<String>()).await;
     lab.cluster.kill(leader).unwrap();
     wait_for("every claim to be bound to a distinct volume", || async {
@@ -105,13 +106,13 @@ async fn every_claim_is_bound_once_although_the_binder_dies() {
     })
     .await
     .unwrap();
-    says(&ctl, "get pv -o jsonpath={.items[*].status.phase}", &["Bound"; 20].join(" ")).await;
-    says(&ctl, "get pvc -o jsonpath={.items[*].status.phase}", &["Bound"; 20].join(" ")).await;
+    wait_for_output(&ctl, "get pv -o jsonpath={.items[*].status.phase}", &["Bound"; 20].join(" ")).await;
+    wait_for_output(&ctl, "get pvc -o jsonpath={.items[*].status.phase}", &["Bound"; 20].join(" ")).await;
 }
 
 #[tokio::test]
-async fn a_pod_of_higher_priority_takes_the_place_of_another() {
-    let lab = Lab::of(1, 1, 1).await.unwrap();
+async fn higher_priority_pod_preempts_another() {
+    let lab = Lab::with_size(1, 1, 1).await.unwrap();
     let ctl = lab.ctl().unwrap();
     let large = |name: &str, class: &str| {
         format!(
@@ -122,16 +123,16 @@ async fn a_pod_of_higher_priority_takes_the_place_of_another() {
     };
     let class = "{apiVersion: scheduling.k8s.io/v1, kind: PriorityClass, metadata: {name: high}, value: 1000}\n---\n";
     create(&ctl, &(class.to_owned() + &large("usual", "''"))).await;
-    says(&ctl, "get pod usual -o jsonpath={.status.phase}", "Running").await;
+    wait_for_output(&ctl, "get pod usual -o jsonpath={.status.phase}", "Running").await;
     create(&ctl, &large("urgent", "high")).await;
-    says(&ctl, "get pod urgent -o jsonpath={.spec.priority}/{.status.phase}", "1000/Running").await;
-    says(&ctl, "get pods -o name", "pod/urgent").await;
+    wait_for_output(&ctl, "get pod urgent -o jsonpath={.spec.priority}/{.status.phase}", "1000/Running").await;
+    wait_for_output(&ctl, "get pods -o name", "pod/urgent").await;
     let events = ctl.succeed("get events").await.unwrap().stdout;
     assert!(events.contains("Preempted by pod "), "{events}");
 }
 
 /// Returns a pod that is pinned to a node and mounts the claim `now`.
-fn with_disk(node: usize) -> String {
+fn pod_with_disk(node: usize) -> String {
     format!(
         "
 apiVersion: v1
@@ -147,21 +148,21 @@ spec:
 }
 
 #[tokio::test]
-async fn a_disk_is_attached_to_one_node_at_a_time() {
-    let lab = Lab::of(1, 1, 2).await.unwrap();
+async fn volume_is_attached_to_one_node_at_a_time() {
+    let lab = Lab::with_size(1, 1, 2).await.unwrap();
     let ctl = lab.ctl().unwrap();
     create(&ctl, CLAIMS).await;
-    create(&ctl, &with_disk(0)).await;
-    says(&ctl, "get pod disk-0 -o jsonpath={.status.phase}", "Running").await;
+    create(&ctl, &pod_with_disk(0)).await;
+    wait_for_output(&ctl, "get pod disk-0 -o jsonpath={.status.phase}", "Running").await;
     let attached = "get volumeattachments -o jsonpath={.items[*].spec.nodeName}";
-    says(&ctl, attached, "node-0").await;
-    create(&ctl, &with_disk(1)).await;
+    wait_for_output(&ctl, attached, "node-0").await;
+    create(&ctl, &pod_with_disk(1)).await;
     let events = "get events --field-selector=involvedObject.name=disk-1,reason=FailedAttachVolume";
-    says(&ctl, &format!("{events} -o jsonpath={{.items[*].reason}}"), "FailedAttachVolume").await;
-    says(&ctl, "get pod disk-1 -o jsonpath={.status.phase}", "Pending").await;
+    wait_for_output(&ctl, &format!("{events} -o jsonpath={{.items[*].reason}}"), "FailedAttachVolume").await;
+    wait_for_output(&ctl, "get pod disk-1 -o jsonpath={.status.phase}", "Pending").await;
     ctl.succeed("delete pod disk-0").await.unwrap();
-    says(&ctl, "get pod disk-1 -o jsonpath={.status.phase}", "Running").await;
-    says(&ctl, attached, "node-1").await;
+    wait_for_output(&ctl, "get pod disk-1 -o jsonpath={.status.phase}", "Running").await;
+    wait_for_output(&ctl, attached, "node-1").await;
     ctl.succeed("delete pod disk-1").await.unwrap();
-    says(&ctl, attached, "").await;
+    wait_for_output(&ctl, attached, "").await;
 }

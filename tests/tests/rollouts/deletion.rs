@@ -16,8 +16,8 @@ async fn create(lab: &Lab, kind: Kind, json: Value) {
 
 /// Deletes each of 100 namespaces right after creating an object in it, before any controller could add a finalizer.
 #[tokio::test]
-async fn namespaces_deleted_at_once_leave_nothing_behind() {
-    let lab = Lab::of(1, 1, 1).await.unwrap();
+async fn namespaces_deleted_right_after_creation_leave_no_objects() {
+    let lab = Lab::with_size(1, 1, 1).await.unwrap();
     for number in 0..100 {
         let name = format!("shop-{number}");
         create(&lab, Kind::Namespace, json!({"metadata": {"name": name}})).await;
@@ -32,16 +32,16 @@ async fn namespaces_deleted_at_once_leave_nothing_behind() {
     })
     .await
     .unwrap();
-    let everywhere = ResourceRef::collection(Kind::ConfigMap, "");
-    let maps = lab.client.list(&everywhere, "", "", "").await.unwrap().1;
-    let left: Vec<&str> =
+    let all_namespaces = ResourceRef::collection(Kind::ConfigMap, "");
+    let maps = lab.client.list(&all_namespaces, "", "", "").await.unwrap().1;
+    let remaining: Vec<&str> =
         maps.iter().map(|map| map.meta().namespace.as_str()).filter(|n| n.starts_with("shop")).collect();
-    assert!(left.is_empty(), "ConfigMaps outlived their namespaces: {left:?}");
+    assert!(remaining.is_empty(), "ConfigMaps outlived their namespaces: {remaining:?}");
 }
 
 #[tokio::test]
-async fn a_namespace_that_hangs_says_why() {
-    let lab = Lab::of(1, 1, 1).await.unwrap();
+async fn stuck_namespace_deletion_is_explained() {
+    let lab = Lab::with_size(1, 1, 1).await.unwrap();
     let ctl = lab.ctl().unwrap();
     create(&lab, Kind::Namespace, json!({"metadata": {"name": "stuck"}})).await;
     let finalizers = ["example.com/audit"];
@@ -51,8 +51,8 @@ async fn a_namespace_that_hangs_says_why() {
     let finalizers =
         "Some content in the namespace has finalizers remaining: example.com/audit in 1 resource instances";
     wait_for("`why` to name the finalizer", || async {
-        let said = ctl.run("why namespace stuck").await.unwrap().stdout;
-        holds(said.contains("finalizers from its objects") && said.contains(finalizers), said)
+        let output = ctl.run("why namespace stuck").await.unwrap().stdout;
+        holds(output.contains("finalizers from its objects") && output.contains(finalizers), output)
     })
     .await
     .unwrap();
@@ -68,8 +68,8 @@ async fn a_namespace_that_hangs_says_why() {
 }
 
 #[tokio::test]
-async fn a_circle_of_owners_goes_in_the_foreground() {
-    let lab = Lab::of(1, 1, 1).await.unwrap();
+async fn foreground_deletion_handles_owner_cycle() {
+    let lab = Lab::with_size(1, 1, 1).await.unwrap();
     let ctl = lab.ctl().unwrap();
     let names = ["a", "b", "c"];
     let mut uids = Vec::new();
@@ -77,8 +77,8 @@ async fn a_circle_of_owners_goes_in_the_foreground() {
         lab.create(&format!("{{apiVersion: v1, kind: ConfigMap, metadata: {{name: {name}}}}}")).await.unwrap();
         uids.push(ctl.run(&format!("get configmap {name} -o jsonpath={{.metadata.uid}}")).await.unwrap().stdout);
     }
-    for (place, name) in names.iter().enumerate() {
-        let owner = (place + 1) % names.len();
+    for (index, name) in names.iter().enumerate() {
+        let owner = (index + 1) % names.len();
         let patch = format!(
             "{{\"metadata\":{{\"ownerReferences\":[{{\"apiVersion\":\"v1\",\"kind\":\"ConfigMap\",\"name\":\"{}\",\
              \"uid\":\"{}\",\"blockOwnerDeletion\":true}}]}}}}",
@@ -88,8 +88,8 @@ async fn a_circle_of_owners_goes_in_the_foreground() {
     }
     ctl.run("delete configmap a --cascade=foreground --wait=false").await.unwrap();
     wait_for("the objects in the cycle to be deleted", || async {
-        let left = ctl.run("get configmaps").await.unwrap().stdout;
-        holds(!names.iter().any(|name| left.lines().any(|line| line.starts_with(&format!("{name} ")))), left)
+        let remaining = ctl.run("get configmaps").await.unwrap().stdout;
+        holds(!names.iter().any(|name| remaining.lines().any(|line| line.starts_with(&format!("{name} ")))), remaining)
     })
     .await
     .unwrap();
@@ -97,8 +97,8 @@ async fn a_circle_of_owners_goes_in_the_foreground() {
 
 /// The garbage collector sees only the owners and finalizers of a Secret, and must not drop its other fields.
 #[tokio::test]
-async fn an_orphaned_secret_keeps_all_but_its_owner() {
-    let lab = Lab::of(1, 1, 0).await.unwrap();
+async fn orphaning_a_secret_removes_only_its_owner_reference() {
+    let lab = Lab::with_size(1, 1, 0).await.unwrap();
     let ctl = lab.ctl().unwrap();
     ctl.succeed("create configmap owner").await.unwrap();
     let uid = ctl.succeed("get configmap owner -o jsonpath={.metadata.uid}").await.unwrap().stdout;
@@ -106,8 +106,8 @@ async fn an_orphaned_secret_keeps_all_but_its_owner() {
     let metadata = json!({"name": "key", "namespace": "default", "annotations": {"a": "b"}, "ownerReferences": owners});
     create(&lab, Kind::Secret, json!({"metadata": metadata, "data": {"key": "c2VjcmV0"}})).await;
     // Once the collector has deleted a later Secret, it has also seen the first one.
-    let lost = json!([{"apiVersion": "v1", "kind": "ConfigMap", "name": "gone", "uid": "0"}]);
-    let metadata = json!({"name": "lost", "namespace": "default", "ownerReferences": lost});
+    let missing_owner = json!([{"apiVersion": "v1", "kind": "ConfigMap", "name": "gone", "uid": "0"}]);
+    let metadata = json!({"name": "lost", "namespace": "default", "ownerReferences": missing_owner});
     create(&lab, Kind::Secret, json!({"metadata": metadata})).await;
     wait_for("the Secret with a missing owner to be collected", || async {
         let secrets = lab.list(Kind::Secret).await.unwrap();
@@ -117,7 +117,7 @@ async fn an_orphaned_secret_keeps_all_but_its_owner() {
     .unwrap();
     ctl.succeed("delete configmap owner --cascade=orphan").await.unwrap();
     let secret = lab.list(Kind::Secret).await.unwrap()[0].to_json();
-    let seen =
+    let fields =
         [&secret["data"]["key"], &secret["metadata"]["annotations"]["a"], &secret["metadata"]["ownerReferences"]];
-    assert_eq!(seen, [&json!("c2VjcmV0"), &json!("b"), &Value::Null]);
+    assert_eq!(fields, [&json!("c2VjcmV0"), &json!("b"), &Value::Null]);
 }

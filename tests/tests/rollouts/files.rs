@@ -56,7 +56,7 @@ spec:
 const SETTINGS: &str = "{apiVersion: v1, kind: ConfigMap, metadata: {name: settings}, data: {color: red}}";
 
 /// Waits until the output of `command` contains `line`, and returns the output.
-async fn says(ctl: &Ctl, command: &str, line: &str) -> String {
+async fn wait_for_line(ctl: &Ctl, command: &str, line: &str) -> String {
     wait_for(line, || async {
         let output = ctl.run(command).await.unwrap();
         if output.stdout.lines().any(|found| found == line) { Ok(output.stdout) } else { Err(output) }
@@ -66,8 +66,8 @@ async fn says(ctl: &Ctl, command: &str, line: &str) -> String {
 }
 
 #[tokio::test]
-async fn a_container_reads_its_volumes_and_waits_for_what_is_missing() {
-    let lab = Lab::of(1, 1, 1).await.unwrap();
+async fn container_reads_volumes_and_waits_for_missing_config_map() {
+    let lab = Lab::with_size(1, 1, 1).await.unwrap();
     let ctl = lab.ctl().unwrap();
     lab.create(READER).await.unwrap();
     let problem = "MountVolume.SetUp failed for volume \"settings\" : configmap \"settings\" not found";
@@ -81,7 +81,7 @@ async fn a_container_reads_its_volumes_and_waits_for_what_is_missing() {
     assert!(why.contains("create the config map settings"), "{why}");
 
     lab.create(SETTINGS).await.unwrap();
-    let log = says(&ctl, "logs reader -c main", "color red red").await;
+    let log = wait_for_line(&ctl, "logs reader -c main", "color red red").await;
     for line in [
         "from the first",
         "app=\"reader\"",
@@ -97,7 +97,7 @@ async fn a_container_reads_its_volumes_and_waits_for_what_is_missing() {
     ctl.succeed("patch configmap settings -p {\"data\":{\"color\":\"blue\"}}").await.unwrap();
     // Changing the pod refreshes its volumes without the usual delay.
     ctl.succeed("annotate pod reader changed=yes").await.unwrap();
-    says(&ctl, "logs reader -c main --tail=3", "color blue red").await;
+    wait_for_line(&ctl, "logs reader -c main --tail=3", "color blue red").await;
 }
 
 const CLAIM: &str = "
@@ -113,7 +113,7 @@ spec: {storageClassName: shared, accessModes: [ReadWriteMany], resources: {reque
 ";
 
 /// Returns a pod that appends its name to a file on the claim and prints the file.
-fn guest(node: usize) -> String {
+fn guest_pod(node: usize) -> String {
     format!(
         "
 apiVersion: v1
@@ -133,14 +133,14 @@ spec:
 }
 
 #[tokio::test]
-async fn a_claim_keeps_its_files_when_its_pod_moves_to_another_node() {
-    let lab = Lab::of(1, 1, 2).await.unwrap();
+async fn claim_keeps_its_files_across_nodes() {
+    let lab = Lab::with_size(1, 1, 2).await.unwrap();
     let ctl = lab.ctl().unwrap();
-    let applied = ctl.run_with("apply -f -", CLAIM).await.unwrap();
+    let applied = ctl.run_with_input("apply -f -", CLAIM).await.unwrap();
     assert_eq!(applied.code, 0, "{applied:?}");
-    lab.create(&guest(0)).await.unwrap();
-    says(&ctl, "logs guest-0", "guest-0").await;
+    lab.create(&guest_pod(0)).await.unwrap();
+    wait_for_line(&ctl, "logs guest-0", "guest-0").await;
     ctl.succeed("delete pod guest-0").await.unwrap();
-    lab.create(&guest(1)).await.unwrap();
-    assert_eq!(says(&ctl, "logs guest-1", "guest-1").await, "2\nguest-0\nguest-1\n");
+    lab.create(&guest_pod(1)).await.unwrap();
+    assert_eq!(wait_for_line(&ctl, "logs guest-1", "guest-1").await, "2\nguest-0\nguest-1\n");
 }

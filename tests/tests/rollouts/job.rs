@@ -52,29 +52,29 @@ async fn status(ctl: &Ctl, job: &str) -> Value {
 }
 
 /// Returns the pods that still have a finalizer because their Job has not counted them.
-async fn held(lab: &Lab) -> Vec<String> {
+async fn uncounted_pods(lab: &Lab) -> Vec<String> {
     let pods: Vec<Pod> = Api::new(lab.client.clone(), "default").list("", "").await.unwrap();
-    let held = pods.into_iter().filter(|pod| !pod.metadata.finalizers.is_empty());
-    held.map(|pod| pod.metadata.name).collect()
+    let uncounted = pods.into_iter().filter(|pod| !pod.metadata.finalizers.is_empty());
+    uncounted.map(|pod| pod.metadata.name).collect()
 }
 
 #[tokio::test]
-async fn a_job_ends_as_its_pods_do() {
-    let lab = Lab::of(1, 1, 2).await.unwrap();
+async fn job_completes_or_fails_with_its_pods() {
+    let lab = Lab::with_size(1, 1, 2).await.unwrap();
     let ctl = lab.ctl().unwrap();
     lab.create(BROKEN).await.unwrap();
     lab.create(NIGHTLY).await.unwrap();
     ctl.succeed("create job quick --image=busybox -- echo hello").await.unwrap();
     ctl.succeed("create job now --from=cronjob/nightly").await.unwrap();
-    for (job, said) in [("quick", "hello\n"), ("now", "done\n")] {
+    for (job, log) in [("quick", "hello\n"), ("now", "done\n")] {
         let done = ctl.succeed(&format!("wait --for=condition=complete job/{job} --timeout=60s")).await.unwrap();
         assert_eq!(done.stdout, format!("job.batch/{job} condition met\n"));
-        assert_eq!(ctl.succeed(&format!("logs job/{job}")).await.unwrap().stdout, said);
+        assert_eq!(ctl.succeed(&format!("logs job/{job}")).await.unwrap().stdout, log);
     }
     ctl.succeed("wait --for=condition=failed job/broken --timeout=60s").await.unwrap();
     let failed = status(&ctl, "broken").await;
     assert_eq!((&failed["failed"], &failed["conditions"][1]["reason"]), (&json!(2), &json!("BackoffLimitExceeded")));
-    assert_eq!(held(&lab).await, Vec::<String>::new());
+    assert_eq!(uncounted_pods(&lab).await, Vec::<String>::new());
 
     ctl.succeed("delete job quick now broken").await.unwrap();
     wait_for("the pods of the deleted Jobs to be collected", || async {
@@ -86,18 +86,18 @@ async fn a_job_ends_as_its_pods_do() {
 }
 
 #[tokio::test]
-async fn each_index_runs_once_though_the_controllers_die() {
-    let mut lab = Lab::of(1, 2, 2).await.unwrap();
+async fn indexed_job_runs_each_index_once_across_controller_crashes() {
+    let mut lab = Lab::with_size(1, 2, 2).await.unwrap();
     let ctl = lab.ctl().unwrap();
     lab.create(SUMS).await.unwrap();
-    for part in [1, 4, 7] {
+    for completions in [1, 4, 7] {
         wait_for("some indexes to complete", || async {
             let status = status(&ctl, "sums").await;
-            holds(status["succeeded"].as_i64() >= Some(part), status)
+            holds(status["succeeded"].as_i64() >= Some(completions), status)
         })
         .await
         .unwrap();
-        let leader = lab.elected().await.unwrap();
+        let leader = lab.controller_leader().await.unwrap();
         lab.cluster.kill(leader).unwrap();
         lab.cluster.start(leader).unwrap();
     }
@@ -107,9 +107,9 @@ async fn each_index_runs_once_though_the_controllers_die() {
     let names = ctl.succeed("get pods -o name").await.unwrap().stdout;
     let indexes: BTreeSet<&str> = names.lines().filter_map(|name| name.rsplit('-').nth(1)).collect();
     assert_eq!((names.lines().count(), indexes.len()), (12, 12), "{names}");
-    assert_eq!(held(&lab).await, Vec::<String>::new());
-    let said = ctl.succeed("logs -l job-name=sums --tail=1").await.unwrap().stdout;
-    assert!(said.contains("part 11 by sums-11\n"), "{said}");
+    assert_eq!(uncounted_pods(&lab).await, Vec::<String>::new());
+    let log = ctl.succeed("logs -l job-name=sums --tail=1").await.unwrap().stdout;
+    assert!(log.contains("part 11 by sums-11\n"), "{log}");
 }
 
 const SCHEDULED: &str = "
@@ -122,8 +122,8 @@ spec:
     spec: {template: {spec: {restartPolicy: Never, containers: [{name: backup, image: luksa/kubia:v1}]}}}
 ";
 
-async fn get(ctl: &Ctl, what: &str) -> Result<Value, String> {
-    let output = ctl.succeed(&format!("get {what} -o json")).await.map_err(|error| error.to_string())?;
+async fn get(ctl: &Ctl, resource: &str) -> Result<Value, String> {
+    let output = ctl.succeed(&format!("get {resource} -o json")).await.map_err(|error| error.to_string())?;
     serde_json::from_str(&output.stdout).map_err(|error| error.to_string())
 }
 
@@ -133,23 +133,24 @@ fn uids(objects: &Value) -> BTreeSet<String> {
 }
 
 /// Waits until the CronJob has `count` Jobs and lists them as active. Returns their UIDs.
-async fn jobs(ctl: &Ctl, count: usize) -> BTreeSet<String> {
+async fn wait_for_jobs(ctl: &Ctl, count: usize) -> BTreeSet<String> {
     wait_for("the Jobs to be created and listed as active", || async {
-        let jobs = uids(&get(ctl, "jobs").await?["items"]);
+        let job_uids = uids(&get(ctl, "jobs").await?["items"]);
         let status = &get(ctl, "cronjob backup").await?["status"];
-        holds(jobs.len() == count && jobs == uids(&status["active"]), format!("{jobs:?}, {status}")).map(|()| jobs)
+        holds(job_uids.len() == count && job_uids == uids(&status["active"]), format!("{job_uids:?}, {status}"))
+            .map(|()| job_uids)
     })
     .await
     .unwrap()
 }
 
 #[tokio::test]
-async fn a_night_has_one_backup_though_clocks_jump_and_controllers_die() {
+async fn cron_job_runs_once_per_schedule_across_clock_jumps_and_crashes() {
     let (_scratch, ctl) = Scratch::new().unwrap();
     ctl.succeed("cluster up --detach --apiservers 1 --controller-managers 2 --nodes 1").await.unwrap();
-    assert_eq!(ctl.run_with("apply -f -", SCHEDULED).await.unwrap().code, 0);
+    assert_eq!(ctl.run_with_input("apply -f -", SCHEDULED).await.unwrap().code, 0);
     ctl.succeed("fault clock controller-managers 24h").await.unwrap();
-    let first = jobs(&ctl, 1).await;
+    let first = wait_for_jobs(&ctl, 1).await;
     // The clocks go back by a day, and a new leader passes the same scheduled time again.
     ctl.succeed("fault kill controller-leader").await.unwrap();
     ctl.succeed("fault heal --all").await.unwrap();
@@ -157,7 +158,7 @@ async fn a_night_has_one_backup_though_clocks_jump_and_controllers_die() {
     ctl.succeed("fault kill controller-leader").await.unwrap();
     ctl.succeed("fault heal --all").await.unwrap();
     ctl.succeed("fault clock controller-managers 48h").await.unwrap();
-    let both = jobs(&ctl, 2).await;
+    let both = wait_for_jobs(&ctl, 2).await;
     assert!(both.is_superset(&first), "{first:?} was started again: {both:?}");
     let events = ctl.succeed("get events -o jsonpath={.items[*].reason}").await.unwrap().stdout;
     assert!(events.contains("SuccessfulCreate"), "{events}");

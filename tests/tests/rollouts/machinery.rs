@@ -12,7 +12,7 @@ use squall_client::{Api, DeleteParams, Encoding, Manifest, ResourceRef, WriteOpt
 use squall_tests::{Lab, Traffic, holds, wait_for};
 
 const KUBIA: &str = include_str!("../../../examples/chapter/kubia-deployment-and-service-v1.yaml");
-const KUBIA_ALONE: &str = include_str!("../../../examples/chapter/kubia-deployment-v1.yaml");
+const KUBIA_WITHOUT_SERVICE: &str = include_str!("../../../examples/chapter/kubia-deployment-v1.yaml");
 const V3_PROBED: &str = include_str!("../../../examples/chapter/kubia-deployment-v3-with-readinesscheck.yaml");
 
 fn pods(lab: &Lab) -> Api<Pod> {
@@ -20,25 +20,25 @@ fn pods(lab: &Lab) -> Api<Pod> {
 }
 
 /// Returns the reasons of all events of an object.
-async fn reasons(lab: &Lab, name: &str) -> Vec<String> {
+async fn event_reasons(lab: &Lab, name: &str) -> Vec<String> {
     let events = lab.list(Kind::Event).await.unwrap();
-    let of = |object: Object| match object {
+    let reason_of = |object: Object| match object {
         Object::Event(event) if event.involved_object.name == name => Some(event.reason),
         _ => None,
     };
-    events.into_iter().filter_map(of).collect()
+    events.into_iter().filter_map(reason_of).collect()
 }
 
 /// Chapter section 9.3.6: the readiness probe alone stops the rollout of a bad version.
 #[tokio::test]
-async fn a_bad_version_is_stopped_by_its_probe_and_undone() {
+async fn bad_version_is_stopped_by_readiness_probe_and_undone() {
     let lab = Lab::start().await.unwrap();
     lab.create(KUBIA).await.unwrap();
-    lab.rolled_out("kubia").await.unwrap();
+    lab.wait_for_rollout("kubia").await.unwrap();
     lab.set_image("kubia", "luksa/kubia:v2").await.unwrap();
-    lab.rolled_out("kubia").await.unwrap();
+    lab.wait_for_rollout("kubia").await.unwrap();
     let address = lab.service_address().await.unwrap();
-    let file = lab.cluster.folder().join("v3.yaml");
+    let file = lab.cluster.dir().join("v3.yaml");
     std::fs::write(
         &file,
         V3_PROBED.replace("minReadySeconds: 10", "minReadySeconds: 10\n  progressDeadlineSeconds: 15"),
@@ -60,11 +60,11 @@ async fn a_bad_version_is_stopped_by_its_probe_and_undone() {
         "one canary, unready"
     );
     let traffic = Traffic::start(address, 2);
-    wait_for("responses", || async { holds(traffic.tally().answered() > 200, traffic.tally()) }).await.unwrap();
+    wait_for("responses", || async { holds(traffic.tally().succeeded() > 200, traffic.tally()) }).await.unwrap();
     let undone = ctl.run("rollout undo deployment kubia").await.unwrap();
     assert_eq!(undone.code, 0, "{}", undone.stderr);
-    lab.rolled_out("kubia").await.unwrap();
-    let tally = traffic.end().await;
+    lab.wait_for_rollout("kubia").await.unwrap();
+    let tally = traffic.stop().await;
     assert_eq!(
         (tally.failed, tally.by_version.keys().map(String::as_str).collect::<Vec<_>>()),
         (0, vec!["v2"]),
@@ -74,25 +74,25 @@ async fn a_bad_version_is_stopped_by_its_probe_and_undone() {
 
 /// Chapter section 9.3.3: without a probe the bad version is rolled out, and then rolled back.
 #[tokio::test]
-async fn a_bad_version_without_a_probe_goes_out_and_is_rolled_back() {
+async fn bad_version_without_probe_rolls_out_and_is_undone() {
     let lab = Lab::start().await.unwrap();
     lab.create(KUBIA).await.unwrap();
-    lab.rolled_out("kubia").await.unwrap();
+    lab.wait_for_rollout("kubia").await.unwrap();
     lab.set_image("kubia", "luksa/kubia:v3").await.unwrap();
-    lab.rolled_out("kubia").await.unwrap();
+    lab.wait_for_rollout("kubia").await.unwrap();
     let traffic = Traffic::start(lab.service_address().await.unwrap(), 2);
     wait_for("failures", || async { holds(traffic.tally().failed > 0, traffic.tally()) }).await.unwrap();
-    traffic.end().await;
+    traffic.stop().await;
     let undone = lab.ctl().unwrap().run("rollout undo deployment kubia").await.unwrap();
     assert_eq!(undone.code, 0, "{}", undone.stderr);
-    lab.rolled_out("kubia").await.unwrap();
+    lab.wait_for_rollout("kubia").await.unwrap();
     let address = lab.service_address().await.unwrap();
     // Without a readiness probe, a pod gets requests before it listens.
     wait_for("only v1 to respond", || async {
         let traffic = Traffic::start(address, 1);
-        let enough = || async { holds(traffic.tally().answered() + traffic.tally().failed > 20, traffic.tally()) };
+        let enough = || async { holds(traffic.tally().succeeded() + traffic.tally().failed > 20, traffic.tally()) };
         wait_for("some responses", enough).await.map_err(|error| format!("{error:?}"))?;
-        let tally = traffic.end().await;
+        let tally = traffic.stop().await;
         holds(tally.failed == 0 && tally.by_version.keys().eq(["v1"]), format!("{tally:?}"))
     })
     .await
@@ -157,36 +157,36 @@ spec:
   volumes: [{name: files, secret: {secretName: files}}]
   containers: [{name: c, image: 'web:v1', volumeMounts: [{name: files, mountPath: /files}]}]
 ";
-const READ: &str = "{apiVersion: v1, kind: ConfigMap, metadata: {name: settings}, data: {a: b}}
+const REFERENCED_OBJECTS: &str = "{apiVersion: v1, kind: ConfigMap, metadata: {name: settings}, data: {a: b}}
 ---
 {apiVersion: v1, kind: Secret, metadata: {name: files}}";
 
 #[tokio::test]
-async fn pods_live_as_their_containers_do() {
+async fn pod_status_and_events_follow_container_lifecycle() {
     let lab = Lab::with_images(IMAGES).await.unwrap();
     lab.create(PODS).await.unwrap();
-    let state = async |name: &str, wanted: &dyn Fn(&Pod) -> bool| {
+    let wait_for_pod = async |name: &str, predicate: &dyn Fn(&Pod) -> bool| {
         wait_for(name, || async {
             let pod = pods(&lab).get(name).await.map_err(|error| error.to_string())?;
-            holds(wanted(&pod), format!("{:?}", pod.status))
+            holds(predicate(&pod), format!("{:?}", pod.status))
         })
         .await
         .unwrap();
     };
-    let waits = |pod: &Pod| {
+    let waiting_reason = |pod: &Pod| {
         let waiting = pod.status.container_statuses.first().and_then(|status| status.state.waiting.clone());
         waiting.map(|waiting| waiting.reason).unwrap_or_default()
     };
     let restarts = |pod: &Pod| pod.status.container_statuses.first().map_or(0, |status| status.restart_count);
-    state("init", &is_pod_ready).await;
-    state("crash", &|pod| restarts(pod) >= 2 && waits(pod) == "CrashLoopBackOff").await;
-    state("live", &|pod| restarts(pod) >= 1).await;
-    state("missing", &|pod| waits(pod) == "ImagePullBackOff").await;
-    state("never", &|pod| waits(pod) == "ErrImageNeverPull").await;
-    state("job", &|pod| pod.status.phase == "Succeeded").await;
-    state("late", &|pod| pod.status.phase == "Failed" && pod.status.reason == "DeadlineExceeded").await;
-    state("reads", &|pod| waits(pod) == "CreateContainerConfigError").await;
-    state("mounts", &|pod| waits(pod) == "ContainerCreating").await;
+    wait_for_pod("init", &is_pod_ready).await;
+    wait_for_pod("crash", &|pod| restarts(pod) >= 2 && waiting_reason(pod) == "CrashLoopBackOff").await;
+    wait_for_pod("live", &|pod| restarts(pod) >= 1).await;
+    wait_for_pod("missing", &|pod| waiting_reason(pod) == "ImagePullBackOff").await;
+    wait_for_pod("never", &|pod| waiting_reason(pod) == "ErrImageNeverPull").await;
+    wait_for_pod("job", &|pod| pod.status.phase == "Succeeded").await;
+    wait_for_pod("late", &|pod| pod.status.phase == "Failed" && pod.status.reason == "DeadlineExceeded").await;
+    wait_for_pod("reads", &|pod| waiting_reason(pod) == "CreateContainerConfigError").await;
+    wait_for_pod("mounts", &|pod| waiting_reason(pod) == "ContainerCreating").await;
     for (name, expected) in [
         ("crash", vec!["BackOff"]),
         ("live", vec!["Unhealthy", "Killing"]),
@@ -199,15 +199,15 @@ async fn pods_live_as_their_containers_do() {
         ("mounts", vec!["FailedMount"]),
     ] {
         wait_for("the events", || async {
-            let told = reasons(&lab, name).await;
-            holds(expected.iter().all(|reason| told.iter().any(|one| one == reason)), (name, told))
+            let actual = event_reasons(&lab, name).await;
+            holds(expected.iter().all(|reason| actual.iter().any(|one| one == reason)), (name, actual))
         })
         .await
         .unwrap();
     }
-    lab.create(READ).await.unwrap();
-    state("reads", &is_pod_ready).await;
-    state("mounts", &is_pod_ready).await;
+    lab.create(REFERENCED_OBJECTS).await.unwrap();
+    wait_for_pod("reads", &is_pod_ready).await;
+    wait_for_pod("mounts", &is_pod_ready).await;
     for name in ["init", "crash", "missing", "late", "reads", "mounts"] {
         pods(&lab).delete(name, DeleteParams::default()).await.unwrap();
     }
@@ -221,7 +221,7 @@ async fn pods_live_as_their_containers_do() {
 }
 
 #[tokio::test]
-async fn a_lost_node_is_given_up_and_leaves_no_zombie_when_it_comes_back() {
+async fn pods_of_lost_node_are_replaced_and_removed_when_it_returns() {
     let mut lab = Lab::start().await.unwrap();
     let tolerant = KUBIA.replace(
         "      containers:",
@@ -229,7 +229,7 @@ async fn a_lost_node_is_given_up_and_leaves_no_zombie_when_it_comes_back() {
     );
     assert_ne!(tolerant, KUBIA);
     lab.create(&tolerant).await.unwrap();
-    lab.rolled_out("kubia").await.unwrap();
+    lab.wait_for_rollout("kubia").await.unwrap();
     let on_node = async || pods(&lab).list("", "spec.nodeName=node-2").await.unwrap();
     assert_eq!(on_node().await.len(), 1, "one pod on each node");
     let lost = lab.cluster.named("node-2").unwrap();
@@ -250,11 +250,11 @@ async fn a_lost_node_is_given_up_and_leaves_no_zombie_when_it_comes_back() {
     }
     wait_for("the node to recover", || async {
         let node = nodes.get("node-2").await.map_err(|error| error.to_string())?;
-        let left = pods(&lab).list("", "spec.nodeName=node-2").await.map_err(|error| error.to_string())?;
-        if left.is_empty() && node.spec.taints.is_empty() {
+        let remaining = pods(&lab).list("", "spec.nodeName=node-2").await.map_err(|error| error.to_string())?;
+        if remaining.is_empty() && node.spec.taints.is_empty() {
             Ok(())
         } else {
-            Err(format!("{} {:?}", left.len(), node.spec.taints))
+            Err(format!("{} {:?}", remaining.len(), node.spec.taints))
         }
     })
     .await
@@ -262,15 +262,15 @@ async fn a_lost_node_is_given_up_and_leaves_no_zombie_when_it_comes_back() {
 }
 
 #[tokio::test]
-async fn a_budget_counts_and_endpoints_follow() {
-    let lab = Lab::of(1, 1, 2).await.unwrap();
+async fn disruption_budget_and_endpoints_track_replicas() {
+    let lab = Lab::with_size(1, 1, 2).await.unwrap();
     lab.create(KUBIA).await.unwrap();
     lab.create("apiVersion: policy/v1\nkind: PodDisruptionBudget\nmetadata: {name: kubia}\nspec: {minAvailable: 3, selector: {matchLabels: {app: kubia}}}")
         .await
         .unwrap();
-    lab.rolled_out("kubia").await.unwrap();
+    lab.wait_for_rollout("kubia").await.unwrap();
     let budgets: Api<PodDisruptionBudget> = Api::new(lab.client.clone(), "default");
-    let budget = async |healthy: i32, allowed: i32| {
+    let wait_for_budget = async |healthy: i32, allowed: i32| {
         wait_for("the budget", || async {
             let status = budgets.get("kubia").await.unwrap().status;
             if (status.current_healthy, status.disruptions_allowed) == (healthy, allowed) {
@@ -282,13 +282,13 @@ async fn a_budget_counts_and_endpoints_follow() {
         .await
         .unwrap();
     };
-    budget(3, 0).await;
+    wait_for_budget(3, 0).await;
     let shown = lab.ctl().unwrap().run("get pdb kubia").await.unwrap();
     assert!(shown.stdout.contains("N/A"), "{}", shown.stdout);
     lab.deployments().patch("kubia", &json!({"spec": {"replicas": 5}})).await.unwrap();
-    lab.rolled_out("kubia").await.unwrap();
-    budget(5, 2).await;
-    evicted(&lab).await;
+    lab.wait_for_rollout("kubia").await.unwrap();
+    wait_for_budget(5, 2).await;
+    check_eviction(&lab).await;
     let endpoints: Api<Endpoints> = Api::new(lab.client.clone(), "default");
     wait_for("five endpoints", || async {
         let found = endpoints.get("kubia").await.map_err(|error| error.to_string())?;
@@ -300,22 +300,22 @@ async fn a_budget_counts_and_endpoints_follow() {
     let services: Api<Service> = Api::new(lab.client.clone(), "default");
     services.delete("kubia", DeleteParams::default()).await.unwrap();
     wait_for("the endpoints of the deleted Service to be removed", || async {
-        let (slices, left) = (lab.list(Kind::EndpointSlice).await.unwrap(), endpoints.list("", "").await.unwrap());
-        let of_kubia = slices.iter().filter(|slice| slice.meta().name.starts_with("kubia")).count();
-        holds(of_kubia == 0 && left.iter().all(|one| one.metadata.name != "kubia"), of_kubia)
+        let (slices, remaining) = (lab.list(Kind::EndpointSlice).await.unwrap(), endpoints.list("", "").await.unwrap());
+        let kubia_slices = slices.iter().filter(|slice| slice.meta().name.starts_with("kubia")).count();
+        holds(kubia_slices == 0 && remaining.iter().all(|one| one.metadata.name != "kubia"), kubia_slices)
     })
     .await
     .unwrap();
 }
 
 /// Evicts a pod that a finalizer keeps alive, and asserts that the pod has the `DisruptionTarget` condition.
-async fn evicted(lab: &Lab) {
+async fn check_eviction(lab: &Lab) {
     let name = pods(lab).list("", "").await.unwrap()[0].metadata.name.clone();
     pods(lab).patch(&name, &json!({"metadata": {"finalizers": ["squall.dev/test"]}})).await.unwrap();
     let eviction = json!({"apiVersion": "policy/v1", "kind": "Eviction", "metadata": {"name": name}}).to_string();
-    let place = ResourceRef::object(Kind::Pod, "default", &name).part("eviction");
+    let resource = ResourceRef::object(Kind::Pod, "default", &name).subresource("eviction");
     let manifest = Manifest { encoding: Some(Encoding::Json(eviction.into())) };
-    lab.client.create(&place, manifest, WriteOptions::default()).await.unwrap();
+    lab.client.create(&resource, manifest, WriteOptions::default()).await.unwrap();
     let pod = pods(lab).get(&name).await.unwrap();
     let reason = pod_condition(&pod, "DisruptionTarget").map(|condition| condition.reason.as_str());
     assert_eq!((reason, pod.metadata.deletion_timestamp.is_some()), (Some("EvictionByEvictionAPI"), true));
@@ -323,13 +323,13 @@ async fn evicted(lab: &Lab) {
 }
 
 #[tokio::test]
-async fn a_client_with_affinity_keeps_its_pod() {
-    let lab = Lab::of(1, 1, 2).await.unwrap();
+async fn session_affinity_keeps_client_on_one_pod() {
+    let lab = Lab::with_size(1, 1, 2).await.unwrap();
     lab.create(KUBIA).await.unwrap();
-    lab.rolled_out("kubia").await.unwrap();
+    lab.wait_for_rollout("kubia").await.unwrap();
     let services: Api<Service> = Api::new(lab.client.clone(), "default");
     let address = lab.service_address().await.unwrap();
-    let pods_asked = async || {
+    let responding_pods = async || {
         let mut names = std::collections::BTreeSet::new();
         for _ in 0..30 {
             names.insert(squall_checkers::traffic::get(address).await.map_err(|error| error.to_string())?);
@@ -337,14 +337,14 @@ async fn a_client_with_affinity_keeps_its_pod() {
         Ok::<_, String>(names)
     };
     wait_for("several pods", || async {
-        let names = pods_asked().await?;
+        let names = responding_pods().await?;
         holds(names.len() > 1, format!("{names:?}"))
     })
     .await
     .unwrap();
     services.patch("kubia", &json!({"spec": {"sessionAffinity": "ClientIP"}})).await.unwrap();
     wait_for("one pod", || async {
-        let names = pods_asked().await?;
+        let names = responding_pods().await?;
         holds(names.len() == 1, format!("{names:?}"))
     })
     .await
@@ -352,10 +352,10 @@ async fn a_client_with_affinity_keeps_its_pod() {
 }
 
 #[tokio::test]
-async fn an_orphan_is_adopted_and_nothing_is_left_behind() {
-    let lab = Lab::of(1, 1, 2).await.unwrap();
-    lab.create(KUBIA_ALONE).await.unwrap();
-    lab.rolled_out("kubia").await.unwrap();
+async fn orphaned_replica_set_is_adopted_and_foreground_delete_removes_all() {
+    let lab = Lab::with_size(1, 1, 2).await.unwrap();
+    lab.create(KUBIA_WITHOUT_SERVICE).await.unwrap();
+    lab.wait_for_rollout("kubia").await.unwrap();
     let ctl = lab.ctl().unwrap();
     let uids = async || {
         let mut uids: Vec<String> =
@@ -372,23 +372,23 @@ async fn an_orphan_is_adopted_and_nothing_is_left_behind() {
     })
     .await
     .unwrap();
-    lab.create(KUBIA_ALONE).await.unwrap();
-    lab.rolled_out("kubia").await.unwrap();
+    lab.create(KUBIA_WITHOUT_SERVICE).await.unwrap();
+    lab.wait_for_rollout("kubia").await.unwrap();
     assert_eq!(uids().await, before, "the pods should be adopted with their ReplicaSet");
     ctl.run("delete deployment kubia --cascade=foreground").await.unwrap();
     wait_for("everything to be gone", || async {
-        let left = (lab.list(Kind::ReplicaSet).await.unwrap().len(), lab.list(Kind::Pod).await.unwrap().len());
-        holds(left == (0, 0), left)
+        let remaining = (lab.list(Kind::ReplicaSet).await.unwrap().len(), lab.list(Kind::Pod).await.unwrap().len());
+        holds(remaining == (0, 0), remaining)
     })
     .await
     .unwrap();
 }
 
 #[tokio::test]
-async fn a_namespace_that_is_deleted_leaves_nothing() {
-    let lab = Lab::of(1, 1, 1).await.unwrap();
+async fn namespace_deletion_removes_all_contents() {
+    let lab = Lab::with_size(1, 1, 1).await.unwrap();
     let ctl = lab.ctl().unwrap();
-    let file = lab.cluster.folder().join("kubia.yaml");
+    let file = lab.cluster.dir().join("kubia.yaml");
     std::fs::write(&file, "{apiVersion: v1, kind: Namespace, metadata: {name: shop}}").unwrap();
     ctl.succeed(&format!("apply -f {}", file.display())).await.unwrap();
     std::fs::write(&file, KUBIA).unwrap();
@@ -416,10 +416,10 @@ async fn a_namespace_that_is_deleted_leaves_nothing() {
 }
 
 #[tokio::test]
-async fn a_node_that_is_deleted_registers_again() {
-    let lab = Lab::of(1, 1, 2).await.unwrap();
+async fn deleted_node_registers_again() {
+    let lab = Lab::with_size(1, 1, 2).await.unwrap();
     lab.create(KUBIA).await.unwrap();
-    lab.rolled_out("kubia").await.unwrap();
+    lab.wait_for_rollout("kubia").await.unwrap();
     let nodes: Api<Node> = Api::new(lab.client.clone(), "");
     let before = nodes.get("node-1").await.unwrap().metadata.uid;
     nodes.delete("node-1", DeleteParams::default()).await.unwrap();
@@ -430,5 +430,5 @@ async fn a_node_that_is_deleted_registers_again() {
     })
     .await
     .unwrap();
-    lab.rolled_out("kubia").await.unwrap();
+    lab.wait_for_rollout("kubia").await.unwrap();
 }

@@ -21,41 +21,41 @@ spec:
 ";
 
 /// Waits until the only pods are one ready pod with `image` on each of `nodes`.
-async fn covered(lab: &Lab, nodes: &[&str], image: &str) {
+async fn wait_for_coverage(lab: &Lab, nodes: &[&str], image: &str) {
     let pods: Api<Pod> = Api::new(lab.client.clone(), "default");
     let expected: Vec<String> = nodes.iter().map(|node| format!("{node} {image} true")).collect();
     wait_for("a pod on each node", || async {
         let pods = pods.list("", "").await.map_err(|error| error.to_string())?;
-        let seen = |pod: &Pod| {
+        let actual = |pod: &Pod| {
             let image = pod.spec.containers.first().map_or("", |container| &container.image);
             format!("{} {image} {}", pod.spec.node_name, is_pod_ready(pod))
         };
-        let mut seen: Vec<String> = pods.iter().map(seen).collect();
-        seen.sort();
-        holds(seen == expected, seen.join(", "))
+        let mut actual: Vec<String> = pods.iter().map(actual).collect();
+        actual.sort();
+        holds(actual == expected, actual.join(", "))
     })
     .await
     .unwrap();
 }
 
 #[tokio::test]
-async fn a_daemon_set_covers_the_nodes_and_follows_them() {
-    let mut lab = Lab::of(1, 1, 3).await.unwrap();
+async fn daemon_set_follows_nodes_as_they_leave_and_join() {
+    let mut lab = Lab::with_size(1, 1, 3).await.unwrap();
     let ctl = lab.ctl().unwrap();
     let done = "daemon set \"agent\" successfully rolled out\n";
     for version in ["v1", "v2"] {
         let agent = AGENT.replace("kubia:v1", &format!("kubia:{version}"));
-        let applied = ctl.run_with("apply -f -", &agent).await.unwrap();
+        let applied = ctl.run_with_input("apply -f -", &agent).await.unwrap();
         assert_eq!(applied.code, 0, "{applied:?}");
         let status = ctl.succeed("rollout status daemonset/agent").await.unwrap();
         assert!(status.stdout.ends_with(done), "{status:?}");
-        covered(&lab, &["node-0", "node-1", "node-2"], &format!("luksa/kubia:{version}")).await;
+        wait_for_coverage(&lab, &["node-0", "node-1", "node-2"], &format!("luksa/kubia:{version}")).await;
     }
 
     let lost = [Role::Kubelet, Role::Runtime].map(|role| MemberName { role, index: 2 });
     lab.cluster.kill_all(&lost).unwrap();
     ctl.succeed("delete node node-2").await.unwrap();
-    covered(&lab, &["node-0", "node-1"], "luksa/kubia:v2").await;
+    wait_for_coverage(&lab, &["node-0", "node-1"], "luksa/kubia:v2").await;
     wait_for("the deleted node to leave the desired count", || async {
         let desired = ctl.succeed("get daemonset agent -o jsonpath={.status.desiredNumberScheduled}").await.unwrap();
         holds(desired.stdout == "2", desired.stdout)
@@ -64,7 +64,7 @@ async fn a_daemon_set_covers_the_nodes_and_follows_them() {
     .unwrap();
 
     lost.iter().for_each(|member| lab.cluster.start(*member).unwrap());
-    covered(&lab, &["node-0", "node-1", "node-2"], "luksa/kubia:v2").await;
+    wait_for_coverage(&lab, &["node-0", "node-1", "node-2"], "luksa/kubia:v2").await;
 }
 
 const PODS: &str = "
@@ -79,13 +79,13 @@ const PODS: &str = "
 ";
 
 #[tokio::test]
-async fn a_pod_knows_the_zone_of_its_node_and_is_moved_by_nobody() {
+async fn pod_gets_topology_labels_of_its_node_and_node_name_is_immutable() {
     let lab = Lab::start().await.unwrap();
     let (nodes, pods): (Api<Node>, Api<Pod>) =
         (Api::new(lab.client.clone(), ""), Api::new(lab.client.clone(), "default"));
-    let place = json!({"metadata": {"labels":
+    let topology = json!({"metadata": {"labels":
         {"topology.kubernetes.io/zone": "west", "topology.kubernetes.io/region": "eu", "topology.kubernetes.io/rack": "3"}}});
-    nodes.patch("node-1", &place).await.unwrap();
+    nodes.patch("node-1", &topology).await.unwrap();
     lab.create(PODS).await.unwrap();
     for name in ["chosen", "given"] {
         let labels = wait_for("the pod's zone", || async {

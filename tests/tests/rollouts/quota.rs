@@ -19,7 +19,7 @@ spec: {hard: {count/configmaps: "10"}}
 "#;
 
 /// Creates ConfigMaps until the quota rejects one. Returns the number created and the error.
-async fn create_until_refused(client: Client, creator: usize) -> (usize, String) {
+async fn create_until_rejected(client: Client, creator: usize) -> (usize, String) {
     let api: Api<ConfigMap> = Api::new(client, "default");
     for number in 0.. {
         let mut object = ConfigMap::default();
@@ -38,21 +38,21 @@ async fn used(client: &Client) -> String {
 }
 
 #[tokio::test]
-async fn a_quota_is_used_up_to_the_last_and_no_further() {
+async fn concurrent_creates_use_exactly_the_quota() {
     let lab = Lab::start().await.unwrap();
     lab.create(QUOTA).await.unwrap();
     assert_eq!(used(&lab.client).await, "1", "the namespace already has its CA ConfigMap");
     let creators = (0..6).map(|creator| {
-        let client = lab.client.beginning_with(creator % 3);
-        tokio::spawn(create_until_refused(client, creator))
+        let client = lab.client.with_first_endpoint(creator % 3);
+        tokio::spawn(create_until_rejected(client, creator))
     });
     let mut created = 0;
     for creator in creators.collect::<Vec<_>>() {
-        let (number, refusal) = creator.await.unwrap();
+        let (number, error) = creator.await.unwrap();
         created += number;
         assert!(
-            refusal.contains("exceeded quota: maps, requested: count/configmaps=1, used: count/configmaps=10"),
-            "{refusal}"
+            error.contains("exceeded quota: maps, requested: count/configmaps=1, used: count/configmaps=10"),
+            "{error}"
         );
     }
     assert_eq!(created, 9);
@@ -64,17 +64,17 @@ async fn a_quota_is_used_up_to_the_last_and_no_further() {
         api.delete(&map.meta().name, DeleteParams::default()).await.unwrap();
     }
     assert_eq!(used(&lab.client).await, "1");
-    assert_eq!(create_until_refused(lab.client.clone(), 9).await.0, 9);
+    assert_eq!(create_until_rejected(lab.client.clone(), 9).await.0, 9);
 }
 
 #[tokio::test]
-async fn a_quota_that_is_wrong_is_counted_anew() {
-    let lab = Lab::of(1, 1, 0).await.unwrap();
+async fn incorrect_quota_usage_is_recalculated() {
+    let lab = Lab::with_size(1, 1, 0).await.unwrap();
     lab.create(QUOTA).await.unwrap();
     let quotas = Api::<ResourceQuota>::new(lab.client.clone(), "default");
-    let mut wrong = quotas.get("maps").await.unwrap();
-    wrong.status.used.clear();
-    quotas.update_status(wrong).await.unwrap();
+    let mut quota_without_usage = quotas.get("maps").await.unwrap();
+    quota_without_usage.status.used.clear();
+    quotas.update_status(quota_without_usage).await.unwrap();
     wait_for("the usage to be recalculated", || async {
         let quota = quotas.get("maps").await.map_err(|error| error.to_string())?;
         let used = quota.status.used.get("count/configmaps").map(|used| used.string.clone());
@@ -85,8 +85,8 @@ async fn a_quota_that_is_wrong_is_counted_anew() {
 }
 
 #[tokio::test]
-async fn a_repeated_request_is_not_refused_for_what_it_has_used() {
-    let lab = Lab::of(1, 1, 0).await.unwrap();
+async fn retried_request_is_not_charged_twice() {
+    let lab = Lab::with_size(1, 1, 0).await.unwrap();
     lab.create(&QUOTA.replace("10", "2")).await.unwrap();
     let mut object = ConfigMap::default();
     object.metadata.name = "last".to_owned();
@@ -101,8 +101,8 @@ async fn a_repeated_request_is_not_refused_for_what_it_has_used() {
 
 /// As in Kubernetes, the ReplicaSet and its Deployment report the quota rejection in a condition.
 #[tokio::test]
-async fn a_quota_that_stops_a_rollout_is_shown_where_one_looks() {
-    let lab = Lab::of(1, 1, 2).await.unwrap();
+async fn quota_rejection_is_reported_as_replica_failure() {
+    let lab = Lab::with_size(1, 1, 2).await.unwrap();
     lab.create("apiVersion: v1\nkind: ResourceQuota\nmetadata: {name: few}\nspec: {hard: {pods: '2'}}").await.unwrap();
     lab.create(KUBIA).await.unwrap();
     wait_for("the ReplicaFailure condition", || async {
@@ -117,7 +117,7 @@ async fn a_quota_that_stops_a_rollout_is_shown_where_one_looks() {
     let set = sets.list("", "").await.unwrap().remove(0);
     assert_eq!((set.status.replicas, set.status.conditions[0].reason.as_str()), (2, "FailedCreate"));
     lab.client.delete(&ResourceRef::object(Kind::ResourceQuota, "default", "few"), Default::default()).await.unwrap();
-    lab.rolled_out("kubia").await.unwrap();
+    lab.wait_for_rollout("kubia").await.unwrap();
     wait_for("the ReplicaFailure condition to clear", || async {
         let set = sets.get(&set.metadata.name).await.map_err(|error| error.to_string())?;
         holds(set.status.conditions.is_empty(), format!("{:?}", set.status))

@@ -19,20 +19,20 @@ fn ready(node: &Node) -> String {
 
 /// What the watches observed: the values of the node's Ready condition, and the phases and restarts of its pods.
 #[derive(Debug, Default)]
-struct Seen {
+struct Observed {
     ready: Vec<String>,
     phases: Vec<String>,
-    most_restarts: i32,
+    max_restarts: i32,
 }
 
-impl Seen {
-    fn note(&mut self, object: &Object) {
+impl Observed {
+    fn record(&mut self, object: &Object) {
         match object {
             Object::Node(node) if self.ready.last() != Some(&ready(node)) => self.ready.push(ready(node)),
             Object::Pod(pod) => {
                 self.phases.push(pod.status.phase.clone());
                 let restarts = pod.status.container_statuses.iter().map(|status| status.restart_count);
-                self.most_restarts = self.most_restarts.max(restarts.sum());
+                self.max_restarts = self.max_restarts.max(restarts.sum());
             }
             _ => {}
         }
@@ -40,10 +40,10 @@ impl Seen {
 }
 
 #[tokio::test]
-async fn a_node_that_returns_is_ready_once_and_its_pods_stay_running() {
-    let mut lab = Lab::of(1, 1, 1).await.unwrap();
+async fn returning_node_becomes_ready_once_and_its_pods_stay_running() {
+    let mut lab = Lab::with_size(1, 1, 1).await.unwrap();
     lab.create(KUBIA).await.unwrap();
-    lab.rolled_out("kubia").await.unwrap();
+    lab.wait_for_rollout("kubia").await.unwrap();
     let members = [Role::Kubelet, Role::Runtime].map(|role| MemberName { role, index: 0 });
     lab.cluster.kill_all(&members).unwrap();
     let nodes: Api<Node> = Api::new(lab.client.clone(), "");
@@ -54,22 +54,22 @@ async fn a_node_that_returns_is_ready_once_and_its_pods_stay_running() {
     .await
     .unwrap();
 
-    let mut seen = Seen::default();
+    let mut observed = Observed::default();
     let mut watches = [Kind::Node, Kind::Pod].map(|kind| Watch::new(lab.client.clone(), Selection::all(kind)));
     // The watches must be established before the node returns.
     for watch in &mut watches {
         loop {
             match watch.next().await.unwrap() {
-                Event::Applied(object, _) => seen.note(&object),
+                Event::Applied(object, _) => observed.record(&object),
                 Event::Complete(_) => break,
                 _ => {}
             }
         }
     }
-    let [of_nodes, of_pods] = &mut watches;
+    let [node_watch, pod_watch] = &mut watches;
     members.iter().for_each(|member| lab.cluster.start(*member).unwrap());
     let pods: Api<Pod> = Api::new(lab.client.clone(), "default");
-    let back = wait_for("the pods to run again", || async {
+    let recovered = wait_for("the pods to run again", || async {
         let pods = pods.list("", "").await.map_err(|error| error.to_string())?;
         let restarted = |pod: &Pod| pod.status.container_statuses.iter().any(|s| s.ready && s.restart_count == 1);
         holds(pods.len() == 3 && pods.iter().all(restarted), format!("{pods:?}"))
@@ -77,33 +77,33 @@ async fn a_node_that_returns_is_ready_once_and_its_pods_stay_running() {
     let watching = async {
         loop {
             let event = tokio::select! {
-                event = of_nodes.next() => event,
-                event = of_pods.next() => event,
+                event = node_watch.next() => event,
+                event = pod_watch.next() => event,
             };
             if let Event::Applied(object, _) = event.unwrap() {
-                seen.note(&object);
+                observed.record(&object);
             }
         }
     };
     // Wait for several heartbeats: the regression was a flap within 400 ms of the return, before the second heartbeat.
     let leases: Api<Lease> = Api::new(lab.client.clone(), "kube-node-lease");
-    let beats = RefCell::new(BTreeSet::new());
-    let back = async {
-        back.await.unwrap();
+    let heartbeats = RefCell::new(BTreeSet::new());
+    let recovered = async {
+        recovered.await.unwrap();
         wait_for("three heartbeats", || async {
             let lease = leases.get("node-0").await.map_err(|error| error.to_string())?;
-            beats.borrow_mut().insert(lease.metadata.resource_version);
-            let count = beats.borrow().len();
+            heartbeats.borrow_mut().insert(lease.metadata.resource_version);
+            let count = heartbeats.borrow().len();
             holds(count > 3, count.to_string())
         })
         .await
         .unwrap();
     };
     tokio::select! {
-        () = back => {}
+        () = recovered => {}
         never = watching => never,
     }
-    assert_eq!(seen.ready, ["Unknown", "True"], "{seen:?}");
-    assert!(seen.phases.iter().all(|phase| phase == "Running"), "{seen:?}");
-    assert_eq!(seen.most_restarts, 1, "{seen:?}");
+    assert_eq!(observed.ready, ["Unknown", "True"], "{observed:?}");
+    assert!(observed.phases.iter().all(|phase| phase == "Running"), "{observed:?}");
+    assert_eq!(observed.max_restarts, 1, "{observed:?}");
 }

@@ -14,9 +14,9 @@ use squall_tests::{Ctl, Lab, Output, holds, wait_for};
 use tokio::io::{AsyncBufReadExt, AsyncReadExt, BufReader};
 
 const RC: &str = include_str!("../../../examples/chapter/kubia-rc-and-service-v1.yaml");
-const QUICK: &str = "--update-period=50ms --poll-interval=50ms";
+const FAST_POLL_FLAGS: &str = "--update-period=50ms --poll-interval=50ms";
 /// The number of cases that run concurrently.
-const AT_ONCE: usize = 4;
+const CONCURRENT_CASES: usize = 4;
 
 /// The steps of an update of three pods, in order, with the state left if the client is killed after the step: the
 /// sizes of the old and new controllers (`None` if absent), and the number of labeled old pods.
@@ -53,9 +53,9 @@ impl<'a> Case<'a> {
         Api::new(lab.client.clone(), "").create(object).await.unwrap();
         let case = Self { lab, ctl: lab.ctl().unwrap(), namespace };
         let rc = RC.split("---").next().unwrap();
-        let created = case.ctl.run_with(&format!("create -n {} -f -", case.namespace), rc).await.unwrap();
+        let created = case.ctl.run_with_input(&format!("create -n {} -f -", case.namespace), rc).await.unwrap();
         assert_eq!(created.code, 0, "{created:?}");
-        case.has("three pods of v1", &[("kubia-v1", 3)]).await;
+        case.wait_for_sizes("three pods of v1", &[("kubia-v1", 3)]).await;
         case
     }
 
@@ -69,20 +69,20 @@ impl<'a> Case<'a> {
     }
 
     /// Waits until exactly these controllers exist, with the given numbers of pods, all ready.
-    async fn has(&self, what: &str, expected: &[(&str, i32)]) {
-        wait_for(what, || async {
+    async fn wait_for_sizes(&self, description: &str, expected: &[(&str, i32)]) {
+        wait_for(description, || async {
             let found = self.controllers().list("", "").await.map_err(|error| error.to_string())?;
             let sizes: BTreeMap<String, i32> =
                 found.iter().map(|rc| (rc.metadata.name.clone(), rc.status.replicas)).collect();
             let ready: i32 = found.iter().map(|rc| rc.status.ready_replicas).sum();
-            let asked: i32 = found.iter().filter_map(|rc| rc.spec.replicas).sum();
-            let wanted: BTreeMap<String, i32> =
+            let desired: i32 = found.iter().filter_map(|rc| rc.spec.replicas).sum();
+            let expected_sizes: BTreeMap<String, i32> =
                 expected.iter().map(|(name, size)| ((*name).to_owned(), *size)).collect();
-            let total: i32 = wanted.values().sum();
-            if sizes == wanted && ready == total && asked == total {
+            let total: i32 = expected_sizes.values().sum();
+            if sizes == expected_sizes && ready == total && desired == total {
                 Ok(())
             } else {
-                Err(format!("{sizes:?}, {ready} ready, {asked} desired"))
+                Err(format!("{sizes:?}, {ready} ready, {desired} desired"))
             }
         })
         .await
@@ -90,7 +90,7 @@ impl<'a> Case<'a> {
     }
 
     /// Waits until the old controller is deleted, which takes a moment even when it has no pods.
-    async fn old_is_gone(&self) {
+    async fn wait_for_old_deleted(&self) {
         wait_for("the old controller to be gone", || async {
             match self.controllers().get("kubia-v1").await {
                 Err(error) if error.is_not_found() => Ok(()),
@@ -102,23 +102,25 @@ impl<'a> Case<'a> {
     }
 
     async fn update(&self, flags: &str) -> Output {
-        self.ctl.run(&format!("rolling-update -n {} {flags} {QUICK}", self.namespace)).await.unwrap()
+        self.ctl.run(&format!("rolling-update -n {} {flags} {FAST_POLL_FLAGS}", self.namespace)).await.unwrap()
     }
 
     /// Starts the update and kills it after a step.
-    async fn killed_after(&self, names: &str, step: &str) {
-        let words =
-            format!("rolling-update -n {} {names} --image=luksa/kubia:v2 {QUICK} --stop-after={step}", self.namespace);
-        let mut child = self.ctl.start(&words).unwrap();
+    async fn kill_after(&self, names: &str, step: &str) {
+        let args = format!(
+            "rolling-update -n {} {names} --image=luksa/kubia:v2 {FAST_POLL_FLAGS} --stop-after={step}",
+            self.namespace
+        );
+        let mut child = self.ctl.start(&args).unwrap();
         let mut lines = BufReader::new(child.stderr.take().unwrap()).lines();
         loop {
             match lines.next_line().await.unwrap() {
                 Some(line) if line.starts_with("stopped after") => break,
                 Some(_) => {}
                 None => {
-                    let mut told = String::new();
-                    child.stdout.take().unwrap().read_to_string(&mut told).await.unwrap();
-                    panic!("{step} was never reached: {told}");
+                    let mut stdout = String::new();
+                    child.stdout.take().unwrap().read_to_string(&mut stdout).await.unwrap();
+                    panic!("{step} was never reached: {stdout}");
                 }
             }
         }
@@ -127,14 +129,14 @@ impl<'a> Case<'a> {
 }
 
 #[tokio::test]
-async fn killed_after_any_step_it_stays_half_done_until_it_is_run_again() {
+async fn update_killed_after_any_step_stalls_until_rerun() {
     let lab = Lab::start().await.unwrap();
     let cases = futures_util::stream::iter(STEPS).map(|(step, old, new, labelled)| {
         let lab = &lab;
         async move {
             let case = Case::start(lab, step).await;
-            case.killed_after("kubia-v1 kubia-v2", step).await;
-            check_left(&case, step, old, new, labelled).await;
+            case.kill_after("kubia-v1 kubia-v2", step).await;
+            check_state_after_kill(&case, step, old, new, labelled).await;
             let again = case.update("kubia-v1 kubia-v2 --image=luksa/kubia:v2").await;
             let text = format!("{}{}", again.stdout, again.stderr);
             match step {
@@ -142,7 +144,7 @@ async fn killed_after_any_step_it_stays_half_done_until_it_is_run_again() {
                 // deleted.
                 "unmarked:1" => {
                     assert!(text.contains("Missing/unexpected annotations for controller kubia-v2"), "{step}: {text}");
-                    case.has("the old controller to be empty", &[("kubia-v1", 0), ("kubia-v2", 3)]).await;
+                    case.wait_for_sizes("the old controller to be empty", &[("kubia-v1", 0), ("kubia-v2", 3)]).await;
                 }
                 "deleted:1" => {
                     assert!(text.contains("replicationcontrollers \"kubia-v1\" not found"), "{step}: {text}");
@@ -150,22 +152,22 @@ async fn killed_after_any_step_it_stays_half_done_until_it_is_run_again() {
                 _ => {
                     assert_eq!(again.code, 0, "{step}: {text}");
                     assert_eq!(text.contains("resuming."), new.is_some(), "{step}: {text}");
-                    case.has("only the new controller", &[("kubia-v2", 3)]).await;
+                    case.wait_for_sizes("only the new controller", &[("kubia-v2", 3)]).await;
                 }
             }
         }
     });
-    cases.buffer_unordered(AT_ONCE).collect::<Vec<()>>().await;
+    cases.buffer_unordered(CONCURRENT_CASES).collect::<Vec<()>>().await;
 }
 
 /// Checks the state after the client was killed. The state is stable, because nothing continues the update.
-async fn check_left(case: &Case<'_>, step: &str, old: Option<i32>, new: Option<i32>, labelled: usize) {
+async fn check_state_after_kill(case: &Case<'_>, step: &str, old: Option<i32>, new: Option<i32>, labelled: usize) {
     let sizes: Vec<(&str, i32)> =
         [("kubia-v1", old), ("kubia-v2", new)].into_iter().filter_map(|(name, size)| Some((name, size?))).collect();
-    case.has(&format!("the state after {step}"), &sizes).await;
+    case.wait_for_sizes(&format!("the state after {step}"), &sizes).await;
     let pods = case.pods().await;
-    let marked = |pod: &&Pod| pod.metadata.labels.get("deployment").is_some_and(|value| value.ends_with("-orig"));
-    assert_eq!(pods.iter().filter(marked).count(), labelled, "{step}: pods with the old controller's label");
+    let is_labeled = |pod: &&Pod| pod.metadata.labels.get("deployment").is_some_and(|value| value.ends_with("-orig"));
+    assert_eq!(pods.iter().filter(is_labeled).count(), labelled, "{step}: pods with the old controller's label");
     if let Ok(old) = case.controllers().get("kubia-v1").await {
         let label =
             |map: &BTreeMap<String, String>| map.get("deployment").is_some_and(|value| value.ends_with("-orig"));
@@ -180,41 +182,41 @@ async fn check_left(case: &Case<'_>, step: &str, old: Option<i32>, new: Option<i
         );
     }
     if let Ok(new) = case.controllers().get("kubia-v2").await {
-        let marks = ["desired-replicas", "update-source-id"].map(|key| format!("kubectl.kubernetes.io/{key}"));
-        let has = marks.iter().all(|key| new.metadata.annotations.contains_key(key));
-        assert_eq!(has, !matches!(step, "unmarked:1" | "deleted:1"), "{step}");
+        let keys = ["desired-replicas", "update-source-id"].map(|key| format!("kubectl.kubernetes.io/{key}"));
+        let is_annotated = keys.iter().all(|key| new.metadata.annotations.contains_key(key));
+        assert_eq!(is_annotated, !matches!(step, "unmarked:1" | "deleted:1"), "{step}");
     }
 }
 
 fn is_after(step: &str, other: &str) -> bool {
-    let place = |name: &str| STEPS.iter().position(|(step, ..)| *step == name);
-    place(step) > place(other)
+    let position = |name: &str| STEPS.iter().position(|(step, ..)| *step == name);
+    position(step) > position(other)
 }
 
 #[tokio::test]
-async fn killed_after_any_step_it_can_be_taken_back_as_far_as_the_marks_go() {
+async fn update_killed_after_any_step_rolls_back_if_annotations_allow() {
     let lab = Lab::start().await.unwrap();
     let cases = futures_util::stream::iter(STEPS).map(|(step, old, new, _)| {
         let lab = &lab;
         async move {
             let case = Case::start(lab, step).await;
-            case.killed_after("kubia-v1 kubia-v2", step).await;
+            case.kill_after("kubia-v1 kubia-v2", step).await;
             if old.is_none() {
-                case.old_is_gone().await;
+                case.wait_for_old_deleted().await;
             }
-            let back = case.update("kubia-v1 kubia-v2 --rollback").await;
-            let text = format!("{}{}", back.stdout, back.stderr);
+            let rollback = case.update("kubia-v1 kubia-v2 --rollback").await;
+            let text = format!("{}{}", rollback.stdout, rollback.stderr);
             match (old, new) {
                 (Some(_), None) => assert!(text.contains("Could not find kubia-v2 to rollback."), "{step}: {text}"),
                 (None, _) => assert!(text.contains("replicationcontrollers \"kubia-v1\" not found"), "{step}: {text}"),
                 _ if step == "created:1" => {
-                    let lost = "couldn't find original replica count of \"kubia-v1\"";
-                    assert!(text.contains(lost), "{step}: {text}");
+                    let expected_error = "couldn't find original replica count of \"kubia-v1\"";
+                    assert!(text.contains(expected_error), "{step}: {text}");
                 }
                 _ => {
                     assert!(text.contains("Setting \"kubia-v1\" replicas to 3\n"), "{step}: {text}");
-                    assert_eq!(back.code, 0, "{step}: {text}");
-                    case.has("only the old controller", &[("kubia-v1", 3)]).await;
+                    assert_eq!(rollback.code, 0, "{step}: {text}");
+                    case.wait_for_sizes("only the old controller", &[("kubia-v1", 3)]).await;
                     let images: Vec<String> =
                         case.pods().await.iter().map(|pod| pod.spec.containers[0].image.clone()).collect();
                     assert_eq!(images, ["luksa/kubia:v1"; 3], "{step}");
@@ -224,25 +226,25 @@ async fn killed_after_any_step_it_can_be_taken_back_as_far_as_the_marks_go() {
             }
         }
     });
-    cases.buffer_unordered(AT_ONCE).collect::<Vec<()>>().await;
+    cases.buffer_unordered(CONCURRENT_CASES).collect::<Vec<()>>().await;
 }
 
 /// If only one name is given, the last step deletes the new controller and recreates it under the old name.
 #[tokio::test]
-async fn killed_while_it_renames_it_leaves_pods_without_a_controller() {
+async fn update_killed_during_rename_orphans_pods() {
     let lab = Lab::start().await.unwrap();
     let case = Case::start(&lab, "deleted").await;
-    case.killed_after("kubia-v1", "deleted").await;
-    case.old_is_gone().await;
+    case.kill_after("kubia-v1", "deleted").await;
+    case.wait_for_old_deleted().await;
     let again = case.update("kubia-v1 --image=luksa/kubia:v2").await;
-    let lost = "error: couldn't find a replication controller with source id == deleted/kubia-v1";
-    assert!(again.stderr.contains(lost), "{again:?}");
+    let expected_error = "error: couldn't find a replication controller with source id == deleted/kubia-v1";
+    assert!(again.stderr.contains(expected_error), "{again:?}");
 
     let case = Case::start(&lab, "unnamed").await;
-    case.killed_after("kubia-v1", "unnamed").await;
+    case.kill_after("kubia-v1", "unnamed").await;
     wait_for("no controller", || async {
-        let left = case.controllers().list("", "").await.unwrap();
-        holds(left.is_empty(), left.len())
+        let remaining = case.controllers().list("", "").await.unwrap();
+        holds(remaining.is_empty(), remaining.len())
     })
     .await
     .unwrap();
@@ -260,42 +262,48 @@ async fn killed_while_it_renames_it_leaves_pods_without_a_controller() {
     template.spec.containers.push(container);
     controller.spec.template = Some(template);
     case.controllers().create(controller).await.unwrap();
-    case.has("the pods to be adopted", &[("kubia-v1", 3)]).await;
+    case.wait_for_sizes("the pods to be adopted", &[("kubia-v1", 3)]).await;
     let names = |pods: &[Pod]| pods.iter().map(|pod| pod.metadata.name.clone()).collect::<Vec<String>>();
     assert_eq!(names(&case.pods().await), names(&orphans));
 }
 
 #[tokio::test]
-async fn a_file_names_the_new_controller_and_its_labels() {
-    let lab = Lab::of(1, 1, 2).await.unwrap();
+async fn update_from_file_takes_name_and_labels_from_manifest() {
+    let lab = Lab::with_size(1, 1, 2).await.unwrap();
     let case = Case::start(&lab, "file").await;
-    let same = case.ctl.run_with("rolling-update -n file kubia-v1 -f -", &rc_of("kubia-v1", "app: x")).await.unwrap();
+    let same = case
+        .ctl
+        .run_with_input("rolling-update -n file kubia-v1 -f -", &rc_manifest("kubia-v1", "app: x"))
+        .await
+        .unwrap();
     assert!(
         same.stderr.contains("cannot have the same name as the existing ReplicationController kubia-v1"),
         "{same:?}"
     );
-    let apart =
-        case.ctl.run_with("rolling-update -n file kubia-v1 -f -", &rc_of("kubia-v2", "app: kubia, ver: two")).await;
-    let apart = apart.unwrap();
+    let disjoint = case
+        .ctl
+        .run_with_input("rolling-update -n file kubia-v1 -f -", &rc_manifest("kubia-v2", "app: kubia, ver: two"))
+        .await;
+    let disjoint = disjoint.unwrap();
     assert!(
-        apart.stderr.contains("must specify a matching key with non-equal value in Selector for kubia-v1"),
-        "{apart:?}"
+        disjoint.stderr.contains("must specify a matching key with non-equal value in Selector for kubia-v1"),
+        "{disjoint:?}"
     );
-    let words = format!("rolling-update -n file kubia-v1 -f - {QUICK}");
-    let done = case.ctl.run_with(&words, &rc_of("kubia-v2", "app: kubia-v2")).await.unwrap();
+    let args = format!("rolling-update -n file kubia-v1 -f - {FAST_POLL_FLAGS}");
+    let done = case.ctl.run_with_input(&args, &rc_manifest("kubia-v2", "app: kubia-v2")).await.unwrap();
     assert_eq!(done.code, 0, "{done:?}");
     // The new controller has the size from the file or, by default, the size of the old controller.
-    case.has("only the new controller", &[("kubia-v2", 3)]).await;
+    case.wait_for_sizes("only the new controller", &[("kubia-v2", 3)]).await;
     let gone = wait_for("the old pods to be deleted", || async {
         let pods = squall_client::ResourceRef::collection(Kind::Pod, "file");
-        let left = lab.client.list(&pods, "app=kubia", "", "").await.map_err(|error| error.to_string())?.1;
-        if left.is_empty() { Ok(()) } else { Err(format!("{} are left", left.len())) }
+        let remaining = lab.client.list(&pods, "app=kubia", "", "").await.map_err(|error| error.to_string())?.1;
+        if remaining.is_empty() { Ok(()) } else { Err(format!("{} are left", remaining.len())) }
     });
     gone.await.unwrap();
     case.controllers().delete("kubia-v2", DeleteParams::default()).await.unwrap();
 }
 
-fn rc_of(name: &str, labels: &str) -> String {
+fn rc_manifest(name: &str, labels: &str) -> String {
     format!(
         "apiVersion: v1\nkind: ReplicationController\nmetadata: {{name: {name}}}\nspec:\n  selector: {{{labels}}}\n  template:\n    \
          metadata: {{labels: {{{labels}}}}}\n    spec: {{containers: [{{name: nodejs, image: 'luksa/kubia:v2'}}]}}\n"

@@ -11,10 +11,10 @@ const KUBIA: &str = include_str!("../../../examples/chapter/kubia-deployment-and
 const CAREFUL: &str = include_str!("../../../examples/careful/deployment.yaml");
 
 #[tokio::test]
-async fn a_rollout_loses_no_request_while_both_leaders_are_killed() {
+async fn rollout_loses_no_request_when_both_leaders_are_killed() {
     let mut lab = Lab::start().await.unwrap();
     lab.create(CAREFUL).await.unwrap();
-    lab.rolled_out("kubia").await.unwrap();
+    lab.wait_for_rollout("kubia").await.unwrap();
     let traffic = Traffic::start(lab.service_address().await.unwrap(), 2);
     wait_for("a response", || async { holds(traffic.tally().by_version.contains_key("v1"), traffic.tally()) })
         .await
@@ -27,15 +27,15 @@ async fn a_rollout_loses_no_request_while_both_leaders_are_killed() {
     })
     .await
     .unwrap();
-    let (store, manager) = (lab.raft_leader().await.unwrap(), lab.elected().await.unwrap());
+    let (store, manager) = (lab.raft_leader().await.unwrap(), lab.controller_leader().await.unwrap());
     lab.cluster.kill(store).unwrap();
     lab.cluster.kill(manager).unwrap();
-    lab.rolled_out("kubia").await.unwrap();
+    lab.wait_for_rollout("kubia").await.unwrap();
     lab.cluster.start(store).unwrap();
     lab.cluster.start(manager).unwrap();
-    lab.members_agree().await.unwrap();
+    lab.wait_for_agreement().await.unwrap();
 
-    let tally = traffic.end().await;
+    let tally = traffic.stop().await;
     assert!(tally.failures.is_empty(), "{:?}", tally.failures);
     assert!(tally.by_version.contains_key("v2"), "{:?}", tally.by_version);
     wait_for("every pod to run v2", || async {
@@ -55,23 +55,23 @@ fn image(object: &Object) -> String {
 }
 
 #[tokio::test]
-async fn a_power_cut_keeps_every_acknowledged_object() {
+async fn power_loss_keeps_every_acknowledged_object() {
     let mut lab = Lab::start().await.unwrap();
     lab.create(KUBIA).await.unwrap();
-    let before = lab.rolled_out("kubia").await.unwrap();
+    let before = lab.wait_for_rollout("kubia").await.unwrap();
     lab.cluster.power_cut().unwrap();
     lab.cluster.start_all().unwrap();
-    let after = lab.rolled_out("kubia").await.unwrap();
+    let after = lab.wait_for_rollout("kubia").await.unwrap();
     assert_eq!(after.metadata.uid, before.metadata.uid);
-    lab.members_agree().await.unwrap();
+    lab.wait_for_agreement().await.unwrap();
     lab.service_address().await.unwrap();
 }
 
 #[tokio::test]
-async fn a_watch_goes_on_where_it_was_when_the_leader_is_killed() {
+async fn watch_resumes_when_leader_is_killed() {
     let mut lab = Lab::start().await.unwrap();
     lab.create(KUBIA).await.unwrap();
-    let kubia = lab.rolled_out("kubia").await.unwrap();
+    let kubia = lab.wait_for_rollout("kubia").await.unwrap();
     let revision = kubia.metadata.resource_version.parse().unwrap();
     let selection = Selection { namespace: "default".to_owned(), ..Selection::all(Kind::Deployment) };
     let mut watch = Watch::after(lab.client.clone(), selection, revision);
@@ -101,10 +101,10 @@ async fn a_watch_goes_on_where_it_was_when_the_leader_is_killed() {
 }
 
 #[tokio::test]
-async fn a_killed_kubelet_leaves_its_pods_serving_and_deleting_cleans_up() {
+async fn pods_keep_serving_across_kubelet_restart_and_delete_cleans_up() {
     let mut lab = Lab::start().await.unwrap();
     lab.create(CAREFUL).await.unwrap();
-    lab.rolled_out("kubia").await.unwrap();
+    lab.wait_for_rollout("kubia").await.unwrap();
     let traffic = Traffic::start(lab.service_address().await.unwrap(), 1);
     for node in 0..3 {
         for member in lab.cluster.named(&format!("kubelet-{node}")).unwrap() {
@@ -113,8 +113,8 @@ async fn a_killed_kubelet_leaves_its_pods_serving_and_deleting_cleans_up() {
         }
     }
     lab.set_image("kubia", "luksa/kubia:v2").await.unwrap();
-    lab.rolled_out("kubia").await.unwrap();
-    let tally = traffic.end().await;
+    lab.wait_for_rollout("kubia").await.unwrap();
+    let tally = traffic.stop().await;
     assert!(tally.failures.is_empty(), "{:?}", tally.failures);
     let background = DeleteParams { propagation: "Background".to_owned(), ..DeleteParams::default() };
     lab.deployments().delete("kubia", background).await.unwrap();

@@ -63,7 +63,7 @@ impl Cluster {
             wrapper.extend(["python3", "-c", DISABLE_LANDLOCK]);
         }
         let mut up = Command::new("env");
-        up.args(wrapper).arg(ctl.program());
+        up.args(wrapper).arg(ctl.binary());
         up.args("cluster up --detach --apiservers 1 --controller-managers 1 --nodes 1 --images images.yaml".split(' '));
         let output = run(up.args(flags).env("USER_TOKEN", SECRET), project.path()).await;
         assert_eq!(output.code, 0, "{output:?}");
@@ -76,7 +76,7 @@ impl Cluster {
 
     async fn create_pod(&self, name: &str, spec: Value) {
         let pod = json!({"apiVersion": "v1", "kind": "Pod", "metadata": {"name": name}, "spec": spec});
-        let output = self.ctl.run_with("apply -f -", &pod.to_string()).await.unwrap();
+        let output = self.ctl.run_with_input("apply -f -", &pod.to_string()).await.unwrap();
         assert_eq!(output.code, 0, "{output:?}");
     }
 
@@ -95,7 +95,7 @@ impl Cluster {
     }
 
     async fn exec(&self, pod: &str, script: &str) -> Output {
-        let mut exec = Command::new(Kubectl::installed().pop().unwrap().program());
+        let mut exec = Command::new(Kubectl::installed().pop().unwrap().binary());
         exec.args(["--kubeconfig", ".squall/kubeconfig", "exec", pod, "-c", "main", "--", "sh", "-c", script]);
         run(&mut exec, self.project.path()).await
     }
@@ -107,7 +107,7 @@ impl Cluster {
 
 async fn run(command: &mut Command, directory: &Path) -> Output {
     command.current_dir(directory).env_remove("KUBECONFIG").kill_on_drop(true);
-    Output::of(command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap())
+    Output::collect(command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap())
         .await
         .unwrap()
 }

@@ -24,7 +24,7 @@ const WORKLOADS: [[&str; 3]; 7] = [
 ];
 
 /// The expected logs of containers that derive their role from their name or wait for a dependency.
-const SAID: [[&str; 3]; 6] = [
+const EXPECTED_LOGS: [[&str; 3]; 6] = [
     ["blog", "mysql-1 -c number", "server-id=101\n"],
     ["cache", "redis-cache-0", "redis-cache-0 is the master\n"],
     ["cache", "redis-cache-2", "redis-cache-2 follows redis-cache-0\n"],
@@ -34,7 +34,7 @@ const SAID: [[&str; 3]; 6] = [
 ];
 
 /// The Services that always have a ready pod: namespace, name, port, and old and new version.
-const SERVED: [(&str, &str, u16, [&str; 2]); 3] = [
+const SERVICES: [(&str, &str, u16, [&str; 2]); 3] = [
     ("shop", "shop", 80, ["v1", "v2"]),
     ("queue", "kafka", 9092, ["7.8.0", "7.9.0"]),
     // Redis does not report its version.
@@ -42,7 +42,7 @@ const SERVED: [(&str, &str, u16, [&str; 2]); 3] = [
 ];
 
 /// Waits until every workload is fully rolled out.
-async fn complete(ctl: &Ctl) {
+async fn wait_for_rollouts(ctl: &Ctl) {
     for [namespace, workload, _] in WORKLOADS {
         ctl.succeed(&format!("rollout status {workload} -n {namespace} --timeout=240s")).await.unwrap();
     }
@@ -56,20 +56,20 @@ async fn back_up(ctl: &Ctl, job: &str) -> String {
 }
 
 /// Starts traffic to the Services, and waits until each has responded.
-async fn traffic(lab: &Lab) -> Vec<Traffic> {
+async fn start_traffic(lab: &Lab) -> Vec<Traffic> {
     let mut all = Vec::new();
-    for (namespace, name, port, _) in SERVED {
+    for (namespace, name, port, _) in SERVICES {
         let services: Api<Service> = Api::new(lab.client.clone(), namespace);
         let address = services.get(name).await.unwrap().spec.cluster_ip.parse().unwrap();
         all.push(Traffic::start(SocketAddr::new(address, port), 1));
     }
-    for ((_, name, _, [old, _]), traffic) in SERVED.iter().zip(&all) {
-        answers(name, traffic, old).await;
+    for ((_, name, _, [old, _]), traffic) in SERVICES.iter().zip(&all) {
+        wait_for_version(name, traffic, old).await;
     }
     all
 }
 
-async fn answers(name: &str, traffic: &Traffic, version: &str) {
+async fn wait_for_version(name: &str, traffic: &Traffic, version: &str) {
     wait_for(&format!("{version:?} of {name} to respond"), || async {
         holds(traffic.tally().by_version.contains_key(version), traffic.tally())
     })
@@ -78,21 +78,21 @@ async fn answers(name: &str, traffic: &Traffic, version: &str) {
 }
 
 /// Counts the ready pods on all nodes except `node`.
-async fn elsewhere(lab: &Lab, node: &str) -> usize {
+async fn ready_pods_outside(lab: &Lab, node: &str) -> usize {
     let pods: Vec<Pod> = Api::new(lab.client.clone(), "").list("", "").await.unwrap();
-    let serves =
+    let is_serving =
         |pod: &&Pod| pod.spec.node_name != node && pod.metadata.deletion_timestamp.is_none() && is_pod_ready(pod);
-    pods.iter().filter(serves).count()
+    pods.iter().filter(is_serving).count()
 }
 
 /// Drains the node of `kafka-0`, and waits until its pods are ready on other nodes.
-async fn drain_the_node_of_kafka(lab: &Lab, ctl: &Ctl) {
+async fn drain_kafka_node(lab: &Lab, ctl: &Ctl) {
     let node = ctl.succeed("get pod kafka-0 -n queue -o jsonpath={.spec.nodeName}").await.unwrap().stdout;
     // Only the DaemonSet's pod is not replaced.
-    let all = elsewhere(lab, "").await - 1;
+    let all = ready_pods_outside(lab, "").await - 1;
     ctl.succeed(&format!("drain {node} --ignore-daemonsets --delete-emptydir-data --timeout=240s")).await.unwrap();
     wait_for("the pods of the drained node to serve elsewhere", || async {
-        let count = elsewhere(lab, &node).await;
+        let count = ready_pods_outside(lab, &node).await;
         holds(count == all, format!("{count} of {all}"))
     })
     .await
@@ -101,36 +101,36 @@ async fn drain_the_node_of_kafka(lab: &Lab, ctl: &Ctl) {
 
 #[tokio::test]
 async fn published_stacks_become_ready_roll_under_load_and_survive_a_drain() {
-    let lab = Lab::of(1, 1, 4).await.unwrap();
+    let lab = Lab::with_size(1, 1, 4).await.unwrap();
     let ctl = lab.ctl().unwrap();
-    let applied = ctl.run_with("apply -f -", STACKS).await.unwrap();
+    let applied = ctl.run_with_input("apply -f -", STACKS).await.unwrap();
     assert_eq!(applied.code, 0, "{applied:?}");
-    complete(&ctl).await;
-    for [namespace, container, expected] in SAID {
-        let said = ctl.succeed(&format!("logs {container} -n {namespace}")).await.unwrap().stdout;
-        assert!(said.contains(expected), "{container}: {said}");
+    wait_for_rollouts(&ctl).await;
+    for [namespace, container, expected] in EXPECTED_LOGS {
+        let log = ctl.succeed(&format!("logs {container} -n {namespace}")).await.unwrap().stdout;
+        assert!(log.contains(expected), "{container}: {log}");
     }
     assert_eq!(back_up(&ctl, "first").await, "backups: 1\n");
 
-    let load = traffic(&lab).await;
+    let load = start_traffic(&lab).await;
     for [namespace, workload, image] in WORKLOADS {
         ctl.succeed(&format!("set image {workload} {image} -n {namespace}")).await.unwrap();
     }
-    complete(&ctl).await;
-    for ((_, name, _, [_, new]), traffic) in SERVED.iter().zip(&load) {
-        answers(name, traffic, new).await;
+    wait_for_rollouts(&ctl).await;
+    for ((_, name, _, [_, new]), traffic) in SERVICES.iter().zip(&load) {
+        wait_for_version(name, traffic, new).await;
     }
-    drain_the_node_of_kafka(&lab, &ctl).await;
-    complete(&ctl).await;
-    for ((_, name, ..), traffic) in SERVED.iter().zip(load) {
-        let tally = traffic.end().await;
+    drain_kafka_node(&lab, &ctl).await;
+    wait_for_rollouts(&ctl).await;
+    for ((_, name, ..), traffic) in SERVICES.iter().zip(load) {
+        let tally = traffic.stop().await;
         assert!(tally.failures.is_empty(), "{name}: {tally:?}");
     }
 
     assert_eq!(back_up(&ctl, "second").await, "backups: 2\n", "the volume should move with its pod");
     for node in Api::<Node>::new(lab.client.clone(), "").list("", "").await.unwrap() {
         let address = node.status.addresses.iter().find(|address| address.r#type == "InternalIP").unwrap();
-        let answer = get(SocketAddr::new(address.address.parse().unwrap(), 9100)).await.unwrap();
-        assert_eq!(version_of(&answer), "v1.9.1", "{answer}");
+        let response = get(SocketAddr::new(address.address.parse().unwrap(), 9100)).await.unwrap();
+        assert_eq!(version_of(&response), "v1.9.1", "{response}");
     }
 }

@@ -5,7 +5,7 @@
 use std::collections::BTreeSet;
 
 use squall_api::Kind;
-use squall_client::{Event, PATIENCE, Selection, Watch};
+use squall_client::{Event, Selection, WAIT_TIMEOUT, Watch};
 use squall_tests::{Ctl, Lab, holds, wait_for};
 
 const DB: &str = "
@@ -25,17 +25,17 @@ spec:
   - metadata: {name: data}
     spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}
 ";
-const DONE: &str = "partitioned roll out complete: 3 new pods have been updated...\n";
+const ROLLOUT_COMPLETE: &str = "partitioned roll out complete: 3 new pods have been updated...\n";
 
 /// A watch of pod creations and deletions.
-struct Pods {
+struct PodWatch {
     watch: Watch,
     /// The UIDs of the pods seen so far.
     known: BTreeSet<String>,
 }
 
-impl Pods {
-    fn of(lab: &Lab) -> Self {
+impl PodWatch {
+    fn new(lab: &Lab) -> Self {
         let selection = Selection { namespace: "default".to_owned(), ..Selection::all(Kind::Pod) };
         Self { watch: Watch::new(lab.client.clone(), selection), known: BTreeSet::new() }
     }
@@ -44,7 +44,7 @@ impl Pods {
     async fn next(&mut self, count: usize) -> String {
         let mut changes = Vec::new();
         while changes.len() < count {
-            let event = tokio::time::timeout(PATIENCE, self.watch.next()).await;
+            let event = tokio::time::timeout(WAIT_TIMEOUT, self.watch.next()).await;
             match event.unwrap_or_else(|_| unreachable!("no more events after {changes:?}")).unwrap() {
                 Event::Applied(pod, _) if self.known.insert(pod.meta().uid.clone()) => {
                     changes.push(pod.meta().name.replace("db-", "+"));
@@ -58,12 +58,12 @@ impl Pods {
 }
 
 async fn apply(ctl: &Ctl) {
-    let applied = ctl.run_with("apply -f -", DB).await.unwrap();
+    let applied = ctl.run_with_input("apply -f -", DB).await.unwrap();
     assert_eq!(applied.code, 0, "{applied:?}");
 }
 
 /// Waits until `command` prints exactly `expected`.
-async fn says(ctl: &Ctl, command: &str, expected: &str) {
+async fn wait_for_output(ctl: &Ctl, command: &str, expected: &str) {
     wait_for(command, || async {
         let output = ctl.run(command).await.unwrap();
         holds(output.stdout.trim() == expected, output)
@@ -73,21 +73,21 @@ async fn says(ctl: &Ctl, command: &str, expected: &str) {
 }
 
 #[tokio::test]
-async fn a_stateful_set_keeps_its_order_and_its_names() {
-    let lab = Lab::of(1, 1, 3).await.unwrap();
-    let (ctl, mut pods) = (lab.ctl().unwrap(), Pods::of(&lab));
+async fn stateful_set_keeps_order_and_identity() {
+    let lab = Lab::with_size(1, 1, 3).await.unwrap();
+    let (ctl, mut pods) = (lab.ctl().unwrap(), PodWatch::new(&lab));
     apply(&ctl).await;
     assert_eq!(pods.next(3).await, "+0 +1 +2");
     let status = ctl.succeed("rollout status statefulset/db").await.unwrap();
-    assert!(status.stdout.ends_with(DONE), "{status:?}");
+    assert!(status.stdout.ends_with(ROLLOUT_COMPLETE), "{status:?}");
     let identity = "{.spec.hostname}.{.spec.subdomain}/{.spec.volumes[0].persistentVolumeClaim.claimName}";
-    says(&ctl, &format!("get pod db-1 -o jsonpath={identity}"), "db-1.databases/data-db-1").await;
+    wait_for_output(&ctl, &format!("get pod db-1 -o jsonpath={identity}"), "db-1.databases/data-db-1").await;
 
     ctl.succeed("set image statefulset/db nodejs=luksa/kubia:v2").await.unwrap();
     assert_eq!(pods.next(6).await, "-2 +2 -1 +1 -0 +0");
     ctl.succeed("rollout status statefulset/db").await.unwrap();
     let images = "get pods -o jsonpath={.items[*].spec.containers[0].image}";
-    says(&ctl, images, "luksa/kubia:v2 luksa/kubia:v2 luksa/kubia:v2").await;
+    wait_for_output(&ctl, images, "luksa/kubia:v2 luksa/kubia:v2 luksa/kubia:v2").await;
     let undone = ctl.succeed("rollout undo statefulset/db").await.unwrap();
     assert_eq!(undone.stdout, "statefulset.apps/db rolled back\n");
     assert_eq!(pods.next(6).await, "-2 +2 -1 +1 -0 +0");
@@ -98,29 +98,34 @@ async fn a_stateful_set_keeps_its_order_and_its_names() {
 
     ctl.succeed("scale statefulset db --replicas=1").await.unwrap();
     assert_eq!(pods.next(2).await, "-2 -1");
-    says(&ctl, "get pvc -o jsonpath={.items[*].metadata.name}", "data-db-0 data-db-1 data-db-2").await;
+    wait_for_output(&ctl, "get pvc -o jsonpath={.items[*].metadata.name}", "data-db-0 data-db-1 data-db-2").await;
     ctl.succeed("delete pod db-0").await.unwrap();
     assert_eq!(pods.next(2).await, "-0 +0");
-    says(&ctl, "get statefulset db -o jsonpath={.status.availableReplicas}/{.status.replicas}", "1/1").await;
+    wait_for_output(&ctl, "get statefulset db -o jsonpath={.status.availableReplicas}/{.status.replicas}", "1/1").await;
 }
 
 /// Kubernetes issue 67250.
 #[tokio::test]
-async fn a_broken_update_stands_still_until_its_pod_is_deleted() {
-    let mut lab = Lab::of(1, 2, 3).await.unwrap();
-    let (ctl, mut pods) = (lab.ctl().unwrap(), Pods::of(&lab));
+async fn broken_update_is_stuck_until_its_pod_is_deleted() {
+    let mut lab = Lab::with_size(1, 2, 3).await.unwrap();
+    let (ctl, mut pods) = (lab.ctl().unwrap(), PodWatch::new(&lab));
     apply(&ctl).await;
     assert_eq!(pods.next(3).await, "+0 +1 +2");
     ctl.succeed("rollout status statefulset/db").await.unwrap();
     ctl.succeed("set image statefulset/db nodejs=luksa/kubia:missing").await.unwrap();
     assert_eq!(pods.next(2).await, "-2 +2");
     ctl.succeed("rollout undo statefulset/db").await.unwrap();
-    let leader = lab.elected().await.unwrap();
+    let leader = lab.controller_leader().await.unwrap();
     lab.cluster.kill(leader).unwrap();
-    says(&ctl, "get statefulset db -o jsonpath={.status.observedGeneration}/{.status.updatedReplicas}", "3/2").await;
-    says(&ctl, "get pod db-2 -o jsonpath={.spec.containers[0].image}", "luksa/kubia:missing").await;
+    wait_for_output(
+        &ctl,
+        "get statefulset db -o jsonpath={.status.observedGeneration}/{.status.updatedReplicas}",
+        "3/2",
+    )
+    .await;
+    wait_for_output(&ctl, "get pod db-2 -o jsonpath={.spec.containers[0].image}", "luksa/kubia:missing").await;
     ctl.succeed("delete pod db-2").await.unwrap();
     assert_eq!(pods.next(2).await, "-2 +2");
     let status = ctl.succeed("rollout status statefulset/db").await.unwrap();
-    assert!(status.stdout.ends_with(DONE), "{status:?}");
+    assert!(status.stdout.ends_with(ROLLOUT_COMPLETE), "{status:?}");
 }

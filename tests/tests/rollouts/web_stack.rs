@@ -90,48 +90,48 @@ spec:
 ";
 
 #[tokio::test]
-async fn a_web_stack_is_applied_whole_and_rolls_without_a_failed_request() {
+async fn web_stack_applies_and_rolls_without_failed_requests() {
     let lab = Lab::start().await.unwrap();
     let ctl = lab.ctl().unwrap();
     let names: Vec<String> = (0..SERVICES).map(|number| format!("shop-{number}")).collect();
     let stack: String = names.iter().map(|name| SERVICE.replace("NAME", name)).collect();
-    let applied = ctl.run_with("apply -f -", &(stack + SHARED)).await.unwrap();
+    let applied = ctl.run_with_input("apply -f -", &(stack + SHARED)).await.unwrap();
     assert_eq!(applied.code, 0, "{applied:?}");
     assert_eq!(applied.stdout.lines().filter(|line| line.ends_with(" created")).count(), 6 * SERVICES + 5);
     for object in ["Ingress \"shop\"", "NetworkPolicy \"shop\""] {
-        let told = applied.stderr.matches(&format!("Squall only keeps {object}:")).count();
-        assert_eq!(told, 1, "{object} has no effect, so expected exactly one warning: {}", applied.stderr);
+        let warnings = applied.stderr.matches(&format!("Squall only keeps {object}:")).count();
+        assert_eq!(warnings, 1, "{object} has no effect, so expected exactly one warning: {}", applied.stderr);
     }
 
     let services: Api<Service> = Api::new(lab.client.clone(), "default");
     let mut traffic = Vec::new();
     for name in &names {
-        lab.rolled_out(name).await.unwrap();
+        lab.wait_for_rollout(name).await.unwrap();
         let address = services.get(name).await.unwrap().spec.cluster_ip.parse().unwrap();
         traffic.push(Traffic::start(SocketAddr::new(address, 8080), 1));
     }
-    let all_answer = || async {
+    let all_respond = || async {
         let waiting = traffic.iter().filter(|traffic| !traffic.tally().by_version.contains_key("v1")).count();
         holds(waiting == 0, format!("{waiting} have not responded yet"))
     };
-    wait_for("every service to respond", all_answer).await.unwrap();
+    wait_for("every service to respond", all_respond).await.unwrap();
     let pods: Api<Pod> = Api::new(lab.client.clone(), "default");
-    let has_checked = || async {
+    let check_succeeded = || async {
         let status = pods.get("check").await.unwrap().status;
         holds(status.phase == "Succeeded", format!("{status:?}"))
     };
-    wait_for("the check pod to succeed", has_checked).await.unwrap();
+    wait_for("the check pod to succeed", check_succeeded).await.unwrap();
     for name in &names {
         lab.set_image(name, "luksa/kubia:v2").await.unwrap();
     }
     for (name, traffic) in names.iter().zip(traffic) {
-        lab.rolled_out(name).await.unwrap();
+        lab.wait_for_rollout(name).await.unwrap();
         wait_for("the new version to respond", || async {
             holds(traffic.tally().by_version.contains_key("v2"), traffic.tally())
         })
         .await
         .unwrap();
-        let tally = traffic.end().await;
+        let tally = traffic.stop().await;
         assert!(tally.failures.is_empty(), "{name}: {:?}", tally.failures);
     }
 }

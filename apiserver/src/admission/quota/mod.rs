@@ -14,7 +14,7 @@ use squall_api::kinds::pod_spec::{Totals, without_overhead};
 use squall_api::quantity::{self, Milli, Quantity};
 use squall_api::{Error, Kind, Object};
 
-use scope::is_about;
+use scope::covers;
 use usage::{Amounts, unspecified, usage};
 
 /// Returns the quota after a change of an object, or `None` if the change does not affect the quota.
@@ -29,10 +29,10 @@ pub fn charge(
     now: Timestamp,
 ) -> Result<Option<ResourceQuota>, Error> {
     if let (None, Some(new)) = (old, new) {
-        demand_amounts(quota, new)?;
+        require_specified_resources(quota, new)?;
     }
-    let before = old.map(|old| counted(quota, old, now)).unwrap_or_default();
-    let after = new.map(|new| counted(quota, new, now)).unwrap_or_default();
+    let before = old.map(|old| counted_usage(quota, old, now)).unwrap_or_default();
+    let after = new.map(|new| counted_usage(quota, new, now)).unwrap_or_default();
     let deltas: Amounts = quota
         .status
         .hard
@@ -41,15 +41,15 @@ pub fn charge(
         .filter(|(_, delta)| delta.0 != 0)
         .collect();
     if let Some(new) = new {
-        check(quota, new, &deltas)?;
+        check_hard_limits(quota, new, &deltas)?;
     }
     if deltas.is_empty() {
         return Ok(None);
     }
     let mut charged = quota.clone();
     for (name, delta) in deltas {
-        let used = in_list(&quota.status.used, &name).plus(delta).max(Milli(0));
-        charged.status.used.insert(name.clone(), written(&name, used));
+        let used = quantity_in(&quota.status.used, &name).plus(delta).max(Milli(0));
+        charged.status.used.insert(name.clone(), format_quantity(&name, used));
     }
     Ok(Some(charged))
 }
@@ -59,16 +59,17 @@ pub fn charge(
 pub fn recount(quota: &ResourceQuota, objects: impl Iterator<Item = Object>, now: Timestamp) -> ResourceQuota {
     let mut sum: Amounts = quota.spec.hard.keys().map(|name| (name.clone(), Milli(0))).collect();
     for object in objects {
-        for (name, amount) in counted(quota, &object, now) {
-            if let Some(whole) = sum.get_mut(&name) {
-                *whole = whole.plus(amount);
+        for (name, amount) in counted_usage(quota, &object, now) {
+            if let Some(total) = sum.get_mut(&name) {
+                *total = total.plus(amount);
             }
         }
     }
-    let mut counted = quota.clone();
-    counted.status.hard.clone_from(&quota.spec.hard);
-    counted.status.used = sum.into_iter().map(|(name, amount)| (name.clone(), written(&name, amount))).collect();
-    counted
+    let mut recounted = quota.clone();
+    recounted.status.hard.clone_from(&quota.spec.hard);
+    recounted.status.used =
+        sum.into_iter().map(|(name, amount)| (name.clone(), format_quantity(&name, amount))).collect();
+    recounted
 }
 
 /// Whether objects of this kind can count against the quota.
@@ -93,13 +94,13 @@ pub fn may_count(quota: &ResourceQuota, kind: Kind) -> bool {
 }
 
 /// Returns the object's usage that counts against the quota.
-fn counted(quota: &ResourceQuota, object: &Object, now: Timestamp) -> Amounts {
-    if is_about(quota, object) { usage(object, now) } else { Amounts::new() }
+fn counted_usage(quota: &ResourceQuota, object: &Object, now: Timestamp) -> Amounts {
+    if covers(quota, object) { usage(object, now) } else { Amounts::new() }
 }
 
-fn demand_amounts(quota: &ResourceQuota, new: &Object) -> Result<(), Error> {
+fn require_specified_resources(quota: &ResourceQuota, new: &Object) -> Result<(), Error> {
     let Object::Pod(pod) = new else { return Ok(()) };
-    if !is_about(quota, new) {
+    if !covers(quota, new) {
         return Ok(());
     }
     let missing = unspecified(pod, quota.status.hard.keys());
@@ -112,11 +113,11 @@ fn demand_amounts(quota: &ResourceQuota, new: &Object) -> Result<(), Error> {
     Err(Error::forbidden(new.kind(), &new.meta().name, &detail))
 }
 
-fn check(quota: &ResourceQuota, new: &Object, deltas: &Amounts) -> Result<(), Error> {
+fn check_hard_limits(quota: &ResourceQuota, new: &Object, deltas: &Amounts) -> Result<(), Error> {
     let (hard, used) = (&quota.status.hard, &quota.status.used);
     let exceeded: Vec<&String> = deltas
         .iter()
-        .filter(|(name, delta)| delta.0 > 0 && in_list(used, name).plus(**delta) > in_list(hard, name))
+        .filter(|(name, delta)| delta.0 > 0 && quantity_in(used, name).plus(**delta) > quantity_in(hard, name))
         .map(|(name, _)| name)
         .collect();
     if exceeded.is_empty() {
@@ -124,15 +125,15 @@ fn check(quota: &ResourceQuota, new: &Object, deltas: &Amounts) -> Result<(), Er
     }
     let list = |amount: &dyn Fn(&str) -> Milli| {
         let parts: Vec<String> =
-            exceeded.iter().map(|name| format!("{name}={}", written(name, amount(name)).string)).collect();
+            exceeded.iter().map(|name| format!("{name}={}", format_quantity(name, amount(name)).string)).collect();
         parts.join(",")
     };
     let detail = format!(
         "exceeded quota: {}, requested: {}, used: {}, limited: {}",
         quota.metadata.name,
         list(&|name| amount_in(deltas, name)),
-        list(&|name| in_list(used, name)),
-        list(&|name| in_list(hard, name)),
+        list(&|name| quantity_in(used, name)),
+        list(&|name| quantity_in(hard, name)),
     );
     Err(Error::forbidden(new.kind(), &new.meta().name, &detail))
 }
@@ -141,20 +142,21 @@ fn amount_in(amounts: &Amounts, name: &str) -> Milli {
     amounts.get(name).copied().unwrap_or_default()
 }
 
-fn in_list(list: &BTreeMap<String, Quantity>, name: &str) -> Milli {
+fn quantity_in(list: &BTreeMap<String, Quantity>, name: &str) -> Milli {
     list.get(name).and_then(quantity::parse).unwrap_or_default()
 }
 
 /// Returns a pod's total requests and limits. As in Kubernetes' LimitRanger, the pod overhead is excluded.
-pub fn sums(pod: &Pod) -> (BTreeMap<String, Quantity>, BTreeMap<String, Quantity>) {
-    let in_words =
-        |sum: Totals<'_>| sum.into_iter().map(|(name, amount)| (name.to_owned(), written(name, amount))).collect();
+pub fn pod_totals(pod: &Pod) -> (BTreeMap<String, Quantity>, BTreeMap<String, Quantity>) {
+    let to_quantities = |sum: Totals<'_>| {
+        sum.into_iter().map(|(name, amount)| (name.to_owned(), format_quantity(name, amount))).collect()
+    };
     let requests = without_overhead(&pod.spec, |resources| &resources.requests, &[]);
-    (in_words(requests), in_words(without_overhead(&pod.spec, |resources| &resources.limits, &[])))
+    (to_quantities(requests), to_quantities(without_overhead(&pod.spec, |resources| &resources.limits, &[])))
 }
 
 /// Formats bytes with binary suffixes and everything else with decimal ones.
-fn written(name: &str, amount: Milli) -> Quantity {
+fn format_quantity(name: &str, amount: Milli) -> Quantity {
     let is_bytes = ["memory", "storage"].iter().any(|bytes| name.ends_with(bytes)) || name.contains("hugepages-");
     Quantity { string: if is_bytes { quantity::binary(amount) } else { quantity::decimal(amount) } }
 }

@@ -5,12 +5,12 @@ use squall_api::core::v1::{Affinity, Pod, ResourceQuota, ScopedResourceSelectorR
 
 /// Whether the quota covers the object. Scopes match only pods, and all of them must match.
 #[must_use]
-pub fn is_about(quota: &ResourceQuota, object: &Object) -> bool {
+pub fn covers(quota: &ResourceQuota, object: &Object) -> bool {
     let expressions = quota.spec.scope_selector.iter().flat_map(|selector| &selector.match_expressions);
     let mut requirements = quota.spec.scopes.iter().map(|scope| exists(scope)).chain(expressions.cloned()).peekable();
     match (requirements.peek(), object) {
         (None, _) => true,
-        (Some(_), Object::Pod(pod)) => requirements.all(|requirement| holds(&requirement, pod)),
+        (Some(_), Object::Pod(pod)) => requirements.all(|requirement| matches_scope(&requirement, pod)),
         (Some(_), _) => false,
     }
 }
@@ -23,20 +23,20 @@ fn exists(scope: &str) -> ScopedResourceSelectorRequirement {
     }
 }
 
-fn holds(requirement: &ScopedResourceSelectorRequirement, pod: &Pod) -> bool {
+fn matches_scope(requirement: &ScopedResourceSelectorRequirement, pod: &Pod) -> bool {
     match requirement.scope_name.as_str() {
-        "Terminating" => ends(pod),
-        "NotTerminating" => !ends(pod),
+        "Terminating" => has_active_deadline(pod),
+        "NotTerminating" => !has_active_deadline(pod),
         "BestEffort" => pod.status.qos_class == "BestEffort",
         "NotBestEffort" => pod.status.qos_class != "BestEffort",
-        "CrossNamespacePodAffinity" => pod.spec.affinity.as_deref().is_some_and(looks_elsewhere),
+        "CrossNamespacePodAffinity" => pod.spec.affinity.as_deref().is_some_and(has_cross_namespace_term),
         "PriorityClass" => has_class(requirement, &pod.spec.priority_class_name),
         _ => false,
     }
 }
 
 /// Kubernetes: a pod is `Terminating` if it has an active deadline.
-fn ends(pod: &Pod) -> bool {
+fn has_active_deadline(pod: &Pod) -> bool {
     pod.spec.active_deadline_seconds.is_some_and(|seconds| seconds >= 0)
 }
 
@@ -51,15 +51,21 @@ fn has_class(requirement: &ScopedResourceSelectorRequirement, class: &str) -> bo
     }
 }
 
-fn looks_elsewhere(affinity: &Affinity) -> bool {
-    let (near, far) = (affinity.pod_affinity.iter(), affinity.pod_anti_affinity.iter());
-    let required = near
+fn has_cross_namespace_term(affinity: &Affinity) -> bool {
+    let (pod_affinity, anti_affinity) = (affinity.pod_affinity.iter(), affinity.pod_anti_affinity.iter());
+    let required = pod_affinity
         .clone()
-        .flat_map(|near| &near.required_during_scheduling_ignored_during_execution)
-        .chain(far.clone().flat_map(|far| &far.required_during_scheduling_ignored_during_execution));
-    let preferred = near
-        .flat_map(|near| &near.preferred_during_scheduling_ignored_during_execution)
-        .chain(far.flat_map(|far| &far.preferred_during_scheduling_ignored_during_execution))
+        .flat_map(|pod_affinity| &pod_affinity.required_during_scheduling_ignored_during_execution)
+        .chain(
+            anti_affinity
+                .clone()
+                .flat_map(|anti_affinity| &anti_affinity.required_during_scheduling_ignored_during_execution),
+        );
+    let preferred = pod_affinity
+        .flat_map(|pod_affinity| &pod_affinity.preferred_during_scheduling_ignored_during_execution)
+        .chain(
+            anti_affinity.flat_map(|anti_affinity| &anti_affinity.preferred_during_scheduling_ignored_during_execution),
+        )
         .map(|preferred| &preferred.pod_affinity_term);
     required.chain(preferred).any(|term| !term.namespaces.is_empty() || term.namespace_selector.is_some())
 }

@@ -40,7 +40,7 @@ fn message(result: Result<Option<ResourceQuota>, Error>) -> String {
 }
 
 #[test]
-fn what_comes_is_charged_and_what_goes_is_given_back() {
+fn usage_is_charged_on_create_and_released_on_delete() {
     let none = quota(&[("pods", "2"), ("requests.memory", "1Gi"), ("count/pods", "5")]);
     assert_eq!(used(&none), [("count/pods", "0"), ("pods", "0"), ("requests.memory", "0")]);
     let pod = pod(&[("memory", "64Mi")], &[]);
@@ -58,7 +58,7 @@ fn what_comes_is_charged_and_what_goes_is_given_back() {
 }
 
 #[test]
-fn what_is_exceeded_is_named_and_nothing_else() {
+fn error_lists_only_exceeded_resources() {
     let full = charge(
         &quota(&[("pods", "1"), ("cpu", "500m"), ("count/pods", "9")]),
         None,
@@ -74,7 +74,7 @@ fn what_is_exceeded_is_named_and_nothing_else() {
 }
 
 #[test]
-fn what_shrinks_is_never_refused() {
+fn decrease_is_allowed_over_quota() {
     let mut over = quota(&[("cpu", "1")]);
     over.status.used = quantities(&[("cpu", "3")]);
     let (before, after) = (pod(&[("cpu", "2")], &[]), pod(&[("cpu", "1500m")], &[]));
@@ -83,7 +83,7 @@ fn what_shrinks_is_never_refused() {
 }
 
 #[test]
-fn containers_must_say_what_they_need_of_what_is_limited() {
+fn containers_must_specify_limited_resources() {
     let limited = quota(&[("limits.memory", "1Gi"), ("cpu", "1"), ("pods", "5")]);
     assert_eq!(
         message(charge(&limited, None, Some(&pod(&[], &[])), NOW)),
@@ -93,7 +93,7 @@ fn containers_must_say_what_they_need_of_what_is_limited() {
 }
 
 #[test]
-fn init_containers_count_where_they_need_more() {
+fn init_containers_count_when_they_request_more() {
     let Object::Pod(mut pod) = pod(&[("cpu", "1")], &[]) else { unreachable!() };
     let mut second = pod.spec.containers[0].clone();
     second.resources.requests = quantities(&[("cpu", "500m")]);
@@ -109,7 +109,7 @@ fn init_containers_count_where_they_need_more() {
 }
 
 #[test]
-fn services_count_their_ports_and_balancers() {
+fn services_count_node_ports_and_load_balancers() {
     let mut service = Service::default();
     service.spec.r#type = "LoadBalancer".to_owned();
     service.spec.ports = vec![ServicePort::default(), ServicePort::default()];
@@ -126,7 +126,7 @@ fn services_count_their_ports_and_balancers() {
 }
 
 #[test]
-fn claims_count_with_the_most_that_they_have_had() {
+fn claims_count_max_of_requested_and_allocated_storage() {
     let claim = |json: Value| Object::from_json(Kind::find("", "persistentvolumeclaims").unwrap(), json).unwrap();
     let request = |size: &str| json!({"resources": {"requests": {"storage": size}}, "storageClassName": "gold"});
     let all = quota(&[("requests.storage", "9Gi"), ("gold.storageclass.storage.k8s.io/requests.storage", "9Gi")]);
@@ -147,7 +147,7 @@ fn claims_count_with_the_most_that_they_have_had() {
 }
 
 #[test]
-fn scopes_choose_the_pods() {
+fn scopes_select_pods() {
     let Object::Pod(mut pod) = pod(&[], &[]) else { unreachable!() };
     pod.spec.active_deadline_seconds = Some(60);
     pod.status.qos_class = "BestEffort".to_owned();
@@ -171,7 +171,7 @@ fn scopes_choose_the_pods() {
 }
 
 #[test]
-fn a_pod_that_should_be_gone_counts_only_as_an_object() {
+fn pod_past_deletion_deadline_counts_only_as_object() {
     let Object::Pod(mut pod) = pod(&[("cpu", "1")], &[]) else { unreachable!() };
     pod.metadata.deletion_grace_period_seconds = Some(30);
     let of = |pod: &Pod, second| {
@@ -188,7 +188,7 @@ fn a_pod_that_should_be_gone_counts_only_as_an_object() {
 }
 
 #[test]
-fn sidecars_overhead_and_the_pod_as_a_whole_count() {
+fn sidecars_overhead_and_pod_level_resources_count() {
     let Object::Pod(mut pod) = pod(&[("cpu", "100m")], &[("cpu", "100m")]) else { unreachable!() };
     let mut sidecar = pod.spec.containers[0].clone();
     sidecar.restart_policy = Some("Always".to_owned());

@@ -6,7 +6,7 @@ use jiff::Timestamp;
 use serde_json::Value;
 use squall_api::core::v1::{Pod, Service};
 use squall_api::kinds::pod_spec::{has_resources, pod_limits, pod_requests};
-use squall_api::kinds::{KeptObject, is_pod_terminal};
+use squall_api::kinds::{SchemaDefinedObject, is_pod_terminal};
 use squall_api::quantity::{self, Milli, Quantity};
 use squall_api::timing::shifted;
 use squall_api::{Kind, Object};
@@ -78,16 +78,16 @@ fn amounts(list: &BTreeMap<String, Quantity>) -> impl Iterator<Item = (&str, Mil
 
 /// Adds a claim's usage, both in total and for its storage class. As in Kubernetes, the size is the larger of the
 /// requested and the allocated storage.
-fn add_claim(claim: &KeptObject, used: &mut Amounts) {
+fn add_claim(claim: &SchemaDefinedObject, used: &mut Amounts) {
     let text = |path| claim.at(path).and_then(Value::as_str).unwrap_or_default().to_owned();
     let amount = |path| quantity::parse(&Quantity { string: text(path) }).unwrap_or_default();
     let size = amount("spec.resources.requests.storage").max(amount("status.allocatedResources.storage"));
-    let older = claim.metadata.annotations.get("volume.beta.kubernetes.io/storage-class");
-    let class = older.cloned().unwrap_or_else(|| text("spec.storageClassName"));
-    let of_class = (!class.is_empty()).then(|| format!("{class}.storageclass.storage.k8s.io/"));
-    for place in std::iter::once(String::new()).chain(of_class) {
-        used.insert(format!("{place}persistentvolumeclaims"), Milli(1_000));
-        used.insert(format!("{place}requests.storage"), size);
+    let beta_annotation = claim.metadata.annotations.get("volume.beta.kubernetes.io/storage-class");
+    let class = beta_annotation.cloned().unwrap_or_else(|| text("spec.storageClassName"));
+    let class_prefix = (!class.is_empty()).then(|| format!("{class}.storageclass.storage.k8s.io/"));
+    for prefix in std::iter::once(String::new()).chain(class_prefix) {
+        used.insert(format!("{prefix}persistentvolumeclaims"), Milli(1_000));
+        used.insert(format!("{prefix}requests.storage"), size);
     }
 }
 
@@ -111,8 +111,9 @@ fn add_service(service: &Service, used: &mut Amounts) {
 /// memory, every container must specify an amount, unless the pod has pod-level resources.
 #[must_use]
 pub fn unspecified<'a>(pod: &Pod, limited: impl Iterator<Item = &'a String>) -> BTreeMap<String, Vec<String>> {
-    const DEMANDED: [&str; 6] = ["cpu", "memory", "requests.cpu", "requests.memory", "limits.cpu", "limits.memory"];
-    let demanded: Vec<&String> = limited.filter(|name| DEMANDED.contains(&name.as_str())).collect();
+    const REQUIRED_RESOURCES: [&str; 6] =
+        ["cpu", "memory", "requests.cpu", "requests.memory", "limits.cpu", "limits.memory"];
+    let required: Vec<&String> = limited.filter(|name| REQUIRED_RESOURCES.contains(&name.as_str())).collect();
     let mut missing = BTreeMap::<String, Vec<String>>::new();
     if has_resources(&pod.spec) {
         return missing;
@@ -121,7 +122,7 @@ pub fn unspecified<'a>(pod: &Pod, limited: impl Iterator<Item = &'a String>) -> 
         let (requests, limits) = (amounts(&container.resources.requests), amounts(&container.resources.limits));
         let mut given = Amounts::new();
         add_requirements(requests, limits, &mut given);
-        for resource in demanded.iter().filter(|resource| !given.contains_key(resource.as_str())) {
+        for resource in required.iter().filter(|resource| !given.contains_key(resource.as_str())) {
             missing.entry((*resource).clone()).or_default().push(container.name.clone());
         }
     }

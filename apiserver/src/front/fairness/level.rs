@@ -32,9 +32,9 @@ impl Level {
         if caller.is_member() {
             return None;
         }
-        let is_node = caller.node().is_some() || caller.is_crowd();
+        let is_node = caller.node().is_some() || caller.is_multi_node();
         let is_system = caller.is_master() || is_node || caller.is_in("system:controllers");
-        Some(match caller.is_known() {
+        Some(match caller.is_authenticated() {
             _ if is_system => Self::System,
             true => Self::Users,
             false => Self::Anonymous,
@@ -42,7 +42,7 @@ impl Level {
     }
 
     /// Returns the limits for one caller of this level.
-    pub const fn each(self) -> Limit {
+    pub const fn per_caller(self) -> Limit {
         match self {
             Self::System => Limit { seats: 16_384, bytes: 96 << 20 },
             Self::Users => Limit { seats: 1_024, bytes: 32 << 20 },
@@ -51,11 +51,11 @@ impl Level {
     }
 
     /// Returns the combined limits for all callers of this level.
-    pub const fn all(self) -> Limit {
+    pub const fn total(self) -> Limit {
         match self {
             Self::System => Limit { seats: 32_768, bytes: 128 << 20 },
             Self::Users => Limit { seats: 4_096, bytes: 64 << 20 },
-            Self::Anonymous => self.each(),
+            Self::Anonymous => self.per_caller(),
         }
     }
 }
@@ -65,7 +65,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn each_caller_has_its_level() {
+    fn callers_are_classified_into_levels() {
         for (user, groups, level) in [
             ("kube-apiserver", &["system:masters"][..], None),
             ("admin", &["system:masters"], Some(Level::System)),
@@ -78,7 +78,7 @@ mod tests {
         }
         assert_eq!(Level::of(&Caller::anonymous()), Some(Level::Anonymous));
         for level in Level::ALL {
-            assert!(level.each().seats <= level.all().seats && level.each().bytes <= level.all().bytes);
+            assert!(level.per_caller().seats <= level.total().seats && level.per_caller().bytes <= level.total().bytes);
         }
     }
 }

@@ -10,10 +10,10 @@ mod share;
 mod turn;
 
 pub use level::Level;
-pub use share::{Fairness, Room, Seat};
-pub use turn::turn;
+pub use share::{ByteReservation, Fairness, Seat};
+pub use turn::acquire_turn;
 
 /// The number of response bytes that are in memory at a time. A handler adds this extension if the body has no known
 /// length.
 #[derive(Debug, Clone, Copy)]
-pub struct AnswerBytes(pub usize);
+pub struct ResponseBytes(pub usize);

@@ -4,9 +4,9 @@
 use tokio::sync::{Semaphore, SemaphorePermit};
 
 /// The number of responses that may write at the same time.
-const TURNS: usize = 2;
+const MAX_CONCURRENT_TURNS: usize = 2;
 
-static LEFT: Semaphore = Semaphore::const_new(TURNS);
+static FREE_TURNS: Semaphore = Semaphore::const_new(MAX_CONCURRENT_TURNS);
 
 /// Permission to write one chunk, released on drop.
 pub struct Turn {
@@ -15,11 +15,11 @@ pub struct Turn {
 
 /// Waits for a turn, in FIFO order. Call this only from a task that is always polled: an unused turn blocks all other
 /// responses.
-pub async fn turn() -> Turn {
+pub async fn acquire_turn() -> Turn {
     // Yield even if a turn is free, so that other ready work goes first.
     tokio::task::yield_now().await;
     // The semaphore is never closed.
-    Turn { _permit: LEFT.acquire().await.ok() }
+    Turn { _permit: FREE_TURNS.acquire().await.ok() }
 }
 
 #[cfg(test)]
@@ -30,16 +30,16 @@ mod tests {
     use super::*;
 
     /// The number of chunks that are ready at the same time.
-    const PIECES: usize = 1_000;
+    const CHUNKS: usize = 1_000;
 
     #[tokio::test]
-    async fn other_work_comes_between_long_answers() {
+    async fn other_work_runs_between_chunks_of_long_responses() {
         let written = Arc::new(AtomicUsize::new(0));
-        let answers: Vec<_> = (0..PIECES)
+        let tasks: Vec<_> = (0..CHUNKS)
             .map(|_| {
                 let written = written.clone();
                 tokio::spawn(async move {
-                    let _turn = turn().await;
+                    let _turn = acquire_turn().await;
                     written.fetch_add(1, Ordering::Relaxed);
                     tokio::task::yield_now().await;
                 })
@@ -47,15 +47,15 @@ mod tests {
             .collect();
         // The first round only queues them.
         tokio::task::yield_now().await;
-        let mut most = 0;
-        while written.load(Ordering::Relaxed) < PIECES {
+        let mut max = 0;
+        while written.load(Ordering::Relaxed) < CHUNKS {
             let before = written.load(Ordering::Relaxed);
             tokio::task::yield_now().await;
-            most = most.max(written.load(Ordering::Relaxed) - before);
+            max = max.max(written.load(Ordering::Relaxed) - before);
         }
-        assert!(most <= 4 * TURNS, "{most} chunks were written in between");
-        for answer in answers {
-            answer.await.unwrap();
+        assert!(max <= 4 * MAX_CONCURRENT_TURNS, "{max} chunks were written in between");
+        for task in tasks {
+            task.await.unwrap();
         }
     }
 }

@@ -6,7 +6,7 @@ use std::ops::Range;
 /// The first bytes of each frame.
 const MAGIC: [u8; 4] = *b"SQFR";
 /// The length of the frame header: magic, body length, checksum of number and body, and frame number.
-pub const HEADER: usize = 4 + 4 + 4 + 8;
+pub const HEADER_LEN: usize = 4 + 4 + 4 + 8;
 
 /// Appends a frame.
 pub fn write(number: u64, body: &[u8], out: &mut Vec<u8>) {
@@ -37,36 +37,41 @@ pub struct Frame {
 #[derive(Debug, PartialEq, Eq)]
 pub enum FrameAt {
     /// A complete frame.
-    Whole(Frame),
+    Complete(Frame),
     /// The end of the file.
     End,
     /// Anything other than a complete frame.
-    Broken,
+    Invalid,
 }
 
 /// Reads the frame at an offset.
-pub fn read(bytes: &[u8], at: usize) -> FrameAt {
-    let rest = &bytes[at..];
+pub fn read(bytes: &[u8], offset: usize) -> FrameAt {
+    let rest = &bytes[offset..];
     if rest.is_empty() {
         return FrameAt::End;
     }
-    let word = |place: Range<usize>| rest.get(place).and_then(|b| b.try_into().ok()).map(u32::from_le_bytes);
-    let number = rest.get(12..HEADER).and_then(|b| b.try_into().ok()).map(u64::from_le_bytes);
-    let (Some(len), Some(expected), Some(number)) = (word(4..8), word(8..12), number) else { return FrameAt::Broken };
-    let body = HEADER..HEADER.saturating_add(len as usize);
+    let read_u32 = |range: Range<usize>| rest.get(range).and_then(|b| b.try_into().ok()).map(u32::from_le_bytes);
+    let number = rest.get(12..HEADER_LEN).and_then(|b| b.try_into().ok()).map(u64::from_le_bytes);
+    let (Some(len), Some(expected), Some(number)) = (read_u32(4..8), read_u32(8..12), number) else {
+        return FrameAt::Invalid;
+    };
+    let body = HEADER_LEN..HEADER_LEN.saturating_add(len as usize);
     match rest.get(body.clone()) {
         Some(content) if rest.starts_with(&MAGIC) && checksum(number, content) == expected => {
-            FrameAt::Whole(Frame { number, body: at.saturating_add(body.start)..at.saturating_add(body.end) })
+            FrameAt::Complete(Frame {
+                number,
+                body: offset.saturating_add(body.start)..offset.saturating_add(body.end),
+            })
         }
-        _ => FrameAt::Broken,
+        _ => FrameAt::Invalid,
     }
 }
 
 /// Returns the offset of the first complete frame after an offset, if there is one.
-pub fn find_whole_after(bytes: &[u8], at: usize) -> Option<usize> {
-    (at.saturating_add(1)..bytes.len())
+pub fn find_complete_after(bytes: &[u8], offset: usize) -> Option<usize> {
+    (offset.saturating_add(1)..bytes.len())
         .filter(|start| bytes[*start..].starts_with(&MAGIC))
-        .find(|start| matches!(read(bytes, *start), FrameAt::Whole(_)))
+        .find(|start| matches!(read(bytes, *start), FrameAt::Complete(_)))
 }
 
 #[cfg(test)]
@@ -74,26 +79,26 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_truncation_and_every_flipped_bit_is_seen() {
+    fn truncation_and_bit_flips_are_detected() {
         let mut bytes = Vec::new();
         write(7, b"hello", &mut bytes);
-        assert_eq!(read(&bytes, 0), FrameAt::Whole(Frame { number: 7, body: 20..25 }));
+        assert_eq!(read(&bytes, 0), FrameAt::Complete(Frame { number: 7, body: 20..25 }));
         assert_eq!(read(&bytes, bytes.len()), FrameAt::End);
         for len in 1..bytes.len() {
-            assert_eq!(read(&bytes[..len], 0), FrameAt::Broken);
+            assert_eq!(read(&bytes[..len], 0), FrameAt::Invalid);
         }
         for bit in 0..bytes.len() * 8 {
             let mut damaged = bytes.clone();
             damaged[bit / 8] ^= 1 << (bit % 8);
-            assert_eq!(read(&damaged, 0), FrameAt::Broken, "bit {bit}");
+            assert_eq!(read(&damaged, 0), FrameAt::Invalid, "bit {bit}");
         }
     }
 
     #[test]
-    fn a_frame_behind_damage_is_found() {
+    fn complete_frame_is_found_after_corruption() {
         let mut bytes = vec![0; 9];
         write(1, b"x", &mut bytes);
-        assert_eq!(find_whole_after(&bytes, 0), Some(9));
-        assert_eq!(find_whole_after(&bytes, 9), None);
+        assert_eq!(find_complete_after(&bytes, 0), Some(9));
+        assert_eq!(find_complete_after(&bytes, 9), None);
     }
 }

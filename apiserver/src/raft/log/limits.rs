@@ -8,11 +8,11 @@ pub struct LogLimits {
     /// Minimum log size for a snapshot.
     pub snapshot_bytes: u64,
     /// The number of entries retained before a snapshot, for members that lag.
-    pub kept_entries: u64,
+    pub retained_entries: u64,
     /// The total size of the entries retained before a snapshot. The stricter of the two limits applies.
-    pub kept_bytes: usize,
+    pub retained_bytes: usize,
     /// The total size of the entries cached in memory. Older entries are read from disk.
-    pub held_bytes: usize,
+    pub cache_bytes: usize,
     /// The size of the change history stored in a snapshot, so that watches can resume after a restart. It must exceed
     /// what is written between two bookmarks.
     pub history_bytes: usize,
@@ -23,9 +23,9 @@ impl Default for LogLimits {
         Self {
             segment_bytes: 16 << 20,
             snapshot_bytes: 8 << 20,
-            kept_entries: 2_000,
-            kept_bytes: 32 << 20,
-            held_bytes: 16 << 20,
+            retained_entries: 2_000,
+            retained_bytes: 32 << 20,
+            cache_bytes: 16 << 20,
             history_bytes: 4 << 20,
         }
     }

@@ -6,8 +6,8 @@ use std::io;
 use std::ops::Range;
 use std::path::Path;
 
-use super::folder::LogFolder;
-use crate::platform::{Disk, Note, read_all};
+use super::dir::LogDirectory;
+use crate::platform::{Disk, InPlaceFile, read_all};
 
 /// The first bytes of a mark: magic and format version.
 const MAGIC: [u8; 8] = *b"SQMARK\0\x01";
@@ -16,24 +16,24 @@ const LEN: usize = 8 + 8 + 8 + 4;
 
 /// The durability mark of an open log.
 pub struct Mark {
-    note: Box<dyn Note>,
+    file: Box<dyn InPlaceFile>,
     member: u64,
 }
 
 impl Mark {
     /// Opens the mark of a log, or creates it durably.
-    pub fn open(folder: &LogFolder) -> io::Result<Self> {
-        let note = folder.disk.note(&folder.mark)?;
-        if let Some(parent) = folder.mark.parent() {
-            folder.disk.sync_folder(parent)?;
+    pub fn open(dir: &LogDirectory) -> io::Result<Self> {
+        let file = dir.disk.open_in_place(&dir.mark)?;
+        if let Some(parent) = dir.mark.parent() {
+            dir.disk.sync_dir(parent)?;
         }
-        Ok(Self { note, member: folder.member })
+        Ok(Self { file, member: dir.member })
     }
 
     /// Records that the first `frames` frames are durable. If a power loss reverts the mark, it only understates the
     /// log.
-    pub fn put(&mut self, frames: u64) -> io::Result<()> {
-        self.note.put(&encode(self.member, frames))
+    pub fn record(&mut self, frames: u64) -> io::Result<()> {
+        self.file.overwrite(&encode(self.member, frames))
     }
 }
 
@@ -54,12 +54,12 @@ pub fn read(disk: &dyn Disk, path: &Path, member: u64) -> io::Result<u64> {
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(0),
         Err(error) => return Err(error),
     };
-    let word = |place: Range<usize>| bytes.get(place).and_then(|b| b.try_into().ok()).map(u64::from_le_bytes);
-    let (Some(owner), Some(frames)) = (word(8..16), word(16..24)) else {
-        return Ok(unreadable(path));
+    let read_u64 = |range: Range<usize>| bytes.get(range).and_then(|b| b.try_into().ok()).map(u64::from_le_bytes);
+    let (Some(owner), Some(frames)) = (read_u64(8..16), read_u64(16..24)) else {
+        return Ok(warn_corrupt(path));
     };
     if bytes != encode(owner, frames) {
-        return Ok(unreadable(path));
+        return Ok(warn_corrupt(path));
     }
     if owner != member {
         let message = format!("{} belongs to member {owner}, not to {member}", path.display());
@@ -68,7 +68,7 @@ pub fn read(disk: &dyn Disk, path: &Path, member: u64) -> io::Result<u64> {
     Ok(frames)
 }
 
-fn unreadable(path: &Path) -> u64 {
+fn warn_corrupt(path: &Path) -> u64 {
     tracing::warn!(file = %path.display(), "the log's durability mark is corrupt; cannot check the log for truncation");
     0
 }
@@ -81,22 +81,22 @@ mod tests {
     use crate::platform::LocalDisk;
 
     #[test]
-    fn a_mark_reads_back_and_a_damaged_one_promises_nothing() {
-        let folder = tempfile::tempdir().unwrap();
-        let path = folder.path().join("log.mark");
+    fn mark_round_trips_and_corrupt_mark_reads_as_zero() {
+        let dir = tempfile::tempdir().unwrap();
+        let path = dir.path().join("log.mark");
         assert_eq!(read(&LocalDisk, &path, 7).unwrap(), 0, "the mark does not exist");
-        let whole = encode(7, 300);
-        fs::write(&path, &whole).unwrap();
+        let valid = encode(7, 300);
+        fs::write(&path, &valid).unwrap();
         assert_eq!(read(&LocalDisk, &path, 7).unwrap(), 300);
         assert!(read(&LocalDisk, &path, 8).unwrap_err().to_string().ends_with("belongs to member 7, not to 8"));
-        for bit in 0..whole.len() * 8 {
-            let mut damaged = whole.clone();
+        for bit in 0..valid.len() * 8 {
+            let mut damaged = valid.clone();
             damaged[bit / 8] ^= 1 << (bit % 8);
             fs::write(&path, damaged).unwrap();
             assert_eq!(read(&LocalDisk, &path, 7).unwrap(), 0, "bit {bit}");
         }
-        for len in 0..whole.len() {
-            fs::write(&path, &whole[..len]).unwrap();
+        for len in 0..valid.len() {
+            fs::write(&path, &valid[..len]).unwrap();
             assert_eq!(read(&LocalDisk, &path, 7).unwrap(), 0, "{len} bytes");
         }
     }

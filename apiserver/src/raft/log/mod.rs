@@ -5,7 +5,7 @@
 //! indexes the entries and caches the latest in memory, and `storage` implements openraft's interface. `tear` injects a
 //! torn write. `docs/decisions/0001-own-log.md` explains why Squall has its own log.
 
-mod folder;
+mod dir;
 mod frame;
 mod limits;
 mod mark;
@@ -17,11 +17,11 @@ mod tear;
 mod window;
 mod writer;
 
-pub use folder::{Begun, LogFolder};
+pub use dir::{LogDirectory, LogInitialized};
 pub use frame::write as frame_into;
 pub use limits::LogLimits;
 pub use recover::{CANNOT_RECOVER, read as read_segments};
 pub use segment::header as segment_header;
 pub use storage::LogStorage;
 pub use tear::tear;
-pub use window::Found;
+pub use window::EntryLookup;

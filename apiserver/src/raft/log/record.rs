@@ -33,19 +33,21 @@ impl Record {
     /// Appends the record's bytes: tag, length, content.
     pub fn write(&self, out: &mut Vec<u8>) -> io::Result<()> {
         match self {
-            Self::Append(entry) => put(APPEND, &wire::entry_to(entry)?, out),
-            Self::Vote(vote) => put(VOTE, &wire::vote_to(vote), out),
-            Self::Truncate(after) => put(TRUNCATE, &after.as_ref().map(wire::log_id_to).unwrap_or_default(), out),
-            Self::Purge(upto) => put(PURGE, &wire::log_id_to(upto), out),
+            Self::Append(entry) => write_tagged(APPEND, &wire::entry_to_proto(entry)?, out),
+            Self::Vote(vote) => write_tagged(VOTE, &wire::vote_to_proto(vote), out),
+            Self::Truncate(after) => {
+                write_tagged(TRUNCATE, &after.as_ref().map(wire::log_id_to_proto).unwrap_or_default(), out)
+            }
+            Self::Purge(upto) => write_tagged(PURGE, &wire::log_id_to_proto(upto), out),
         }
     }
 
     /// Reads the records of a frame's body, each with its byte range.
     pub fn read_all(mut body: Bytes) -> io::Result<Vec<(Self, Range<usize>)>> {
-        let whole = body.len();
+        let total_len = body.len();
         let mut records = Vec::new();
         while body.has_remaining() {
-            let start = whole.saturating_sub(body.len());
+            let start = total_len.saturating_sub(body.len());
             let tag = body.get_u8();
             let len = decode_varint(&mut body).map_err(invalid)?;
             let len = usize::try_from(len)
@@ -53,21 +55,21 @@ impl Record {
                 .filter(|len| *len <= body.len())
                 .ok_or_else(|| invalid("a record is longer than its frame"))?;
             let record = Self::read(tag, body.split_to(len))?;
-            records.push((record, start..whole.saturating_sub(body.len())));
+            records.push((record, start..total_len.saturating_sub(body.len())));
         }
         Ok(records)
     }
 
     fn read(tag: u8, content: Bytes) -> io::Result<Self> {
         match tag {
-            APPEND => wire::entry_from(proto::Entry::decode(content).map_err(invalid)?).map(Self::Append),
-            VOTE => wire::vote_from(Some(proto::Vote::decode(content).map_err(invalid)?)).map(Self::Vote),
+            APPEND => wire::entry_from_proto(proto::Entry::decode(content).map_err(invalid)?).map(Self::Append),
+            VOTE => wire::vote_from_proto(Some(proto::Vote::decode(content).map_err(invalid)?)).map(Self::Vote),
             TRUNCATE => {
                 let id = proto::LogId::decode(content).map_err(invalid)?;
-                wire::log_id_from(id.leader.is_some().then_some(id)).map(Self::Truncate)
+                wire::log_id_from_proto(id.leader.is_some().then_some(id)).map(Self::Truncate)
             }
             PURGE => {
-                let id = wire::log_id_from(Some(proto::LogId::decode(content).map_err(invalid)?))?;
+                let id = wire::log_id_from_proto(Some(proto::LogId::decode(content).map_err(invalid)?))?;
                 id.map(Self::Purge).ok_or_else(|| invalid("a purge has no log ID"))
             }
             other => Err(invalid(format!("unknown record tag {other}"))),
@@ -75,7 +77,7 @@ impl Record {
     }
 }
 
-fn put(tag: u8, content: &impl Message, out: &mut Vec<u8>) -> io::Result<()> {
+fn write_tagged(tag: u8, content: &impl Message, out: &mut Vec<u8>) -> io::Result<()> {
     out.push(tag);
     content.encode_length_delimited(out).map_err(invalid)
 }
@@ -90,7 +92,7 @@ mod tests {
     use crate::raft::types::{Command, LeaderId, Payload};
 
     #[test]
-    fn records_read_back() {
+    fn records_round_trip() {
         let id = LogId { leader_id: LeaderId { term: 3, node_id: 1 }, index: 9 };
         let payload = Payload::Normal(Command(Bytes::from_static(b"command")));
         let records = [

@@ -11,14 +11,14 @@ use openraft::storage::{IOFlushed, LogState, RaftLogReader, RaftLogStorage};
 use parking_lot::{Mutex, MutexGuard};
 use tokio::sync::{mpsc, oneshot};
 
-use super::folder::LogFolder;
+use super::dir::LogDirectory;
 use super::limits::LogLimits;
 use super::record::Record;
 use super::recover::recover;
-use super::window::{Found, Window};
-use super::writer::{self, Done, Job};
+use super::window::{EntryLookup, Window};
+use super::writer::{self, Completion, Job};
 use crate::metrics::Timer;
-use crate::platform::{Disk, Work, waited};
+use crate::platform::{Disk, Work, run_blocking};
 use crate::raft::types::{Entry, LogId, TypeConfig, Vote};
 
 /// The maximum size of the entries read for one append or one apply step. A larger first entry is still read.
@@ -34,10 +34,10 @@ pub struct LogStorage {
 
 impl LogStorage {
     /// Recovers the log from its directory, which must exist, and starts the writer. `fsync` records fsync durations.
-    pub fn open(folder: LogFolder, limits: LogLimits, fsync: Timer) -> io::Result<Self> {
-        let recovered = recover(&folder, limits.held_bytes)?;
-        let disk = folder.disk.clone();
-        let (jobs, window) = writer::start(folder, recovered, limits.segment_bytes, fsync)?;
+    pub fn open(dir: LogDirectory, limits: LogLimits, fsync: Timer) -> io::Result<Self> {
+        let recovered = recover(&dir, limits.cache_bytes)?;
+        let disk = dir.disk.clone();
+        let (jobs, window) = writer::start(dir, recovered, limits.segment_bytes, fsync)?;
         Ok(Self { disk, window, jobs })
     }
 
@@ -57,8 +57,8 @@ impl LogStorage {
 
     /// Returns the last entry to purge so that at most `retained_bytes` remain before a snapshot; see
     /// [`Window::purgeable`].
-    pub fn purgeable(&self, snapshot: u64, kept_bytes: usize) -> Option<u64> {
-        self.window().purgeable(snapshot, kept_bytes)
+    pub fn purgeable(&self, snapshot: u64, retained_bytes: usize) -> Option<u64> {
+        self.window().purgeable(snapshot, retained_bytes)
     }
 
     /// Reads a part of the log; see [`Window::find`].
@@ -76,7 +76,7 @@ impl LogStorage {
         }
     }
 
-    async fn submit(&self, records: Vec<Record>, done: Done) -> io::Result<()> {
+    async fn submit(&self, records: Vec<Record>, done: Completion) -> io::Result<()> {
         {
             let mut window = self.window();
             records.iter().cloned().try_for_each(|record| window.apply(record))?;
@@ -86,25 +86,25 @@ impl LogStorage {
 
     async fn write(&self, record: Record) -> io::Result<()> {
         let (done, wait) = oneshot::channel();
-        self.submit(vec![record], Done::Waiter(done)).await?;
+        self.submit(vec![record], Completion::Waiter(done)).await?;
         wait.await.map_err(|_| io::Error::other("the log is closed after an error"))?
     }
 }
 
 /// Reads the entries that are only on disk, off the threads that serve requests.
-async fn fetch(disk: &Arc<dyn Disk>, found: Vec<Found>) -> io::Result<Vec<Entry>> {
-    let read = |disk: &dyn Disk, found: Vec<Found>| {
+async fn fetch(disk: &Arc<dyn Disk>, found: Vec<EntryLookup>) -> io::Result<Vec<Entry>> {
+    let read = |disk: &dyn Disk, found: Vec<EntryLookup>| {
         let entries = found.into_iter().map(|found| match found {
-            Found::Here(entry) => Ok(entry),
-            Found::OnDisk(_, place) => place.read(disk),
+            EntryLookup::Cached(entry) => Ok(entry),
+            EntryLookup::OnDisk(_, location) => location.read(disk),
         });
         entries.collect()
     };
-    if found.iter().all(|found| matches!(found, Found::Here(_))) {
+    if found.iter().all(|found| matches!(found, EntryLookup::Cached(_))) {
         return read(disk.as_ref(), found);
     }
     let worker = disk.clone();
-    waited(disk.as_ref(), Work::Waited, move || read(worker.as_ref(), found)).await
+    run_blocking(disk.as_ref(), Work::Foreground, move || read(worker.as_ref(), found)).await
 }
 
 /// Converts range bounds to a half-open range of indexes.
@@ -177,7 +177,7 @@ impl RaftLogStorage<TypeConfig> for LogStorage {
         I::IntoIter: OptionalSend,
     {
         let records = entries.into_iter().map(Record::Append).collect();
-        self.submit(records, Done::Raft(callback)).await
+        self.submit(records, Completion::Raft(callback)).await
     }
 
     async fn truncate_after(&mut self, last_log_id: Option<LogId>) -> io::Result<()> {
@@ -187,7 +187,7 @@ impl RaftLogStorage<TypeConfig> for LogStorage {
     async fn purge(&mut self, log_id: LogId) -> io::Result<()> {
         // A purge need not be durable: after a crash, the entries reappear and are purged again. openraft purges in
         // many small steps, and would otherwise wait for the disk at each one.
-        self.submit(vec![Record::Purge(log_id)], Done::Nobody).await
+        self.submit(vec![Record::Purge(log_id)], Completion::Ignored).await
     }
 }
 
@@ -199,16 +199,16 @@ mod tests {
 
     use super::*;
     use crate::metrics::Metrics;
-    use crate::platform::{LocalDisk, Note, Output, Work};
-    use crate::raft::log::Begun;
+    use crate::platform::{InPlaceFile, LocalDisk, Work, WritableFile};
+    use crate::raft::log::LogInitialized;
 
     /// A disk whose fsyncs fail while the flag is set.
     #[derive(Clone, Default)]
-    struct Failing(Arc<AtomicBool>);
+    struct FailingDisk(Arc<AtomicBool>);
 
-    struct FailingOutput(Box<dyn Output>, Failing);
+    struct FailingFile(Box<dyn WritableFile>, FailingDisk);
 
-    impl Write for FailingOutput {
+    impl Write for FailingFile {
         fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
             self.0.write(bytes)
         }
@@ -218,7 +218,7 @@ mod tests {
         }
     }
 
-    impl Output for FailingOutput {
+    impl WritableFile for FailingFile {
         fn reserve(&mut self, len: usize) -> io::Result<()> {
             self.0.reserve(len)
         }
@@ -228,12 +228,12 @@ mod tests {
         }
     }
 
-    impl Disk for Failing {
-        fn create_folder(&self, path: &Path) -> io::Result<()> {
-            LocalDisk.create_folder(path)
+    impl Disk for FailingDisk {
+        fn create_dir(&self, path: &Path) -> io::Result<()> {
+            LocalDisk.create_dir(path)
         }
-        fn files(&self, folder: &Path) -> io::Result<Vec<PathBuf>> {
-            LocalDisk.files(folder)
+        fn files(&self, dir: &Path) -> io::Result<Vec<PathBuf>> {
+            LocalDisk.files(dir)
         }
         fn size(&self, path: &Path) -> io::Result<u64> {
             LocalDisk.size(path)
@@ -244,14 +244,14 @@ mod tests {
         fn read_at(&self, path: &Path, offset: u64, len: usize) -> io::Result<Vec<u8>> {
             LocalDisk.read_at(path, offset, len)
         }
-        fn create(&self, path: &Path) -> io::Result<Box<dyn Output>> {
-            Ok(Box::new(FailingOutput(LocalDisk.create(path)?, self.clone())))
+        fn create(&self, path: &Path) -> io::Result<Box<dyn WritableFile>> {
+            Ok(Box::new(FailingFile(LocalDisk.create(path)?, self.clone())))
         }
-        fn append(&self, path: &Path) -> io::Result<Box<dyn Output>> {
-            Ok(Box::new(FailingOutput(LocalDisk.append(path)?, self.clone())))
+        fn append(&self, path: &Path) -> io::Result<Box<dyn WritableFile>> {
+            Ok(Box::new(FailingFile(LocalDisk.append(path)?, self.clone())))
         }
-        fn note(&self, path: &Path) -> io::Result<Box<dyn Note>> {
-            LocalDisk.note(path)
+        fn open_in_place(&self, path: &Path) -> io::Result<Box<dyn InPlaceFile>> {
+            LocalDisk.open_in_place(path)
         }
         fn truncate(&self, path: &Path, len: u64) -> io::Result<()> {
             LocalDisk.truncate(path, len)
@@ -262,11 +262,11 @@ mod tests {
         fn remove(&self, path: &Path) -> io::Result<()> {
             LocalDisk.remove(path)
         }
-        fn sync_folder(&self, path: &Path) -> io::Result<()> {
-            LocalDisk.sync_folder(path)
+        fn sync_dir(&self, path: &Path) -> io::Result<()> {
+            LocalDisk.sync_dir(path)
         }
-        fn lock(&self, folder: &Path) -> io::Result<Option<Box<dyn Send + Sync>>> {
-            LocalDisk.lock(folder)
+        fn lock(&self, dir: &Path) -> io::Result<Option<Box<dyn Send + Sync>>> {
+            LocalDisk.lock(dir)
         }
         fn run(&self, work: Work) -> io::Result<()> {
             LocalDisk.run(work)
@@ -275,26 +275,26 @@ mod tests {
 
     /// A failed fsync may have dropped the data, and a second fsync would not report that.
     #[tokio::test]
-    async fn after_a_failed_fsync_nothing_more_is_written_and_nothing_acknowledged_is_lost() {
-        let folder = tempfile::tempdir().unwrap();
-        let disk = Failing::default();
+    async fn failed_fsync_closes_log_and_keeps_acknowledged_data() {
+        let dir = tempfile::tempdir().unwrap();
+        let disk = FailingDisk::default();
         let (limits, fsync) = (LogLimits::default(), Metrics::new().fsync.clone());
-        let place = LogFolder {
+        let log_dir = LogDirectory {
             disk: Arc::new(disk.clone()),
-            path: folder.path().to_owned(),
-            mark: folder.path().join("mark"),
+            path: dir.path().to_owned(),
+            mark: dir.path().join("mark"),
             member: 1,
-            begun: Begun::No,
+            initialized: LogInitialized::No,
         };
-        let open = || LogStorage::open(place.clone(), limits, fsync.clone()).unwrap();
+        let open = || LogStorage::open(log_dir.clone(), limits, fsync.clone()).unwrap();
         let mut log = open();
         let votes = [1, 2, 3].map(|term| Vote::new(term, 1));
         log.save_vote(&votes[0]).await.unwrap();
         disk.0.store(true, Ordering::Relaxed);
         assert_eq!(log.save_vote(&votes[1]).await.unwrap_err().to_string(), "the disk is gone");
         disk.0.store(false, Ordering::Relaxed);
-        let refused = log.save_vote(&votes[2]).await.unwrap_err().to_string();
-        assert_eq!(refused, "the log is closed after an error");
+        let rejected = log.save_vote(&votes[2]).await.unwrap_err().to_string();
+        assert_eq!(rejected, "the log is closed after an error");
         drop(log);
         let vote = open().read_vote().await.unwrap();
         assert!(vote == Some(votes[0]) || vote == Some(votes[1]), "{vote:?}");

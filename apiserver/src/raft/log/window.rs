@@ -57,14 +57,14 @@ struct Slot {
     /// Length of the payload in bytes.
     bytes: usize,
     payload: Option<Payload>,
-    place: Option<Location>,
+    location: Option<Location>,
 }
 
 /// The result of looking up an entry.
 #[derive(Debug, Clone, PartialEq)]
-pub enum Found {
+pub enum EntryLookup {
     /// The entry is cached in memory.
-    Here(Entry),
+    Cached(Entry),
     /// The payload is only on disk.
     OnDisk(LogId, Location),
 }
@@ -79,9 +79,9 @@ pub struct Window {
     /// The entries after `purged`, without gaps.
     slots: VecDeque<Slot>,
     /// The number of slots at the front whose payloads have been evicted.
-    released: usize,
+    evicted: usize,
     /// Total length of the payloads in memory.
-    held_bytes: usize,
+    cached_bytes: usize,
     /// The cache limit. Beyond it, payloads that are on disk are evicted, oldest first.
     max_bytes: usize,
 }
@@ -89,7 +89,7 @@ pub struct Window {
 impl Window {
     /// Creates an empty window that caches `max_bytes` of payloads, plus any that are not on disk yet.
     pub fn new(max_bytes: usize) -> Self {
-        Self { vote: None, purged: None, slots: VecDeque::new(), released: 0, held_bytes: 0, max_bytes }
+        Self { vote: None, purged: None, slots: VecDeque::new(), evicted: 0, cached_bytes: 0, max_bytes }
     }
 
     /// Returns the index of the first entry, or of the next one if there is none.
@@ -111,15 +111,15 @@ impl Window {
                 let keep = after.map_or(0, |id| id.index.saturating_add(1));
                 while self.slots.back().is_some_and(|slot| slot.id.index >= keep) {
                     let slot = self.slots.pop_back();
-                    self.forget(slot);
+                    self.uncache(slot);
                 }
-                self.released = self.released.min(self.slots.len());
+                self.evicted = self.evicted.min(self.slots.len());
             }
             Record::Purge(upto) => {
                 while self.slots.front().is_some_and(|slot| slot.id.index <= upto.index) {
                     let slot = self.slots.pop_front();
-                    self.forget(slot);
-                    self.released = self.released.saturating_sub(1);
+                    self.uncache(slot);
+                    self.evicted = self.evicted.saturating_sub(1);
                 }
                 self.purged = self.purged.max(Some(upto));
             }
@@ -135,33 +135,33 @@ impl Window {
             return Err(io::Error::new(io::ErrorKind::InvalidData, message));
         }
         let bytes = payload_bytes(&entry.payload);
-        self.held_bytes = self.held_bytes.saturating_add(bytes);
-        self.slots.push_back(Slot { id: entry.log_id, bytes, payload: Some(entry.payload), place: None });
+        self.cached_bytes = self.cached_bytes.saturating_add(bytes);
+        self.slots.push_back(Slot { id: entry.log_id, bytes, payload: Some(entry.payload), location: None });
         Ok(())
     }
 
-    fn forget(&mut self, slot: Option<Slot>) {
+    fn uncache(&mut self, slot: Option<Slot>) {
         if let Some(slot) = slot.filter(|slot| slot.payload.is_some()) {
-            self.held_bytes = self.held_bytes.saturating_sub(slot.bytes);
+            self.cached_bytes = self.cached_bytes.saturating_sub(slot.bytes);
         }
     }
 
     /// Records an entry's location on disk, unless another entry has replaced it.
-    pub fn written(&mut self, id: LogId, place: Location) {
+    pub fn set_location(&mut self, id: LogId, location: Location) {
         let position = self.position(id.index);
         if let Some(slot) = self.slots.get_mut(position).filter(|slot| slot.id == id) {
-            slot.place = Some(place);
+            slot.location = Some(location);
         }
-        self.release();
+        self.evict();
     }
 
-    fn release(&mut self) {
-        while self.held_bytes > self.max_bytes
-            && let Some(slot) = self.slots.get_mut(self.released).filter(|slot| slot.place.is_some())
+    fn evict(&mut self) {
+        while self.cached_bytes > self.max_bytes
+            && let Some(slot) = self.slots.get_mut(self.evicted).filter(|slot| slot.location.is_some())
         {
             slot.payload = None;
-            self.held_bytes = self.held_bytes.saturating_sub(slot.bytes);
-            self.released = self.released.saturating_add(1);
+            self.cached_bytes = self.cached_bytes.saturating_sub(slot.bytes);
+            self.evicted = self.evicted.saturating_add(1);
         }
     }
 
@@ -170,7 +170,7 @@ impl Window {
     }
 
     /// Looks up a range of entries. Stops at `max_bytes`, but returns at least one entry if the range has any.
-    pub fn find(&self, range: Range<u64>, max_bytes: usize) -> Vec<Found> {
+    pub fn find(&self, range: Range<u64>, max_bytes: usize) -> Vec<EntryLookup> {
         let clamped = |index| self.position(index).min(self.slots.len());
         let (start, end) = (clamped(range.start), clamped(range.end));
         let mut bytes = 0usize;
@@ -179,17 +179,17 @@ impl Window {
             bytes = bytes.saturating_add(slot.bytes);
             first || bytes <= max_bytes
         });
-        within.filter_map(Slot::found).collect()
+        within.filter_map(Slot::lookup).collect()
     }
 
     /// Returns the last entry to purge so that the entries up to `snapshot` take at most `retained_bytes`, or `None` if
     /// they already do.
-    pub fn purgeable(&self, snapshot: u64, kept_bytes: usize) -> Option<u64> {
+    pub fn purgeable(&self, snapshot: u64, retained_bytes: usize) -> Option<u64> {
         let covered = self.slots.iter().take_while(|slot| slot.id.index <= snapshot);
         let mut bytes: usize = covered.clone().map(|slot| slot.bytes).sum();
         let mut last = None;
         for slot in covered {
-            if bytes <= kept_bytes {
+            if bytes <= retained_bytes {
                 break;
             }
             bytes = bytes.saturating_sub(slot.bytes);
@@ -200,10 +200,10 @@ impl Window {
 }
 
 impl Slot {
-    fn found(&self) -> Option<Found> {
-        match (&self.payload, &self.place) {
-            (Some(payload), _) => Some(Found::Here(Entry { log_id: self.id, payload: payload.clone() })),
-            (None, Some(place)) => Some(Found::OnDisk(self.id, place.clone())),
+    fn lookup(&self) -> Option<EntryLookup> {
+        match (&self.payload, &self.location) {
+            (Some(payload), _) => Some(EntryLookup::Cached(Entry { log_id: self.id, payload: payload.clone() })),
+            (None, Some(location)) => Some(EntryLookup::OnDisk(self.id, location.clone())),
             (None, None) => None,
         }
     }
@@ -230,7 +230,7 @@ mod tests {
         Entry { log_id: id(index), payload: Payload::Normal(Command(Bytes::from(vec![7; 10]))) }
     }
 
-    fn place(offset: u64) -> Location {
+    fn location(offset: u64) -> Location {
         Location { segment: Path::new("segment").into(), offset, len: 10, checksum: 0 }
     }
 
@@ -243,61 +243,64 @@ mod tests {
 
     fn on_disk(window: &Window) -> Vec<u64> {
         let found = window.find(0..u64::MAX, usize::MAX);
-        found.iter().filter(|found| matches!(found, Found::OnDisk(..))).map(|found| found.id().index).collect()
+        found.iter().filter(|found| matches!(found, EntryLookup::OnDisk(..))).map(|found| found.id().index).collect()
     }
 
-    impl Found {
+    impl EntryLookup {
         fn id(&self) -> LogId {
             match self {
-                Self::Here(entry) => entry.log_id,
+                Self::Cached(entry) => entry.log_id,
                 Self::OnDisk(id, _) => *id,
             }
         }
     }
 
     #[test]
-    fn a_payload_leaves_memory_only_once_it_is_on_disk() {
+    fn payload_is_evicted_only_after_it_is_on_disk() {
         let mut window = filled();
-        assert_eq!((on_disk(&window), window.held_bytes), (vec![], 100), "nothing is on disk");
+        assert_eq!((on_disk(&window), window.cached_bytes), (vec![], 100), "nothing is on disk");
         // Written out of order: entry 0 is not on disk yet.
-        window.written(id(1), place(1));
+        window.set_location(id(1), location(1));
         assert_eq!(on_disk(&window), [] as [u64; 0]);
-        (0..10).for_each(|index| window.written(id(index), place(index)));
-        assert_eq!((on_disk(&window), window.held_bytes), ((0..8).collect(), 20));
-        assert_eq!(window.find(3..5, 99), [Found::OnDisk(id(3), place(3)), Found::OnDisk(id(4), place(4))]);
-        assert_eq!(window.find(8..9, 99), [Found::Here(entry(8))]);
+        (0..10).for_each(|index| window.set_location(id(index), location(index)));
+        assert_eq!((on_disk(&window), window.cached_bytes), ((0..8).collect(), 20));
+        assert_eq!(
+            window.find(3..5, 99),
+            [EntryLookup::OnDisk(id(3), location(3)), EntryLookup::OnDisk(id(4), location(4))]
+        );
+        assert_eq!(window.find(8..9, 99), [EntryLookup::Cached(entry(8))]);
     }
 
     #[test]
-    fn an_entry_that_was_replaced_is_not_the_one_that_was_written() {
+    fn location_of_replaced_entry_is_ignored() {
         let mut window = filled();
         window.apply(Record::Truncate(Some(id(4)))).unwrap();
         let other = LogId { leader_id: LeaderId { term: 2, node_id: 2 }, index: 5 };
         window.append(Entry { log_id: other, ..entry(5) }).unwrap();
-        window.written(id(5), place(5));
-        assert!(window.slots[5].place.is_none());
-        window.written(other, place(6));
-        assert_eq!(window.slots[5].place, Some(place(6)));
+        window.set_location(id(5), location(5));
+        assert!(window.slots[5].location.is_none());
+        window.set_location(other, location(6));
+        assert_eq!(window.slots[5].location, Some(location(6)));
     }
 
     #[test]
-    fn bytes_are_counted_through_every_change() {
+    fn cached_bytes_stay_correct_after_truncate_and_purge() {
         for keep in 0..10 {
             for upto in 0..10 {
                 let mut window = filled();
-                (0..10).for_each(|index| window.written(id(index), place(index)));
+                (0..10).for_each(|index| window.set_location(id(index), location(index)));
                 window.apply(Record::Truncate(Some(id(keep)))).unwrap();
                 window.apply(Record::Purge(id(upto))).unwrap();
                 window.append(entry(window.last_log_id().unwrap().index + 1)).unwrap();
-                let held = window.slots.iter().filter(|slot| slot.payload.is_some());
-                assert_eq!(window.held_bytes, held.map(|slot| slot.bytes).sum::<usize>(), "{keep} {upto}");
-                assert_eq!(window.released, window.slots.iter().filter(|slot| slot.payload.is_none()).count());
+                let cached = window.slots.iter().filter(|slot| slot.payload.is_some());
+                assert_eq!(window.cached_bytes, cached.map(|slot| slot.bytes).sum::<usize>(), "{keep} {upto}");
+                assert_eq!(window.evicted, window.slots.iter().filter(|slot| slot.payload.is_none()).count());
             }
         }
     }
 
     #[test]
-    fn a_range_ends_at_its_bytes_but_never_without_an_entry() {
+    fn find_stops_at_byte_limit_but_returns_one_entry() {
         let window = filled();
         let found = |range, bytes| window.find(range, bytes).iter().map(|found| found.id().index).collect::<Vec<_>>();
         assert_eq!(found(2..9, 35), [2, 3, 4]);
@@ -307,7 +310,7 @@ mod tests {
     }
 
     #[test]
-    fn bytes_decide_how_much_stays_behind_a_snapshot() {
+    fn purgeable_respects_retained_bytes() {
         let mut window = filled();
         assert_eq!(window.purgeable(7, 35), Some(4), "5, 6 and 7 stay");
         assert_eq!(window.purgeable(7, 80), None);

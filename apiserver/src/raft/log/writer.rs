@@ -10,7 +10,7 @@ use parking_lot::Mutex;
 use squall_process::traces::{Hop, Span};
 use tokio::sync::{mpsc, oneshot};
 
-use super::folder::LogFolder;
+use super::dir::LogDirectory;
 use super::frame;
 use super::mark::Mark;
 use super::record::Record;
@@ -18,46 +18,46 @@ use super::recover::Recovered;
 use super::segment::{Segment, header, segment_path};
 use super::window::{Location, Window};
 use crate::metrics::Timer;
-use crate::platform::{Output, Work};
-use crate::raft::traced::begin_entry;
+use crate::platform::{Work, WritableFile};
+use crate::raft::traced::start_entry_spans;
 use crate::raft::types::{LogId, TypeConfig, Vote};
 
 /// Maximum size of a frame; further jobs wait for the next one.
-const FRAME_BYTES: usize = 4 << 20;
+const MAX_FRAME_BYTES: usize = 4 << 20;
 /// The number of zero bytes preallocated after a short frame. Syncing a file that has not grown does not write its
 /// metadata, and takes little more than half the time.
-const RESERVE: u64 = 64 << 10;
+const PREALLOCATE_BYTES: u64 = 64 << 10;
 /// The first 1/N of a segment is not preallocated, so that zeros never make up much of a log.
-const UNRESERVED: u64 = 128;
+const UNPREALLOCATED_DIVISOR: u64 = 128;
 /// The maximum number of waiting jobs. Their size is limited upstream: a leader limits the bytes of its writes in
 /// flight (`in_flight.rs`) and of its unacknowledged appends (`pipe.rs`).
-const QUEUE: usize = 4_096;
+const QUEUE_CAPACITY: usize = 4_096;
 
 /// Records to write, and the waiter to notify once they are on disk.
 pub struct Job {
     /// Written together, in one frame.
     pub records: Vec<Record>,
     /// Notified of the result.
-    pub done: Done,
+    pub done: Completion,
 }
 
 /// Receives the result of a job.
-pub enum Done {
+pub enum Completion {
     /// openraft's own callback.
     Raft(IOFlushed<TypeConfig>),
     /// A waiting call.
     Waiter(oneshot::Sender<io::Result<()>>),
     /// No one waits for the result.
-    Nobody,
+    Ignored,
 }
 
-impl Done {
+impl Completion {
     fn report(self, result: io::Result<()>) {
         match self {
             Self::Raft(callback) => callback.io_completed(result),
             // The waiting call may have been dropped.
             Self::Waiter(sender) => drop(sender.send(result)),
-            Self::Nobody => {}
+            Self::Ignored => {}
         }
     }
 }
@@ -65,19 +65,19 @@ impl Done {
 /// Starts the writer, which records the location of each entry in the window. It exits when the sender is dropped, or
 /// after an error.
 pub fn start(
-    folder: LogFolder,
+    dir: LogDirectory,
     recovered: Recovered,
     segment_bytes: u64,
     fsync: Timer,
 ) -> io::Result<(mpsc::Sender<Job>, Arc<Mutex<Window>>)> {
-    let (sender, receiver) = mpsc::channel(QUEUE);
+    let (sender, receiver) = mpsc::channel(QUEUE_CAPACITY);
     let Recovered { window, segments, next_frame } = recovered;
     let (vote, purged) = (window.vote, window.purged);
     let window = Arc::new(Mutex::new(window));
-    let disk = folder.disk.clone();
+    let disk = dir.disk.clone();
     let mut writer = Writer {
-        mark: Mark::open(&folder)?,
-        folder,
+        mark: Mark::open(&dir)?,
+        dir,
         file: None,
         bytes: 0,
         reserved: 0,
@@ -95,9 +95,9 @@ pub fn start(
 }
 
 struct Writer {
-    folder: LogFolder,
+    dir: LogDirectory,
     mark: Mark,
-    file: Option<Box<dyn Output>>,
+    file: Option<Box<dyn WritableFile>>,
     bytes: u64,
     /// The length of the open segment, including preallocated zeros.
     reserved: u64,
@@ -125,22 +125,22 @@ struct Body {
 impl Writer {
     async fn run(mut self, mut receiver: mpsc::Receiver<Job>) {
         let mut jobs = Vec::new();
-        while receiver.recv_many(&mut jobs, QUEUE).await > 0 {
+        while receiver.recv_many(&mut jobs, QUEUE_CAPACITY).await > 0 {
             let mut waiting = jobs.drain(..).peekable();
             while waiting.peek().is_some() {
                 let mut body = Body::default();
-                let mut told = Vec::new();
+                let mut completions = Vec::new();
                 let mut result = Ok(());
-                while body.bytes.len() < FRAME_BYTES
+                while body.bytes.len() < MAX_FRAME_BYTES
                     && let Some(job) = waiting.next()
                 {
-                    result = result.and_then(|()| self.take(job.records, &mut body));
-                    told.push(job.done);
+                    result = result.and_then(|()| self.add_records(job.records, &mut body));
+                    completions.push(job.done);
                 }
                 let result = result.and_then(|()| self.write_frame(&body));
                 body.spans.clear();
                 let failed = result.is_err();
-                for done in told {
+                for done in completions {
                     done.report(
                         result.as_ref().copied().map_err(|error| io::Error::new(error.kind(), error.to_string())),
                     );
@@ -153,14 +153,14 @@ impl Writer {
         }
     }
 
-    fn take(&mut self, records: Vec<Record>, body: &mut Body) -> io::Result<()> {
+    fn add_records(&mut self, records: Vec<Record>, body: &mut Body) -> io::Result<()> {
         for record in records {
             let start = body.bytes.len();
             record.write(&mut body.bytes)?;
             match record {
                 Record::Append(entry) => {
                     body.entries.push((entry.log_id, start..body.bytes.len()));
-                    body.spans.extend(begin_entry(Hop::Fsync, &entry.payload));
+                    body.spans.extend(start_entry_spans(Hop::Fsync, &entry.payload));
                     if let Some(segment) = self.segments.last_mut() {
                         segment.max_index = segment.max_index.max(Some(entry.log_id.index));
                     }
@@ -174,34 +174,37 @@ impl Writer {
     }
 
     fn write_frame(&mut self, body: &Body) -> io::Result<()> {
-        let mut bytes = Vec::with_capacity(body.bytes.len().saturating_add(frame::HEADER));
+        let mut bytes = Vec::with_capacity(body.bytes.len().saturating_add(frame::HEADER_LEN));
         frame::write(self.next_frame, &body.bytes, &mut bytes);
         self.next_frame = self.next_frame.saturating_add(1);
         let file = self.file.as_mut().ok_or_else(|| io::Error::other("no segment is open"))?;
         file.write_all(&bytes)?;
         let end = self.bytes.saturating_add(bytes.len() as u64);
-        if end > self.reserved.max(self.segment_bytes / UNRESERVED) && bytes.len() as u64 <= RESERVE / 8 {
+        if end > self.reserved.max(self.segment_bytes / UNPREALLOCATED_DIVISOR)
+            && bytes.len() as u64 <= PREALLOCATE_BYTES / 8
+        {
             // Do not preallocate beyond the segment size limit: only the last segment may end with zeros.
-            let room = RESERVE.min(self.segment_bytes.saturating_sub(end));
-            file.reserve(usize::try_from(room).map_err(io::Error::other)?)?;
-            self.reserved = end.saturating_add(room);
+            let preallocated = PREALLOCATE_BYTES.min(self.segment_bytes.saturating_sub(end));
+            file.reserve(usize::try_from(preallocated).map_err(io::Error::other)?)?;
+            self.reserved = end.saturating_add(preallocated);
         }
         let start = Instant::now();
         file.sync()?;
         self.fsync.observe(start.elapsed());
-        self.mark.put(self.next_frame)?;
-        self.note_places(body);
+        self.mark.record(self.next_frame)?;
+        self.record_locations(body);
         self.bytes = end;
         self.drop_purged()?;
         if self.bytes >= self.segment_bytes { self.start_segment() } else { Ok(()) }
     }
 
-    fn note_places(&self, body: &Body) {
+    fn record_locations(&self, body: &Body) {
         let Some(segment) = self.segments.last() else { return };
-        let start = self.bytes.saturating_add(frame::HEADER as u64);
+        let start = self.bytes.saturating_add(frame::HEADER_LEN as u64);
         let mut window = self.window.lock();
         for (id, range) in &body.entries {
-            window.written(*id, Location::new(segment.path.clone(), start, &body.bytes[range.clone()], range.start));
+            window
+                .set_location(*id, Location::new(segment.path.clone(), start, &body.bytes[range.clone()], range.start));
         }
     }
 
@@ -211,20 +214,20 @@ impl Writer {
             Some(segment) => {
                 // A killed process may have left unsynced data. This process has read that data and relies on it, so
                 // sync it now.
-                let mut file = self.folder.disk.append(&segment.path)?;
+                let mut file = self.dir.disk.append(&segment.path)?;
                 file.sync()?;
-                self.folder.disk.sync_folder(&self.folder.path)?;
+                self.dir.disk.sync_dir(&self.dir.path)?;
                 self.file = Some(file);
-                self.bytes = self.folder.disk.size(&segment.path)?;
-                self.mark.put(self.next_frame)
+                self.bytes = self.dir.disk.size(&segment.path)?;
+                self.mark.record(self.next_frame)
             }
         }
     }
 
     fn start_segment(&mut self) -> io::Result<()> {
-        let path = segment_path(&self.folder.path, self.next_frame);
-        let mut file = self.folder.disk.create(&path)?;
-        let mut bytes = header(self.folder.member).to_vec();
+        let path = segment_path(&self.dir.path, self.next_frame);
+        let mut file = self.dir.disk.create(&path)?;
+        let mut bytes = header(self.dir.member).to_vec();
         let head: Vec<Record> = self.vote.map(Record::Vote).into_iter().chain(self.purged.map(Record::Purge)).collect();
         if !head.is_empty() {
             let mut body = Vec::new();
@@ -234,11 +237,11 @@ impl Writer {
         }
         file.write_all(&bytes)?;
         file.sync()?;
-        self.folder.disk.sync_folder(&self.folder.path)?;
+        self.dir.disk.sync_dir(&self.dir.path)?;
         (self.bytes, self.reserved) = (bytes.len() as u64, 0);
         self.file = Some(file);
         self.segments.push(Segment { path: path.into(), max_index: None });
-        self.mark.put(self.next_frame)
+        self.mark.record(self.next_frame)
     }
 
     /// Deletes the oldest segments whose entries are all purged.
@@ -249,7 +252,7 @@ impl Writer {
             .position(|segment| segment.max_index.is_some_and(|index| index > purged.index))
             .unwrap_or(self.segments.len().saturating_sub(1));
         for segment in self.segments.drain(..keep_from) {
-            self.folder.disk.remove(&segment.path)?;
+            self.dir.disk.remove(&segment.path)?;
         }
         Ok(())
     }

@@ -3,12 +3,12 @@
 use std::io::{self, Read, Write};
 
 /// The first bytes of each snapshot, before the format version.
-const NAME: [u8; 7] = *b"SQSNAP\0";
+const MAGIC_PREFIX: [u8; 7] = *b"SQSNAP\0";
 /// The format version that is written and read.
 const VERSION: u8 = 1;
 /// The header of a file.
 const MAGIC: [u8; 8] = {
-    let [a, b, c, d, e, f, g] = NAME;
+    let [a, b, c, d, e, f, g] = MAGIC_PREFIX;
     [a, b, c, d, e, f, g, VERSION]
 };
 /// A block is written when it reaches this size.
@@ -60,38 +60,38 @@ impl<W: Write> BlockWriter<W> {
 }
 
 /// Reads the items of a file and calls `on_item` with each.
-pub fn read_items(mut input: impl Read, mut take: impl FnMut(&[u8]) -> io::Result<()>) -> io::Result<()> {
+pub fn read_items(mut input: impl Read, mut on_item: impl FnMut(&[u8]) -> io::Result<()>) -> io::Result<()> {
     let mut offset = MAGIC.len();
     let mut magic = [0; MAGIC.len()];
     input.read_exact(&mut magic)?;
     match magic {
         MAGIC => {}
-        [name @ .., newer] if name == NAME && newer > VERSION => {
-            let what = format!("it has format version {newer}, but this apiserver reads up to version {VERSION}");
-            return Err(io::Error::new(io::ErrorKind::InvalidData, what));
+        [name @ .., newer] if name == MAGIC_PREFIX && newer > VERSION => {
+            let detail = format!("it has format version {newer}, but this apiserver reads up to version {VERSION}");
+            return Err(io::Error::new(io::ErrorKind::InvalidData, detail));
         }
         _ => return Err(damaged(0, "it does not begin like a snapshot")),
     }
     let mut blocks = 0;
     loop {
-        let (len, check) = (read_u32(&mut input)?, read_u32(&mut input)?);
+        let (len, checksum) = (read_u32(&mut input)?, read_u32(&mut input)?);
         if len == 0 {
-            let whole = check == blocks && input.read(&mut [0])? == 0;
-            return if whole { Ok(()) } else { Err(damaged(offset, "the trailer does not match the blocks")) };
+            let is_complete = checksum == blocks && input.read(&mut [0])? == 0;
+            return if is_complete { Ok(()) } else { Err(damaged(offset, "the trailer does not match the blocks")) };
         }
         if len as usize > MAX_BLOCK_BYTES {
             return Err(damaged(offset, "a block is too large"));
         }
         let mut block = vec![0; len as usize];
         input.read_exact(&mut block)?;
-        if crc32fast::hash(&block) != check {
+        if crc32fast::hash(&block) != checksum {
             return Err(damaged(offset, "the checksum of a block is wrong"));
         }
         let mut rest = block.as_slice();
         while let Some((len, tail)) = rest.split_first_chunk() {
             let item =
                 tail.get(..u32::from_le_bytes(*len) as usize).ok_or_else(|| damaged(offset, "an item is truncated"))?;
-            take(item)?;
+            on_item(item)?;
             rest = &tail[item.len()..];
         }
         offset = offset.saturating_add(8).saturating_add(block.len());
@@ -105,8 +105,8 @@ fn read_u32(input: &mut impl Read) -> io::Result<u32> {
     Ok(u32::from_le_bytes(bytes))
 }
 
-fn damaged(offset: usize, what: &str) -> io::Error {
-    io::Error::new(io::ErrorKind::InvalidData, format!("damaged at offset {offset}: {what}"))
+fn damaged(offset: usize, detail: &str) -> io::Error {
+    io::Error::new(io::ErrorKind::InvalidData, format!("damaged at offset {offset}: {detail}"))
 }
 
 #[cfg(test)]
@@ -114,7 +114,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_newer_snapshot_says_so() {
+    fn newer_format_version_is_reported() {
         let mut bytes = BlockWriter::new(Vec::new()).unwrap().finish().unwrap();
         assert!(read_items(bytes.as_slice(), |_| Ok(())).is_ok());
         bytes[7] = 2;
@@ -123,7 +123,7 @@ mod tests {
     }
 
     #[test]
-    fn every_truncation_and_every_flipped_bit_is_refused() {
+    fn truncation_and_bit_flips_are_rejected() {
         let mut writer = BlockWriter::new(Vec::new()).unwrap();
         let items: [&[u8]; 3] = [b"one", b"", b"three"];
         items.iter().for_each(|item| writer.item(item).unwrap());

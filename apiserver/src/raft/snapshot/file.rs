@@ -9,16 +9,16 @@ use prost::Message;
 
 use super::blocks::{BlockWriter, read_items};
 use crate::keys;
-use crate::platform::{Disk, Output};
-use crate::raft::check;
+use crate::platform::{Disk, WritableFile};
 use crate::raft::types::SnapshotMeta;
-use crate::store::{Change, Entry, Outcome, RequestId, Requests, State};
+use crate::raft::validate;
+use crate::store::{Change, Entry, Outcome, RecentRequests, RequestId, State};
 
 const BUFFER_BYTES: usize = 256 << 10;
 /// After each sync, the writer sleeps for this multiple of the sync's duration, to leave the disk to other writers.
-const REST: u32 = 2;
+const PAUSE_FACTOR: u32 = 2;
 /// Maximum number of unsynced bytes.
-const STEP_BYTES: usize = 1 << 20;
+const SYNC_STEP_BYTES: usize = 1 << 20;
 
 /// The maximum revision of a snapshot. No real cluster comes close, and the revision cannot overflow from here.
 const MAX_REVISION: u64 = 1 << 48;
@@ -77,7 +77,7 @@ struct StoredRequest {
     revision: u64,
     /// Position of the failed comparison, counted from 1; 0 if none failed.
     #[prost(uint64, tag = "3")]
-    refused: u64,
+    failed_compare: u64,
 }
 
 /// A snapshot in memory.
@@ -88,7 +88,7 @@ pub struct Contents {
     /// State at that log ID.
     pub state: State,
     /// The outcomes of recent requests, for deduplication.
-    pub requests: Requests,
+    pub requests: RecentRequests,
     /// The most recent changes, oldest first, so that watches can resume after a restart.
     pub changes: Vec<Change>,
 }
@@ -98,7 +98,7 @@ impl Contents {
     /// cluster may contain anything.
     pub fn check(&self) -> io::Result<()> {
         let membership = self.meta.last_membership.log_id();
-        self.meta.last_log_id.iter().chain(membership).try_for_each(check::log_id).map_err(invalid)?;
+        self.meta.last_log_id.iter().chain(membership).try_for_each(validate::log_id).map_err(invalid)?;
         if self.changes.last().is_some_and(|last| last.revision != self.state.revision()) {
             return Err(invalid("its changes end before its state"));
         }
@@ -121,26 +121,26 @@ fn invalid(problem: impl Into<String>) -> io::Error {
 /// Writes a snapshot and makes it durable.
 pub fn write(disk: &dyn Disk, path: &Path, contents: &Contents) -> io::Result<()> {
     let Contents { meta, state, requests, changes } = contents;
-    let file = Steady { file: disk.create(path)?, unsynced: 0 };
+    let file = ThrottledFile { file: disk.create(path)?, unsynced: 0 };
     let mut writer = BlockWriter::new(BufWriter::with_capacity(BUFFER_BYTES, file))?;
     let meta = serde_json::to_vec(meta).map_err(io::Error::other)?;
     writer.item(&Head { meta, revision: state.revision() }.encode_to_vec())?;
     for (key, entry) in state.range("") {
-        writer.item(&Item { entry: Some(stored(key, entry)), ..Item::default() }.encode_to_vec())?;
+        writer.item(&Item { entry: Some(to_stored_entry(key, entry)), ..Item::default() }.encode_to_vec())?;
     }
     for (id, outcome) in requests.iter() {
-        let refused = match outcome {
+        let failed_compare = match outcome {
             Outcome::Applied(_) => 0,
-            Outcome::Refused(place, _) => (place as u64).saturating_add(1),
+            Outcome::CompareFailed(position, _) => (position as u64).saturating_add(1),
         };
-        let request = StoredRequest { id: id.to_vec(), revision: outcome.revision(), refused };
+        let request = StoredRequest { id: id.to_vec(), revision: outcome.revision(), failed_compare };
         writer.item(&Item { request: Some(request), ..Item::default() }.encode_to_vec())?;
     }
     for change in changes {
         let change = StoredChange {
             revision: change.revision,
             key: change.key.to_string(),
-            previous: change.previous.as_ref().map(|previous| stored("", previous)),
+            previous: change.previous.as_ref().map(|previous| to_stored_entry("", previous)),
             value: change.value.clone(),
             author: change.author.clone(),
         };
@@ -150,7 +150,7 @@ pub fn write(disk: &dyn Disk, path: &Path, contents: &Contents) -> io::Result<()
     written.file.sync()
 }
 
-fn stored(key: &str, entry: &Entry) -> StoredEntry {
+fn to_stored_entry(key: &str, entry: &Entry) -> StoredEntry {
     StoredEntry {
         key: key.to_owned(),
         value: entry.value.clone(),
@@ -170,16 +170,16 @@ fn entry_of(stored: &StoredEntry) -> Entry {
 
 /// A file that is synced in small steps, with pauses in between. Otherwise one large fsync would delay the log's fsyncs
 /// on the same disk, and with them all writes.
-struct Steady {
-    file: Box<dyn Output>,
+struct ThrottledFile {
+    file: Box<dyn WritableFile>,
     unsynced: usize,
 }
 
-impl io::Write for Steady {
+impl io::Write for ThrottledFile {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
         let count = self.file.write(bytes)?;
         self.unsynced = self.unsynced.saturating_add(count);
-        if self.unsynced >= STEP_BYTES {
+        if self.unsynced >= SYNC_STEP_BYTES {
             let start = Instant::now();
             self.file.sync()?;
             self.unsynced = 0;
@@ -187,7 +187,7 @@ impl io::Write for Steady {
                 clippy::disallowed_methods,
                 reason = "the pause leaves the disk to others, and this thread has nothing else to do"
             )]
-            std::thread::sleep(start.elapsed().saturating_mul(REST));
+            std::thread::sleep(start.elapsed().saturating_mul(PAUSE_FACTOR));
         }
         Ok(count)
     }
@@ -199,8 +199,8 @@ impl io::Write for Steady {
 
 /// Reads a snapshot. If the file is corrupt, the error names it.
 pub fn read(disk: &dyn Disk, path: &Path) -> io::Result<Contents> {
-    let named = |error: io::Error| io::Error::new(error.kind(), format!("snapshot {}: {error}", path.display()));
-    read_from(BufReader::new(disk.read(path).map_err(named)?)).map_err(named)
+    let with_path = |error: io::Error| io::Error::new(error.kind(), format!("snapshot {}: {error}", path.display()));
+    read_from(BufReader::new(disk.read(path).map_err(with_path)?)).map_err(with_path)
 }
 
 /// Parses a snapshot from a reader.
@@ -214,7 +214,7 @@ pub fn read_from(input: impl Read) -> io::Result<Contents> {
                 return Err(invalid(format!("its revision {} is above {MAX_REVISION}", head.revision)));
             }
             let state = State::at_revision(head.revision);
-            contents = Some(Contents { meta, state, requests: Requests::default(), changes: Vec::new() });
+            contents = Some(Contents { meta, state, requests: RecentRequests::default(), changes: Vec::new() });
             Ok(())
         }
         Some(contents) => restore(contents, Item::decode(bytes).map_err(io::Error::other)?),
@@ -234,9 +234,9 @@ fn restore(contents: &mut Contents, item: Item) -> io::Result<()> {
     }
     if let Some(request) = item.request {
         let id = RequestId::try_from(request.id.as_slice()).map_err(io::Error::other)?;
-        let outcome = match usize::try_from(request.refused).map_err(io::Error::other)? {
+        let outcome = match usize::try_from(request.failed_compare).map_err(io::Error::other)? {
             0 => Outcome::Applied(request.revision),
-            place => Outcome::Refused(place.saturating_sub(1), request.revision),
+            position => Outcome::CompareFailed(position.saturating_sub(1), request.revision),
         };
         contents.requests.remember(id, outcome);
     }
@@ -261,7 +261,7 @@ mod tests {
 
     /// Returns a state of 500 entries of 1,000 bytes, and the 1,000 requests and changes that made it.
     fn filled() -> Contents {
-        let (mut state, mut requests, mut changes) = (State::default(), Requests::default(), Vec::new());
+        let (mut state, mut requests, mut changes) = (State::default(), RecentRequests::default(), Vec::new());
         for number in 0..1_000u32 {
             let key = format!("pods/default/p{number}");
             let mut request_id = [0; 16];
@@ -275,9 +275,9 @@ mod tests {
     }
 
     #[test]
-    fn a_state_reads_back_whole() {
-        let folder = tempfile::tempdir().unwrap();
-        let path = folder.path().join("snapshot");
+    fn snapshot_round_trips() {
+        let dir = tempfile::tempdir().unwrap();
+        let path = dir.path().join("snapshot");
         let written = filled();
         write(&LocalDisk, &path, &written).unwrap();
         let contents = read(&LocalDisk, &path).unwrap();
@@ -291,20 +291,20 @@ mod tests {
     }
 
     #[test]
-    fn damage_about_any_boundary_of_a_whole_snapshot_is_refused_and_named() {
-        let folder = tempfile::tempdir().unwrap();
-        let path = folder.path().join("snapshot");
+    fn corruption_near_block_boundaries_is_rejected_with_path() {
+        let dir = tempfile::tempdir().unwrap();
+        let path = dir.path().join("snapshot");
         write(&LocalDisk, &path, &filled()).unwrap();
         let whole = std::fs::read(&path).unwrap();
         let boundaries = boundaries(&whole);
         assert!(boundaries.len() > 3, "several blocks: {boundaries:?}");
         for boundary in boundaries {
-            for place in boundary.saturating_sub(9)..(boundary + 9).min(whole.len()) {
+            for position in boundary.saturating_sub(9)..(boundary + 9).min(whole.len()) {
                 let mut flipped = whole.clone();
-                flipped[place] ^= 0x10;
-                for (damaged, what) in [(&whole[..place], "cut"), (&flipped, "flipped")] {
+                flipped[position] ^= 0x10;
+                for (damaged, what) in [(&whole[..position], "cut"), (&flipped, "flipped")] {
                     std::fs::write(&path, damaged).unwrap();
-                    let error = read(&LocalDisk, &path).expect_err(&format!("{what} at {place}")).to_string();
+                    let error = read(&LocalDisk, &path).expect_err(&format!("{what} at {position}")).to_string();
                     assert!(error.starts_with(&format!("snapshot {}: ", path.display())), "{error}");
                 }
             }
@@ -315,10 +315,10 @@ mod tests {
     fn boundaries(snapshot: &[u8]) -> Vec<usize> {
         let mut boundaries = vec![8];
         loop {
-            let begin = *boundaries.last().unwrap();
-            match u32::from_le_bytes(snapshot[begin..begin + 4].try_into().unwrap()) {
+            let start = *boundaries.last().unwrap();
+            match u32::from_le_bytes(snapshot[start..start + 4].try_into().unwrap()) {
                 0 => return boundaries,
-                len => boundaries.push(begin + 8 + len as usize),
+                len => boundaries.push(start + 8 + len as usize),
             }
         }
     }

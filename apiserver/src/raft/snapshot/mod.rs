@@ -2,11 +2,11 @@
 //! far behind receive the same file.
 
 mod blocks;
+mod dir;
 mod file;
-mod folder;
 mod stream;
 
 pub use blocks::BlockWriter;
+pub use dir::SnapshotDirectory;
 pub use file::{Contents, read, read_from, write};
-pub use folder::SnapshotFolder;
 pub use stream::chunks;

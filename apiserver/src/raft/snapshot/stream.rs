@@ -7,7 +7,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use futures_util::stream::{self, BoxStream, StreamExt};
 
-use crate::platform::{Disk, Work, waited};
+use crate::platform::{Disk, Work, run_blocking};
 
 /// Size of a chunk. One message holds one chunk.
 const CHUNK_BYTES: u64 = 1 << 20;
@@ -16,7 +16,7 @@ const CHUNK_BYTES: u64 = 1 << 20;
 pub fn chunks(disk: Arc<dyn Disk>, path: &Path) -> io::Result<BoxStream<'static, io::Result<Bytes>>> {
     let reader = disk.read(path)?;
     Ok(stream::try_unfold((disk, reader), async |(disk, reader)| {
-        let (chunk, reader) = waited(disk.as_ref(), Work::Waited, move || read(reader)).await?;
+        let (chunk, reader) = run_blocking(disk.as_ref(), Work::Foreground, move || read(reader)).await?;
         Ok((!chunk.is_empty()).then_some((chunk, (disk, reader))))
     })
     .boxed())

@@ -7,15 +7,15 @@
 //! Job and updating the status, its successor still finds the Job.
 
 #[cfg(test)]
-mod every_start;
+mod exhaustive_tests;
 mod jobs;
 mod plan;
 mod schedules;
+#[cfg(test)]
+mod simulation;
 mod status;
 #[cfg(test)]
 mod traces;
-#[cfg(test)]
-mod world;
 
 use jiff::Timestamp;
 use squall_api::batch::v1::{CronJob, Job};
@@ -24,22 +24,22 @@ use squall_api::metav1::v1::ObjectMeta;
 use squall_api::{Kind, meta};
 use squall_process::Timing;
 
-use schedules::Schedules;
+use schedules::ScheduleTracker;
 
 use crate::runtime::{CachedKind, Caches, Controller, Key, ObjectChange, Plan};
 
-pub use jobs::{finished, start_of};
+pub use jobs::{finished_condition, scheduled_time};
 
 /// Starts the Jobs of CronJobs.
 pub struct CronJobController {
     timing: Timing,
-    schedules: Schedules,
+    schedules: ScheduleTracker,
 }
 
 impl CronJobController {
     /// Creates a controller that has not observed any schedule.
     pub fn new(timing: Timing) -> Self {
-        Self { timing, schedules: Schedules::default() }
+        Self { timing, schedules: ScheduleTracker::default() }
     }
 }
 
@@ -52,7 +52,7 @@ pub struct Observed {
     /// The names of other Jobs in the namespace that have this CronJob's name prefix.
     pub taken_names: Vec<String>,
     /// When the schedule changed, if the controller observed the change.
-    pub changed: Option<Timestamp>,
+    pub schedule_changed_at: Option<Timestamp>,
 }
 
 impl Controller for CronJobController {
@@ -60,16 +60,16 @@ impl Controller for CronJobController {
     const NAME: &'static str = "cronjob-controller";
     const WORKERS: usize = 5;
 
-    fn kept(&self) -> Vec<Kind> {
+    fn schema_defined_kinds(&self) -> Vec<Kind> {
         vec![CronJob::kind(), Job::kind()]
     }
 
     fn keys(&self, change: &ObjectChange, _: &Caches) -> Vec<Key> {
         let CachedKind::Untyped(kind) = change.kind else { return Vec::new() };
         let mut keys: Vec<Key> = if kind == CronJob::kind() {
-            change.both().map(|meta| Key::new(&meta.namespace, &meta.name)).collect()
+            change.old_and_new().map(|meta| Key::new(&meta.namespace, &meta.name)).collect()
         } else if kind == Job::kind() {
-            let owners = change.both().filter_map(|meta| Some((meta, meta::controller_of(meta)?)));
+            let owners = change.old_and_new().filter_map(|meta| Some((meta, meta::controller_of(meta)?)));
             let owners = owners.filter(|(_, owner)| owner.kind == "CronJob");
             owners.map(|(meta, owner)| Key::new(&meta.namespace, &owner.name)).collect()
         } else {
@@ -80,11 +80,11 @@ impl Controller for CronJobController {
     }
 
     fn all_keys(&self, caches: &Caches) -> Vec<Key> {
-        caches.kept_keys(CronJob::kind())
+        caches.untyped_keys(CronJob::kind())
     }
 
     fn observe(&self, caches: &Caches, key: &Key, _: Option<&str>) -> Option<Observed> {
-        let Some(cron_job) = caches.kept::<CronJob>(&key.namespace, &key.name) else {
+        let Some(cron_job) = caches.get_as::<CronJob>(&key.namespace, &key.name) else {
             self.schedules.forget(key);
             return None;
         };
@@ -93,11 +93,11 @@ impl Controller for CronJobController {
         if namespace.is_some_and(|namespace| namespace.metadata.deletion_timestamp.is_some()) {
             return None;
         }
-        let mut jobs: Vec<Job> = caches.kept_by(&cron_job.metadata.uid);
+        let mut jobs: Vec<Job> = caches.controlled_by_as(&cron_job.metadata.uid);
         jobs.sort_by(|one, other| one.metadata.name.cmp(&other.metadata.name));
         Some(Observed {
             taken_names: taken_names(caches, &cron_job),
-            changed: self.schedules.look(key, &cron_job, squall_process::faults::now()),
+            schedule_changed_at: self.schedules.observe(key, &cron_job, squall_process::faults::now()),
             jobs,
             cron_job,
         })

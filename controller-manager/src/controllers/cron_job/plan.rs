@@ -5,7 +5,7 @@ use std::time::Duration;
 use jiff::Timestamp;
 use jiff::tz::{TimeZone, TimeZoneDatabase};
 use squall_api::batch::v1::{CronJob, CronJobStatus, Job};
-use squall_api::happening::EventType::{self, Normal, Warning};
+use squall_api::event_record::EventType::{self, Normal, Warning};
 use squall_api::metav1::v1::Time;
 use squall_api::schedule::Schedule;
 use squall_process::Timing;
@@ -15,35 +15,35 @@ use super::{Observed, jobs, status};
 use crate::runtime::{Action, Plan};
 
 /// Missing more than this many scheduled times suggests clock skew.
-const MANY: usize = 100;
+const MAX_MISSED_STARTS: usize = 100;
 /// Maximum time between reconciliations. Timers use the monotonic clock, so they do not notice a jump of the wall
 /// clock.
-const LOOK: i64 = 60;
+const MAX_REQUEUE_SECONDS: i64 = 60;
 
 /// Decides what to do for a CronJob.
 pub fn plan(observed: &Observed, timing: &Timing, now: Timestamp) -> Plan {
     let cron_job = &observed.cron_job;
-    let (mut status, mut actions) = status::noted(cron_job, &observed.jobs);
+    let (mut status, mut actions) = status::compute(cron_job, &observed.jobs);
     let mut plan = Plan::default();
-    let is_over = cron_job.metadata.deletion_timestamp.is_some() || cron_job.spec.suspend == Some(true);
-    if !is_over && let Some(schedule) = schedule(cron_job, &mut plan.actions) {
-        Look { observed, schedule, timing, now }.start(&mut status, &mut plan);
+    let is_inactive = cron_job.metadata.deletion_timestamp.is_some() || cron_job.spec.suspend == Some(true);
+    if !is_inactive && let Some(schedule) = schedule(cron_job, &mut plan.actions) {
+        Evaluation { observed, schedule, timing, now }.start_due_job(&mut status, &mut plan);
     }
     // Record the scheduled time in the status before deleting the Job that proves it ran.
     if status != cron_job.status {
         actions.push(Action::UpdateStatus(Box::new(CronJob { status, ..cron_job.clone() }.into())));
     }
-    actions.extend(forget(cron_job, &observed.jobs));
+    actions.extend(prune_history(cron_job, &observed.jobs));
     actions.append(&mut plan.actions);
     Plan { actions, ..plan }
 }
 
 fn event(cron_job: &CronJob, event_type: EventType, reason: &'static str, message: String) -> Action {
-    Action::Record(jobs::happening(cron_job, event_type, reason, message))
+    Action::Record(jobs::event_record(cron_job, event_type, reason, message))
 }
 
 /// Returns the last scheduled time for which a Job was created.
-fn noted(status: &CronJobStatus) -> Option<Time> {
+fn last_schedule_time(status: &CronJobStatus) -> Option<Time> {
     status.last_schedule_time.filter(|_| !Mutant::ForgetTimes.is_on())
 }
 
@@ -82,29 +82,29 @@ fn schedule(cron_job: &CronJob, actions: &mut Vec<Action>) -> Option<Schedule> {
 }
 
 /// The evaluation of a CronJob's schedule at one point in time.
-struct Look<'a> {
+struct Evaluation<'a> {
     observed: &'a Observed,
     schedule: Schedule,
     timing: &'a Timing,
     now: Timestamp,
 }
 
-impl Look<'_> {
+impl Evaluation<'_> {
     /// Starts the Job that is due and schedules the next reconciliation. `status` is the status computed from the
     /// existing Jobs.
-    fn start(&self, status: &mut CronJobStatus, plan: &mut Plan) {
+    fn start_due_job(&self, status: &mut CronJobStatus, plan: &mut Plan) {
         let cron_job = &self.observed.cron_job;
         if Mutant::ForgetTimes.is_on() {
             status.last_schedule_time = None;
         }
         // Intervals (`@every 5m`) are also measured from the last scheduled time, or else from the creation time.
-        let last = noted(status).unwrap_or(cron_job.metadata.creation_timestamp);
+        let last = last_schedule_time(status).unwrap_or(cron_job.metadata.creation_timestamp);
         let last = Timestamp::from_second(last.seconds).unwrap_or(Timestamp::MIN);
         let latest = self.schedule.latest(last, self.now);
         match self.schedule.next(latest.unwrap_or(last)) {
             Some(next) => {
                 let wait = Duration::try_from(next.duration_since(self.now)).unwrap_or_default();
-                plan.wake(wait.min(self.timing.seconds(LOOK)));
+                plan.requeue(wait.min(self.timing.seconds(MAX_REQUEUE_SECONDS)));
             }
             None if latest.is_none() => {
                 let problem = "time difference between two schedules is less than 1 second";
@@ -114,13 +114,17 @@ impl Look<'_> {
             None => {}
         }
         let earliest = self.earliest();
-        let Some(start) = latest.filter(|start| *start > earliest && !self.is_started(*start, status)) else { return };
-        if self.schedule.has_more_than(MANY, last.max(earliest), self.now) {
+        let Some(start_due_job) =
+            latest.filter(|start_due_job| *start_due_job > earliest && !self.is_started(*start_due_job, status))
+        else {
+            return;
+        };
+        if self.schedule.has_more_than(MAX_MISSED_STARTS, last.max(earliest), self.now) {
             let message =
                 "too many missed start times. Set or decrease .spec.startingDeadlineSeconds or check clock skew";
             plan.actions.push(event(cron_job, Warning, "TooManyMissedTimes", message.to_owned()));
         }
-        self.make(start, status, plan);
+        self.create_job(start_due_job, status, plan);
     }
 
     /// Returns the cutoff for missed runs. A scheduled time must be within the starting deadline and after the last
@@ -129,20 +133,20 @@ impl Look<'_> {
         let deadline = self.observed.cron_job.spec.starting_deadline_seconds;
         let deadline = deadline.map(|seconds| self.now.checked_sub(self.timing.seconds(seconds)));
         let earliest = deadline.and_then(Result::ok).unwrap_or(Timestamp::MIN);
-        earliest.max(self.observed.changed.unwrap_or(Timestamp::MIN))
+        earliest.max(self.observed.schedule_changed_at.unwrap_or(Timestamp::MIN))
     }
 
     /// Returns whether a Job with the name for this scheduled time exists or has existed. Times within the same minute
     /// share a name.
-    fn is_started(&self, start: Timestamp, status: &CronJobStatus) -> bool {
-        let name = jobs::name_of(&self.observed.cron_job, start);
-        let last = noted(status).map(|time| jobs::minute(time.timestamp()));
+    fn is_started(&self, start_due_job: Timestamp, status: &CronJobStatus) -> bool {
+        let name = jobs::job_name(&self.observed.cron_job, start_due_job);
+        let last = last_schedule_time(status).map(|time| jobs::minute(time.timestamp()));
         let exists = self.observed.jobs.iter().any(|job| job.metadata.name == name);
-        last == Some(jobs::minute(start)) || exists || self.observed.taken_names.contains(&name)
+        last == Some(jobs::minute(start_due_job)) || exists || self.observed.taken_names.contains(&name)
     }
 
     /// Creates the Job for a scheduled time, if the concurrency policy allows it.
-    fn make(&self, start: Timestamp, status: &mut CronJobStatus, plan: &mut Plan) {
+    fn create_job(&self, start_due_job: Timestamp, status: &mut CronJobStatus, plan: &mut Plan) {
         let cron_job = &self.observed.cron_job;
         match cron_job.spec.concurrency_policy.as_str() {
             "Forbid" if !status.active.is_empty() => {
@@ -158,27 +162,30 @@ impl Look<'_> {
             }
             _ => {}
         }
-        let job = jobs::of_start(cron_job, start);
+        let job = jobs::build_job(cron_job, start_due_job);
         let created = format!("Created job {}", job.metadata.name);
         plan.actions.push(Action::WithEvent {
             action: Box::new(Action::Create(Box::new(job.into()))),
-            done: jobs::happening(cron_job, Normal, "SuccessfulCreate", created),
-            failed: Some(jobs::happening(cron_job, Warning, "FailedCreate", "Error creating job: ".to_owned())),
+            done: jobs::event_record(cron_job, Normal, "SuccessfulCreate", created),
+            failed: Some(jobs::event_record(cron_job, Warning, "FailedCreate", "Error creating job: ".to_owned())),
         });
     }
 }
 
 /// Deletes the oldest finished Jobs that exceed the history limits.
-pub fn forget(cron_job: &CronJob, all: &[Job]) -> Vec<Action> {
+pub fn prune_history(cron_job: &CronJob, all: &[Job]) -> Vec<Action> {
     let spec = &cron_job.spec;
     let limits = [("Complete", spec.successful_jobs_history_limit), ("Failed", spec.failed_jobs_history_limit)];
-    let surplus = limits.into_iter().filter_map(|(end, limit)| Some(surplus(all, end, limit?))).flatten();
+    let surplus =
+        limits.into_iter().filter_map(|(condition_type, limit)| Some(surplus(all, condition_type, limit?))).flatten();
     surplus.filter(|job| job.metadata.deletion_timestamp.is_none()).map(|job| jobs::delete(cron_job, job)).collect()
 }
 
-fn surplus<'a>(all: &'a [Job], end: &str, limit: i32) -> Vec<&'a Job> {
-    let mut finished: Vec<&Job> =
-        all.iter().filter(|job| jobs::finished(job).is_some_and(|condition| condition.r#type == end)).collect();
+fn surplus<'a>(all: &'a [Job], condition_type: &str, limit: i32) -> Vec<&'a Job> {
+    let mut finished: Vec<&Job> = all
+        .iter()
+        .filter(|job| jobs::finished_condition(job).is_some_and(|condition| condition.r#type == condition_type))
+        .collect();
     // As in Kubernetes, Jobs that never started sort last.
     let started = |job: &Job| job.status.start_time.map_or(Timestamp::MAX, |time| time.timestamp());
     finished.sort_by_key(|job| (started(job), job.metadata.name.clone()));

@@ -13,22 +13,22 @@ use crate::runtime::Key;
 
 /// The last observed schedule of each CronJob.
 #[derive(Default)]
-pub struct Schedules {
-    known: Mutex<HashMap<Key, Known>>,
+pub struct ScheduleTracker {
+    known: Mutex<HashMap<Key, ObservedSchedule>>,
 }
 
 /// The schedule of one CronJob.
-struct Known {
+struct ObservedSchedule {
     uid: String,
     schedule: String,
     time_zone: Option<String>,
     changed: Option<Timestamp>,
 }
 
-impl Schedules {
+impl ScheduleTracker {
     /// Records the schedule of a CronJob. Returns when it last changed, or `None` if it has not changed since it was
     /// first observed.
-    pub fn look(&self, key: &Key, cron_job: &CronJob, now: Timestamp) -> Option<Timestamp> {
+    pub fn observe(&self, key: &Key, cron_job: &CronJob, now: Timestamp) -> Option<Timestamp> {
         let (uid, spec) = (&cron_job.metadata.uid, &cron_job.spec);
         let mut known = self.known.lock();
         let before = known.get(key).filter(|known| known.uid == *uid);
@@ -40,7 +40,7 @@ impl Schedules {
             Some(_) => Some(now),
         };
         let (schedule, time_zone) = (spec.schedule.clone(), spec.time_zone.clone());
-        known.insert(key.clone(), Known { uid: uid.clone(), schedule, time_zone, changed });
+        known.insert(key.clone(), ObservedSchedule { uid: uid.clone(), schedule, time_zone, changed });
         changed
     }
 
@@ -55,20 +55,20 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_schedule_counts_from_its_change_on() {
-        let (schedules, key) = (Schedules::default(), Key::new("default", "tick"));
+    fn schedule_change_time_is_tracked() {
+        let (schedules, key) = (ScheduleTracker::default(), Key::new("default", "tick"));
         let mut cron_job = CronJob::default();
-        let look = |cron_job: &CronJob, second| {
-            schedules.look(&key, cron_job, Timestamp::from_second(second).unwrap()).map(Timestamp::as_second)
+        let observe = |cron_job: &CronJob, second| {
+            schedules.observe(&key, cron_job, Timestamp::from_second(second).unwrap()).map(Timestamp::as_second)
         };
-        assert_eq!(look(&cron_job, 1), None, "the schedule may predate the controller");
-        assert_eq!(look(&cron_job, 2), None);
+        assert_eq!(observe(&cron_job, 1), None, "the schedule may predate the controller");
+        assert_eq!(observe(&cron_job, 2), None);
         cron_job.spec.schedule = "@hourly".to_owned();
-        assert_eq!(look(&cron_job, 3), Some(3));
-        assert_eq!(look(&cron_job, 4), Some(3));
+        assert_eq!(observe(&cron_job, 3), Some(3));
+        assert_eq!(observe(&cron_job, 4), Some(3));
         cron_job.spec.time_zone = Some("Asia/Seoul".to_owned());
-        assert_eq!(look(&cron_job, 5), Some(5));
+        assert_eq!(observe(&cron_job, 5), Some(5));
         cron_job.metadata.uid = "another".to_owned();
-        assert_eq!(look(&cron_job, 6), None);
+        assert_eq!(observe(&cron_job, 6), None);
     }
 }

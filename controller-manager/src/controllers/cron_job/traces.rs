@@ -1,14 +1,14 @@
 //! Golden traces of the Jobs that a CronJob creates and deletes, and regression tests for Kubernetes bugs.
 
-use super::world::{World, at};
+use super::simulation::{Simulation, at};
 
 /// Runs a CronJob for `minutes`, reconciling every 30 seconds. Each Job runs for `job_seconds`. Each trace entry is a
 /// minute and the Jobs created or deleted at that time.
-fn run(mut world: World, minutes: i64, lasts: i64, end: &str) -> String {
+fn run(mut sim: Simulation, minutes: i64, job_seconds: i64, condition_type: &str) -> String {
     let mut trace = Vec::new();
     for second in (0..=minutes * 60).step_by(30) {
-        world.finish(second, lasts, end);
-        let done = world.settle(second);
+        sim.finish(second, job_seconds, condition_type);
+        let done = sim.settle(second);
         let jobs: Vec<&str> = done.split(' ').filter(|word| word.starts_with(['+', '-'])).collect();
         if !jobs.is_empty() {
             let half = if second % 60 == 0 { "" } else { ".5" };
@@ -19,8 +19,8 @@ fn run(mut world: World, minutes: i64, lasts: i64, end: &str) -> String {
 }
 
 #[test]
-fn concurrency_policies_do_what_kubernetes_does() {
-    for (schedule, policy, lasts, trace) in [
+fn concurrency_policies_match_kubernetes() {
+    for (schedule, policy, job_seconds, trace) in [
         ("* * * * *", "Allow", 150, "1:+1 2:+2 3:+3 4:+4 5:+5 6:+6"),
         // A run that was blocked by the previous Job starts when that Job finishes.
         ("* * * * *", "Forbid", 150, "1:+1 3.5:+3 6:+6"),
@@ -30,55 +30,55 @@ fn concurrency_policies_do_what_kubernetes_does() {
         // As in Kubernetes, a Job's name contains its minute, so at most one Job starts per minute.
         ("@every 20s", "Allow", 600, "0.5:+0 1:+1 2:+2 3:+3 4:+4 5:+5 6:+6"),
     ] {
-        assert_eq!(run(World::new(schedule, policy), 6, lasts, "Complete"), trace, "{schedule} {policy}");
+        assert_eq!(run(Simulation::new(schedule, policy), 6, job_seconds, "Complete"), trace, "{schedule} {policy}");
     }
 }
 
 #[test]
-fn old_jobs_are_deleted_beyond_their_limits() {
-    let world = World::new("* * * * *", "Allow");
-    assert_eq!(run(world.clone(), 5, 30, "Complete"), "1:+1 2:+2 3:+3 4:+4 4.5:-1 5:+5");
-    assert_eq!(run(world.clone(), 3, 30, "Failed"), "1:+1 2:+2 2.5:-1 3:+3");
-    let mut keeps_none = world.clone();
+fn finished_jobs_beyond_history_limits_are_deleted() {
+    let sim = Simulation::new("* * * * *", "Allow");
+    assert_eq!(run(sim.clone(), 5, 30, "Complete"), "1:+1 2:+2 3:+3 4:+4 4.5:-1 5:+5");
+    assert_eq!(run(sim.clone(), 3, 30, "Failed"), "1:+1 2:+2 2.5:-1 3:+3");
+    let mut keeps_none = sim.clone();
     keeps_none.cron_job.spec.successful_jobs_history_limit = Some(0);
     assert_eq!(run(keeps_none, 3, 30, "Complete"), "1:+1 1.5:-1 2:+2 2.5:-2 3:+3");
-    let mut keeps_all = world;
+    let mut keeps_all = sim;
     keeps_all.cron_job.spec.successful_jobs_history_limit = None;
     assert_eq!(run(keeps_all, 5, 30, "Complete"), "1:+1 2:+2 3:+3 4:+4 5:+5");
 }
 
 #[test]
-fn the_status_follows_the_jobs() {
-    let mut world = World::new("* * * * *", "Allow");
-    assert_eq!(world.settle(60), "+1");
-    let times = |world: &World| {
-        let status = &world.cron_job.status;
+fn status_tracks_active_and_finished_jobs() {
+    let mut sim = Simulation::new("* * * * *", "Allow");
+    assert_eq!(sim.settle(60), "+1");
+    let times = |sim: &Simulation| {
+        let status = &sim.cron_job.status;
         (status.last_schedule_time.map(|time| time.seconds), status.last_successful_time.map(|time| time.seconds))
     };
-    assert_eq!((world.active(), times(&world)), (vec!["1"], (Some(60), None)));
-    assert_eq!(world.settle(125), "+2");
-    assert_eq!((world.active(), times(&world)), (vec!["1", "2"], (Some(120), None)));
-    world.finish(130, 60, "Complete");
-    assert_eq!(world.settle(130), "SawCompletedJob");
-    assert_eq!((world.active(), times(&world)), (vec!["2"], (Some(120), Some(130))));
-    world.jobs.pop();
-    assert_eq!(world.settle(131), "MissingJob");
-    assert_eq!((world.active(), times(&world)), (vec![], (Some(120), Some(130))));
+    assert_eq!((sim.active(), times(&sim)), (vec!["1"], (Some(60), None)));
+    assert_eq!(sim.settle(125), "+2");
+    assert_eq!((sim.active(), times(&sim)), (vec!["1", "2"], (Some(120), None)));
+    sim.finish(130, 60, "Complete");
+    assert_eq!(sim.settle(130), "SawCompletedJob");
+    assert_eq!((sim.active(), times(&sim)), (vec!["2"], (Some(120), Some(130))));
+    sim.jobs.pop();
+    assert_eq!(sim.settle(131), "MissingJob");
+    assert_eq!((sim.active(), times(&sim)), (vec![], (Some(120), Some(130))));
 }
 
 #[test]
 fn nothing_starts_while_suspended_or_deleted() {
-    let mut world = World::new("* * * * *", "Allow");
-    world.cron_job.spec.suspend = Some(true);
-    assert_eq!(world.settle(180), "");
-    world.cron_job.spec.suspend = Some(false);
-    assert_eq!(world.settle(200), "+3", "the last missed run starts immediately");
-    world.cron_job.metadata.deletion_timestamp = Some(Default::default());
-    assert_eq!(world.settle(300), "");
+    let mut sim = Simulation::new("* * * * *", "Allow");
+    sim.cron_job.spec.suspend = Some(true);
+    assert_eq!(sim.settle(180), "");
+    sim.cron_job.spec.suspend = Some(false);
+    assert_eq!(sim.settle(200), "+3", "the last missed run starts immediately");
+    sim.cron_job.metadata.deletion_timestamp = Some(Default::default());
+    assert_eq!(sim.settle(300), "");
 }
 
 #[test]
-fn a_deadline_ends_the_time_to_start() {
+fn starting_deadline_skips_late_runs() {
     for (schedule, deadline, second, done) in [
         ("*/2 * * * *", Some(10), 129, "+2"),
         ("*/2 * * * *", Some(10), 130, ""),
@@ -88,64 +88,64 @@ fn a_deadline_ends_the_time_to_start() {
         // the deadline.
         ("@every 2m", Some(10), 125, "+2"),
     ] {
-        let mut world = World::new(schedule, "Allow");
-        world.cron_job.spec.starting_deadline_seconds = deadline;
-        assert_eq!(world.settle(second), done, "{schedule} {deadline:?} {second}");
+        let mut sim = Simulation::new(schedule, "Allow");
+        sim.cron_job.spec.starting_deadline_seconds = deadline;
+        assert_eq!(sim.settle(second), done, "{schedule} {deadline:?} {second}");
     }
 }
 
 /// Kubernetes issues 42649 and 45825: after 100 missed starts, a CronJob never ran again.
 #[test]
-fn many_missed_starts_are_reported_and_the_last_one_comes() {
-    let mut world = World::new("* * * * *", "Allow");
-    assert_eq!(world.clone().settle(100 * 60), "+100");
-    assert_eq!(world.settle(101 * 60), "TooManyMissedTimes +101");
-    assert_eq!(world.settle(102 * 60), "+102");
-    let mut world = World::new("* * * * *", "Allow");
-    world.cron_job.spec.starting_deadline_seconds = Some(600);
-    assert_eq!(world.settle(900 * 60), "+900", "most missed runs are past the deadline");
+fn too_many_missed_starts_warns_and_runs_latest() {
+    let mut sim = Simulation::new("* * * * *", "Allow");
+    assert_eq!(sim.clone().settle(100 * 60), "+100");
+    assert_eq!(sim.settle(101 * 60), "TooManyMissedTimes +101");
+    assert_eq!(sim.settle(102 * 60), "+102");
+    let mut sim = Simulation::new("* * * * *", "Allow");
+    sim.cron_job.spec.starting_deadline_seconds = Some(600);
+    assert_eq!(sim.settle(900 * 60), "+900", "most missed runs are past the deadline");
 }
 
 /// Kubernetes issues 57853 and 63371: editing the schedule started a Job for a time before the edit.
 #[test]
-fn a_new_schedule_has_no_missed_starts() {
-    let mut world = World::new("0 1 * * *", "Allow");
-    assert_eq!(world.settle(90 * 60), "+60");
-    world.cron_job.spec.schedule = "10 * * * *".to_owned();
-    world.changed = Some(at(100 * 60));
-    assert_eq!(world.settle(101 * 60), "");
-    assert_eq!(world.settle(130 * 60), "+130");
+fn changed_schedule_has_no_missed_starts() {
+    let mut sim = Simulation::new("0 1 * * *", "Allow");
+    assert_eq!(sim.settle(90 * 60), "+60");
+    sim.cron_job.spec.schedule = "10 * * * *".to_owned();
+    sim.schedule_changed_at = Some(at(100 * 60));
+    assert_eq!(sim.settle(101 * 60), "");
+    assert_eq!(sim.settle(130 * 60), "+130");
 }
 
 #[test]
-fn a_controller_that_died_is_followed_by_one_that_knows_its_job() {
-    let mut world = World::new("* * * * *", "Forbid");
-    assert_eq!(world.look(60, 1), ["+1"]);
-    assert!(world.active().is_empty(), "the controller crashed before it recorded the job");
-    assert_eq!(world.settle(120), "JobAlreadyActive JobAlreadyActive");
-    assert_eq!(world.active(), ["1"]);
+fn job_created_before_crash_is_found_after_restart() {
+    let mut sim = Simulation::new("* * * * *", "Forbid");
+    assert_eq!(sim.reconcile(60, 1), ["+1"]);
+    assert!(sim.active().is_empty(), "the controller crashed before it recorded the job");
+    assert_eq!(sim.settle(120), "JobAlreadyActive JobAlreadyActive");
+    assert_eq!(sim.active(), ["1"]);
 }
 
 #[test]
-fn a_job_of_somebody_else_is_reported_and_does_not_count() {
-    let mut world = World::new("* * * * *", "Forbid");
-    assert_eq!(world.settle(60), "+1");
-    world.jobs[0].metadata.name = "by-hand".to_owned();
-    world.jobs[0].metadata.uid = "h".to_owned();
-    assert_eq!(world.settle(70), "UnexpectedJob MissingJob UnexpectedJob");
-    assert!(world.settle(120).contains("+2"));
+fn unexpected_job_is_reported_and_not_counted_as_active() {
+    let mut sim = Simulation::new("* * * * *", "Forbid");
+    assert_eq!(sim.settle(60), "+1");
+    sim.jobs[0].metadata.name = "by-hand".to_owned();
+    sim.jobs[0].metadata.uid = "h".to_owned();
+    assert_eq!(sim.settle(70), "UnexpectedJob MissingJob UnexpectedJob");
+    assert!(sim.settle(120).contains("+2"));
 }
 
 #[test]
-fn a_schedule_that_means_no_time_is_reported() {
+fn invalid_schedule_is_reported() {
     for (schedule, zone, reason) in [
         ("0 0 31 2 *", None, "InvalidSchedule"),
         ("0 0", None, "UnparseableSchedule"),
         ("* * * * *", Some("Mars/Base"), "UnknownTimeZone"),
         ("TZ=UTC * * * * *", Some("Asia/Seoul"), "UnsupportedSchedule +1 UnsupportedSchedule UnsupportedSchedule"),
     ] {
-        let mut world = World::new(schedule, "Allow");
-        world.cron_job.spec.time_zone = zone.map(str::to_owned);
-        assert_eq!(world.settle(60), reason, "{schedule}");
+        let mut sim = Simulation::new(schedule, "Allow");
+        sim.cron_job.spec.time_zone = zone.map(str::to_owned);
+        assert_eq!(sim.settle(60), reason, "{schedule}");
     }
 }

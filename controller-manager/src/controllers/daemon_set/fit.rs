@@ -8,28 +8,29 @@ use squall_api::node_affinity;
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Fit {
     /// The node should run a pod.
-    Runs,
+    Eligible,
     /// The node keeps an existing pod but gets no new pod, because it has a `NoSchedule` taint that the pod does not
     /// tolerate.
-    Keeps,
+    KeepExisting,
     /// The node should not run a pod.
-    Refuses,
+    Ineligible,
     /// The node does not exist.
-    Gone,
+    NodeDeleted,
 }
 
 /// Returns whether a node should run the pod. `spec` must include the daemon pod tolerations.
 pub fn fit(spec: &PodSpec, node: &Node) -> Fit {
-    let named = spec.node_name.is_empty() || spec.node_name == node.metadata.name;
-    if !named || !node_affinity::allows(spec, node) {
-        return Fit::Refuses;
+    let name_matches = spec.node_name.is_empty() || spec.node_name == node.metadata.name;
+    if !name_matches || !node_affinity::allows(spec, node) {
+        return Fit::Ineligible;
     }
     let is_tolerated = |taint: &Taint| spec.tolerations.iter().any(|toleration| covers(toleration, taint));
-    let repels = |effect: &str| node.spec.taints.iter().any(|taint| taint.effect == effect && !is_tolerated(taint));
-    match (repels("NoExecute"), repels("NoSchedule")) {
-        (true, _) => Fit::Refuses,
-        (false, true) => Fit::Keeps,
-        (false, false) => Fit::Runs,
+    let has_untolerated_taint =
+        |effect: &str| node.spec.taints.iter().any(|taint| taint.effect == effect && !is_tolerated(taint));
+    match (has_untolerated_taint("NoExecute"), has_untolerated_taint("NoSchedule")) {
+        (true, _) => Fit::Ineligible,
+        (false, true) => Fit::KeepExisting,
+        (false, false) => Fit::Eligible,
     }
 }
 
@@ -45,7 +46,7 @@ mod tests {
     }
 
     #[test]
-    fn nodes_fit_as_in_kubernetes() {
+    fn node_eligibility_matches_kubernetes() {
         let taint = |key: &str, effect: &str| json!([{"key": key, "effect": effect}]);
         let affinity = |operator: &str| {
             let terms = json!([{"matchExpressions": [{"key": "disk", "operator": operator, "values": ["ssd"]}]}]);
@@ -54,27 +55,31 @@ mod tests {
         };
         let tolerant = json!({"tolerations": [{"key": "gpu", "operator": "Exists"}]});
         for (template, taints, expected) in [
-            (json!({}), json!([]), Fit::Runs),
-            (json!({"nodeName": "kubelet-0"}), json!([]), Fit::Runs),
-            (json!({"nodeName": "kubelet-1"}), json!([]), Fit::Refuses),
-            (json!({"nodeSelector": {"disk": "ssd"}}), json!([]), Fit::Runs),
-            (json!({"nodeSelector": {"disk": "hdd"}}), json!([]), Fit::Refuses),
-            (affinity("In"), json!([]), Fit::Runs),
-            (affinity("NotIn"), json!([]), Fit::Refuses),
-            (json!({}), taint("gpu", "NoSchedule"), Fit::Keeps),
-            (json!({}), taint("gpu", "NoExecute"), Fit::Refuses),
-            (json!({}), taint("gpu", "PreferNoSchedule"), Fit::Runs),
-            (tolerant.clone(), taint("gpu", "NoSchedule"), Fit::Runs),
-            (tolerant, taint("gpu", "NoExecute"), Fit::Runs),
+            (json!({}), json!([]), Fit::Eligible),
+            (json!({"nodeName": "kubelet-0"}), json!([]), Fit::Eligible),
+            (json!({"nodeName": "kubelet-1"}), json!([]), Fit::Ineligible),
+            (json!({"nodeSelector": {"disk": "ssd"}}), json!([]), Fit::Eligible),
+            (json!({"nodeSelector": {"disk": "hdd"}}), json!([]), Fit::Ineligible),
+            (affinity("In"), json!([]), Fit::Eligible),
+            (affinity("NotIn"), json!([]), Fit::Ineligible),
+            (json!({}), taint("gpu", "NoSchedule"), Fit::KeepExisting),
+            (json!({}), taint("gpu", "NoExecute"), Fit::Ineligible),
+            (json!({}), taint("gpu", "PreferNoSchedule"), Fit::Eligible),
+            (tolerant.clone(), taint("gpu", "NoSchedule"), Fit::Eligible),
+            (tolerant, taint("gpu", "NoExecute"), Fit::Eligible),
             // Every daemon pod tolerates the following taints.
-            (json!({}), taint("node.kubernetes.io/unschedulable", "NoSchedule"), Fit::Runs),
-            (json!({}), taint("node.kubernetes.io/disk-pressure", "NoSchedule"), Fit::Runs),
-            (json!({}), taint("node.kubernetes.io/not-ready", "NoExecute"), Fit::Runs),
-            (json!({}), taint("node.kubernetes.io/unreachable", "NoExecute"), Fit::Runs),
-            (json!({}), taint("node.kubernetes.io/network-unavailable", "NoSchedule"), Fit::Keeps),
-            (json!({"hostNetwork": true}), taint("node.kubernetes.io/network-unavailable", "NoSchedule"), Fit::Runs),
+            (json!({}), taint("node.kubernetes.io/unschedulable", "NoSchedule"), Fit::Eligible),
+            (json!({}), taint("node.kubernetes.io/disk-pressure", "NoSchedule"), Fit::Eligible),
+            (json!({}), taint("node.kubernetes.io/not-ready", "NoExecute"), Fit::Eligible),
+            (json!({}), taint("node.kubernetes.io/unreachable", "NoExecute"), Fit::Eligible),
+            (json!({}), taint("node.kubernetes.io/network-unavailable", "NoSchedule"), Fit::KeepExisting),
+            (
+                json!({"hostNetwork": true}),
+                taint("node.kubernetes.io/network-unavailable", "NoSchedule"),
+                Fit::Eligible,
+            ),
         ] {
-            let spec = pod::tolerant(&serde_json::from_value(template.clone()).unwrap());
+            let spec = pod::with_daemon_tolerations(&serde_json::from_value(template.clone()).unwrap());
             assert_eq!(fit(&spec, &node(&taints)), expected, "{template} {taints}");
         }
     }

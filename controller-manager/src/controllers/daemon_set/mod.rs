@@ -4,20 +4,20 @@
 //! `manage` creates missing pods and deletes surplus pods. When `manage` has nothing to do, `rolling` replaces outdated
 //! pods.
 
+mod backoff;
 #[cfg(test)]
-mod every_update;
+mod exhaustive_tests;
 mod fit;
-mod patience;
-mod place;
+mod manage;
+mod node_pods;
+mod placement;
 mod plan;
 mod pod;
 mod rolling;
-mod survey;
+#[cfg(test)]
+mod simulation;
 #[cfg(test)]
 mod traces;
-mod upkeep;
-#[cfg(test)]
-mod world;
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -33,21 +33,21 @@ use squall_api::{Kind, meta};
 use squall_process::Timing;
 use squall_process::faults::mutants::Mutant;
 
-use super::availability::Seen;
+use super::availability::ReadinessTracker;
 use crate::runtime::{CachedKind, Caches, Controller, Key, ObjectChange, Plan};
-use patience::Patience;
+use backoff::FailureBackoff;
 
 /// Manages the pods of DaemonSets.
 pub struct DaemonSetController {
     timing: Timing,
-    seen: Seen,
-    patience: Patience,
+    readiness: ReadinessTracker,
+    failure_backoff: FailureBackoff,
 }
 
 impl DaemonSetController {
     /// Creates a controller that has not observed any pod.
     pub fn new(timing: Timing) -> Self {
-        Self { timing, seen: Seen::default(), patience: Patience::default() }
+        Self { timing, readiness: ReadinessTracker::default(), failure_backoff: FailureBackoff::default() }
     }
 }
 
@@ -65,7 +65,7 @@ pub struct Observed {
     /// becoming ready.
     pub ready_for: HashMap<String, Duration>,
     /// The remaining backoff before each failed pod is deleted, by UID.
-    pub patience: HashMap<String, Duration>,
+    pub failure_backoff: HashMap<String, Duration>,
 }
 
 impl Controller for DaemonSetController {
@@ -73,23 +73,25 @@ impl Controller for DaemonSetController {
     const NAME: &'static str = "daemonset-controller";
     const WORKERS: usize = 2;
 
-    fn kept(&self) -> Vec<Kind> {
+    fn schema_defined_kinds(&self) -> Vec<Kind> {
         vec![DaemonSet::kind(), ControllerRevision::kind()]
     }
 
     fn keys(&self, change: &ObjectChange, caches: &Caches) -> Vec<Key> {
         let mut keys = Vec::new();
-        let is = |kind: Kind| change.kind == CachedKind::Untyped(kind);
-        for meta in change.both() {
+        let is_kind = |kind: Kind| change.kind == CachedKind::Untyped(kind);
+        for meta in change.old_and_new() {
             match change.kind {
                 CachedKind::Node if Mutant::ForgetNodes.is_on() => {}
                 CachedKind::Node => return self.all_keys(caches),
-                CachedKind::Untyped(_) if is(DaemonSet::kind()) => keys.push(Key::new(&meta.namespace, &meta.name)),
-                CachedKind::Untyped(_) if !is(ControllerRevision::kind()) => {}
+                CachedKind::Untyped(_) if is_kind(DaemonSet::kind()) => {
+                    keys.push(Key::new(&meta.namespace, &meta.name))
+                }
+                CachedKind::Untyped(_) if !is_kind(ControllerRevision::kind()) => {}
                 CachedKind::Pod | CachedKind::Untyped(_) => match meta::controller_of(meta) {
                     Some(owner) if owner.kind == "DaemonSet" => keys.push(Key::new(&meta.namespace, &owner.name)),
                     Some(_) => {}
-                    None => keys.extend(selecting(caches, meta)),
+                    None => keys.extend(matching_sets(caches, meta)),
                 },
                 _ => {}
             }
@@ -99,24 +101,24 @@ impl Controller for DaemonSetController {
     }
 
     fn all_keys(&self, caches: &Caches) -> Vec<Key> {
-        caches.kept_keys(DaemonSet::kind())
+        caches.untyped_keys(DaemonSet::kind())
     }
 
     fn observe(&self, caches: &Caches, key: &Key, _: Option<&str>) -> Option<Observed> {
-        let Some(set) = caches.kept::<DaemonSet>(&key.namespace, &key.name) else {
-            self.seen.forget(key);
-            self.patience.forget(key);
+        let Some(set) = caches.get_as::<DaemonSet>(&key.namespace, &key.name) else {
+            self.readiness.forget(key);
+            self.failure_backoff.forget(key);
             return None;
         };
         let mut pods = caches.pods.controlled_by(&set.metadata.uid);
         let failed = pods.iter().map(AsRef::as_ref).filter(|pod: &&Pod| pod.status.phase == "Failed");
         let generation = set.status.observed_generation;
-        let patience = self.patience.look(key, generation, failed, &self.timing, Instant::now());
-        let ready_for = self.seen.look(key, pods.iter().map(AsRef::as_ref));
+        let failure_backoff = self.failure_backoff.observe(key, generation, failed, &self.timing, Instant::now());
+        let ready_for = self.readiness.observe(key, pods.iter().map(AsRef::as_ref));
         let orphans = caches.pods.controlled_by("");
         pods.extend(orphans.into_iter().filter(|pod| pod.metadata.namespace == key.namespace));
         let (nodes, revisions) = (caches.nodes.all(), revisions(caches, &set));
-        Some(Observed { set, nodes, pods, revisions, ready_for, patience })
+        Some(Observed { set, nodes, pods, revisions, ready_for, failure_backoff })
     }
 
     fn plan(&self, observed: Observed, now: Timestamp) -> Plan {
@@ -125,11 +127,11 @@ impl Controller for DaemonSetController {
 }
 
 /// Returns the DaemonSets whose selectors match an orphaned object.
-fn selecting(caches: &Caches, meta: &ObjectMeta) -> Vec<Key> {
+fn matching_sets(caches: &Caches, meta: &ObjectMeta) -> Vec<Key> {
     let selects = |set: &DaemonSet| {
         Selector::from_label_selector(set.spec.selector.as_ref()).is_some_and(|selector| selector.matches(&meta.labels))
     };
-    let sets = caches.kept_in::<DaemonSet>(&meta.namespace);
+    let sets = caches.list_as::<DaemonSet>(&meta.namespace);
     sets.iter().filter(|set| selects(set)).map(|set| Key::new(&meta.namespace, &set.metadata.name)).collect()
 }
 
@@ -137,12 +139,12 @@ fn selecting(caches: &Caches, meta: &ObjectMeta) -> Vec<Key> {
 /// many unrelated revisions.
 fn revisions(caches: &Caches, set: &DaemonSet) -> Vec<ControllerRevision> {
     let prefix = format!("{}-", set.metadata.name);
-    let concerns = |meta: &ObjectMeta| match meta::controller_of(meta) {
+    let is_relevant = |meta: &ObjectMeta| match meta::controller_of(meta) {
         Some(owner) => owner.uid == set.metadata.uid || meta.name.starts_with(&prefix),
         None => true,
     };
     let cache = caches.untyped.cache(ControllerRevision::kind());
     let all = cache.map(|cache| cache.in_namespace(&set.metadata.namespace)).unwrap_or_default();
-    let near = all.iter().filter(|revision| concerns(revision.meta()));
-    near.filter_map(|revision| ControllerRevision::try_from(revision.0.clone()).ok()).collect()
+    let relevant = all.iter().filter(|revision| is_relevant(revision.meta()));
+    relevant.filter_map(|revision| ControllerRevision::try_from(revision.0.clone()).ok()).collect()
 }

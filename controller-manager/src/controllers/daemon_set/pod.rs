@@ -7,12 +7,12 @@ use squall_api::{meta, node_affinity};
 
 /// The pod label that holds the pod's template generation, and the DaemonSet annotation that holds the latest template
 /// generation.
-const GENERATION: &str = "pod-template-generation";
-const LATEST_GENERATION: &str = "deprecated.daemonset.template.generation";
+const GENERATION_LABEL: &str = "pod-template-generation";
+const GENERATION_ANNOTATION: &str = "deprecated.daemonset.template.generation";
 
 /// The taints that every daemon pod tolerates, so that it stays on unhealthy nodes and starts on nodes that other pods
 /// avoid.
-const TOLERATED: [(&str, &str); 6] = [
+const TOLERATED_TAINTS: [(&str, &str); 6] = [
     ("node.kubernetes.io/not-ready", "NoExecute"),
     ("node.kubernetes.io/unreachable", "NoExecute"),
     ("node.kubernetes.io/disk-pressure", "NoSchedule"),
@@ -24,10 +24,10 @@ const TOLERATED: [(&str, &str); 6] = [
 const TOLERATED_ON_HOST_NETWORK: (&str, &str) = ("node.kubernetes.io/network-unavailable", "NoSchedule");
 
 /// Returns the template's spec with the daemon pod tolerations added.
-pub fn tolerant(template: &PodSpec) -> PodSpec {
+pub fn with_daemon_tolerations(template: &PodSpec) -> PodSpec {
     let mut spec = template.clone();
     let on_host = spec.host_network.then_some(TOLERATED_ON_HOST_NETWORK);
-    for (key, effect) in TOLERATED.into_iter().chain(on_host) {
+    for (key, effect) in TOLERATED_TAINTS.into_iter().chain(on_host) {
         let toleration = Toleration {
             key: key.to_owned(),
             operator: "Exists".to_owned(),
@@ -35,16 +35,16 @@ pub fn tolerant(template: &PodSpec) -> PodSpec {
             ..Toleration::default()
         };
         // A matching toleration in the template may have a time limit. Remove the limit.
-        let mut is_known = false;
-        for own in &mut spec.tolerations {
-            if (&own.key, &own.operator, &own.value, &own.effect)
+        let mut is_present = false;
+        for existing in &mut spec.tolerations {
+            if (&existing.key, &existing.operator, &existing.value, &existing.effect)
                 == (&toleration.key, &toleration.operator, &toleration.value, &toleration.effect)
             {
-                own.toleration_seconds = None;
-                is_known = true;
+                existing.toleration_seconds = None;
+                is_present = true;
             }
         }
-        if !is_known {
+        if !is_present {
             spec.tolerations.push(toleration);
         }
     }
@@ -52,7 +52,7 @@ pub fn tolerant(template: &PodSpec) -> PodSpec {
 }
 
 /// The latest pod template of a DaemonSet.
-pub struct Latest<'a> {
+pub struct LatestTemplate<'a> {
     set: &'a DaemonSet,
     /// The pod spec, including the daemon pod tolerations.
     pub spec: PodSpec,
@@ -62,12 +62,12 @@ pub struct Latest<'a> {
     generation: Option<String>,
 }
 
-impl<'a> Latest<'a> {
+impl<'a> LatestTemplate<'a> {
     /// Returns the template of a DaemonSet whose current revision has `hash`.
     pub fn new(set: &'a DaemonSet, hash: &str) -> Self {
-        let counted = set.metadata.annotations.get(LATEST_GENERATION).filter(|text| text.parse::<i64>().is_ok());
-        let spec = tolerant(&set.spec.template.spec);
-        Self { set, spec, hash: hash.to_owned(), generation: counted.cloned() }
+        let generation = set.metadata.annotations.get(GENERATION_ANNOTATION).filter(|text| text.parse::<i64>().is_ok());
+        let spec = with_daemon_tolerations(&set.spec.template.spec);
+        Self { set, spec, hash: hash.to_owned(), generation: generation.cloned() }
     }
 
     /// Builds the pod for a node.
@@ -79,7 +79,7 @@ impl<'a> Latest<'a> {
         pod.metadata.namespace.clone_from(&self.set.metadata.namespace);
         pod.metadata.labels.clone_from(&template.labels);
         pod.metadata.labels.insert(REVISION_LABEL.to_owned(), self.hash.clone());
-        pod.metadata.labels.extend(self.generation.clone().map(|number| (GENERATION.to_owned(), number)));
+        pod.metadata.labels.extend(self.generation.clone().map(|number| (GENERATION_LABEL.to_owned(), number)));
         pod.metadata.annotations.clone_from(&template.annotations);
         pod.metadata.finalizers.clone_from(&template.finalizers);
         pod.metadata.owner_references.push(meta::controller_reference(self.set));
@@ -87,10 +87,10 @@ impl<'a> Latest<'a> {
     }
 
     /// Returns whether a pod was created from this template, by comparing the hash or the generation.
-    pub fn made(&self, pod: &Pod) -> bool {
+    pub fn matches(&self, pod: &Pod) -> bool {
         let label = |name: &str| pod.metadata.labels.get(name);
         label(REVISION_LABEL) == Some(&self.hash)
-            || self.generation.is_some() && label(GENERATION) == self.generation.as_ref()
+            || self.generation.is_some() && label(GENERATION_LABEL) == self.generation.as_ref()
     }
 }
 
@@ -108,38 +108,40 @@ mod tests {
     use serde_json::json;
 
     #[test]
-    fn a_daemon_pod_stays_whatever_happens_to_its_node() {
-        let brief = json!({"key": "node.kubernetes.io/not-ready", "operator": "Exists", "effect": "NoExecute",
+    fn daemon_tolerations_are_added_without_time_limit() {
+        let time_limited = json!({"key": "node.kubernetes.io/not-ready", "operator": "Exists", "effect": "NoExecute",
             "tolerationSeconds": 300});
-        let own = json!({"key": "gpu", "operator": "Exists"});
-        let template: PodSpec = serde_json::from_value(json!({"tolerations": [brief, own]})).unwrap();
-        let spec = tolerant(&template);
+        let custom = json!({"key": "gpu", "operator": "Exists"});
+        let template: PodSpec = serde_json::from_value(json!({"tolerations": [time_limited, custom]})).unwrap();
+        let spec = with_daemon_tolerations(&template);
         assert_eq!(spec.tolerations.len(), 7);
         assert_eq!(spec.tolerations[0].toleration_seconds, None);
         assert_eq!(spec.tolerations[1].key, "gpu");
-        assert_eq!(tolerant(&spec), spec);
-        assert_eq!(tolerant(&PodSpec { host_network: true, ..template }).tolerations.len(), 8);
+        assert_eq!(with_daemon_tolerations(&spec), spec);
+        assert_eq!(with_daemon_tolerations(&PodSpec { host_network: true, ..template }).tolerations.len(), 8);
     }
 
     #[test]
-    fn a_pod_is_new_by_the_hash_or_the_number_of_its_template() {
+    fn pod_matches_template_by_hash_or_generation() {
         let set = |generation: &str| -> DaemonSet {
-            serde_json::from_value(json!({"metadata": {"annotations": {LATEST_GENERATION: generation}}})).unwrap()
+            serde_json::from_value(json!({"metadata": {"annotations": {GENERATION_ANNOTATION: generation}}})).unwrap()
         };
         let pod = |hash: &str, generation: &str| -> Pod {
-            serde_json::from_value(json!({"metadata": {"labels": {REVISION_LABEL: hash, GENERATION: generation}}}))
-                .unwrap()
+            serde_json::from_value(
+                json!({"metadata": {"labels": {REVISION_LABEL: hash, GENERATION_LABEL: generation}}}),
+            )
+            .unwrap()
         };
-        let made = |set: DaemonSet, pod: &Pod| Latest::new(&set, "h2").made(pod);
-        assert!(made(set("3"), &pod("h2", "1")), "a rolled-back template has its old hash");
-        assert!(made(set("3"), &pod("", "3")));
-        assert!(!made(set("3"), &pod("h1", "1")));
-        assert!(!made(set("none"), &pod("h1", "none")));
+        let matches = |set: DaemonSet, pod: &Pod| LatestTemplate::new(&set, "h2").matches(pod);
+        assert!(matches(set("3"), &pod("h2", "1")), "a rolled-back template has its old hash");
+        assert!(matches(set("3"), &pod("", "3")));
+        assert!(!matches(set("3"), &pod("h1", "1")));
+        assert!(!matches(set("none"), &pod("h1", "none")));
     }
 
     #[test]
-    fn a_pod_is_for_its_node_before_it_is_bound() {
-        let mut pod = Latest::new(&DaemonSet::default(), "h").pod_for("kubelet-0");
+    fn unbound_pod_targets_its_pinned_node() {
+        let mut pod = LatestTemplate::new(&DaemonSet::default(), "h").pod_for("kubelet-0");
         assert_eq!(node_of(&pod), Some("kubelet-0"));
         pod.spec.node_name = "kubelet-1".to_owned();
         assert_eq!(node_of(&pod), Some("kubelet-1"));

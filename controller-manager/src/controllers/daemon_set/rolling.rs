@@ -9,7 +9,7 @@ use squall_api::intstr::IntOrString;
 use squall_api::limits::rounded_up;
 
 use super::fit::Fit;
-use super::place::{Changes, Daemon, Health, Place};
+use super::node_pods::{Changes, DaemonPod, Health, NodePods};
 
 /// The limits of an update, resolved to numbers of nodes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -43,46 +43,46 @@ impl Limits {
 
 /// Plans the next step of the update. Call this only when `manage` has nothing to do. Deleted nodes do not block the
 /// update, whereas Kubernetes waits until their pods are deleted.
-pub fn roll(places: &[Place], limits: Limits) -> Changes {
+pub fn roll(nodes: &[NodePods], limits: Limits) -> Changes {
     match limits.max_surge {
-        0 => old_first(places, limits.max_unavailable),
-        surge => new_first(places, surge),
+        0 => delete_then_create(nodes, limits.max_unavailable),
+        surge => create_then_delete(nodes, surge),
     }
 }
 
 /// The new pod and the old pod of a node, excluding terminating pods.
-type Pair = (Option<Daemon>, Option<Daemon>);
+type Pair = (Option<DaemonPod>, Option<DaemonPod>);
 
 /// Returns the new and old pod of a node, or `None` if it has several new or several old pods. `manage` deletes such
 /// duplicates.
-fn pair(place: &Place) -> Option<Pair> {
-    let (new, old): (Vec<Daemon>, Vec<Daemon>) = place.staying().partition(|pod| pod.is_new);
+fn pair(node: &NodePods) -> Option<Pair> {
+    let (new, old): (Vec<DaemonPod>, Vec<DaemonPod>) = node.active_pods().partition(|pod| pod.is_new);
     (new.len() <= 1 && old.len() <= 1).then(|| (new.first().copied(), old.first().copied()))
 }
 
-fn is_available(pod: Option<Daemon>) -> bool {
+fn is_available(pod: Option<DaemonPod>) -> bool {
     pod.is_some_and(|pod| pod.health == Health::Available)
 }
 
-fn old_first(places: &[Place], max_unavailable: usize) -> Changes {
+fn delete_then_create(nodes: &[NodePods], max_unavailable: usize) -> Changes {
     let mut changes = Changes::default();
     let mut unavailable = 0_usize;
     let mut candidates = Vec::new();
-    let counts = |place: &&Place| match place.fit {
-        Fit::Runs => true,
-        Fit::Keeps | Fit::Refuses => place.staying().next().is_some(),
-        Fit::Gone => false,
+    let is_counted = |node: &&NodePods| match node.fit {
+        Fit::Eligible => true,
+        Fit::KeepExisting | Fit::Ineligible => node.active_pods().next().is_some(),
+        Fit::NodeDeleted => false,
     };
-    for place in places.iter().filter(counts) {
-        match pair(place) {
+    for node in nodes.iter().filter(is_counted) {
+        match pair(node) {
             Some((new, None)) if is_available(new) => {}
-            Some((None, Some(old))) if old.health == Health::Available => candidates.push(old.number),
+            Some((None, Some(old))) if old.health == Health::Available => candidates.push(old.index),
             other => {
                 unavailable = unavailable.saturating_add(1);
                 // An unavailable old pod is replaced immediately, but counts against the limit (Kubernetes issue
                 // 123232).
                 if let Some((None, Some(old))) = other {
-                    changes.delete.push(old.number);
+                    changes.delete.push(old.index);
                 }
             }
         }
@@ -91,30 +91,30 @@ fn old_first(places: &[Place], max_unavailable: usize) -> Changes {
     changes
 }
 
-fn new_first(places: &[Place], max_surge: usize) -> Changes {
+fn create_then_delete(nodes: &[NodePods], max_surge: usize) -> Changes {
     let mut changes = Changes::default();
     let (mut surging, mut available) = (0_usize, 0_usize);
-    let (mut candidates, mut leaving) = (Vec::new(), Vec::new());
-    for place in places.iter().filter(|place| place.fit != Fit::Gone) {
-        let Some((new, old)) = pair(place) else {
+    let (mut candidates, mut removable) = (Vec::new(), Vec::new());
+    for node in nodes.iter().filter(|node| node.fit != Fit::NodeDeleted) {
+        let Some((new, old)) = pair(node) else {
             surging = surging.saturating_add(1);
             continue;
         };
         available = available.saturating_add(usize::from(is_available(old.or(new))));
-        let Some(pod) = old.map(|old| old.number) else { continue };
-        match (new.is_some(), place.fit == Fit::Runs, is_available(old)) {
+        let Some(pod) = old.map(|old| old.index) else { continue };
+        match (new.is_some(), node.fit == Fit::Eligible, is_available(old)) {
             (true, _, _) if is_available(new) => changes.delete.push(pod),
             (true, _, _) => surging = surging.saturating_add(1),
-            (false, true, true) => candidates.push(place.number),
-            (false, true, false) => changes.create.push(place.number),
+            (false, true, true) => candidates.push(node.index),
+            (false, true, false) => changes.create.push(node.index),
             // In Kubernetes issue 118823, a node that was no longer eligible blocked the update forever.
-            (false, false, true) => leaving.push(pod),
+            (false, false, true) => removable.push(pod),
             (false, false, false) => changes.delete.push(pod),
         }
     }
     changes.create.extend(candidates.into_iter().take(max_surge.saturating_sub(surging)));
     // With surge, the number of available pods must not drop below the number of eligible nodes.
-    let desired = places.iter().filter(|place| place.fit == Fit::Runs).count();
-    changes.delete.extend(leaving.into_iter().take(available.saturating_sub(desired)));
+    let desired = nodes.iter().filter(|node| node.fit == Fit::Eligible).count();
+    changes.delete.extend(removable.into_iter().take(available.saturating_sub(desired)));
     changes
 }

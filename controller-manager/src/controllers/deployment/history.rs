@@ -8,7 +8,7 @@ use crate::runtime::Action;
 
 /// Deletes the oldest revisions that exceed `revisionHistoryLimit`. A revision that still has replicas is skipped, and
 /// no newer revision is deleted in its place.
-pub fn forget(deployment: &Deployment, old: &[&ReplicaSet]) -> Vec<Action> {
+pub fn prune(deployment: &Deployment, old: &[&ReplicaSet]) -> Vec<Action> {
     let Some(limit) = deployment.spec.revision_history_limit.filter(|limit| *limit != i32::MAX) else {
         return Vec::new();
     };

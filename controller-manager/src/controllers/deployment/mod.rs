@@ -4,19 +4,19 @@
 //! the new ReplicaSet, `status` computes the counts and conditions, and `history` deletes old ReplicaSets.
 
 #[cfg(test)]
-mod every_rollout;
+mod exhaustive_rollout_tests;
 #[cfg(test)]
-mod every_scaling;
+mod exhaustive_scaling_tests;
 mod history;
 mod plan;
 mod proportional;
 mod revision;
 mod rolling;
+#[cfg(test)]
+mod simulation;
 mod status;
 #[cfg(test)]
 mod traces;
-#[cfg(test)]
-mod world;
 
 use std::sync::Arc;
 
@@ -42,7 +42,7 @@ pub struct Observed {
     /// Names of the ReplicaSets in the namespace that this Deployment does not control.
     pub taken_names: Vec<String>,
     /// Number of non-terminal pods of each ReplicaSet, including terminating pods, in the order of `replica_sets`.
-    pub pods: Vec<usize>,
+    pub pod_counts: Vec<usize>,
     /// The error of the previous reconciliation, if it failed.
     pub failure: Option<String>,
 }
@@ -54,16 +54,16 @@ impl Controller for DeploymentController {
 
     fn keys(&self, change: &ObjectChange, caches: &Caches) -> Vec<Key> {
         let mut keys = Vec::new();
-        for meta in change.both() {
+        for meta in change.old_and_new() {
             match change.kind {
                 CachedKind::Deployment => keys.push(Key::new(&meta.namespace, &meta.name)),
                 CachedKind::ReplicaSet => match meta::controller_of(meta) {
                     Some(owner) if owner.kind == "Deployment" => keys.push(Key::new(&meta.namespace, &owner.name)),
                     Some(_) => {}
-                    None => keys.extend(selecting(caches, meta)),
+                    None => keys.extend(matching_deployments(caches, meta)),
                 },
                 // The `Recreate` strategy waits until the last old pod is deleted.
-                CachedKind::Pod if change.new.is_none() => keys.extend(owner_of_pod(caches, meta)),
+                CachedKind::Pod if change.new.is_none() => keys.extend(deployment_of_pod(caches, meta)),
                 _ => {}
             }
         }
@@ -89,7 +89,7 @@ impl Controller for DeploymentController {
             pods.iter().filter(|pod| !squall_api::kinds::is_pod_terminal(pod)).count()
         });
         Some(Observed {
-            pods: pods.collect(),
+            pod_counts: pods.collect(),
             taken_names: others.map(|rs| rs.metadata.name.clone()).collect(),
             failure: failure.map(str::to_owned),
             deployment,
@@ -102,7 +102,7 @@ impl Controller for DeploymentController {
     }
 }
 
-fn selecting(caches: &Caches, meta: &squall_api::metav1::v1::ObjectMeta) -> Vec<Key> {
+fn matching_deployments(caches: &Caches, meta: &squall_api::metav1::v1::ObjectMeta) -> Vec<Key> {
     let selects = |deployment: &Deployment| {
         Selector::from_label_selector(deployment.spec.selector.as_ref())
             .is_some_and(|selector| selector.matches(&meta.labels))
@@ -111,7 +111,7 @@ fn selecting(caches: &Caches, meta: &squall_api::metav1::v1::ObjectMeta) -> Vec<
     deployments.iter().filter(|d| selects(d)).map(|d| Key::new(&d.metadata.namespace, &d.metadata.name)).collect()
 }
 
-fn owner_of_pod(caches: &Caches, pod: &squall_api::metav1::v1::ObjectMeta) -> Option<Key> {
+fn deployment_of_pod(caches: &Caches, pod: &squall_api::metav1::v1::ObjectMeta) -> Option<Key> {
     let set = meta::controller_of(pod).filter(|owner| owner.kind == "ReplicaSet")?;
     let set = caches.replica_sets.get(&pod.namespace, &set.name)?;
     let deployment = meta::controller_of(&set.metadata)?;

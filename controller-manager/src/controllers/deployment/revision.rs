@@ -15,11 +15,11 @@ pub fn next_revision<'a>(old: impl Iterator<Item = &'a ReplicaSet>) -> i64 {
 }
 
 /// Returns the name of the ReplicaSet for the Deployment's current template.
-pub fn name_of_new(deployment: &Deployment) -> String {
+pub fn new_replica_set_name(deployment: &Deployment) -> String {
     let hash = hash::pod_template_hash(&deployment.spec.template, deployment.status.collision_count);
     let name = &deployment.metadata.name;
-    let fits = name.get(..252_usize.saturating_sub(hash.len())).unwrap_or(name);
-    format!("{fits}-{hash}")
+    let truncated = name.get(..252_usize.saturating_sub(hash.len())).unwrap_or(name);
+    format!("{truncated}-{hash}")
 }
 
 /// Builds the ReplicaSet for the Deployment's template.
@@ -30,7 +30,7 @@ pub fn new_replica_set(deployment: &Deployment, revision: i64, replicas: i32, ma
     template.metadata.labels.insert(HASH_LABEL.to_owned(), hash.clone());
     let mut selector = deployment.spec.selector.clone().unwrap_or_default();
     selector.match_labels.insert(HASH_LABEL.to_owned(), hash);
-    set.metadata.name = name_of_new(deployment);
+    set.metadata.name = new_replica_set_name(deployment);
     set.metadata.namespace.clone_from(&deployment.metadata.namespace);
     set.metadata.labels.clone_from(&template.metadata.labels);
     set.metadata.owner_references.push(meta::controller_reference(deployment));
@@ -42,12 +42,12 @@ pub fn new_replica_set(deployment: &Deployment, revision: i64, replicas: i32, ma
     };
     copy_annotations(deployment, &mut set.metadata.annotations);
     set.metadata.annotations.insert(REVISION.to_owned(), revision.to_string());
-    set_sizes(&mut set.metadata.annotations, deployment.spec.replicas.unwrap_or(1), max_replicas);
+    set_replica_annotations(&mut set.metadata.annotations, deployment.spec.replicas.unwrap_or(1), max_replicas);
     set
 }
 
 /// Records the desired and maximum replica counts that a ReplicaSet's size is based on.
-pub fn set_sizes(annotations: &mut BTreeMap<String, String>, desired: i32, max_replicas: i32) {
+pub fn set_replica_annotations(annotations: &mut BTreeMap<String, String>, desired: i32, max_replicas: i32) {
     annotations.insert(DESIRED.to_owned(), desired.to_string());
     annotations.insert(MAX_REPLICAS.to_owned(), max_replicas.to_string());
 }
@@ -58,7 +58,7 @@ fn copy_annotations(deployment: &Deployment, annotations: &mut BTreeMap<String, 
 }
 
 /// Returns the new ReplicaSet with updated annotations and `minReadySeconds`, or `None` if it is already up to date.
-pub fn synced(deployment: &Deployment, set: &ReplicaSet, revision_now: i64) -> Option<ReplicaSet> {
+pub fn synced(deployment: &Deployment, set: &ReplicaSet, current_revision: i64) -> Option<ReplicaSet> {
     let mut synced = set.clone();
     let annotations = &mut synced.metadata.annotations;
     copy_annotations(deployment, annotations);
@@ -67,17 +67,17 @@ pub fn synced(deployment: &Deployment, set: &ReplicaSet, revision_now: i64) -> O
         None => Some(0),
         Some(text) => text.parse::<i64>().ok(),
     };
-    if number.is_some_and(|number| number < revision_now) {
-        annotations.insert(REVISION.to_owned(), revision_now.to_string());
+    if number.is_some_and(|number| number < current_revision) {
+        annotations.insert(REVISION.to_owned(), current_revision.to_string());
         if let Some(before) = before {
-            remember(annotations, &before);
+            append_to_history(annotations, &before);
         }
     }
     synced.spec.min_ready_seconds = deployment.spec.min_ready_seconds;
     (synced != *set).then_some(synced)
 }
 
-fn remember(annotations: &mut BTreeMap<String, String>, revision: &str) {
+fn append_to_history(annotations: &mut BTreeMap<String, String>, revision: &str) {
     let history = annotations.entry(REVISION_HISTORY.to_owned()).or_default();
     let mut revisions: Vec<&str> = history.split(',').filter(|text| !text.is_empty()).collect();
     revisions.push(revision);

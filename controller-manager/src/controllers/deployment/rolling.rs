@@ -33,8 +33,8 @@ pub fn new_size(limits: &Limits, new: i32, total: i32) -> i32 {
     if new > limits.desired {
         return limits.desired;
     }
-    let room = limits.max_total().saturating_sub(total);
-    if room <= 0 { new } else { new.saturating_add(room.min(limits.desired.saturating_sub(new))) }
+    let headroom = limits.max_total().saturating_sub(total);
+    if headroom <= 0 { new } else { new.saturating_add(headroom.min(limits.desired.saturating_sub(new))) }
 }
 
 /// (2) Returns the next sizes of the old ReplicaSets, oldest first.
@@ -43,16 +43,16 @@ pub fn old_sizes(limits: &Limits, new: Sizes, old: &[Sizes]) -> Vec<i32> {
     let mut sizes: Vec<i32> = old.iter().map(|set| set.spec).collect();
     let unavailable_new = new.spec.saturating_sub(new.available);
     let total = counts::total(sizes.iter().copied().chain([new.spec]));
-    let may_go = total.saturating_sub(limits.min_available()).saturating_sub(unavailable_new);
-    if may_go <= 0 {
+    let max_scale_down = total.saturating_sub(limits.min_available()).saturating_sub(unavailable_new);
+    if max_scale_down <= 0 {
         return sizes;
     }
     // Remove unavailable replicas first, because they serve no requests.
-    let mut left = may_go;
+    let mut remaining = max_scale_down;
     for (size, set) in sizes.iter_mut().zip(old) {
-        let down = left.min(set.spec.saturating_sub(set.available)).max(0);
+        let down = remaining.min(set.spec.saturating_sub(set.available)).max(0);
         *size = size.saturating_sub(down);
-        left = left.saturating_sub(down);
+        remaining = remaining.saturating_sub(down);
     }
     // Then remove available replicas, as long as enough remain available.
     let available = counts::total(old.iter().map(|set| set.available).chain([new.available]));
@@ -91,17 +91,21 @@ mod tests {
     }
 
     #[test]
-    fn what_was_given_up_already_is_not_given_up_again() {
+    fn replicas_pending_deletion_do_not_count_as_available() {
         // The old ReplicaSet requests 3 replicas, but its status still includes 2 that are being deleted.
         let (new, old) = (Sizes::of(4, 3), Sizes::of(3, 5));
         assert_eq!(old_sizes(&limits(6, "25%", "25%"), new, &[old]), [2], "3 new and 2 old replicas are 6 minus 1");
     }
 
     #[test]
-    fn a_version_that_never_becomes_available_stops_the_rollout() {
+    fn unavailable_new_version_blocks_rollout() {
         let limits = limits(10, "25%", "25%");
         let (new, old) = (Sizes { spec: 5, available: 0 }, Sizes { spec: 8, available: 8 });
         assert_eq!(old_sizes(&limits, new, &[old]), [8]);
-        assert_eq!(old_sizes(&limits, old, &[Sizes { spec: 5, available: 0 }]), [0], "a rollback removes the bad version immediately");
+        assert_eq!(
+            old_sizes(&limits, old, &[Sizes { spec: 5, available: 0 }]),
+            [0],
+            "a rollback removes the bad version immediately"
+        );
     }
 }

@@ -24,29 +24,29 @@ pub fn has_deadline(deployment: &Deployment) -> bool {
     deployment.spec.progress_deadline_seconds.is_some_and(|seconds| seconds != NO_DEADLINE)
 }
 
-fn condition<'a>(status: &'a DeploymentStatus, kind: &str) -> Option<&'a DeploymentCondition> {
-    status.conditions.iter().find(|condition| condition.r#type == kind)
+fn condition<'a>(status: &'a DeploymentStatus, condition_type: &str) -> Option<&'a DeploymentCondition> {
+    status.conditions.iter().find(|condition| condition.r#type == condition_type)
 }
 
 /// Sets a condition, unless its status and reason are the same as before. The transition time changes only with the
 /// status.
 pub fn set_condition(
     status: &mut DeploymentStatus,
-    kind: &str,
+    condition_type: &str,
     value: &str,
     reason: &str,
     message: String,
     now: Timestamp,
 ) {
     let now = Time::from_timestamp(now);
-    let before = condition(status, kind);
+    let before = condition(status, condition_type);
     if before.is_some_and(|before| before.status == value && before.reason == reason) {
         return;
     }
     let transition = before.filter(|before| before.status == value).map_or(now, |before| before.last_transition_time);
-    status.conditions.retain(|condition| condition.r#type != kind);
+    status.conditions.retain(|condition| condition.r#type != condition_type);
     status.conditions.push(DeploymentCondition {
-        r#type: kind.to_owned(),
+        r#type: condition_type.to_owned(),
         status: value.to_owned(),
         reason: reason.to_owned(),
         message,
@@ -66,7 +66,7 @@ pub fn has_progressing(status: &DeploymentStatus) -> bool {
 }
 
 /// Records in the status that the Deployment was paused or resumed. Returns `true` if the status changed.
-pub fn note_pause(deployment: &Deployment, status: &mut DeploymentStatus, now: Timestamp) -> bool {
+pub fn update_paused_condition(deployment: &Deployment, status: &mut DeploymentStatus, now: Timestamp) -> bool {
     let reason = condition(status, PROGRESSING).map_or("", |condition| condition.reason.as_str());
     if !has_deadline(deployment) || reason == TIMED_OUT {
         return false;
@@ -82,7 +82,7 @@ pub fn note_pause(deployment: &Deployment, status: &mut DeploymentStatus, now: T
 }
 
 /// Returns the status with updated counts and an updated `Available` condition. Other conditions are unchanged.
-pub fn counted(
+pub fn compute(
     deployment: &Deployment,
     sets: &[&ReplicaSet],
     new: Option<&ReplicaSet>,
@@ -123,7 +123,7 @@ pub fn is_complete(deployment: &Deployment, status: &DeploymentStatus) -> bool {
 
 /// Updates the Progressing condition by comparing the counts with the stored status. Returns the time until the next
 /// check.
-pub fn estimate_progress(
+pub fn update_progress(
     deployment: &Deployment,
     status: &mut DeploymentStatus,
     new: Option<&ReplicaSet>,
@@ -165,8 +165,8 @@ pub fn estimate_progress(
         return None;
     }
     let current = condition(status, PROGRESSING)?;
-    let left = deadline(deployment, current, timing).duration_since(now);
-    Some(Duration::try_from(left).unwrap_or_default().saturating_add(timing.seconds(1)))
+    let remaining = deadline(deployment, current, timing).duration_since(now);
+    Some(Duration::try_from(remaining).unwrap_or_default().saturating_add(timing.seconds(1)))
 }
 
 fn deadline(deployment: &Deployment, condition: &DeploymentCondition, timing: &Timing) -> Timestamp {
@@ -183,7 +183,12 @@ fn has_progressed(new: &DeploymentStatus, old: &DeploymentStatus) -> bool {
 }
 
 /// Copies the `ReplicaFailure` condition from the ReplicaSets. The new ReplicaSet takes precedence.
-pub fn note_failure(status: &mut DeploymentStatus, sets: &[&ReplicaSet], new: Option<&ReplicaSet>, now: Timestamp) {
+pub fn update_replica_failure(
+    status: &mut DeploymentStatus,
+    sets: &[&ReplicaSet],
+    new: Option<&ReplicaSet>,
+    now: Timestamp,
+) {
     let failure = |set: &ReplicaSet| {
         set.status.conditions.iter().find(|c| c.r#type == REPLICA_FAILURE && c.status == "True").cloned()
     };

@@ -10,8 +10,8 @@ use std::sync::Arc;
 
 use jiff::Timestamp;
 use squall_api::core::v1::Pod;
-use squall_api::disruption::{Wanted, budget, failed, is_for, is_relative, wanted};
-use squall_api::happening::{EventType, Happening, ObjectId};
+use squall_api::disruption::{ExpectedScale, budget, expected_scale, failed, is_for, is_relative};
+use squall_api::event_record::{EventRecord, EventType, ObjectId};
 use squall_api::labels::Selector;
 use squall_api::metav1::v1::OwnerReference;
 use squall_api::policy::v1::PodDisruptionBudget;
@@ -20,7 +20,7 @@ use squall_process::Timing;
 use crate::runtime::{Action, CachedKind, Caches, Controller, Key, ObjectChange, Plan};
 
 /// The prefix of a key that names a pod. It cannot collide with the name of a PodDisruptionBudget.
-const POD: &str = "pods/";
+const POD_KEY_PREFIX: &str = "pods/";
 /// Keeps the status of PodDisruptionBudgets up to date.
 pub struct DisruptionController {
     pub timing: Timing,
@@ -29,17 +29,17 @@ pub struct DisruptionController {
 /// The observed state of a PodDisruptionBudget or of a pod.
 pub enum Observed {
     /// A PodDisruptionBudget.
-    Budget(Covered),
+    Budget(ObservedBudget),
     /// A pod whose `DisruptionTarget` condition may be stale.
     Pod(Arc<Pod>),
 }
 
 /// A PodDisruptionBudget and the pods that it selects.
-pub struct Covered {
+pub struct ObservedBudget {
     budget: Arc<PodDisruptionBudget>,
     pods: Vec<Arc<Pod>>,
     /// The number of pods that the pods' controllers expect, or the reason why it cannot be determined.
-    wanted: Result<Wanted, String>,
+    expected: Result<ExpectedScale, String>,
 }
 
 impl Controller for DisruptionController {
@@ -55,7 +55,10 @@ impl Controller for DisruptionController {
         match change.kind {
             CachedKind::PodDisruptionBudget => vec![Key::new(&meta.namespace, &meta.name)],
             CachedKind::Pod => {
-                let pod = caches.pods.get(&meta.namespace, &meta.name).filter(|pod| stale::target(pod).is_some());
+                let pod = caches
+                    .pods
+                    .get(&meta.namespace, &meta.name)
+                    .filter(|pod| stale::disruption_condition(pod).is_some());
                 budgets().chain(pod.map(|pod| key_of(&pod))).collect()
             }
             // These kinds can have a scale subresource, which determines the expected number of pods.
@@ -70,25 +73,30 @@ impl Controller for DisruptionController {
     fn all_keys(&self, caches: &Caches) -> Vec<Key> {
         let (budgets, pods) = (caches.disruption_budgets.all(), caches.pods.all());
         let budgets = budgets.iter().map(|budget| Key::new(&budget.metadata.namespace, &budget.metadata.name));
-        budgets.chain(pods.iter().filter(|pod| stale::target(pod).is_some()).map(|pod| key_of(pod))).collect()
+        budgets
+            .chain(pods.iter().filter(|pod| stale::disruption_condition(pod).is_some()).map(|pod| key_of(pod)))
+            .collect()
     }
 
     fn observe(&self, caches: &Caches, key: &Key, _: Option<&str>) -> Option<Observed> {
-        if let Some(name) = key.name.strip_prefix(POD) {
+        if let Some(name) = key.name.strip_prefix(POD_KEY_PREFIX) {
             return caches.pods.get(&key.namespace, name).map(Observed::Pod);
         }
         let budget = caches.disruption_budgets.get(&key.namespace, &key.name)?;
         let mut pods = caches.pods.in_namespace(&key.namespace);
         pods.retain(|pod| is_for(&budget, pod));
         let find = |namespace: &str, owner: &OwnerReference| scale::of_controller(caches, namespace, owner);
-        let wanted =
-            if is_relative(&budget) { wanted(pods.iter().map(AsRef::as_ref), find) } else { Ok(Wanted::default()) };
-        Some(Observed::Budget(Covered { budget, pods, wanted }))
+        let expected = if is_relative(&budget) {
+            expected_scale(pods.iter().map(AsRef::as_ref), find)
+        } else {
+            Ok(ExpectedScale::default())
+        };
+        Some(Observed::Budget(ObservedBudget { budget, pods, expected }))
     }
 
     fn plan(&self, observed: Observed, now: Timestamp) -> Plan {
         match observed {
-            Observed::Budget(covered) => plan(&covered, now),
+            Observed::Budget(observed_budget) => plan(&observed_budget, now),
             // Kubernetes also resets the condition after two minutes.
             Observed::Pod(pod) => stale::plan(&pod, self.timing.seconds(120), now),
         }
@@ -96,38 +104,40 @@ impl Controller for DisruptionController {
 }
 
 fn key_of(pod: &Pod) -> Key {
-    Key::new(&pod.metadata.namespace, format!("{POD}{}", pod.metadata.name))
+    Key::new(&pod.metadata.namespace, format!("{POD_KEY_PREFIX}{}", pod.metadata.name))
 }
 
-fn plan(Covered { budget: before, pods, wanted }: &Covered, now: Timestamp) -> Plan {
-    let (status, event, wake_after) = match wanted {
-        Ok(wanted) => {
-            let counted = budget(before, pods.iter().map(AsRef::as_ref), wanted.pods, now);
+fn plan(ObservedBudget { budget: before, pods, expected }: &ObservedBudget, now: Timestamp) -> Plan {
+    let (status, event, requeue_after) = match expected {
+        Ok(expected) => {
+            let counted = budget(before, pods.iter().map(AsRef::as_ref), expected.pods, now);
             let event = match () {
                 () if pods.is_empty() => Some((EventType::Normal, "NoPods", "No matching pods found".to_owned())),
-                () if wanted.has_unmanaged => Some((EventType::Warning, "UnmanagedPods", unmanaged(before))),
+                () if expected.has_unmanaged => {
+                    Some((EventType::Warning, "UnmanagedPods", unmanaged_pods_message(before)))
+                }
                 () => None,
             };
             (counted.status(before, now), event, counted.recount_after(now))
         }
-        Err(why) => {
-            let message = format!("Failed to calculate the number of expected pods: {why}");
+        Err(cause) => {
+            let message = format!("Failed to calculate the number of expected pods: {cause}");
             let event = (EventType::Warning, "CalculateExpectedPodCountFailed", message);
-            (failed(before, why.clone(), now), Some(event), None)
+            (failed(before, cause.clone(), now), Some(event), None)
         }
     };
     if status == before.status {
-        return Plan { wake_after, ..Plan::default() };
+        return Plan { requeue_after, ..Plan::default() };
     }
     let event = event.map(|(event_type, reason, message)| {
-        Action::Record(Happening { object: ObjectId::of(before.as_ref()), event_type, reason, message })
+        Action::Record(EventRecord { object: ObjectId::of(before.as_ref()), event_type, reason, message })
     });
     let changed = PodDisruptionBudget { status, ..before.as_ref().clone() };
     let update = Action::UpdateStatus(Box::new(changed.into()));
-    Plan { wake_after, ..Plan::of(event.into_iter().chain([update]).collect()) }
+    Plan { requeue_after, ..Plan::of(event.into_iter().chain([update]).collect()) }
 }
 
-fn unmanaged(budget: &PodDisruptionBudget) -> String {
+fn unmanaged_pods_message(budget: &PodDisruptionBudget) -> String {
     let selector = Selector::from_label_selector(budget.spec.selector.as_ref()).unwrap_or_default();
     format!(
         "Pods selected by this PodDisruptionBudget (selector: {selector}) were found to be unmanaged. As a result, the \
@@ -142,10 +152,15 @@ mod tests {
     use serde_json::{Value, json};
 
     /// Returns the event reason and the status that the plan writes.
-    fn planned(before: &PodDisruptionBudget, pods: usize, wanted: Result<Wanted, String>) -> Option<(String, Value)> {
+    fn planned(
+        before: &PodDisruptionBudget,
+        pods: usize,
+        expected: Result<ExpectedScale, String>,
+    ) -> Option<(String, Value)> {
         let ready = json!({"status": {"conditions": [{"type": "Ready", "status": "True"}]}});
         let pods = std::iter::repeat_n(Arc::new(serde_json::from_value(ready).unwrap()), pods).collect();
-        let actions = plan(&Covered { budget: Arc::new(before.clone()), pods, wanted }, Timestamp::UNIX_EPOCH).actions;
+        let actions =
+            plan(&ObservedBudget { budget: Arc::new(before.clone()), pods, expected }, Timestamp::UNIX_EPOCH).actions;
         let event = actions.iter().find_map(|action| match action {
             Action::Record(event) => Some(event.reason.to_owned()),
             _ => None,
@@ -153,25 +168,25 @@ mod tests {
         match actions.into_iter().next_back()? {
             Action::UpdateStatus(object) => {
                 let status = PodDisruptionBudget::try_from(*object).unwrap().status;
-                let shown = json!([status.expected_pods, status.disruptions_allowed, status.conditions[0].reason]);
-                Some((event.unwrap_or_default(), shown))
+                let summary = json!([status.expected_pods, status.disruptions_allowed, status.conditions[0].reason]);
+                Some((event.unwrap_or_default(), summary))
             }
             other => unreachable!("{other:?}"),
         }
     }
 
     #[test]
-    fn a_budget_says_what_is_left_of_it_and_what_is_wrong() {
+    fn status_reports_allowed_disruptions_and_errors() {
         let budget = |spec: Value| -> PodDisruptionBudget {
             serde_json::from_value(json!({"metadata": {"generation": 1}, "spec": spec})).unwrap()
         };
-        let wanted = |pods, has_unmanaged| Ok(Wanted { pods, has_unmanaged });
-        for (spec, pods, wanted, event, status) in [
-            (json!({"minAvailable": 2}), 3, wanted(0, false), "", json!([3, 1, "SufficientPods"])),
-            (json!({"minAvailable": 3}), 3, wanted(0, false), "", json!([3, 0, "InsufficientPods"])),
-            (json!({"maxUnavailable": 1}), 2, wanted(2, false), "", json!([2, 1, "SufficientPods"])),
-            (json!({"maxUnavailable": 1}), 2, wanted(0, true), "UnmanagedPods", json!([0, 0, "InsufficientPods"])),
-            (json!({"maxUnavailable": 1}), 0, wanted(0, false), "NoPods", json!([0, 0, "InsufficientPods"])),
+        let expected = |pods, has_unmanaged| Ok(ExpectedScale { pods, has_unmanaged });
+        for (spec, pods, expected, event, status) in [
+            (json!({"minAvailable": 2}), 3, expected(0, false), "", json!([3, 1, "SufficientPods"])),
+            (json!({"minAvailable": 3}), 3, expected(0, false), "", json!([3, 0, "InsufficientPods"])),
+            (json!({"maxUnavailable": 1}), 2, expected(2, false), "", json!([2, 1, "SufficientPods"])),
+            (json!({"maxUnavailable": 1}), 2, expected(0, true), "UnmanagedPods", json!([0, 0, "InsufficientPods"])),
+            (json!({"maxUnavailable": 1}), 0, expected(0, false), "NoPods", json!([0, 0, "InsufficientPods"])),
             (
                 json!({"maxUnavailable": 1}),
                 1,
@@ -180,26 +195,27 @@ mod tests {
                 json!([0, 0, "SyncFailed"]),
             ),
         ] {
-            let found = planned(&budget(spec.clone()), pods, wanted);
+            let found = planned(&budget(spec.clone()), pods, expected);
             assert_eq!(found, Some((event.to_owned(), status)), "{spec}");
         }
     }
 
     #[test]
-    fn a_status_is_written_once() {
+    fn unchanged_status_is_not_rewritten() {
         let mut before = PodDisruptionBudget::default();
-        for wanted in [Ok(Wanted::default()), Err("no".to_owned())] {
-            let covered = |budget: &PodDisruptionBudget| Covered {
+        for expected in [Ok(ExpectedScale::default()), Err("no".to_owned())] {
+            let observed_budget = |budget: &PodDisruptionBudget| ObservedBudget {
                 budget: Arc::new(budget.clone()),
                 pods: Vec::new(),
-                wanted: wanted.clone(),
+                expected: expected.clone(),
             };
-            let Some(Action::UpdateStatus(object)) = plan(&covered(&before), Timestamp::UNIX_EPOCH).actions.pop()
+            let Some(Action::UpdateStatus(object)) =
+                plan(&observed_budget(&before), Timestamp::UNIX_EPOCH).actions.pop()
             else {
                 unreachable!("expected a status update")
             };
             before = PodDisruptionBudget::try_from(*object).unwrap();
-            assert_eq!(plan(&covered(&before), Timestamp::UNIX_EPOCH), Plan::default());
+            assert_eq!(plan(&observed_budget(&before), Timestamp::UNIX_EPOCH), Plan::default());
         }
     }
 }

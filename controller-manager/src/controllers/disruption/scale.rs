@@ -29,27 +29,27 @@ fn find(caches: &Caches, namespace: &str, owner: &OwnerReference) -> Option<Obje
 
 fn has_scale(caches: &Caches, kind: Kind) -> bool {
     match kind {
-        Kind::Custom(_) => path_of_replicas(caches, kind).is_some(),
-        _ => kind.has_part("scale"),
+        Kind::Custom(_) => spec_replicas_path(caches, kind).is_some(),
+        _ => kind.has_subresource("scale"),
     }
 }
 
 fn replicas(caches: &Caches, mut object: Object) -> Result<i32, String> {
     match &mut object {
-        Object::Kept(object) => Ok(object.scale().map_or(0, |(wanted, ..)| wanted)),
+        Object::Kept(object) => Ok(object.scale().map_or(0, |(desired, ..)| desired)),
         Object::Custom(object) => custom_replicas(caches, object),
         other => Ok(other.replicas_mut().and_then(|replicas| *replicas).unwrap_or(1)),
     }
 }
 
 fn custom_replicas(caches: &Caches, object: &CustomObject) -> Result<i32, String> {
-    let path = path_of_replicas(caches, Kind::Custom(object.kind())).unwrap_or_default();
+    let path = spec_replicas_path(caches, Kind::Custom(object.kind())).unwrap_or_default();
     let number = object.at(&path).and_then(|value| value.as_i64()).and_then(|number| i32::try_from(number).ok());
     number.ok_or_else(|| format!("the spec replicas field {path:?} does not exist"))
 }
 
 /// Returns the `specReplicasPath` of a custom resource, if it has a scale subresource.
-fn path_of_replicas(caches: &Caches, kind: Kind) -> Option<String> {
+fn spec_replicas_path(caches: &Caches, kind: Kind) -> Option<String> {
     let definition = caches.definitions.get("", &kind.info().plural_group())?;
     let version = definition.spec.versions.iter().find(|version| version.name == kind.info().version)?;
     Some(version.subresources.as_ref()?.scale.as_ref()?.spec_replicas_path.clone())
@@ -74,21 +74,21 @@ mod tests {
             meta
         };
         let deployment = json!({"metadata": meta("web"), "spec": {"replicas": 7}});
-        caches.deployments.show(serde_json::from_value::<Deployment>(deployment).unwrap(), 1);
+        caches.deployments.insert_for_test(serde_json::from_value::<Deployment>(deployment).unwrap(), 1);
         for meta in
             [owned("web-1", "Deployment", "web"), owned("lost", "Deployment", "gone"), owned("ro", "Rollout", "r")]
         {
             let set = json!({"metadata": meta, "spec": {"replicas": 3}});
-            caches.replica_sets.show(serde_json::from_value::<ReplicaSet>(set).unwrap(), 1);
+            caches.replica_sets.insert_for_test(serde_json::from_value::<ReplicaSet>(set).unwrap(), 1);
         }
         let kind = Kind::of_manifest("apps/v1", "StatefulSet").unwrap();
         let set = json!({"metadata": meta("db"), "spec": {"replicas": 2}});
-        caches.untyped.cache(kind).unwrap().show(Untyped(Object::from_json(kind, set).unwrap()), 1);
+        caches.untyped.cache(kind).unwrap().insert_for_test(Untyped(Object::from_json(kind, set).unwrap()), 1);
         caches
     }
 
     #[test]
-    fn any_owner_with_a_scale_counts() {
+    fn scale_is_found_for_any_scalable_owner() {
         let caches = caches();
         let scale = |uid: &str, replicas| Ok(Some(Scale { uid: uid.to_owned(), replicas }));
         for (api_version, kind, name, uid, expected) in [

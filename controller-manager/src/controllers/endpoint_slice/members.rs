@@ -20,9 +20,10 @@ pub fn groups<'a>(service: &Service, pods: impl Iterator<Item = &'a Pod>) -> Vec
     let mut groups: BTreeMap<Vec<(String, i32)>, Group> = BTreeMap::new();
     for pod in pods.filter(|pod| !pod.status.pod_ip.is_empty() && !is_pod_terminal(pod)) {
         let ports: Vec<EndpointPort> = service.spec.ports.iter().filter_map(|port| endpoint_port(port, pod)).collect();
-        let same = |port: &EndpointPort| (port.name.clone().unwrap_or_default(), port.port.unwrap_or(0));
-        let group =
-            groups.entry(ports.iter().map(same).collect()).or_insert_with(|| Group { ports, endpoints: Vec::new() });
+        let port_key = |port: &EndpointPort| (port.name.clone().unwrap_or_default(), port.port.unwrap_or(0));
+        let group = groups
+            .entry(ports.iter().map(port_key).collect())
+            .or_insert_with(|| Group { ports, endpoints: Vec::new() });
         group.endpoints.push(endpoint(service, pod));
     }
     groups.into_values().collect()
@@ -30,11 +31,13 @@ pub fn groups<'a>(service: &Service, pods: impl Iterator<Item = &'a Pod>) -> Vec
 
 /// Returns the container port that a service port targets in a pod; `None` if the pod has no port of that name and
 /// protocol (Kubernetes: `FindPort`).
-pub fn target(port: &ServicePort, pod: &Pod) -> Option<i32> {
+pub fn find_port(port: &ServicePort, pod: &Pod) -> Option<i32> {
     let named = |name: &str| {
         let sidecars = pod.spec.init_containers.iter().filter(|container| is_sidecar(container));
         let mut ports = pod.spec.containers.iter().chain(sidecars).flat_map(|container| &container.ports);
-        ports.find(|own| own.name == name && own.protocol == port.protocol).map(|own| own.container_port)
+        ports
+            .find(|container_port| container_port.name == name && container_port.protocol == port.protocol)
+            .map(|container_port| container_port.container_port)
     };
     match port.target_port.as_str() {
         Some(name) => named(name),
@@ -44,17 +47,17 @@ pub fn target(port: &ServicePort, pod: &Pod) -> Option<i32> {
 
 /// Returns the pod's hostname, if its subdomain is this Service.
 pub fn hostname(service: &Service, pod: &Pod) -> Option<String> {
-    let is_there = !pod.spec.hostname.is_empty()
+    let is_in_subdomain = !pod.spec.hostname.is_empty()
         && pod.spec.subdomain == service.metadata.name
         && pod.metadata.namespace == service.metadata.namespace;
-    is_there.then(|| pod.spec.hostname.clone())
+    is_in_subdomain.then(|| pod.spec.hostname.clone())
 }
 
 fn endpoint_port(port: &ServicePort, pod: &Pod) -> Option<EndpointPort> {
     Some(EndpointPort {
         name: Some(port.name.clone()),
         protocol: Some(port.protocol.clone()),
-        port: Some(target(port, pod)?),
+        port: Some(find_port(port, pod)?),
         app_protocol: port.app_protocol.clone(),
     })
 }
@@ -93,7 +96,7 @@ mod tests {
     use serde_json::{Value, json};
 
     #[test]
-    fn a_named_port_is_that_of_a_container_or_a_sidecar() {
+    fn named_port_resolves_in_containers_and_sidecars() {
         let pod: Pod = serde_json::from_value(json!({"spec": {
             "containers": [{"ports": [{"name": "http", "protocol": "TCP", "containerPort": 1}, {"name": "dns", "protocol": "TCP", "containerPort": 2}]}],
             "initContainers": [
@@ -114,12 +117,12 @@ mod tests {
         ] {
             let port = json!({"port": 80, "protocol": protocol, "targetPort": target_port});
             let port: ServicePort = serde_json::from_value(port).unwrap();
-            assert_eq!(target(&port, &pod), expected, "{target_port} {protocol}");
+            assert_eq!(find_port(&port, &pod), expected, "{target_port} {protocol}");
         }
     }
 
     #[test]
-    fn a_pod_has_a_name_in_the_service_of_its_subdomain() {
+    fn hostname_requires_matching_subdomain() {
         let mut service = Service::default();
         service.metadata.name = "db".to_owned();
         for (name, subdomain, expected) in

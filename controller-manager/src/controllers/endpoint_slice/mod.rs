@@ -19,7 +19,7 @@ pub(super) const MANAGED_BY: &str = "endpointslice.kubernetes.io/managed-by";
 const MANAGER: &str = "endpointslice-controller.k8s.io";
 
 /// Delay after a reconciliation, per 100 pods of the Service.
-const REST: Duration = Duration::from_millis(1);
+const COOLDOWN_PER_100_PODS: Duration = Duration::from_millis(1);
 
 /// Keeps the EndpointSlices of services up to date.
 pub struct EndpointSliceController;
@@ -39,8 +39,8 @@ impl Controller for EndpointSliceController {
     fn keys(&self, change: &ObjectChange, caches: &Caches) -> Vec<Key> {
         let slice_of = |meta: &ObjectMeta| meta.labels.get(SERVICE_NAME).map(|name| Key::new(&meta.namespace, name));
         match change.kind {
-            CachedKind::EndpointSlice => change.both().filter_map(slice_of).collect(),
-            _ => services_of(change, caches),
+            CachedKind::EndpointSlice => change.old_and_new().filter_map(slice_of).collect(),
+            _ => affected_services(change, caches),
         }
     }
 
@@ -68,9 +68,9 @@ impl Controller for EndpointSliceController {
 }
 
 /// Returns the Services affected by a change to a Service or a pod.
-pub fn services_of(change: &ObjectChange, caches: &Caches) -> Vec<Key> {
+pub fn affected_services(change: &ObjectChange, caches: &Caches) -> Vec<Key> {
     let mut keys = Vec::new();
-    for meta in change.both() {
+    for meta in change.old_and_new() {
         match change.kind {
             CachedKind::Service => keys.push(Key::new(&meta.namespace, &meta.name)),
             CachedKind::Pod => {
@@ -95,12 +95,14 @@ fn plan(observed: &Observed) -> Plan {
     if !is_managed(service) {
         return Plan::default();
     }
-    let ours = |slice: &&EndpointSlice| slice.metadata.labels.get(MANAGED_BY).is_some_and(|by| by == MANAGER);
-    let slices: Vec<&EndpointSlice> = observed.slices.iter().map(AsRef::as_ref).filter(ours).collect();
+    let is_managed_slice =
+        |slice: &&EndpointSlice| slice.metadata.labels.get(MANAGED_BY).is_some_and(|by| by == MANAGER);
+    let slices: Vec<&EndpointSlice> = observed.slices.iter().map(AsRef::as_ref).filter(is_managed_slice).collect();
     let groups = members::groups(service, observed.pods.iter().map(AsRef::as_ref));
     // Each reconciliation reads all pods, and in a large Service some pod is always changing, so limit the rate.
-    let rest = REST.saturating_mul(u32::try_from(observed.pods.len() / 100).unwrap_or(u32::MAX).min(100));
-    Plan { rest, ..Plan::of(plan::reconcile(service, groups, &slices)) }
+    let cooldown =
+        COOLDOWN_PER_100_PODS.saturating_mul(u32::try_from(observed.pods.len() / 100).unwrap_or(u32::MAX).min(100));
+    Plan { cooldown, ..Plan::of(plan::reconcile(service, groups, &slices)) }
 }
 
 /// Returns whether the endpoint controllers manage the Service's endpoints.
@@ -138,15 +140,15 @@ mod tests {
     }
 
     /// A Service and its slices. Writes are applied immediately.
-    struct World {
+    struct Simulation {
         service: Arc<Service>,
         slices: Vec<EndpointSlice>,
-        made: usize,
+        slices_created: usize,
     }
 
-    impl World {
+    impl Simulation {
         fn new(target: IntOrString) -> Self {
-            Self { service: service(target), slices: Vec::new(), made: 0 }
+            Self { service: service(target), slices: Vec::new(), slices_created: 0 }
         }
 
         /// Applies the plan for these pods, and returns the number of writes.
@@ -158,8 +160,8 @@ mod tests {
                 match action {
                     Action::Create(object) => {
                         let mut slice = EndpointSlice::try_from(*object).unwrap();
-                        self.made += 1;
-                        slice.metadata.uid = self.made.to_string();
+                        self.slices_created += 1;
+                        slice.metadata.uid = self.slices_created.to_string();
                         self.slices.push(slice);
                     }
                     Action::Update(object) => {
@@ -181,35 +183,35 @@ mod tests {
 
     #[test]
     fn terminating_pods_stay_but_are_not_ready() {
-        let mut world = World::new(IntOrString::int(8080));
-        let mut nowhere = pod(4, true, false).as_ref().clone();
-        nowhere.status.pod_ip.clear();
-        world.settle(vec![pod(1, true, false), pod(2, true, true), pod(3, false, false), Arc::new(nowhere)]);
+        let mut sim = Simulation::new(IntOrString::int(8080));
+        let mut without_ip = pod(4, true, false).as_ref().clone();
+        without_ip.status.pod_ip.clear();
+        sim.settle(vec![pod(1, true, false), pod(2, true, true), pod(3, false, false), Arc::new(without_ip)]);
         let conditions = |e: &Endpoint| (e.conditions.ready, e.conditions.serving, e.conditions.terminating);
-        let found: Vec<_> = world.slices[0].endpoints.iter().map(conditions).collect();
-        let yes_no = |ready, serving, terminating| (Some(ready), Some(serving), Some(terminating));
-        assert_eq!(found, [yes_no(true, true, false), yes_no(false, true, true), yes_no(false, false, false)]);
-        assert_eq!(world.slices[0].ports[0].port, Some(8080));
+        let found: Vec<_> = sim.slices[0].endpoints.iter().map(conditions).collect();
+        let expect = |ready, serving, terminating| (Some(ready), Some(serving), Some(terminating));
+        assert_eq!(found, [expect(true, true, false), expect(false, true, true), expect(false, false, false)]);
+        assert_eq!(sim.slices[0].ports[0].port, Some(8080));
     }
 
     #[test]
-    fn a_slice_has_at_most_a_hundred_endpoints_and_few_are_written() {
-        let mut world = World::new(IntOrString::int(8080));
+    fn slices_hold_at_most_100_endpoints_and_minimize_writes() {
+        let mut sim = Simulation::new(IntOrString::int(8080));
         let all = |count: usize| (0..count).map(|number| pod(number, true, false)).collect::<Vec<_>>();
-        assert_eq!((world.settle(vec![]), world.sizes()), (1, vec![0]), "one slice, even without endpoints");
-        assert_eq!((world.settle(all(250)), world.sizes()), (3, vec![100, 100, 50]));
-        assert_eq!(world.settle(all(250)), 0);
+        assert_eq!((sim.settle(vec![]), sim.sizes()), (1, vec![0]), "one slice, even without endpoints");
+        assert_eq!((sim.settle(all(250)), sim.sizes()), (3, vec![100, 100, 50]));
+        assert_eq!(sim.settle(all(250)), 0);
         let mut changed = all(250);
         changed[120] = pod(120, false, false);
-        assert_eq!(world.settle(changed), 1, "only the changed pod's slice is written");
-        assert_eq!((world.settle(all(251)), world.sizes()), (2, vec![100, 100, 51]));
-        assert_eq!((world.settle(all(100)), world.sizes()), (2, vec![100]));
-        assert_eq!((world.settle(vec![]), world.sizes()), (1, vec![0]));
+        assert_eq!(sim.settle(changed), 1, "only the changed pod's slice is written");
+        assert_eq!((sim.settle(all(251)), sim.sizes()), (2, vec![100, 100, 51]));
+        assert_eq!((sim.settle(all(100)), sim.sizes()), (2, vec![100]));
+        assert_eq!((sim.settle(vec![]), sim.sizes()), (1, vec![0]));
     }
 
     #[test]
-    fn pods_that_name_their_ports_differently_are_in_slices_of_their_own() {
-        let mut world = World::new(IntOrString::string("http"));
+    fn pods_with_different_named_ports_get_separate_slices() {
+        let mut sim = Simulation::new(IntOrString::string("http"));
         let named = |number: usize, port: i32| {
             let mut pod = pod(number, true, false).as_ref().clone();
             let ports =
@@ -217,9 +219,9 @@ mod tests {
             pod.spec.containers.push(Container { ports, ..Container::default() });
             Arc::new(pod)
         };
-        world.settle(vec![named(1, 8080), named(2, 9090), named(3, 8080)]);
+        sim.settle(vec![named(1, 8080), named(2, 9090), named(3, 8080)]);
         let mut found: Vec<(Option<i32>, usize)> =
-            world.slices.iter().map(|slice| (slice.ports[0].port, slice.endpoints.len())).collect();
+            sim.slices.iter().map(|slice| (slice.ports[0].port, slice.endpoints.len())).collect();
         found.sort_unstable();
         assert_eq!(found, [(Some(8080), 2), (Some(9090), 1)]);
     }

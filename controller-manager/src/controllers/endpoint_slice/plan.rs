@@ -12,25 +12,25 @@ use super::{MANAGED_BY, MANAGER, SERVICE_NAME};
 use crate::runtime::Action;
 
 /// Maximum number of endpoints in a slice (Kubernetes: `--max-endpoints-per-slice`).
-const MOST: usize = 100;
+const MAX_ENDPOINTS_PER_SLICE: usize = 100;
 const HEADLESS: &str = "service.kubernetes.io/headless";
 
 /// Returns the actions that bring the slices up to date. There is always one slice, even without endpoints.
 pub fn reconcile(service: &Service, groups: Vec<Group>, slices: &[&EndpointSlice]) -> Vec<Action> {
-    let nothing =
+    let empty_group =
         || Group { ports: slices.first().map(|slice| slice.ports.clone()).unwrap_or_default(), endpoints: vec![] };
-    let groups = if groups.is_empty() { vec![nothing()] } else { groups };
+    let groups = if groups.is_empty() { vec![empty_group()] } else { groups };
     let mut actions = Vec::new();
-    let mut left: Vec<&EndpointSlice> = slices.to_vec();
+    let mut remaining: Vec<&EndpointSlice> = slices.to_vec();
     for group in groups {
-        let (mine, others): (Vec<_>, Vec<_>) = left.into_iter().partition(|slice| slice.ports == group.ports);
-        left = others;
+        let (matching, others): (Vec<_>, Vec<_>) = remaining.into_iter().partition(|slice| slice.ports == group.ports);
+        remaining = others;
         // Reuse an empty placeholder slice for the first endpoints.
-        let placeholder = left.iter().position(|slice| mine.is_empty() && slice.endpoints.is_empty());
-        let mine = placeholder.map(|at| vec![left.remove(at)]).unwrap_or(mine);
-        actions.extend(fill(service, group, &mine));
+        let placeholder = remaining.iter().position(|slice| matching.is_empty() && slice.endpoints.is_empty());
+        let matching = placeholder.map(|at| vec![remaining.remove(at)]).unwrap_or(matching);
+        actions.extend(fill(service, group, &matching));
     }
-    actions.extend(left.into_iter().map(delete));
+    actions.extend(remaining.into_iter().map(delete));
     actions
 }
 
@@ -41,40 +41,40 @@ fn uid(endpoint: &Endpoint) -> &str {
 fn fill(service: &Service, group: Group, slices: &[&EndpointSlice]) -> Vec<Action> {
     let ports = group.ports;
     let order: HashMap<String, usize> =
-        group.endpoints.iter().enumerate().map(|(place, endpoint)| (uid(endpoint).to_owned(), place)).collect();
-    let mut wanted: BTreeMap<usize, Endpoint> = group.endpoints.into_iter().enumerate().collect();
-    let mut kept: Vec<Vec<Endpoint>> = slices
+        group.endpoints.iter().enumerate().map(|(index, endpoint)| (uid(endpoint).to_owned(), index)).collect();
+    let mut desired: BTreeMap<usize, Endpoint> = group.endpoints.into_iter().enumerate().collect();
+    let mut assigned: Vec<Vec<Endpoint>> = slices
         .iter()
-        .map(|slice| slice.endpoints.iter().filter_map(|old| wanted.remove(order.get(uid(old))?)).collect())
+        .map(|slice| slice.endpoints.iter().filter_map(|old| desired.remove(order.get(uid(old))?)).collect())
         .collect();
-    let mut new: Vec<Endpoint> = wanted.into_values().collect();
-    for endpoints in &mut kept {
-        let room = MOST.saturating_sub(endpoints.len()).min(new.len());
-        endpoints.extend(new.drain(..room));
+    let mut new: Vec<Endpoint> = desired.into_values().collect();
+    for endpoints in &mut assigned {
+        let capacity = MAX_ENDPOINTS_PER_SLICE.saturating_sub(endpoints.len()).min(new.len());
+        endpoints.extend(new.drain(..capacity));
     }
     let mut actions = Vec::new();
     // If there are no endpoints at all, one empty slice is enough.
-    let mut may_be_empty = new.is_empty() && kept.iter().all(Vec::is_empty);
-    for (slice, endpoints) in slices.iter().zip(kept) {
+    let mut may_be_empty = new.is_empty() && assigned.iter().all(Vec::is_empty);
+    for (slice, endpoints) in slices.iter().zip(assigned) {
         if endpoints.is_empty() && !std::mem::take(&mut may_be_empty) {
             actions.push(delete(slice));
             continue;
         }
         let mut changed = (*slice).clone();
-        dress(&mut changed, service);
+        set_labels(&mut changed, service);
         (changed.endpoints, changed.ports) = (endpoints, ports.clone());
         if changed != **slice {
             actions.push(Action::Update(Box::new(changed.into())));
         }
     }
     let chunks: Vec<&[Endpoint]> =
-        if slices.is_empty() && new.is_empty() { vec![&[]] } else { new.chunks(MOST).collect() };
+        if slices.is_empty() && new.is_empty() { vec![&[]] } else { new.chunks(MAX_ENDPOINTS_PER_SLICE).collect() };
     actions.extend(chunks.into_iter().map(|endpoints| create(service, &ports, endpoints)));
     actions
 }
 
 /// Sets the labels of a slice from its Service.
-fn dress(slice: &mut EndpointSlice, service: &Service) {
+fn set_labels(slice: &mut EndpointSlice, service: &Service) {
     let labels = &mut slice.metadata.labels;
     labels.clone_from(&service.metadata.labels);
     labels.insert(SERVICE_NAME.to_owned(), service.metadata.name.clone());
@@ -94,7 +94,7 @@ fn create(service: &Service, ports: &[EndpointPort], endpoints: &[Endpoint]) -> 
     slice.metadata.generate_name = format!("{}-", service.metadata.name);
     slice.metadata.namespace.clone_from(&service.metadata.namespace);
     slice.metadata.owner_references.push(meta::controller_reference(service));
-    dress(&mut slice, service);
+    set_labels(&mut slice, service);
     Action::Create(Box::new(slice.into()))
 }
 

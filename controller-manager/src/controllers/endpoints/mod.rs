@@ -10,15 +10,15 @@ use squall_api::core::v1::{EndpointAddress, EndpointPort, EndpointSubset, Endpoi
 use squall_api::kinds::{is_pod_ready, is_pod_terminal};
 use squall_api::labels::Selector;
 
-use super::endpoint_slice::members::{hostname, reference, target};
-use super::endpoint_slice::{is_managed, services_of};
+use super::endpoint_slice::members::{find_port, hostname, reference};
+use super::endpoint_slice::{affected_services, is_managed};
 use crate::runtime::{Action, CachedKind, Caches, Controller, Key, ObjectChange, Plan};
 
 const MANAGED_BY: &str = "endpoints.kubernetes.io/managed-by";
 const MANAGER: &str = "endpoint-controller";
 const HEADLESS: &str = "service.kubernetes.io/headless";
 /// Maximum number of addresses. As in Kubernetes, a longer list is truncated and marked with an annotation.
-const MOST: usize = 1_000;
+const MAX_ADDRESSES: usize = 1_000;
 const OVER_CAPACITY: &str = "endpoints.kubernetes.io/over-capacity";
 
 /// Keeps the Endpoints of services up to date.
@@ -38,8 +38,8 @@ impl Controller for EndpointsController {
 
     fn keys(&self, change: &ObjectChange, caches: &Caches) -> Vec<Key> {
         match change.kind {
-            CachedKind::Endpoints => change.both().map(|meta| Key::new(&meta.namespace, &meta.name)).collect(),
-            _ => services_of(change, caches),
+            CachedKind::Endpoints => change.old_and_new().map(|meta| Key::new(&meta.namespace, &meta.name)).collect(),
+            _ => affected_services(change, caches),
         }
     }
 
@@ -71,10 +71,11 @@ impl Controller for EndpointsController {
 }
 
 fn plan(observed: &Observed) -> Option<Action> {
-    let ours = |endpoints: &&Arc<Endpoints>| endpoints.metadata.labels.get(MANAGED_BY).is_some_and(|by| by == MANAGER);
-    let there = observed.endpoints.as_ref();
+    let is_managed_endpoints =
+        |endpoints: &&Arc<Endpoints>| endpoints.metadata.labels.get(MANAGED_BY).is_some_and(|by| by == MANAGER);
+    let existing = observed.endpoints.as_ref();
     let Some(service) = &observed.service else {
-        return there.filter(ours).map(|endpoints| Action::Delete {
+        return existing.filter(is_managed_endpoints).map(|endpoints| Action::Delete {
             kind: Kind::Endpoints,
             namespace: endpoints.metadata.namespace.clone(),
             name: endpoints.metadata.name.clone(),
@@ -85,8 +86,8 @@ fn plan(observed: &Observed) -> Option<Action> {
     if !is_managed(service) {
         return None;
     }
-    let mut wanted = there.map(|endpoints| endpoints.as_ref().clone()).unwrap_or_default();
-    let meta = &mut wanted.metadata;
+    let mut desired = existing.map(|endpoints| endpoints.as_ref().clone()).unwrap_or_default();
+    let meta = &mut desired.metadata;
     meta.name.clone_from(&service.metadata.name);
     meta.namespace.clone_from(&service.metadata.namespace);
     meta.labels.clone_from(&service.metadata.labels);
@@ -94,44 +95,44 @@ fn plan(observed: &Observed) -> Option<Action> {
     if service.spec.cluster_ip == "None" {
         meta.labels.insert(HEADLESS.to_owned(), String::new());
     }
-    let (subsets, cut) = subsets(service, &observed.pods);
-    wanted.subsets = subsets;
-    if cut {
-        wanted.metadata.annotations.insert(OVER_CAPACITY.to_owned(), "truncated".to_owned());
+    let (subsets, truncated) = subsets(service, &observed.pods);
+    desired.subsets = subsets;
+    if truncated {
+        desired.metadata.annotations.insert(OVER_CAPACITY.to_owned(), "truncated".to_owned());
     } else {
-        wanted.metadata.annotations.remove(OVER_CAPACITY);
+        desired.metadata.annotations.remove(OVER_CAPACITY);
     }
-    match there {
-        None => Some(Action::Create(Box::new(wanted.into()))),
-        Some(there) if **there == wanted => None,
-        Some(_) => Some(Action::Update(Box::new(wanted.into()))),
+    match existing {
+        None => Some(Action::Create(Box::new(desired.into()))),
+        Some(existing) if **existing == desired => None,
+        Some(_) => Some(Action::Update(Box::new(desired.into()))),
     }
 }
 
 /// Returns the sorted addresses grouped by their ports, and whether the list was truncated.
 fn subsets(service: &Service, pods: &[Arc<Pod>]) -> (Vec<EndpointSubset>, bool) {
     let publish = service.spec.publish_not_ready_addresses;
-    let serves = |pod: &&Arc<Pod>| {
+    let is_serving = |pod: &&Arc<Pod>| {
         !pod.status.pod_ip.is_empty() && !is_pod_terminal(pod) && (publish || pod.metadata.deletion_timestamp.is_none())
     };
-    let mut serving: Vec<&Arc<Pod>> = pods.iter().filter(serves).collect();
+    let mut serving: Vec<&Arc<Pod>> = pods.iter().filter(is_serving).collect();
     serving.sort_by_key(|pod| (!is_pod_ready(pod), address_order(pod)));
-    let cut = serving.len() > MOST;
-    serving.truncate(MOST);
+    let truncated = serving.len() > MAX_ADDRESSES;
+    serving.truncate(MAX_ADDRESSES);
     serving.sort_by_key(|pod| address_order(pod));
     let mut subsets: BTreeMap<Vec<(String, i32)>, EndpointSubset> = BTreeMap::new();
     for pod in serving {
         let port = |port: &squall_api::core::v1::ServicePort| {
             Some(EndpointPort {
                 name: port.name.clone(),
-                port: target(port, pod)?,
+                port: find_port(port, pod)?,
                 protocol: port.protocol.clone(),
                 app_protocol: port.app_protocol.clone(),
             })
         };
         let ports: Vec<EndpointPort> = service.spec.ports.iter().filter_map(port).collect();
-        let same = ports.iter().map(|port| (port.name.clone(), port.port)).collect();
-        let subset = subsets.entry(same).or_insert_with(|| EndpointSubset { ports, ..EndpointSubset::default() });
+        let port_key = ports.iter().map(|port| (port.name.clone(), port.port)).collect();
+        let subset = subsets.entry(port_key).or_insert_with(|| EndpointSubset { ports, ..EndpointSubset::default() });
         let address = EndpointAddress {
             ip: pod.status.pod_ip.clone(),
             node_name: Some(pod.spec.node_name.clone()),
@@ -143,7 +144,7 @@ fn subsets(service: &Service, pods: &[Arc<Pod>]) -> (Vec<EndpointSubset>, bool) 
             false => subset.not_ready_addresses.push(address),
         }
     }
-    (subsets.into_values().collect(), cut)
+    (subsets.into_values().collect(), truncated)
 }
 
 fn address_order(pod: &Pod) -> Option<std::net::Ipv4Addr> {
@@ -178,7 +179,7 @@ mod tests {
         Arc::new(service)
     }
 
-    fn made(observed: &Observed) -> Endpoints {
+    fn planned_endpoints(observed: &Observed) -> Endpoints {
         match plan(observed) {
             Some(Action::Create(object) | Action::Update(object)) => Endpoints::try_from(*object).unwrap(),
             other => unreachable!("{other:?}"),
@@ -186,10 +187,10 @@ mod tests {
     }
 
     #[test]
-    fn ready_pods_are_addresses_and_those_that_go_are_not() {
+    fn addresses_are_split_by_readiness_and_omit_terminating_pods() {
         let pods = vec![pod(10, true, false), pod(9, true, false), pod(3, false, false), pod(4, true, true)];
         let mut observed = Observed { service: Some(service()), pods, endpoints: None };
-        let endpoints = made(&observed);
+        let endpoints = planned_endpoints(&observed);
         let ips = |addresses: &[EndpointAddress]| addresses.iter().map(|a| a.ip.clone()).collect::<Vec<_>>();
         assert_eq!(ips(&endpoints.subsets[0].addresses), ["127.64.64.9", "127.64.64.10"], "in numeric order");
         assert_eq!(ips(&endpoints.subsets[0].not_ready_addresses), ["127.64.64.3"]);
@@ -201,11 +202,11 @@ mod tests {
     }
 
     #[test]
-    fn what_others_made_is_left_alone() {
-        let theirs = Some(Arc::new(Endpoints::default()));
-        assert_eq!(plan(&Observed { service: None, pods: vec![], endpoints: theirs.clone() }), None);
+    fn unmanaged_endpoints_are_not_modified() {
+        let unmanaged = Some(Arc::new(Endpoints::default()));
+        assert_eq!(plan(&Observed { service: None, pods: vec![], endpoints: unmanaged.clone() }), None);
         let mut service = service().as_ref().clone();
         service.spec.selector.clear();
-        assert_eq!(plan(&Observed { service: Some(Arc::new(service)), pods: vec![], endpoints: theirs }), None);
+        assert_eq!(plan(&Observed { service: Some(Arc::new(service)), pods: vec![], endpoints: unmanaged }), None);
     }
 }

@@ -9,10 +9,10 @@ use jiff::Timestamp;
 use squall_api::Object;
 use squall_api::metav1::v1::{ObjectMeta, OwnerReference};
 
-use crate::runtime::{Caches, Controller, Key, Known, ObjectChange, ObjectRef, Plan};
+use crate::runtime::{Caches, Controller, Key, Lookup, ObjectChange, ObjectRef, Plan};
 
-const FOREGROUND: &str = "foregroundDeletion";
-const ORPHAN: &str = "orphan";
+const FOREGROUND_FINALIZER: &str = "foregroundDeletion";
+const ORPHAN_FINALIZER: &str = "orphan";
 
 /// Deletes or orphans dependents when their owners are deleted.
 pub struct GarbageCollector;
@@ -21,24 +21,24 @@ pub struct GarbageCollector;
 pub struct Item {
     object: Object,
     /// The object's owner references, each with the state of that owner.
-    owners: Vec<(OwnerReference, Owner)>,
+    owners: Vec<(OwnerReference, OwnerState)>,
     /// The owner references whose UID belongs to an object in another namespace.
-    elsewhere: Vec<OwnerReference>,
+    cross_namespace_owners: Vec<OwnerReference>,
     /// The objects that reference this object as an owner.
     dependents: Vec<Object>,
     /// Whether the object is part of a cycle of foreground deletions that wait for each other.
-    waits_for_itself: bool,
+    is_in_deletion_cycle: bool,
 }
 
 /// The state of an owner. As in Kubernetes, an owner is looked up by kind, name and UID in the dependent's namespace.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Owner {
+enum OwnerState {
     /// The owner exists.
-    Solid,
+    Exists,
     /// The owner is deleted, or a different object has its kind and name.
-    Gone,
+    Deleted,
     /// The owner is being deleted in the foreground and waits for its dependents, including this object.
-    Waiting,
+    WaitingForDependents,
     /// The owner has not been observed, but the cache of its kind may be older than the dependent.
     Unseen,
     /// The owner's kind is not defined, at least not yet.
@@ -58,13 +58,13 @@ fn object_ref(key: &Key, caches: &Caches) -> Option<ObjectRef> {
     Some(ObjectRef { kind, namespace: key.namespace.clone(), name: name.to_owned() })
 }
 
-fn has(meta: &ObjectMeta, finalizer: &str) -> bool {
+fn has_finalizer(meta: &ObjectMeta, finalizer: &str) -> bool {
     meta.finalizers.iter().any(|name| name == finalizer)
 }
 
 /// Returns whether the object is being deleted in the foreground, that is, after its dependents.
-fn is_waiting(meta: &ObjectMeta) -> bool {
-    meta.deletion_timestamp.is_some() && has(meta, FOREGROUND)
+fn is_deleting_dependents(meta: &ObjectMeta) -> bool {
+    meta.deletion_timestamp.is_some() && has_finalizer(meta, FOREGROUND_FINALIZER)
 }
 
 impl Controller for GarbageCollector {
@@ -81,12 +81,13 @@ impl Controller for GarbageCollector {
                     // Dependents that were observed before this object may have an invalid reference to it.
                     keys.extend(dependents(new).iter().map(key));
                 }
-                let finalizing = new.deletion_timestamp.is_some() && (has(new, FOREGROUND) || has(new, ORPHAN));
+                let finalizing = new.deletion_timestamp.is_some()
+                    && (has_finalizer(new, FOREGROUND_FINALIZER) || has_finalizer(new, ORPHAN_FINALIZER));
                 let owners_changed = old.is_none_or(|old| old.owner_references != new.owner_references);
                 if finalizing || (owners_changed && !new.owner_references.is_empty()) {
                     keys.push(key(&ObjectRef::of(change.kind, new)));
                 }
-                if is_waiting(new) && !old.is_some_and(is_waiting) {
+                if is_deleting_dependents(new) && !old.is_some_and(is_deleting_dependents) {
                     keys.extend(dependents(new).iter().map(key));
                 }
                 // The object was deleted and recreated with the same name between two events.
@@ -94,13 +95,14 @@ impl Controller for GarbageCollector {
                     keys.extend(dependents(old).iter().map(key));
                 }
             }
-            (Some(gone), None) => keys.extend(dependents(gone).iter().map(key)),
+            (Some(deleted), None) => keys.extend(dependents(deleted).iter().map(key)),
             (None, None) => {}
         }
         // An owner that was waiting for this object may no longer be blocked.
         for owner in change.old.iter().flat_map(|old| &old.owner_references) {
-            if let Known::At(object_ref) = caches.graph.find(&owner.uid)
-                && caches.meta(object_ref.kind, &object_ref.namespace, &object_ref.name, is_waiting) == Some(true)
+            if let Lookup::Found(object_ref) = caches.graph.find(&owner.uid)
+                && caches.meta(object_ref.kind, &object_ref.namespace, &object_ref.name, is_deleting_dependents)
+                    == Some(true)
             {
                 keys.push(key(&object_ref));
             }
@@ -119,27 +121,29 @@ impl Controller for GarbageCollector {
     fn observe(&self, caches: &Caches, key: &Key, _: Option<&str>) -> Option<Item> {
         let object_ref = object_ref(key, caches)?;
         // Most objects need no action, so avoid cloning them.
-        let is_in_order = |meta: &ObjectMeta| {
-            let solid = |owner: &OwnerReference| state(owner, meta, caches) == Owner::Solid;
-            meta.deletion_timestamp.is_none() && meta.owner_references.iter().all(solid)
+        let needs_no_action = |meta: &ObjectMeta| {
+            let exists = |owner: &OwnerReference| owner_state(owner, meta, caches) == OwnerState::Exists;
+            meta.deletion_timestamp.is_none() && meta.owner_references.iter().all(exists)
         };
-        if caches.meta(object_ref.kind, &object_ref.namespace, &object_ref.name, is_in_order)? {
+        if caches.meta(object_ref.kind, &object_ref.namespace, &object_ref.name, needs_no_action)? {
             return None;
         }
         let object = caches.find(object_ref.kind, &object_ref.namespace, &object_ref.name)?;
         let references = &object.meta().owner_references;
-        let owners = references.iter().map(|owner| (owner.clone(), state(owner, object.meta(), caches)));
-        let elsewhere = references.iter().filter(|owner| is_elsewhere(owner, object.meta(), caches)).cloned();
+        let owners = references.iter().map(|owner| (owner.clone(), owner_state(owner, object.meta(), caches)));
+        let cross_namespace =
+            references.iter().filter(|owner| is_cross_namespace(owner, object.meta(), caches)).cloned();
         let dependents = caches.graph.dependents(&object.meta().uid);
         let dependents = dependents
             .iter()
             .filter_map(|object_ref| caches.find(object_ref.kind, &object_ref.namespace, &object_ref.name));
-        let waits_for_itself = is_waiting(object.meta()) && waits_for_itself(&object.meta().uid, caches);
+        let is_in_deletion_cycle =
+            is_deleting_dependents(object.meta()) && is_in_deletion_cycle(&object.meta().uid, caches);
         Some(Item {
             owners: owners.collect(),
-            elsewhere: elsewhere.collect(),
+            cross_namespace_owners: cross_namespace.collect(),
             dependents: dependents.collect(),
-            waits_for_itself,
+            is_in_deletion_cycle,
             object,
         })
     }
@@ -150,11 +154,11 @@ impl Controller for GarbageCollector {
 }
 
 /// Returns whether a chain of dependents, each being deleted in the foreground, leads from an object back to itself.
-fn waits_for_itself(uid: &str, caches: &Caches) -> bool {
+fn is_in_deletion_cycle(uid: &str, caches: &Caches) -> bool {
     let mut seen = HashSet::new();
     let mut next = caches.graph.dependents(uid);
     while let Some(dependent) = next.pop() {
-        let waiting = |meta: &ObjectMeta| is_waiting(meta).then(|| meta.uid.clone());
+        let waiting = |meta: &ObjectMeta| is_deleting_dependents(meta).then(|| meta.uid.clone());
         let found = caches.meta(dependent.kind, &dependent.namespace, &dependent.name, waiting);
         let Some(found) = found.flatten() else { continue };
         if found == uid {
@@ -167,29 +171,31 @@ fn waits_for_itself(uid: &str, caches: &Caches) -> bool {
     false
 }
 
-fn state(owner: &OwnerReference, dependent: &ObjectMeta, caches: &Caches) -> Owner {
-    let Some(kind) = caches.kind_of(&owner.api_version, &owner.kind) else { return Owner::UnknownKind };
+fn owner_state(owner: &OwnerReference, dependent: &ObjectMeta, caches: &Caches) -> OwnerState {
+    let Some(kind) = caches.kind_of(&owner.api_version, &owner.kind) else { return OwnerState::UnknownKind };
     let is_namespaced = kind.info().is_namespaced();
     if is_namespaced && dependent.namespace.is_empty() {
-        return Owner::Invalid;
+        return OwnerState::Invalid;
     }
     let namespace = if is_namespaced { dependent.namespace.clone() } else { String::new() };
-    let named = ObjectRef { kind, namespace, name: owner.name.clone() };
+    let expected_ref = ObjectRef { kind, namespace, name: owner.name.clone() };
     match caches.graph.find(&owner.uid) {
-        Known::At(there) if there == named => match caches.meta(kind, &named.namespace, &named.name, is_waiting) {
-            Some(true) => Owner::Waiting,
-            _ => Owner::Solid,
-        },
-        Known::At(_) | Known::Gone => Owner::Gone,
+        Lookup::Found(actual) if actual == expected_ref => {
+            match caches.meta(kind, &expected_ref.namespace, &expected_ref.name, is_deleting_dependents) {
+                Some(true) => OwnerState::WaitingForDependents,
+                _ => OwnerState::Exists,
+            }
+        }
+        Lookup::Found(_) | Lookup::Deleted => OwnerState::Deleted,
         // If the cache has reached the dependent's revision, it would contain the owner.
-        Known::Unseen if caches.reached(kind) >= revision(dependent) => Owner::Gone,
-        Known::Unseen => Owner::Unseen,
+        Lookup::Unseen if caches.reached(kind) >= revision(dependent) => OwnerState::Deleted,
+        Lookup::Unseen => OwnerState::Unseen,
     }
 }
 
-fn is_elsewhere(owner: &OwnerReference, dependent: &ObjectMeta, caches: &Caches) -> bool {
-    let Known::At(there) = caches.graph.find(&owner.uid) else { return false };
-    !there.namespace.is_empty() && there.namespace != dependent.namespace
+fn is_cross_namespace(owner: &OwnerReference, dependent: &ObjectMeta, caches: &Caches) -> bool {
+    let Lookup::Found(actual) = caches.graph.find(&owner.uid) else { return false };
+    !actual.namespace.is_empty() && actual.namespace != dependent.namespace
 }
 
 fn revision(meta: &ObjectMeta) -> u64 {
@@ -214,35 +220,35 @@ mod tests {
         let caches = Caches::new();
         let mut waiting = meta("a", "waiting");
         waiting.deletion_timestamp = Some(Time { seconds: 1, nanos: 0 });
-        waiting.finalizers.push(FOREGROUND.to_owned());
+        waiting.finalizers.push(FOREGROUND_FINALIZER.to_owned());
         for metadata in [meta("a", "here"), waiting, meta("a", "gone")] {
-            caches.graph.note(CachedKind::ConfigMap, None, Some(&metadata));
-            caches.config_maps.show(ConfigMap { metadata, ..ConfigMap::default() }, 5);
+            caches.graph.record_change(CachedKind::ConfigMap, None, Some(&metadata));
+            caches.config_maps.insert_for_test(ConfigMap { metadata, ..ConfigMap::default() }, 5);
         }
-        caches.graph.note(CachedKind::ConfigMap, Some(&meta("a", "gone")), None);
-        caches.graph.note(CachedKind::Namespace, None, Some(&meta("", "a")));
-        caches.namespaces.show(Namespace { metadata: meta("", "a"), ..Namespace::default() }, 5);
+        caches.graph.record_change(CachedKind::ConfigMap, Some(&meta("a", "gone")), None);
+        caches.graph.record_change(CachedKind::Namespace, None, Some(&meta("", "a")));
+        caches.namespaces.insert_for_test(Namespace { metadata: meta("", "a"), ..Namespace::default() }, 5);
         caches
     }
 
     #[test]
-    fn an_owner_is_looked_up_by_kind_namespace_name_and_uid() {
+    fn owner_is_looked_up_by_kind_namespace_name_and_uid() {
         let caches = caches();
         // Columns: the dependent's namespace and revision; the owner's kind, name and UID; the expected state.
         for (namespace, revision, kind, name, uid, expected) in [
-            ("a", "9", "ConfigMap", "here", "a/here", Owner::Solid),
-            ("a", "9", "ConfigMap", "waiting", "a/waiting", Owner::Waiting),
-            ("a", "9", "ConfigMap", "gone", "a/gone", Owner::Gone),
-            ("a", "9", "Secret", "here", "a/here", Owner::Gone),
-            ("a", "9", "ConfigMap", "other", "a/here", Owner::Gone),
-            ("b", "9", "ConfigMap", "here", "a/here", Owner::Gone),
-            ("", "9", "ConfigMap", "here", "a/here", Owner::Invalid),
-            ("", "9", "ConfigMap", "never", "a/never", Owner::Invalid),
-            ("", "9", "Namespace", "a", "/a", Owner::Solid),
-            ("a", "9", "Namespace", "a", "/a", Owner::Solid),
-            ("a", "5", "ConfigMap", "never", "a/never", Owner::Gone),
-            ("a", "9", "ConfigMap", "never", "a/never", Owner::Unseen),
-            ("a", "9", "Widget", "here", "a/here", Owner::UnknownKind),
+            ("a", "9", "ConfigMap", "here", "a/here", OwnerState::Exists),
+            ("a", "9", "ConfigMap", "waiting", "a/waiting", OwnerState::WaitingForDependents),
+            ("a", "9", "ConfigMap", "gone", "a/gone", OwnerState::Deleted),
+            ("a", "9", "Secret", "here", "a/here", OwnerState::Deleted),
+            ("a", "9", "ConfigMap", "other", "a/here", OwnerState::Deleted),
+            ("b", "9", "ConfigMap", "here", "a/here", OwnerState::Deleted),
+            ("", "9", "ConfigMap", "here", "a/here", OwnerState::Invalid),
+            ("", "9", "ConfigMap", "never", "a/never", OwnerState::Invalid),
+            ("", "9", "Namespace", "a", "/a", OwnerState::Exists),
+            ("a", "9", "Namespace", "a", "/a", OwnerState::Exists),
+            ("a", "5", "ConfigMap", "never", "a/never", OwnerState::Deleted),
+            ("a", "9", "ConfigMap", "never", "a/never", OwnerState::Unseen),
+            ("a", "9", "Widget", "here", "a/here", OwnerState::UnknownKind),
         ] {
             let dependent = ObjectMeta { resource_version: revision.to_owned(), ..meta(namespace, "dependent") };
             let owner = OwnerReference {
@@ -252,9 +258,13 @@ mod tests {
                 uid: uid.to_owned(),
                 ..OwnerReference::default()
             };
-            assert_eq!(state(&owner, &dependent, &caches), expected, "{namespace:?} {revision} {kind} {name} {uid}");
+            assert_eq!(
+                owner_state(&owner, &dependent, &caches),
+                expected,
+                "{namespace:?} {revision} {kind} {name} {uid}"
+            );
             let is_stray = uid == "a/here" && namespace != "a";
-            assert_eq!(is_elsewhere(&owner, &dependent, &caches), is_stray, "{namespace:?} {kind} {name}");
+            assert_eq!(is_cross_namespace(&owner, &dependent, &caches), is_stray, "{namespace:?} {kind} {name}");
         }
     }
 }

@@ -3,48 +3,50 @@
 use std::time::Duration;
 
 use squall_api::Object;
-use squall_api::happening::{EventType, Happening, ObjectId};
+use squall_api::event_record::{EventRecord, EventType, ObjectId};
 use squall_api::metav1::v1::OwnerReference;
 
-use super::{FOREGROUND, Item, ORPHAN, Owner, has};
+use super::{FOREGROUND_FINALIZER, Item, ORPHAN_FINALIZER, OwnerState, has_finalizer};
 use crate::runtime::{Action, Plan};
 
 /// Delay before an unobserved owner is looked up again. Watches report progress every few seconds, so the owner is
 /// eventually known to exist or to be deleted.
-const LOOK_AGAIN: Duration = Duration::from_millis(100);
+const UNSEEN_OWNER_RETRY: Duration = Duration::from_millis(100);
 /// Delay before an owner of an unknown kind is looked up again, in case the kind has been defined.
-const LOOK_FOR_KIND: Duration = Duration::from_secs(30);
+const UNKNOWN_KIND_RETRY: Duration = Duration::from_secs(30);
 
 /// Decides what to do with an object (Kubernetes: `attemptToDeleteItem`).
 pub fn plan(item: &Item) -> Plan {
     let meta = item.object.meta();
     if meta.deletion_timestamp.is_some() {
-        return Plan::of(let_go(item));
+        return Plan::of(finalize(item));
     }
-    let is_any = |wanted: Owner| item.owners.iter().any(|(_, state)| *state == wanted);
+    let is_any = |expected: OwnerState| item.owners.iter().any(|(_, state)| *state == expected);
     // As in Kubernetes, do nothing until the state of every owner is known.
-    for (undecided, again) in [(Owner::Unseen, LOOK_AGAIN), (Owner::UnknownKind, LOOK_FOR_KIND)] {
+    for (undecided, delay) in [(OwnerState::Unseen, UNSEEN_OWNER_RETRY), (OwnerState::UnknownKind, UNKNOWN_KIND_RETRY)]
+    {
         if is_any(undecided) {
-            return Plan { wake_after: Some(again), ..Plan::default() };
+            return Plan { requeue_after: Some(delay), ..Plan::default() };
         }
     }
-    let mut plan = Plan::of(item.elsewhere.iter().map(|owner| invalid_namespace(&item.object, owner)).collect());
-    if is_any(Owner::Invalid) {
+    let mut plan =
+        Plan::of(item.cross_namespace_owners.iter().map(|owner| invalid_namespace(&item.object, owner)).collect());
+    if is_any(OwnerState::Invalid) {
         return plan;
     }
-    let solid = item.owners.iter().filter(|(_, state)| *state == Owner::Solid);
-    let kept: Vec<OwnerReference> = solid.map(|(owner, _)| owner.clone()).collect();
-    if kept.len() == item.owners.len() {
+    let existing = item.owners.iter().filter(|(_, state)| *state == OwnerState::Exists);
+    let remaining_owners: Vec<OwnerReference> = existing.map(|(owner, _)| owner.clone()).collect();
+    if remaining_owners.len() == item.owners.len() {
         return plan;
     }
-    if !kept.is_empty() {
-        plan.actions.push(Action::SetOwners { object: Box::new(item.object.clone()), owners: kept });
+    if !remaining_owners.is_empty() {
+        plan.actions.push(Action::SetOwners { object: Box::new(item.object.clone()), owners: remaining_owners });
         return plan;
     }
     let propagation = match () {
-        () if is_any(Owner::Waiting) && !item.dependents.is_empty() => "Foreground",
-        () if has(meta, ORPHAN) => "Orphan",
-        () if has(meta, FOREGROUND) => "Foreground",
+        () if is_any(OwnerState::WaitingForDependents) && !item.dependents.is_empty() => "Foreground",
+        () if has_finalizer(meta, ORPHAN_FINALIZER) => "Orphan",
+        () if has_finalizer(meta, FOREGROUND_FINALIZER) => "Foreground",
         () => "Background",
     };
     // Delete only if unchanged. The object's cache may lag behind its owner's cache, and the object may have gained
@@ -55,26 +57,28 @@ pub fn plan(item: &Item) -> Plan {
 
 /// Completes the deletion of an object: orphans its dependents, or removes the foreground finalizer once no dependent
 /// blocks the deletion.
-fn let_go(item: &Item) -> Vec<Action> {
+fn finalize(item: &Item) -> Vec<Action> {
     let meta = item.object.meta();
-    if has(meta, ORPHAN) {
+    if has_finalizer(meta, ORPHAN_FINALIZER) {
         let others = |dependent: &Object| {
             dependent.meta().owner_references.iter().filter(|owner| owner.uid != meta.uid).cloned().collect()
         };
-        let freed = item
+        let orphaned = item
             .dependents
             .iter()
             .map(|dependent| Action::SetOwners { object: Box::new(dependent.clone()), owners: others(dependent) });
-        return vec![Action::Together(freed.collect()), without_finalizer(&item.object, ORPHAN)];
+        return vec![Action::SlowStart(orphaned.collect()), without_finalizer(&item.object, ORPHAN_FINALIZER)];
     }
-    if item.waits_for_itself && meta.owner_references.iter().any(|owner| owner.block_owner_deletion == Some(true)) {
+    if item.is_in_deletion_cycle && meta.owner_references.iter().any(|owner| owner.block_owner_deletion == Some(true)) {
         // Break the cycle as Kubernetes does, by no longer blocking the deletion of the object's owners.
-        let free = |owner: &OwnerReference| OwnerReference { block_owner_deletion: Some(false), ..owner.clone() };
-        let owners = meta.owner_references.iter().map(free).collect();
+        let unblock = |owner: &OwnerReference| OwnerReference { block_owner_deletion: Some(false), ..owner.clone() };
+        let owners = meta.owner_references.iter().map(unblock).collect();
         return vec![Action::SetOwners { object: Box::new(item.object.clone()), owners }];
     }
-    if has(meta, FOREGROUND) && !item.dependents.iter().any(|dependent| blocks(dependent, &meta.uid)) {
-        return vec![without_finalizer(&item.object, FOREGROUND)];
+    if has_finalizer(meta, FOREGROUND_FINALIZER)
+        && !item.dependents.iter().any(|dependent| blocks(dependent, &meta.uid))
+    {
+        return vec![without_finalizer(&item.object, FOREGROUND_FINALIZER)];
     }
     Vec::new()
 }
@@ -97,7 +101,7 @@ fn invalid_namespace(object: &Object, owner: &OwnerReference) -> Action {
          {namespace:?}"
     );
     let object = ObjectId::of_object(object);
-    Action::Record(Happening { object, event_type: EventType::Warning, reason: "OwnerRefInvalidNamespace", message })
+    Action::Record(EventRecord { object, event_type: EventType::Warning, reason: "OwnerRefInvalidNamespace", message })
 }
 
 #[cfg(test)]
@@ -106,7 +110,7 @@ mod tests {
     use squall_api::core::v1::Pod;
     use squall_api::metav1::v1::Time;
 
-    fn item(owners: &[Owner], dependents: usize) -> Item {
+    fn item(owners: &[OwnerState], dependents: usize) -> Item {
         let pod = Pod::default();
         let owners = owners
             .iter()
@@ -115,9 +119,9 @@ mod tests {
         Item {
             object: pod.into(),
             owners: owners.collect(),
-            elsewhere: Vec::new(),
+            cross_namespace_owners: Vec::new(),
             dependents: vec![Object::from(Pod::default()); dependents],
-            waits_for_itself: false,
+            is_in_deletion_cycle: false,
         }
     }
 
@@ -129,64 +133,81 @@ mod tests {
     }
 
     #[test]
-    fn an_object_goes_with_its_last_owner() {
-        assert_eq!(plan(&item(&[Owner::Solid], 0)), Plan::default());
-        assert_eq!(propagation(&plan(&item(&[Owner::Gone], 0))), "Background");
-        assert_eq!(propagation(&plan(&item(&[Owner::Waiting], 0))), "Background");
-        assert_eq!(propagation(&plan(&item(&[Owner::Gone, Owner::Waiting], 1))), "Foreground");
+    fn object_is_deleted_with_its_last_owner() {
+        assert_eq!(plan(&item(&[OwnerState::Exists], 0)), Plan::default());
+        assert_eq!(propagation(&plan(&item(&[OwnerState::Deleted], 0))), "Background");
+        assert_eq!(propagation(&plan(&item(&[OwnerState::WaitingForDependents], 0))), "Background");
+        assert_eq!(
+            propagation(&plan(&item(&[OwnerState::Deleted, OwnerState::WaitingForDependents], 1))),
+            "Foreground"
+        );
     }
 
     #[test]
-    fn of_several_owners_those_that_are_gone_are_forgotten() {
-        let plan = plan(&item(&[Owner::Gone, Owner::Solid, Owner::Waiting], 1));
+    fn references_to_deleted_owners_are_removed() {
+        let plan = plan(&item(&[OwnerState::Deleted, OwnerState::Exists, OwnerState::WaitingForDependents], 1));
         let [Action::SetOwners { owners, .. }] = &plan.actions[..] else { unreachable!("{plan:?}") };
         assert_eq!(owners.iter().map(|owner| owner.uid.as_str()).collect::<Vec<_>>(), ["1"]);
     }
 
     #[test]
-    fn nothing_is_decided_before_every_owner_was_looked_up() {
-        for (undecided, again) in [(Owner::Unseen, LOOK_AGAIN), (Owner::UnknownKind, LOOK_FOR_KIND)] {
-            for owners in [&[undecided][..], &[Owner::Gone, undecided], &[undecided, Owner::Solid, Owner::Waiting]] {
-                assert_eq!(plan(&item(owners, 0)), Plan { wake_after: Some(again), ..Plan::default() }, "{owners:?}");
+    fn no_action_until_every_owner_is_known() {
+        for (undecided, delay) in
+            [(OwnerState::Unseen, UNSEEN_OWNER_RETRY), (OwnerState::UnknownKind, UNKNOWN_KIND_RETRY)]
+        {
+            for owners in [
+                &[undecided][..],
+                &[OwnerState::Deleted, undecided],
+                &[undecided, OwnerState::Exists, OwnerState::WaitingForDependents],
+            ] {
+                assert_eq!(
+                    plan(&item(owners, 0)),
+                    Plan { requeue_after: Some(delay), ..Plan::default() },
+                    "{owners:?}"
+                );
             }
         }
     }
 
     #[test]
-    fn an_owner_in_another_namespace_is_none_and_an_event_says_so() {
-        let mut far = item(&[Owner::Gone], 0);
-        far.elsewhere.push(far.owners[0].0.clone());
+    fn cross_namespace_owner_counts_as_deleted_with_event() {
+        let mut cross_namespace = item(&[OwnerState::Deleted], 0);
+        cross_namespace.cross_namespace_owners.push(cross_namespace.owners[0].0.clone());
         assert!(
-            matches!(&plan(&far).actions[..], [Action::Record(event), Action::DeleteUnchanged { .. }] if event.reason == "OwnerRefInvalidNamespace")
+            matches!(&plan(&cross_namespace).actions[..], [Action::Record(event), Action::DeleteUnchanged { .. }] if event.reason == "OwnerRefInvalidNamespace")
         );
         // A cluster-scoped object with a namespaced owner is never deleted.
-        far.owners.extend(item(&[Owner::Invalid], 0).owners);
-        assert!(matches!(&plan(&far).actions[..], [Action::Record(_)]));
+        cross_namespace.owners.extend(item(&[OwnerState::Invalid], 0).owners);
+        assert!(matches!(&plan(&cross_namespace).actions[..], [Action::Record(_)]));
     }
 
     #[test]
     fn finalizers_are_dropped_when_their_work_is_done() {
-        let mut going = item(&[], 2);
-        going.object.meta_mut().deletion_timestamp = Some(Time { seconds: 1, nanos: 0 });
-        going.object.meta_mut().uid = "me".to_owned();
-        assert!(plan(&going).actions.is_empty(), "other finalizers are kept");
-        going.object.meta_mut().finalizers.push(ORPHAN.to_owned());
-        assert!(matches!(&plan(&going).actions[..], [Action::Together(freed), Action::Update(_)] if freed.len() == 2));
-        going.object.meta_mut().finalizers = vec![FOREGROUND.to_owned()];
-        assert!(matches!(&plan(&going).actions[..], [Action::Update(_)]));
+        let mut terminating = item(&[], 2);
+        terminating.object.meta_mut().deletion_timestamp = Some(Time { seconds: 1, nanos: 0 });
+        terminating.object.meta_mut().uid = "me".to_owned();
+        assert!(plan(&terminating).actions.is_empty(), "other finalizers are kept");
+        terminating.object.meta_mut().finalizers.push(ORPHAN_FINALIZER.to_owned());
+        assert!(
+            matches!(&plan(&terminating).actions[..], [Action::SlowStart(orphaned), Action::Update(_)] if orphaned.len() == 2)
+        );
+        terminating.object.meta_mut().finalizers = vec![FOREGROUND_FINALIZER.to_owned()];
+        assert!(matches!(&plan(&terminating).actions[..], [Action::Update(_)]));
         let blocking =
             OwnerReference { uid: "me".to_owned(), block_owner_deletion: Some(true), ..OwnerReference::default() };
-        going.dependents[0].meta_mut().owner_references.push(blocking);
-        assert!(plan(&going).actions.is_empty(), "a dependent still blocks the deletion");
-        going.waits_for_itself = true;
-        going.object.meta_mut().owner_references.push(OwnerReference {
+        terminating.dependents[0].meta_mut().owner_references.push(blocking);
+        assert!(plan(&terminating).actions.is_empty(), "a dependent still blocks the deletion");
+        terminating.is_in_deletion_cycle = true;
+        terminating.object.meta_mut().owner_references.push(OwnerReference {
             uid: "dependent".to_owned(),
             block_owner_deletion: Some(true),
             ..OwnerReference::default()
         });
-        let [Action::SetOwners { owners, .. }] = &plan(&going).actions[..] else { unreachable!("expected the cycle to be broken") };
+        let [Action::SetOwners { owners, .. }] = &plan(&terminating).actions[..] else {
+            unreachable!("expected the cycle to be broken")
+        };
         assert_eq!(owners[0].block_owner_deletion, Some(false));
-        going.object.meta_mut().owner_references.clone_from(owners);
-        assert!(plan(&going).actions.is_empty(), "the cycle is broken only once");
+        terminating.object.meta_mut().owner_references.clone_from(owners);
+        assert!(plan(&terminating).actions.is_empty(), "the cycle is broken only once");
     }
 }

@@ -15,7 +15,7 @@ use squall_api::quantity::{self, Milli, Quantity, binary, decimal};
 use super::Observed;
 use super::replicas::{Load, Proposal, Sample, Target};
 
-const NO_CUSTOM: &str =
+const NO_CUSTOM_METRICS_API: &str =
     "unable to fetch metrics from custom metrics API: no custom metrics API (custom.metrics.k8s.io) registered";
 
 /// The replica count that one metric recommends.
@@ -38,7 +38,7 @@ pub struct Failure {
 pub fn read(spec: &MetricSpec, observed: &Observed, load: &Load<'_>) -> Result<Reading, Failure> {
     if let Some(source) = &spec.resource {
         let resource = source.name.as_str();
-        return match of_resource(&source.target, observed, Load { resource, ..copy(load) }) {
+        return match read_resource_metric(&source.target, observed, Load { resource, ..without_samples(load) }) {
             Ok((replicas, name, current)) => {
                 let status = ResourceMetricStatus { name: resource.to_owned(), current };
                 let status = MetricStatus { r#type: spec.r#type.clone(), resource: Some(status), ..Default::default() };
@@ -52,11 +52,14 @@ pub fn read(spec: &MetricSpec, observed: &Observed, load: &Load<'_>) -> Result<R
     }
     if let Some(source) = &spec.container_resource {
         let (resource, container) = (source.name.as_str(), source.container.as_str());
-        return match of_resource(&source.target, observed, Load { resource, container: Some(container), ..copy(load) })
-        {
+        return match read_resource_metric(
+            &source.target,
+            observed,
+            Load { resource, container: Some(container), ..without_samples(load) },
+        ) {
             Ok((replicas, name, current)) => {
-                let (name_of_resource, container) = (resource.to_owned(), container.to_owned());
-                let status = ContainerResourceMetricStatus { name: name_of_resource, container, current };
+                let (resource_name, container) = (resource.to_owned(), container.to_owned());
+                let status = ContainerResourceMetricStatus { name: resource_name, container, current };
                 let (r#type, container_resource) = (spec.r#type.clone(), Some(status));
                 let status = MetricStatus { r#type, container_resource, ..Default::default() };
                 Ok(Reading { replicas, name, status })
@@ -67,30 +70,30 @@ pub fn read(spec: &MetricSpec, observed: &Observed, load: &Load<'_>) -> Result<R
             }
         };
     }
-    Err(unserved(spec, &observed.autoscaler.metadata.namespace))
+    Err(unsupported_metric(spec, &observed.autoscaler.metadata.namespace))
 }
 
-fn copy<'a>(load: &Load<'a>) -> Load<'a> {
+fn without_samples<'a>(load: &Load<'a>) -> Load<'a> {
     Load { samples: BTreeMap::new(), ..*load }
 }
 
 /// Returns the number of replicas, the name of the metric, and its current value.
-fn of_resource(
+fn read_resource_metric(
     target: &MetricTarget,
     observed: &Observed,
     load: Load<'_>,
 ) -> Result<(i32, String, MetricValueStatus), String> {
     let resource = load.resource;
     let average = target.average_value.as_ref().and_then(quantity::parse);
-    let (target, what, name) = match (average, target.average_utilization) {
-        (Some(Milli(wanted)), _) => {
-            let wanted = i64::try_from(wanted).unwrap_or(i64::MAX);
-            (Target::Average(wanted), "usage", format!("{resource} resource"))
+    let (target, measure, name) = match (average, target.average_utilization) {
+        (Some(Milli(target_value)), _) => {
+            let target_value = i64::try_from(target_value).unwrap_or(i64::MAX);
+            (Target::Average(target_value), "usage", format!("{resource} resource"))
         }
-        (None, Some(wanted)) => {
+        (None, Some(target_value)) => {
             let part = if load.container.is_some() { "container " } else { "" };
             let name = format!("{resource} {part}resource utilization (percentage of request)");
-            (Target::Percentage(wanted), "utilization", name)
+            (Target::Percentage(target_value), "utilization", name)
         }
         (None, None) => {
             let problem = "neither an average utilization target nor an average value (usage) target was set";
@@ -101,7 +104,7 @@ fn of_resource(
         .map_err(|problem| format!("unable to get metrics for resource {resource}: {problem}"));
     let proposal = samples.and_then(|samples| Load { samples, ..load }.proposal(target));
     let Proposal { replicas, average, percentage } =
-        proposal.map_err(|problem| format!("failed to get {resource} {what}: {problem}"))?;
+        proposal.map_err(|problem| format!("failed to get {resource} {measure}: {problem}"))?;
     let average = Milli(average.into());
     let string = if resource == "memory" { binary(average) } else { decimal(average) };
     let current = MetricValueStatus {
@@ -118,15 +121,15 @@ fn samples<'a>(
     resource: &str,
     container: Option<&str>,
 ) -> Result<BTreeMap<&'a str, Sample>, String> {
-    let unread = |problem: &String| format!("unable to fetch metrics from resource metrics API: {problem}");
-    let usages = observed.usage.as_ref().map_err(unread)?;
+    let fetch_error = |problem: &String| format!("unable to fetch metrics from resource metrics API: {problem}");
+    let usages = observed.usage.as_ref().map_err(fetch_error)?;
     if usages.is_empty() {
         return Err("no metrics returned from resource metrics API".to_owned());
     }
     let mut samples = BTreeMap::new();
     for (pod, usage) in usages {
         let value = match container {
-            None => usage.of_pod(resource),
+            None => usage.total(resource),
             Some(container) if usage.amounts.values().all(|amounts| !amounts.contains_key(container)) => {
                 let namespace = &observed.autoscaler.metadata.namespace;
                 return Err(format!(
@@ -143,34 +146,35 @@ fn samples<'a>(
     Ok(samples)
 }
 
-fn unserved(spec: &MetricSpec, namespace: &str) -> Failure {
+fn unsupported_metric(spec: &MetricSpec, namespace: &str) -> Failure {
     if let Some(source) = &spec.pods {
-        let message = format!("unable to get metric {}: {NO_CUSTOM}", source.metric.name);
+        let message = format!("unable to get metric {}: {NO_CUSTOM_METRICS_API}", source.metric.name);
         let summary = format!("failed to get pods metric value: {message}");
         return Failure { reason: "FailedGetPodsMetric", message, summary };
     }
     if let Some(source) = &spec.object {
-        return of_object(source, namespace);
+        return object_metric_failure(source, namespace);
     }
     if let Some(source) = &spec.external {
-        return of_external(source, namespace);
+        return external_metric_failure(source, namespace);
     }
     let message = format!("unknown metric source type {:?}", spec.r#type);
     Failure { reason: "InvalidMetricSourceType", summary: message.clone(), message }
 }
 
-fn of_object(source: &ObjectMetricSource, namespace: &str) -> Failure {
+fn object_metric_failure(source: &ObjectMetricSource, namespace: &str) -> Failure {
     let (name, object) = (&source.metric.name, &source.described_object);
-    let message = format!("unable to get metric {name} on {} {namespace}/{}: {NO_CUSTOM}", object.kind, object.name);
+    let message =
+        format!("unable to get metric {name} on {} {namespace}/{}: {NO_CUSTOM_METRICS_API}", object.kind, object.name);
     let part =
         if source.target.value.is_some() { String::new() } else { format!("failed to get {name} object metric: ") };
     let summary = format!("failed to get object metric value: {part}{message}");
     Failure { reason: "FailedGetObjectMetric", message, summary }
 }
 
-fn of_external(source: &ExternalMetricSource, namespace: &str) -> Failure {
+fn external_metric_failure(source: &ExternalMetricSource, namespace: &str) -> Failure {
     let name = &source.metric.name;
-    let selector = source.metric.selector.as_ref().map_or_else(|| "nil".to_owned(), go_form);
+    let selector = source.metric.selector.as_ref().map_or_else(|| "nil".to_owned(), go_string);
     let message = format!(
         "unable to get external metric {namespace}/{name}/{selector}: unable to fetch metrics from external metrics API: \
          the server could not find the requested resource (get {name}.external.metrics.k8s.io)"
@@ -185,11 +189,14 @@ fn of_external(source: &ExternalMetricSource, namespace: &str) -> Failure {
 }
 
 /// Formats a selector like Go's generated `String` method, as Kubernetes does in this message.
-fn go_form(selector: &LabelSelector) -> String {
+fn go_string(selector: &LabelSelector) -> String {
     let labels: String = selector.match_labels.iter().map(|(key, value)| format!("{key}: {value},")).collect();
-    let expressions = selector.match_expressions.iter().map(|one| {
-        let values = one.values.join(" ");
-        format!("LabelSelectorRequirement{{Key:{},Operator:{},Values:[{values}],}},", one.key, one.operator)
+    let expressions = selector.match_expressions.iter().map(|requirement| {
+        let values = requirement.values.join(" ");
+        format!(
+            "LabelSelectorRequirement{{Key:{},Operator:{},Values:[{values}],}},",
+            requirement.key, requirement.operator
+        )
     });
     let expressions: String = expressions.collect();
     format!(

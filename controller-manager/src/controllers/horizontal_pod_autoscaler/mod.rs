@@ -5,9 +5,9 @@
 //! using `history`.
 
 #[cfg(test)]
-mod every_load;
+mod exhaustive_tests;
+mod history;
 mod limits;
-mod memory;
 mod metrics;
 mod plan;
 mod replicas;
@@ -33,19 +33,19 @@ use squall_api::labels::Selector;
 use squall_client::{Client, ResourceRef};
 use squall_process::Timing;
 
-use memory::Memory;
+use history::ScalingHistory;
 use scale::Scale;
 use usage::{Usage, Usages};
 
 use crate::runtime::{CachedKind, Caches, Controller, Key, ObjectChange, Plan};
 
 /// Timeout for reading pod metrics.
-const PATIENCE: Duration = Duration::from_secs(10);
+const METRICS_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Scales objects by the usage of their pods.
 pub struct HorizontalPodAutoscalerController {
     timing: Timing,
-    memories: Mutex<HashMap<Key, Memory>>,
+    histories: Mutex<HashMap<Key, ScalingHistory>>,
     /// The metrics fetched for the next reconciliation of each autoscaler.
     usages: Mutex<HashMap<Key, Usages>>,
 }
@@ -53,7 +53,7 @@ pub struct HorizontalPodAutoscalerController {
 impl HorizontalPodAutoscalerController {
     /// Creates a controller with no scaling history.
     pub fn new(timing: Timing) -> Self {
-        Self { timing, memories: Mutex::default(), usages: Mutex::default() }
+        Self { timing, histories: Mutex::default(), usages: Mutex::default() }
     }
 }
 
@@ -67,8 +67,8 @@ pub struct Observed {
     pub pods: Vec<Arc<Pod>>,
     pub usage: Usages,
     /// The names of other autoscalers that select some of the same pods.
-    pub rivals: Vec<String>,
-    pub memory: Memory,
+    pub conflicting_autoscalers: Vec<String>,
+    pub history: ScalingHistory,
     /// The error of the previous reconciliation, if it failed.
     pub failure: Option<String>,
 }
@@ -78,7 +78,7 @@ impl Controller for HorizontalPodAutoscalerController {
     const NAME: &'static str = "horizontal-pod-autoscaler";
     const WORKERS: usize = 5;
 
-    fn kept(&self) -> Vec<Kind> {
+    fn schema_defined_kinds(&self) -> Vec<Kind> {
         vec![HorizontalPodAutoscaler::kind(), StatefulSet::kind()]
     }
 
@@ -92,35 +92,35 @@ impl Controller for HorizontalPodAutoscalerController {
     }
 
     fn all_keys(&self, caches: &Caches) -> Vec<Key> {
-        caches.kept_keys(HorizontalPodAutoscaler::kind())
+        caches.untyped_keys(HorizontalPodAutoscaler::kind())
     }
 
     async fn prepare(&self, caches: &Caches, key: &Key, client: &Client) {
-        let Some(autoscaler) = caches.kept::<HorizontalPodAutoscaler>(&key.namespace, &key.name) else { return };
-        let scale = scale::of(caches, &key.namespace, &autoscaler.spec.scale_target_ref);
+        let Some(autoscaler) = caches.get_as::<HorizontalPodAutoscaler>(&key.namespace, &key.name) else { return };
+        let scale = scale::get(caches, &key.namespace, &autoscaler.spec.scale_target_ref);
         let Some(selector) = scale.ok().map(|scale| scale.selector).filter(|selector| !selector.is_empty()) else {
             return;
         };
         let pods = ResourceRef::collection(Kind::Pod, &key.namespace);
-        let metrics = client.with_deadline(PATIENCE).usage(&pods, &selector, "").await;
-        let usages = metrics
-            .map_err(|error| error.to_string())
-            .map(|metrics| metrics.iter().map(|metrics| (metrics.metadata.name.clone(), Usage::of(metrics))).collect());
+        let metrics = client.with_deadline(METRICS_TIMEOUT).usage(&pods, &selector, "").await;
+        let usages = metrics.map_err(|error| error.to_string()).map(|metrics| {
+            metrics.iter().map(|metrics| (metrics.metadata.name.clone(), Usage::from_metrics(metrics))).collect()
+        });
         self.usages.lock().insert(key.clone(), usages);
     }
 
     fn observe(&self, caches: &Caches, key: &Key, failure: Option<&str>) -> Option<Observed> {
         let usage = self.usages.lock().remove(key);
-        let Some(autoscaler) = caches.kept::<HorizontalPodAutoscaler>(&key.namespace, &key.name) else {
-            self.memories.lock().remove(key);
+        let Some(autoscaler) = caches.get_as::<HorizontalPodAutoscaler>(&key.namespace, &key.name) else {
+            self.histories.lock().remove(key);
             return None;
         };
-        let scale = scale::of(caches, &key.namespace, &autoscaler.spec.scale_target_ref);
-        let pods = scale.as_ref().map(|scale| selected(caches, &key.namespace, scale)).unwrap_or_default();
+        let scale = scale::get(caches, &key.namespace, &autoscaler.spec.scale_target_ref);
+        let pods = scale.as_ref().map(|scale| selected_pods(caches, &key.namespace, scale)).unwrap_or_default();
         Some(Observed {
             usage: usage.unwrap_or_else(|| Ok(BTreeMap::new())),
-            rivals: rivals(caches, key, &pods),
-            memory: self.memories.lock().get(key).cloned().unwrap_or_default(),
+            conflicting_autoscalers: conflicting_autoscalers(caches, key, &pods),
+            history: self.histories.lock().get(key).cloned().unwrap_or_default(),
             failure: failure.map(str::to_owned),
             autoscaler,
             scale,
@@ -131,14 +131,14 @@ impl Controller for HorizontalPodAutoscalerController {
     fn plan(&self, observed: Observed, now: Timestamp) -> Plan {
         let metadata = &observed.autoscaler.metadata;
         let key = Key::new(&metadata.namespace, &metadata.name);
-        let (plan, memory) = plan::plan(&observed, &self.timing, now);
-        self.memories.lock().insert(key, memory);
+        let (plan, history) = plan::plan(&observed, &self.timing, now);
+        self.histories.lock().insert(key, history);
         plan
     }
 }
 
 /// Returns the pods that a scale selects. An empty selector selects no pods.
-fn selected(caches: &Caches, namespace: &str, scale: &Scale) -> Vec<Arc<Pod>> {
+fn selected_pods(caches: &Caches, namespace: &str, scale: &Scale) -> Vec<Arc<Pod>> {
     let Ok(selector) = Selector::parse(&scale.selector) else { return Vec::new() };
     if selector.is_everything() {
         return Vec::new();
@@ -147,13 +147,13 @@ fn selected(caches: &Caches, namespace: &str, scale: &Scale) -> Vec<Arc<Pod>> {
     pods.into_iter().filter(|pod| selector.matches(&pod.metadata.labels)).collect()
 }
 
-fn rivals(caches: &Caches, key: &Key, pods: &[Arc<Pod>]) -> Vec<String> {
-    let others = caches.kept_in::<HorizontalPodAutoscaler>(&key.namespace);
-    let shares = |other: &HorizontalPodAutoscaler| {
-        let scale = scale::of(caches, &key.namespace, &other.spec.scale_target_ref);
-        let theirs = scale.map(|scale| selected(caches, &key.namespace, &scale)).unwrap_or_default();
-        theirs.iter().any(|pod| pods.iter().any(|own| own.metadata.uid == pod.metadata.uid))
+fn conflicting_autoscalers(caches: &Caches, key: &Key, pods: &[Arc<Pod>]) -> Vec<String> {
+    let others = caches.list_as::<HorizontalPodAutoscaler>(&key.namespace);
+    let shares_pods = |other: &HorizontalPodAutoscaler| {
+        let scale = scale::get(caches, &key.namespace, &other.spec.scale_target_ref);
+        let other_pods = scale.map(|scale| selected_pods(caches, &key.namespace, &scale)).unwrap_or_default();
+        other_pods.iter().any(|pod| pods.iter().any(|own| own.metadata.uid == pod.metadata.uid))
     };
     let others = others.into_iter().filter(|other| other.metadata.name != key.name);
-    others.filter(shares).map(|other| other.metadata.name).collect()
+    others.filter(shares_pods).map(|other| other.metadata.name).collect()
 }

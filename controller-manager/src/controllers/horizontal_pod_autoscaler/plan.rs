@@ -7,57 +7,59 @@ use jiff::Timestamp;
 use squall_api::autoscaling::v2::{
     HorizontalPodAutoscaler, HorizontalPodAutoscalerStatus, HpaScalingRules, MetricStatus,
 };
-use squall_api::happening::EventType::{self, Normal, Warning};
-use squall_api::happening::{Happening, ObjectId};
+use squall_api::event_record::EventType::{self, Normal, Warning};
+use squall_api::event_record::{EventRecord, ObjectId};
 use squall_api::metav1::v1::Time;
 use squall_api::quantity;
 use squall_process::Timing;
 
 use super::Observed;
-use super::limits::{Limits, Wish};
-use super::memory::Memory;
+use super::history::ScalingHistory;
+use super::limits::{Limits, ScaleRequest};
 use super::metrics::{self, Failure};
 use super::replicas::{Load, Tolerances};
 use super::scale::Scale;
-use super::status::{ABLE, ACTIVE, LIMITED, set};
+use super::status::{ABLE_TO_SCALE, SCALING_ACTIVE, SCALING_LIMITED, set_condition};
 use crate::runtime::{Action, Plan};
 
 /// Time between two reconciliations (Kubernetes: `--horizontal-pod-autoscaler-sync-period`).
-const PERIOD: i64 = 15;
+const SYNC_PERIOD_SECONDS: i64 = 15;
 /// The longest stabilization window that a spec can have.
-const LONGEST: i64 = 3_600;
+const MAX_WINDOW_SECONDS: i64 = 3_600;
 /// Kubernetes: `--horizontal-pod-autoscaler-tolerance`.
 const TOLERANCE: f64 = 0.1;
 
 /// Returns the plan for an autoscaler and its updated history.
-pub fn plan(observed: &Observed, timing: &Timing, now: Timestamp) -> (Plan, Memory) {
+pub fn plan(observed: &Observed, timing: &Timing, now: Timestamp) -> (Plan, ScalingHistory) {
     let autoscaler = &observed.autoscaler;
     let status = autoscaler.status.clone();
-    let mut look = Look { observed, timing, now, status, actions: Vec::new(), memory: observed.memory.clone() };
-    let last = match &observed.scale {
-        Ok(scale) => look.scale(scale),
+    let mut reconciliation =
+        Reconciliation { observed, timing, now, status, actions: Vec::new(), history: observed.history.clone() };
+    let scale_action = match &observed.scale {
+        Ok(scale) => reconciliation.scale(scale),
         Err(problem) => {
-            look.tell(Warning, "FailedGetScale", problem.clone());
+            reconciliation.record(Warning, "FailedGetScale", problem.clone());
             let message = format!("the HPA controller was unable to get the target's current scale: {problem}");
-            look.set(ABLE, false, "FailedGetScale", message);
+            reconciliation.set_condition(ABLE_TO_SCALE, false, "FailedGetScale", message);
             None
         }
     };
-    let Look { status, mut actions, memory, .. } = look;
-    let stored = (status != autoscaler.status).then(|| store(autoscaler, status));
+    let Reconciliation { status, mut actions, history, .. } = reconciliation;
+    let status_update = (status != autoscaler.status).then(|| update_status(autoscaler, status));
     // After a failed change, write the status before retrying. Otherwise, write the status after the change succeeds.
-    let (first, second) = if observed.failure.is_some() { (stored, last) } else { (last, stored) };
+    let (first, second) =
+        if observed.failure.is_some() { (status_update, scale_action) } else { (scale_action, status_update) };
     actions.extend(first.into_iter().chain(second));
-    let period = timing.seconds(PERIOD);
-    (Plan { wake_after: Some(period), rest: period, ..Plan::of(actions) }, memory)
+    let period = timing.seconds(SYNC_PERIOD_SECONDS);
+    (Plan { requeue_after: Some(period), cooldown: period, ..Plan::of(actions) }, history)
 }
 
-fn store(autoscaler: &HorizontalPodAutoscaler, status: HorizontalPodAutoscalerStatus) -> Action {
+fn update_status(autoscaler: &HorizontalPodAutoscaler, status: HorizontalPodAutoscalerStatus) -> Action {
     Action::UpdateStatus(Box::new(HorizontalPodAutoscaler { status, ..autoscaler.clone() }.into()))
 }
 
 /// One reconciliation of an autoscaler.
-struct Look<'a> {
+struct Reconciliation<'a> {
     observed: &'a Observed,
     timing: &'a Timing,
     now: Timestamp,
@@ -65,51 +67,51 @@ struct Look<'a> {
     status: HorizontalPodAutoscalerStatus,
     /// The events to record.
     actions: Vec<Action>,
-    memory: Memory,
+    history: ScalingHistory,
 }
 
 /// A desired replica count, with the reason and the metrics behind it.
-struct Size {
+struct DesiredSize {
     replicas: i32,
     reason: String,
     metrics: Vec<MetricStatus>,
 }
 
-impl Look<'_> {
-    fn happening(&self, event_type: EventType, reason: &'static str, message: String) -> Happening {
-        Happening { object: ObjectId::of(&self.observed.autoscaler), event_type, reason, message }
+impl Reconciliation<'_> {
+    fn event(&self, event_type: EventType, reason: &'static str, message: String) -> EventRecord {
+        EventRecord { object: ObjectId::of(&self.observed.autoscaler), event_type, reason, message }
     }
 
-    fn tell(&mut self, event_type: EventType, reason: &'static str, message: String) {
-        self.actions.push(Action::Record(self.happening(event_type, reason, message)));
+    fn record(&mut self, event_type: EventType, reason: &'static str, message: String) {
+        self.actions.push(Action::Record(self.event(event_type, reason, message)));
     }
 
-    fn set(&mut self, kind: &str, holds: bool, reason: &str, message: String) {
-        set(&mut self.status, kind, holds, reason, message, self.now);
+    fn set_condition(&mut self, condition_type: &str, is_true: bool, reason: &str, message: String) {
+        set_condition(&mut self.status, condition_type, is_true, reason, message, self.now);
     }
 
     /// Decides the replica count of the target. Returns the action that changes it, if any.
     fn scale(&mut self, scale: &Scale) -> Option<Action> {
         let message = "the HPA controller was able to get the target's current scale";
-        self.set(ABLE, true, "SucceededGetScale", message.to_owned());
-        let (spec, current) = (&self.observed.autoscaler.spec, scale.wanted);
+        self.set_condition(ABLE_TO_SCALE, true, "SucceededGetScale", message.to_owned());
+        let (spec, current) = (&self.observed.autoscaler.spec, scale.replicas);
         let (min, max) = (spec.min_replicas.unwrap_or(1), spec.max_replicas);
-        self.memory.begin(current, self.now);
+        self.history.observe_size(current, self.now);
         self.status.current_replicas = current;
         let bound = |replicas, which| {
             let reason = format!("Current number of replicas {which}");
-            Size { replicas, reason, metrics: Vec::new() }
+            DesiredSize { replicas, reason, metrics: Vec::new() }
         };
         let size = if current == 0 && min != 0 {
             let message = "scaling is disabled since the replica count of the target is zero";
-            self.set(ACTIVE, false, "ScalingDisabled", message.to_owned());
-            Size { replicas: 0, reason: String::new(), metrics: Vec::new() }
+            self.set_condition(SCALING_ACTIVE, false, "ScalingDisabled", message.to_owned());
+            DesiredSize { replicas: 0, reason: String::new(), metrics: Vec::new() }
         } else if current > max {
             bound(max, "above Spec.MaxReplicas")
         } else if current < min {
             bound(min, "below Spec.MinReplicas")
         } else {
-            self.by_metrics(scale, min, max)?
+            self.size_from_metrics(scale, min, max)?
         };
         self.status.current_metrics = size.metrics;
         let change = (size.replicas != current).then(|| self.change(scale, size.replicas, &size.reason));
@@ -124,32 +126,32 @@ impl Look<'_> {
         match &self.observed.failure {
             Some(failure) => {
                 let message = format!("the HPA controller was unable to update the target scale: {failure}");
-                self.set(ABLE, false, "FailedUpdateScale", message);
+                self.set_condition(ABLE_TO_SCALE, false, "FailedUpdateScale", message);
             }
             None => {
                 let message = format!("the HPA controller was able to update the target scale to {replicas}");
-                self.set(ABLE, true, "SucceededRescale", message);
+                self.set_condition(ABLE_TO_SCALE, true, "SucceededRescale", message);
                 self.status.last_scale_time = Some(Time::from_timestamp(self.now));
             }
         }
-        self.memory.ask(scale.wanted, replicas, self.now);
+        self.history.request_change(scale.replicas, replicas, self.now);
         let message = format!("New size: {replicas}; reason: {reason}");
-        let failed = self.happening(Warning, "FailedRescale", format!("{message}; error: "));
+        let failed = self.event(Warning, "FailedRescale", format!("{message}; error: "));
         Action::WithEvent {
             action: Box::new(Action::Scale { object: Box::new(scale.object.clone()), replicas }),
-            done: self.happening(Normal, "SuccessfulRescale", message),
+            done: self.event(Normal, "SuccessfulRescale", message),
             failed: Some(failed),
         }
     }
 
     /// Returns the replica count that the metrics recommend, or `None` if there are not enough metrics.
-    fn by_metrics(&mut self, scale: &Scale, min: i32, max: i32) -> Option<Size> {
+    fn size_from_metrics(&mut self, scale: &Scale, min: i32, max: i32) -> Option<DesiredSize> {
         if let Err(problem) = self.check_selector(scale) {
             self.status.current_metrics.clear();
-            self.tell(Warning, "FailedComputeMetricsReplicas", problem);
+            self.record(Warning, "FailedComputeMetricsReplicas", problem);
             return None;
         }
-        let current = scale.wanted;
+        let current = scale.replicas;
         let ((desired, name), metrics) = self.read_metrics(current)?;
         let reason = match desired.cmp(&current) {
             Ordering::Greater => format!("{name} above target"),
@@ -157,30 +159,30 @@ impl Look<'_> {
             Ordering::Equal => String::new(),
         };
         let behavior = self.observed.autoscaler.spec.behavior.as_ref();
-        let limits = Limits { memory: &self.memory, behavior, timing: self.timing, now: self.now };
-        let verdict = limits.apply(Wish { current, desired, min, max });
-        self.memory.recommend(desired, self.now, self.timing.seconds(LONGEST));
-        self.set(ABLE, true, verdict.stability.0, verdict.stability.1.to_owned());
-        self.set(LIMITED, verdict.is_limited, verdict.limit.0, verdict.limit.1.to_owned());
-        Some(Size { replicas: verdict.replicas, reason, metrics })
+        let limits = Limits { history: &self.history, behavior, timing: self.timing, now: self.now };
+        let decision = limits.apply(ScaleRequest { current, desired, min, max });
+        self.history.recommend(desired, self.now, self.timing.seconds(MAX_WINDOW_SECONDS));
+        self.set_condition(ABLE_TO_SCALE, true, decision.stabilization.0, decision.stabilization.1.to_owned());
+        self.set_condition(SCALING_LIMITED, decision.is_limited, decision.limit.0, decision.limit.1.to_owned());
+        Some(DesiredSize { replicas: decision.replicas, reason, metrics })
     }
 
     /// Reports an error if the selector is empty or overlaps with that of another autoscaler.
     fn check_selector(&mut self, scale: &Scale) -> Result<(), String> {
         if scale.selector.is_empty() {
             let problem = "selector is required".to_owned();
-            self.tell(Warning, "SelectorRequired", problem.clone());
+            self.record(Warning, "SelectorRequired", problem.clone());
             let message = "the HPA target's scale is missing a selector";
-            self.set(ACTIVE, false, "InvalidSelector", message.to_owned());
+            self.set_condition(SCALING_ACTIVE, false, "InvalidSelector", message.to_owned());
             return Err(problem);
         }
-        if let Some(rival) = self.observed.rivals.first() {
+        if let Some(conflicting) = self.observed.conflicting_autoscalers.first() {
             let metadata = &self.observed.autoscaler.metadata;
             let (selector, namespace) = (&scale.selector, &metadata.namespace);
-            let which = format!("[{{{} {namespace}}} {{{rival} {namespace}}}]", metadata.name);
+            let which = format!("[{{{} {namespace}}} {{{conflicting} {namespace}}}]", metadata.name);
             let problem = format!("pods by selector {selector} are controlled by more than one HPA (e.g. {which})");
-            self.tell(Warning, "AmbiguousSelector", problem.clone());
-            self.set(ACTIVE, false, "AmbiguousSelector", problem.clone());
+            self.record(Warning, "AmbiguousSelector", problem.clone());
+            self.set_condition(SCALING_ACTIVE, false, "AmbiguousSelector", problem.clone());
             return Err(problem);
         }
         Ok(())
@@ -197,7 +199,7 @@ impl Look<'_> {
             samples: BTreeMap::new(),
             resource: "",
             container: None,
-            wanted: current,
+            current_replicas: current,
             tolerances: tolerances(&observed.autoscaler),
             timing: self.timing,
             now: self.now,
@@ -213,7 +215,7 @@ impl Look<'_> {
                 }
                 Err(failure) => {
                     statuses.push(MetricStatus::default());
-                    self.tell(Warning, failure.reason, failure.message.clone());
+                    self.record(Warning, failure.reason, failure.message.clone());
                     failures.push(failure);
                 }
             }
@@ -221,28 +223,28 @@ impl Look<'_> {
         let largest = largest.filter(|(replicas, _)| failures.is_empty() || *replicas >= current);
         if let (None, Some(Failure { reason, message, summary })) = (&largest, failures.first()) {
             let message = format!("the HPA was unable to compute the replica count: {message}");
-            self.set(ACTIVE, false, reason, message);
+            self.set_condition(SCALING_ACTIVE, false, reason, message);
             let (failed, all) = (failures.len(), specs.len());
             let summary = format!("invalid metrics ({failed} invalid out of {all}), first error is: {summary}");
-            self.tell(Warning, "FailedComputeMetricsReplicas", summary);
+            self.record(Warning, "FailedComputeMetricsReplicas", summary);
             self.status.current_metrics = statuses;
             return None;
         }
         let (replicas, name) = largest?;
         let message = format!("the HPA was able to successfully calculate a replica count from {name}");
-        self.set(ACTIVE, true, "ValidMetricFound", message);
+        self.set_condition(SCALING_ACTIVE, true, "ValidMetricFound", message);
         Some(((replicas, name), statuses))
     }
 }
 
 fn tolerances(autoscaler: &HorizontalPodAutoscaler) -> Tolerances {
     let behavior = autoscaler.spec.behavior.as_ref();
-    let own = |rules: Option<&HpaScalingRules>| {
+    let configured = |rules: Option<&HpaScalingRules>| {
         let tolerance = quantity::parse(rules?.tolerance.as_ref()?)?;
         Some(tolerance.0 as f64 / 1_000.0)
     };
     Tolerances {
-        up: own(behavior.and_then(|behavior| behavior.scale_up.as_ref())).unwrap_or(TOLERANCE),
-        down: own(behavior.and_then(|behavior| behavior.scale_down.as_ref())).unwrap_or(TOLERANCE),
+        up: configured(behavior.and_then(|behavior| behavior.scale_up.as_ref())).unwrap_or(TOLERANCE),
+        down: configured(behavior.and_then(|behavior| behavior.scale_down.as_ref())).unwrap_or(TOLERANCE),
     }
 }

@@ -17,10 +17,10 @@ use super::requests;
 
 /// How long after a pod's start its CPU usage may be caused by initialization (Kubernetes:
 /// `--horizontal-pod-autoscaler-cpu-initialization-period`).
-const STARTING: i64 = 300;
+const CPU_INITIALIZATION_SECONDS: i64 = 300;
 /// A pod that became unready within this time of its start is assumed never to have been ready (Kubernetes:
 /// `--horizontal-pod-autoscaler-initial-readiness-delay`).
-const FIRST_READY: i64 = 30;
+const INITIAL_READINESS_DELAY_SECONDS: i64 = 30;
 
 /// The measured usage of one pod, in milli-units.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -67,7 +67,7 @@ pub struct Load<'a> {
     /// The container that was measured; `None` for whole pods.
     pub container: Option<&'a str>,
     /// The current replica count.
-    pub wanted: i32,
+    pub current_replicas: i32,
     pub tolerances: Tolerances,
     pub timing: &'a Timing,
     pub now: Timestamp,
@@ -75,12 +75,12 @@ pub struct Load<'a> {
 
 /// How a pod is treated in the calculation.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Role {
+enum PodClass {
     Measured,
     Unready,
     Unmeasured,
     /// The pod is terminating or has failed.
-    Leaving,
+    Ignored,
 }
 
 /// Amounts by pod name.
@@ -99,66 +99,79 @@ impl Load<'_> {
         if self.pods.is_empty() {
             return Err("no pods returned by selector while calculating replica count".to_owned());
         }
-        let roles: Vec<(&str, Role)> =
-            self.pods.iter().map(|pod| (pod.metadata.name.as_str(), self.role(pod))).collect();
-        let with = |role| roles.iter().filter(move |(_, one)| *one == role).map(|(name, _)| *name);
+        let classes: Vec<(&str, PodClass)> =
+            self.pods.iter().map(|pod| (pod.metadata.name.as_str(), self.classify(pod))).collect();
+        let pods_in = |classify| classes.iter().filter(move |(_, other)| *other == classify).map(|(name, _)| *name);
         let (unready, unmeasured): (Vec<&str>, Vec<&str>) =
-            (with(Role::Unready).collect(), with(Role::Unmeasured).collect());
+            (pods_in(PodClass::Unready).collect(), pods_in(PodClass::Unmeasured).collect());
         let value = |name: &str| self.samples.get(name).map_or(0, |sample| sample.value);
-        let mut values: Values<'_> = with(Role::Measured).map(|name| (name, value(name))).collect();
+        let mut values: Values<'_> = pods_in(PodClass::Measured).map(|name| (name, value(name))).collect();
         if values.is_empty() {
             return Err("did not receive metrics for targeted pods (pods might be unready)".to_owned());
         }
         let requests = match target {
             Target::Average(_) => BTreeMap::new(),
-            Target::Percentage(_) => requests::of(self.pods.iter().map(Arc::as_ref), self.resource, self.container)?,
+            Target::Percentage(_) => {
+                requests::by_pod(self.pods.iter().map(Arc::as_ref), self.resource, self.container)?
+            }
         };
         let first = compare(&values, target, &requests)?;
         let proposal = |replicas| Proposal { replicas, average: first.average, percentage: first.percentage };
         let is_growing = first.ratio > 1.0;
         if unmeasured.is_empty() && (unready.is_empty() || !is_growing) {
-            let replicas = if self.is_met(first.ratio) { self.wanted } else { needed(first.ratio, values.len()) };
+            let replicas = if self.is_within_tolerance(first.ratio) {
+                self.current_replicas
+            } else {
+                replicas_for_ratio(first.ratio, values.len())
+            };
             return Ok(proposal(replicas));
         }
         if is_growing {
             values.extend(unmeasured.iter().chain(&unready).map(|name| (*name, 0)));
         } else if first.ratio < 1.0 {
-            values.extend(unmeasured.iter().map(|name| (*name, busy(name, target, &requests))));
+            values.extend(unmeasured.iter().map(|name| (*name, fallback_usage(name, target, &requests))));
         }
         let second = compare(&values, target, &requests)?.ratio;
-        let replicas = needed(second, values.len());
-        let has_turned =
-            if is_growing { second < 1.0 || replicas < self.wanted } else { second > 1.0 || replicas > self.wanted };
-        Ok(proposal(if self.is_met(second) || has_turned { self.wanted } else { replicas }))
+        let replicas = replicas_for_ratio(second, values.len());
+        let changes_direction = if is_growing {
+            second < 1.0 || replicas < self.current_replicas
+        } else {
+            second > 1.0 || replicas > self.current_replicas
+        };
+        Ok(proposal(if self.is_within_tolerance(second) || changes_direction {
+            self.current_replicas
+        } else {
+            replicas
+        }))
     }
 
-    fn is_met(&self, ratio: f64) -> bool {
+    fn is_within_tolerance(&self, ratio: f64) -> bool {
         (1.0 - self.tolerances.down..=1.0 + self.tolerances.up).contains(&ratio)
     }
 
-    fn role(&self, pod: &Pod) -> Role {
+    fn classify(&self, pod: &Pod) -> PodClass {
         let phase = pod.status.phase.as_str();
         if pod.metadata.deletion_timestamp.is_some() || phase == "Failed" {
-            return Role::Leaving;
+            return PodClass::Ignored;
         }
         if phase == "Pending" {
-            return Role::Unready;
+            return PodClass::Unready;
         }
         match self.samples.get(pod.metadata.name.as_str()) {
-            None => Role::Unmeasured,
-            Some(sample) if self.resource == "cpu" && self.is_starting(pod, sample) => Role::Unready,
-            Some(_) => Role::Measured,
+            None => PodClass::Unmeasured,
+            Some(sample) if self.resource == "cpu" && self.is_initializing(pod, sample) => PodClass::Unready,
+            Some(_) => PodClass::Measured,
         }
     }
 
     /// Returns whether the pod's CPU usage may be caused by initialization.
-    fn is_starting(&self, pod: &Pod, sample: &Sample) -> bool {
+    fn is_initializing(&self, pod: &Pod, sample: &Sample) -> bool {
         let (Some(ready), Some(start)) = (pod_condition(pod, "Ready"), pod.status.start_time) else { return true };
         let (is_unready, since) = (ready.status == "False", ready.last_transition_time.timestamp());
         let seconds = |seconds| self.timing.seconds(seconds);
-        if left(seconds(STARTING), start.timestamp(), self.now).is_zero() {
+        if left(seconds(CPU_INITIALIZATION_SECONDS), start.timestamp(), self.now).is_zero() {
             // The pod has never been ready.
-            is_unready && !left(seconds(FIRST_READY), start.timestamp(), since).is_zero()
+            is_unready && !left(seconds(INITIAL_READINESS_DELAY_SECONDS), start.timestamp(), since).is_zero()
         } else {
             // The measurement started before the pod was ready.
             is_unready || !left(sample.window, since, sample.time).is_zero()
@@ -171,13 +184,13 @@ fn compare(values: &Values<'_>, target: Target, requests: &Values<'_>) -> Result
     let used = total(values.values());
     let average = used.checked_div(i64::try_from(values.len()).unwrap_or(i64::MAX)).unwrap_or(0);
     let (percentage, ratio) = match target {
-        Target::Average(wanted) => (None, average as f64 / wanted.max(1) as f64),
-        Target::Percentage(wanted) => {
+        Target::Average(target_value) => (None, average as f64 / target_value.max(1) as f64),
+        Target::Percentage(target_value) => {
             let requested = total(values.keys().filter_map(|name| requests.get(*name)));
             let percentage = used.saturating_mul(100).checked_div(requested);
             let percentage = percentage.ok_or("no metrics returned matched known pods")?;
             let percentage = i32::try_from(percentage).unwrap_or(i32::MAX);
-            (Some(percentage), f64::from(percentage) / f64::from(wanted.max(1)))
+            (Some(percentage), f64::from(percentage) / f64::from(target_value.max(1)))
         }
     };
     Ok(Comparison { ratio, average, percentage })
@@ -188,16 +201,16 @@ fn total<'a>(amounts: impl Iterator<Item = &'a i64>) -> i64 {
 }
 
 /// Returns the usage to assume for a pod without metrics when scaling down.
-fn busy(name: &str, target: Target, requests: &Values<'_>) -> i64 {
+fn fallback_usage(name: &str, target: Target, requests: &Values<'_>) -> i64 {
     match target {
-        Target::Average(wanted) => wanted,
-        Target::Percentage(wanted) => {
-            requests.get(name).copied().unwrap_or(0).saturating_mul(wanted.max(100).into()) / 100
+        Target::Average(target_value) => target_value,
+        Target::Percentage(target_value) => {
+            requests.get(name).copied().unwrap_or(0).saturating_mul(target_value.max(100).into()) / 100
         }
     }
 }
 
 /// Returns the replica count that meets the target, given the usage `ratio` across `pods` pods.
-fn needed(ratio: f64, pods: usize) -> i32 {
+fn replicas_for_ratio(ratio: f64, pods: usize) -> i32 {
     (ratio * pods as f64).ceil() as i32
 }

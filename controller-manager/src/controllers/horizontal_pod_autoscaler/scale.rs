@@ -12,7 +12,7 @@ use crate::runtime::Caches;
 /// The desired replica count and the pod selector of an object.
 #[derive(Debug, Clone)]
 pub struct Scale {
-    pub wanted: i32,
+    pub replicas: i32,
     /// The selector in string form. Empty if the object has no selector.
     pub selector: String,
     /// The object as it was read.
@@ -20,23 +20,23 @@ pub struct Scale {
 }
 
 /// Returns the scale of an autoscaler's target. Errors use the apiserver's wording.
-pub fn of(caches: &Caches, namespace: &str, target: &CrossVersionObjectReference) -> Result<Scale, String> {
+pub fn get(caches: &Caches, namespace: &str, target: &CrossVersionObjectReference) -> Result<Scale, String> {
     let Some(kind) = caches.kind_of(&target.api_version, &target.kind) else {
         let group = target.api_version.split_once('/').map_or("", |(group, _)| group);
         return Err(format!("no matches for kind {:?} in group {group:?}", target.kind));
     };
-    let places = custom_scale(caches, kind.kind());
-    if places.is_none() && !kind.kind().has_part("scale") {
+    let paths = custom_scale(caches, kind.kind());
+    if paths.is_none() && !kind.kind().has_subresource("scale") {
         return Err("the server could not find the requested resource".to_owned());
     }
     let Some(object) = caches.find(kind, namespace, &target.name) else {
-        return Err(missing(kind.kind(), &target.name));
+        return Err(not_found_message(kind.kind(), &target.name));
     };
-    Scale::read(object, places)
+    Scale::read(object, paths)
 }
 
 /// Returns the not-found message. As in Kubernetes, some kinds include the subresource in it.
-fn missing(kind: Kind, name: &str) -> String {
+fn not_found_message(kind: Kind, name: &str) -> String {
     let info = kind.info();
     match kind {
         Kind::Kept(_) | Kind::Custom(_) => format!("{} {name:?} not found", info.plural_group()),
@@ -55,34 +55,34 @@ fn custom_scale(caches: &Caches, kind: Kind) -> Option<CustomResourceSubresource
 
 impl Scale {
     /// Reads the scale of an object. `paths` locates the scale fields of a custom resource.
-    pub fn read(object: Object, places: Option<CustomResourceSubresourceScale>) -> Result<Self, String> {
-        let (wanted, selector) = match &object {
-            Object::Deployment(one) => (one.spec.replicas, text(one.spec.selector.as_ref())),
-            Object::ReplicaSet(one) => (one.spec.replicas, text(one.spec.selector.as_ref())),
-            Object::ReplicationController(one) => {
-                (one.spec.replicas, Selector::from_map(&one.spec.selector).to_string())
+    pub fn read(object: Object, paths: Option<CustomResourceSubresourceScale>) -> Result<Self, String> {
+        let (replicas, selector) = match &object {
+            Object::Deployment(inner) => (inner.spec.replicas, selector_string(inner.spec.selector.as_ref())),
+            Object::ReplicaSet(inner) => (inner.spec.replicas, selector_string(inner.spec.selector.as_ref())),
+            Object::ReplicationController(inner) => {
+                (inner.spec.replicas, Selector::from_map(&inner.spec.selector).to_string())
             }
-            Object::Kept(one) => {
-                let (wanted, _, selector) = one.scale().unwrap_or_default();
-                (Some(wanted), selector)
+            Object::Kept(inner) => {
+                let (replicas, _, selector) = inner.scale().unwrap_or_default();
+                (Some(replicas), selector)
             }
-            Object::Custom(one) => {
-                let places = places.unwrap_or_default();
-                let wanted = one.at(&places.spec_replicas_path).and_then(Value::as_i64);
-                let Some(wanted) = wanted.and_then(|wanted| i32::try_from(wanted).ok()) else {
-                    let path = &places.spec_replicas_path;
+            Object::Custom(inner) => {
+                let paths = paths.unwrap_or_default();
+                let replicas = inner.at(&paths.spec_replicas_path).and_then(Value::as_i64);
+                let Some(replicas) = replicas.and_then(|replicas| i32::try_from(replicas).ok()) else {
+                    let path = &paths.spec_replicas_path;
                     return Err(format!("Internal error occurred: the spec replicas field {path:?} does not exist"));
                 };
-                let selector = places.label_selector_path.as_deref().and_then(|path| one.at(path)?.as_str());
-                (Some(wanted), selector.unwrap_or_default().to_owned())
+                let selector = paths.label_selector_path.as_deref().and_then(|path| inner.at(path)?.as_str());
+                (Some(replicas), selector.unwrap_or_default().to_owned())
             }
             _ => (None, String::new()),
         };
-        Ok(Self { wanted: wanted.unwrap_or(1), selector, object })
+        Ok(Self { replicas: replicas.unwrap_or(1), selector, object })
     }
 }
 
-fn text(selector: Option<&LabelSelector>) -> String {
+fn selector_string(selector: Option<&LabelSelector>) -> String {
     Selector::from_label_selector(selector).unwrap_or_default().to_string()
 }
 
@@ -100,9 +100,9 @@ mod tests {
         let selector = json!({"matchLabels": {"app": "web"}});
         let object = json!({"metadata": {"namespace": "a", "name": "web"},
             "spec": {"replicas": 3, "selector": selector}});
-        caches.deployments.show(serde_json::from_value::<Deployment>(object.clone()).unwrap(), 1);
+        caches.deployments.insert_for_test(serde_json::from_value::<Deployment>(object.clone()).unwrap(), 1);
         let set = Object::from_json(StatefulSet::kind(), object).unwrap();
-        caches.untyped.cache(StatefulSet::kind()).unwrap().show(Untyped(set), 1);
+        caches.untyped.cache(StatefulSet::kind()).unwrap().insert_for_test(Untyped(set), 1);
         caches
     }
 
@@ -118,13 +118,13 @@ mod tests {
     fn every_kind_with_a_scale_can_be_scaled() {
         let caches = caches();
         for kind in ["Deployment", "StatefulSet"] {
-            let scale = of(&caches, "a", &target("apps/v1", kind, "web")).unwrap();
-            assert_eq!((scale.wanted, scale.selector.as_str()), (3, "app=web"), "{kind}");
+            let scale = get(&caches, "a", &target("apps/v1", kind, "web")).unwrap();
+            assert_eq!((scale.replicas, scale.selector.as_str()), (3, "app=web"), "{kind}");
         }
     }
 
     #[test]
-    fn a_target_without_a_scale_is_an_error() {
+    fn target_without_scale_is_error() {
         for (api_version, kind, problem) in [
             ("apps/v1", "Deployment", "deployments/scale.apps \"none\" not found"),
             ("v1", "ReplicationController", "replicationcontrollers/scale \"none\" not found"),
@@ -132,7 +132,7 @@ mod tests {
             ("apps/v1", "DaemonSet", "the server could not find the requested resource"),
             ("example.com/v1", "Robot", "no matches for kind \"Robot\" in group \"example.com\""),
         ] {
-            assert_eq!(of(&caches(), "a", &target(api_version, kind, "none")).unwrap_err(), problem);
+            assert_eq!(get(&caches(), "a", &target(api_version, kind, "none")).unwrap_err(), problem);
         }
     }
 }

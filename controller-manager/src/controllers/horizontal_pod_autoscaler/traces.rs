@@ -14,19 +14,19 @@ use squall_api::metav1::v1::Time;
 use squall_api::{Kind, Object};
 use squall_process::Timing;
 
-use super::memory::Memory;
+use super::history::ScalingHistory;
 use super::scale::Scale;
 use super::usage::Usage;
 use super::{Observed, plan};
 use crate::runtime::Action;
 
 /// A Deployment whose pods become ready five seconds after they are created. Each pod requests 100m of CPU.
-struct World {
+struct Simulation {
     deployment: Deployment,
     autoscaler: HorizontalPodAutoscaler,
     /// The second at which each pod becomes ready.
     ready: Vec<i64>,
-    memory: Memory,
+    history: ScalingHistory,
     second: i64,
     /// The total CPU usage of all pods, in millicores.
     load: i64,
@@ -34,7 +34,7 @@ struct World {
     events: Vec<&'static str>,
 }
 
-impl World {
+impl Simulation {
     /// Creates a simulation whose target is 50% CPU utilization.
     fn new(size: i32, spec: serde_json::Value) -> Self {
         let deployment = json!({"metadata": {"name": "web", "namespace": "default"},
@@ -52,7 +52,7 @@ impl World {
             deployment: Deployment::try_from(Object::from_json(Kind::Deployment, deployment).unwrap()).unwrap(),
             autoscaler: HorizontalPodAutoscaler::try_from(autoscaler).unwrap(),
             ready: vec![-1_000; usize::try_from(size).unwrap()],
-            memory: Memory::default(),
+            history: ScalingHistory::default(),
             second: 0,
             load: 0,
             events: Vec::new(),
@@ -75,16 +75,16 @@ impl World {
             scale: Scale::read(self.deployment.clone().into(), None),
             usage: Ok(pods.iter().map(|pod| (pod.metadata.name.clone(), usage.clone())).collect()),
             pods,
-            rivals: Vec::new(),
-            memory: self.memory.clone(),
+            conflicting_autoscalers: Vec::new(),
+            history: self.history.clone(),
             failure: None,
         }
     }
 
     /// Reconciles once and applies the plan.
-    fn look(&mut self, observed: &Observed) {
-        let (plan, memory) = plan::plan(observed, &Timing::KUBERNETES, Timestamp::from_second(self.second).unwrap());
-        self.memory = memory;
+    fn reconcile(&mut self, observed: &Observed) {
+        let (plan, history) = plan::plan(observed, &Timing::KUBERNETES, Timestamp::from_second(self.second).unwrap());
+        self.history = history;
         self.events.clear();
         for action in plan.actions {
             match action {
@@ -101,18 +101,18 @@ impl World {
                 other => unreachable!("{other:?}"),
             }
         }
-        assert_eq!(plan.wake_after, Some(Duration::from_secs(15)));
+        assert_eq!(plan.requeue_after, Some(Duration::from_secs(15)));
     }
 
     /// Reconciles every 15 seconds under `load`. Returns the size after each reconciliation.
-    fn run(&mut self, load: i64, looks: usize) -> Vec<i32> {
+    fn run(&mut self, load: i64, rounds: usize) -> Vec<i32> {
         self.load = load;
-        let look = |_| {
-            self.look(&self.observed());
+        let reconcile = |_| {
+            self.reconcile(&self.observed());
             self.second += 15;
             self.size()
         };
-        (0..looks).map(look).collect()
+        (0..rounds).map(reconcile).collect()
     }
 
     fn condition(&self, kind: &str) -> (&str, &str) {
@@ -133,101 +133,101 @@ fn pod(index: usize, ready: i64) -> Arc<Pod> {
 }
 
 #[test]
-fn a_load_is_followed_quickly_up_and_slowly_down() {
-    let mut world = World::new(1, json!({}));
+fn scales_up_quickly_and_down_slowly() {
+    let mut sim = Simulation::new(1, json!({}));
     // The load needs ten pods, but one step can at most double the size or raise it to four.
-    assert_eq!(world.run(500, 1), [4]);
-    assert_eq!(world.condition("ScalingLimited"), ("True", "ScaleUpLimit"));
-    assert_eq!(world.run(500, 6), [8, 10, 10, 10, 10, 10]);
-    assert_eq!(world.condition("ScalingActive"), ("True", "ValidMetricFound"));
+    assert_eq!(sim.run(500, 1), [4]);
+    assert_eq!(sim.condition("ScalingLimited"), ("True", "ScaleUpLimit"));
+    assert_eq!(sim.run(500, 6), [8, 10, 10, 10, 10, 10]);
+    assert_eq!(sim.condition("ScalingActive"), ("True", "ValidMetricFound"));
     // The last recommendation of 10 replicas was made at second 90.
-    let sizes = world.run(100, 20);
+    let sizes = sim.run(100, 20);
     assert_eq!(sizes[..19], [10; 19]);
-    assert_eq!(world.size(), 2);
-    assert_eq!((world.second, world.events.as_slice()), (405, &["SuccessfulRescale"][..]));
-    let status = &world.autoscaler.status;
+    assert_eq!(sim.size(), 2);
+    assert_eq!((sim.second, sim.events.as_slice()), (405, &["SuccessfulRescale"][..]));
+    let status = &sim.autoscaler.status;
     assert_eq!((status.current_replicas, status.desired_replicas), (10, 2));
     assert_eq!(status.last_scale_time.unwrap().seconds, 390);
 }
 
 #[test]
-fn the_bounds_hold_whatever_the_load() {
-    let mut world = World::new(1, json!({"minReplicas": 2, "maxReplicas": 3}));
-    assert_eq!(world.run(900, 4), [2, 3, 3, 3]);
-    assert_eq!(world.condition("ScalingLimited"), ("True", "TooManyReplicas"));
-    let mut world = World::new(9, json!({"maxReplicas": 5}));
-    assert_eq!(world.run(0, 1), [5]);
-    let mut world = World::new(0, json!({}));
-    assert_eq!(world.run(900, 2), [0, 0]);
-    assert_eq!(world.condition("ScalingActive"), ("False", "ScalingDisabled"));
+fn min_and_max_replicas_hold_under_any_load() {
+    let mut sim = Simulation::new(1, json!({"minReplicas": 2, "maxReplicas": 3}));
+    assert_eq!(sim.run(900, 4), [2, 3, 3, 3]);
+    assert_eq!(sim.condition("ScalingLimited"), ("True", "TooManyReplicas"));
+    let mut sim = Simulation::new(9, json!({"maxReplicas": 5}));
+    assert_eq!(sim.run(0, 1), [5]);
+    let mut sim = Simulation::new(0, json!({}));
+    assert_eq!(sim.run(900, 2), [0, 0]);
+    assert_eq!(sim.condition("ScalingActive"), ("False", "ScalingDisabled"));
 }
 
 #[test]
-fn policies_limit_the_speed_of_each_direction() {
+fn policies_limit_scaling_rate_in_each_direction() {
     let one_a_minute = json!({"policies": [{"type": "Pods", "value": 1, "periodSeconds": 60}]});
-    let mut world = World::new(2, json!({"behavior": {"scaleUp": one_a_minute}}));
-    assert_eq!(world.run(900, 9), [3, 3, 3, 3, 4, 4, 4, 4, 5]);
-    assert_eq!(world.condition("ScalingLimited"), ("True", "ScaleUpLimit"));
-    let at_once = json!({"stabilizationWindowSeconds": 0});
-    assert_eq!(World::new(8, json!({"behavior": {"scaleDown": at_once}})).run(50, 1), [1]);
+    let mut sim = Simulation::new(2, json!({"behavior": {"scaleUp": one_a_minute}}));
+    assert_eq!(sim.run(900, 9), [3, 3, 3, 3, 4, 4, 4, 4, 5]);
+    assert_eq!(sim.condition("ScalingLimited"), ("True", "ScaleUpLimit"));
+    let immediate = json!({"stabilizationWindowSeconds": 0});
+    assert_eq!(Simulation::new(8, json!({"behavior": {"scaleDown": immediate}})).run(50, 1), [1]);
     let half =
         json!({"stabilizationWindowSeconds": 0, "policies": [{"type": "Percent", "value": 50, "periodSeconds": 15}]});
-    assert_eq!(World::new(8, json!({"behavior": {"scaleDown": half}})).run(50, 4), [4, 2, 1, 1]);
+    assert_eq!(Simulation::new(8, json!({"behavior": {"scaleDown": half}})).run(50, 4), [4, 2, 1, 1]);
     let never = json!({"selectPolicy": "Disabled"});
-    assert_eq!(World::new(8, json!({"behavior": {"scaleDown": never}})).run(50, 30), [8; 30]);
-    let patient = json!({"stabilizationWindowSeconds": 60});
-    assert_eq!(World::new(2, json!({"behavior": {"scaleUp": patient}})).run(200, 6), [2, 2, 2, 2, 4, 4]);
+    assert_eq!(Simulation::new(8, json!({"behavior": {"scaleDown": never}})).run(50, 30), [8; 30]);
+    let stabilized = json!({"stabilizationWindowSeconds": 60});
+    assert_eq!(Simulation::new(2, json!({"behavior": {"scaleUp": stabilized}})).run(200, 6), [2, 2, 2, 2, 4, 4]);
 }
 
 #[test]
-fn a_tolerance_can_be_narrower() {
-    assert_eq!(World::new(4, json!({})).run(216, 2), [4, 4], "8% over the target is within the tolerance");
+fn custom_tolerance_overrides_default() {
+    assert_eq!(Simulation::new(4, json!({})).run(216, 2), [4, 4], "8% over the target is within the tolerance");
     let narrow = json!({"tolerance": "0.05"});
-    assert_eq!(World::new(4, json!({"behavior": {"scaleUp": narrow}})).run(216, 1), [5]);
+    assert_eq!(Simulation::new(4, json!({"behavior": {"scaleUp": narrow}})).run(216, 1), [5]);
 }
 
 /// Reconciles an overloaded Deployment after `sabotage` breaks an input. Returns the reason of the given condition, and
 /// the event reasons.
-fn reported(kind: &str, lack: fn(&mut Observed)) -> (String, Vec<&'static str>) {
-    let mut world = World::new(2, json!({}));
-    world.load = 900;
-    let mut observed = world.observed();
-    lack(&mut observed);
-    world.look(&observed);
-    assert_eq!((world.size(), world.condition(kind).0), (2, "False"));
-    (world.condition(kind).1.to_owned(), world.events)
+fn reported(kind: &str, sabotage: fn(&mut Observed)) -> (String, Vec<&'static str>) {
+    let mut sim = Simulation::new(2, json!({}));
+    sim.load = 900;
+    let mut observed = sim.observed();
+    sabotage(&mut observed);
+    sim.reconcile(&observed);
+    assert_eq!((sim.size(), sim.condition(kind).0), (2, "False"));
+    (sim.condition(kind).1.to_owned(), sim.events)
 }
 
 #[test]
-fn what_keeps_it_from_scaling_is_reported() {
+fn scaling_failures_are_reported() {
     let all_fail = |reason: &'static str| (reason.to_owned(), vec![reason, "FailedComputeMetricsReplicas"]);
     let no_scale = reported("AbleToScale", |observed| observed.scale = Err("not found".to_owned()));
     assert_eq!(no_scale, ("FailedGetScale".to_owned(), vec!["FailedGetScale"]));
     let no_usage = reported("ScalingActive", |observed| observed.usage = Ok(BTreeMap::new()));
     assert_eq!(no_usage, all_fail("FailedGetResourceMetric"));
-    let no_answer = reported("ScalingActive", |observed| observed.usage = Err("timed out".to_owned()));
-    assert_eq!(no_answer, all_fail("FailedGetResourceMetric"));
-    let a_rival = reported("ScalingActive", |observed| observed.rivals.push("other".to_owned()));
-    assert_eq!(a_rival, all_fail("AmbiguousSelector"));
+    let timed_out = reported("ScalingActive", |observed| observed.usage = Err("timed out".to_owned()));
+    assert_eq!(timed_out, all_fail("FailedGetResourceMetric"));
+    let conflict = reported("ScalingActive", |observed| observed.conflicting_autoscalers.push("other".to_owned()));
+    assert_eq!(conflict, all_fail("AmbiguousSelector"));
 }
 
 #[test]
-fn an_unknown_metric_lets_the_target_grow_only() {
+fn unknown_metric_allows_only_scale_up() {
     let metrics = json!([
         {"type": "Resource", "resource": {"name": "cpu", "target": {"type": "Utilization", "averageUtilization": 50}}},
         {"type": "Pods", "pods": {"metric": {"name": "hits"}, "target": {"type": "AverageValue", "averageValue": "1"}}},
     ]);
-    assert_eq!(World::new(2, json!({"metrics": metrics})).run(400, 1), [4]);
-    let mut world = World::new(4, json!({"metrics": metrics}));
-    assert_eq!(world.run(0, 30), [4; 30]);
-    assert_eq!(world.condition("ScalingActive"), ("False", "FailedGetPodsMetric"));
+    assert_eq!(Simulation::new(2, json!({"metrics": metrics})).run(400, 1), [4]);
+    let mut sim = Simulation::new(4, json!({"metrics": metrics}));
+    assert_eq!(sim.run(0, 30), [4; 30]);
+    assert_eq!(sim.condition("ScalingActive"), ("False", "FailedGetPodsMetric"));
 }
 
 #[test]
-fn a_change_that_failed_is_on_record_before_it_is_tried_again() {
-    let mut world = World::new(1, json!({}));
-    world.load = 200;
-    let observed = Observed { failure: Some("exceeded quota".to_owned()), ..world.observed() };
+fn failed_rescale_is_written_to_status_before_retry() {
+    let mut sim = Simulation::new(1, json!({}));
+    sim.load = 200;
+    let observed = Observed { failure: Some("exceeded quota".to_owned()), ..sim.observed() };
     let (plan, _) = plan::plan(&observed, &Timing::KUBERNETES, Timestamp::UNIX_EPOCH);
     let [Action::UpdateStatus(object), Action::WithEvent { .. }] = &plan.actions[..] else { unreachable!("{plan:?}") };
     let status = HorizontalPodAutoscaler::try_from(object.as_ref().clone()).unwrap().status;

@@ -23,20 +23,20 @@ pub type Usages = Result<BTreeMap<String, Usage>, String>;
 
 impl Usage {
     /// Reads the metrics of a pod.
-    pub fn of(metrics: &Metrics) -> Self {
+    pub fn from_metrics(metrics: &Metrics) -> Self {
         let mut amounts = BTreeMap::<String, BTreeMap<String, i64>>::new();
         for container in &metrics.containers {
             for (resource, amount) in &container.usage {
                 let amount = quantity::parse(amount).and_then(|amount| i64::try_from(amount.0).ok());
-                let of_resource = amounts.entry(resource.clone()).or_default();
-                of_resource.extend(amount.map(|amount| (container.name.clone(), amount)));
+                let by_container = amounts.entry(resource.clone()).or_default();
+                by_container.extend(amount.map(|amount| (container.name.clone(), amount)));
             }
         }
         Self { time: metrics.timestamp.timestamp(), window: metrics.window, amounts }
     }
 
     /// Returns the total usage of a resource by all containers, or `None` if it was not measured.
-    pub fn of_pod(&self, resource: &str) -> Option<i64> {
+    pub fn total(&self, resource: &str) -> Option<i64> {
         Some(self.amounts.get(resource)?.values().fold(0, |sum: i64, amount| sum.saturating_add(*amount)))
     }
 }
@@ -47,7 +47,7 @@ mod tests {
     use serde_json::json;
 
     #[test]
-    fn the_containers_of_a_pod_add_up() {
+    fn pod_usage_is_sum_of_containers() {
         let metrics: Metrics = serde_json::from_value(json!({
             "metadata": {"name": "a"}, "timestamp": "1970-01-01T00:00:15Z", "window": "15s",
             "containers": [
@@ -56,10 +56,10 @@ mod tests {
             ],
         }))
         .unwrap();
-        let usage = Usage::of(&metrics);
+        let usage = Usage::from_metrics(&metrics);
         assert_eq!((usage.time.as_second(), usage.window), (15, Duration::from_secs(15)));
         assert_eq!(usage.amounts["cpu"]["web"], 2, "Kubernetes rounds up");
-        assert_eq!((usage.of_pod("cpu"), usage.of_pod("memory")), (Some(5), Some(1_024_000)));
-        assert_eq!(usage.of_pod("disk"), None);
+        assert_eq!((usage.total("cpu"), usage.total("memory")), (Some(5), Some(1_024_000)));
+        assert_eq!(usage.total("disk"), None);
     }
 }

@@ -10,8 +10,8 @@ use squall_api::timing::{left, shifted};
 use squall_process::Timing;
 
 /// The initial and maximum backoff.
-const FIRST: i64 = 10;
-const LONGEST: i64 = 600;
+const INITIAL_BACKOFF_SECONDS: i64 = 10;
+const MAX_BACKOFF_SECONDS: i64 = 600;
 
 /// The pod failures since the last pod that succeeded.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
@@ -24,32 +24,33 @@ pub struct Failures {
 impl Failures {
     /// Adds finished pods, each given as its finish time and whether it succeeded.
     #[must_use]
-    pub fn and(self, mut ended: Vec<(Timestamp, bool)>) -> Self {
+    pub fn with_finished(self, mut finished: Vec<(Timestamp, bool)>) -> Self {
         // If two pods finish at the same time, the success sorts last and resets the backoff.
-        ended.sort_unstable();
-        ended.into_iter().fold(self, |before, (at, succeeded)| match succeeded {
+        finished.sort_unstable();
+        finished.into_iter().fold(self, |before, (at, succeeded)| match succeeded {
             true => Self::default(),
             false => Self { count: before.count.saturating_add(1), last: at.max(before.last) },
         })
     }
 
     /// Returns the remaining backoff before a replacement pod can be created.
-    pub fn wait(&self, timing: &Timing, now: Timestamp) -> Duration {
+    pub fn remaining_backoff(&self, timing: &Timing, now: Timestamp) -> Duration {
         let Some(doublings) = self.count.checked_sub(1) else { return Duration::ZERO };
         let factor = 2_u32.saturating_pow(u32::try_from(doublings).unwrap_or(u32::MAX));
-        let whole = timing.seconds(FIRST).saturating_mul(factor).min(timing.seconds(LONGEST));
+        let backoff =
+            timing.seconds(INITIAL_BACKOFF_SECONDS).saturating_mul(factor).min(timing.seconds(MAX_BACKOFF_SECONDS));
         // A node clock that runs ahead must not extend the backoff.
-        left(whole, self.last, now).min(whole)
+        left(backoff, self.last, now).min(backoff)
     }
 }
 
 /// Returns the best available estimate of when a pod finished (Kubernetes: `getFinishedTime`).
-pub fn ended_at(pod: &Pod) -> Timestamp {
-    let ends = pod.status.container_statuses.iter().map(|status| {
-        let ended = status.state.terminated.as_ref()?;
-        (!ended.finished_at.is_zero()).then(|| ended.finished_at.timestamp())
+pub fn finished_time(pod: &Pod) -> Timestamp {
+    let finish_times = pod.status.container_statuses.iter().map(|status| {
+        let terminated = status.state.terminated.as_ref()?;
+        (!terminated.finished_at.is_zero()).then(|| terminated.finished_at.timestamp())
     });
-    let of_containers = || ends.collect::<Option<Vec<Timestamp>>>()?.into_iter().max();
+    let of_containers = || finish_times.collect::<Option<Vec<Timestamp>>>()?.into_iter().max();
     let unready = || {
         let ready = pod_condition(pod, "Ready").filter(|ready| ready.status == "False")?;
         Some(ready.last_transition_time).filter(|time| !time.is_zero()).map(|time| time.timestamp())
@@ -72,8 +73,9 @@ mod tests {
     }
 
     #[test]
-    fn the_wait_doubles_with_each_failure_and_ends_with_a_success() {
-        let failures = |seconds: &[i64]| Failures::default().and(seconds.iter().map(|s| (at(*s), false)).collect());
+    fn backoff_doubles_on_failure_and_resets_on_success() {
+        let failures =
+            |seconds: &[i64]| Failures::default().with_finished(seconds.iter().map(|s| (at(*s), false)).collect());
         for (seconds, now, expected) in [
             (&[][..], 100, 0),
             (&[100], 100, 10),
@@ -85,10 +87,11 @@ mod tests {
             (&[100; 7], 100, 600),
             (&[100; 90], 100, 600),
         ] {
-            let wait = failures(seconds).wait(&Timing::KUBERNETES, at(now));
+            let wait = failures(seconds).remaining_backoff(&Timing::KUBERNETES, at(now));
             assert_eq!(wait, Duration::from_secs(expected), "{seconds:?} {now}");
         }
-        let mixed = failures(&[1, 2]).and(vec![(at(3), false), (at(5), false), (at(4), true), (at(4), false)]);
+        let mixed =
+            failures(&[1, 2]).with_finished(vec![(at(3), false), (at(5), false), (at(4), true), (at(4), false)]);
         assert_eq!(mixed, Failures { count: 1, last: at(5) });
     }
 }

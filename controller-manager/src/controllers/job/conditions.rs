@@ -15,31 +15,37 @@ pub const COMPLETE: &str = "Complete";
 /// The job has failed.
 pub const FAILED: &str = "Failed";
 /// The conditions that mark a Job as finished.
-pub const ENDS: [&str; 2] = [COMPLETE, FAILED];
+pub const TERMINAL: [&str; 2] = [COMPLETE, FAILED];
 
 /// Returns the condition of this type, if its status is `True`.
-pub fn holding<'a>(status: &'a JobStatus, kind: &str) -> Option<&'a JobCondition> {
-    status.conditions.iter().find(|condition| condition.r#type == kind && condition.status == "True")
+pub fn find_true<'a>(status: &'a JobStatus, condition_type: &str) -> Option<&'a JobCondition> {
+    status.conditions.iter().find(|condition| condition.r#type == condition_type && condition.status == "True")
 }
 
 /// Returns whether the Job has completed or failed.
 pub fn is_finished(job: &Job) -> bool {
-    ENDS.iter().any(|kind| holding(&job.status, kind).is_some())
+    TERMINAL.iter().any(|condition_type| find_true(&job.status, condition_type).is_some())
 }
 
 /// Sets the status, reason and message of a condition. Returns `true` if anything changed. A `False` condition is not
 /// added if it does not exist yet.
-pub fn set(status: &mut JobStatus, kind: &str, value: &str, (reason, message): (&str, &str), now: Timestamp) -> bool {
+pub fn set(
+    status: &mut JobStatus,
+    condition_type: &str,
+    value: &str,
+    (reason, message): (&str, &str),
+    now: Timestamp,
+) -> bool {
     let now = Time::from_timestamp(now);
     let new = JobCondition {
-        r#type: kind.to_owned(),
+        r#type: condition_type.to_owned(),
         status: value.to_owned(),
         last_probe_time: now,
         last_transition_time: now,
         reason: reason.to_owned(),
         message: message.to_owned(),
     };
-    match status.conditions.iter_mut().find(|condition| condition.r#type == kind) {
+    match status.conditions.iter_mut().find(|condition| condition.r#type == condition_type) {
         Some(old) if (old.status.as_str(), old.reason.as_str(), old.message.as_str()) == (value, reason, message) => {
             return false;
         }

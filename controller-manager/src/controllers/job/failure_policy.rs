@@ -19,13 +19,13 @@ pub enum Effect {
 /// Returns the effect of a pod's failure. The first matching rule applies.
 pub fn effect(policy: Option<&PodFailurePolicy>, pod: &Pod) -> Effect {
     let mut rules = policy.iter().flat_map(|policy| &policy.rules).enumerate();
-    let effect = rules.find_map(|(place, rule)| {
+    let effect = rules.find_map(|(index, rule)| {
         let cause = cause(rule, pod)?;
         match rule.action.as_str() {
             "Count" => Some(Effect::Count),
             "Ignore" => Some(Effect::Ignore),
             "FailIndex" => Some(Effect::FailIndex),
-            "FailJob" => Some(Effect::FailJob(format!("{cause} matching FailJob rule at index {place}"))),
+            "FailJob" => Some(Effect::FailJob(format!("{cause} matching FailJob rule at index {index}"))),
             _ => None,
         }
     });
@@ -35,26 +35,30 @@ pub fn effect(policy: Option<&PodFailurePolicy>, pod: &Pod) -> Effect {
 /// Describes what a rule matches in the pod, or returns `None` if the rule does not match.
 fn cause(rule: &PodFailurePolicyRule, pod: &Pod) -> Option<String> {
     let (namespace, name) = (&pod.metadata.namespace, &pod.metadata.name);
-    if let Some(wanted) = &rule.on_exit_codes {
-        let (container, code) = failed_container(wanted, pod)?;
+    if let Some(requirement) = &rule.on_exit_codes {
+        let (container, code) = failed_container(requirement, pod)?;
         return Some(format!("Container {container} for pod {namespace}/{name} failed with exit code {code}"));
     }
-    let is_wanted = |kind: &str, status: &str| {
-        rule.on_pod_conditions.iter().any(|wanted| wanted.r#type == kind && wanted.status == status)
+    let is_listed = |condition_type: &str, status: &str| {
+        rule.on_pod_conditions
+            .iter()
+            .any(|requirement| requirement.r#type == condition_type && requirement.status == status)
     };
     let mut conditions = pod.status.conditions.iter();
-    let condition = conditions.find(|condition| is_wanted(&condition.r#type, &condition.status))?;
+    let condition = conditions.find(|condition| is_listed(&condition.r#type, &condition.status))?;
     Some(format!("Pod {namespace}/{name} has condition {}", condition.r#type))
 }
 
-fn failed_container<'a>(wanted: &PodFailurePolicyOnExitCodesRequirement, pod: &'a Pod) -> Option<(&'a str, i32)> {
+fn failed_container<'a>(requirement: &PodFailurePolicyOnExitCodesRequirement, pod: &'a Pod) -> Option<(&'a str, i32)> {
     let statuses = pod.status.container_statuses.iter().chain(&pod.status.init_container_statuses);
     let mut failed = statuses
         .filter_map(|status| Some((status.name.as_str(), status.state.terminated.as_ref()?.exit_code)))
-        .filter(|(name, code)| *code != 0 && wanted.container_name.as_deref().is_none_or(|wanted| wanted == *name));
-    failed.find(|(_, code)| match wanted.operator.as_str() {
-        "In" => wanted.values.contains(code),
-        "NotIn" => !wanted.values.contains(code),
+        .filter(|(name, code)| {
+            *code != 0 && requirement.container_name.as_deref().is_none_or(|requirement| requirement == *name)
+        });
+    failed.find(|(_, code)| match requirement.operator.as_str() {
+        "In" => requirement.values.contains(code),
+        "NotIn" => !requirement.values.contains(code),
         _ => false,
     })
 }
@@ -64,10 +68,10 @@ mod tests {
     use super::*;
     use serde_json::{Value, json};
 
-    fn found(rules: Value, init: i32, main: i32) -> Effect {
-        let ended = |name: &str, code: i32| json!([{"name": name, "state": {"terminated": {"exitCode": code}}}]);
+    fn effect_of(rules: Value, init: i32, main: i32) -> Effect {
+        let terminated = |name: &str, code: i32| json!([{"name": name, "state": {"terminated": {"exitCode": code}}}]);
         let pod = json!({"metadata": {"namespace": "default", "name": "p"}, "status": {
-            "initContainerStatuses": ended("init", init), "containerStatuses": ended("main", main),
+            "initContainerStatuses": terminated("init", init), "containerStatuses": terminated("main", main),
             "conditions": [{"type": "DisruptionTarget", "status": "True"}]}});
         let policy: PodFailurePolicy = serde_json::from_value(json!({"rules": rules})).unwrap();
         effect(Some(&policy), &serde_json::from_value(pod).unwrap())
@@ -83,7 +87,7 @@ mod tests {
     }
 
     #[test]
-    fn the_first_rule_that_matches_decides() {
+    fn first_matching_rule_applies() {
         let any = Value::Null;
         let fails = |message: &str| Effect::FailJob(message.to_owned());
         for (rules, init, main, expected) in [
@@ -109,7 +113,7 @@ mod tests {
                 fails("Pod default/p has condition DisruptionTarget matching FailJob rule at index 0"),
             ),
         ] {
-            assert_eq!(found(rules.clone(), init, main), expected, "{rules} {init} {main}");
+            assert_eq!(effect_of(rules.clone(), init, main), expected, "{rules} {init} {main}");
         }
     }
 }

@@ -8,41 +8,41 @@ use jiff::Timestamp;
 use squall_api::core::v1::Pod;
 use squall_process::Timing;
 
-use super::backoff::{Failures, ended_at};
+use super::backoff::{Failures, finished_time};
 use super::failure_policy::{Effect, effect};
 use super::indexes::Indexes;
 use super::pods::JobPod;
 use super::rules::Rules;
 
-const FAILED: &str = "batch.kubernetes.io/job-index-failure-count";
-const IGNORED: &str = "batch.kubernetes.io/job-index-ignored-failure-count";
+const FAILURE_COUNT_ANNOTATION: &str = "batch.kubernetes.io/job-index-failure-count";
+const IGNORED_FAILURE_COUNT_ANNOTATION: &str = "batch.kubernetes.io/job-index-ignored-failure-count";
 
-fn number(pod: &Pod, annotation: &str) -> usize {
-    let number = pod.metadata.annotations.get(annotation).and_then(|text| text.parse::<u32>().ok());
-    number.and_then(|number| usize::try_from(number).ok()).unwrap_or(0)
+fn count(pod: &Pod, annotation: &str) -> usize {
+    let count = pod.metadata.annotations.get(annotation).and_then(|text| text.parse::<u32>().ok());
+    count.and_then(|count| usize::try_from(count).ok()).unwrap_or(0)
 }
 
 /// Returns the number of previous failures of the pod's index, including ignored failures.
-fn earlier(pod: &Pod) -> usize {
-    number(pod, FAILED).saturating_add(number(pod, IGNORED))
+fn previous_failures(pod: &Pod) -> usize {
+    count(pod, FAILURE_COUNT_ANNOTATION).saturating_add(count(pod, IGNORED_FAILURE_COUNT_ANNOTATION))
 }
 
 /// Returns whether the pod's failure fails its index permanently.
-pub fn ends_index(pod: &JobPod<'_>, limit: usize, rules: &Rules<'_>) -> bool {
+pub fn fails_index(pod: &JobPod<'_>, limit: usize, rules: &Rules<'_>) -> bool {
     pod.has_failed(rules)
         && match effect(rules.failure_policy, pod.pod) {
             Effect::FailIndex => true,
             Effect::Ignore => false,
-            Effect::Count | Effect::FailJob(_) => number(pod.pod, FAILED) >= limit,
+            Effect::Count | Effect::FailJob(_) => count(pod.pod, FAILURE_COUNT_ANNOTATION) >= limit,
         }
 }
 
 /// Returns the last failed pod of each index that needs a replacement. `settled` holds the indexes that do not.
-pub fn to_replace<'a>(pods: &[JobPod<'a>], settled: &Indexes, rules: &Rules<'_>) -> BTreeMap<usize, JobPod<'a>> {
+pub fn pods_to_replace<'a>(pods: &[JobPod<'a>], settled: &Indexes, rules: &Rules<'_>) -> BTreeMap<usize, JobPod<'a>> {
     let mut last: BTreeMap<usize, JobPod<'a>> = BTreeMap::new();
-    let order = |pod: &JobPod<'_>| (earlier(pod.pod), ended_at(pod.pod));
-    for pod in pods.iter().filter(|pod| pod.is_tracked && pod.counts && pod.has_failed(rules)) {
-        let Some(index) = pod.index.filter(|index| !settled.has(*index)) else { continue };
+    let order = |pod: &JobPod<'_>| (previous_failures(pod.pod), finished_time(pod.pod));
+    for pod in pods.iter().filter(|pod| pod.is_tracked && pod.is_countable && pod.has_failed(rules)) {
+        let Some(index) = pod.index.filter(|index| !settled.contains(*index)) else { continue };
         let known = last.entry(index).or_insert(*pod);
         if order(known) <= order(pod) {
             *known = *pod;
@@ -52,9 +52,9 @@ pub fn to_replace<'a>(pods: &[JobPod<'a>], settled: &Indexes, rules: &Rules<'_>)
 }
 
 /// Returns the remaining backoff before a failed pod can be replaced.
-pub fn wait(failed: &JobPod<'_>, timing: &Timing, now: Timestamp) -> Duration {
-    let count = earlier(failed.pod).saturating_add(1);
-    Failures { count, last: ended_at(failed.pod) }.wait(timing, now)
+pub fn remaining_backoff(failed: &JobPod<'_>, timing: &Timing, now: Timestamp) -> Duration {
+    let failures = previous_failures(failed.pod).saturating_add(1);
+    Failures { count: failures, last: finished_time(failed.pod) }.remaining_backoff(timing, now)
 }
 
 /// Annotates a new pod with the failure counts of its index. `replaced` is the last failed pod of that index.
@@ -62,12 +62,12 @@ pub fn annotate(pod: &mut Pod, replaced: Option<&JobPod<'_>>, rules: &Rules<'_>)
     let (mut failed, mut ignored) = (0_usize, 0_usize);
     if let Some(JobPod { pod: before, .. }) = replaced {
         let is_ignored = effect(rules.failure_policy, before) == Effect::Ignore;
-        failed = number(before, FAILED).saturating_add(usize::from(!is_ignored));
-        ignored = number(before, IGNORED).saturating_add(usize::from(is_ignored));
+        failed = count(before, FAILURE_COUNT_ANNOTATION).saturating_add(usize::from(!is_ignored));
+        ignored = count(before, IGNORED_FAILURE_COUNT_ANNOTATION).saturating_add(usize::from(is_ignored));
     }
     let annotations = &mut pod.metadata.annotations;
-    annotations.insert(FAILED.to_owned(), failed.to_string());
+    annotations.insert(FAILURE_COUNT_ANNOTATION.to_owned(), failed.to_string());
     if ignored > 0 {
-        annotations.insert(IGNORED.to_owned(), ignored.to_string());
+        annotations.insert(IGNORED_FAILURE_COUNT_ANNOTATION.to_owned(), ignored.to_string());
     }
 }

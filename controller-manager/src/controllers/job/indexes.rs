@@ -43,20 +43,20 @@ impl Indexes {
         self.intervals.is_empty()
     }
 
-    pub fn has(&self, index: usize) -> bool {
+    pub fn contains(&self, index: usize) -> bool {
         let after = self.intervals.partition_point(|(first, _)| *first <= index);
-        let before = after.checked_sub(1).and_then(|place| self.intervals.get(place));
+        let before = after.checked_sub(1).and_then(|position| self.intervals.get(position));
         before.is_some_and(|(_, last)| index <= *last)
     }
 
     /// Returns the union of both sets.
-    pub fn and(&self, other: &Self) -> Self {
+    pub fn union(&self, other: &Self) -> Self {
         Self::merged(self.intervals.iter().chain(&other.intervals).copied().collect())
     }
 
     /// Returns the number of indexes that are in both sets.
-    pub fn common(&self, other: &Self) -> usize {
-        self.total().saturating_add(other.total()).saturating_sub(self.and(other).total())
+    pub fn intersection_len(&self, other: &Self) -> usize {
+        self.total().saturating_add(other.total()).saturating_sub(self.union(other).total())
     }
 
     /// Returns the indexes below `end` that are not in the set, in order.
@@ -75,8 +75,8 @@ impl FromIterator<usize> for Indexes {
 
 impl Display for Indexes {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        for (place, (first, last)) in self.intervals.iter().enumerate() {
-            let comma = if place == 0 { "" } else { "," };
+        for (position, (first, last)) in self.intervals.iter().enumerate() {
+            let comma = if position == 0 { "" } else { "," };
             match last.saturating_sub(*first) {
                 0 => write!(f, "{comma}{first}")?,
                 1 => write!(f, "{comma}{first},{last}")?,
@@ -92,8 +92,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_text_is_read_and_written_as_by_kubernetes() {
-        for (text, end, written, total) in [
+    fn parsing_and_formatting_match_kubernetes() {
+        for (text, end, formatted, total) in [
             ("", 5, "", 0),
             ("0", 5, "0", 1),
             ("0,1", 5, "0,1", 2),
@@ -104,24 +104,24 @@ mod tests {
             ("0", 0, "", 0),
         ] {
             let indexes = Indexes::parse(text, end);
-            assert_eq!((indexes.to_string().as_str(), indexes.total()), (written, total), "{text} {end}");
+            assert_eq!((indexes.to_string().as_str(), indexes.total()), (formatted, total), "{text} {end}");
         }
     }
 
     /// Checks all pairs of sets of up to five indexes.
     #[test]
-    fn sets_agree_with_their_members() {
+    fn set_operations_match_bit_masks() {
         let members = |bits: usize| (0..5).filter(move |index| (bits >> index) & 1 == 1);
-        for one in 0..32 {
-            let set: Indexes = members(one).collect();
+        for bits_a in 0..32 {
+            let set: Indexes = members(bits_a).collect();
             assert_eq!(Indexes::parse(&set.to_string(), 5), set);
-            assert!((0..7).all(|index| set.has(index) == members(one).any(|member| member == index)), "{set}");
-            let missing = (0..5).filter(|index| !set.has(*index));
+            assert!((0..7).all(|index| set.contains(index) == members(bits_a).any(|member| member == index)), "{set}");
+            let missing = (0..5).filter(|index| !set.contains(*index));
             assert_eq!(set.missing(5).collect::<Vec<_>>(), missing.collect::<Vec<_>>(), "{set}");
             for other in 0..32 {
-                let also: Indexes = members(other).collect();
-                assert_eq!(set.and(&also), members(one | other).collect(), "{set} {also}");
-                assert_eq!(set.common(&also), members(one & other).count(), "{set} {also}");
+                let other_set: Indexes = members(other).collect();
+                assert_eq!(set.union(&other_set), members(bits_a | other).collect(), "{set} {other_set}");
+                assert_eq!(set.intersection_len(&other_set), members(bits_a & other).count(), "{set} {other_set}");
             }
         }
     }

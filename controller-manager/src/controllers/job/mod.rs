@@ -5,25 +5,25 @@
 
 mod backoff;
 mod conditions;
-mod ending;
 #[cfg(test)]
-mod every_crash;
+mod exhaustive_tests;
 mod failure_policy;
 mod index_failures;
 mod indexes;
-mod look;
-mod memory;
+mod job_state;
 mod orphans;
+mod outcome;
 mod parallelism;
 mod plan;
 mod pods;
 mod rules;
+#[cfg(test)]
+mod simulation;
+mod snapshot;
 mod template;
 #[cfg(test)]
 mod traces;
 mod tracking;
-#[cfg(test)]
-mod world;
 
 use std::sync::Arc;
 
@@ -37,34 +37,34 @@ use squall_api::{Kind, meta};
 use squall_process::Timing;
 
 use backoff::Failures;
-use memory::Memory;
+use job_state::JobTracker;
 
 use crate::runtime::{CachedKind, Caches, Controller, Key, ObjectChange, Plan};
 
 /// Runs Jobs.
 pub struct JobController {
     timing: Timing,
-    memory: Memory,
+    tracker: JobTracker,
 }
 
 /// The object that a key names.
 pub enum Observed {
     /// An unfinished Job.
-    Job(Box<Work>),
+    Job(Box<ObservedJob>),
     /// A pod that has the tracking finalizer, but no Job that would remove it.
-    Forsaken(Arc<Pod>),
+    AbandonedPod(Arc<Pod>),
 }
 
 /// The observed state of a job.
 #[derive(Clone)]
-pub struct Work {
+pub struct ObservedJob {
     pub job: Job,
     /// The Job's pods, and the orphaned pods in its namespace.
     pub pods: Vec<Arc<Pod>>,
     /// The failures since the last success.
     pub failures: Failures,
     /// When the Job started.
-    pub begun: Option<Timestamp>,
+    pub started_at: Option<Timestamp>,
     /// The error of the previous reconciliation, if it failed.
     pub failure: Option<String>,
 }
@@ -72,7 +72,7 @@ pub struct Work {
 impl JobController {
     /// Creates a controller that has not observed any Job.
     pub fn new(timing: Timing) -> Self {
-        Self { timing, memory: Memory::default() }
+        Self { timing, tracker: JobTracker::default() }
     }
 }
 
@@ -81,18 +81,18 @@ impl Controller for JobController {
     const NAME: &'static str = "job-controller";
     const WORKERS: usize = 5;
 
-    fn kept(&self) -> Vec<Kind> {
+    fn schema_defined_kinds(&self) -> Vec<Kind> {
         vec![Job::kind()]
     }
 
     fn keys(&self, change: &ObjectChange, caches: &Caches) -> Vec<Key> {
         let mut keys = Vec::new();
-        for meta in change.both() {
+        for meta in change.old_and_new() {
             match change.kind {
                 CachedKind::Pod => match meta::controller_of(meta) {
                     Some(owner) if owner.kind == "Job" => keys.push(Key::new(&meta.namespace, &owner.name)),
                     Some(_) => {}
-                    None => keys.extend(selecting(caches, meta)),
+                    None => keys.extend(matching_jobs(caches, meta)),
                 },
                 CachedKind::Untyped(kind) if kind == Job::kind() => keys.push(Key::new(&meta.namespace, &meta.name)),
                 _ => {}
@@ -100,50 +100,58 @@ impl Controller for JobController {
         }
         keys.dedup();
         match (change.kind, change.latest()) {
-            (CachedKind::Pod, Some(pod)) if orphans::is_forsaken(caches, pod) => keys.push(orphans::key(pod)),
-            (CachedKind::Untyped(kind), Some(job)) if kind == Job::kind() => keys.extend(orphans::left_by(caches, job)),
+            (CachedKind::Pod, Some(pod)) if orphans::is_abandoned(caches, pod) => keys.push(orphans::key(pod)),
+            (CachedKind::Untyped(kind), Some(job)) if kind == Job::kind() => {
+                keys.extend(orphans::abandoned_by(caches, job))
+            }
             _ => {}
         }
         keys
     }
 
     fn all_keys(&self, caches: &Caches) -> Vec<Key> {
-        let mut keys = caches.kept_keys(Job::kind());
-        keys.extend(orphans::all(caches));
+        let mut keys = caches.untyped_keys(Job::kind());
+        keys.extend(orphans::all_abandoned(caches));
         keys
     }
 
     fn observe(&self, caches: &Caches, key: &Key, failure: Option<&str>) -> Option<Observed> {
-        if let Some(name) = orphans::pod_of(key) {
+        if let Some(name) = orphans::pod_name(key) {
             let pod = caches.pods.get(&key.namespace, name)?;
-            return orphans::is_forsaken(caches, &pod.metadata).then_some(Observed::Forsaken(pod));
+            return orphans::is_abandoned(caches, &pod.metadata).then_some(Observed::AbandonedPod(pod));
         }
-        let job = caches.kept::<Job>(&key.namespace, &key.name);
-        let Some(job) = job.filter(|job| !conditions::is_finished(job) && !rules::is_managed_elsewhere(job)) else {
-            self.memory.forget(key);
+        let job = caches.get_as::<Job>(&key.namespace, &key.name);
+        let Some(job) = job.filter(|job| !conditions::is_finished(job) && !rules::is_managed_externally(job)) else {
+            self.tracker.forget(key);
             return None;
         };
         let mut pods = caches.pods.controlled_by(&job.metadata.uid);
-        let (failures, begun) = self.memory.look(key, &job, &pods, squall_process::faults::now());
+        let (failures, started_at) = self.tracker.observe(key, &job, &pods, squall_process::faults::now());
         let orphans = caches.pods.controlled_by("");
         pods.extend(orphans.into_iter().filter(|pod| pod.metadata.namespace == key.namespace));
-        Some(Observed::Job(Box::new(Work { job, pods, failures, begun, failure: failure.map(str::to_owned) })))
+        Some(Observed::Job(Box::new(ObservedJob {
+            job,
+            pods,
+            failures,
+            started_at,
+            failure: failure.map(str::to_owned),
+        })))
     }
 
     fn plan(&self, observed: Observed, now: Timestamp) -> Plan {
         match observed {
-            Observed::Job(work) => plan::plan(&work, &self.timing, now),
-            Observed::Forsaken(pod) => Plan::of(vec![orphans::release(&pod)]),
+            Observed::Job(observed_job) => plan::plan(&observed_job, &self.timing, now),
+            Observed::AbandonedPod(pod) => Plan::of(vec![orphans::release(&pod)]),
         }
     }
 }
 
 /// Returns the Jobs whose selectors match an orphaned pod.
-fn selecting(caches: &Caches, pod: &ObjectMeta) -> Vec<Key> {
+fn matching_jobs(caches: &Caches, pod: &ObjectMeta) -> Vec<Key> {
     let selects = |job: &Job| {
         let selector = Selector::from_label_selector(job.spec.selector.as_ref());
         selector.is_some_and(|selector| selector.matches(&pod.labels))
     };
-    let jobs = caches.kept_in::<Job>(&pod.namespace);
+    let jobs = caches.list_as::<Job>(&pod.namespace);
     jobs.iter().filter(|job| selects(job)).map(|job| Key::new(&pod.namespace, &job.metadata.name)).collect()
 }

@@ -8,26 +8,26 @@ use squall_api::kinds::OneKind;
 use squall_api::metav1::v1::ObjectMeta;
 use squall_api::{Object, meta};
 
-use super::conditions::ENDS;
+use super::conditions::TERMINAL;
 use super::pods::{is_tracked, untracked};
-use super::rules::is_foreign;
+use super::rules::is_external_manager;
 use crate::runtime::{Action, Caches, Key};
 
 /// The prefix of a key that names a pod. A Job's name cannot contain a slash.
-const PREFIX: &str = "pod/";
+const POD_KEY_PREFIX: &str = "pod/";
 
 /// Returns the key of a pod.
 pub fn key(pod: &ObjectMeta) -> Key {
-    Key::new(&pod.namespace, format!("{PREFIX}{}", pod.name))
+    Key::new(&pod.namespace, format!("{POD_KEY_PREFIX}{}", pod.name))
 }
 
 /// Returns the name of the pod that a key refers to, or `None` if the key refers to a Job.
-pub fn pod_of(key: &Key) -> Option<&str> {
-    key.name.strip_prefix(PREFIX)
+pub fn pod_name(key: &Key) -> Option<&str> {
+    key.name.strip_prefix(POD_KEY_PREFIX)
 }
 
 /// Returns whether a pod has the tracking finalizer but no Job that will remove it.
-pub fn is_forsaken(caches: &Caches, pod: &ObjectMeta) -> bool {
+pub fn is_abandoned(caches: &Caches, pod: &ObjectMeta) -> bool {
     is_tracked(pod)
         && match meta::controller_of(pod) {
             Some(owner) if owner.kind == "Job" && owner.api_version == "batch/v1" => {
@@ -43,17 +43,17 @@ pub fn is_forsaken(caches: &Caches, pod: &ObjectMeta) -> bool {
 fn is_counting(caches: &Caches, namespace: &str, name: &str, uid: &str) -> bool {
     let job = caches.untyped.cache(Job::kind()).and_then(|cache| cache.get(namespace, name));
     let Some(Object::Kept(job)) = job.as_deref().map(|job| &job.0) else { return false };
-    let is_managed_elsewhere = job.at("spec.managedBy").and_then(Value::as_str).is_some_and(is_foreign);
+    let is_managed_elsewhere = job.at("spec.managedBy").and_then(Value::as_str).is_some_and(is_external_manager);
     let mut conditions = job.at("status.conditions").and_then(Value::as_array).into_iter().flatten();
-    let is_over = conditions.any(|condition| {
+    let is_finished = conditions.any(|condition| {
         let text = |field: &str| condition.get(field).and_then(Value::as_str).unwrap_or_default();
-        ENDS.contains(&text("type")) && text("status") == "True"
+        TERMINAL.contains(&text("type")) && text("status") == "True"
     });
-    job.metadata.uid == uid && (is_managed_elsewhere || !is_over)
+    job.metadata.uid == uid && (is_managed_elsewhere || !is_finished)
 }
 
 /// Returns the keys of the pods that a finished or deleted Job left uncounted.
-pub fn left_by(caches: &Caches, job: &ObjectMeta) -> Vec<Key> {
+pub fn abandoned_by(caches: &Caches, job: &ObjectMeta) -> Vec<Key> {
     if is_counting(caches, &job.namespace, &job.name, &job.uid) {
         return Vec::new();
     }
@@ -62,9 +62,9 @@ pub fn left_by(caches: &Caches, job: &ObjectMeta) -> Vec<Key> {
 }
 
 /// Returns the keys of all abandoned pods.
-pub fn all(caches: &Caches) -> Vec<Key> {
+pub fn all_abandoned(caches: &Caches) -> Vec<Key> {
     let pods = caches.pods.all();
-    pods.iter().filter(|pod| is_forsaken(caches, &pod.metadata)).map(|pod| key(&pod.metadata)).collect()
+    pods.iter().filter(|pod| is_abandoned(caches, &pod.metadata)).map(|pod| key(&pod.metadata)).collect()
 }
 
 /// Removes the tracking finalizer. The update conflicts if the pod is adopted in the meantime.
@@ -75,38 +75,38 @@ pub fn release(pod: &Pod) -> Action {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::controllers::job::pods::TRACKING;
+    use crate::controllers::job::pods::TRACKING_FINALIZER;
     use crate::runtime::Untyped;
     use serde_json::json;
 
     #[test]
-    fn a_pod_waits_only_for_a_job_that_will_count_it() {
+    fn pod_is_abandoned_unless_job_will_count_it() {
         let caches = Caches::new();
-        let job = |name: &str, manager: Option<&str>, end: &str| {
-            let conditions = json!([{"type": end, "status": "True"}]);
+        let job = |name: &str, manager: Option<&str>, condition_type: &str| {
+            let conditions = json!([{"type": condition_type, "status": "True"}]);
             let json = json!({"metadata": {"namespace": "a", "name": name, "uid": name}, "spec": {"managedBy": manager},
                 "status": {"conditions": conditions}});
             Untyped(Object::from_json(Job::kind(), json).unwrap())
         };
         let cache = caches.untyped.cache(Job::kind()).unwrap();
-        let there =
+        let jobs =
             [job("runs", None, "Suspended"), job("done", None, "Complete"), job("theirs", Some("x/y"), "Failed")];
-        there.into_iter().for_each(|job| cache.show(job, 1));
+        jobs.into_iter().for_each(|job| cache.insert_for_test(job, 1));
         for (kind, owner, uid, finalizer, expected) in [
-            ("Job", "runs", "runs", TRACKING, false),
-            ("Job", "runs", "earlier", TRACKING, true),
-            ("Job", "done", "done", TRACKING, true),
+            ("Job", "runs", "runs", TRACKING_FINALIZER, false),
+            ("Job", "runs", "earlier", TRACKING_FINALIZER, true),
+            ("Job", "done", "done", TRACKING_FINALIZER, true),
             ("Job", "done", "done", "other/x", false),
-            ("Job", "theirs", "theirs", TRACKING, false),
-            ("Job", "gone", "gone", TRACKING, true),
-            ("Task", "gone", "gone", TRACKING, false),
-            ("", "", "", TRACKING, true),
+            ("Job", "theirs", "theirs", TRACKING_FINALIZER, false),
+            ("Job", "gone", "gone", TRACKING_FINALIZER, true),
+            ("Task", "gone", "gone", TRACKING_FINALIZER, false),
+            ("", "", "", TRACKING_FINALIZER, true),
         ] {
             let owner = json!({"apiVersion": "batch/v1", "kind": kind, "name": owner, "uid": uid, "controller": true});
             let owners = if kind.is_empty() { json!([]) } else { json!([owner]) };
             let meta = json!({"namespace": "a", "name": "p", "finalizers": [finalizer], "ownerReferences": owners});
             let pod: Pod = serde_json::from_value(json!({"metadata": meta})).unwrap();
-            assert_eq!(is_forsaken(&caches, &pod.metadata), expected, "{kind} {uid} {finalizer}");
+            assert_eq!(is_abandoned(&caches, &pod.metadata), expected, "{kind} {uid} {finalizer}");
         }
     }
 }

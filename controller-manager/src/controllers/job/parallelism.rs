@@ -11,58 +11,60 @@ use squall_process::Timing;
 use super::backoff::Failures;
 use super::index_failures;
 use super::indexes::Indexes;
-use super::look::Look;
 use super::pods::{JobPod, Stage};
+use super::snapshot::Snapshot;
 
 /// Maximum number of pods to create or delete at once, as in Kubernetes.
-const BURST: usize = 500;
+const MAX_PODS_PER_SYNC: usize = 500;
 
 /// The pods to create and delete. As in Kubernetes, no pod is created while there are surplus pods.
 #[derive(Default)]
-pub struct Change<'a> {
+pub struct PodChanges<'a> {
     /// The pods to delete. They are not counted as failed.
     pub surplus: Vec<JobPod<'a>>,
     /// The pods to create, each with its completion index if the Job is indexed.
     pub missing: Vec<Option<usize>>,
     /// The remaining backoff before further pods can be created.
-    pub wait: Option<Duration>,
+    pub backoff: Option<Duration>,
 }
 
 /// Returns the pods to create or delete.
-pub fn change<'a>(look: &Look<'a>, failures: &Failures, timing: &Timing, now: Timestamp) -> Change<'a> {
-    let active: Vec<JobPod<'a>> = look.in_stage(Stage::Active).copied().collect();
-    let wanted = wanted(look, active.len());
-    let mut surplus = surplus(look, &active, wanted);
-    surplus.truncate(BURST);
+pub fn change<'a>(snapshot: &Snapshot<'a>, failures: &Failures, timing: &Timing, now: Timestamp) -> PodChanges<'a> {
+    let active: Vec<JobPod<'a>> = snapshot.in_stage(Stage::Active).copied().collect();
+    let desired = desired_active(snapshot, active.len());
+    let mut surplus = surplus(snapshot, &active, desired);
+    surplus.truncate(MAX_PODS_PER_SYNC);
     if !surplus.is_empty() {
-        return Change { surplus, ..Change::default() };
+        return PodChanges { surplus, ..PodChanges::default() };
     }
-    let ending = if look.rules.waits_for_end { look.in_stage(Stage::Terminating).count() } else { 0 };
-    let lacking = wanted.saturating_sub(active.len()).saturating_sub(ending).min(BURST);
-    match (look.rules.index_limit, failures.wait(timing, now)) {
-        _ if lacking == 0 => Change::default(),
-        (Some(_), _) => each_for_itself(look, lacking, timing, now),
-        (None, wait) if !wait.is_zero() => Change { wait: Some(wait), ..Change::default() },
-        (None, _) if look.rules.is_indexed => {
-            Change { missing: pending(look, lacking).into_iter().map(Some).collect(), ..Change::default() }
-        }
-        (None, _) => Change { missing: vec![None; lacking], ..Change::default() },
+    let terminating =
+        if snapshot.rules.waits_for_termination { snapshot.in_stage(Stage::Terminating).count() } else { 0 };
+    let shortfall = desired.saturating_sub(active.len()).saturating_sub(terminating).min(MAX_PODS_PER_SYNC);
+    match (snapshot.rules.backoff_limit_per_index, failures.remaining_backoff(timing, now)) {
+        _ if shortfall == 0 => PodChanges::default(),
+        (Some(_), _) => with_per_index_backoff(snapshot, shortfall, timing, now),
+        (None, wait) if !wait.is_zero() => PodChanges { backoff: Some(wait), ..PodChanges::default() },
+        (None, _) if snapshot.rules.is_indexed => PodChanges {
+            missing: pending_indexes(snapshot, shortfall).into_iter().map(Some).collect(),
+            ..PodChanges::default()
+        },
+        (None, _) => PodChanges { missing: vec![None; shortfall], ..PodChanges::default() },
     }
 }
 
 /// Returns the number of pods that should be active.
-fn wanted(look: &Look<'_>, active: usize) -> usize {
-    match look.rules.completions {
-        _ if look.rules.is_suspended => 0,
-        Some(completions) => completions.saturating_sub(look.succeeded).min(look.rules.parallelism),
-        None if look.succeeded > 0 => active,
-        None => look.rules.parallelism,
+fn desired_active(snapshot: &Snapshot<'_>, active: usize) -> usize {
+    match snapshot.rules.completions {
+        _ if snapshot.rules.is_suspended => 0,
+        Some(completions) => completions.saturating_sub(snapshot.succeeded).min(snapshot.rules.parallelism),
+        None if snapshot.succeeded > 0 => active,
+        None => snapshot.rules.parallelism,
     }
 }
 
 /// Returns the pods to delete: pods without a valid index, duplicate pods of an index, and the least advanced pods
 /// beyond `desired`.
-fn surplus<'a>(look: &Look<'_>, active: &[JobPod<'a>], wanted: usize) -> Vec<JobPod<'a>> {
+fn surplus<'a>(snapshot: &Snapshot<'_>, active: &[JobPod<'a>], desired: usize) -> Vec<JobPod<'a>> {
     let mut order = active.to_vec();
     order.sort_by_cached_key(progress);
     let mut taken = BTreeSet::new();
@@ -70,14 +72,14 @@ fn surplus<'a>(look: &Look<'_>, active: &[JobPod<'a>], wanted: usize) -> Vec<Job
     let mut surplus = Vec::new();
     // Start with the most advanced pod.
     for pod in order.into_iter().rev() {
-        let is_needed = !look.rules.is_indexed || (pod.counts && taken.insert(pod.index));
+        let is_needed = !snapshot.rules.is_indexed || (pod.is_countable && taken.insert(pod.index));
         match is_needed {
             true => needed.push(pod),
             false => surplus.push(pod),
         }
     }
-    let least = active.len().saturating_sub(wanted).saturating_sub(surplus.len());
-    surplus.extend(needed.into_iter().rev().take(least));
+    let excess = active.len().saturating_sub(desired).saturating_sub(surplus.len());
+    surplus.extend(needed.into_iter().rev().take(excess));
     surplus
 }
 
@@ -103,27 +105,32 @@ fn progress(&JobPod { pod, is_tracked, .. }: &JobPod<'_>) -> impl Ord + use<> {
 }
 
 /// Returns the first `count` indexes that need a pod.
-fn pending(look: &Look<'_>, count: usize) -> Vec<usize> {
-    let holds = |pod: &&JobPod<'_>| match pod.stage {
+fn pending_indexes(snapshot: &Snapshot<'_>, count: usize) -> Vec<usize> {
+    let occupies_index = |pod: &&JobPod<'_>| match pod.stage {
         Stage::Active => true,
-        Stage::Terminating => look.rules.waits_for_end,
+        Stage::Terminating => snapshot.rules.waits_for_termination,
         Stage::Succeeded | Stage::Failed => false,
     };
-    let held: Indexes = look.pods.iter().filter(holds).filter_map(|pod| pod.index).collect();
-    let settled = look.succeeded_indexes.and(&look.failed_indexes).and(&held);
-    settled.missing(look.rules.end()).take(count).collect()
+    let occupied: Indexes = snapshot.pods.iter().filter(occupies_index).filter_map(|pod| pod.index).collect();
+    let settled = snapshot.succeeded_indexes.union(&snapshot.failed_indexes).union(&occupied);
+    settled.missing(snapshot.rules.index_count()).take(count).collect()
 }
 
 /// Plans new pods with a separate backoff for each index.
-fn each_for_itself<'a>(look: &Look<'_>, lacking: usize, timing: &Timing, now: Timestamp) -> Change<'a> {
-    let mut change = Change::default();
-    for index in pending(look, lacking) {
-        let failed = look.to_replace.get(&index);
-        let wait = failed.map_or(Duration::ZERO, |failed| index_failures::wait(failed, timing, now));
+fn with_per_index_backoff<'a>(
+    snapshot: &Snapshot<'_>,
+    shortfall: usize,
+    timing: &Timing,
+    now: Timestamp,
+) -> PodChanges<'a> {
+    let mut change = PodChanges::default();
+    for index in pending_indexes(snapshot, shortfall) {
+        let failed = snapshot.to_replace.get(&index);
+        let wait = failed.map_or(Duration::ZERO, |failed| index_failures::remaining_backoff(failed, timing, now));
         if wait.is_zero() {
             change.missing.push(Some(index));
         } else {
-            change.wait = Some(change.wait.map_or(wait, |earlier| earlier.min(wait)));
+            change.backoff = Some(change.backoff.map_or(wait, |earlier| earlier.min(wait)));
         }
     }
     change

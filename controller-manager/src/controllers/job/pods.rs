@@ -7,26 +7,26 @@ use squall_api::metav1::v1::ObjectMeta;
 use super::rules::Rules;
 
 /// The finalizer that keeps a pod until it has been counted.
-pub const TRACKING: &str = "batch.kubernetes.io/job-tracking";
+pub const TRACKING_FINALIZER: &str = "batch.kubernetes.io/job-tracking";
 /// The annotation and label that hold a pod's completion index.
-pub const INDEX: &str = "batch.kubernetes.io/job-completion-index";
+pub const COMPLETION_INDEX: &str = "batch.kubernetes.io/job-completion-index";
 
 /// Returns whether a pod has the tracking finalizer.
 pub fn is_tracked(pod: &ObjectMeta) -> bool {
-    pod.finalizers.iter().any(|finalizer| finalizer == TRACKING)
+    pod.finalizers.iter().any(|finalizer| finalizer == TRACKING_FINALIZER)
 }
 
 /// Returns a copy of the pod without the tracking finalizer.
 pub fn untracked(pod: &Pod) -> Pod {
     let mut pod = pod.clone();
-    pod.metadata.finalizers.retain(|finalizer| finalizer != TRACKING);
+    pod.metadata.finalizers.retain(|finalizer| finalizer != TRACKING_FINALIZER);
     pod
 }
 
 /// Returns a copy of the pod with the tracking finalizer.
 pub fn tracked(pod: &Pod) -> Pod {
     let mut pod = untracked(pod);
-    pod.metadata.finalizers.push(TRACKING.to_owned());
+    pod.metadata.finalizers.push(TRACKING_FINALIZER.to_owned());
     pod
 }
 
@@ -53,22 +53,22 @@ pub struct JobPod<'a> {
     /// Whether the pod has the tracking finalizer.
     pub is_tracked: bool,
     /// Whether the pod's result counts for the Job. In an indexed Job, this requires a valid index.
-    pub counts: bool,
+    pub is_countable: bool,
 }
 
 impl<'a> JobPod<'a> {
     /// Classifies a pod according to its Job's rules.
     pub fn of(pod: &'a Pod, rules: &Rules<'_>) -> Self {
-        let is_going = pod.metadata.deletion_timestamp.is_some();
+        let is_terminating = pod.metadata.deletion_timestamp.is_some();
         let stage = match pod.status.phase.as_str() {
             "Succeeded" => Stage::Succeeded,
             "Failed" => Stage::Failed,
-            _ if is_going => Stage::Terminating,
+            _ if is_terminating => Stage::Terminating,
             _ => Stage::Active,
         };
-        let index = pod.metadata.annotations.get(INDEX).and_then(|text| text.parse().ok());
-        let counts = !rules.is_indexed || index.is_some_and(|index| index < rules.end());
-        Self { pod, stage, index, is_tracked: is_tracked(&pod.metadata), counts }
+        let index = pod.metadata.annotations.get(COMPLETION_INDEX).and_then(|text| text.parse().ok());
+        let is_countable = !rules.is_indexed || index.is_some_and(|index| index < rules.index_count());
+        Self { pod, stage, index, is_tracked: is_tracked(&pod.metadata), is_countable }
     }
 
     pub fn uid(&self) -> &'a str {
@@ -82,7 +82,7 @@ impl<'a> JobPod<'a> {
     /// Returns whether the pod counts as failed. As in Kubernetes, a terminating pod also counts as failed, because it
     /// may never report a result, unless the Job waits for pods to terminate.
     pub fn has_failed(&self, rules: &Rules<'_>) -> bool {
-        self.stage == Stage::Failed || (self.stage == Stage::Terminating && !rules.waits_for_end)
+        self.stage == Stage::Failed || (self.stage == Stage::Terminating && !rules.waits_for_termination)
     }
 
     /// Returns whether the pod has finished and was counted. A pod that the Job deleted was never counted.

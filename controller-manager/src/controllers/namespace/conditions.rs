@@ -13,7 +13,7 @@ const REMAINING: &str = "NamespaceContentRemaining";
 const FINALIZERS: &str = "NamespaceFinalizersRemaining";
 
 /// The conditions, in Kubernetes' order: the type, and the reason and message when nothing is wrong.
-const ALL: [(&str, &str, &str); 5] = [
+const CONDITIONS: [(&str, &str, &str); 5] = [
     ("NamespaceDeletionDiscoveryFailure", "ResourcesDiscovered", "All resources successfully discovered"),
     ("NamespaceDeletionGroupVersionParsingFailure", "ParsedGroupVersions", "All legacy kube types successfully parsed"),
     (
@@ -33,25 +33,25 @@ pub fn conditions(before: &[NamespaceCondition], remaining: &[Object], now: Time
         format!("{}.{}", info.plural, info.group)
     }));
     let finalizers = tally(remaining.iter().flat_map(|object| object.meta().finalizers.clone()));
-    let wrong = |of: &str| match of {
+    let problem = |condition_type: &str| match condition_type {
         REMAINING if !resources.is_empty() => {
-            let list = listed(&resources, |name, count| format!("{name} has {count} resource instances"));
+            let list = format_counts(&resources, |name, count| format!("{name} has {count} resource instances"));
             Some(("SomeResourcesRemain", format!("Some resources are remaining: {list}")))
         }
         FINALIZERS if !finalizers.is_empty() => {
-            let list = listed(&finalizers, |name, count| format!("{name} in {count} resource instances"));
+            let list = format_counts(&finalizers, |name, count| format!("{name} in {count} resource instances"));
             let message = format!("Some content in the namespace has finalizers remaining: {list}");
             Some(("SomeFinalizersRemain", message))
         }
         _ => None,
     };
-    let condition = |(of, reason, message): &(&str, &str, &str)| {
-        let (status, reason, message) = match wrong(of) {
+    let condition = |(condition_type, reason, message): &(&str, &str, &str)| {
+        let (status, reason, message) = match problem(condition_type) {
             Some((reason, message)) => ("True", reason, message),
             None => ("False", *reason, (*message).to_owned()),
         };
         let new = NamespaceCondition {
-            r#type: (*of).to_owned(),
+            r#type: (*condition_type).to_owned(),
             status: status.to_owned(),
             reason: reason.to_owned(),
             message,
@@ -62,10 +62,10 @@ pub fn conditions(before: &[NamespaceCondition], remaining: &[Object], now: Time
         };
         before.iter().find(is_same).cloned().unwrap_or(new)
     };
-    ALL.iter().map(condition).collect()
+    CONDITIONS.iter().map(condition).collect()
 }
 
-fn listed(counts: &BTreeMap<String, usize>, text: impl Fn(&str, usize) -> String) -> String {
+fn format_counts(counts: &BTreeMap<String, usize>, text: impl Fn(&str, usize) -> String) -> String {
     counts.iter().map(|(name, count)| text(name, *count)).collect::<Vec<String>>().join(", ")
 }
 
@@ -85,7 +85,7 @@ mod tests {
     }
 
     #[test]
-    fn what_remains_is_counted_by_kind_and_by_finalizer() {
+    fn remaining_content_is_counted_by_kind_and_finalizer() {
         let mut guarded = ConfigMap::default();
         guarded.metadata.finalizers = vec!["example.com/audit".to_owned()];
         let remaining = [guarded.clone().into(), Deployment::default().into(), guarded.into()];

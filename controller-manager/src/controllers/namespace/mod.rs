@@ -15,8 +15,8 @@ use squall_api::{Kind, Object};
 use crate::runtime::{Action, CachedKind, Caches, Controller, Key, ObjectChange, Plan};
 
 /// The equivalent finalizer that earlier versions of Squall stored in a namespace's `metadata.finalizers`.
-const EARLIER: &str = "squall.dev/namespace-content";
-const RETRY: Duration = Duration::from_millis(200);
+const LEGACY_FINALIZER: &str = "squall.dev/namespace-content";
+const RETRY_INTERVAL: Duration = Duration::from_millis(200);
 
 /// Deletes the contents of terminating namespaces.
 pub struct NamespaceController;
@@ -26,9 +26,9 @@ pub struct Observed {
     namespace: Arc<Namespace>,
     content: Vec<Object>,
     /// The namespaced custom resource kinds.
-    customs: Vec<Kind>,
+    custom_kinds: Vec<Kind>,
     /// Whether the caches of all kinds have reached the revision at which the namespace was deleted.
-    complete: bool,
+    caches_synced: bool,
 }
 
 impl Controller for NamespaceController {
@@ -46,16 +46,16 @@ impl Controller for NamespaceController {
 
     fn observe(&self, caches: &Caches, key: &Key, _: Option<&str>) -> Option<Observed> {
         let namespace = caches.namespaces.get("", &key.name)?;
-        let leaving = namespace.metadata.deletion_timestamp.is_some();
+        let is_terminating = namespace.metadata.deletion_timestamp.is_some();
         let all: Vec<CachedKind> = caches.kinds().into_iter().filter(|kind| kind.info().is_namespaced()).collect();
-        let kinds = all.iter().filter(|_| leaving);
+        let kinds = all.iter().filter(|_| is_terminating);
         let objects = kinds.flat_map(|kind| caches.objects(*kind)).filter(|object| object.meta().namespace == key.name);
         let deleted = parse_resource_version(&namespace.metadata.resource_version).unwrap_or(u64::MAX);
         // Wait for the CRD cache too: a kind that was defined before the deletion may have objects in this namespace.
         let needed = all.iter().chain([&CachedKind::CustomResourceDefinition]);
-        let complete = needed.into_iter().all(|kind| caches.reached(*kind) >= deleted);
-        let customs = all.iter().map(|kind| kind.kind()).filter(|kind| kind.is_custom());
-        Some(Observed { content: objects.collect(), customs: customs.collect(), complete, namespace })
+        let caches_synced = needed.into_iter().all(|kind| caches.reached(*kind) >= deleted);
+        let custom_kinds = all.iter().map(|kind| kind.kind()).filter(|kind| kind.is_custom());
+        Some(Observed { content: objects.collect(), custom_kinds: custom_kinds.collect(), caches_synced, namespace })
     }
 
     fn plan(&self, observed: Observed, now: Timestamp) -> Plan {
@@ -65,10 +65,10 @@ impl Controller for NamespaceController {
 
 fn plan(observed: &Observed, now: Timestamp) -> Plan {
     let namespace = observed.namespace.as_ref();
-    let is_held = namespace.spec.finalizers.iter().any(|name| name == NAMESPACE_CONTENT);
-    let was_held = namespace.metadata.finalizers.iter().any(|name| name == EARLIER);
+    let has_finalizer = namespace.spec.finalizers.iter().any(|name| name == NAMESPACE_CONTENT);
+    let has_legacy_finalizer = namespace.metadata.finalizers.iter().any(|name| name == LEGACY_FINALIZER);
     if namespace.metadata.deletion_timestamp.is_none() {
-        if is_held {
+        if has_finalizer {
             return Plan::default();
         }
         // The namespace was stored by an earlier version, without the finalizer.
@@ -76,24 +76,24 @@ fn plan(observed: &Observed, now: Timestamp) -> Plan {
         changed.spec.finalizers.push(NAMESPACE_CONTENT.to_owned());
         return Plan::of(vec![Action::Finalize(Box::new(changed.into()))]);
     }
-    if !is_held && !was_held {
+    if !has_finalizer && !has_legacy_finalizer {
         return Plan::default();
     }
     if !observed.content.is_empty() {
-        return empty(observed, now);
+        return delete_content(observed, now);
     }
-    if !observed.complete {
-        return Plan { wake_after: Some(RETRY), ..Plan::default() };
+    if !observed.caches_synced {
+        return Plan { requeue_after: Some(RETRY_INTERVAL), ..Plan::default() };
     }
     // Kinds that no controller reads are not cached, so they are deleted last, when no new objects can be added. Custom
     // resources are also deleted last, because their controllers may need the other objects.
     let uncached = Kind::all_stored().filter(|kind| kind.info().is_namespaced() && CachedKind::of(*kind).is_none());
-    let uncached = observed.customs.iter().copied().chain(uncached);
+    let uncached = observed.custom_kinds.iter().copied().chain(uncached);
     let name = &namespace.metadata.name;
     let mut actions: Vec<Action> = uncached.map(|kind| Action::DeleteAll { kind, namespace: name.clone() }).collect();
     let mut changed = namespace.clone();
-    if was_held {
-        changed.metadata.finalizers.retain(|name| name != EARLIER);
+    if has_legacy_finalizer {
+        changed.metadata.finalizers.retain(|name| name != LEGACY_FINALIZER);
         actions.push(Action::Update(Box::new(changed.into())));
     } else {
         changed.spec.finalizers.retain(|name| name != NAMESPACE_CONTENT);
@@ -103,13 +103,13 @@ fn plan(observed: &Observed, now: Timestamp) -> Plan {
 }
 
 /// Deletes the namespace's contents, and reports the objects that are still terminating.
-fn empty(observed: &Observed, now: Timestamp) -> Plan {
-    let (leaving, staying): (Vec<Object>, Vec<Object>) =
+fn delete_content(observed: &Observed, now: Timestamp) -> Plan {
+    let (terminating, active): (Vec<Object>, Vec<Object>) =
         observed.content.iter().cloned().partition(|object| object.meta().deletion_timestamp.is_some());
     // As in Kubernetes, delete pods first, so that no running pod loses an object that it depends on.
     let is_pod = |object: &Object| object.kind() == Kind::Pod;
     let has_pods = observed.content.iter().any(is_pod);
-    let mut actions: Vec<Action> = staying
+    let mut actions: Vec<Action> = active
         .iter()
         .filter(|object| !has_pods || is_pod(object))
         .map(|object| Action::Delete {
@@ -120,14 +120,14 @@ fn empty(observed: &Observed, now: Timestamp) -> Plan {
             propagation: "Background",
         })
         .collect();
-    if !leaving.is_empty() {
+    if !terminating.is_empty() {
         let mut changed = observed.namespace.as_ref().clone();
-        changed.status.conditions = conditions::conditions(&changed.status.conditions, &leaving, now);
+        changed.status.conditions = conditions::conditions(&changed.status.conditions, &terminating, now);
         if changed.status != observed.namespace.status {
             actions.push(Action::UpdateStatus(Box::new(changed.into())));
         }
     }
-    Plan { wake_after: Some(RETRY), ..Plan::of(actions) }
+    Plan { requeue_after: Some(RETRY_INTERVAL), ..Plan::of(actions) }
 }
 
 #[cfg(test)]
@@ -136,12 +136,17 @@ mod tests {
     use squall_api::core::v1::{ConfigMap, Pod};
     use squall_api::metav1::v1::Time;
 
-    const GONE: Option<Time> = Some(Time { seconds: 1, nanos: 0 });
+    const DELETED_AT: Option<Time> = Some(Time { seconds: 1, nanos: 0 });
 
     fn actions(namespace: &Namespace, content: &[&ConfigMap]) -> Vec<Action> {
         let content = content.iter().map(|map| Object::from((*map).clone())).collect();
         plan(
-            &Observed { namespace: Arc::new(namespace.clone()), content, customs: Vec::new(), complete: true },
+            &Observed {
+                namespace: Arc::new(namespace.clone()),
+                content,
+                custom_kinds: Vec::new(),
+                caches_synced: true,
+            },
             Timestamp::UNIX_EPOCH,
         )
         .actions
@@ -154,37 +159,41 @@ mod tests {
         Namespace::try_from((**object).clone()).unwrap()
     }
 
-    fn held() -> Namespace {
+    fn with_finalizer() -> Namespace {
         let mut namespace = Namespace::default();
         namespace.spec.finalizers.push(NAMESPACE_CONTENT.to_owned());
         namespace
     }
 
     #[test]
-    fn a_namespace_goes_when_it_is_empty() {
-        let mut namespace = held();
+    fn namespace_is_finalized_when_empty() {
+        let mut namespace = with_finalizer();
         assert!(actions(&namespace, &[]).is_empty());
-        namespace.metadata.deletion_timestamp = GONE;
+        namespace.metadata.deletion_timestamp = DELETED_AT;
         let mut map = ConfigMap::default();
         assert!(matches!(&actions(&namespace, &[&map])[..], [Action::Delete { .. }]));
-        map.metadata.deletion_timestamp = GONE;
+        map.metadata.deletion_timestamp = DELETED_AT;
         let reported = stored(actions(&namespace, &[&map]).first());
         assert_eq!(reported.status.conditions.len(), 5);
         assert!(actions(&reported, &[&map]).is_empty(), "reported once");
-        let empty = actions(&namespace, &[]);
-        assert!(matches!(empty[..], [Action::DeleteAll { kind: Kind::Event, .. }, Action::Finalize(_)]));
-        assert!(stored(empty.last()).spec.finalizers.is_empty());
+        let final_actions = actions(&namespace, &[]);
+        assert!(matches!(final_actions[..], [Action::DeleteAll { kind: Kind::Event, .. }, Action::Finalize(_)]));
+        assert!(stored(final_actions.last()).spec.finalizers.is_empty());
         namespace.spec.finalizers = vec!["other".to_owned()];
         assert!(actions(&namespace, &[]).is_empty(), "another controller's finalizer is left alone");
     }
 
     #[test]
-    fn pods_go_before_what_they_need() {
-        let mut namespace = held();
-        namespace.metadata.deletion_timestamp = GONE;
+    fn pods_are_deleted_before_other_content() {
+        let mut namespace = with_finalizer();
+        namespace.metadata.deletion_timestamp = DELETED_AT;
         let kinds = |content: Vec<Object>| -> Vec<Kind> {
-            let observed =
-                Observed { namespace: Arc::new(namespace.clone()), content, customs: Vec::new(), complete: true };
+            let observed = Observed {
+                namespace: Arc::new(namespace.clone()),
+                content,
+                custom_kinds: Vec::new(),
+                caches_synced: true,
+            };
             let actions = plan(&observed, Timestamp::UNIX_EPOCH).actions;
             let kind = |action: &Action| match action {
                 Action::Delete { kind, .. } => Some(*kind),
@@ -194,17 +203,17 @@ mod tests {
         };
         let (mut pod, map) = (Pod::default(), ConfigMap::default());
         assert_eq!(kinds(vec![map.clone().into(), pod.clone().into()]), [Kind::Pod]);
-        pod.metadata.deletion_timestamp = GONE;
+        pod.metadata.deletion_timestamp = DELETED_AT;
         assert_eq!(kinds(vec![map.clone().into(), pod.into()]), []);
         assert_eq!(kinds(vec![map.into()]), [Kind::ConfigMap]);
     }
 
     #[test]
-    fn a_namespace_of_an_earlier_version_is_held_too() {
+    fn namespace_from_earlier_version_is_finalized() {
         let mut namespace = Namespace::default();
         assert_eq!(stored(actions(&namespace, &[]).first()).spec.finalizers, [NAMESPACE_CONTENT]);
-        namespace.metadata.finalizers.push(EARLIER.to_owned());
-        namespace.metadata.deletion_timestamp = GONE;
+        namespace.metadata.finalizers.push(LEGACY_FINALIZER.to_owned());
+        namespace.metadata.deletion_timestamp = DELETED_AT;
         assert!(stored(actions(&namespace, &[]).last()).metadata.finalizers.is_empty());
     }
 }

@@ -6,7 +6,7 @@ use std::time::Duration;
 use jiff::Timestamp;
 use squall_api::Kind;
 use squall_api::core::v1::{Node, Pod, PodCondition, Taint, Toleration};
-use squall_api::happening::{EventType, Happening, ObjectId};
+use squall_api::event_record::{EventRecord, EventType, ObjectId};
 use squall_api::kinds::{covers, pod_condition, set_pod_condition};
 use squall_api::timing;
 use squall_process::Timing;
@@ -14,25 +14,25 @@ use squall_process::Timing;
 use crate::runtime::{Action, Plan};
 
 /// Deletes the pods whose tolerations have expired, after setting their `DisruptionTarget` condition.
-pub fn evict(node: &Node, pods: &[Arc<Pod>], profile: &Timing, now: Timestamp, plan: &mut Plan) {
+pub fn evict(node: &Node, pods: &[Arc<Pod>], cluster_timing: &Timing, now: Timestamp, plan: &mut Plan) {
     for pod in pods.iter().filter(|pod| pod.metadata.deletion_timestamp.is_none()) {
-        match time_left(node, pod, profile, now) {
+        match time_left(node, pod, cluster_timing, now) {
             None => {}
             Some(Duration::ZERO) => plan.actions.extend(delete(pod, now)),
-            Some(left) => plan.wake(left),
+            Some(left) => plan.requeue(left),
         }
     }
 }
 
 /// Records an event for each pod whose scheduled deletion is cancelled because its taints are removed.
-pub fn cancelled(before: &Node, after: &Node, pods: &[Arc<Pod>]) -> Vec<Action> {
-    let waits = |node: &Node, pod: &Pod| {
+pub fn cancellation_events(before: &Node, after: &Node, pods: &[Arc<Pod>]) -> Vec<Action> {
+    let has_pending_eviction = |node: &Node, pod: &Pod| {
         let mut used = no_execute(node).filter_map(|taint| toleration(pod, taint));
         used.any(|toleration| toleration.toleration_seconds.is_some())
     };
-    let stay = pods.iter().filter(|pod| pod.metadata.deletion_timestamp.is_none());
-    let stay = stay.filter(|pod| waits(before, pod) && !waits(after, pod));
-    stay.map(|pod| record(pod, "Cancelling deletion of Pod")).collect()
+    let spared = pods.iter().filter(|pod| pod.metadata.deletion_timestamp.is_none());
+    let spared = spared.filter(|pod| has_pending_eviction(before, pod) && !has_pending_eviction(after, pod));
+    spared.map(|pod| record(pod, "Cancelling deletion of Pod")).collect()
 }
 
 fn no_execute(node: &Node) -> impl Iterator<Item = &Taint> {
@@ -40,11 +40,11 @@ fn no_execute(node: &Node) -> impl Iterator<Item = &Taint> {
 }
 
 /// Returns how long the pod may stay on the node, or `None` if there is no limit.
-fn time_left(node: &Node, pod: &Pod, profile: &Timing, now: Timestamp) -> Option<Duration> {
+fn time_left(node: &Node, pod: &Pod, cluster_timing: &Timing, now: Timestamp) -> Option<Duration> {
     let left = |taint: &Taint| {
         let Some(toleration) = toleration(pod, taint) else { return Some(Duration::ZERO) };
-        let since = taint.time_added.map_or(now, |time| time.timestamp()).max(arrival(pod));
-        Some(timing::left(profile.seconds(toleration.toleration_seconds?), since, now))
+        let since = taint.time_added.map_or(now, |time| time.timestamp()).max(scheduled_at(pod));
+        Some(timing::left(cluster_timing.seconds(toleration.toleration_seconds?), since, now))
     };
     no_execute(node).filter_map(left).min()
 }
@@ -57,17 +57,17 @@ fn toleration<'a>(pod: &'a Pod, taint: &Taint) -> Option<&'a Toleration> {
 
 /// Returns when the pod was scheduled. As in Kubernetes, a pod that arrives after the taint gets its full toleration
 /// time.
-fn arrival(pod: &Pod) -> Timestamp {
+fn scheduled_at(pod: &Pod) -> Timestamp {
     let scheduled = pod_condition(pod, "PodScheduled").map(|condition| condition.last_transition_time);
     scheduled.unwrap_or(pod.metadata.creation_timestamp).timestamp()
 }
 
-fn record(pod: &Pod, what: &str) -> Action {
-    Action::Record(Happening {
+fn record(pod: &Pod, prefix: &str) -> Action {
+    Action::Record(EventRecord {
         object: ObjectId::of(pod),
         event_type: EventType::Normal,
         reason: "TaintManagerEviction",
-        message: format!("{what} {}/{}", pod.metadata.namespace, pod.metadata.name),
+        message: format!("{prefix} {}/{}", pod.metadata.namespace, pod.metadata.name),
     })
 }
 
@@ -110,7 +110,7 @@ mod tests {
     }
 
     #[test]
-    fn the_first_toleration_of_each_taint_counts_and_the_least_of_their_times() {
+    fn first_matching_toleration_and_shortest_time_apply() {
         let all = json!({"operator": "Exists"});
         let of = |key: &str, seconds: i64| json!({"key": key, "operator": "Exists", "effect": "NoExecute", "tolerationSeconds": seconds});
         for (taints, tolerations, expected) in [

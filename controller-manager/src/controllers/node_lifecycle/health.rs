@@ -11,48 +11,48 @@ const ZONE: &str = "topology.kubernetes.io/zone";
 
 /// Node heartbeats, timed by the controller's clock.
 #[derive(Default)]
-pub struct Health {
+pub struct HealthMonitor {
     /// The last heartbeat of each node and when it was seen.
-    heard: HashMap<String, (String, Instant)>,
+    heartbeats: HashMap<String, (String, Instant)>,
     /// Nodes that `is_new` has been called for.
     known: HashSet<String>,
     /// When a node was last tainted for eviction, by zone.
-    given_up: HashMap<String, Instant>,
+    last_eviction: HashMap<String, Instant>,
     /// The cached zone summary, and when it was computed.
-    survey: Option<(Instant, Arc<Survey>)>,
+    summary: Option<(Instant, Arc<ZoneSummary>)>,
 }
 
 /// How long the zone summary is cached, per node. Every node's reconciliation needs the summary, and computing it
 /// visits every node.
-const SURVEY_FOR_A_NODE: Duration = Duration::from_micros(50);
+const SUMMARY_TTL_PER_NODE: Duration = Duration::from_micros(50);
 
 /// How much of the cluster is unhealthy. As in Kubernetes, no pod is evicted if all nodes are unhealthy, because a
 /// network fault is the likelier cause. If most of a zone is unhealthy, eviction slows down or stops.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Trouble {
+pub enum Disruption {
     /// A minority of the zone is unhealthy, or the whole zone is while other zones are healthy.
-    Some,
+    Normal,
     /// Most of the zone is unhealthy.
-    Most {
+    Partial {
         /// Whether the zone has more than 50 nodes.
         large: bool,
     },
     /// All nodes of the cluster are unhealthy.
-    All,
+    Full,
 }
 
-impl Health {
+impl HealthMonitor {
     /// Returns true on the first call for a node.
     pub fn is_new(&mut self, node: &str) -> bool {
         self.known.insert(node.to_owned())
     }
 
     /// Records a node's latest heartbeat, and returns the time since the heartbeat last changed.
-    pub fn silence(&mut self, node: &str, beat: &str) -> Duration {
-        match self.heard.get(node) {
-            Some((last, since)) if last == beat => since.elapsed(),
+    pub fn heartbeat_age(&mut self, node: &str, heartbeat: &str) -> Duration {
+        match self.heartbeats.get(node) {
+            Some((last, since)) if last == heartbeat => since.elapsed(),
             _ => {
-                self.heard.insert(node.to_owned(), (beat.to_owned(), Instant::now()));
+                self.heartbeats.insert(node.to_owned(), (heartbeat.to_owned(), Instant::now()));
                 Duration::ZERO
             }
         }
@@ -60,37 +60,37 @@ impl Health {
 
     /// Returns the cached zone summary if it is recent enough for a cluster of `nodes` nodes, or else computes a new
     /// summary.
-    pub fn survey(&mut self, nodes: usize, make: impl FnOnce(&mut Self) -> Survey) -> Arc<Survey> {
-        let lasting = SURVEY_FOR_A_NODE.saturating_mul(u32::try_from(nodes).unwrap_or(u32::MAX));
-        if let Some((at, survey)) = &self.survey
-            && at.elapsed() < lasting
+    pub fn summary(&mut self, nodes: usize, compute: impl FnOnce(&mut Self) -> ZoneSummary) -> Arc<ZoneSummary> {
+        let ttl = SUMMARY_TTL_PER_NODE.saturating_mul(u32::try_from(nodes).unwrap_or(u32::MAX));
+        if let Some((at, summary)) = &self.summary
+            && at.elapsed() < ttl
         {
-            return survey.clone();
+            return summary.clone();
         }
-        let survey = Arc::new(make(self));
-        self.survey = Some((Instant::now(), survey.clone()));
-        survey
+        let summary = Arc::new(compute(self));
+        self.summary = Some((Instant::now(), summary.clone()));
+        summary
     }
 
     /// Removes the state of nodes that no longer exist.
-    pub fn keep(&mut self, there: &HashSet<&str>) {
-        self.heard.retain(|node, _| there.contains(node.as_str()));
-        self.known.retain(|node| there.contains(node.as_str()));
+    pub fn retain_nodes(&mut self, existing: &HashSet<&str>) {
+        self.heartbeats.retain(|node, _| existing.contains(node.as_str()));
+        self.known.retain(|node| existing.contains(node.as_str()));
     }
 
     /// Returns whether another node in the zone may be tainted for eviction now and, if so, records the eviction. As in
     /// Kubernetes, the rate is one node every 10 seconds, or every 100 seconds in a large zone that is mostly
     /// unhealthy.
-    pub fn may_give_up(&mut self, node: &Node, trouble: Trouble, timing: &Timing) -> bool {
-        let seconds = match trouble {
-            Trouble::Some => 10,
-            Trouble::Most { large: true } => 100,
-            Trouble::Most { large: false } | Trouble::All => return false,
+    pub fn try_start_eviction(&mut self, node: &Node, disruption: Disruption, timing: &Timing) -> bool {
+        let seconds = match disruption {
+            Disruption::Normal => 10,
+            Disruption::Partial { large: true } => 100,
+            Disruption::Partial { large: false } | Disruption::Full => return false,
         };
         let zone = zone(node);
-        let waited = self.given_up.get(zone).is_none_or(|last| last.elapsed() >= timing.seconds(seconds));
+        let waited = self.last_eviction.get(zone).is_none_or(|last| last.elapsed() >= timing.seconds(seconds));
         if waited {
-            self.given_up.insert(zone.to_owned(), Instant::now());
+            self.last_eviction.insert(zone.to_owned(), Instant::now());
         }
         waited
     }
@@ -102,40 +102,40 @@ fn zone(node: &Node) -> &str {
 
 /// The numbers of healthy and unhealthy nodes in each zone.
 #[derive(Debug, Default)]
-pub struct Survey {
-    any_well: bool,
+pub struct ZoneSummary {
+    any_healthy: bool,
     /// The total and unhealthy node counts, by zone.
     zones: HashMap<String, (usize, usize)>,
 }
 
-impl Survey {
+impl ZoneSummary {
     /// Summarizes all nodes, each given with whether it is healthy.
     pub fn of<'a>(nodes: impl Iterator<Item = (&'a Node, bool)>) -> Self {
-        let mut survey = Self::default();
-        for (node, well) in nodes {
-            survey.any_well |= well;
+        let mut summary = Self::default();
+        for (node, healthy) in nodes {
+            summary.any_healthy |= healthy;
             let zone = zone(node);
-            if !survey.zones.contains_key(zone) {
-                survey.zones.insert(zone.to_owned(), (0, 0));
+            if !summary.zones.contains_key(zone) {
+                summary.zones.insert(zone.to_owned(), (0, 0));
             }
-            if let Some((size, unwell)) = survey.zones.get_mut(zone) {
+            if let Some((size, unhealthy)) = summary.zones.get_mut(zone) {
                 *size = size.saturating_add(1);
-                *unwell = unwell.saturating_add(usize::from(!well));
+                *unhealthy = unhealthy.saturating_add(usize::from(!healthy));
             }
         }
-        survey
+        summary
     }
 
     /// Returns the disruption state that applies to a node.
-    pub fn trouble(&self, node: &Node) -> Trouble {
-        let (size, unwell) = self.zones.get(zone(node)).copied().unwrap_or_default();
+    pub fn disruption(&self, node: &Node) -> Disruption {
+        let (size, unhealthy) = self.zones.get(zone(node)).copied().unwrap_or_default();
         match () {
-            () if !self.any_well => Trouble::All,
+            () if !self.any_healthy => Disruption::Full,
             // Kubernetes' threshold: at least 55% of the zone, and more than two nodes.
-            () if unwell > 2 && unwell < size && unwell.saturating_mul(100) >= size.saturating_mul(55) => {
-                Trouble::Most { large: size > 50 }
+            () if unhealthy > 2 && unhealthy < size && unhealthy.saturating_mul(100) >= size.saturating_mul(55) => {
+                Disruption::Partial { large: size > 50 }
             }
-            () => Trouble::Some,
+            () => Disruption::Normal,
         }
     }
 }
@@ -145,52 +145,59 @@ mod tests {
     use super::*;
     use squall_process::Timing;
 
-    fn around(zones: &[(&str, bool)]) -> Trouble {
+    fn disruption_of_first(zones: &[(&str, bool)]) -> Disruption {
         let nodes: Vec<(Node, bool)> = zones
             .iter()
-            .map(|(zone, well)| {
+            .map(|(zone, healthy)| {
                 let mut node = Node::default();
                 node.metadata.labels.insert(ZONE.to_owned(), (*zone).to_owned());
-                (node, *well)
+                (node, *healthy)
             })
             .collect();
-        Survey::of(nodes.iter().map(|(node, well)| (node, *well))).trouble(&nodes[0].0)
+        ZoneSummary::of(nodes.iter().map(|(node, healthy)| (node, *healthy))).disruption(&nodes[0].0)
     }
 
     #[test]
-    fn trouble_is_counted_by_zone() {
-        assert_eq!(around(&[("a", false), ("a", true), ("a", true)]), Trouble::Some);
-        assert_eq!(around(&[("a", false), ("a", false), ("a", true)]), Trouble::Some, "two nodes are below the threshold");
-        assert_eq!(around(&[("a", false), ("a", false), ("a", false), ("a", true)]), Trouble::Most { large: false });
+    fn disruption_is_computed_per_zone() {
+        assert_eq!(disruption_of_first(&[("a", false), ("a", true), ("a", true)]), Disruption::Normal);
         assert_eq!(
-            around(&[("a", false), ("a", false), ("a", false), ("b", true)]),
-            Trouble::Some,
+            disruption_of_first(&[("a", false), ("a", false), ("a", true)]),
+            Disruption::Normal,
+            "two nodes are below the threshold"
+        );
+        assert_eq!(
+            disruption_of_first(&[("a", false), ("a", false), ("a", false), ("a", true)]),
+            Disruption::Partial { large: false }
+        );
+        assert_eq!(
+            disruption_of_first(&[("a", false), ("a", false), ("a", false), ("b", true)]),
+            Disruption::Normal,
             "the whole zone is unhealthy"
         );
-        assert_eq!(around(&[("a", false), ("b", false)]), Trouble::All);
-        assert_eq!(around(&[("a", false)]), Trouble::All);
+        assert_eq!(disruption_of_first(&[("a", false), ("b", false)]), Disruption::Full);
+        assert_eq!(disruption_of_first(&[("a", false)]), Disruption::Full);
         let large: Vec<(&str, bool)> = (0..60).map(|number| ("a", number >= 40)).collect();
-        assert_eq!(around(&large), Trouble::Most { large: true });
+        assert_eq!(disruption_of_first(&large), Disruption::Partial { large: true });
     }
 
     #[test]
-    fn nodes_are_given_up_one_after_the_other() {
-        let (mut health, timing, node) = (Health::default(), Timing::KUBERNETES, Node::default());
-        assert!(!health.may_give_up(&node, Trouble::All, &timing));
-        assert!(!health.may_give_up(&node, Trouble::Most { large: false }, &timing));
-        assert!(health.may_give_up(&node, Trouble::Some, &timing));
-        assert!(!health.may_give_up(&node, Trouble::Some, &timing), "ten seconds have not passed");
+    fn evictions_are_rate_limited() {
+        let (mut health, timing, node) = (HealthMonitor::default(), Timing::KUBERNETES, Node::default());
+        assert!(!health.try_start_eviction(&node, Disruption::Full, &timing));
+        assert!(!health.try_start_eviction(&node, Disruption::Partial { large: false }, &timing));
+        assert!(health.try_start_eviction(&node, Disruption::Normal, &timing));
+        assert!(!health.try_start_eviction(&node, Disruption::Normal, &timing), "ten seconds have not passed");
     }
 
     #[test]
-    fn a_node_is_silent_since_its_last_heartbeat_was_seen() {
-        let mut health = Health::default();
+    fn heartbeat_age_resets_on_new_heartbeat() {
+        let mut health = HealthMonitor::default();
         assert!(health.is_new("a") && !health.is_new("a"));
-        assert_eq!(health.silence("a", "1"), Duration::ZERO);
+        assert_eq!(health.heartbeat_age("a", "1"), Duration::ZERO);
         // This loop ends as soon as the clock advances.
-        while health.silence("a", "1").is_zero() {}
-        assert_eq!(health.silence("a", "2"), Duration::ZERO);
-        health.keep(&HashSet::new());
+        while health.heartbeat_age("a", "1").is_zero() {}
+        assert_eq!(health.heartbeat_age("a", "2"), Duration::ZERO);
+        health.retain_nodes(&HashSet::new());
         assert!(health.is_new("a"));
     }
 }

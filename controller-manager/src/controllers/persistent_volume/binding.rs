@@ -7,39 +7,39 @@ use squall_api::Object;
 use squall_api::core::v1::PersistentVolumeClaim;
 use squall_api::kinds::OneKind;
 
-use super::matching::is_for;
+use super::annotations::{BIND_COMPLETED, BOUND_BY_CONTROLLER, YES};
+use super::matching::is_bound_to;
 use super::volume::Volume;
-use super::words::{BIND_COMPLETED, BOUND_BY_CONTROLLER, YES};
 use crate::runtime::Action;
 
 /// Returns the next writes of a binding, or nothing if it is complete. Each object is written at most once, because a
 /// second write would need the resource version that the first returns.
 pub fn bind(volume: &Volume, claim: &PersistentVolumeClaim, now: Timestamp) -> Vec<Action> {
-    if let Some(reserved) = reserved(volume, claim) {
+    if let Some(reserved) = with_claim_ref(volume, claim) {
         return vec![Action::Update(Box::new(reserved))];
     }
-    let phase = volume.enter("Bound", "", now);
-    let of_claim = named(claim, volume).or_else(|| enter(claim, "Bound", Some(volume)));
-    phase.into_iter().chain(of_claim).collect()
+    let phase = volume.set_phase("Bound", "", now);
+    let claim_write = set_volume_name(claim, volume).or_else(|| set_claim_phase(claim, "Bound", Some(volume)));
+    phase.into_iter().chain(claim_write).collect()
 }
 
 /// Returns the volume with its `claimRef` set to the claim, or `None` if it is already set.
-pub fn reserved(volume: &Volume, claim: &PersistentVolumeClaim) -> Option<Object> {
+pub fn with_claim_ref(volume: &Volume, claim: &PersistentVolumeClaim) -> Option<Object> {
     let meta = &claim.metadata;
-    let is_kept = is_for(volume, claim);
-    if is_kept && volume.claim.as_ref().is_some_and(|reference| reference.uid == meta.uid) {
+    let is_prebound = is_bound_to(volume, claim);
+    if is_prebound && volume.claim.as_ref().is_some_and(|reference| reference.uid == meta.uid) {
         return None;
     }
     let info = PersistentVolumeClaim::kind().info();
     let reference = json!({"kind": info.kind, "apiVersion": info.api_version(), "namespace": meta.namespace,
         "name": meta.name, "uid": meta.uid, "resourceVersion": meta.resource_version});
     // As in Kubernetes, a volume that a user pre-bound to the claim stays pre-bound if the binding is undone.
-    let annotations = if is_kept { json!({}) } else { json!({BOUND_BY_CONTROLLER: YES}) };
+    let annotations = if is_prebound { json!({}) } else { json!({BOUND_BY_CONTROLLER: YES}) };
     Some(volume.patched(json!({"metadata": {"annotations": annotations}, "spec": {"claimRef": reference}})))
 }
 
 /// Returns the update that sets the claim's `volumeName`, or `None` if it is already set.
-fn named(claim: &PersistentVolumeClaim, volume: &Volume) -> Option<Action> {
+fn set_volume_name(claim: &PersistentVolumeClaim, volume: &Volume) -> Option<Action> {
     let mut changed = claim.clone();
     let annotations = &mut changed.metadata.annotations;
     if claim.spec.volume_name != volume.name() {
@@ -52,7 +52,7 @@ fn named(claim: &PersistentVolumeClaim, volume: &Volume) -> Option<Action> {
 
 /// Returns the status update that sets the claim's phase and the fields copied from its volume, or `None` if nothing
 /// changes.
-pub fn enter(claim: &PersistentVolumeClaim, phase: &str, volume: Option<&Volume>) -> Option<Action> {
+pub fn set_claim_phase(claim: &PersistentVolumeClaim, phase: &str, volume: Option<&Volume>) -> Option<Action> {
     let mut changed = claim.clone();
     let status = &mut changed.status;
     match volume {

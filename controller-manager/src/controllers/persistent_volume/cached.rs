@@ -4,33 +4,33 @@ use std::time::Duration;
 
 use serde_json::Value;
 use squall_api::core::v1::PersistentVolumeClaim;
-use squall_api::kinds::{KeptObject, OneKind, is_pod_terminal};
+use squall_api::kinds::{OneKind, SchemaDefinedObject, is_pod_terminal};
 use squall_api::meta::parse_resource_version;
 use squall_api::metav1::v1::ObjectMeta;
 use squall_api::{Kind, Object};
 
-use super::class::{Class, class_of, default_class, has_class};
+use super::annotations::{BIND_COMPLETED, SELECTED_NODE};
+use super::class::{StorageClass, class_of, default_class, has_class};
 use super::volume::Volume;
-use super::words::{BIND_COMPLETED, SELECTED_NODE};
 use super::{claims, pods, provision, volumes};
 use crate::runtime::{CachedKind, Caches, Key, ObjectChange};
 
 /// Returns the storage kinds that must be cached.
 pub fn kinds() -> Vec<Kind> {
-    [Some(PersistentVolumeClaim::kind()), Volume::kind(), Class::kind()].into_iter().flatten().collect()
+    [Some(PersistentVolumeClaim::kind()), Volume::kind(), StorageClass::kind()].into_iter().flatten().collect()
 }
 
 /// Calls `read` with each object of a kind, and returns the results.
-fn read_all<T>(caches: &Caches, kind: Option<Kind>, read: impl Fn(&KeptObject) -> Option<T>) -> Vec<T> {
+fn read_all<T>(caches: &Caches, kind: Option<Kind>, read: impl Fn(&SchemaDefinedObject) -> Option<T>) -> Vec<T> {
     let objects = kind.map(|kind| caches.untyped.all(kind)).unwrap_or_default();
     let found = objects.iter().filter_map(|object| match &object.0 {
-        Object::Kept(kept) => read(kept),
+        Object::Kept(object) => read(object),
         _ => None,
     });
     found.collect()
 }
 
-fn text<'a>(object: &'a KeptObject, path: &str) -> &'a str {
+fn text<'a>(object: &'a SchemaDefinedObject, path: &str) -> &'a str {
     object.at(path).and_then(Value::as_str).unwrap_or_default()
 }
 
@@ -45,7 +45,7 @@ pub fn keys(change: &ObjectChange, caches: &Caches) -> Vec<Key> {
         () if kind == PersistentVolumeClaim::kind() && change.new.is_some() => Vec::new(),
         () if kind == PersistentVolumeClaim::kind() => volumes_of(caches, &meta.uid),
         () if Some(kind) == Volume::kind() => claims_of(caches, &meta.name),
-        () if Some(kind) == Class::kind() => return unbound_claims(caches),
+        () if Some(kind) == StorageClass::kind() => return unbound_claims(caches),
         () => return Vec::new(),
     };
     [key(meta)].into_iter().chain(others).collect()
@@ -53,13 +53,13 @@ pub fn keys(change: &ObjectChange, caches: &Caches) -> Vec<Key> {
 
 /// Returns the keys of all claims and volumes.
 pub fn all_keys(caches: &Caches) -> Vec<Key> {
-    let volumes = Volume::kind().map(|kind| caches.kept_keys(kind)).unwrap_or_default();
-    caches.kept_keys(PersistentVolumeClaim::kind()).into_iter().chain(volumes).collect()
+    let volumes = Volume::kind().map(|kind| caches.untyped_keys(kind)).unwrap_or_default();
+    caches.untyped_keys(PersistentVolumeClaim::kind()).into_iter().chain(volumes).collect()
 }
 
 /// Returns the volumes that refer to a claim.
 fn volumes_of(caches: &Caches, uid: &str) -> Vec<Key> {
-    let refers = |volume: &KeptObject| text(volume, "spec.claimRef.uid") == uid;
+    let refers = |volume: &SchemaDefinedObject| text(volume, "spec.claimRef.uid") == uid;
     read_all(caches, Volume::kind(), |volume| refers(volume).then(|| key(&volume.metadata)))
 }
 
@@ -77,7 +77,7 @@ fn claims_of(caches: &Caches, volume: &str) -> Vec<Key> {
 
 /// Returns the claims that have no volume.
 fn unbound_claims(caches: &Caches) -> Vec<Key> {
-    let is_bound = |claim: &KeptObject| text(claim, "status.phase") == "Bound";
+    let is_bound = |claim: &SchemaDefinedObject| text(claim, "status.phase") == "Bound";
     read_all(caches, Some(PersistentVolumeClaim::kind()), |claim| (!is_bound(claim)).then(|| key(&claim.metadata)))
 }
 
@@ -87,70 +87,70 @@ pub fn find_volume(caches: &Caches, name: &str) -> Option<Volume> {
 }
 
 /// Returns the StorageClass with the given name.
-pub fn find_class(caches: &Caches, name: &str) -> Option<Class> {
-    Class::read(&caches.find(CachedKind::Untyped(Class::kind()?), "", name)?)
+pub fn find_class(caches: &Caches, name: &str) -> Option<StorageClass> {
+    StorageClass::read(&caches.find(CachedKind::Untyped(StorageClass::kind()?), "", name)?)
 }
 
 /// Returns the candidate volumes for a claim: the volume provisioned for it, or else all volumes that are free or
 /// pre-bound to it.
-fn volumes_for(caches: &Caches, claim: &PersistentVolumeClaim) -> Vec<Volume> {
-    if let Some(made) = find_volume(caches, &provision::volume_name(claim)) {
-        return vec![made];
+fn candidate_volumes(caches: &Caches, claim: &PersistentVolumeClaim) -> Vec<Volume> {
+    if let Some(provisioned) = find_volume(caches, &provision::volume_name(claim)) {
+        return vec![provisioned];
     }
     let meta = &claim.metadata;
-    let may_be = |volume: &KeptObject| {
+    let is_candidate = |volume: &SchemaDefinedObject| {
         volume.at("spec.claimRef").is_none()
             || (text(volume, "spec.claimRef.name"), text(volume, "spec.claimRef.namespace"))
                 == (meta.name.as_str(), meta.namespace.as_str())
     };
-    read_all(caches, Volume::kind(), |volume| may_be(volume).then(|| read(volume)).flatten())
+    read_all(caches, Volume::kind(), |volume| is_candidate(volume).then(|| read(volume)).flatten())
 }
 
 /// Returns the volumes that are not bound yet.
-pub fn open_volumes(caches: &Caches) -> Vec<Volume> {
-    let is_open = |volume: &KeptObject| ["Available", "Pending"].contains(&text(volume, "status.phase"));
-    read_all(caches, Volume::kind(), |volume| is_open(volume).then(|| read(volume)).flatten())
+pub fn unbound_volumes(caches: &Caches) -> Vec<Volume> {
+    let is_unbound = |volume: &SchemaDefinedObject| ["Available", "Pending"].contains(&text(volume, "status.phase"));
+    read_all(caches, Volume::kind(), |volume| is_unbound(volume).then(|| read(volume)).flatten())
 }
 
-fn read(volume: &KeptObject) -> Option<Volume> {
+fn read(volume: &SchemaDefinedObject) -> Option<Volume> {
     Volume::read(&Object::Kept(Box::new(volume.clone())))
 }
 
 /// Returns whether the cache of `kind` has caught up with the resource version of `written`.
-fn is_complete(caches: &Caches, kind: Option<Kind>, written: &ObjectMeta) -> bool {
+fn is_cache_synced(caches: &Caches, kind: Option<Kind>, written: &ObjectMeta) -> bool {
     let version = parse_resource_version(&written.resource_version).unwrap_or_default();
     kind.is_some_and(|kind| caches.reached(CachedKind::Untyped(kind)) >= version)
 }
 
 /// Collects the state needed to reconcile a claim.
 pub fn observe_claim(caches: &Caches, key: &Key) -> Option<claims::Observed> {
-    let claim: PersistentVolumeClaim = caches.kept(&key.namespace, &key.name)?;
+    let claim: PersistentVolumeClaim = caches.get_as(&key.namespace, &key.name)?;
     let annotations = &claim.metadata.annotations;
-    let is_open = claim.spec.volume_name.is_empty() && !annotations.contains_key(BIND_COMPLETED);
-    let class = find_class(caches, class_of(&claim)).filter(|_| is_open);
-    let default_class = if is_open && !has_class(&claim) {
-        let classes = read_all(caches, Class::kind(), |class| Some(class.clone()));
+    let is_unbound = claim.spec.volume_name.is_empty() && !annotations.contains_key(BIND_COMPLETED);
+    let class = find_class(caches, class_of(&claim)).filter(|_| is_unbound);
+    let default_class = if is_unbound && !has_class(&claim) {
+        let classes = read_all(caches, StorageClass::kind(), |class| Some(class.clone()));
         default_class(classes.iter())
     } else {
         None
     };
-    let is_delayed = class.as_ref().is_some_and(|class| class.is_delayed);
+    let is_delayed = class.as_ref().is_some_and(|class| class.waits_for_consumer);
     let mut pods = if is_delayed { caches.pods.in_namespace(&key.namespace) } else { Vec::new() };
     pods.retain(|pod| !is_pod_terminal(pod) && pods::uses(pod, &key.name));
     let waiting = pods.iter().filter(|pod| pod.spec.node_name.is_empty());
     // Earlier releases ran pods regardless of their claims. Such a running pod counts as the first consumer.
     let running = pods.iter().find(|pod| pod.status.phase == "Running");
-    let first = annotations.get(SELECTED_NODE).or_else(|| running.map(|pod| &pod.spec.node_name));
-    let nodes = match first {
+    let selected_node = annotations.get(SELECTED_NODE).or_else(|| running.map(|pod| &pod.spec.node_name));
+    let nodes = match selected_node {
         Some(name) => caches.nodes.get("", name).into_iter().collect(),
         None if class.is_some() && !is_delayed => caches.nodes.all(),
         None => Vec::new(),
     };
     Some(claims::Observed {
         waiting_pods: waiting.map(|pod| pod.metadata.name.clone()).collect(),
-        named: find_volume(caches, &claim.spec.volume_name),
-        volumes: if is_open { volumes_for(caches, &claim) } else { Vec::new() },
-        is_complete: is_complete(caches, Volume::kind(), &claim.metadata),
+        named_volume: find_volume(caches, &claim.spec.volume_name),
+        volumes: if is_unbound { candidate_volumes(caches, &claim) } else { Vec::new() },
+        cache_synced: is_cache_synced(caches, Volume::kind(), &claim.metadata),
         class,
         default_class,
         nodes,
@@ -161,7 +161,7 @@ pub fn observe_claim(caches: &Caches, key: &Key) -> Option<claims::Observed> {
 /// Collects the state needed to reconcile a volume.
 pub fn observe_volume(caches: &Caches, name: &str, resync: Duration) -> Option<volumes::Observed> {
     let volume = find_volume(caches, name)?;
-    let claim = volume.claim.as_ref().and_then(|claim| caches.kept(&claim.namespace, &claim.name));
-    let is_complete = is_complete(caches, Some(PersistentVolumeClaim::kind()), volume.meta());
-    Some(volumes::Observed { volume, claim, is_complete, resync })
+    let claim = volume.claim.as_ref().and_then(|claim| caches.get_as(&claim.namespace, &claim.name));
+    let cache_synced = is_cache_synced(caches, Some(PersistentVolumeClaim::kind()), volume.meta());
+    Some(volumes::Observed { volume, claim, cache_synced, resync })
 }

@@ -4,17 +4,17 @@ use std::cmp::Reverse;
 
 use serde_json::{Value, from_value};
 use squall_api::core::v1::{Node, NodeSelectorRequirement, NodeSelectorTerm, PersistentVolumeClaim};
-use squall_api::kinds::KeptObject;
+use squall_api::kinds::SchemaDefinedObject;
 use squall_api::{Kind, Object, node_affinity};
 
-use super::words;
+use super::annotations;
 
 /// The provisioner name of a class whose volumes are created manually.
 pub const NO_PROVISIONER: &str = "kubernetes.io/no-provisioner";
 
 /// The fields of a StorageClass that the controllers use.
 #[derive(Debug, Clone, PartialEq, Default)]
-pub struct Class {
+pub struct StorageClass {
     pub name: String,
     pub provisioner: String,
     /// The reclaim policy of the provisioned volumes.
@@ -22,12 +22,12 @@ pub struct Class {
     /// The mount options of the provisioned volumes.
     pub mount_options: Value,
     /// Whether the binding mode is `WaitForFirstConsumer`.
-    pub is_delayed: bool,
+    pub waits_for_consumer: bool,
     /// The allowed topologies. Empty means no restriction.
     pub topologies: Vec<NodeSelectorTerm>,
 }
 
-impl Class {
+impl StorageClass {
     /// Returns the StorageClass kind.
     pub fn kind() -> Option<Kind> {
         Kind::find("storage.k8s.io", "storageclasses")
@@ -35,21 +35,21 @@ impl Class {
 
     /// Converts an object, or returns `None` if it is not a schema-defined object.
     pub fn read(object: &Object) -> Option<Self> {
-        let Object::Kept(kept) = object else { return None };
-        let text = |path: &str| kept.at(path).and_then(Value::as_str).unwrap_or_default().to_owned();
-        let terms = kept.at("allowedTopologies").and_then(Value::as_array).into_iter().flatten();
+        let Object::Kept(fields) = object else { return None };
+        let text = |path: &str| fields.at(path).and_then(Value::as_str).unwrap_or_default().to_owned();
+        let terms = fields.at("allowedTopologies").and_then(Value::as_array).into_iter().flatten();
         Some(Self {
-            name: kept.metadata.name.clone(),
+            name: fields.metadata.name.clone(),
             provisioner: text("provisioner"),
             reclaim_policy: text("reclaimPolicy"),
-            mount_options: kept.at("mountOptions").cloned().unwrap_or_default(),
-            is_delayed: text("volumeBindingMode") == "WaitForFirstConsumer",
+            mount_options: fields.at("mountOptions").cloned().unwrap_or_default(),
+            waits_for_consumer: text("volumeBindingMode") == "WaitForFirstConsumer",
             topologies: terms.map(term).collect(),
         })
     }
 
     /// Returns whether the class provisions volumes dynamically.
-    pub fn makes_volumes(&self) -> bool {
+    pub fn can_provision(&self) -> bool {
         !["", NO_PROVISIONER].contains(&self.provisioner.as_str())
     }
 
@@ -72,17 +72,19 @@ fn term(term: &Value) -> NodeSelectorTerm {
 
 /// Returns the name of a claim's StorageClass. The name is empty if the claim requests no class or has none yet.
 pub fn class_of(claim: &PersistentVolumeClaim) -> &str {
-    let older = claim.metadata.annotations.get(words::CLASS);
-    older.or(claim.spec.storage_class_name.as_ref()).map_or("", String::as_str)
+    let legacy = claim.metadata.annotations.get(annotations::BETA_STORAGE_CLASS);
+    legacy.or(claim.spec.storage_class_name.as_ref()).map_or("", String::as_str)
 }
 
 /// Returns whether a claim specifies a StorageClass, including the empty name.
 pub fn has_class(claim: &PersistentVolumeClaim) -> bool {
-    claim.spec.storage_class_name.is_some() || claim.metadata.annotations.contains_key(words::CLASS)
+    claim.spec.storage_class_name.is_some() || claim.metadata.annotations.contains_key(annotations::BETA_STORAGE_CLASS)
 }
 
 /// Returns the name of the default StorageClass. If several classes are marked as default, the newest wins.
-pub fn default_class<'a>(classes: impl Iterator<Item = &'a KeptObject>) -> Option<String> {
-    let age = |class: &&KeptObject| (class.metadata.creation_timestamp.seconds, Reverse(class.metadata.name.clone()));
+pub fn default_class<'a>(classes: impl Iterator<Item = &'a SchemaDefinedObject>) -> Option<String> {
+    let age = |class: &&SchemaDefinedObject| {
+        (class.metadata.creation_timestamp.seconds, Reverse(class.metadata.name.clone()))
+    };
     classes.filter(|class| class.is_default_class()).max_by_key(age).map(|class| class.metadata.name.clone())
 }

@@ -13,56 +13,59 @@ use super::volume::Volume;
 #[derive(Debug, Clone, Copy)]
 pub enum Search<'a> {
     /// The binder, for a claim with immediate binding.
-    Everywhere,
+    Immediate,
     /// The binder, for a `WaitForFirstConsumer` claim. Only a pre-bound volume matches.
-    Reserved,
+    PreboundOnly,
     /// The scheduler, for a pod that could run on this node.
-    From(&'a Node),
+    ForNode(&'a Node),
 }
 
 /// Returns the volume that is pre-bound to the claim, or else the smallest matching volume.
-pub fn best<'a>(
+pub fn find_best_match<'a>(
     claim: &PersistentVolumeClaim,
     volumes: impl IntoIterator<Item = &'a Volume>,
     search: Search<'_>,
 ) -> Option<&'a Volume> {
-    let wanted = size_of(claim);
-    let may_be = |volume: &&Volume| {
-        (volume.claim.is_none() || is_for(volume, claim))
-            && volume.size() >= wanted
-            && volume.mode == mode_of(claim)
+    let requested = requested_size(claim);
+    let is_candidate = |volume: &&Volume| {
+        (volume.claim.is_none() || is_bound_to(volume, claim))
+            && volume.size() >= requested
+            && volume.mode == volume_mode(claim)
             && has_modes(volume, claim)
             && volume.meta().deletion_timestamp.is_none()
     };
-    let (kept, free): (Vec<&Volume>, Vec<&Volume>) =
-        volumes.into_iter().filter(may_be).partition(|volume| volume.claim.is_some());
-    let is_near = |volume: &Volume| match search {
-        Search::From(node) => volume.is_reached_from(node),
-        Search::Everywhere | Search::Reserved => true,
+    let (prebound, free): (Vec<&Volume>, Vec<&Volume>) =
+        volumes.into_iter().filter(is_candidate).partition(|volume| volume.claim.is_some());
+    let is_accessible = |volume: &Volume| match search {
+        Search::ForNode(node) => volume.is_accessible_from(node),
+        Search::Immediate | Search::PreboundOnly => true,
     };
-    if let Some(kept) = kept.first() {
+    if let Some(prebound) = prebound.first() {
         // A pre-bound volume is the only candidate, even if this node cannot access it.
-        return Some(*kept).filter(|kept| is_near(kept));
+        return Some(*prebound).filter(|prebound| is_accessible(prebound));
     }
     let fits = |volume: &&Volume| {
-        volume.phase == "Available" && volume.class == class_of(claim) && selects(claim, volume) && is_near(volume)
+        volume.phase == "Available"
+            && volume.class == class_of(claim)
+            && selects(claim, volume)
+            && is_accessible(volume)
     };
     match search {
-        Search::Reserved => None,
-        Search::Everywhere => free.into_iter().filter(fits).min_by(|one, other| plainer(one, other)),
-        Search::From(_) => free.into_iter().filter(fits).min_by_key(|volume| volume.size()),
+        Search::PreboundOnly => None,
+        Search::Immediate => free.into_iter().filter(fits).min_by(|one, other| compare_capability(one, other)),
+        Search::ForNode(_) => free.into_iter().filter(fits).min_by_key(|volume| volume.size()),
     }
 }
 
 /// Orders volumes by their number of access modes, then by size. As in Kubernetes, the binder prefers the least capable
 /// volume.
-fn plainer(one: &Volume, other: &Volume) -> Ordering {
+fn compare_capability(one: &Volume, other: &Volume) -> Ordering {
     let rank = |volume: &Volume| (volume.access_modes.len(), volume.size());
     rank(one).cmp(&rank(other))
 }
 
 /// Returns whether a volume is bound or pre-bound to the claim.
-pub fn is_for(volume: &Volume, claim: &PersistentVolumeClaim) -> bool {
+pub fn is_bound_to(volume: &Volume, claim: &PersistentVolumeClaim) -> bool {
     let meta = &claim.metadata;
     volume.claim.as_ref().is_some_and(|reference| {
         (&reference.namespace, &reference.name) == (&meta.namespace, &meta.name)
@@ -75,13 +78,13 @@ pub fn satisfies(volume: &Volume, claim: &PersistentVolumeClaim) -> Result<(), S
     let attributes_class = |class: &Option<String>| class.clone().unwrap_or_default();
     let problem = if volume.meta().deletion_timestamp.is_some() {
         return Err(format!("the volume is marked for deletion {:?}", volume.name()));
-    } else if volume.size() < size_of(claim) {
+    } else if volume.size() < requested_size(claim) {
         "requested PV is too small"
     } else if volume.class != class_of(claim) {
         "storageClassName does not match"
     } else if attributes_class(&volume.attributes_class) != attributes_class(&claim.spec.volume_attributes_class_name) {
         "volumeAttributesClassName does not match"
-    } else if volume.mode != mode_of(claim) {
+    } else if volume.mode != volume_mode(claim) {
         "incompatible volumeMode"
     } else if !has_modes(volume, claim) {
         "incompatible accessMode"
@@ -92,12 +95,12 @@ pub fn satisfies(volume: &Volume, claim: &PersistentVolumeClaim) -> Result<(), S
 }
 
 /// Returns the storage size that a claim requests.
-pub fn size_of(claim: &PersistentVolumeClaim) -> Milli {
+pub fn requested_size(claim: &PersistentVolumeClaim) -> Milli {
     claim.spec.resources.requests.get("storage").and_then(quantity::parse).unwrap_or_default()
 }
 
 /// Returns `Filesystem` or `Block`.
-pub fn mode_of(claim: &PersistentVolumeClaim) -> &str {
+pub fn volume_mode(claim: &PersistentVolumeClaim) -> &str {
     claim.spec.volume_mode.as_deref().unwrap_or("Filesystem")
 }
 
@@ -117,11 +120,11 @@ mod tests {
     use serde_json::{Value, json};
     use squall_api::Object;
 
-    fn volume(name: &str, size: &str, more: &Value) -> Volume {
+    fn volume(name: &str, size: &str, overrides: &Value) -> Volume {
         let plain = json!({"metadata": {"name": name, "labels": {"disk": name}}, "status": {"phase": "Available"},
             "spec": {"capacity": {"storage": size}, "accessModes": ["ReadWriteOnce"], "hostPath": {"path": "/data"}}});
         let volume = Volume::read(&Object::from_json(Volume::kind().unwrap(), plain).unwrap()).unwrap();
-        Volume::read(&volume.patched(more.clone())).unwrap()
+        Volume::read(&volume.patched(overrides.clone())).unwrap()
     }
 
     fn claim(spec: Value) -> PersistentVolumeClaim {
@@ -129,18 +132,18 @@ mod tests {
             serde_json::from_value(json!({"metadata": {"name": "c", "namespace": "n", "uid": "u"},
             "spec": {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "2Gi"}}}}))
             .unwrap();
-        let more: PersistentVolumeClaim = serde_json::from_value(json!({"spec": spec})).unwrap();
-        claim.spec.selector = more.spec.selector;
-        claim.spec.storage_class_name = more.spec.storage_class_name;
-        claim.spec.volume_mode = more.spec.volume_mode;
-        if !more.spec.access_modes.is_empty() {
-            claim.spec.access_modes = more.spec.access_modes;
+        let overrides: PersistentVolumeClaim = serde_json::from_value(json!({"spec": spec})).unwrap();
+        claim.spec.selector = overrides.spec.selector;
+        claim.spec.storage_class_name = overrides.spec.storage_class_name;
+        claim.spec.volume_mode = overrides.spec.volume_mode;
+        if !overrides.spec.access_modes.is_empty() {
+            claim.spec.access_modes = overrides.spec.access_modes;
         }
         claim
     }
 
     #[test]
-    fn a_claim_gets_the_smallest_volume_that_fits() {
+    fn claim_gets_smallest_matching_volume() {
         let many = json!({"spec": {"accessModes": ["ReadWriteOnce", "ReadWriteMany"]}});
         let volumes = [
             volume("small", "1Gi", &json!({})),
@@ -161,31 +164,31 @@ mod tests {
             (json!({"selector": {"matchLabels": {"disk": "large"}}}), "large"),
             (json!({"accessModes": ["ReadOnlyMany"]}), ""),
         ] {
-            let found = best(&claim(spec.clone()), &volumes, Search::Everywhere);
+            let found = find_best_match(&claim(spec.clone()), &volumes, Search::Immediate);
             assert_eq!(found.map_or("", Volume::name), expected, "{spec}");
         }
-        assert_eq!(best(&claim(json!({})), &volumes, Search::Reserved), None);
+        assert_eq!(find_best_match(&claim(json!({})), &volumes, Search::PreboundOnly), None);
     }
 
     #[test]
-    fn a_volume_that_is_kept_for_a_claim_comes_first() {
-        let kept = |uid: &str| json!({"spec": {"claimRef": {"namespace": "n", "name": "c", "uid": uid}}});
+    fn prebound_volume_takes_precedence() {
+        let prebound = |uid: &str| json!({"spec": {"claimRef": {"namespace": "n", "name": "c", "uid": uid}}});
         for (uid, expected) in [("", "kept"), ("u", "kept"), ("of an earlier one", "free")] {
-            let volumes = [volume("free", "2Gi", &json!({})), volume("kept", "9Gi", &kept(uid))];
-            let found = best(&claim(json!({})), &volumes, Search::Everywhere);
+            let volumes = [volume("free", "2Gi", &json!({})), volume("kept", "9Gi", &prebound(uid))];
+            let found = find_best_match(&claim(json!({})), &volumes, Search::Immediate);
             assert_eq!(found.map_or("", Volume::name), expected, "{uid:?}");
         }
     }
 
     #[test]
-    fn the_scheduler_finds_what_its_node_reaches() {
+    fn scheduler_finds_only_volumes_accessible_from_node() {
         let on = |node: &str| {
             let term = json!({"matchExpressions": [{"key": "host", "operator": "In", "values": [node]}]});
             json!({"spec": {"nodeAffinity": {"required": {"nodeSelectorTerms": [term]}}}})
         };
         let node: Node = serde_json::from_value(json!({"metadata": {"name": "b", "labels": {"host": "b"}}})).unwrap();
         let volumes = [volume("on-a", "2Gi", &on("a")), volume("on-b", "3Gi", &on("b"))];
-        let found = best(&claim(json!({})), &volumes, Search::From(&node));
+        let found = find_best_match(&claim(json!({})), &volumes, Search::ForNode(&node));
         assert_eq!(found.map_or("", Volume::name), "on-b");
     }
 }

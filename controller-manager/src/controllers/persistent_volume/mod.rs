@@ -4,23 +4,23 @@
 //! `cached` collects the state that `claims`, `volumes` and `provision` plan from. The scheduler also uses `matching`
 //! to find volumes, and `binding` to start a binding.
 
+pub mod annotations;
 pub mod binding;
 pub mod cached;
 mod claims;
 pub mod class;
 #[cfg(test)]
-mod every_binding;
+mod exhaustive_tests;
 pub mod matching;
 pub mod pods;
 mod provision;
 mod provisioner;
 #[cfg(test)]
+mod simulation;
+#[cfg(test)]
 mod traces;
 pub mod volume;
 mod volumes;
-pub mod words;
-#[cfg(test)]
-mod world;
 
 use jiff::Timestamp;
 use squall_api::Kind;
@@ -44,7 +44,7 @@ impl Controller for PersistentVolumeController {
     type Observed = Observed;
     const NAME: &'static str = "persistentvolume-controller";
 
-    fn kept(&self) -> Vec<Kind> {
+    fn schema_defined_kinds(&self) -> Vec<Kind> {
         cached::kinds()
     }
 

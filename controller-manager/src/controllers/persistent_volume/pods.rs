@@ -5,7 +5,7 @@ use squall_api::meta::controller_of;
 
 /// A claim that a pod uses.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Used {
+pub struct PodClaim {
     /// The claim's name.
     pub name: String,
     /// Whether the claim belongs to an ephemeral volume of the pod.
@@ -13,14 +13,14 @@ pub struct Used {
 }
 
 /// Returns the claims that a pod uses.
-pub fn claims(pod: &Pod) -> impl Iterator<Item = Used> {
+pub fn claims(pod: &Pod) -> impl Iterator<Item = PodClaim> {
     pod.spec.volumes.iter().filter_map(move |volume| {
         let source = &volume.volume_source;
         let named = source.persistent_volume_claim.as_ref().map(|claim| claim.claim_name.clone());
         // As in Kubernetes, the claim's name is derived from the pod and volume names.
         let ephemeral = || source.ephemeral.as_ref().map(|_| format!("{}-{}", pod.metadata.name, volume.name));
         let is_ephemeral = named.is_none();
-        Some(Used { name: named.or_else(ephemeral)?, is_ephemeral })
+        Some(PodClaim { name: named.or_else(ephemeral)?, is_ephemeral })
     })
 }
 
@@ -36,8 +36,10 @@ pub fn check_owner(pod: &Pod, claim: &PersistentVolumeClaim) -> Result<(), Strin
         _ => {
             let (pod, claim) = (&pod.metadata, &claim.metadata);
             let names = [&claim.namespace, &claim.name, &pod.namespace, &pod.name];
-            let [of_claim, claim, of_pod, pod] = names;
-            Err(format!("PVC {of_claim}/{claim} was not created for pod {of_pod}/{pod} (pod is not owner)"))
+            let [claim_namespace, claim, pod_namespace, pod] = names;
+            Err(format!(
+                "PVC {claim_namespace}/{claim} was not created for pod {pod_namespace}/{pod} (pod is not owner)"
+            ))
         }
     }
 }

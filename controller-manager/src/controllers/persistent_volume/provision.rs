@@ -5,43 +5,43 @@ use std::sync::Arc;
 
 use serde_json::{Value, json};
 use squall_api::core::v1::{Node, NodeSelectorRequirement, NodeSelectorTerm, PersistentVolumeClaim};
-use squall_api::happening::ObjectId;
+use squall_api::event_record::ObjectId;
 use squall_api::kinds::OneKind;
 use squall_api::{Object, names};
 
+use super::annotations::{PROVISIONED_BY, SELECTED_NODE, STORAGE_PROVISIONER_KEYS};
+use super::annotations::{normal, warn};
 use super::claims;
-use super::class::{Class, class_of};
-use super::matching::mode_of;
+use super::class::{StorageClass, class_of};
+use super::matching::volume_mode;
 use super::volume::Volume;
-use super::words::{PROVISIONED_BY, PROVISIONERS, SELECTED_NODE};
-use super::words::{normal, warn};
 use crate::runtime::{Action, Plan};
 
-const HOST: &str = "kubernetes.io/hostname";
-const ZONE: &str = "topology.kubernetes.io/zone";
+const HOSTNAME_LABEL: &str = "kubernetes.io/hostname";
+const ZONE_LABEL: &str = "topology.kubernetes.io/zone";
 /// The provisioners whose volumes are accessible only from some nodes, each with the topology label that those nodes
 /// share.
-const NEAR: [(&str, &str); 7] = [
-    ("rancher.io/local-path", HOST),
-    ("ebs.csi.aws.com", ZONE),
-    ("kubernetes.io/aws-ebs", ZONE),
-    ("pd.csi.storage.gke.io", ZONE),
-    ("kubernetes.io/gce-pd", ZONE),
-    ("disk.csi.azure.com", ZONE),
-    ("kubernetes.io/azure-disk", ZONE),
+const TOPOLOGY_LABELS: [(&str, &str); 7] = [
+    ("rancher.io/local-path", HOSTNAME_LABEL),
+    ("ebs.csi.aws.com", ZONE_LABEL),
+    ("kubernetes.io/aws-ebs", ZONE_LABEL),
+    ("pd.csi.storage.gke.io", ZONE_LABEL),
+    ("kubernetes.io/gce-pd", ZONE_LABEL),
+    ("disk.csi.azure.com", ZONE_LABEL),
+    ("kubernetes.io/azure-disk", ZONE_LABEL),
 ];
 
 /// Provisions a volume for a claim, if the binder has requested one.
-pub fn make(observed: &claims::Observed) -> Plan {
+pub fn provision(observed: &claims::Observed) -> Plan {
     let claim = &observed.claim;
-    let asked = PROVISIONERS.iter().find_map(|annotation| claim.metadata.annotations.get(*annotation));
-    let class = observed.class.as_ref().filter(|class| class.makes_volumes() && asked == Some(&class.provisioner));
-    let is_served = observed.volumes.iter().any(|volume| volume.name() == volume_name(claim));
-    let Some(class) = class.filter(|_| !is_served && claim.metadata.deletion_timestamp.is_none()) else {
+    let requested = STORAGE_PROVISIONER_KEYS.iter().find_map(|annotation| claim.metadata.annotations.get(*annotation));
+    let class = observed.class.as_ref().filter(|class| class.can_provision() && requested == Some(&class.provisioner));
+    let is_provisioned = observed.volumes.iter().any(|volume| volume.name() == volume_name(claim));
+    let Some(class) = class.filter(|_| !is_provisioned && claim.metadata.deletion_timestamp.is_none()) else {
         return Plan::default();
     };
     let object = ObjectId::of(claim);
-    if class.is_delayed && observed.nodes.is_empty() {
+    if class.waits_for_consumer && observed.nodes.is_empty() {
         // The selected node, if any, no longer exists. Remove the annotation so that the scheduler selects another
         // node.
         let mut changed = claim.clone();
@@ -49,7 +49,9 @@ pub fn make(observed: &claims::Observed) -> Plan {
         let message = format!("failed to get target node: node {node:?} not found");
         return Plan::of(vec![Action::Update(Box::new(changed.into())), warn(object, "ProvisioningFailed", message)]);
     }
-    let Some(volume) = volume(claim, class, near(claim, class, &observed.nodes)) else { return Plan::default() };
+    let Some(volume) = volume(claim, class, node_affinity_terms(claim, class, &observed.nodes)) else {
+        return Plan::default();
+    };
     let message = format!("Successfully provisioned volume {}", volume.meta().name);
     let done = normal(object, "ProvisioningSucceeded", message);
     Plan::of(vec![Action::WithEvent { action: Box::new(Action::Create(Box::new(volume))), done, failed: None }])
@@ -57,9 +59,9 @@ pub fn make(observed: &claims::Observed) -> Plan {
 
 /// Deletes a provisioned volume once the binder has released it.
 pub fn delete(volume: &Volume) -> Plan {
-    let is_over = volume.phase == "Released" && volume.reclaim_policy == "Delete" && volume.is_made();
-    let is_leaving = volume.meta().deletion_timestamp.is_some();
-    Plan::of(if is_over && !is_leaving { vec![volume.deletion()] } else { Vec::new() })
+    let is_reclaimable = volume.phase == "Released" && volume.reclaim_policy == "Delete" && volume.is_provisioned();
+    let is_terminating = volume.meta().deletion_timestamp.is_some();
+    Plan::of(if is_reclaimable && !is_terminating { vec![volume.deletion()] } else { Vec::new() })
 }
 
 /// Returns the name of the volume provisioned for a claim.
@@ -68,21 +70,29 @@ pub fn volume_name(claim: &PersistentVolumeClaim) -> String {
 }
 
 /// Returns the node affinity terms of a new volume. An empty list means that all nodes can access it.
-fn near(claim: &PersistentVolumeClaim, class: &Class, nodes: &[Arc<Node>]) -> Vec<NodeSelectorTerm> {
-    let label = NEAR.iter().find(|(name, _)| *name == class.provisioner).map(|(_, label)| *label);
+fn node_affinity_terms(
+    claim: &PersistentVolumeClaim,
+    class: &StorageClass,
+    nodes: &[Arc<Node>],
+) -> Vec<NodeSelectorTerm> {
+    let label = TOPOLOGY_LABELS.iter().find(|(name, _)| *name == class.provisioner).map(|(_, label)| *label);
     let allowed = nodes.iter().filter(|node| class.allows(node));
-    let places: BTreeSet<&String> = allowed.filter_map(|node| node.metadata.labels.get(label?)).collect();
+    let domains: BTreeSet<&String> = allowed.filter_map(|node| node.metadata.labels.get(label?)).collect();
     // As in Kubernetes, a volume provisioned before its pod is scheduled gets an arbitrary topology, derived from the
     // claim.
     let sum = claim.metadata.uid.bytes().map(usize::from).fold(0, usize::wrapping_add);
-    let place = sum.checked_rem(places.len()).and_then(|nth| places.into_iter().nth(nth));
-    let Some((label, place)) = label.zip(place) else { return class.topologies.clone() };
+    let domain = sum.checked_rem(domains.len()).and_then(|nth| domains.into_iter().nth(nth));
+    let Some((label, domain)) = label.zip(domain) else { return class.topologies.clone() };
     let requirement =
-        NodeSelectorRequirement { key: label.to_owned(), operator: "In".to_owned(), values: vec![place.clone()] };
+        NodeSelectorRequirement { key: label.to_owned(), operator: "In".to_owned(), values: vec![domain.clone()] };
     vec![NodeSelectorTerm { match_expressions: vec![requirement], ..NodeSelectorTerm::default() }]
 }
 
-fn volume(claim: &PersistentVolumeClaim, class: &Class, near: Vec<NodeSelectorTerm>) -> Option<Object> {
+fn volume(
+    claim: &PersistentVolumeClaim,
+    class: &StorageClass,
+    affinity_terms: Vec<NodeSelectorTerm>,
+) -> Option<Object> {
     let (name, meta) = (volume_name(claim), &claim.metadata);
     let info = PersistentVolumeClaim::kind().info();
     let mut spec = json!({
@@ -92,7 +102,7 @@ fn volume(claim: &PersistentVolumeClaim, class: &Class, near: Vec<NodeSelectorTe
             "name": meta.name, "uid": meta.uid, "resourceVersion": meta.resource_version},
         "persistentVolumeReclaimPolicy": class.reclaim_policy,
         "storageClassName": class_of(claim),
-        "volumeMode": mode_of(claim),
+        "volumeMode": volume_mode(claim),
     });
     let fields = spec.as_object_mut()?;
     // A CSI driver name cannot contain a slash. Other provisioners use a host directory, as in a kind cluster.
@@ -103,8 +113,8 @@ fn volume(claim: &PersistentVolumeClaim, class: &Class, near: Vec<NodeSelectorTe
         let path = format!("/var/local-path-provisioner/{name}_{}_{}", meta.namespace, meta.name);
         fields.insert("hostPath".to_owned(), json!({"path": path, "type": "DirectoryOrCreate"}));
     }
-    if !near.is_empty() {
-        fields.insert("nodeAffinity".to_owned(), json!({"required": {"nodeSelectorTerms": near}}));
+    if !affinity_terms.is_empty() {
+        fields.insert("nodeAffinity".to_owned(), json!({"required": {"nodeSelectorTerms": affinity_terms}}));
     }
     let annotations: Value = json!({PROVISIONED_BY: class.provisioner});
     let json = json!({"metadata": {"name": name, "annotations": annotations}, "spec": spec});

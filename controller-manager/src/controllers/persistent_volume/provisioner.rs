@@ -21,7 +21,7 @@ impl Controller for VolumeProvisioner {
     type Observed = Observed;
     const NAME: &'static str = "volume-provisioner";
 
-    fn kept(&self) -> Vec<Kind> {
+    fn schema_defined_kinds(&self) -> Vec<Kind> {
         cached::kinds()
     }
 
@@ -42,7 +42,7 @@ impl Controller for VolumeProvisioner {
 
     fn plan(&self, observed: Observed, _: Timestamp) -> Plan {
         match observed {
-            Observed::Claim(observed) => provision::make(&observed),
+            Observed::Claim(observed) => provision::provision(&observed),
             Observed::Volume(volume) => provision::delete(&volume),
         }
     }

@@ -2,31 +2,37 @@
 
 use serde_json::json;
 
-use super::class::Class;
-use super::words::SELECTED_NODE;
-use super::world::World;
+use super::annotations::SELECTED_NODE;
+use super::class::StorageClass;
+use super::simulation::Simulation;
 
-fn class(name: &str, provisioner: &str, is_delayed: bool) -> Class {
+fn class(name: &str, provisioner: &str, waits_for_consumer: bool) -> StorageClass {
     let (name, provisioner) = (name.to_owned(), provisioner.to_owned());
-    Class { name, provisioner, is_delayed, reclaim_policy: "Delete".to_owned(), ..Class::default() }
+    StorageClass {
+        name,
+        provisioner,
+        waits_for_consumer,
+        reclaim_policy: "Delete".to_owned(),
+        ..StorageClass::default()
+    }
 }
 
-fn world() -> World {
-    World::new(vec![
+fn sim() -> Simulation {
+    Simulation::new(vec![
         class("fast", "ebs.csi.aws.com", false),
         class("standard", "rancher.io/local-path", true),
         class("manual", "kubernetes.io/no-provisioner", false),
     ])
 }
 
-fn trace(mut world: World) -> (Vec<String>, Vec<&'static str>) {
-    world.run(usize::MAX);
-    (world.trace, world.events)
+fn trace(mut sim: Simulation) -> (Vec<String>, Vec<&'static str>) {
+    sim.run(usize::MAX);
+    (sim.trace, sim.events)
 }
 
 #[test]
-fn the_volume_is_written_before_the_claim() {
-    let (trace, events) = trace(world().claim("c", json!({})).volume("v", json!({})));
+fn volume_is_written_before_claim() {
+    let (trace, events) = trace(sim().claim("c", json!({})).volume("v", json!({})));
     assert_eq!(
         trace,
         [
@@ -41,11 +47,11 @@ fn the_volume_is_written_before_the_claim() {
 }
 
 #[test]
-fn a_volume_is_made_for_a_claim_and_goes_with_it() {
-    let mut world = world().claim("c", json!({"storageClassName": "fast"}));
-    world.run(usize::MAX);
+fn provisioned_volume_is_deleted_with_claim() {
+    let mut sim = sim().claim("c", json!({"storageClassName": "fast"}));
+    sim.run(usize::MAX);
     assert_eq!(
-        world.trace,
+        sim.trace,
         [
             "c=Pending",
             "c=Pending pvc-c=Pending:c",
@@ -54,47 +60,47 @@ fn a_volume_is_made_for_a_claim_and_goes_with_it() {
             "c=Bound:pvc-c pvc-c=Bound:c"
         ]
     );
-    assert_eq!(world.events, ["ExternalProvisioning", "ProvisioningSucceeded"]);
-    world.claims.clear();
-    world.trace.clear();
-    world.run(usize::MAX);
-    assert_eq!(world.trace, ["pvc-c=Released:c", ""]);
+    assert_eq!(sim.events, ["ExternalProvisioning", "ProvisioningSucceeded"]);
+    sim.claims.clear();
+    sim.trace.clear();
+    sim.run(usize::MAX);
+    assert_eq!(sim.trace, ["pvc-c=Released:c", ""]);
 }
 
 #[test]
-fn a_claim_that_waits_for_its_first_pod_says_so() {
-    let mut world = world().claim("c", json!({"storageClassName": "standard"}));
+fn wait_for_first_consumer_claim_binds_after_node_selection() {
+    let mut sim = sim().claim("c", json!({"storageClassName": "standard"}));
     for name in ["a", "b"] {
         let json = json!({"metadata": {"name": name, "labels": {"kubernetes.io/hostname": name}}});
-        world.nodes.push(std::sync::Arc::new(serde_json::from_value(json).unwrap()));
+        sim.nodes.push(std::sync::Arc::new(serde_json::from_value(json).unwrap()));
     }
-    world.run(usize::MAX);
-    assert_eq!((world.state().as_str(), world.events.as_slice()), ("c=Pending", &["WaitForFirstConsumer"][..]));
-    select(&mut world, "b");
-    world.run(usize::MAX);
-    assert_eq!(world.state(), "c=Bound:pvc-c pvc-c=Bound:c");
-    let reached = world.nodes.iter().map(|node| world.volumes["pvc-c"].is_reached_from(node));
-    assert_eq!(reached.collect::<Vec<bool>>(), [false, true]);
+    sim.run(usize::MAX);
+    assert_eq!((sim.state().as_str(), sim.events.as_slice()), ("c=Pending", &["WaitForFirstConsumer"][..]));
+    select(&mut sim, "b");
+    sim.run(usize::MAX);
+    assert_eq!(sim.state(), "c=Bound:pvc-c pvc-c=Bound:c");
+    let accessible = sim.nodes.iter().map(|node| sim.volumes["pvc-c"].is_accessible_from(node));
+    assert_eq!(accessible.collect::<Vec<bool>>(), [false, true]);
 }
 
-fn select(world: &mut World, node: &str) {
-    let annotations = &mut world.claims.get_mut("c").unwrap().metadata.annotations;
+fn select(sim: &mut Simulation, node: &str) {
+    let annotations = &mut sim.claims.get_mut("c").unwrap().metadata.annotations;
     annotations.insert(SELECTED_NODE.to_owned(), node.to_owned());
 }
 
 /// Kubernetes issue 100485: the selected node was deleted soon after scheduling, and no other node was ever tried.
 #[test]
-fn a_node_that_is_gone_is_no_longer_selected() {
-    let mut world = world().claim("c", json!({"storageClassName": "standard"}));
-    select(&mut world, "gone");
-    world.run(2);
-    assert!(!world.claims["c"].metadata.annotations.contains_key(SELECTED_NODE));
-    world.run(usize::MAX);
-    assert_eq!((world.state().as_str(), world.events.last()), ("c=Pending", Some(&"WaitForFirstConsumer")));
+fn deleted_node_is_deselected() {
+    let mut sim = sim().claim("c", json!({"storageClassName": "standard"}));
+    select(&mut sim, "gone");
+    sim.run(2);
+    assert!(!sim.claims["c"].metadata.annotations.contains_key(SELECTED_NODE));
+    sim.run(usize::MAX);
+    assert_eq!((sim.state().as_str(), sim.events.last()), ("c=Pending", Some(&"WaitForFirstConsumer")));
 }
 
 #[test]
-fn a_claim_without_a_volume_says_why() {
+fn unbound_claim_reports_reason() {
     for (spec, reason) in [
         (json!({}), "FailedBinding"),
         (json!({"storageClassName": "none"}), "ProvisioningFailed"),
@@ -104,44 +110,44 @@ fn a_claim_without_a_volume_says_why() {
     ] {
         let taken = json!({"claimRef": {"namespace": "n", "name": "other"}});
         let small = json!({"storageClassName": "x"});
-        let world = world().claim("c", spec.clone()).volume("small", small).volume("taken", taken);
-        assert_eq!(trace(world).1.first(), Some(&reason), "{spec}");
+        let sim = sim().claim("c", spec.clone()).volume("small", small).volume("taken", taken);
+        assert_eq!(trace(sim).1.first(), Some(&reason), "{spec}");
     }
 }
 
 #[test]
-fn a_volume_is_reclaimed_by_its_policy() {
+fn volume_is_reclaimed_according_to_policy() {
     for (spec, expected) in [
         (json!({}), "v=Released:c"),
         (json!({"persistentVolumeReclaimPolicy": "Delete"}), "v=Failed:c"),
         (json!({"persistentVolumeReclaimPolicy": "Delete", "hostPath": {"path": "/tmp/data"}}), ""),
         (json!({"persistentVolumeReclaimPolicy": "Recycle"}), "v=Available"),
     ] {
-        let mut world = world().claim("c", json!({})).volume("v", spec.clone());
-        world.run(usize::MAX);
-        world.claims.clear();
-        world.run(usize::MAX);
-        assert_eq!(world.state(), expected, "{spec}");
+        let mut sim = sim().claim("c", json!({})).volume("v", spec.clone());
+        sim.run(usize::MAX);
+        sim.claims.clear();
+        sim.run(usize::MAX);
+        assert_eq!(sim.state(), expected, "{spec}");
     }
 }
 
 #[test]
-fn a_claim_whose_volume_is_gone_is_lost() {
-    let mut world = world().claim("c", json!({})).volume("v", json!({}));
-    world.run(usize::MAX);
-    world.volumes.clear();
-    world.run(usize::MAX);
-    assert_eq!((world.state().as_str(), world.events.last()), ("c=Lost:v", Some(&"ClaimLost")));
+fn claim_of_deleted_volume_is_lost() {
+    let mut sim = sim().claim("c", json!({})).volume("v", json!({}));
+    sim.run(usize::MAX);
+    sim.volumes.clear();
+    sim.run(usize::MAX);
+    assert_eq!((sim.state().as_str(), sim.events.last()), ("c=Lost:v", Some(&"ClaimLost")));
 }
 
 /// Kubernetes issue 20196: a new claim received the data of a deleted claim with the same name.
 #[test]
-fn a_claim_of_the_same_name_does_not_get_the_volume_of_the_earlier_one() {
-    let mut world = world().claim("c", json!({})).volume("v", json!({}));
-    world.run(usize::MAX);
-    world.claims.clear();
-    let mut world = world.claim("c", json!({}));
-    world.claims.get_mut("c").unwrap().metadata.uid = "another".to_owned();
-    world.run(usize::MAX);
-    assert_eq!(world.state(), "c=Pending v=Released:c");
+fn recreated_claim_does_not_get_volume_of_earlier_claim() {
+    let mut sim = sim().claim("c", json!({})).volume("v", json!({}));
+    sim.run(usize::MAX);
+    sim.claims.clear();
+    let mut sim = sim.claim("c", json!({}));
+    sim.claims.get_mut("c").unwrap().metadata.uid = "another".to_owned();
+    sim.run(usize::MAX);
+    assert_eq!(sim.state(), "c=Pending v=Released:c");
 }

@@ -10,7 +10,7 @@ use squall_api::patch::Patch;
 use squall_api::quantity::{self, Milli, Quantity};
 use squall_api::{Kind, Object, node_affinity};
 
-use super::words::{CLASS, PROVISIONED_BY};
+use super::annotations::{BETA_STORAGE_CLASS, PROVISIONED_BY};
 use crate::runtime::Action;
 
 /// The fields of a PersistentVolume that the controllers use.
@@ -32,7 +32,7 @@ pub struct Volume {
     pub reclaim_policy: String,
     /// The phase, such as `Available`, `Bound` or `Released`.
     pub phase: String,
-    nodes: Option<NodeSelector>,
+    required_nodes: Option<NodeSelector>,
 }
 
 impl Volume {
@@ -43,21 +43,26 @@ impl Volume {
 
     /// Converts an object, or returns `None` if it is not a schema-defined object.
     pub fn read(object: &Object) -> Option<Self> {
-        let Object::Kept(kept) = object else { return None };
-        let value = |path: &str| kept.at(path).cloned().unwrap_or_default();
-        let text = |path: &str| kept.at(path).and_then(Value::as_str).unwrap_or_default().to_owned();
-        let mode = text("spec.volumeMode");
+        let Object::Kept(fields) = object else { return None };
+        let value = |path: &str| fields.at(path).cloned().unwrap_or_default();
+        let spec_str = |path: &str| fields.at(path).and_then(Value::as_str).unwrap_or_default().to_owned();
+        let mode = spec_str("spec.volumeMode");
         Some(Self {
             object: object.clone(),
             capacity: from_value(value("spec.capacity")).unwrap_or_default(),
             access_modes: from_value(value("spec.accessModes")).unwrap_or_default(),
             claim: from_value(value("spec.claimRef")).unwrap_or_default(),
-            class: kept.metadata.annotations.get(CLASS).cloned().unwrap_or_else(|| text("spec.storageClassName")),
+            class: fields
+                .metadata
+                .annotations
+                .get(BETA_STORAGE_CLASS)
+                .cloned()
+                .unwrap_or_else(|| spec_str("spec.storageClassName")),
             mode: if mode.is_empty() { "Filesystem".to_owned() } else { mode },
             attributes_class: from_value(value("spec.volumeAttributesClassName")).unwrap_or_default(),
-            reclaim_policy: text("spec.persistentVolumeReclaimPolicy"),
-            phase: text("status.phase"),
-            nodes: from_value(value("spec.nodeAffinity.required")).unwrap_or_default(),
+            reclaim_policy: spec_str("spec.persistentVolumeReclaimPolicy"),
+            phase: spec_str("status.phase"),
+            required_nodes: from_value(value("spec.nodeAffinity.required")).unwrap_or_default(),
         })
     }
 
@@ -80,20 +85,21 @@ impl Volume {
     }
 
     /// Returns a string field of the spec, such as `hostPath.path`.
-    pub fn text(&self, path: &str) -> Option<&str> {
-        let Object::Kept(kept) = &self.object else { return None };
-        kept.at(&format!("spec.{path}"))?.as_str()
+    pub fn spec_str(&self, path: &str) -> Option<&str> {
+        let Object::Kept(fields) = &self.object else { return None };
+        fields.at(&format!("spec.{path}"))?.as_str()
     }
 
     /// Returns whether the volume's node affinity allows the node.
-    pub fn is_reached_from(&self, node: &Node) -> bool {
-        let matches =
-            |nodes: &NodeSelector| nodes.node_selector_terms.iter().any(|term| node_affinity::matches(term, node));
-        self.nodes.as_ref().is_none_or(matches)
+    pub fn is_accessible_from(&self, node: &Node) -> bool {
+        let matches = |required_nodes: &NodeSelector| {
+            required_nodes.node_selector_terms.iter().any(|term| node_affinity::matches(term, node))
+        };
+        self.required_nodes.as_ref().is_none_or(matches)
     }
 
     /// Returns whether the volume was dynamically provisioned.
-    pub fn is_made(&self) -> bool {
+    pub fn is_provisioned(&self) -> bool {
         self.meta().annotations.contains_key(PROVISIONED_BY)
     }
 
@@ -118,7 +124,7 @@ impl Volume {
     }
 
     /// Returns the status update that sets the phase, or `None` if the volume is already in that phase.
-    pub fn enter(&self, phase: &str, message: &str, now: Timestamp) -> Option<Action> {
+    pub fn set_phase(&self, phase: &str, message: &str, now: Timestamp) -> Option<Action> {
         let message = if message.is_empty() { Value::Null } else { message.into() };
         let since = json!(Time::from_timestamp(now));
         let status = json!({"phase": phase, "message": message, "lastPhaseTransitionTime": since});

@@ -14,7 +14,7 @@ use squall_process::Timing;
 use crate::runtime::{Action, Caches, Controller, Key, ObjectChange, Plan};
 
 /// Maximum number of terminated pods (Kubernetes: `--terminated-pod-gc-threshold`).
-const MOST_ENDED: usize = 12_500;
+const TERMINATED_POD_THRESHOLD: usize = 12_500;
 const OUT_OF_SERVICE: &str = "node.kubernetes.io/out-of-service";
 
 /// Deletes orphaned, unscheduled and surplus terminated pods.
@@ -27,15 +27,15 @@ pub struct PodGarbageCollector {
 /// Pods that may have to be deleted.
 pub struct Observed {
     /// Pods that no kubelet will delete.
-    lost: Vec<(Arc<Pod>, Loss)>,
-    ended: Vec<Arc<Pod>>,
+    orphaned: Vec<(Arc<Pod>, OrphanReason)>,
+    terminated: Vec<Arc<Pod>>,
 }
 
 /// The reason why no kubelet will delete a pod.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Loss {
+enum OrphanReason {
     /// The pod's node no longer exists.
-    NodeGone,
+    NodeDeleted,
     /// The pod is terminating, and its node is not ready and has the out-of-service taint.
     OutOfService,
     /// The pod was deleted before it was scheduled.
@@ -50,7 +50,7 @@ impl PodGarbageCollector {
 
     /// Returns whether a node has been missing for long enough to count as deleted. The node cache may lag behind the
     /// pod cache.
-    fn is_gone(&self, node: &str) -> bool {
+    fn is_node_deleted(&self, node: &str) -> bool {
         let mut missing = self.missing.lock();
         missing.entry(node.to_owned()).or_insert_with(Instant::now).elapsed() >= self.timing.seconds(40)
     }
@@ -73,55 +73,61 @@ impl Controller for PodGarbageCollector {
         let nodes: HashMap<String, Arc<Node>> =
             caches.nodes.all().into_iter().map(|node| (node.metadata.name.clone(), node)).collect();
         self.missing.lock().retain(|node, _| !nodes.contains_key(node));
-        let (mut lost, mut ended) = (Vec::new(), Vec::new());
+        let (mut orphaned, mut terminated) = (Vec::new(), Vec::new());
         for pod in pods {
             let node = &pod.spec.node_name;
-            let loss = loss(&pod, nodes.get(node).map(AsRef::as_ref));
-            match loss.filter(|loss| *loss != Loss::NodeGone || self.is_gone(node)) {
-                Some(loss) => lost.push((pod, loss)),
-                None if is_pod_terminal(&pod) => ended.push(pod),
+            let reason = orphan_reason(&pod, nodes.get(node).map(AsRef::as_ref));
+            match reason.filter(|reason| *reason != OrphanReason::NodeDeleted || self.is_node_deleted(node)) {
+                Some(reason) => orphaned.push((pod, reason)),
+                None if is_pod_terminal(&pod) => terminated.push(pod),
                 None => {}
             }
         }
-        Some(Observed { lost, ended })
+        Some(Observed { orphaned, terminated })
     }
 
     fn plan(&self, observed: Observed, now: Timestamp) -> Plan {
         // Kubernetes also runs every 20 seconds.
-        Plan { wake_after: Some(self.timing.seconds(20).max(Duration::from_secs(1))), ..Plan::of(plan(observed, now)) }
+        Plan {
+            requeue_after: Some(self.timing.seconds(20).max(Duration::from_secs(1))),
+            ..Plan::of(plan(observed, now))
+        }
     }
 }
 
 /// Returns why no kubelet will delete the pod, or `None` if a kubelet will. `node` is the pod's node, if it exists.
-fn loss(pod: &Pod, node: Option<&Node>) -> Option<Loss> {
-    let is_going = pod.metadata.deletion_timestamp.is_some();
+fn orphan_reason(pod: &Pod, node: Option<&Node>) -> Option<OrphanReason> {
+    let is_terminating = pod.metadata.deletion_timestamp.is_some();
     match node {
-        None if pod.spec.node_name.is_empty() => is_going.then_some(Loss::Unscheduled),
-        None => Some(Loss::NodeGone),
-        Some(node) => (is_going && is_out_of_service(node)).then_some(Loss::OutOfService),
+        None if pod.spec.node_name.is_empty() => is_terminating.then_some(OrphanReason::Unscheduled),
+        None => Some(OrphanReason::NodeDeleted),
+        Some(node) => (is_terminating && is_out_of_service(node)).then_some(OrphanReason::OutOfService),
     }
 }
 
 fn is_out_of_service(node: &Node) -> bool {
-    let is_ready = node.status.conditions.iter().any(|one| one.r#type == "Ready" && one.status == "True");
+    let is_ready =
+        node.status.conditions.iter().any(|condition| condition.r#type == "Ready" && condition.status == "True");
     !is_ready && node.spec.taints.iter().any(|taint| taint.key == OUT_OF_SERVICE)
 }
 
 fn plan(observed: Observed, now: Timestamp) -> Vec<Action> {
-    let Observed { lost, mut ended } = observed;
+    let Observed { orphaned, mut terminated } = observed;
     // As in Kubernetes, delete evicted pods before pods that controllers may still count.
     let is_evicted = |pod: &Pod| pod.status.phase == "Failed" && pod.status.reason == "Evicted";
-    ended.sort_by_key(|pod| (!is_evicted(pod), pod.metadata.creation_timestamp.seconds, pod.metadata.name.clone()));
-    let surplus = ended.len().saturating_sub(MOST_ENDED);
-    let lost = lost.iter().map(|(pod, loss)| delete(pod, Some(*loss), now));
-    let actions: Vec<Action> = lost.chain(ended.iter().take(surplus).map(|pod| delete(pod, None, now))).collect();
-    if actions.is_empty() { Vec::new() } else { vec![Action::AtOnce(actions)] }
+    terminated
+        .sort_by_key(|pod| (!is_evicted(pod), pod.metadata.creation_timestamp.seconds, pod.metadata.name.clone()));
+    let surplus = terminated.len().saturating_sub(TERMINATED_POD_THRESHOLD);
+    let orphaned = orphaned.iter().map(|(pod, reason)| delete(pod, Some(*reason), now));
+    let actions: Vec<Action> =
+        orphaned.chain(terminated.iter().take(surplus).map(|pod| delete(pod, None, now))).collect();
+    if actions.is_empty() { Vec::new() } else { vec![Action::Concurrent(actions)] }
 }
 
 /// Force-deletes a pod. A non-terminal pod is first marked `Failed`, because no kubelet will report its result to the
 /// controllers that wait for it.
-fn delete(pod: &Pod, loss: Option<Loss>, now: Timestamp) -> Action {
-    let deletion = Action::DeleteNow {
+fn delete(pod: &Pod, reason: Option<OrphanReason>, now: Timestamp) -> Action {
+    let deletion = Action::ForceDelete {
         namespace: pod.metadata.namespace.clone(),
         name: pod.metadata.name.clone(),
         uid: pod.metadata.uid.clone(),
@@ -131,7 +137,7 @@ fn delete(pod: &Pod, loss: Option<Loss>, now: Timestamp) -> Action {
     }
     let mut failed = pod.clone();
     "Failed".clone_into(&mut failed.status.phase);
-    if loss == Some(Loss::NodeGone) {
+    if reason == Some(OrphanReason::NodeDeleted) {
         let condition = PodCondition {
             r#type: "DisruptionTarget".to_owned(),
             status: "True".to_owned(),
@@ -141,7 +147,7 @@ fn delete(pod: &Pod, loss: Option<Loss>, now: Timestamp) -> Action {
         };
         set_pod_condition(&mut failed, condition, now);
     }
-    Action::InOrder(vec![Action::UpdateStatus(Box::new(failed.into())), deletion])
+    Action::Sequential(vec![Action::UpdateStatus(Box::new(failed.into())), deletion])
 }
 
 #[cfg(test)]
@@ -152,7 +158,7 @@ mod tests {
     const NOW: Timestamp = Timestamp::UNIX_EPOCH;
 
     #[test]
-    fn only_the_oldest_of_too_many_ended_pods_go_and_evicted_ones_first() {
+    fn surplus_terminated_pods_are_deleted_evicted_then_oldest_first() {
         let pod = |number: usize| {
             let mut pod = Pod::default();
             pod.metadata.name = number.to_string();
@@ -161,56 +167,58 @@ mod tests {
             pod.status.reason = if number == 7 { "Evicted".to_owned() } else { String::new() };
             Arc::new(pod)
         };
-        let of = |count: usize| Observed { lost: vec![], ended: (0..count).map(pod).collect() };
-        assert!(plan(of(MOST_ENDED), NOW).is_empty());
-        let [Action::AtOnce(gone)] = &plan(of(MOST_ENDED + 2), NOW)[..] else { unreachable!() };
-        let names = gone.iter().map(|action| match action {
-            Action::DeleteNow { name, .. } => name.as_str(),
+        let of = |count: usize| Observed { orphaned: vec![], terminated: (0..count).map(pod).collect() };
+        assert!(plan(of(TERMINATED_POD_THRESHOLD), NOW).is_empty());
+        let [Action::Concurrent(deletions)] = &plan(of(TERMINATED_POD_THRESHOLD + 2), NOW)[..] else { unreachable!() };
+        let names = deletions.iter().map(|action| match action {
+            Action::ForceDelete { name, .. } => name.as_str(),
             other => unreachable!("{other:?}"),
         });
         assert_eq!(names.collect::<Vec<_>>(), ["7", "0"]);
     }
 
     #[test]
-    fn a_pod_that_no_kubelet_will_delete_is_lost() {
-        let out = json!([{"key": OUT_OF_SERVICE, "value": "nodeshutdown", "effect": "NoExecute"}]);
+    fn pod_without_responsible_kubelet_is_orphaned() {
+        let out_of_service = json!([{"key": OUT_OF_SERVICE, "value": "nodeshutdown", "effect": "NoExecute"}]);
         let node = |ready: &str, taints: &serde_json::Value| -> Option<Node> {
             let conditions = json!([{"type": "Ready", "status": ready}]);
             serde_json::from_value(json!({"spec": {"taints": taints}, "status": {"conditions": conditions}})).unwrap()
         };
-        let going = Some("2026-01-01T00:00:00Z");
+        let terminating = Some("2026-01-01T00:00:00Z");
         for (bound_to, deletion, node, expected) in [
             ("", None, None, None),
-            ("", going, None, Some(Loss::Unscheduled)),
-            ("a", None, None, Some(Loss::NodeGone)),
-            ("a", going, None, Some(Loss::NodeGone)),
-            ("a", going, node("Unknown", &json!([])), None),
-            ("a", going, node("Unknown", &out), Some(Loss::OutOfService)),
-            ("a", going, node("False", &out), Some(Loss::OutOfService)),
-            ("a", going, node("True", &out), None),
-            ("a", None, node("Unknown", &out), None),
+            ("", terminating, None, Some(OrphanReason::Unscheduled)),
+            ("a", None, None, Some(OrphanReason::NodeDeleted)),
+            ("a", terminating, None, Some(OrphanReason::NodeDeleted)),
+            ("a", terminating, node("Unknown", &json!([])), None),
+            ("a", terminating, node("Unknown", &out_of_service), Some(OrphanReason::OutOfService)),
+            ("a", terminating, node("False", &out_of_service), Some(OrphanReason::OutOfService)),
+            ("a", terminating, node("True", &out_of_service), None),
+            ("a", None, node("Unknown", &out_of_service), None),
         ] {
             let json = json!({"metadata": {"deletionTimestamp": deletion}, "spec": {"nodeName": bound_to}});
             let pod: Pod = serde_json::from_value(json).unwrap();
-            assert_eq!(loss(&pod, node.as_ref()), expected, "{bound_to:?} {deletion:?} {node:?}");
+            assert_eq!(orphan_reason(&pod, node.as_ref()), expected, "{bound_to:?} {deletion:?} {node:?}");
         }
     }
 
     #[test]
-    fn a_lost_pod_fails_before_it_goes() {
-        for (loss, reasons) in [(Loss::NodeGone, &["DeletionByPodGC"][..]), (Loss::OutOfService, &[])] {
+    fn orphaned_pod_is_marked_failed_before_deletion() {
+        for (reason, reasons) in
+            [(OrphanReason::NodeDeleted, &["DeletionByPodGC"][..]), (OrphanReason::OutOfService, &[])]
+        {
             let mut pod = Pod::default();
             pod.status.phase = "Running".to_owned();
-            let lost = Observed { lost: vec![(Arc::new(pod.clone()), loss)], ended: vec![] };
-            let [Action::AtOnce(all)] = &plan(lost, NOW)[..] else { unreachable!() };
-            let [Action::InOrder(steps)] = &all[..] else { unreachable!("{all:?}") };
-            let [Action::UpdateStatus(failed), Action::DeleteNow { .. }] = &steps[..] else {
+            let orphaned = Observed { orphaned: vec![(Arc::new(pod.clone()), reason)], terminated: vec![] };
+            let [Action::Concurrent(all)] = &plan(orphaned, NOW)[..] else { unreachable!() };
+            let [Action::Sequential(steps)] = &all[..] else { unreachable!("{all:?}") };
+            let [Action::UpdateStatus(failed), Action::ForceDelete { .. }] = &steps[..] else {
                 unreachable!("{steps:?}")
             };
             let failed = Pod::try_from(failed.as_ref().clone()).unwrap();
             assert_eq!(failed.status.phase, "Failed");
-            let found: Vec<&str> = failed.status.conditions.iter().map(|one| one.reason.as_str()).collect();
-            assert_eq!(found, reasons, "{loss:?}");
+            let found: Vec<&str> = failed.status.conditions.iter().map(|condition| condition.reason.as_str()).collect();
+            assert_eq!(found, reasons, "{reason:?}");
         }
     }
 }

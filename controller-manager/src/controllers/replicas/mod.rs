@@ -11,38 +11,38 @@ use std::time::Duration;
 use jiff::Timestamp;
 use squall_api::apps::v1::ReplicaSet;
 use squall_api::core::v1::{Pod, PodTemplateSpec, ReplicationController, ReplicationControllerCondition};
-use squall_api::happening::ObjectId;
+use squall_api::event_record::ObjectId;
 use squall_api::labels::Selector;
 use squall_api::metav1::v1::{ObjectMeta, Time};
 use squall_api::{Kind, Object, Resource, meta};
 use squall_process::Timing;
 
-use super::availability::Seen;
+use super::availability::ReadinessTracker;
 use crate::runtime::{CachedKind, Caches, Controller, Key, ObjectChange, Plan};
 
 /// Creates and deletes the pods of ReplicaSets.
 pub struct ReplicaSetController {
     timing: Timing,
-    seen: Seen,
+    readiness: ReadinessTracker,
 }
 
 /// Creates and deletes the pods of ReplicationControllers.
 pub struct ReplicationControllerController {
     timing: Timing,
-    seen: Seen,
+    readiness: ReadinessTracker,
 }
 
 impl ReplicaSetController {
     /// Creates a controller that has not observed any pod.
     pub fn new(timing: Timing) -> Self {
-        Self { timing, seen: Seen::default() }
+        Self { timing, readiness: ReadinessTracker::default() }
     }
 }
 
 impl ReplicationControllerController {
     /// Creates a controller that has not observed any pod.
     pub fn new(timing: Timing) -> Self {
-        Self { timing, seen: Seen::default() }
+        Self { timing, readiness: ReadinessTracker::default() }
     }
 }
 
@@ -212,7 +212,7 @@ impl Controller for ReplicaSetController {
     }
 
     fn observe(&self, caches: &Caches, key: &Key, failure: Option<&str>) -> Option<Observed> {
-        observe(caches.replica_sets.get(&key.namespace, &key.name), key, caches, &self.seen, failure)
+        observe(caches.replica_sets.get(&key.namespace, &key.name), key, caches, &self.readiness, failure)
     }
 
     fn plan(&self, observed: Observed, now: Timestamp) -> Plan {
@@ -239,7 +239,7 @@ impl Controller for ReplicationControllerController {
     }
 
     fn observe(&self, caches: &Caches, key: &Key, failure: Option<&str>) -> Option<Observed> {
-        observe(caches.replication_controllers.get(&key.namespace, &key.name), key, caches, &self.seen, failure)
+        observe(caches.replication_controllers.get(&key.namespace, &key.name), key, caches, &self.readiness, failure)
     }
 
     fn plan(&self, observed: Observed, now: Timestamp) -> Plan {
@@ -252,7 +252,7 @@ where
     K: Replicated + TryFrom<Object, Error = Kind> + Send + Sync,
 {
     let mut keys = Vec::new();
-    for meta in change.both() {
+    for meta in change.old_and_new() {
         match change.kind {
             kind if kind.kind() == K::KIND => keys.push(Key::new(&meta.namespace, &meta.name)),
             CachedKind::Pod => match meta::controller_of(meta) {
@@ -278,7 +278,7 @@ fn observe<K>(
     object: Option<Arc<K>>,
     key: &Key,
     caches: &Caches,
-    seen: &Seen,
+    readiness: &ReadinessTracker,
     failure: Option<&str>,
 ) -> Option<Observed>
 where
@@ -286,7 +286,7 @@ where
     Object: From<K>,
 {
     let Some(object) = object else {
-        seen.forget(key);
+        readiness.forget(key);
         return None;
     };
     let owner = object.owner()?;
@@ -296,8 +296,8 @@ where
     let mut related_on_node = HashMap::new();
     // The placement of pods matters only if some have to be deleted.
     let surplus = pods.len() > usize::try_from(owner.replicas).unwrap_or(0);
-    if let Some(grand) = meta::controller_of(&owner.meta).filter(|_| surplus) {
-        for set in caches.replica_sets.controlled_by(&grand.uid) {
+    if let Some(deployment) = meta::controller_of(&owner.meta).filter(|_| surplus) {
+        for set in caches.replica_sets.controlled_by(&deployment.uid) {
             for pod in
                 caches.pods.controlled_by(&set.metadata.uid).iter().filter(|pod| squall_api::kinds::is_pod_active(pod))
             {
@@ -307,6 +307,6 @@ where
         }
     }
     let with_status = Box::new(move |counts, failure| Object::from(object.with_status(counts, failure)));
-    let ready_for = seen.look(key, pods.iter().map(AsRef::as_ref));
+    let ready_for = readiness.observe(key, pods.iter().map(AsRef::as_ref));
     Some(Observed { owner, pods, ready_for, related_on_node, failure: failure.map(str::to_owned), with_status })
 }

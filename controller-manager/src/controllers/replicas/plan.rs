@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use jiff::Timestamp;
 use squall_api::core::v1::Pod;
-use squall_api::happening::{EventType, Happening};
+use squall_api::event_record::{EventRecord, EventType};
 use squall_api::kinds::{is_pod_active, is_pod_ready, is_pod_terminal};
 use squall_api::metav1::v1::Time;
 use squall_process::Timing;
@@ -17,10 +17,10 @@ use crate::runtime::ownership::{Claim, claim};
 use crate::runtime::{Action, Plan};
 
 /// Maximum number of pods to create or delete at once, as in Kubernetes.
-const BURST: usize = 500;
+const BURST_REPLICAS: usize = 500;
 
 /// Delay after a reconciliation, per 100 pods of the owner.
-const REST: Duration = Duration::from_millis(2);
+const COOLDOWN_PER_100_PODS: Duration = Duration::from_millis(2);
 
 /// Decides what to do for an owner.
 pub fn plan(observed: &Observed, timing: &Timing, now: Timestamp) -> Plan {
@@ -30,33 +30,34 @@ pub fn plan(observed: &Observed, timing: &Timing, now: Timestamp) -> Plan {
     let mut actions: Vec<Action> = claims
         .iter()
         .filter(|(_, pod)| !is_pod_terminal(pod))
-        .filter_map(|(claim, pod)| settle(*claim, owner, pod))
+        .filter_map(|(claim, pod)| ownership_action(*claim, owner, pod))
         .collect();
     if !actions.is_empty() {
         return Plan::of(actions);
     }
-    let mine: Vec<&Pod> =
+    let owned: Vec<&Pod> =
         claims.iter().filter(|(claim, _)| *claim == Claim::Keep).map(|(_, pod)| pod.as_ref()).collect();
-    let active: Vec<&Pod> = mine.iter().copied().filter(|pod| is_pod_active(pod)).collect();
-    let (counts, wake_after) = count(observed, &mine, &active, timing, now);
-    let wanted = usize::try_from(owner.replicas).unwrap_or(0);
-    let failure = failure(observed, active.len(), wanted, now);
+    let active: Vec<&Pod> = owned.iter().copied().filter(|pod| is_pod_active(pod)).collect();
+    let (counts, requeue_after) = count(observed, &owned, &active, timing, now);
+    let desired = usize::try_from(owner.replicas).unwrap_or(0);
+    let failure = failure(observed, active.len(), desired, now);
     if counts != owner.status || failure != owner.failure || owner.observed_generation != owner.meta.generation {
         actions.push(Action::UpdateStatus(Box::new((observed.with_status)(counts, failure))));
     }
     if owner.meta.deletion_timestamp.is_none() {
-        if active.len() < wanted {
-            actions.push(Action::Together(create(owner, wanted.saturating_sub(active.len()).min(BURST))));
-        } else if active.len() > wanted {
-            actions.push(delete(observed, active, wanted, now));
+        if active.len() < desired {
+            actions.push(Action::SlowStart(create(owner, desired.saturating_sub(active.len()).min(BURST_REPLICAS))));
+        } else if active.len() > desired {
+            actions.push(delete(observed, active, desired, now));
         }
     }
     // Each reconciliation counts all pods, and in a large set some pod is always changing, so limit the rate.
-    let rest = REST.saturating_mul(u32::try_from(observed.pods.len() / 100).unwrap_or(u32::MAX).min(100));
-    Plan { actions, wake_after, rest }
+    let cooldown =
+        COOLDOWN_PER_100_PODS.saturating_mul(u32::try_from(observed.pods.len() / 100).unwrap_or(u32::MAX).min(100));
+    Plan { actions, requeue_after, cooldown }
 }
 
-fn settle(claim: Claim, owner: &Owner, pod: &Pod) -> Option<Action> {
+fn ownership_action(claim: Claim, owner: &Owner, pod: &Pod) -> Option<Action> {
     let mut owners = pod.metadata.owner_references.clone();
     match claim {
         Claim::Ignore | Claim::Keep => return None,
@@ -75,61 +76,61 @@ fn create(owner: &Owner, count: usize) -> Vec<Action> {
     pod.metadata.annotations.clone_from(&template.metadata.annotations);
     pod.metadata.finalizers.clone_from(&template.metadata.finalizers);
     pod.metadata.owner_references.push(owner.reference.clone());
-    let one = Action::CreateNamed {
+    let action = Action::CreateNamed {
         object: Box::new(pod.into()),
-        created: Happening {
+        created: EventRecord {
             object: owner.id.clone(),
             event_type: EventType::Normal,
             reason: "SuccessfulCreate",
             message: "Created pod: ".to_owned(),
         },
     };
-    vec![one; count]
+    vec![action; count]
 }
 
-fn delete(observed: &Observed, mut active: Vec<&Pod>, wanted: usize, now: Timestamp) -> Action {
-    let excess = active.len().saturating_sub(wanted).min(BURST);
+fn delete(observed: &Observed, mut active: Vec<&Pod>, desired: usize, now: Timestamp) -> Action {
+    let excess = active.len().saturating_sub(desired).min(BURST_REPLICAS);
     ranking::sort(&mut active, &observed.related_on_node, now);
     let deletions = active.into_iter().take(excess).map(|pod| Action::delete_pod(&observed.owner.id, pod));
-    Action::AtOnce(deletions.collect())
+    Action::Concurrent(deletions.collect())
 }
 
 /// Returns the status counts, and the time until the next ready pod becomes available.
 fn count(
     observed: &Observed,
-    mine: &[&Pod],
+    owned: &[&Pod],
     active: &[&Pod],
     timing: &Timing,
     now: Timestamp,
 ) -> (Counts, Option<Duration>) {
     let owner = &observed.owner;
-    let number = |count: usize| i32::try_from(count).unwrap_or(i32::MAX);
-    let needed = timing.seconds(owner.min_ready_seconds.into());
-    let watched = |pod: &Pod| observed.ready_for.get(&pod.metadata.uid).copied();
+    let to_i32 = |count: usize| i32::try_from(count).unwrap_or(i32::MAX);
+    let min_ready = timing.seconds(owner.min_ready_seconds.into());
+    let ready_for = |pod: &Pod| observed.ready_for.get(&pod.metadata.uid).copied();
     let waits: Vec<Option<Duration>> =
-        active.iter().map(|pod| until_available(pod, watched(pod), needed, now)).collect();
+        active.iter().map(|pod| until_available(pod, ready_for(pod), min_ready, now)).collect();
     let labels = &owner.template.metadata.labels;
     let fully_labeled = |pod: &&&Pod| labels.iter().all(|(key, value)| pod.metadata.labels.get(key) == Some(value));
     let terminating =
-        mine.iter().filter(|pod| pod.metadata.deletion_timestamp.is_some() && !is_pod_terminal(pod)).count();
+        owned.iter().filter(|pod| pod.metadata.deletion_timestamp.is_some() && !is_pod_terminal(pod)).count();
     let counts = Counts {
-        replicas: number(active.len()),
-        fully_labeled: number(active.iter().filter(fully_labeled).count()),
-        ready: number(active.iter().filter(|pod| is_pod_ready(pod)).count()),
-        available: number(waits.iter().filter(|wait| **wait == Some(Duration::ZERO)).count()),
-        terminating: (owner.reference.kind == "ReplicaSet").then_some(number(terminating)),
+        replicas: to_i32(active.len()),
+        fully_labeled: to_i32(active.iter().filter(fully_labeled).count()),
+        ready: to_i32(active.iter().filter(|pod| is_pod_ready(pod)).count()),
+        available: to_i32(waits.iter().filter(|wait| **wait == Some(Duration::ZERO)).count()),
+        terminating: (owner.reference.kind == "ReplicaSet").then_some(to_i32(terminating)),
     };
     (counts, waits.into_iter().flatten().filter(|wait| !wait.is_zero()).min())
 }
 
 /// Returns the `ReplicaFailure` for the status. As in Kubernetes, the first failure is kept until a reconciliation
 /// succeeds.
-fn failure(observed: &Observed, active: usize, wanted: usize, now: Timestamp) -> Option<Failure> {
+fn failure(observed: &Observed, active: usize, desired: usize, now: Timestamp) -> Option<Failure> {
     let message = observed.failure.clone()?;
-    if active == wanted {
+    if active == desired {
         return None;
     }
-    let reason = if active < wanted { "FailedCreate" } else { "FailedDelete" };
+    let reason = if active < desired { "FailedCreate" } else { "FailedDelete" };
     let new = Failure { reason: reason.to_owned(), message, since: Time::from_timestamp(now) };
     Some(observed.owner.failure.clone().unwrap_or(new))
 }
@@ -182,40 +183,40 @@ mod tests {
     }
 
     #[test]
-    fn missing_pods_are_made_and_surplus_ones_deleted() {
-        let made = planned(&set(3, 0), vec![pod("a", Some(1))], None, 10);
-        assert!(matches!(made.actions.last(), Some(Action::Together(pods)) if pods.len() == 2));
+    fn missing_pods_are_created_and_surplus_pods_deleted() {
+        let created = planned(&set(3, 0), vec![pod("a", Some(1))], None, 10);
+        assert!(matches!(created.actions.last(), Some(Action::SlowStart(pods)) if pods.len() == 2));
         let deleted = planned(&set(1, 0), vec![pod("ready", Some(1)), pod("unready", None)], None, 10);
-        let gone = deleted.actions.iter().find_map(|action| match action {
-            Action::AtOnce(deletions) => deletions.first(),
+        let first_deletion = deleted.actions.iter().find_map(|action| match action {
+            Action::Concurrent(deletions) => deletions.first(),
             _ => None,
         });
-        let Some(Action::WithEvent { action, done, .. }) = gone else { unreachable!("{deleted:?}") };
+        let Some(Action::WithEvent { action, done, .. }) = first_deletion else { unreachable!("{deleted:?}") };
         assert!(matches!(action.as_ref(), Action::Delete { name, .. } if name == "unready"));
         assert_eq!(done.message, "Deleted pod: unready");
     }
 
     #[test]
-    fn a_pod_is_available_after_it_was_ready_for_long_enough() {
+    fn pod_is_available_after_min_ready_seconds() {
         let early = planned(&set(1, 10), vec![pod("a", Some(5))], None, 10);
-        assert_eq!(early.wake_after, Some(Duration::from_secs(5)));
+        assert_eq!(early.requeue_after, Some(Duration::from_secs(5)));
         let status = |plan: &Plan| match plan.actions.first() {
             Some(Action::UpdateStatus(object)) => ReplicaSet::try_from((**object).clone()).unwrap().status,
             other => panic!("{other:?}"),
         };
         assert_eq!((status(&early).ready_replicas, status(&early).available_replicas), (1, 0));
         let late = planned(&set(1, 10), vec![pod("a", Some(5))], None, 15);
-        assert_eq!((status(&late).available_replicas, late.wake_after), (1, None));
+        assert_eq!((status(&late).available_replicas, late.requeue_after), (1, None));
     }
 
     #[test]
-    fn a_failure_is_reported_until_there_is_a_success() {
+    fn replica_failure_is_reported_until_success() {
         let failed = planned(&set(1, 0), vec![], Some("no quota"), 10);
         let Some(Action::UpdateStatus(object)) = failed.actions.first() else { panic!("{failed:?}") };
         let set = ReplicaSet::try_from((**object).clone()).unwrap();
         assert_eq!(set.status.conditions[0].reason, "FailedCreate");
-        let fine = planned(&set, vec![pod("a", Some(1))], None, 11);
-        let Some(Action::UpdateStatus(object)) = fine.actions.first() else { panic!("{fine:?}") };
+        let recovered = planned(&set, vec![pod("a", Some(1))], None, 11);
+        let Some(Action::UpdateStatus(object)) = recovered.actions.first() else { panic!("{recovered:?}") };
         assert!(ReplicaSet::try_from((**object).clone()).unwrap().status.conditions.is_empty());
     }
 }

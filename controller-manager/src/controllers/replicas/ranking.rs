@@ -76,7 +76,7 @@ mod tests {
     }
 
     #[test]
-    fn the_least_useful_pods_go_first() {
+    fn least_useful_pods_are_deleted_first() {
         let mut cheap = pod("cheap", "n1", "Running", Some(1));
         cheap.metadata.annotations.insert(DELETION_COST.to_owned(), "-1".to_owned());
         let pods = [

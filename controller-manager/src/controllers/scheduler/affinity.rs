@@ -8,10 +8,10 @@ use squall_api::labels::Selector;
 use squall_api::metav1::v1::LabelSelector;
 use squall_api::node_affinity;
 
-use super::room::Room;
+use super::node_info::NodeInfo;
 
 /// Returns whether the node matches the pod's node selector and required node affinity.
-pub fn node_is_required(pod: &Pod, node: &Node) -> bool {
+pub fn matches_required_node_affinity(pod: &Pod, node: &Node) -> bool {
     node_affinity::allows(&pod.spec, node)
 }
 
@@ -23,67 +23,80 @@ pub fn node_preference(pod: &Pod, node: &Node) -> i64 {
 }
 
 /// Returns why inter-pod affinity excludes the node, in Kubernetes' wording, or `None` if it does not.
-pub fn pod_obstacle(
+pub fn pod_affinity_violation(
     pod: &Pod,
-    room: &Room<'_>,
-    rooms: &[Room<'_>],
-    objections: &[(&Room<'_>, &PodAffinityTerm)],
+    node_info: &NodeInfo<'_>,
+    node_infos: &[NodeInfo<'_>],
+    existing_anti_affinity: &[(&NodeInfo<'_>, &PodAffinityTerm)],
 ) -> Option<&'static str> {
     let affinity = pod.spec.affinity.as_ref();
     let required = affinity.and_then(|a| a.pod_affinity.as_ref()).into_iter();
     let required = required.flat_map(|a| &a.required_during_scheduling_ignored_during_execution);
-    if !is_among_friends(pod, &required.collect::<Vec<_>>(), room, rooms) {
+    if !satisfies_pod_affinity(pod, &required.collect::<Vec<_>>(), node_info, node_infos) {
         return Some("node(s) didn't match pod affinity rules");
     }
     let forbidden = affinity.and_then(|a| a.pod_anti_affinity.as_ref()).into_iter();
     for term in forbidden.flat_map(|a| &a.required_during_scheduling_ignored_during_execution) {
-        if in_domain(term, room, rooms).any(|room| has_match(term, pod, room)) {
+        if in_domain(term, node_info, node_infos).any(|node_info| has_match(term, pod, node_info)) {
             return Some("node(s) didn't match pod anti-affinity rules");
         }
     }
-    let objects = |(other, term): &(&Room<'_>, &PodAffinityTerm)| same_domain(term, other, room);
-    objections.iter().any(objects).then_some("node(s) didn't satisfy existing pods anti-affinity rules")
+    let conflicts = |(other, term): &(&NodeInfo<'_>, &PodAffinityTerm)| same_domain(term, other, node_info);
+    existing_anti_affinity.iter().any(conflicts).then_some("node(s) didn't satisfy existing pods anti-affinity rules")
 }
 
 /// Returns whether the node satisfies the pod's required pod affinity. An existing pod counts only if it matches all
 /// terms.
-fn is_among_friends(pod: &Pod, terms: &[&PodAffinityTerm], room: &Room<'_>, rooms: &[Room<'_>]) -> bool {
-    let is_friend = |there: &Pod| terms.iter().all(|term| matches(term, pod, there));
-    let has_friend = |room: &Room<'_>| room.pods.iter().any(|there| is_friend(there));
-    let has_place = |room: &Room<'_>, term: &PodAffinityTerm| room.label(&term.topology_key).is_some();
-    if !terms.iter().all(|term| has_place(room, term)) {
+fn satisfies_pod_affinity(
+    pod: &Pod,
+    terms: &[&PodAffinityTerm],
+    node_info: &NodeInfo<'_>,
+    node_infos: &[NodeInfo<'_>],
+) -> bool {
+    let matches_all_terms = |candidate: &Pod| terms.iter().all(|term| matches(term, pod, candidate));
+    let has_matching_pod =
+        |node_info: &NodeInfo<'_>| node_info.pods.iter().any(|candidate| matches_all_terms(candidate));
+    let has_topology_label =
+        |node_info: &NodeInfo<'_>, term: &PodAffinityTerm| node_info.label(&term.topology_key).is_some();
+    if !terms.iter().all(|term| has_topology_label(node_info, term)) {
         return false;
     }
     // As in Kubernetes, the first pod of a group with affinity to itself can be scheduled anywhere.
-    let counts = |room: &Room<'_>| terms.iter().any(|term| has_place(room, term)) && has_friend(room);
-    terms.iter().all(|term| in_domain(term, room, rooms).any(has_friend))
-        || (is_friend(pod) && !rooms.iter().any(counts))
+    let counts = |node_info: &NodeInfo<'_>| {
+        terms.iter().any(|term| has_topology_label(node_info, term)) && has_matching_pod(node_info)
+    };
+    terms.iter().all(|term| in_domain(term, node_info, node_infos).any(has_matching_pod))
+        || (matches_all_terms(pod) && !node_infos.iter().any(counts))
 }
 
 /// Returns the anti-affinity terms of existing pods that match the new pod, each with the existing pod's node.
-pub fn objections<'r, 'a>(pod: &Pod, rooms: &'r [Room<'a>]) -> Vec<(&'r Room<'a>, &'a PodAffinityTerm)> {
-    let mut objections = Vec::new();
-    for room in rooms {
-        for there in &room.unsociable {
-            let anti = there.spec.affinity.as_ref().and_then(|a| a.pod_anti_affinity.as_ref());
+pub fn existing_anti_affinity<'r, 'a>(
+    pod: &Pod,
+    node_infos: &'r [NodeInfo<'a>],
+) -> Vec<(&'r NodeInfo<'a>, &'a PodAffinityTerm)> {
+    let mut existing_anti_affinity = Vec::new();
+    for node_info in node_infos {
+        for candidate in &node_info.pods_with_anti_affinity {
+            let anti = candidate.spec.affinity.as_ref().and_then(|a| a.pod_anti_affinity.as_ref());
             let terms = anti.into_iter().flat_map(|a| &a.required_during_scheduling_ignored_during_execution);
-            objections.extend(terms.filter(|term| matches(term, there, pod)).map(|term| (room, term)));
+            existing_anti_affinity
+                .extend(terms.filter(|term| matches(term, candidate, pod)).map(|term| (node_info, term)));
         }
     }
-    objections
+    existing_anti_affinity
 }
 
 /// Sums the weights of the pod's preferred terms over the matching existing pods. Anti-affinity weights are negative.
-pub fn pod_preference(pod: &Pod, room: &Room<'_>, rooms: &[Room<'_>]) -> i64 {
+pub fn pod_preference(pod: &Pod, node_info: &NodeInfo<'_>, node_infos: &[NodeInfo<'_>]) -> i64 {
     let Some(affinity) = &pod.spec.affinity else { return 0 };
-    let wanted = affinity.pod_affinity.iter().flat_map(|a| &a.preferred_during_scheduling_ignored_during_execution);
-    let unwanted =
+    let preferred = affinity.pod_affinity.iter().flat_map(|a| &a.preferred_during_scheduling_ignored_during_execution);
+    let avoided =
         affinity.pod_anti_affinity.iter().flat_map(|a| &a.preferred_during_scheduling_ignored_during_execution);
-    let signed = wanted.map(|term| (term, 1)).chain(unwanted.map(|term| (term, -1_i64)));
+    let signed = preferred.map(|term| (term, 1)).chain(avoided.map(|term| (term, -1_i64)));
     let weights = signed.map(|(weighted, sign)| {
         let term = &weighted.pod_affinity_term;
-        let pods = in_domain(term, room, rooms).flat_map(|room| &room.pods);
-        let count = pods.filter(|there| matches(term, pod, there)).count();
+        let pods = in_domain(term, node_info, node_infos).flat_map(|node_info| &node_info.pods);
+        let count = pods.filter(|candidate| matches(term, pod, candidate)).count();
         sign.saturating_mul(weighted.weight.into()).saturating_mul(i64::try_from(count).unwrap_or(i64::MAX))
     });
     weights.fold(0, i64::saturating_add)
@@ -92,32 +105,32 @@ pub fn pod_preference(pod: &Pod, room: &Room<'_>, rooms: &[Room<'_>]) -> i64 {
 /// Returns the nodes in the same topology domain as this one.
 fn in_domain<'r, 'a>(
     term: &PodAffinityTerm,
-    room: &Room<'_>,
-    rooms: &'r [Room<'a>],
-) -> impl Iterator<Item = &'r Room<'a>> {
-    rooms.iter().filter(|other| same_domain(term, other, room))
+    node_info: &NodeInfo<'_>,
+    node_infos: &'r [NodeInfo<'a>],
+) -> impl Iterator<Item = &'r NodeInfo<'a>> {
+    node_infos.iter().filter(|other| same_domain(term, other, node_info))
 }
 
-fn same_domain(term: &PodAffinityTerm, one: &Room<'_>, other: &Room<'_>) -> bool {
+fn same_domain(term: &PodAffinityTerm, one: &NodeInfo<'_>, other: &NodeInfo<'_>) -> bool {
     one.label(&term.topology_key).is_some_and(|value| other.label(&term.topology_key) == Some(value))
 }
 
-fn has_match(term: &PodAffinityTerm, of: &Pod, room: &Room<'_>) -> bool {
-    room.pods.iter().any(|there| matches(term, of, there))
+fn has_match(term: &PodAffinityTerm, owner: &Pod, node_info: &NodeInfo<'_>) -> bool {
+    node_info.pods.iter().any(|candidate| matches(term, owner, candidate))
 }
 
 /// Returns whether `candidate` matches an affinity term of the pod `owner`. A term without namespaces applies to the
 /// owner's namespace, and an empty namespace selector applies to all namespaces. Other namespace selectors must already
 /// be resolved by [`resolve_namespaces`].
-fn matches(term: &PodAffinityTerm, of: &Pod, there: &Pod) -> bool {
-    let everywhere = term.namespace_selector.as_ref().is_some_and(is_empty);
-    let own = term.namespaces.is_empty() && term.namespace_selector.is_none();
-    let namespace = everywhere
-        || (own && of.metadata.namespace == there.metadata.namespace)
-        || term.namespaces.contains(&there.metadata.namespace);
+fn matches(term: &PodAffinityTerm, owner: &Pod, candidate: &Pod) -> bool {
+    let all_namespaces = term.namespace_selector.as_ref().is_some_and(is_empty);
+    let own_namespace = term.namespaces.is_empty() && term.namespace_selector.is_none();
+    let namespace = all_namespaces
+        || (own_namespace && owner.metadata.namespace == candidate.metadata.namespace)
+        || term.namespaces.contains(&candidate.metadata.namespace);
     namespace
         && Selector::from_label_selector(term.label_selector.as_ref())
-            .is_some_and(|selector| selector.matches(&there.metadata.labels))
+            .is_some_and(|selector| selector.matches(&candidate.metadata.labels))
 }
 
 fn is_empty(selector: &LabelSelector) -> bool {
@@ -126,7 +139,7 @@ fn is_empty(selector: &LabelSelector) -> bool {
 
 /// Resolves the namespace selectors in a pod's affinity terms by adding the matching namespaces to each term's list.
 /// Few pods have such selectors.
-pub fn name_namespaces(pod: &mut Arc<Pod>, namespaces: &[Arc<Namespace>]) {
+pub fn resolve_namespaces(pod: &mut Arc<Pod>, namespaces: &[Arc<Namespace>]) {
     let selects = |term: &PodAffinityTerm| term.namespace_selector.as_ref().is_some_and(|selector| !is_empty(selector));
     if !pod.spec.affinity.as_deref().is_some_and(|affinity| terms(affinity).any(selects)) {
         return;
@@ -141,29 +154,29 @@ pub fn name_namespaces(pod: &mut Arc<Pod>, namespaces: &[Arc<Namespace>]) {
 
 /// Returns all pod affinity and anti-affinity terms.
 fn terms(affinity: &Affinity) -> impl Iterator<Item = &PodAffinityTerm> {
-    let near = affinity.pod_affinity.iter().flat_map(|near| {
-        let preferred = near.preferred_during_scheduling_ignored_during_execution.iter();
+    let pod_affinity = affinity.pod_affinity.iter().flat_map(|pod_affinity| {
+        let preferred = pod_affinity.preferred_during_scheduling_ignored_during_execution.iter();
         let preferred = preferred.map(|weighted| &weighted.pod_affinity_term);
-        near.required_during_scheduling_ignored_during_execution.iter().chain(preferred)
+        pod_affinity.required_during_scheduling_ignored_during_execution.iter().chain(preferred)
     });
-    let far = affinity.pod_anti_affinity.iter().flat_map(|far| {
-        let preferred = far.preferred_during_scheduling_ignored_during_execution.iter();
+    let pod_anti_affinity = affinity.pod_anti_affinity.iter().flat_map(|pod_anti_affinity| {
+        let preferred = pod_anti_affinity.preferred_during_scheduling_ignored_during_execution.iter();
         let preferred = preferred.map(|weighted| &weighted.pod_affinity_term);
-        far.required_during_scheduling_ignored_during_execution.iter().chain(preferred)
+        pod_anti_affinity.required_during_scheduling_ignored_during_execution.iter().chain(preferred)
     });
-    near.chain(far)
+    pod_affinity.chain(pod_anti_affinity)
 }
 
 fn terms_mut(affinity: &mut Affinity) -> impl Iterator<Item = &mut PodAffinityTerm> {
-    let near = affinity.pod_affinity.iter_mut().flat_map(|near| {
-        let preferred = near.preferred_during_scheduling_ignored_during_execution.iter_mut();
+    let pod_affinity = affinity.pod_affinity.iter_mut().flat_map(|pod_affinity| {
+        let preferred = pod_affinity.preferred_during_scheduling_ignored_during_execution.iter_mut();
         let preferred = preferred.map(|weighted| &mut weighted.pod_affinity_term);
-        near.required_during_scheduling_ignored_during_execution.iter_mut().chain(preferred)
+        pod_affinity.required_during_scheduling_ignored_during_execution.iter_mut().chain(preferred)
     });
-    let far = affinity.pod_anti_affinity.iter_mut().flat_map(|far| {
-        let preferred = far.preferred_during_scheduling_ignored_during_execution.iter_mut();
+    let pod_anti_affinity = affinity.pod_anti_affinity.iter_mut().flat_map(|pod_anti_affinity| {
+        let preferred = pod_anti_affinity.preferred_during_scheduling_ignored_during_execution.iter_mut();
         let preferred = preferred.map(|weighted| &mut weighted.pod_affinity_term);
-        far.required_during_scheduling_ignored_during_execution.iter_mut().chain(preferred)
+        pod_anti_affinity.required_during_scheduling_ignored_during_execution.iter_mut().chain(preferred)
     });
-    near.chain(far)
+    pod_affinity.chain(pod_anti_affinity)
 }

@@ -5,28 +5,28 @@ use squall_api::counts::tally;
 use squall_api::kinds::covers;
 use squall_api::node_affinity;
 
-use super::needs::Needs;
-use super::room::Room;
+use super::node_info::NodeInfo;
+use super::pod_info::PodInfo;
 use super::storage::Storage;
 use super::{affinity, spread};
 
 /// Returns how many feasible nodes to find before scoring. As in Kubernetes, this is at least 100, and a decreasing
 /// percentage as the cluster grows.
-pub fn enough(nodes: usize) -> usize {
+pub fn num_feasible_nodes_to_find(nodes: usize) -> usize {
     let percentage = 50_usize.saturating_sub(nodes / 125).max(5);
     (nodes.saturating_mul(percentage) / 100).max(100)
 }
 
 /// Why a pod fits on no node.
-pub struct Unfit {
+pub struct FitError {
     /// The message for the user, in Kubernetes' wording.
     pub message: String,
     /// The indexes of the nodes where preemption might help.
-    pub contended: Vec<usize>,
+    pub preemption_candidates: Vec<usize>,
 }
 
 /// Formats the message that explains why no node can run a pod.
-pub fn unavailable(nodes: usize, reasons: &str) -> String {
+pub fn unavailable_message(nodes: usize, reasons: &str) -> String {
     if nodes == 0 {
         return "no nodes available to schedule pods".to_owned();
     }
@@ -35,129 +35,148 @@ pub fn unavailable(nodes: usize, reasons: &str) -> String {
 
 /// Returns the index of the best node, or the reason why no node fits. In a large cluster, only the first feasible
 /// nodes are scored. The search starts at `offset`, so that every node is considered over time.
-pub fn choose(rooms: &[Room<'_>], needs: &Needs<'_>, storage: &Storage, turn: usize) -> Result<usize, Unfit> {
-    let (mut reasons, mut fitting, mut contended) = (Vec::new(), Vec::new(), Vec::new());
-    let filter = Filter::of(rooms, needs, storage);
-    if let Some(place) = best_named(rooms, needs, &filter) {
-        return Ok(place);
+pub fn choose(
+    node_infos: &[NodeInfo<'_>],
+    pod_info: &PodInfo<'_>,
+    storage: &Storage,
+    offset: usize,
+) -> Result<usize, FitError> {
+    let (mut reasons, mut feasible, mut preemption_candidates) = (Vec::new(), Vec::new(), Vec::new());
+    let filter = Filter::new(node_infos, pod_info, storage);
+    if let Some(index) = best_named(node_infos, pod_info, &filter) {
+        return Ok(index);
     }
-    let first = turn.checked_rem(rooms.len()).unwrap_or(0);
-    let enough = enough(rooms.len());
-    for (place, room) in rooms.iter().enumerate().skip(first).chain(rooms.iter().enumerate().take(first)) {
-        if fitting.len() >= enough {
+    let first = offset.checked_rem(node_infos.len()).unwrap_or(0);
+    let limit = num_feasible_nodes_to_find(node_infos.len());
+    for (index, node_info) in node_infos.iter().enumerate().skip(first).chain(node_infos.iter().enumerate().take(first))
+    {
+        if feasible.len() >= limit {
             break;
         }
-        match filter.obstacle(room) {
-            None => fitting.push(place),
-            Some(obstacle) => {
-                if obstacle.may_pass {
-                    contended.push(place);
+        match filter.check(node_info) {
+            None => feasible.push(index),
+            Some(rejection) => {
+                if rejection.is_resolvable {
+                    preemption_candidates.push(index);
                 }
-                reasons.extend(obstacle.reasons);
+                reasons.extend(rejection.reasons);
             }
         }
     }
-    if let Some(place) = best(&fitting, rooms, needs) {
-        return Ok(place);
+    if let Some(index) = best(&feasible, node_infos, pod_info) {
+        return Ok(index);
     }
     let mut texts: Vec<String> =
         tally(reasons).into_iter().map(|(reason, count)| format!("{count} {reason}")).collect();
     texts.sort();
-    Err(Unfit { message: unavailable(rooms.len(), &texts.join(", ")), contended })
+    Err(FitError { message: unavailable_message(node_infos.len(), &texts.join(", ")), preemption_candidates })
 }
 
 /// Returns the best of the nodes that a pod selects by name, as DaemonSet pods do, without visiting the other nodes. If
 /// the pod fits on none of them, the caller searches all nodes to collect their reasons.
-fn best_named(rooms: &[Room<'_>], needs: &Needs<'_>, filter: &Filter<'_, '_>) -> Option<usize> {
-    let names = node_affinity::named(&needs.pod.spec)?;
-    let named = rooms.iter().enumerate().filter(|(_, room)| names.contains(&room.name()));
-    let fitting = named.filter(|(_, room)| filter.obstacle(room).is_none());
-    best(&fitting.map(|(place, _)| place).collect::<Vec<usize>>(), rooms, needs)
+fn best_named(node_infos: &[NodeInfo<'_>], pod_info: &PodInfo<'_>, filter: &Filter<'_, '_>) -> Option<usize> {
+    let names = node_affinity::named(&pod_info.pod.spec)?;
+    let named = node_infos.iter().enumerate().filter(|(_, node_info)| names.contains(&node_info.name()));
+    let feasible = named.filter(|(_, node_info)| filter.check(node_info).is_none());
+    best(&feasible.map(|(index, _)| index).collect::<Vec<usize>>(), node_infos, pod_info)
 }
 
 /// Decides which nodes can run a pod. State that is the same for all nodes is computed once.
 pub struct Filter<'r, 'a> {
-    rooms: &'r [Room<'a>],
-    needs: &'r Needs<'a>,
+    node_infos: &'r [NodeInfo<'a>],
+    pod_info: &'r PodInfo<'a>,
     storage: &'r Storage,
     /// The anti-affinity terms of existing pods that match this pod.
-    objections: Vec<(&'r Room<'a>, &'a PodAffinityTerm)>,
+    existing_anti_affinity: Vec<(&'r NodeInfo<'a>, &'a PodAffinityTerm)>,
     /// Whether another pod uses one of this pod's `ReadWriteOncePod` claims.
     is_claim_in_use: bool,
 }
 
 /// The reasons why a node cannot run a pod.
-pub struct Obstacle {
+pub struct Rejection {
     reasons: Vec<String>,
     /// Whether preemption might help (Kubernetes: `Unschedulable` rather than `UnschedulableAndUnresolvable`).
-    may_pass: bool,
+    is_resolvable: bool,
 }
 
-impl Obstacle {
-    fn of_node(reason: &str) -> Option<Self> {
-        Some(Self { reasons: vec![reason.to_owned()], may_pass: false })
+impl Rejection {
+    fn unresolvable(reason: &str) -> Option<Self> {
+        Some(Self { reasons: vec![reason.to_owned()], is_resolvable: false })
     }
 
-    fn of_pods(reasons: Vec<String>) -> Option<Self> {
-        Some(Self { reasons, may_pass: true })
+    fn resolvable(reasons: Vec<String>) -> Option<Self> {
+        Some(Self { reasons, is_resolvable: true })
     }
 }
 
 /// Reasons that involve other pods but that preemption cannot resolve.
-const LASTING: [&str; 2] = [
+const UNRESOLVABLE_REASONS: [&str; 2] = [
     "node(s) didn't match pod affinity rules",
     "node(s) didn't match pod topology spread constraints (missing required label)",
 ];
 
 impl<'r, 'a> Filter<'r, 'a> {
     /// Creates the filter for a pod.
-    pub fn of(rooms: &'r [Room<'a>], needs: &'r Needs<'a>, storage: &'r Storage) -> Self {
-        let objections = if needs.is_welcome { Vec::new() } else { affinity::objections(needs.pod, rooms) };
-        Self { rooms, needs, storage, objections, is_claim_in_use: needs.claims.are_in_use(rooms) }
+    pub fn new(node_infos: &'r [NodeInfo<'a>], pod_info: &'r PodInfo<'a>, storage: &'r Storage) -> Self {
+        let existing_anti_affinity = if pod_info.skip_existing_anti_affinity {
+            Vec::new()
+        } else {
+            affinity::existing_anti_affinity(pod_info.pod, node_infos)
+        };
+        Self {
+            node_infos,
+            pod_info,
+            storage,
+            existing_anti_affinity,
+            is_claim_in_use: pod_info.claims.are_in_use(node_infos),
+        }
     }
 
     /// Returns why the pod cannot run on a node, or `None` if it can. Filters run in Kubernetes' order, and the first
     /// filter that rejects the node provides the reasons.
-    pub fn obstacle(&self, room: &Room<'_>) -> Option<Obstacle> {
-        let (pod, spec) = (self.needs.pod, &room.node.spec);
-        if spec.unschedulable && !tolerates(&pod.spec.tolerations, &unschedulable()) {
-            return Obstacle::of_node("node(s) were unschedulable");
+    pub fn check(&self, node_info: &NodeInfo<'_>) -> Option<Rejection> {
+        let (pod, spec) = (self.pod_info.pod, &node_info.node.spec);
+        if spec.unschedulable && !tolerates(&pod.spec.tolerations, &unschedulable_taint()) {
+            return Rejection::unresolvable("node(s) were unschedulable");
         }
-        if repels(room.node, pod) {
-            return Obstacle::of_node("node(s) had untolerated taint(s)");
+        if has_untolerated_taint(node_info.node, pod) {
+            return Rejection::unresolvable("node(s) had untolerated taint(s)");
         }
-        if !affinity::node_is_required(pod, room.node) {
-            return Obstacle::of_node("node(s) didn't match Pod's node affinity/selector");
+        if !affinity::matches_required_node_affinity(pod, node_info.node) {
+            return Rejection::unresolvable("node(s) didn't match Pod's node affinity/selector");
         }
-        if room.has_port_clash(self.needs) {
-            return Obstacle::of_pods(vec!["node(s) didn't have free ports for the requested pod ports".to_owned()]);
+        if node_info.has_port_conflict(self.pod_info) {
+            return Rejection::resolvable(vec![
+                "node(s) didn't have free ports for the requested pod ports".to_owned(),
+            ]);
         }
-        let lacking = room.lacking(self.needs);
-        if !lacking.is_empty() {
-            return Obstacle::of_pods(lacking);
+        let insufficient = node_info.insufficient_resources(self.pod_info);
+        if !insufficient.is_empty() {
+            return Rejection::resolvable(insufficient);
         }
         if self.is_claim_in_use {
             let reason = "node(s) unavailable due to PersistentVolumeClaim with ReadWriteOncePod access mode already \
                           in-use by another pod";
-            return Obstacle::of_pods(vec![reason.to_owned()]);
+            return Rejection::resolvable(vec![reason.to_owned()]);
         }
-        let reasons = self.storage.obstacles(&self.needs.claims, room.node);
+        let reasons = self.storage.violations(&self.pod_info.claims, node_info.node);
         if !reasons.is_empty() {
-            return Some(Obstacle { reasons: reasons.into_iter().map(str::to_owned).collect(), may_pass: false });
+            return Some(Rejection { reasons: reasons.into_iter().map(str::to_owned).collect(), is_resolvable: false });
         }
-        let reason = spread::obstacle(pod, room, self.rooms)
-            .or_else(|| affinity::pod_obstacle(pod, room, self.rooms, &self.objections))?;
-        Some(Obstacle { reasons: vec![reason.to_owned()], may_pass: !LASTING.contains(&reason) })
+        let reason = spread::violation(pod, node_info, self.node_infos).or_else(|| {
+            affinity::pod_affinity_violation(pod, node_info, self.node_infos, &self.existing_anti_affinity)
+        })?;
+        Some(Rejection { reasons: vec![reason.to_owned()], is_resolvable: !UNRESOLVABLE_REASONS.contains(&reason) })
     }
 }
 
 /// Returns whether the node has a `NoSchedule` or `NoExecute` taint that the pod does not tolerate.
-pub fn repels(node: &Node, pod: &Pod) -> bool {
+pub fn has_untolerated_taint(node: &Node, pod: &Pod) -> bool {
     let mut hard = node.spec.taints.iter().filter(|taint| matches!(taint.effect.as_str(), "NoSchedule" | "NoExecute"));
     hard.any(|taint| !tolerates(&pod.spec.tolerations, taint))
 }
 
-fn unschedulable() -> Taint {
+fn unschedulable_taint() -> Taint {
     Taint { key: "node.kubernetes.io/unschedulable".to_owned(), effect: "NoSchedule".to_owned(), ..Taint::default() }
 }
 
@@ -167,36 +186,37 @@ fn tolerates(tolerations: &[Toleration], taint: &Taint) -> bool {
 }
 
 /// Returns the node with the highest weighted sum of scores. Each score ranges from 0 to 100.
-fn best(fitting: &[usize], rooms: &[Room<'_>], needs: &Needs<'_>) -> Option<usize> {
-    let pod = needs.pod;
-    let each =
-        |score: &dyn Fn(&Room<'_>) -> f64| fitting.iter().map(|place| score(&rooms[*place])).collect::<Vec<f64>>();
-    let unwanted = each(&|room| {
-        let soft = room.node.spec.taints.iter().filter(|taint| taint.effect == "PreferNoSchedule");
+fn best(feasible: &[usize], node_infos: &[NodeInfo<'_>], pod_info: &PodInfo<'_>) -> Option<usize> {
+    let pod = pod_info.pod;
+    let each = |score: &dyn Fn(&NodeInfo<'_>) -> f64| {
+        feasible.iter().map(|index| score(&node_infos[*index])).collect::<Vec<f64>>()
+    };
+    let untolerated = each(&|node_info| {
+        let soft = node_info.node.spec.taints.iter().filter(|taint| taint.effect == "PreferNoSchedule");
         f64_of(soft.filter(|taint| !tolerates(&pod.spec.tolerations, taint)).count())
     });
-    let used: Vec<[i128; 2]> = fitting.iter().map(|place| rooms[*place].used_with(needs)).collect();
+    let used: Vec<[i128; 2]> = feasible.iter().map(|index| node_infos[*index].utilization_with(pod_info)).collect();
     let scores = [
-        (3.0, less_is_better(&unwanted)),
-        (2.0, more_is_better(&each(&|room| affinity::node_preference(pod, room.node) as f64))),
-        (2.0, less_is_better(&each(&|room| spread::crowd(pod, room, rooms)))),
-        (2.0, more_is_better(&each(&|room| affinity::pod_preference(pod, room, rooms) as f64))),
-        (1.0, used.iter().copied().map(free).collect()),
-        (1.0, used.iter().copied().map(balance).collect()),
+        (3.0, less_is_better(&untolerated)),
+        (2.0, more_is_better(&each(&|node_info| affinity::node_preference(pod, node_info.node) as f64))),
+        (2.0, less_is_better(&each(&|node_info| spread::score(pod, node_info, node_infos)))),
+        (2.0, more_is_better(&each(&|node_info| affinity::pod_preference(pod, node_info, node_infos) as f64))),
+        (1.0, used.iter().copied().map(least_allocated_score).collect()),
+        (1.0, used.iter().copied().map(balanced_allocation_score).collect()),
     ];
     let total = |nth: usize| scores.iter().map(|(weight, each)| weight * each[nth]).sum::<f64>();
-    let ranked = fitting.iter().enumerate().map(|(nth, place)| (total(nth), rooms[*place].pods.len(), *place));
+    let ranked = feasible.iter().enumerate().map(|(nth, index)| (total(nth), node_infos[*index].pods.len(), *index));
     // On a tie, prefer the node with the fewest pods, then the first by name.
-    ranked.max_by(|a, b| a.0.total_cmp(&b.0).then(b.1.cmp(&a.1)).then(b.2.cmp(&a.2))).map(|(_, _, place)| place)
+    ranked.max_by(|a, b| a.0.total_cmp(&b.0).then(b.1.cmp(&a.1)).then(b.2.cmp(&a.2))).map(|(_, _, index)| index)
 }
 
 /// Kubernetes' `LeastAllocated` score: the mean of the free CPU and memory fractions.
-fn free([cpu, memory]: [i128; 2]) -> f64 {
+fn least_allocated_score([cpu, memory]: [i128; 2]) -> f64 {
     2_000_i128.saturating_sub(cpu).saturating_sub(memory) as f64 / 20.0
 }
 
 /// Kubernetes' `BalancedAllocation` score, which is highest when CPU and memory are used equally.
-fn balance([cpu, memory]: [i128; 2]) -> f64 {
+fn balanced_allocation_score([cpu, memory]: [i128; 2]) -> f64 {
     100.0 - cpu.abs_diff(memory) as f64 / 20.0
 }
 
@@ -205,17 +225,17 @@ fn f64_of(count: usize) -> f64 {
 }
 
 fn more_is_better(values: &[f64]) -> Vec<f64> {
-    let (least, most) = ends(values);
-    values.iter().map(|value| if most > least { (value - least) / (most - least) * 100.0 } else { 0.0 }).collect()
+    let (min, max) = min_max(values);
+    values.iter().map(|value| if max > min { (value - min) / (max - min) * 100.0 } else { 0.0 }).collect()
 }
 
 fn less_is_better(values: &[f64]) -> Vec<f64> {
-    let (least, most) = ends(values);
-    values.iter().map(|value| if most > least { (most - value) / (most - least) * 100.0 } else { 100.0 }).collect()
+    let (min, max) = min_max(values);
+    values.iter().map(|value| if max > min { (max - value) / (max - min) * 100.0 } else { 100.0 }).collect()
 }
 
-fn ends(values: &[f64]) -> (f64, f64) {
-    values.iter().fold((f64::INFINITY, f64::NEG_INFINITY), |(least, most), value| (value.min(least), value.max(most)))
+fn min_max(values: &[f64]) -> (f64, f64) {
+    values.iter().fold((f64::INFINITY, f64::NEG_INFINITY), |(min, max), value| (value.min(min), value.max(max)))
 }
 
 #[cfg(test)]
@@ -223,10 +243,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn large_clusters_are_searched_in_part() {
+    fn large_clusters_are_searched_partially() {
         // The expected values come from Kubernetes' `numFeasibleNodesToFind`.
-        for (nodes, wanted) in [(3, 100), (100, 100), (1_000, 420), (5_000, 500), (6_000, 300)] {
-            assert_eq!(enough(nodes), wanted, "{nodes}");
+        for (nodes, expected) in [(3, 100), (100, 100), (1_000, 420), (5_000, 500), (6_000, 300)] {
+            assert_eq!(num_feasible_nodes_to_find(nodes), expected, "{nodes}");
         }
     }
 }

@@ -6,9 +6,9 @@
 
 mod affinity;
 mod fit;
-mod needs;
+mod node_info;
+mod pod_info;
 mod preemption;
-mod room;
 mod round;
 mod spread;
 mod storage;
@@ -26,24 +26,24 @@ use squall_api::policy::v1::PodDisruptionBudget;
 
 use super::persistent_volume::{cached, pods};
 use crate::runtime::{Action, CachedKind, Caches, Controller, Key, ObjectChange, Plan};
-use needs::Needs;
+use node_info::NodeInfo;
+use pod_info::PodInfo;
 use preemption::priority;
-use room::Room;
 use round::Round;
 use storage::Storage;
 
 /// The minimum batch size, which limits how many pods one round binds. Each placement accounts for the previous
 /// placements in the round.
-const BATCH: usize = 256;
+const MIN_BATCH_SIZE: usize = 256;
 /// The batch size grows by one for this many scheduled pods, to amortize the cost of counting all scheduled pods in
 /// each round.
-const PLACED_FOR_ONE: usize = 16;
+const SCHEDULED_PODS_PER_BATCH_SLOT: usize = 16;
 /// Minimum time between two rounds, per scheduled pod. Each round counts all scheduled pods, so 10,000 pods add 20 ms.
-const REST_FOR_A_POD: Duration = Duration::from_micros(2);
+const COOLDOWN_PER_POD: Duration = Duration::from_micros(2);
 /// Minimum time between two rounds, per node.
-const REST_FOR_A_NODE: Duration = Duration::from_micros(20);
+const COOLDOWN_PER_NODE: Duration = Duration::from_micros(20);
 /// Delay before an unschedulable pod is retried, unless the cluster changes sooner.
-const RETRY: Duration = Duration::from_secs(1);
+const RETRY_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Assigns pods to nodes.
 pub struct Scheduler;
@@ -52,17 +52,17 @@ pub struct Scheduler;
 #[derive(Default)]
 pub struct Observed {
     nodes: Vec<Arc<Node>>,
-    placed: Vec<Arc<Pod>>,
+    scheduled: Vec<Arc<Pod>>,
     waiting: Vec<Arc<Pod>>,
     /// The storage for the claims of the waiting pods.
     storage: Storage,
     budgets: Vec<Arc<PodDisruptionBudget>>,
     /// Whether the storage caches have not synced yet. Pods with claims are skipped until they have.
-    is_early: bool,
+    storage_unsynced: bool,
 }
 
 /// Returns the only key: all pods are scheduled together.
-fn everything() -> Key {
+fn singleton_key() -> Key {
     Key::new("", "pods")
 }
 
@@ -71,16 +71,16 @@ impl Controller for Scheduler {
     const NAME: &'static str = "default-scheduler";
 
     fn keys(&self, change: &ObjectChange, _: &Caches) -> Vec<Key> {
-        let concerns = match change.kind {
+        let is_relevant = match change.kind {
             CachedKind::Pod | CachedKind::Node => true,
             CachedKind::Untyped(kind) => cached::kinds().contains(&kind),
             _ => false,
         };
-        if concerns { vec![everything()] } else { Vec::new() }
+        if is_relevant { vec![singleton_key()] } else { Vec::new() }
     }
 
     fn all_keys(&self, _: &Caches) -> Vec<Key> {
-        vec![everything()]
+        vec![singleton_key()]
     }
 
     fn observe(&self, caches: &Caches, _: &Key, _: Option<&str>) -> Option<Observed> {
@@ -90,14 +90,14 @@ impl Controller for Scheduler {
             return None;
         }
         // After a leader change, pods without claims do not need to wait for the storage caches.
-        let is_early = !Storage::is_known(caches);
-        waiting.retain(|pod| !is_early || pods::claims(pod).next().is_none());
-        let mut placed = caches.pods.all();
-        placed.retain(|pod| !pod.spec.node_name.is_empty() && !is_pod_terminal(pod));
+        let storage_unsynced = !Storage::is_synced(caches);
+        waiting.retain(|pod| !storage_unsynced || pods::claims(pod).next().is_none());
+        let mut scheduled = caches.pods.all();
+        scheduled.retain(|pod| !pod.spec.node_name.is_empty() && !is_pod_terminal(pod));
         let namespaces = caches.namespaces.all();
-        waiting.iter_mut().chain(&mut placed).for_each(|pod| affinity::name_namespaces(pod, &namespaces));
+        waiting.iter_mut().chain(&mut scheduled).for_each(|pod| affinity::resolve_namespaces(pod, &namespaces));
         let (nodes, budgets) = (caches.nodes.all(), caches.disruption_budgets.all());
-        Some(Observed { nodes, placed, storage: Storage::of(&waiting, caches), waiting, budgets, is_early })
+        Some(Observed { nodes, scheduled, storage: Storage::of(&waiting, caches), waiting, budgets, storage_unsynced })
     }
 
     fn plan(&self, observed: Observed, now: Timestamp) -> Plan {
@@ -113,13 +113,13 @@ fn is_waiting(pod: &Pod) -> bool {
 }
 
 fn plan(observed: Observed, now: Timestamp) -> Plan {
-    let Observed { nodes, placed, mut waiting, storage, budgets, is_early } = observed;
-    let mut rooms: Vec<Room> = nodes.iter().map(|node| Room::of(node)).collect();
-    let places: HashMap<&str, usize> =
-        nodes.iter().enumerate().map(|(place, node)| (node.metadata.name.as_str(), place)).collect();
-    for pod in &placed {
-        if let Some(place) = places.get(pod.spec.node_name.as_str()) {
-            rooms[*place].take(&Needs::of(pod));
+    let Observed { nodes, scheduled, mut waiting, storage, budgets, storage_unsynced } = observed;
+    let mut node_infos: Vec<NodeInfo> = nodes.iter().map(|node| NodeInfo::new(node)).collect();
+    let node_indexes: HashMap<&str, usize> =
+        nodes.iter().enumerate().map(|(index, node)| (node.metadata.name.as_str(), index)).collect();
+    for pod in &scheduled {
+        if let Some(index) = node_indexes.get(pod.spec.node_name.as_str()) {
+            node_infos[*index].add_pod(&PodInfo::new(pod));
         }
     }
     // As in Kubernetes, schedule by priority, then by creation time.
@@ -127,26 +127,27 @@ fn plan(observed: Observed, now: Timestamp) -> Plan {
         let created = pod.metadata.creation_timestamp;
         (i64::from(priority(pod)).saturating_neg(), created.seconds, created.nanos, pod.metadata.name.clone())
     });
-    let rest_for = |each: Duration, count: usize| each.saturating_mul(u32::try_from(count).unwrap_or(u32::MAX));
-    let rest = rest_for(REST_FOR_A_POD, placed.len()).saturating_add(rest_for(REST_FOR_A_NODE, nodes.len()));
-    let mut plan = Plan { rest, wake_after: is_early.then_some(RETRY), ..Plan::default() };
-    let batch = BATCH.max(placed.len() / PLACED_FOR_ONE);
-    let mut round = Round::new(rooms, storage, &budgets, placed.iter().map(|pod| priority(pod)).min());
+    let cooldown_for = |each: Duration, count: usize| each.saturating_mul(u32::try_from(count).unwrap_or(u32::MAX));
+    let cooldown =
+        cooldown_for(COOLDOWN_PER_POD, scheduled.len()).saturating_add(cooldown_for(COOLDOWN_PER_NODE, nodes.len()));
+    let mut plan = Plan { cooldown, requeue_after: storage_unsynced.then_some(RETRY_INTERVAL), ..Plan::default() };
+    let batch = MIN_BATCH_SIZE.max(scheduled.len() / SCHEDULED_PODS_PER_BATCH_SLOT);
+    let mut round = Round::new(node_infos, storage, &budgets, scheduled.iter().map(|pod| priority(pod)).min());
     for pod in &waiting {
         // Only bound pods count towards the batch, so that unschedulable pods do not block other pods.
         if round.bindings.len() >= batch {
-            plan.wake(Duration::ZERO);
+            plan.requeue(Duration::ZERO);
             break;
         }
-        round.place(pod, placed.len().saturating_add(round.bindings.len()), now);
+        round.schedule(pod, scheduled.len().saturating_add(round.bindings.len()), now);
     }
-    if round.has_unfit {
-        plan.wake(RETRY);
+    if round.has_unschedulable {
+        plan.requeue(RETRY_INTERVAL);
     }
     plan.actions = round.reports;
     // Write a preemptor's nomination before evicting its victims, so that a restarted scheduler does not evict more
     // pods.
-    let together = [round.evictions, round.bindings].into_iter().filter(|actions| !actions.is_empty());
-    plan.actions.extend(together.map(Action::AtOnce));
+    let batches = [round.evictions, round.bindings].into_iter().filter(|actions| !actions.is_empty());
+    plan.actions.extend(batches.map(Action::Concurrent));
     plan
 }

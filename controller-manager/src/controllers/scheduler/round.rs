@@ -5,31 +5,31 @@ use std::sync::Arc;
 
 use jiff::Timestamp;
 use squall_api::core::v1::{Pod, PodCondition};
-use squall_api::happening::{EventType, Happening, ObjectId};
+use squall_api::event_record::{EventRecord, EventType, ObjectId};
 use squall_api::kinds::{pod_condition, set_pod_condition};
 use squall_api::policy::v1::PodDisruptionBudget;
 
-use super::fit::{self, Unfit};
-use super::needs::Needs;
+use super::fit::{self, FitError};
+use super::node_info::NodeInfo;
+use super::pod_info::PodInfo;
 use super::preemption::{self, priority};
-use super::room::Room;
 use super::storage::Storage;
 use crate::runtime::Action;
 
 /// The node state after the placements so far, and the resulting actions.
 pub struct Round<'a> {
-    rooms: Vec<Room<'a>>,
+    node_infos: Vec<NodeInfo<'a>>,
     storage: Storage,
     budgets: &'a [Arc<PodDisruptionBudget>],
     /// The lowest priority of any scheduled pod.
-    lowest: Option<i32>,
+    lowest_priority: Option<i32>,
     /// The UIDs of the pods evicted in this round.
-    ended: HashSet<&'a str>,
+    evicted: HashSet<&'a str>,
     /// The UIDs of the controllers for whose pods preemption failed. Their other pods are identical, so they are
     /// skipped.
-    hopeless: HashSet<&'a str>,
+    preemption_failed: HashSet<&'a str>,
     /// Whether no scheduled pod has anti-affinity.
-    is_sociable: bool,
+    no_anti_affinity: bool,
     /// Status updates and events for unschedulable pods.
     pub reports: Vec<Action>,
     /// The evictions of preemption victims.
@@ -37,99 +37,105 @@ pub struct Round<'a> {
     /// Pod bindings, and the volume writes that must precede a binding.
     pub bindings: Vec<Action>,
     /// Whether any pod was unschedulable.
-    pub has_unfit: bool,
+    pub has_unschedulable: bool,
 }
 
 impl<'a> Round<'a> {
     /// Starts a round with the given nodes and their pods.
     pub fn new(
-        rooms: Vec<Room<'a>>,
+        node_infos: Vec<NodeInfo<'a>>,
         storage: Storage,
         budgets: &'a [Arc<PodDisruptionBudget>],
-        lowest: Option<i32>,
+        lowest_priority: Option<i32>,
     ) -> Self {
-        let (ended, hopeless) = (HashSet::new(), HashSet::new());
+        let (evicted, preemption_failed) = (HashSet::new(), HashSet::new());
         let (reports, evictions, bindings) = (Vec::new(), Vec::new(), Vec::new());
-        let is_sociable = rooms.iter().all(|room| room.unsociable.is_empty());
+        let no_anti_affinity = node_infos.iter().all(|node_info| node_info.pods_with_anti_affinity.is_empty());
         Self {
-            rooms,
+            node_infos,
             storage,
             budgets,
-            lowest,
-            ended,
-            hopeless,
-            is_sociable,
+            lowest_priority,
+            evicted,
+            preemption_failed,
+            no_anti_affinity,
             reports,
             evictions,
             bindings,
-            has_unfit: false,
+            has_unschedulable: false,
         }
     }
 
     /// Schedules a pod, or reports why it is unschedulable. The search starts at node `offset`.
-    pub fn place(&mut self, pod: &'a Pod, first: usize, now: Timestamp) {
-        let mut needs = Needs { is_welcome: self.is_sociable, ..Needs::of(pod) };
+    pub fn schedule(&mut self, pod: &'a Pod, offset: usize, now: Timestamp) {
+        let mut pod_info = PodInfo { skip_existing_anti_affinity: self.no_anti_affinity, ..PodInfo::new(pod) };
         let found = match self.storage.claims(pod) {
             Ok(claims) => {
-                needs.claims = claims;
-                fit::choose(&self.rooms, &needs, &self.storage, first)
+                pod_info.claims = claims;
+                fit::choose(&self.node_infos, &pod_info, &self.storage, offset)
             }
-            Err(why) => Err(Unfit { message: fit::unavailable(self.rooms.len(), &why), contended: Vec::new() }),
+            Err(cause) => Err(FitError {
+                message: fit::unavailable_message(self.node_infos.len(), &cause),
+                preemption_candidates: Vec::new(),
+            }),
         };
-        let place = match found {
-            Ok(place) => {
-                self.assign(&needs, place);
-                Some(place)
+        let index = match found {
+            Ok(index) => {
+                self.assign(&pod_info, index);
+                Some(index)
             }
-            Err(unfit) => {
-                self.has_unfit = true;
-                let nominated = self.preempt(&needs, &unfit.contended, now);
-                let name = nominated.and_then(|place| self.rooms.get(place)).map_or("", |room| room.name());
-                self.reports.extend(unschedulable(pod, unfit.message, name, now));
+            Err(error) => {
+                self.has_unschedulable = true;
+                let nominated = self.preempt(&pod_info, &error.preemption_candidates, now);
+                let name =
+                    nominated.and_then(|index| self.node_infos.get(index)).map_or("", |node_info| node_info.name());
+                self.reports.extend(unschedulable(pod, error.message, name, now));
                 nominated
             }
         };
         // Reserve capacity on a nominated node too, because the following pods have no higher priority.
-        if let Some(room) = place.and_then(|place| self.rooms.get_mut(place)) {
-            room.take(&needs);
-            self.is_sociable &= room.unsociable.is_empty();
+        if let Some(node_info) = index.and_then(|index| self.node_infos.get_mut(index)) {
+            node_info.add_pod(&pod_info);
+            self.no_anti_affinity &= node_info.pods_with_anti_affinity.is_empty();
         }
     }
 
     /// Binds a pod to its node, or first requests volumes on that node for its unbound claims.
-    fn assign(&mut self, needs: &Needs<'a>, place: usize) {
-        let Some(room) = self.rooms.get(place) else { return };
-        if needs.claims.are_incomplete() {
-            self.bindings.extend(self.storage.assign(&needs.claims, room.node));
+    fn assign(&mut self, pod_info: &PodInfo<'a>, index: usize) {
+        let Some(node_info) = self.node_infos.get(index) else { return };
+        if pod_info.claims.has_unbound() {
+            self.bindings.extend(self.storage.assign(&pod_info.claims, node_info.node));
         } else {
-            self.bindings.push(bind(needs.pod, room.name()));
+            self.bindings.push(bind(pod_info.pod, node_info.name()));
         }
     }
 
     /// Evicts lower-priority pods if that lets the pod fit. Returns the index of the nominated node.
-    fn preempt(&mut self, needs: &Needs<'a>, contended: &[usize], now: Timestamp) -> Option<usize> {
-        let pod = needs.pod;
-        let is_lowest = self.lowest.is_none_or(|lowest| priority(pod) <= lowest);
-        if contended.is_empty() || is_lowest || self.hopeless.contains(needs.owner) {
+    fn preempt(&mut self, pod_info: &PodInfo<'a>, candidates: &[usize], now: Timestamp) -> Option<usize> {
+        let pod = pod_info.pod;
+        let is_lowest = self.lowest_priority.is_none_or(|lowest_priority| priority(pod) <= lowest_priority);
+        if candidates.is_empty() || is_lowest || self.preemption_failed.contains(pod_info.owner) {
             return None;
         }
-        if !preemption::may_preempt(pod, &self.rooms, contended) {
-            return self.rooms.iter().position(|room| room.name() == pod.status.nominated_node_name);
+        if !preemption::may_preempt(pod, &self.node_infos, candidates) {
+            return self.node_infos.iter().position(|node_info| node_info.name() == pod.status.nominated_node_name);
         }
-        let Some(victims) = preemption::victims(&mut self.rooms, contended, needs, &self.storage, self.budgets) else {
-            if !needs.owner.is_empty() {
-                self.hopeless.insert(needs.owner);
+        let Some(victims) =
+            preemption::select_victims(&mut self.node_infos, candidates, pod_info, &self.storage, self.budgets)
+        else {
+            if !pod_info.owner.is_empty() {
+                self.preemption_failed.insert(pod_info.owner);
             }
             return None;
         };
-        let node = self.rooms.get(victims.place)?.name();
+        let node = self.node_infos.get(victims.node_index)?.name();
         // As in Kubernetes, a victim that is already terminating is not evicted again.
         for victim in victims.pods.into_iter().filter(|victim| victim.metadata.deletion_timestamp.is_none()) {
-            if self.ended.insert(&victim.metadata.uid) {
-                self.evictions.push(preemption::end(victim, pod, node, now));
+            if self.evicted.insert(&victim.metadata.uid) {
+                self.evictions.push(preemption::evict(victim, pod, node, now));
             }
         }
-        Some(victims.place)
+        Some(victims.node_index)
     }
 }
 
@@ -141,16 +147,16 @@ fn bind(pod: &Pod, node: &str) -> Action {
     Action::WithEvent { action: Box::new(action), done, failed: None }
 }
 
-fn event(pod: &Pod, event_type: EventType, reason: &'static str, message: String) -> Happening {
-    Happening { object: ObjectId::of(pod), event_type, reason, message }
+fn event(pod: &Pod, event_type: EventType, reason: &'static str, message: String) -> EventRecord {
+    EventRecord { object: ObjectId::of(pod), event_type, reason, message }
 }
 
 /// Reports in the pod's status and in an event why the pod is unschedulable, and sets its nominated node. Skips what
 /// has already been reported.
 fn unschedulable(pod: &Pod, message: String, nominated: &str, now: Timestamp) -> Vec<Action> {
     let before = pod_condition(pod, "PodScheduled").filter(|condition| condition.status == "False");
-    let is_told = before.is_some_and(|condition| condition.message == message);
-    if is_told && pod.status.nominated_node_name == nominated {
+    let is_reported = before.is_some_and(|condition| condition.message == message);
+    if is_reported && pod.status.nominated_node_name == nominated {
         return Vec::new();
     }
     let mut changed = pod.clone();
@@ -164,6 +170,6 @@ fn unschedulable(pod: &Pod, message: String, nominated: &str, now: Timestamp) ->
     };
     set_pod_condition(&mut changed, condition, now);
     let event = Action::Record(event(pod, EventType::Warning, "FailedScheduling", message));
-    let event = (!is_told).then_some(event);
+    let event = (!is_reported).then_some(event);
     [Action::UpdateStatus(Box::new(changed.into()))].into_iter().chain(event).collect()
 }

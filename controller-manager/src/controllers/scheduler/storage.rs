@@ -6,17 +6,17 @@ use std::sync::Arc;
 
 use squall_api::core::v1::{Node, PersistentVolumeClaim, Pod};
 
-use super::room::Room;
-use crate::controllers::persistent_volume::binding::reserved;
-use crate::controllers::persistent_volume::cached::{find_class, find_volume, kinds, open_volumes};
-use crate::controllers::persistent_volume::class::{Class, class_of};
-use crate::controllers::persistent_volume::matching::{Search, best, size_of};
+use super::node_info::NodeInfo;
+use crate::controllers::persistent_volume::annotations::{BIND_COMPLETED, SELECTED_NODE};
+use crate::controllers::persistent_volume::binding::with_claim_ref;
+use crate::controllers::persistent_volume::cached::{find_class, find_volume, kinds, unbound_volumes};
+use crate::controllers::persistent_volume::class::{StorageClass, class_of};
+use crate::controllers::persistent_volume::matching::{Search, find_best_match, requested_size};
 use crate::controllers::persistent_volume::pods;
 use crate::controllers::persistent_volume::volume::Volume;
-use crate::controllers::persistent_volume::words::{BIND_COMPLETED, SELECTED_NODE};
 use crate::runtime::{Action, CachedKind, Caches};
 
-const EXCLUSIVE: &str = "ReadWriteOncePod";
+const READ_WRITE_ONCE_POD: &str = "ReadWriteOncePod";
 
 /// The claims of all waiting pods, with their volumes and StorageClasses.
 #[derive(Default)]
@@ -26,11 +26,11 @@ pub struct Storage {
     /// The bound and candidate volumes of the claims, by name.
     volumes: BTreeMap<String, Volume>,
     /// The StorageClasses, by name.
-    classes: HashMap<String, Class>,
+    classes: HashMap<String, StorageClass>,
     /// The nodes selected in this round, by claim UID.
-    chosen: HashMap<String, String>,
+    selected_nodes: HashMap<String, String>,
     /// The names of the volumes assigned in this round.
-    given: HashSet<String>,
+    assigned_volumes: HashSet<String>,
 }
 
 /// The claims of a schedulable pod.
@@ -43,25 +43,26 @@ pub struct Claims {
 }
 
 /// How a `WaitForFirstConsumer` claim gets its volume.
-enum Supply<'a> {
+enum VolumeSource<'a> {
     /// A node is already selected, and the binder is working on the claim.
-    Awaited,
+    InProgress,
     /// The claim is bound to this existing volume.
-    Free(&'a Volume),
+    Existing(&'a Volume),
     /// A volume is provisioned for the pod's node.
-    Made,
+    Provision,
 }
 
 impl Claims {
     /// Returns whether the pod must wait for a volume after its node is chosen.
-    pub fn are_incomplete(&self) -> bool {
+    pub fn has_unbound(&self) -> bool {
         !self.delayed.is_empty()
     }
 
     /// Returns whether another pod uses one of the `ReadWriteOncePod` claims.
-    pub fn are_in_use(&self, rooms: &[Room<'_>]) -> bool {
-        let is_exclusive =
-            |claim: &&Arc<PersistentVolumeClaim>| claim.spec.access_modes.iter().any(|mode| mode == EXCLUSIVE);
+    pub fn are_in_use(&self, node_infos: &[NodeInfo<'_>]) -> bool {
+        let is_exclusive = |claim: &&Arc<PersistentVolumeClaim>| {
+            claim.spec.access_modes.iter().any(|mode| mode == READ_WRITE_ONCE_POD)
+        };
         let exclusive: Vec<&Arc<PersistentVolumeClaim>> =
             self.bound.iter().chain(&self.delayed).filter(is_exclusive).collect();
         let uses = |pod: &&Pod| {
@@ -70,13 +71,13 @@ impl Claims {
             };
             exclusive.iter().any(of)
         };
-        !exclusive.is_empty() && rooms.iter().flat_map(|room| &room.pods).any(uses)
+        !exclusive.is_empty() && node_infos.iter().flat_map(|node_info| &node_info.pods).any(uses)
     }
 }
 
 impl Storage {
     /// Returns whether the storage caches have completed their initial sync.
-    pub fn is_known(caches: &Caches) -> bool {
+    pub fn is_synced(caches: &Caches) -> bool {
         kinds().into_iter().all(|kind| caches.reached(CachedKind::Untyped(kind)) > 0)
     }
 
@@ -86,18 +87,18 @@ impl Storage {
         for pod in waiting {
             for used in pods::claims(pod) {
                 let namespace = &pod.metadata.namespace;
-                if let Some(claim) = caches.kept(namespace, &used.name) {
+                if let Some(claim) = caches.get_as(namespace, &used.name) {
                     storage.add(claim, caches);
                 }
             }
         }
-        let is_open = |claim: &Arc<PersistentVolumeClaim>| {
+        let is_unbound = |claim: &Arc<PersistentVolumeClaim>| {
             claim.spec.volume_name.is_empty()
-                && storage.classes.get(class_of(claim)).is_some_and(|class| class.is_delayed)
+                && storage.classes.get(class_of(claim)).is_some_and(|class| class.waits_for_consumer)
         };
-        if storage.claims.values().any(is_open) {
-            let open = open_volumes(caches).into_iter().map(|volume| (volume.name().to_owned(), volume));
-            storage.volumes.extend(open);
+        if storage.claims.values().any(is_unbound) {
+            let unbound = unbound_volumes(caches).into_iter().map(|volume| (volume.name().to_owned(), volume));
+            storage.volumes.extend(unbound);
         }
         storage
     }
@@ -118,7 +119,7 @@ impl Storage {
     /// Returns the claims of a pod. Fails, in Kubernetes' wording, if the claims prevent scheduling on any node.
     pub fn claims(&self, pod: &Pod) -> Result<Claims, String> {
         let (mut claims, mut has_unbound) = (Claims::default(), false);
-        for pods::Used { name, is_ephemeral } in pods::claims(pod) {
+        for pods::PodClaim { name, is_ephemeral } in pods::claims(pod) {
             let Some(claim) = self.claims.get(&(pod.metadata.namespace.clone(), name.clone())) else {
                 let missing = format!("persistentvolumeclaim {name:?}");
                 return Err(if is_ephemeral {
@@ -129,8 +130,8 @@ impl Storage {
             };
             let volume = &claim.spec.volume_name;
             if claim.status.phase == "Lost" {
-                let why = "bound to non-existent persistentvolume";
-                return Err(format!("persistentvolumeclaim {name:?} {why} {volume:?}"));
+                let cause = "bound to non-existent persistentvolume";
+                return Err(format!("persistentvolumeclaim {name:?} {cause} {volume:?}"));
             }
             if claim.metadata.deletion_timestamp.is_some() {
                 return Err(format!("persistentvolumeclaim {name:?} is being deleted"));
@@ -138,7 +139,7 @@ impl Storage {
             if is_ephemeral {
                 pods::check_owner(pod, claim)?;
             }
-            let is_delayed = self.classes.get(class_of(claim)).is_some_and(|class| class.is_delayed);
+            let is_delayed = self.classes.get(class_of(claim)).is_some_and(|class| class.waits_for_consumer);
             match (volume.is_empty(), claim.metadata.annotations.contains_key(BIND_COMPLETED)) {
                 (false, true) => claims.bound.push(claim.clone()),
                 (true, _) if is_delayed => claims.delayed.push(claim.clone()),
@@ -149,15 +150,15 @@ impl Storage {
     }
 
     /// Returns why the pod's volumes exclude a node, in Kubernetes' wording.
-    pub fn obstacles(&self, claims: &Claims, node: &Node) -> Vec<&'static str> {
+    pub fn violations(&self, claims: &Claims, node: &Node) -> Vec<&'static str> {
         let volumes = || claims.bound.iter().map(|claim| self.volumes.get(&claim.spec.volume_name));
         let problems = [
             (
-                volumes().flatten().any(|volume| !volume.is_reached_from(node)),
+                volumes().flatten().any(|volume| !volume.is_accessible_from(node)),
                 "node(s) didn't match PersistentVolume's node affinity",
             ),
             (
-                self.supplies(&claims.delayed, node).is_none(),
+                self.volume_sources(&claims.delayed, node).is_none(),
                 "node(s) didn't find available persistent volumes to bind",
             ),
             (
@@ -165,65 +166,67 @@ impl Storage {
                 "node(s) unavailable due to one or more pvc(s) bound to non-existent pv(s)",
             ),
         ];
-        problems.into_iter().filter(|(is_one, _)| *is_one).map(|(_, reason)| reason).collect()
+        problems.into_iter().filter(|(applies, _)| *applies).map(|(_, reason)| reason).collect()
     }
 
     /// Returns how each claim gets its volume if the pod runs on `node`, or `None` if any claim cannot get a volume.
-    fn supplies<'a>(
+    fn volume_sources<'a>(
         &'a self,
         delayed: &'a [Arc<PersistentVolumeClaim>],
         node: &Node,
-    ) -> Option<Vec<(&'a PersistentVolumeClaim, Supply<'a>)>> {
+    ) -> Option<Vec<(&'a PersistentVolumeClaim, VolumeSource<'a>)>> {
         let mut claims: Vec<&PersistentVolumeClaim> = delayed.iter().map(AsRef::as_ref).collect();
         // As in Kubernetes, match the smallest claims first, so that a small claim does not take the only large volume.
-        claims.sort_by_key(|claim| size_of(claim));
+        claims.sort_by_key(|claim| requested_size(claim));
         let mut taken: HashSet<&str> = HashSet::new();
-        let mut supplies = Vec::new();
+        let mut sources = Vec::new();
         for claim in claims {
-            let chosen = self.chosen.get(&claim.metadata.uid).or_else(|| claim.metadata.annotations.get(SELECTED_NODE));
-            if let Some(chosen) = chosen {
-                if *chosen != node.metadata.name {
+            let selected_nodes =
+                self.selected_nodes.get(&claim.metadata.uid).or_else(|| claim.metadata.annotations.get(SELECTED_NODE));
+            if let Some(selected_nodes) = selected_nodes {
+                if *selected_nodes != node.metadata.name {
                     return None;
                 }
-                supplies.push((claim, Supply::Awaited));
+                sources.push((claim, VolumeSource::InProgress));
                 continue;
             }
-            let is_left = |volume: &&Volume| !self.given.contains(volume.name()) && !taken.contains(volume.name());
-            let free = best(claim, self.volumes.values().filter(is_left), Search::From(node));
+            let is_unassigned =
+                |volume: &&Volume| !self.assigned_volumes.contains(volume.name()) && !taken.contains(volume.name());
+            let free = find_best_match(claim, self.volumes.values().filter(is_unassigned), Search::ForNode(node));
             if let Some(volume) = free {
                 taken.insert(volume.name());
-                supplies.push((claim, Supply::Free(volume)));
+                sources.push((claim, VolumeSource::Existing(volume)));
                 continue;
             }
             let class = self.classes.get(class_of(claim))?;
-            if !class.makes_volumes() || !class.allows(node) {
+            if !class.can_provision() || !class.allows(node) {
                 return None;
             }
-            supplies.push((claim, Supply::Made));
+            sources.push((claim, VolumeSource::Provision));
         }
-        Some(supplies)
+        Some(sources)
     }
 
     /// Assigns volumes to a pod's claims for the chosen node. Returns the writes that trigger the binder.
     pub fn assign(&mut self, claims: &Claims, node: &Node) -> Vec<Action> {
-        let (mut actions, mut given, mut chosen) = (Vec::new(), Vec::new(), Vec::new());
-        for (claim, supply) in self.supplies(&claims.delayed, node).unwrap_or_default() {
-            match supply {
-                Supply::Awaited => continue,
-                Supply::Free(volume) => {
-                    actions.extend(reserved(volume, claim).map(|volume| Action::Update(Box::new(volume))));
-                    given.push(volume.name().to_owned());
+        let (mut actions, mut assigned_volumes, mut selected_nodes) = (Vec::new(), Vec::new(), Vec::new());
+        for (claim, source) in self.volume_sources(&claims.delayed, node).unwrap_or_default() {
+            match source {
+                VolumeSource::InProgress => continue,
+                VolumeSource::Existing(volume) => {
+                    actions.extend(with_claim_ref(volume, claim).map(|volume| Action::Update(Box::new(volume))));
+                    assigned_volumes.push(volume.name().to_owned());
                 }
-                Supply::Made => {
+                VolumeSource::Provision => {
                     let mut changed = claim.clone();
                     changed.metadata.annotations.insert(SELECTED_NODE.to_owned(), node.metadata.name.clone());
                     actions.push(Action::Update(Box::new(changed.into())));
                 }
             }
-            chosen.push((claim.metadata.uid.clone(), node.metadata.name.clone()));
+            selected_nodes.push((claim.metadata.uid.clone(), node.metadata.name.clone()));
         }
-        self.given.extend(given);
-        self.chosen.extend(chosen);
+        self.assigned_volumes.extend(assigned_volumes);
+        self.selected_nodes.extend(selected_nodes);
         actions
     }
 }
@@ -231,16 +234,16 @@ impl Storage {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::controllers::scheduler::tests::{node, plain, pod};
+    use crate::controllers::scheduler::tests::{node, plain_nodes, pod};
     use crate::controllers::scheduler::{Observed, plan};
     use jiff::Timestamp;
     use serde_json::{Value, json};
     use squall_api::Object;
 
-    fn claim(name: &str, annotation: &str, more: &Value) -> PersistentVolumeClaim {
+    fn claim(name: &str, annotation: &str, overrides: &Value) -> PersistentVolumeClaim {
         let mut json = json!({"metadata": {"name": name, "namespace": "default", "uid": name, "annotations": {annotation: "yes"}},
             "spec": {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}}});
-        json.as_object_mut().unwrap().extend(more.as_object().unwrap().clone());
+        json.as_object_mut().unwrap().extend(overrides.as_object().unwrap().clone());
         serde_json::from_value(json).unwrap()
     }
 
@@ -259,9 +262,12 @@ mod tests {
 
     /// Builds a [`Storage`] in which class `new` waits for the first consumer and class `now` binds immediately.
     fn storage(claims: Vec<PersistentVolumeClaim>, volumes: Vec<Volume>) -> Storage {
-        let class = |name: &str, is_delayed| {
+        let class = |name: &str, waits_for_consumer| {
             let provisioner = "example.com/p".to_owned();
-            (name.to_owned(), Class { name: name.to_owned(), provisioner, is_delayed, ..Class::default() })
+            (
+                name.to_owned(),
+                StorageClass { name: name.to_owned(), provisioner, waits_for_consumer, ..StorageClass::default() },
+            )
         };
         let key = |claim: &PersistentVolumeClaim| (claim.metadata.namespace.clone(), claim.metadata.name.clone());
         Storage {
@@ -279,66 +285,66 @@ mod tests {
 
     /// Returns the planned writes, and the reason why a pod is unschedulable.
     fn planned(storage: Storage, waiting: Vec<Arc<Pod>>) -> (Vec<Action>, String) {
-        let observed = Observed { nodes: plain(&["a", "b"]), waiting, storage, ..Observed::default() };
-        let (mut writes, mut why) = (Vec::new(), String::new());
+        let observed = Observed { nodes: plain_nodes(&["a", "b"]), waiting, storage, ..Observed::default() };
+        let (mut writes, mut cause) = (Vec::new(), String::new());
         for action in plan(observed, Timestamp::UNIX_EPOCH).actions {
             match action {
-                Action::AtOnce(actions) => writes.extend(actions),
-                Action::Record(event) => why = event.message,
+                Action::Concurrent(actions) => writes.extend(actions),
+                Action::Record(event) => cause = event.message,
                 _ => {}
             }
         }
-        (writes, why)
+        (writes, cause)
     }
 
     #[test]
-    fn a_pod_says_which_claim_it_waits_for() {
+    fn pod_reports_claim_that_blocks_scheduling() {
         let now = json!({"spec": {"storageClassName": "now"}});
         let lost = json!({"spec": {"volumeName": "v"}, "status": {"phase": "Lost"}});
-        let going =
+        let terminating =
             json!({"metadata": {"name": "c", "namespace": "default", "deletionTimestamp": "2020-01-01T00:00:00Z"}});
         for (claims, reason) in [
             (vec![], "persistentvolumeclaim \"c\" not found"),
             (vec![claim("c", "a", &now)], "pod has unbound immediate PersistentVolumeClaims"),
             (vec![claim("c", "a", &lost)], "persistentvolumeclaim \"c\" bound to non-existent persistentvolume \"v\""),
-            (vec![claim("c", "a", &going)], "persistentvolumeclaim \"c\" is being deleted"),
+            (vec![claim("c", "a", &terminating)], "persistentvolumeclaim \"c\" is being deleted"),
             (
                 vec![bound("c", "ReadWriteOnce")],
                 "2 node(s) unavailable due to one or more pvc(s) bound to non-existent pv(s)",
             ),
         ] {
-            let (writes, why) = planned(storage(claims, Vec::new()), vec![with_claim("1", "c")]);
-            assert_eq!((writes.len(), why), (0, format!("0/2 nodes are available: {reason}.")));
+            let (writes, cause) = planned(storage(claims, Vec::new()), vec![with_claim("1", "c")]);
+            assert_eq!((writes.len(), cause), (0, format!("0/2 nodes are available: {reason}.")));
         }
         let ephemeral = json!([{"name": "v", "ephemeral": {"volumeClaimTemplate": {"spec": {}}}}]);
-        let (_, why) =
+        let (_, cause) =
             planned(storage(Vec::new(), Vec::new()), vec![pod("p", json!({"spec": {"volumes": ephemeral}}))]);
-        let wanted = "waiting for ephemeral volume controller to create the persistentvolumeclaim \"p-v\"";
-        assert_eq!(why, format!("0/2 nodes are available: {wanted}."));
+        let expected = "waiting for ephemeral volume controller to create the persistentvolumeclaim \"p-v\"";
+        assert_eq!(cause, format!("0/2 nodes are available: {expected}."));
     }
 
     #[test]
-    fn a_pod_goes_where_its_volume_is() {
+    fn pod_is_scheduled_where_its_volume_is_accessible() {
         let claims = || storage(vec![bound("c", "ReadWriteOnce")], vec![volume("c", "b")]);
         let (writes, _) = planned(claims(), vec![with_claim("1", "c")]);
         let [Action::WithEvent { action, .. }] = writes.as_slice() else { unreachable!("{writes:?}") };
         assert!(matches!(action.as_ref(), Action::Bind { node, .. } if node == "b"), "{action:?}");
         assert_eq!(
-            claims().obstacles(&claims().claims(&with_claim("1", "c")).unwrap(), &node("a", json!({}))),
+            claims().violations(&claims().claims(&with_claim("1", "c")).unwrap(), &node("a", json!({}))),
             ["node(s) didn't match PersistentVolume's node affinity"]
         );
     }
 
     #[test]
-    fn the_first_pod_decides_where_a_volume_is_made() {
+    fn first_consumer_selects_node_for_volume() {
         let new = json!({"spec": {"storageClassName": "new", "resources": {"requests": {"storage": "1Gi"}}}});
         let waiting = || vec![with_claim("1", "c"), with_claim("2", "c")];
-        let (writes, why) = planned(storage(vec![claim("c", "a", &new)], Vec::new()), waiting());
+        let (writes, cause) = planned(storage(vec![claim("c", "a", &new)], Vec::new()), waiting());
         let [Action::Update(written)] = writes.as_slice() else { unreachable!("{writes:?}") };
-        assert_eq!((written.meta().annotations.contains_key(SELECTED_NODE), why.as_str()), (true, ""));
+        assert_eq!((written.meta().annotations.contains_key(SELECTED_NODE), cause.as_str()), (true, ""));
         let selected = PersistentVolumeClaim::try_from(written.as_ref().clone()).unwrap();
-        let (writes, why) = planned(storage(vec![selected], Vec::new()), waiting());
-        assert_eq!((writes.len(), why.as_str()), (0, ""), "both wait for the volume");
+        let (writes, cause) = planned(storage(vec![selected], Vec::new()), waiting());
+        assert_eq!((writes.len(), cause.as_str()), (0, ""), "both wait for the volume");
         // An existing matching volume is preferred over provisioning.
         let (writes, _) = planned(
             storage(vec![claim("c", "a", &new)], vec![volume("free-a", "a"), volume("free-b", "b")]),
@@ -349,11 +355,11 @@ mod tests {
     }
 
     #[test]
-    fn a_claim_for_one_pod_is_for_one_pod() {
-        let storage = storage(vec![bound("c", EXCLUSIVE)], vec![volume("c", "a")]);
-        let (writes, why) = planned(storage, vec![with_claim("1", "c"), with_claim("2", "c")]);
+    fn read_write_once_pod_claim_admits_one_pod() {
+        let storage = storage(vec![bound("c", READ_WRITE_ONCE_POD)], vec![volume("c", "a")]);
+        let (writes, cause) = planned(storage, vec![with_claim("1", "c"), with_claim("2", "c")]);
         let reason = "2 node(s) unavailable due to PersistentVolumeClaim with ReadWriteOncePod access mode already in-use by \
                       another pod";
-        assert_eq!((writes.len(), why), (1, format!("0/2 nodes are available: {reason}.")));
+        assert_eq!((writes.len(), cause), (1, format!("0/2 nodes are available: {reason}.")));
     }
 }

@@ -9,7 +9,7 @@ use squall_api::core::v1::{LoadBalancerIngress, Service};
 use crate::runtime::{Action, CachedKind, Caches, Controller, Key, ObjectChange, Plan};
 
 /// Offset of the external address from the cluster IP. The two address ranges have the same size.
-const ABOVE: u32 = 16 << 8;
+const EXTERNAL_IP_OFFSET: u32 = 16 << 8;
 
 /// Assigns external addresses to services.
 pub struct ServiceController;
@@ -41,12 +41,12 @@ impl Controller for ServiceController {
         if service.spec.load_balancer_class.is_some() {
             return Plan::default();
         }
-        let wanted = ingress(&service);
-        if service.status.load_balancer.ingress == wanted {
+        let desired = ingress(&service);
+        if service.status.load_balancer.ingress == desired {
             return Plan::default();
         }
         let mut changed = service.as_ref().clone();
-        changed.status.load_balancer.ingress = wanted;
+        changed.status.load_balancer.ingress = desired;
         Plan::of(vec![Action::UpdateStatus(Box::new(changed.into()))])
     }
 }
@@ -54,7 +54,7 @@ impl Controller for ServiceController {
 /// Derives the external address from the cluster IP, which makes it unique.
 fn ingress(service: &Service) -> Vec<LoadBalancerIngress> {
     let address = service.spec.cluster_ip.parse::<Ipv4Addr>().ok().filter(|_| service.spec.r#type == "LoadBalancer");
-    let external = address.and_then(|address| u32::from(address).checked_add(ABOVE)).map(Ipv4Addr::from);
+    let external = address.and_then(|address| u32::from(address).checked_add(EXTERNAL_IP_OFFSET)).map(Ipv4Addr::from);
     external
         .map(|ip| LoadBalancerIngress { ip: ip.to_string(), ..LoadBalancerIngress::default() })
         .into_iter()
@@ -66,7 +66,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_class_of_another_controller_is_left_alone() {
+    fn service_with_load_balancer_class_is_ignored() {
         let mut service = Service::default();
         service.spec.cluster_ip = "127.64.3.7".to_owned();
         service.spec.r#type = "LoadBalancer".to_owned();

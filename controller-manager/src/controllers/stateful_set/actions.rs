@@ -5,29 +5,29 @@ use std::collections::BTreeMap;
 use squall_api::Kind;
 use squall_api::apps::v1::StatefulSet;
 use squall_api::core::v1::{PersistentVolumeClaim, Pod, PodTemplateSpec};
-use squall_api::happening::{EventType, Happening, ObjectId};
+use squall_api::event_record::{EventRecord, EventType, ObjectId};
 
-use super::claims::{self, Owners, Place};
+use super::claims::{self, ClaimOwners, Membership};
 use super::identity::{self, claim_name};
-use super::order::{Step, Wanted};
+use super::order::{DesiredState, Step};
 use super::status::Replica;
 use crate::runtime::Action;
 
 /// A pod operation and its event reasons.
-struct Act {
+struct Operation {
     verb: &'static str,
     done: &'static str,
     failed: &'static str,
 }
 
-const CREATE: Act = Act { verb: "Create", done: "SuccessfulCreate", failed: "FailedCreate" };
-const UPDATE: Act = Act { verb: "Update", done: "SuccessfulUpdate", failed: "FailedUpdate" };
-const DELETE: Act = Act { verb: "Delete", done: "SuccessfulDelete", failed: "FailedDelete" };
+const CREATE: Operation = Operation { verb: "Create", done: "SuccessfulCreate", failed: "FailedCreate" };
+const UPDATE: Operation = Operation { verb: "Update", done: "SuccessfulUpdate", failed: "FailedUpdate" };
+const DELETE: Operation = Operation { verb: "Delete", done: "SuccessfulDelete", failed: "FailedDelete" };
 
 /// The state needed to build actions.
-pub struct Actions<'a> {
+pub struct ActionBuilder<'a> {
     pub set: &'a StatefulSet,
-    pub wanted: Wanted,
+    pub desired: DesiredState,
     /// The pods of the StatefulSet, sorted by ordinal.
     pub replicas: &'a [Replica<'a>],
     /// The existing claims, by name.
@@ -38,41 +38,50 @@ pub struct Actions<'a> {
     pub newest: (&'a str, &'a PodTemplateSpec),
 }
 
-impl Actions<'_> {
+impl ActionBuilder<'_> {
     /// Returns the actions for consecutive batches of steps.
-    pub fn of(&self, steps: &[Vec<Step>]) -> Vec<Action> {
-        let actions = steps.iter().map(|steps| steps.iter().flat_map(|step| self.act(*step)).collect::<Vec<Action>>());
-        let any = actions.filter(|actions| !actions.is_empty());
-        any.map(|actions| if self.wanted.is_parallel { Action::Together(actions) } else { Action::InOrder(actions) })
+    pub fn build(&self, steps: &[Vec<Step>]) -> Vec<Action> {
+        let actions =
+            steps.iter().map(|steps| steps.iter().flat_map(|step| self.step_action(*step)).collect::<Vec<Action>>());
+        let non_empty = actions.filter(|actions| !actions.is_empty());
+        non_empty
+            .map(
+                |actions| {
+                    if self.desired.is_parallel { Action::SlowStart(actions) } else { Action::Sequential(actions) }
+                },
+            )
             .collect()
     }
 
-    fn act(&self, step: Step) -> Option<Action> {
+    fn step_action(&self, step: Step) -> Option<Action> {
         let pod = |ordinal: i32| {
-            let place = self.replicas.binary_search_by_key(&ordinal, |replica| replica.ordinal).ok()?;
-            self.replicas.get(place).map(|replica| replica.pod)
+            let index = self.replicas.binary_search_by_key(&ordinal, |replica| replica.ordinal).ok()?;
+            self.replicas.get(index).map(|replica| replica.pod)
         };
         match step {
             Step::Create(ordinal) => self.create(ordinal),
             Step::Delete(ordinal) => Some(self.delete(pod(ordinal)?)),
             Step::AddClaims(ordinal) => in_order(self.add_claims(pod(ordinal)?, ordinal)),
             Step::Correct(ordinal) => self.correct(pod(ordinal)?, ordinal),
-            Step::EntrustClaims(ordinal) => {
-                in_order(self.entrust_claims(&Owners::of(self.set, pod(ordinal)?, Place::Surplus), ordinal))
-            }
+            Step::UpdateClaimOwners(ordinal) => in_order(
+                self.update_claim_owners(&ClaimOwners::of(self.set, pod(ordinal)?, Membership::Surplus), ordinal),
+            ),
         }
     }
 
     /// Creates the claims of a pod, and then the pod.
     fn create(&self, ordinal: i32) -> Option<Action> {
-        let (revision, template) = if self.wanted.is_current(ordinal) { self.current } else { self.newest };
+        let (revision, template) = if self.desired.is_current(ordinal) { self.current } else { self.newest };
         let pod = identity::build(self.set, template, revision, ordinal);
-        let owners = Owners::of(self.set, &pod, Place::Kept);
-        if self.existing(ordinal).any(|claim| owners.is_leaving(claim)) {
+        let owners = ClaimOwners::of(self.set, &pod, Membership::Desired);
+        if self.existing_claims(ordinal).any(|claim| owners.is_pending_deletion(claim)) {
             return None;
         }
-        if let Some(going) = self.existing(ordinal).find(|claim| claim.metadata.deletion_timestamp.is_some()) {
-            let message = format!("{}pvc {} is being deleted", self.failure(&CREATE, &pod), going.metadata.name);
+        if let Some(terminating) =
+            self.existing_claims(ordinal).find(|claim| claim.metadata.deletion_timestamp.is_some())
+        {
+            let message =
+                format!("{}pvc {} is being deleted", self.failure_prefix(&CREATE, &pod), terminating.metadata.name);
             return Some(Action::Record(self.event(EventType::Warning, CREATE.failed, message)));
         }
         let mut actions = self.missing_claims(&pod, &owners, ordinal);
@@ -93,9 +102,9 @@ impl Actions<'_> {
 
     /// Creates a pod's missing claims, and corrects the owners of its existing claims.
     fn add_claims(&self, pod: &Pod, ordinal: i32) -> Vec<Action> {
-        let owners = Owners::of(self.set, pod, Place::Kept);
+        let owners = ClaimOwners::of(self.set, pod, Membership::Desired);
         let mut actions = self.missing_claims(pod, &owners, ordinal);
-        let foreign = self.existing(ordinal).filter(|claim| owners.is_foreign(claim));
+        let foreign = self.existing_claims(ordinal).filter(|claim| owners.has_other_controller(claim));
         actions.extend(foreign.map(|claim| {
             let message = format!(
                 "PersistentVolumeClaim {} has a conflicting OwnerReference that acts as a manging controller, the retention \
@@ -104,13 +113,13 @@ impl Actions<'_> {
             );
             Action::Record(self.event(EventType::Warning, "ConflictingController", message))
         }));
-        actions.extend(self.entrust_claims(&owners, ordinal));
+        actions.extend(self.update_claim_owners(&owners, ordinal));
         actions
     }
 
     /// Corrects a pod's labels and volumes, and the owners of its claims.
     fn correct(&self, pod: &Pod, ordinal: i32) -> Option<Action> {
-        let mut actions = self.entrust_claims(&Owners::of(self.set, pod, Place::Kept), ordinal);
+        let mut actions = self.update_claim_owners(&ClaimOwners::of(self.set, pod, Membership::Desired), ordinal);
         if let Some(corrected) = identity::corrected(self.set, pod, ordinal) {
             actions.push(Action::Update(Box::new(corrected.into())));
         }
@@ -118,12 +127,12 @@ impl Actions<'_> {
     }
 
     /// Corrects the owner references of a pod's existing claims.
-    fn entrust_claims(&self, owners: &Owners, ordinal: i32) -> Vec<Action> {
-        let corrected = self.existing(ordinal).filter_map(|claim| Some((claim, owners.corrected(claim)?)));
+    fn update_claim_owners(&self, owners: &ClaimOwners, ordinal: i32) -> Vec<Action> {
+        let corrected = self.existing_claims(ordinal).filter_map(|claim| Some((claim, owners.corrected(claim)?)));
         corrected.map(|(claim, owners)| Action::SetOwners { object: Box::new(claim.clone().into()), owners }).collect()
     }
 
-    fn missing_claims(&self, pod: &Pod, owners: &Owners, ordinal: i32) -> Vec<Action> {
+    fn missing_claims(&self, pod: &Pod, owners: &ClaimOwners, ordinal: i32) -> Vec<Action> {
         let claims =
             self.set.spec.volume_claim_templates.iter().map(|template| claims::build(self.set, template, ordinal));
         let missing = claims.filter(|claim| !self.claims.contains_key(&claim.metadata.name));
@@ -132,9 +141,9 @@ impl Actions<'_> {
                 if let Some(owners) = owners.corrected(&claim) {
                     claim.metadata.owner_references = owners;
                 }
-                let (claimed, pod, set) = (&claim.metadata.name, &pod.metadata.name, &self.set.metadata.name);
-                let done = format!("Create Claim {claimed} Pod {pod} in StatefulSet {set} success");
-                let failed = format!("Create Claim {claimed} for Pod {pod} in StatefulSet {set} failed error: ");
+                let (claim_name, pod, set) = (&claim.metadata.name, &pod.metadata.name, &self.set.metadata.name);
+                let done = format!("Create Claim {claim_name} Pod {pod} in StatefulSet {set} success");
+                let failed = format!("Create Claim {claim_name} for Pod {pod} in StatefulSet {set} failed error: ");
                 Action::WithEvent {
                     done: self.event(EventType::Normal, CREATE.done, done),
                     failed: Some(self.event(EventType::Warning, CREATE.failed, failed)),
@@ -145,32 +154,35 @@ impl Actions<'_> {
     }
 
     /// Returns the existing claims of the pod with this ordinal.
-    fn existing(&self, ordinal: i32) -> impl Iterator<Item = &PersistentVolumeClaim> {
+    fn existing_claims(&self, ordinal: i32) -> impl Iterator<Item = &PersistentVolumeClaim> {
         let (set, templates) = (&self.set.metadata.name, &self.set.spec.volume_claim_templates);
         let name = move |template: &PersistentVolumeClaim| claim_name(&template.metadata.name, set, ordinal);
         templates.iter().filter_map(move |template| self.claims.get(&name(template)))
     }
 
-    fn event(&self, event_type: EventType, reason: &'static str, message: String) -> Happening {
-        Happening { object: ObjectId::of(self.set), event_type, reason, message }
+    fn event(&self, event_type: EventType, reason: &'static str, message: String) -> EventRecord {
+        EventRecord { object: ObjectId::of(self.set), event_type, reason, message }
     }
 
-    fn failure(&self, act: &Act, pod: &Pod) -> String {
-        format!("{} Pod {} in StatefulSet {} failed error: ", act.verb, pod.metadata.name, self.set.metadata.name)
+    fn failure_prefix(&self, step_action: &Operation, pod: &Pod) -> String {
+        format!(
+            "{} Pod {} in StatefulSet {} failed error: ",
+            step_action.verb, pod.metadata.name, self.set.metadata.name
+        )
     }
 
     /// Runs a pod's actions in order, and records an event for the result.
-    fn with_events(&self, act: &Act, pod: &Pod, actions: Vec<Action>) -> Action {
+    fn with_events(&self, step_action: &Operation, pod: &Pod, actions: Vec<Action>) -> Action {
         let (pod_name, set) = (&pod.metadata.name, &self.set.metadata.name);
-        let done = format!("{} Pod {pod_name} in StatefulSet {set} successful", act.verb);
+        let done = format!("{} Pod {pod_name} in StatefulSet {set} successful", step_action.verb);
         Action::WithEvent {
-            action: Box::new(Action::InOrder(actions)),
-            done: self.event(EventType::Normal, act.done, done),
-            failed: Some(self.event(EventType::Warning, act.failed, self.failure(act, pod))),
+            action: Box::new(Action::Sequential(actions)),
+            done: self.event(EventType::Normal, step_action.done, done),
+            failed: Some(self.event(EventType::Warning, step_action.failed, self.failure_prefix(step_action, pod))),
         }
     }
 }
 
 fn in_order(actions: Vec<Action>) -> Option<Action> {
-    (!actions.is_empty()).then_some(Action::InOrder(actions))
+    (!actions.is_empty()).then_some(Action::Sequential(actions))
 }

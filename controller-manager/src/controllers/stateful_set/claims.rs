@@ -12,9 +12,9 @@ const DELETE: &str = "Delete";
 
 /// Whether a pod is within the StatefulSet's desired ordinals.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Place {
+pub enum Membership {
     /// The pod is within the desired ordinals.
-    Kept,
+    Desired,
     /// The pod is being removed by a scale-down.
     Surplus,
 }
@@ -30,38 +30,38 @@ pub fn build(set: &StatefulSet, template: &PersistentVolumeClaim, ordinal: i32) 
 }
 
 /// The possible owners of a pod's claims, according to the StatefulSet's retention policy.
-pub struct Owners {
+pub struct ClaimOwners {
     set: OwnerReference,
     pod: OwnerReference,
     /// The owner that the claims should have, or `None` if they are retained.
-    wanted: Option<OwnerReference>,
+    desired: Option<OwnerReference>,
     /// Whether both `whenDeleted` and `whenScaled` retain the claims.
     is_retained: bool,
     /// Whether `whenScaled` is `Delete`.
-    is_scaled: bool,
+    deletes_when_scaled: bool,
 }
 
-impl Owners {
+impl ClaimOwners {
     /// Returns the owners for the claims of a pod. The pod does not need to exist yet.
-    pub fn of(set: &StatefulSet, pod: &Pod, place: Place) -> Self {
+    pub fn of(set: &StatefulSet, pod: &Pod, membership: Membership) -> Self {
         let policy = set.spec.persistent_volume_claim_retention_policy.clone().unwrap_or_default();
-        let (is_scaled, is_deleted) = (policy.when_scaled == DELETE, policy.when_deleted == DELETE);
+        let (deletes_when_scaled, deletes_when_deleted) = (policy.when_scaled == DELETE, policy.when_deleted == DELETE);
         let (set, pod) = (meta::controller_reference(set), meta::controller_reference(pod));
-        let wanted = match place {
-            Place::Surplus if is_scaled => Some(pod.clone()),
-            _ => is_deleted.then(|| set.clone()),
+        let desired = match membership {
+            Membership::Surplus if deletes_when_scaled => Some(pod.clone()),
+            _ => deletes_when_deleted.then(|| set.clone()),
         };
-        Self { set, pod, wanted, is_retained: !is_scaled && !is_deleted, is_scaled }
+        Self { set, pod, desired, is_retained: !deletes_when_scaled && !deletes_when_deleted, deletes_when_scaled }
     }
 
     /// Returns whether the claim is about to be deleted with a previous pod of the same name. The new pod must wait for
     /// a new claim.
-    pub fn is_leaving(&self, claim: &PersistentVolumeClaim) -> bool {
-        self.is_scaled && has_stale(claim, &self.pod)
+    pub fn is_pending_deletion(&self, claim: &PersistentVolumeClaim) -> bool {
+        self.deletes_when_scaled && has_stale(claim, &self.pod)
     }
 
     /// Returns whether another controller owns the claim, in which case the retention policy is ignored.
-    pub fn is_foreign(&self, claim: &PersistentVolumeClaim) -> bool {
+    pub fn has_other_controller(&self, claim: &PersistentVolumeClaim) -> bool {
         let is_other = |owner: &&OwnerReference| !is_same(owner, &self.set) && !is_same(owner, &self.pod);
         let mut others = claim.metadata.owner_references.iter().filter(is_other);
         !self.is_retained && others.any(|owner| owner.controller == Some(true))
@@ -75,12 +75,12 @@ impl Owners {
         }
         let owners = &claim.metadata.owner_references;
         let others = owners.iter().filter(|owner| !is_same(owner, &self.set) && !is_same(owner, &self.pod));
-        let ours = self.wanted.iter().filter(|_| !self.is_foreign(claim));
-        let wanted: Vec<OwnerReference> = others.chain(ours).cloned().collect();
-        let has = |wanted: &OwnerReference| {
-            owners.iter().any(|owner| owner.uid == wanted.uid && owner.controller == wanted.controller)
+        let own = self.desired.iter().filter(|_| !self.has_other_controller(claim));
+        let desired: Vec<OwnerReference> = others.chain(own).cloned().collect();
+        let has = |desired: &OwnerReference| {
+            owners.iter().any(|owner| owner.uid == desired.uid && owner.controller == desired.controller)
         };
-        (wanted.len() != owners.len() || !wanted.iter().all(has)).then_some(wanted)
+        (desired.len() != owners.len() || !desired.iter().all(has)).then_some(desired)
     }
 }
 
@@ -123,53 +123,60 @@ mod tests {
     }
 
     /// Returns the UIDs of the claim's owners after correction.
-    fn owners(owners: &Owners, claim: &PersistentVolumeClaim) -> String {
+    fn owners(owners: &ClaimOwners, claim: &PersistentVolumeClaim) -> String {
         let owners = owners.corrected(claim).unwrap_or_else(|| claim.metadata.owner_references.clone());
         owners.into_iter().map(|owner| owner.uid).collect::<Vec<_>>().join(" ")
     }
 
     #[test]
-    fn each_policy_has_its_owner() {
-        for (when_deleted, when_scaled, kept, surplus) in [
+    fn retention_policy_determines_claim_owner() {
+        for (when_deleted, when_scaled, when_desired, surplus) in [
             ("Retain", "Retain", "", ""),
             ("Delete", "Retain", "set", "set"),
             ("Retain", "Delete", "", "pod"),
             ("Delete", "Delete", "set", "pod"),
         ] {
             let set = set(when_deleted, when_scaled);
-            for (place, expected) in [(Place::Kept, kept), (Place::Surplus, surplus)] {
-                let wanted = Owners::of(&set, &pod("pod"), place);
-                for before in [vec![], vec![wanted.set.clone()], vec![wanted.pod.clone()]] {
+            for (membership, expected) in [(Membership::Desired, when_desired), (Membership::Surplus, surplus)] {
+                let desired = ClaimOwners::of(&set, &pod("pod"), membership);
+                for before in [vec![], vec![desired.set.clone()], vec![desired.pod.clone()]] {
                     let claim = claim(before);
-                    assert_eq!(owners(&wanted, &claim), expected, "{when_deleted} {when_scaled} {place:?} {claim:?}");
+                    assert_eq!(
+                        owners(&desired, &claim),
+                        expected,
+                        "{when_deleted} {when_scaled} {membership:?} {claim:?}"
+                    );
                 }
             }
         }
     }
 
     #[test]
-    fn claims_of_others_keep_their_owners() {
+    fn claim_with_other_controller_keeps_its_owners() {
         let set = set("Delete", "Delete");
-        let ours = Owners::of(&set, &pod("pod"), Place::Kept);
+        let own = ClaimOwners::of(&set, &pod("pod"), Membership::Desired);
         let other = |controller| OwnerReference {
             kind: "Backup".to_owned(),
             uid: "other".to_owned(),
             controller: Some(controller),
             ..OwnerReference::default()
         };
-        assert_eq!(owners(&ours, &claim(vec![other(false)])), "other set");
-        assert_eq!(owners(&ours, &claim(vec![other(true)])), "other");
-        assert_eq!(owners(&ours, &claim(vec![other(true), ours.set.clone()])), "other");
-        assert!(ours.is_foreign(&claim(vec![other(true)])) && !ours.is_foreign(&claim(vec![other(false)])));
+        assert_eq!(owners(&own, &claim(vec![other(false)])), "other set");
+        assert_eq!(owners(&own, &claim(vec![other(true)])), "other");
+        assert_eq!(owners(&own, &claim(vec![other(true), own.set.clone()])), "other");
+        assert!(
+            own.has_other_controller(&claim(vec![other(true)]))
+                && !own.has_other_controller(&claim(vec![other(false)]))
+        );
     }
 
     /// In Kubernetes, a pod that was recreated before its old claim was deleted lost its volume while running.
     #[test]
-    fn a_claim_that_goes_with_an_earlier_pod_is_left_alone() {
+    fn claim_owned_by_earlier_pod_is_not_modified() {
         let set = set("Retain", "Delete");
-        let leaving = claim(vec![Owners::of(&set, &pod("earlier"), Place::Surplus).pod]);
-        let next = Owners::of(&set, &pod(""), Place::Kept);
-        assert!(next.is_leaving(&leaving) && next.corrected(&leaving).is_none());
-        assert!(!next.is_leaving(&claim(vec![])));
+        let stale = claim(vec![ClaimOwners::of(&set, &pod("earlier"), Membership::Surplus).pod]);
+        let next = ClaimOwners::of(&set, &pod(""), Membership::Desired);
+        assert!(next.is_pending_deletion(&stale) && next.corrected(&stale).is_none());
+        assert!(!next.is_pending_deletion(&claim(vec![])));
     }
 }

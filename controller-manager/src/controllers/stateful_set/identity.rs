@@ -6,9 +6,9 @@ use squall_api::core::v1::{PersistentVolumeClaimVolumeSource, Pod, PodTemplateSp
 use squall_api::meta;
 
 /// The label that holds the pod's name, so that a Service can select a single pod.
-const POD_NAME: &str = "statefulset.kubernetes.io/pod-name";
+const POD_NAME_LABEL: &str = "statefulset.kubernetes.io/pod-name";
 /// The label that holds the pod's ordinal.
-const POD_INDEX: &str = "apps.kubernetes.io/pod-index";
+const POD_INDEX_LABEL: &str = "apps.kubernetes.io/pod-index";
 
 /// Returns the name of the pod with this ordinal.
 pub fn pod_name(set: &str, ordinal: i32) -> String {
@@ -47,11 +47,11 @@ pub fn build(set: &StatefulSet, template: &PodTemplateSpec, revision: &str, ordi
 
 /// Returns the pod with the labels and volumes for its ordinal, or `None` if they are already correct.
 pub fn corrected(set: &StatefulSet, pod: &Pod, ordinal: i32) -> Option<Pod> {
-    let has_name = pod.metadata.labels.get(POD_NAME) == Some(&pod.metadata.name);
-    let has_volumes = volumes(set, ordinal).all(|wanted| {
+    let has_name = pod.metadata.labels.get(POD_NAME_LABEL) == Some(&pod.metadata.name);
+    let has_volumes = volumes(set, ordinal).all(|desired| {
         let claim =
             |volume: &Volume| volume.volume_source.persistent_volume_claim.clone().map(|claim| claim.claim_name);
-        pod.spec.volumes.iter().any(|volume| volume.name == wanted.name && claim(volume) == claim(&wanted))
+        pod.spec.volumes.iter().any(|volume| volume.name == desired.name && claim(volume) == claim(&desired))
     });
     if has_name && has_volumes {
         return None;
@@ -66,8 +66,8 @@ pub fn corrected(set: &StatefulSet, pod: &Pod, ordinal: i32) -> Option<Pod> {
 
 fn set_labels(pod: &mut Pod, ordinal: i32) {
     let metadata = &mut pod.metadata;
-    metadata.labels.insert(POD_NAME.to_owned(), metadata.name.clone());
-    metadata.labels.insert(POD_INDEX.to_owned(), ordinal.to_string());
+    metadata.labels.insert(POD_NAME_LABEL.to_owned(), metadata.name.clone());
+    metadata.labels.insert(POD_INDEX_LABEL.to_owned(), ordinal.to_string());
 }
 
 /// Adds the volumes for the pod's claims, replacing volumes with the same names.
@@ -96,7 +96,7 @@ mod tests {
     use squall_api::core::v1::PersistentVolumeClaim;
 
     #[test]
-    fn only_the_names_that_the_set_gives_have_an_ordinal() {
+    fn only_canonical_pod_names_have_ordinal() {
         for (pod, ordinal) in [
             ("db-0", Some(0)),
             ("db-12", Some(12)),
@@ -114,7 +114,7 @@ mod tests {
     }
 
     #[test]
-    fn a_pod_has_its_labels_its_host_name_and_its_volumes() {
+    fn pod_has_identity_labels_hostname_and_volumes() {
         let mut set = StatefulSet::default();
         set.metadata.name = "db".to_owned();
         set.spec.service_name = "databases".to_owned();
@@ -127,7 +127,7 @@ mod tests {
         set.spec.template.spec.volumes = vec![named("tmp"), named("logs")];
         let pod = build(&set, &set.spec.template, "db-1", 2);
         assert_eq!((pod.spec.hostname.as_str(), pod.spec.subdomain.as_str()), ("db-2", "databases"));
-        let labels = [(POD_INDEX, "2"), (REVISION_LABEL, "db-1"), (POD_NAME, "db-2")];
+        let labels = [(POD_INDEX_LABEL, "2"), (REVISION_LABEL, "db-1"), (POD_NAME_LABEL, "db-2")];
         let found = pod.metadata.labels.iter().map(|(key, value)| (key.as_str(), value.as_str()));
         assert_eq!(found.collect::<Vec<_>>(), labels);
         let claim = |volume: &Volume| match &volume.volume_source.persistent_volume_claim {
@@ -138,7 +138,7 @@ mod tests {
         assert_eq!(volumes, ["data=data-db-2", "logs=logs-db-2", "tmp"]);
         assert_eq!(corrected(&set, &pod, 2), None);
         let mut changed = pod.clone();
-        changed.metadata.labels.remove(POD_NAME);
+        changed.metadata.labels.remove(POD_NAME_LABEL);
         changed.spec.volumes.remove(0);
         assert_eq!(corrected(&set, &changed, 2), Some(pod));
     }

@@ -7,15 +7,15 @@
 mod actions;
 mod claims;
 #[cfg(test)]
-mod every_case;
+mod exhaustive_tests;
 mod identity;
 mod order;
 mod plan;
+#[cfg(test)]
+mod simulation;
 mod status;
 #[cfg(test)]
 mod traces;
-#[cfg(test)]
-mod world;
 
 use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
@@ -29,20 +29,20 @@ use squall_api::metav1::v1::ObjectMeta;
 use squall_api::{Kind, meta};
 use squall_process::Timing;
 
-use super::availability::Seen;
+use super::availability::ReadinessTracker;
 use super::revisions;
 use crate::runtime::{Caches, Controller, Key, ObjectChange, Plan};
 
 /// Runs the pods of StatefulSets.
 pub struct StatefulSetController {
     timing: Timing,
-    seen: Seen,
+    readiness: ReadinessTracker,
 }
 
 impl StatefulSetController {
     /// Creates a controller that has not observed any pod.
     pub fn new(timing: Timing) -> Self {
-        Self { timing, seen: Seen::default() }
+        Self { timing, readiness: ReadinessTracker::default() }
     }
 }
 
@@ -65,21 +65,21 @@ impl Controller for StatefulSetController {
     const NAME: &'static str = "statefulset-controller";
     const WORKERS: usize = 5;
 
-    fn kept(&self) -> Vec<Kind> {
+    fn schema_defined_kinds(&self) -> Vec<Kind> {
         vec![StatefulSet::kind(), ControllerRevision::kind(), PersistentVolumeClaim::kind()]
     }
 
     fn keys(&self, change: &ObjectChange, caches: &Caches) -> Vec<Key> {
         let kind = change.kind.kind();
         let mut keys: Vec<Key> = Vec::new();
-        for meta in change.both() {
+        for meta in change.old_and_new() {
             let key = |name: &str| Key::new(&meta.namespace, name);
             if kind == StatefulSet::kind() {
                 keys.push(key(&meta.name));
             } else if kind == Kind::Pod || kind == ControllerRevision::kind() {
                 keys.extend(owner(meta).map(key));
             } else if kind == PersistentVolumeClaim::kind() {
-                keys.extend(claiming(caches, meta));
+                keys.extend(sets_for_claim(caches, meta));
             }
         }
         keys.dedup();
@@ -87,20 +87,20 @@ impl Controller for StatefulSetController {
     }
 
     fn all_keys(&self, caches: &Caches) -> Vec<Key> {
-        caches.kept_keys(StatefulSet::kind())
+        caches.untyped_keys(StatefulSet::kind())
     }
 
     fn observe(&self, caches: &Caches, key: &Key, _: Option<&str>) -> Option<Observed> {
-        let Some(set) = caches.kept::<StatefulSet>(&key.namespace, &key.name) else {
-            self.seen.forget(key);
+        let Some(set) = caches.get_as::<StatefulSet>(&key.namespace, &key.name) else {
+            self.readiness.forget(key);
             return None;
         };
         let mut pods = caches.pods.controlled_by(&set.metadata.uid);
         let orphans = caches.pods.controlled_by("");
         pods.extend(orphans.into_iter().filter(|pod| pod.metadata.namespace == key.namespace));
         Some(Observed {
-            ready_for: self.seen.look(key, pods.iter().map(AsRef::as_ref)),
-            revisions: revisions::near(caches, &set.metadata),
+            ready_for: self.readiness.observe(key, pods.iter().map(AsRef::as_ref)),
+            revisions: revisions::relevant(caches, &set.metadata),
             claims: claims_of(caches, &set, &pods),
             pods,
             set,
@@ -122,22 +122,22 @@ fn owner(meta: &ObjectMeta) -> Option<&str> {
 }
 
 /// Returns the StatefulSets whose claim naming pattern matches the claim.
-fn claiming(caches: &Caches, claim: &ObjectMeta) -> Vec<Key> {
-    let Some((front, _)) = claim.name.rsplit_once('-') else { return Vec::new() };
+fn sets_for_claim(caches: &Caches, claim: &ObjectMeta) -> Vec<Key> {
+    let Some((prefix, _)) = claim.name.rsplit_once('-') else { return Vec::new() };
     let sets = caches.untyped.cache(StatefulSet::kind()).map(|cache| cache.in_namespace(&claim.namespace));
     let names = sets.iter().flatten().map(|set| &set.meta().name);
-    let claiming = names.filter(|name| front.strip_suffix(name.as_str()).is_some_and(|front| front.ends_with('-')));
-    claiming.map(|name| Key::new(&claim.namespace, name)).collect()
+    let matching = names.filter(|name| prefix.strip_suffix(name.as_str()).is_some_and(|prefix| prefix.ends_with('-')));
+    matching.map(|name| Key::new(&claim.namespace, name)).collect()
 }
 
 fn claims_of(caches: &Caches, set: &StatefulSet, pods: &[Arc<Pod>]) -> BTreeMap<String, PersistentVolumeClaim> {
     let name = &set.metadata.name;
     let existing = pods.iter().filter_map(|pod| identity::ordinal_of(name, &pod.metadata.name));
-    let ordinals = order::Wanted::of(set, 0).ordinals(pods.len()).chain(existing);
+    let ordinals = order::DesiredState::of(set, 0).ordinals(pods.len()).chain(existing);
     let templates = &set.spec.volume_claim_templates;
     let names = ordinals.flat_map(|ordinal| {
         templates.iter().map(move |template| identity::claim_name(&template.metadata.name, name, ordinal))
     });
-    let claim = |name: String| Some((name.clone(), caches.kept(&set.metadata.namespace, &name)?));
+    let claim = |name: String| Some((name.clone(), caches.get_as(&set.metadata.namespace, &name)?));
     names.filter_map(claim).collect()
 }

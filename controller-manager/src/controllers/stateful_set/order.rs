@@ -10,7 +10,7 @@ use squall_api::intstr::IntOrString;
 use squall_api::limits::Limits;
 
 /// Maximum number of pods to create at once, as in Kubernetes.
-const BURST: usize = 500;
+const MAX_BATCH_SIZE: usize = 500;
 
 /// The properties of a pod that affect ordering.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -18,7 +18,7 @@ pub struct Member {
     pub ordinal: i32,
     pub state: State,
     /// Whether the pod is being deleted.
-    pub is_going: bool,
+    pub is_terminating: bool,
     /// Whether the pod uses the update revision.
     pub is_updated: bool,
 }
@@ -33,23 +33,23 @@ pub enum State {
     /// The pod has been ready for `minReadySeconds`.
     Available,
     /// The pod has failed or succeeded, and must be replaced.
-    Ended,
+    Terminal,
 }
 
 impl Member {
     fn is_available(&self) -> bool {
-        self.state == State::Available && !self.is_going
+        self.state == State::Available && !self.is_terminating
     }
 
     /// Returns whether an update must delete the pod.
     fn is_outdated(&self) -> bool {
-        !self.is_updated && !self.is_going && self.state != State::Ended
+        !self.is_updated && !self.is_terminating && self.state != State::Terminal
     }
 }
 
 /// The desired state of a StatefulSet's pods.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Wanted {
+pub struct DesiredState {
     /// The first ordinal.
     pub start: i32,
     /// The number of pods.
@@ -58,12 +58,12 @@ pub struct Wanted {
     pub current: i32,
     /// Whether the pod management policy is `Parallel`, so that creations and removals do not wait for other pods.
     pub is_parallel: bool,
-    pub update: Update,
+    pub update: UpdateStrategy,
 }
 
 /// How pods are updated to a new template.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Update {
+pub enum UpdateStrategy {
     /// A pod is updated only when a user deletes it.
     OnDelete,
     /// Pods are replaced from the highest ordinal down. The first `partition` pods are never replaced.
@@ -87,10 +87,10 @@ pub enum Step {
     /// Correct the pod's labels and volumes, and the owners of its claims.
     Correct(i32),
     /// Correct the owners of the claims of a pod that will be removed.
-    EntrustClaims(i32),
+    UpdateClaimOwners(i32),
 }
 
-impl Wanted {
+impl DesiredState {
     /// Returns the desired state of a StatefulSet. `current` is the number of its pods that use the current revision.
     pub fn of(set: &StatefulSet, current: i32) -> Self {
         let spec = &set.spec;
@@ -101,11 +101,11 @@ impl Wanted {
             |amount: &IntOrString| Limits::resolve(replicas, &IntOrString::int(0), amount).max_unavailable.max(1);
         let max_unavailable = rolling.and_then(|rolling| rolling.max_unavailable.as_ref()).map(resolve);
         let (current, update) = match spec.update_strategy.r#type.as_str() {
-            "OnDelete" => (0, Update::OnDelete),
+            "OnDelete" => (0, UpdateStrategy::OnDelete),
             // As in Kubernetes, without `rollingUpdate` settings, a pod that is lost during an update is recreated at
             // its old revision.
-            _ if rolling.is_none() => (current, Update::Rolling { partition, max_unavailable }),
-            _ => (partition, Update::Rolling { partition, max_unavailable }),
+            _ if rolling.is_none() => (current, UpdateStrategy::Rolling { partition, max_unavailable }),
+            _ => (partition, UpdateStrategy::Rolling { partition, max_unavailable }),
         };
         Self {
             start: spec.ordinals.as_ref().map_or(0, |ordinals| ordinals.start),
@@ -119,7 +119,7 @@ impl Wanted {
     /// Returns the desired ordinals, limited so that one batch of pods can be created when `pods` pods already exist.
     pub fn ordinals(&self, pods: usize) -> impl Iterator<Item = i32> + use<> {
         let start = self.start;
-        (0..self.replicas).map_while(move |index| start.checked_add(index)).take(pods.saturating_add(BURST))
+        (0..self.replicas).map_while(move |index| start.checked_add(index)).take(pods.saturating_add(MAX_BATCH_SIZE))
     }
 
     /// Returns whether the ordinal is within the desired range.
@@ -135,31 +135,31 @@ impl Wanted {
     /// Returns the next steps for `pods`, which must be sorted by ordinal. Each batch of steps starts after the
     /// previous batch.
     pub fn steps(&self, pods: &[Member]) -> Vec<Vec<Step>> {
-        let (kept, surplus): (Vec<Member>, Vec<Member>) =
+        let (desired_pods, surplus): (Vec<Member>, Vec<Member>) =
             pods.iter().copied().partition(|pod| self.includes(pod.ordinal));
-        let mut steps = vec![self.tend(&kept)];
-        let is_complete = usize::try_from(self.replicas).is_ok_and(|replicas| kept.len() == replicas);
-        if self.is_parallel || (is_complete && kept.iter().all(Member::is_available)) {
-            steps.push(surplus.iter().rev().map(|pod| Step::EntrustClaims(pod.ordinal)).collect());
+        let mut steps = vec![self.ensure_pods(&desired_pods)];
+        let is_complete = usize::try_from(self.replicas).is_ok_and(|replicas| desired_pods.len() == replicas);
+        if self.is_parallel || (is_complete && desired_pods.iter().all(Member::is_available)) {
+            steps.push(surplus.iter().rev().map(|pod| Step::UpdateClaimOwners(pod.ordinal)).collect());
             steps.push(self.remove(&surplus));
             if self.is_parallel || surplus.is_empty() {
-                steps.push(self.update(&kept));
+                steps.push(self.update(&desired_pods));
             }
         }
         steps
     }
 
     /// Creates missing pods, and deletes terminal pods.
-    fn tend(&self, kept: &[Member]) -> Vec<Step> {
+    fn ensure_pods(&self, desired_pods: &[Member]) -> Vec<Step> {
         let mut steps = Vec::new();
-        let mut pods = kept.iter().peekable();
-        for ordinal in self.ordinals(kept.len()) {
+        let mut pods = desired_pods.iter().peekable();
+        for ordinal in self.ordinals(desired_pods.len()) {
             let pod = pods.next_if(|pod| pod.ordinal == ordinal);
             let is_available = pod.is_some_and(Member::is_available);
             match pod {
                 None => steps.push(Step::Create(ordinal)),
-                Some(Member { state: State::Ended, is_going, .. }) => {
-                    steps.extend((!is_going).then_some(Step::Delete(ordinal)));
+                Some(Member { state: State::Terminal, is_terminating, .. }) => {
+                    steps.extend((!is_terminating).then_some(Step::Delete(ordinal)));
                 }
                 Some(pod) => {
                     steps.extend((pod.state == State::Pending).then_some(Step::AddClaims(ordinal)));
@@ -179,30 +179,29 @@ impl Wanted {
         let first_unavailable = surplus.iter().find(|pod| !pod.is_available());
         let is_due = |pod: &&Member| pod.is_available() || first_unavailable == Some(*pod);
         let candidates = surplus.iter().rev().take(if self.is_parallel { surplus.len() } else { 1 });
-        let due = candidates.filter(|pod| !pod.is_going && (self.is_parallel || is_due(pod)));
+        let due = candidates.filter(|pod| !pod.is_terminating && (self.is_parallel || is_due(pod)));
         due.map(|pod| Step::Delete(pod.ordinal)).collect()
     }
 
     /// Deletes outdated pods so that they are recreated.
-    fn update(&self, kept: &[Member]) -> Vec<Step> {
-        let Update::Rolling { partition, max_unavailable } = self.update else { return Vec::new() };
+    fn update(&self, desired_pods: &[Member]) -> Vec<Step> {
+        let UpdateStrategy::Rolling { partition, max_unavailable } = self.update else { return Vec::new() };
         let first = self.start.saturating_add(partition);
         let Some(max_unavailable) = max_unavailable else {
             let last = self.start.saturating_add(self.replicas).saturating_sub(1);
-            let mut places = (first..=last).rev().zip(kept.iter().rev());
+            let mut slots = (first..=last).rev().zip(desired_pods.iter().rev());
             // An ordinal without a pod is about to get one.
-            let next =
-                places.find(|(ordinal, pod)| pod.ordinal != *ordinal || pod.is_outdated() || !pod.is_available());
+            let next = slots.find(|(ordinal, pod)| pod.ordinal != *ordinal || pod.is_outdated() || !pod.is_available());
             let outdated = next.filter(|(ordinal, pod)| pod.ordinal == *ordinal && pod.is_outdated());
             return outdated.map(|(ordinal, _)| Step::Delete(ordinal)).into_iter().collect();
         };
-        let outdated = kept.iter().rev().filter(|pod| pod.ordinal >= first && pod.is_outdated());
+        let outdated = desired_pods.iter().rev().filter(|pod| pod.ordinal >= first && pod.is_outdated());
         // Unavailable pods can be replaced without reducing availability. In Kubernetes issue 137409, they used up
         // `maxUnavailable` and blocked the update.
         let (available, broken): (Vec<&Member>, Vec<&Member>) = outdated.partition(|pod| pod.is_available());
-        let count = i32::try_from(kept.iter().filter(|pod| pod.is_available()).count()).unwrap_or(i32::MAX);
-        let room = max_unavailable.saturating_sub(self.replicas.saturating_sub(count));
-        let replaced = available.into_iter().take(usize::try_from(room).unwrap_or(0));
+        let count = i32::try_from(desired_pods.iter().filter(|pod| pod.is_available()).count()).unwrap_or(i32::MAX);
+        let headroom = max_unavailable.saturating_sub(self.replicas.saturating_sub(count));
+        let replaced = available.into_iter().take(usize::try_from(headroom).unwrap_or(0));
         broken.into_iter().chain(replaced).map(|pod| Step::Delete(pod.ordinal)).collect()
     }
 }

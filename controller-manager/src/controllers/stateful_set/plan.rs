@@ -11,35 +11,35 @@ use squall_process::Timing;
 use squall_process::faults::mutants::Mutant;
 
 use super::Observed;
-use super::actions::Actions;
+use super::actions::ActionBuilder;
 use super::identity::ordinal_of;
-use super::order::{Member, Update, Wanted};
-use super::status::{Replica, counted};
+use super::order::{DesiredState, Member, UpdateStrategy};
+use super::status::{Replica, compute_status};
 use crate::controllers::availability::until_available;
-use crate::controllers::revisions::{self, Naming, Present, Snapshot};
-use crate::runtime::ownership::{Claim, claim, settle};
+use crate::controllers::revisions::{self, CurrentRevision, Naming, Snapshot};
+use crate::runtime::ownership::{Claim, claim, claim_action};
 use crate::runtime::{Action, Plan};
 
 /// Delay after a reconciliation, per 100 pods of the StatefulSet.
-const REST: Duration = Duration::from_millis(2);
+const COOLDOWN_PER_100_PODS: Duration = Duration::from_millis(2);
 
 /// Decides what to do for a StatefulSet.
 pub fn plan(observed: &Observed, timing: &Timing, now: Timestamp) -> Plan {
     let set = &observed.set;
     let Some(selector) = Selector::from_label_selector(set.spec.selector.as_ref()) else { return Plan::default() };
-    let (own, mut settling) = revisions::owned(set, &selector, &observed.revisions);
+    let (own, mut ownership_actions) = revisions::owned(set, &selector, &observed.revisions);
     let claims = observed.pods.iter().map(|pod| (claim_pod(set, &selector, pod), pod.as_ref()));
     let claims: Vec<(Claim, &Pod)> = claims.collect();
-    settling.extend(claims.iter().filter_map(|(claim, pod)| settle(*claim, set, *pod)));
-    if !settling.is_empty() {
-        return Plan::of(settling);
+    ownership_actions.extend(claims.iter().filter_map(|(claim, pod)| claim_action(*claim, set, *pod)));
+    if !ownership_actions.is_empty() {
+        return Plan::of(ownership_actions);
     }
-    let needed = timing.seconds(set.spec.min_ready_seconds.into());
-    let kept = claims.iter().filter(|(claim, _)| *claim == Claim::Keep);
-    let replica = kept.filter_map(|&(_, pod)| {
+    let min_ready = timing.seconds(set.spec.min_ready_seconds.into());
+    let owned = claims.iter().filter(|(claim, _)| *claim == Claim::Keep);
+    let replica = owned.filter_map(|&(_, pod)| {
         let ordinal = ordinal_of(&set.metadata.name, &pod.metadata.name)?;
-        let watched = observed.ready_for.get(&pod.metadata.uid).copied();
-        Some(Replica { ordinal, pod, wait: until_available(pod, watched, needed, now) })
+        let ready_for = observed.ready_for.get(&pod.metadata.uid).copied();
+        Some(Replica { ordinal, pod, wait: until_available(pod, ready_for, min_ready, now) })
     });
     let mut replicas: Vec<Replica<'_>> = replica.collect();
     replicas.sort_by_key(|replica| replica.ordinal);
@@ -47,14 +47,15 @@ pub fn plan(observed: &Observed, timing: &Timing, now: Timestamp) -> Plan {
         // As in Kubernetes, only update the status. The pods are deleted with the StatefulSet, and a new revision would
         // delay the deletion.
         let StatefulSetStatus { current_revision, update_revision, .. } = &set.status;
-        store(set, counted(set, &replicas, current_revision, update_revision)).into_iter().collect()
+        update_status(set, compute_status(set, &replicas, current_revision, update_revision)).into_iter().collect()
     } else {
         reconcile(observed, &own, &replicas)
     };
-    let wake_after = replicas.iter().filter_map(|replica| replica.wait).filter(|wait| !wait.is_zero()).min();
+    let requeue_after = replicas.iter().filter_map(|replica| replica.wait).filter(|wait| !wait.is_zero()).min();
     // Each reconciliation visits all pods, and in a large set some pod is always changing, so limit the rate.
-    let rest = REST.saturating_mul(u32::try_from(observed.pods.len() / 100).unwrap_or(u32::MAX).min(100));
-    Plan { actions, wake_after, rest }
+    let cooldown =
+        COOLDOWN_PER_100_PODS.saturating_mul(u32::try_from(observed.pods.len() / 100).unwrap_or(u32::MAX).min(100));
+    Plan { actions, requeue_after, cooldown }
 }
 
 /// Decides whether to keep, adopt or release a pod. As in Kubernetes, a StatefulSet only owns pods whose names match
@@ -68,7 +69,7 @@ fn claim_pod(set: &StatefulSet, selector: &Selector, pod: &Pod) -> Claim {
     }
 }
 
-fn store(set: &StatefulSet, status: StatefulSetStatus) -> Option<Action> {
+fn update_status(set: &StatefulSet, status: StatefulSetStatus) -> Option<Action> {
     let changed = StatefulSet { status, ..set.clone() };
     (changed.status != set.status).then(|| Action::UpdateStatus(Box::new(changed.into())))
 }
@@ -82,45 +83,45 @@ fn reconcile(observed: &Observed, own: &[ControllerRevision], replicas: &[Replic
         naming: Naming::ByData,
         collisions: set.status.collision_count,
     };
-    let Present { revision: newest, collisions, action } = snapshot.present(own, &observed.revisions);
+    let CurrentRevision { revision: newest, collisions, action } = snapshot.current_revision(own, &observed.revisions);
     let current = own.iter().find(|revision| revision.metadata.name == set.status.current_revision).unwrap_or(&newest);
     let (current_name, newest_name) = (&current.metadata.name, &newest.metadata.name);
 
-    let mut status = counted(set, replicas, current_name, newest_name);
+    let mut status = compute_status(set, replicas, current_name, newest_name);
     status.collision_count = Some(collisions.unwrap_or(0));
     let current_replicas = status.current_replicas;
-    let mut actions: Vec<Action> = action.into_iter().chain(store(set, status)).collect();
+    let mut actions: Vec<Action> = action.into_iter().chain(update_status(set, status)).collect();
 
     let is_used = |revision: &ControllerRevision| {
         let name = &revision.metadata.name;
-        name == current_name || name == newest_name || replicas.iter().any(|replica| replica.has(name))
+        name == current_name || name == newest_name || replicas.iter().any(|replica| replica.has_revision(name))
     };
     // The history limit applies only to unused revisions.
     let history: Vec<&ControllerRevision> = own.iter().filter(|revision| !is_used(revision)).collect();
-    actions.extend(revisions::forget(&history, set.spec.revision_history_limit, |_| false));
+    actions.extend(revisions::prune(&history, set.spec.revision_history_limit, |_| false));
 
-    let mut wanted = Wanted::of(set, current_replicas);
+    let mut desired = DesiredState::of(set, current_replicas);
     if Mutant::NoOrder.is_on() {
-        wanted.is_parallel = true;
+        desired.is_parallel = true;
     }
     if Mutant::NoLimit.is_on() {
-        wanted.update = Update::Rolling { partition: 0, max_unavailable: Some(wanted.replicas) };
+        desired.update = UpdateStrategy::Rolling { partition: 0, max_unavailable: Some(desired.replicas) };
     }
     let members: Vec<Member> = replicas.iter().map(|replica| replica.member(newest_name)).collect();
-    let earlier = Some(current).filter(|_| current_name != newest_name).and_then(template_of);
-    let pods = Actions {
+    let current_template = Some(current).filter(|_| current_name != newest_name).and_then(template_of);
+    let builder = ActionBuilder {
         set,
-        wanted,
+        desired,
         replicas,
         claims: &observed.claims,
-        current: (current_name, earlier.as_ref().unwrap_or(&set.spec.template)),
+        current: (current_name, current_template.as_ref().unwrap_or(&set.spec.template)),
         newest: (newest_name, &set.spec.template),
     };
-    actions.extend(pods.of(&wanted.steps(&members)));
+    actions.extend(builder.build(&desired.steps(&members)));
     if Mutant::ForceAway.is_on() {
-        let leaving =
+        let terminating =
             replicas.iter().map(|replica| &replica.pod.metadata).filter(|pod| pod.deletion_timestamp.is_some());
-        actions.extend(leaving.map(|pod| Action::DeleteNow {
+        actions.extend(terminating.map(|pod| Action::ForceDelete {
             namespace: pod.namespace.clone(),
             name: pod.name.clone(),
             uid: pod.uid.clone(),

@@ -4,13 +4,13 @@
 use serde_json::Value;
 use squall_proto::meta::v1::{FieldsV1, ManagedFieldsEntry, Time};
 
-use super::fields::Fields;
+use super::fields::FieldSet;
 
 /// The maximum number of `Update` entries. Beyond it, the oldest entries are merged into one.
 const MAX_UPDATERS: usize = 10;
 /// The manager name of the merged entry.
-const ANCIENT: &str = "ancient-changes";
-const FORMAT: &str = "FieldsV1";
+const ANCIENT_CHANGES_MANAGER: &str = "ancient-changes";
+const FIELDS_TYPE: &str = "FieldsV1";
 
 /// The operation by which a manager took ownership of fields.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -44,7 +44,7 @@ pub struct Manager<'a> {
 impl Manager<'_> {
     /// Returns the time for an entry, truncated to whole seconds as in JSON. Patches go through JSON, so a more precise
     /// time would make a no-op patch change the entry.
-    pub(super) fn stamp(&self) -> Time {
+    pub(super) fn timestamp(&self) -> Time {
         Time { nanos: 0, ..self.now }
     }
 }
@@ -53,7 +53,7 @@ impl Manager<'_> {
 #[derive(Debug, Clone)]
 pub(super) struct Owner {
     pub(super) entry: ManagedFieldsEntry,
-    pub(super) fields: Fields,
+    pub(super) fields: FieldSet,
 }
 
 impl Owner {
@@ -66,7 +66,7 @@ impl Owner {
             subresource: manager.subresource.to_owned(),
             ..ManagedFieldsEntry::default()
         };
-        Self { entry, fields: Fields::default() }
+        Self { entry, fields: FieldSet::default() }
     }
 
     /// Returns whether this entry belongs to `manager`. An `Apply` entry matches regardless of the API version.
@@ -78,7 +78,7 @@ impl Owner {
     }
 
     /// Formats the manager for a conflict message, as Kubernetes does.
-    pub(super) fn shown(&self) -> String {
+    pub(super) fn display_name(&self) -> String {
         let entry = &self.entry;
         let mut text = format!("{:?}", entry.manager);
         if !entry.subresource.is_empty() {
@@ -99,7 +99,7 @@ impl Owner {
 ///
 /// The stored entries are kept if the request has no entries, has invalid ones, or is for a subresource. A list with a
 /// single empty entry clears all owners.
-pub(super) fn starting(
+pub(super) fn initial_entries(
     stored: &[ManagedFieldsEntry],
     requested: Vec<ManagedFieldsEntry>,
     subresource: &str,
@@ -115,12 +115,12 @@ pub(super) fn starting(
 pub(super) fn read(entries: &[ManagedFieldsEntry]) -> Option<Vec<Owner>> {
     let owner = |entry: &ManagedFieldsEntry| {
         let is_known = [Operation::Apply, Operation::Update].iter().any(|known| known.as_str() == entry.operation);
-        let is_whole = is_known && !entry.api_version.is_empty() && entry.fields_type == FORMAT;
+        let is_valid = is_known && !entry.api_version.is_empty() && entry.fields_type == FIELDS_TYPE;
         let fields = match &entry.fields_v1 {
             Some(fields) => serde_json::from_slice(&fields.raw).ok().filter(Value::is_object)?,
             None => Value::Null,
         };
-        is_whole.then(|| Owner { fields: Fields::parse(&fields), entry: entry.clone() })
+        is_valid.then(|| Owner { fields: FieldSet::parse(&fields), entry: entry.clone() })
     };
     entries.iter().map(owner).collect()
 }
@@ -128,36 +128,36 @@ pub(super) fn read(entries: &[ManagedFieldsEntry]) -> Option<Vec<Owner>> {
 /// Returns the entries of the owners that have fields: `Apply` entries first, then oldest first.
 pub(super) fn write(mut owners: Vec<Owner>) -> Vec<ManagedFieldsEntry> {
     owners.retain(|owner| !owner.fields.is_empty());
-    owners.sort_by_cached_key(|owner| (owner.entry.operation.clone(), age(owner)));
+    owners.sort_by_cached_key(|owner| (owner.entry.operation.clone(), age_key(owner)));
     let entry = |owner: Owner| ManagedFieldsEntry {
-        fields_type: FORMAT.to_owned(),
+        fields_type: FIELDS_TYPE.to_owned(),
         fields_v1: Some(FieldsV1 { raw: owner.fields.to_value().to_string().into_bytes() }),
         ..owner.entry
     };
     owners.into_iter().map(entry).collect()
 }
 
-fn age(owner: &Owner) -> (i64, String, String, String) {
+fn age_key(owner: &Owner) -> (i64, String, String, String) {
     let entry = &owner.entry;
     (owner.seconds(), entry.manager.clone(), entry.api_version.clone(), entry.subresource.clone())
 }
 
 /// Merges the oldest `Update` entries until at most [`MAX_UPDATERS`] remain.
-pub(super) fn capped(owners: Vec<Owner>) -> Vec<Owner> {
+pub(super) fn cap_updaters(owners: Vec<Owner>) -> Vec<Owner> {
     let is_updater = |owner: &Owner| owner.entry.operation == Operation::Update.as_str() && !owner.fields.is_empty();
     let mut surplus = owners.iter().filter(|owner| is_updater(owner)).count().saturating_sub(MAX_UPDATERS);
     if surplus == 0 {
         return owners;
     }
     let (mut updaters, mut kept): (Vec<Owner>, Vec<Owner>) = owners.into_iter().partition(is_updater);
-    updaters.sort_by_cached_key(age);
+    updaters.sort_by_cached_key(age_key);
     for owner in updaters {
         let version = &owner.entry.api_version;
         let older = kept.iter_mut().find(|older| is_updater(older) && older.entry.api_version == *version);
         match older.filter(|_| surplus > 0) {
             Some(older) => {
                 surplus = surplus.saturating_sub(1);
-                ANCIENT.clone_into(&mut older.entry.manager);
+                ANCIENT_CHANGES_MANAGER.clone_into(&mut older.entry.manager);
                 older.entry.subresource.clear();
                 older.fields = std::mem::take(&mut older.fields).union(&owner.fields);
                 older.entry.time = owner.entry.time;
@@ -177,8 +177,8 @@ mod tests {
     fn owner(name: &str, operation: Operation, seconds: i64) -> Owner {
         let manager = Manager { name, subresource: "", now: Time { seconds, nanos: 0 } };
         let mut owner = Owner::new(&manager, operation, "v1".to_owned());
-        owner.entry.time = Some(manager.stamp());
-        owner.fields = Fields::parse(&json!({"f:data": {format!("f:{name}"): {}}}));
+        owner.entry.time = Some(manager.timestamp());
+        owner.fields = FieldSet::parse(&json!({"f:data": {format!("f:{name}"): {}}}));
         owner
     }
 
@@ -187,26 +187,26 @@ mod tests {
     }
 
     #[test]
-    fn who_applies_comes_first_and_then_who_came_first() {
+    fn entries_are_sorted_by_operation_then_time() {
         use Operation::{Apply, Update};
         let owners = vec![owner("a", Update, 3), owner("b", Update, 1), owner("d", Apply, 9), owner("c", Apply, 9)];
         assert_eq!(names(&write(owners)), ["c", "d", "b", "a"]);
     }
 
     #[test]
-    fn the_oldest_of_many_managers_own_their_fields_together() {
+    fn oldest_updaters_are_merged_into_ancient_changes() {
         let mut owners: Vec<Owner> =
             (0..12).map(|number| owner(&format!("m{number:02}"), Operation::Update, number)).collect();
         owners.push(owner("apply", Operation::Apply, 0));
-        let entries = write(capped(owners));
-        assert_eq!(names(&entries)[..3], ["apply", ANCIENT, "m03"]);
+        let entries = write(cap_updaters(owners));
+        assert_eq!(names(&entries)[..3], ["apply", ANCIENT_CHANGES_MANAGER, "m03"]);
         assert_eq!(entries.len(), MAX_UPDATERS + 1);
         let fields = String::from_utf8(entries[1].fields_v1.clone().unwrap().raw).unwrap();
         assert_eq!(fields, r#"{"f:data":{"f:m00":{},"f:m01":{},"f:m02":{}}}"#);
     }
 
     #[test]
-    fn a_request_without_entries_keeps_those_of_the_object() {
+    fn request_without_valid_entries_keeps_stored_entries() {
         let stored = write(vec![owner("a", Operation::Apply, 1)]);
         let other = write(vec![owner("b", Operation::Update, 1)]);
         let broken = vec![ManagedFieldsEntry { operation: "Edit".to_owned(), ..other[0].clone() }];
@@ -218,7 +218,7 @@ mod tests {
             (vec![ManagedFieldsEntry::default()], "", &[]),
             (vec![ManagedFieldsEntry::default()], "scale", &["a"]),
         ] {
-            assert_eq!(names(&starting(&stored, requested, subresource)), expected, "{subresource}");
+            assert_eq!(names(&initial_entries(&stored, requested, subresource)), expected, "{subresource}");
         }
     }
 }

@@ -6,7 +6,7 @@ use serde_json::{Map, Value};
 
 /// One element of a field path.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Element {
+pub(super) enum PathElement {
     /// A field of an object, or a key of a map.
     Field(String),
     /// A list item, identified by its keys as JSON text.
@@ -15,7 +15,7 @@ pub(super) enum Element {
     Value(String),
 }
 
-impl Element {
+impl PathElement {
     fn parse(text: &str) -> Option<Self> {
         match text.split_once(':')? {
             ("f", name) => Some(Self::Field(name.to_owned())),
@@ -34,7 +34,7 @@ impl Element {
     }
 
     /// Formats the element for a message, such as `.name`, `[name="a"]` or `[="a"]`.
-    pub(super) fn shown(&self) -> String {
+    pub(super) fn display(&self) -> String {
         match self {
             Self::Field(name) => format!(".{name}"),
             Self::Value(value) => format!("[={value}]"),
@@ -49,13 +49,13 @@ impl Element {
 
 /// A set of fields of an object, stored as a tree of path elements.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub(super) struct Fields {
+pub(super) struct FieldSet {
     /// Whether the field at this node is in the set.
     pub(super) member: bool,
-    pub(super) children: BTreeMap<Element, Self>,
+    pub(super) children: BTreeMap<PathElement, Self>,
 }
 
-impl Fields {
+impl FieldSet {
     /// Returns a set that contains only its root.
     pub(super) fn leaf() -> Self {
         Self { member: true, children: BTreeMap::new() }
@@ -66,12 +66,12 @@ impl Fields {
     }
 
     /// Returns the subset under `element`, or `None` if it is empty.
-    pub(super) fn child(&self, element: &Element) -> Option<&Self> {
+    pub(super) fn child(&self, element: &PathElement) -> Option<&Self> {
         self.children.get(element).filter(|set| !set.is_empty())
     }
 
     /// Adds `set` under `element`. An empty set is ignored.
-    pub(super) fn put(&mut self, element: Element, set: Self) {
+    pub(super) fn put(&mut self, element: PathElement, set: Self) {
         if !set.is_empty() {
             let merged = self.children.remove(&element).unwrap_or_default().union(&set);
             self.children.insert(element, merged);
@@ -90,20 +90,20 @@ impl Fields {
 
     /// Returns the fields that are not in the other set.
     pub(super) fn without(&self, other: &Self) -> Self {
-        let mut left = Self { member: self.member && !other.member, children: BTreeMap::new() };
+        let mut remaining = Self { member: self.member && !other.member, children: BTreeMap::new() };
         for (element, set) in &self.children {
             let kept = other.children.get(element).map_or_else(|| set.clone(), |other| set.without(other));
-            left.put(element.clone(), kept);
+            remaining.put(element.clone(), kept);
         }
-        left
+        remaining
     }
 
     /// Returns the fields that are in both sets.
-    pub(super) fn common(&self, other: &Self) -> Self {
+    pub(super) fn intersection(&self, other: &Self) -> Self {
         let mut both = Self { member: self.member && other.member, children: BTreeMap::new() };
         for (element, set) in &self.children {
             if let Some(other) = other.children.get(element) {
-                both.put(element.clone(), set.common(other));
+                both.put(element.clone(), set.intersection(other));
             }
         }
         both
@@ -122,7 +122,7 @@ impl Fields {
         }
         for (element, set) in &self.children {
             let length = path.len();
-            path.push_str(&element.shown());
+            path.push_str(&element.display());
             set.collect(path, paths);
             path.truncate(length);
         }
@@ -137,7 +137,7 @@ impl Fields {
                 set.member = true;
                 continue;
             }
-            let Some(element) = Element::parse(key) else { continue };
+            let Some(element) = PathElement::parse(key) else { continue };
             let mut child = Self::parse(value);
             child.member |= child.children.is_empty();
             set.put(element, child);
@@ -162,10 +162,10 @@ mod tests {
     use serde_json::json;
 
     #[test]
-    fn a_set_reads_back_and_names_its_fields() {
+    fn field_set_round_trips_and_lists_paths() {
         let value = json!({"f:metadata": {"f:labels": {".": {}, "f:app": {}}, "f:finalizers": {"v:\"a\"": {}}},
             "f:spec": {"f:replicas": {}, "f:containers": {"k:{\"name\":\"c\"}": {".": {}, "f:image": {}}}}});
-        let set = Fields::parse(&value);
+        let set = FieldSet::parse(&value);
         assert_eq!(set.to_value(), value);
         assert_eq!(
             set.paths(),
@@ -181,12 +181,12 @@ mod tests {
     }
 
     #[test]
-    fn sets_are_added_and_taken_away() {
-        let one = Fields::parse(&json!({"f:a": {}, "f:b": {"f:c": {}, "f:d": {}}}));
-        let other = Fields::parse(&json!({"f:b": {"f:d": {}}, "f:e": {}}));
-        assert_eq!(one.without(&other), Fields::parse(&json!({"f:a": {}, "f:b": {"f:c": {}}})));
-        assert_eq!(one.common(&other), Fields::parse(&json!({"f:b": {"f:d": {}}})));
-        assert_eq!(one.clone().union(&other).without(&one), Fields::parse(&json!({"f:e": {}})));
+    fn union_intersection_and_difference() {
+        let one = FieldSet::parse(&json!({"f:a": {}, "f:b": {"f:c": {}, "f:d": {}}}));
+        let other = FieldSet::parse(&json!({"f:b": {"f:d": {}}, "f:e": {}}));
+        assert_eq!(one.without(&other), FieldSet::parse(&json!({"f:a": {}, "f:b": {"f:c": {}}})));
+        assert_eq!(one.intersection(&other), FieldSet::parse(&json!({"f:b": {"f:d": {}}})));
+        assert_eq!(one.clone().union(&other).without(&one), FieldSet::parse(&json!({"f:e": {}})));
         assert!(one.without(&one).is_empty());
     }
 }

@@ -3,7 +3,7 @@
 use serde_json::{Map, Value};
 use squall_proto::schema::{Field, Kind as Type, MESSAGES, Message, Shape};
 
-use super::fields::Element;
+use super::fields::PathElement;
 use crate::kinds::{Kind, Version};
 use crate::structural::{self, Parts};
 
@@ -78,7 +78,7 @@ impl<'a> Schema<'a> {
 #[derive(Debug, Clone)]
 pub(super) enum Form<'a> {
     /// Atomically.
-    Whole,
+    Atomic,
     /// Field by field, as the schema defines them.
     Fields(Schema<'a>),
     /// A map, key by key. Each value is owned field by field if it has a schema, and atomically otherwise.
@@ -94,11 +94,11 @@ impl<'a> Form<'a> {
     pub(super) fn of(field: FieldSchema<'a>, value: &Value) -> Self {
         match field {
             FieldSchema::Unknown if value.is_object() => Self::Keys(Schema::None),
-            FieldSchema::Unknown => Self::Whole,
+            FieldSchema::Unknown => Self::Atomic,
             FieldSchema::Field(field) => Self::of_message(field, value),
-            FieldSchema::Custom(_) if value.is_null() => Self::Whole,
+            FieldSchema::Custom(_) if value.is_null() => Self::Atomic,
             FieldSchema::Custom(schema) => match schema.parts() {
-                Parts::Whole => Self::Whole,
+                Parts::Atomic => Self::Atomic,
                 Parts::Fields => Self::Fields(Schema::within(schema)),
                 Parts::Keys(values) => Self::Keys(match values.map(|values| (values.parts(), values)) {
                     Some((Parts::Fields, values)) => Schema::within(values),
@@ -120,12 +120,12 @@ impl<'a> Form<'a> {
         let granular = message.filter(|message| !message.custom_json && !message.atomic);
         let schema = granular.map_or(Schema::None, Schema::Message);
         match field.shape {
-            _ if field.atomic || value.is_null() => Self::Whole,
-            Shape::Single => granular.map_or(Self::Whole, |_| Self::Fields(schema)),
+            _ if field.atomic || value.is_null() => Self::Atomic,
+            Shape::Single => granular.map_or(Self::Atomic, |_| Self::Fields(schema)),
             Shape::Map => Self::Keys(schema),
             Shape::List if !field.map_keys.is_empty() => Self::Elements(field.map_keys.to_vec(), schema),
             Shape::List if field.patch_strategy.contains(&"merge") => Self::Values,
-            Shape::List => Self::Whole,
+            Shape::List => Self::Atomic,
         }
     }
 }
@@ -139,15 +139,15 @@ fn default_of(key: &str, schema: Schema<'_>) -> Option<Value> {
 }
 
 /// Returns the path element for an item of an associative list.
-pub(super) fn element_of(keys: &[&str], schema: Schema<'_>, item: &Value) -> Element {
-    let mut named = Map::new();
+pub(super) fn element_of(keys: &[&str], schema: Schema<'_>, item: &Value) -> PathElement {
+    let mut key_values = Map::new();
     for key in keys {
         let given = item.get(key).filter(|value| !value.is_null()).cloned();
         if let Some(value) = given.or_else(|| default_of(key, schema)) {
-            named.insert((*key).to_owned(), value);
+            key_values.insert((*key).to_owned(), value);
         }
     }
-    Element::Key(Value::Object(named).to_string())
+    PathElement::Key(Value::Object(key_values).to_string())
 }
 
 /// Returns whether `item` has `key`, or the key has a default.
@@ -156,8 +156,8 @@ pub(super) fn has_key(item: &Map<String, Value>, schema: Schema<'_>, key: &str) 
 }
 
 /// Returns the path element for an item of a set.
-pub(super) fn value_of(item: &Value) -> Element {
-    Element::Value(item.to_string())
+pub(super) fn value_of(item: &Value) -> PathElement {
+    PathElement::Value(item.to_string())
 }
 
 #[cfg(test)]
@@ -191,11 +191,11 @@ mod tests {
     }
 
     /// Applies the specs of two managers in sequence.
-    fn both(first: Value, second: Value) -> Result<Value, Vec<String>> {
+    fn apply_both(first: Value, second: Value) -> Result<Value, Vec<String>> {
         let version = version();
         let object = |json: Value| {
             let mut object = CustomObject::from_json(version.kind(), json).unwrap();
-            object.follow(&version);
+            object.attach_version(&version);
             Object::from(object)
         };
         let mut live = object(json!({"metadata": {"name": "w"}}));
@@ -209,7 +209,7 @@ mod tests {
     }
 
     #[test]
-    fn lists_and_maps_of_custom_kinds_are_owned_as_their_schema_says() {
+    fn custom_resource_ownership_follows_list_and_map_types() {
         for (first, second, expected) in [
             (json!({"tags": ["a"]}), json!({"tags": ["b", "a"]}), json!({"tags": ["b", "a"]})),
             (json!({"limits": {"a": "1"}}), json!({"limits": {"b": "2"}}), json!({"limits": {"a": "1", "b": "2"}})),
@@ -220,7 +220,7 @@ mod tests {
                     {"name": "b", "number": 2, "protocol": "UDP"}, {"name": "a", "protocol": "TCP"}]}),
             ),
         ] {
-            assert_eq!(both(first, second), Ok(expected));
+            assert_eq!(apply_both(first, second), Ok(expected));
         }
         for (first, second, conflict) in [
             (json!({"args": ["a"]}), json!({"args": ["b"]}), ".spec.args"),
@@ -231,12 +231,12 @@ mod tests {
                 ".spec.ports[name=\"a\",protocol=\"UDP\"].number",
             ),
         ] {
-            assert_eq!(both(first, second), Err(vec![conflict.to_owned()]));
+            assert_eq!(apply_both(first, second), Err(vec![conflict.to_owned()]));
         }
     }
 
     #[test]
-    fn elements_that_cannot_be_told_apart_are_named() {
+    fn ambiguities_reports_duplicate_items() {
         let version = version();
         let config = json!({"spec": {"tags": ["a", "a"], "args": ["a", "a"], "ports": [{"name": "a"}, {"name": "a"}]}});
         let found = ambiguities(Kind::Custom(version.kind()), Some(&version), &config);

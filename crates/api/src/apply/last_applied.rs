@@ -6,7 +6,7 @@
 use serde_json::{Map, Value};
 
 use super::entries::Manager;
-use super::fields::Fields;
+use super::fields::FieldSet;
 use super::form::Schema;
 use super::walk::{difference, fields_of};
 use crate::annotations::MAX_ANNOTATIONS_BYTES;
@@ -15,23 +15,23 @@ use crate::kinds::Object;
 const LAST_APPLIED: &str = "kubectl.kubernetes.io/last-applied-configuration";
 
 /// Returns whether `manager` takes over from the last-applied annotation.
-fn continues(manager: &Manager<'_>) -> bool {
+fn inherits_last_applied(manager: &Manager<'_>) -> bool {
     manager.name == "kubectl" && manager.subresource != "scale"
 }
 
 /// Returns the fields that `manager` may change regardless of their owners: those in the last-applied annotation whose
 /// values have not changed since. `stripped` removes the fields that cannot be owned.
-pub(super) fn own_before(
+pub(super) fn inherited_fields(
     live: &Object,
     before: &Map<String, Value>,
     manager: &Manager<'_>,
     schema: Schema<'_>,
     stripped: impl FnOnce(Map<String, Value>) -> Map<String, Value>,
-) -> Fields {
-    let text = live.meta().annotations.get(LAST_APPLIED).filter(|_| continues(manager));
-    let Some(Ok(Value::Object(last))) = text.map(|text| serde_json::from_str(text)) else { return Fields::default() };
+) -> FieldSet {
+    let text = live.meta().annotations.get(LAST_APPLIED).filter(|_| inherits_last_applied(manager));
+    let Some(Ok(Value::Object(last))) = text.map(|text| serde_json::from_str(text)) else { return FieldSet::default() };
     if last.get("apiVersion").and_then(Value::as_str) != Some(&live.kind().info().api_version()) {
-        return Fields::default();
+        return FieldSet::default();
     }
     let last = stripped(last);
     // The other fields of the object also show up as changed, but they are not in the configuration.
@@ -40,16 +40,16 @@ pub(super) fn own_before(
 }
 
 /// Updates the last-applied annotation of an applied object, for clients that still use client-side apply.
-pub(super) fn keep(object: &mut Value, config: &Value, manager: &Manager<'_>) {
+pub(super) fn update_annotation(object: &mut Value, config: &Value, manager: &Manager<'_>) {
     let annotations = object.pointer_mut("/metadata/annotations").and_then(Value::as_object_mut);
-    let Some(annotations) = annotations.filter(|_| continues(manager)) else { return };
-    let is_kept = annotations.get(LAST_APPLIED).and_then(Value::as_str).is_some_and(|text| !text.is_empty());
-    if !is_kept {
+    let Some(annotations) = annotations.filter(|_| inherits_last_applied(manager)) else { return };
+    let has_annotation = annotations.get(LAST_APPLIED).and_then(Value::as_str).is_some_and(|text| !text.is_empty());
+    if !has_annotation {
         return;
     }
     let mut config = config.clone();
-    if let Some(Value::Object(own)) = config.pointer_mut("/metadata/annotations") {
-        own.remove(LAST_APPLIED);
+    if let Some(Value::Object(config_annotations)) = config.pointer_mut("/metadata/annotations") {
+        config_annotations.remove(LAST_APPLIED);
     }
     annotations.insert(LAST_APPLIED.to_owned(), format!("{config}\n").into());
     let lengths = annotations.iter().map(|(key, value)| key.len().saturating_add(value.as_str().map_or(0, str::len)));

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::{Map, Value};
 
-use super::fields::{Element, Fields};
+use super::fields::{FieldSet, PathElement};
 use super::form::{FieldSchema, Form, Schema, element_of, value_of};
 use super::order::{self, Item};
 
@@ -56,15 +56,18 @@ fn merge_in(old: &mut Value, new: &Value, field: FieldSchema<'_>) {
 fn merge_list(
     old: &[Value],
     new: &[Value],
-    step: impl Fn(&Value) -> Element,
+    element_for: impl Fn(&Value) -> PathElement,
     combine: impl Fn(&Value, &Value) -> Value,
 ) -> Vec<Value> {
-    let steps = |list: &[Value]| list.iter().map(&step).collect::<Vec<Element>>();
-    let (before, after) = (steps(old), steps(new));
-    let place: BTreeMap<&Element, usize> = before.iter().enumerate().rev().map(|(place, step)| (step, place)).collect();
+    let elements = |list: &[Value]| list.iter().map(&element_for).collect::<Vec<PathElement>>();
+    let (before, after) = (elements(old), elements(new));
+    let indexes: BTreeMap<&PathElement, usize> =
+        before.iter().enumerate().rev().map(|(indexes, element_for)| (element_for, indexes)).collect();
     let value = |item| match item {
         Item::Old(at) => old[at].clone(),
-        Item::New(at) => place.get(&after[at]).map_or_else(|| new[at].clone(), |was| combine(&old[*was], &new[at])),
+        Item::New(at) => {
+            indexes.get(&after[at]).map_or_else(|| new[at].clone(), |old_index| combine(&old[*old_index], &new[at]))
+        }
     };
     order::merged(&before, &after).into_iter().map(value).collect()
 }
@@ -73,24 +76,24 @@ fn merge_list(
 ///
 /// As in structured-merge-diff, a nested object without any field in `retained` is removed entirely, including its
 /// defaults. The exception is an object with non-empty lists or maps, which may predate all owners.
-pub(super) fn remove(object: &mut Map<String, Value>, gone: &Fields, kept: &Fields, schema: Schema<'_>) {
-    for (element, set) in gone.children.iter().filter(|(_, set)| !set.is_empty()) {
-        let Element::Field(name) = element else { continue };
+pub(super) fn remove(object: &mut Map<String, Value>, removed: &FieldSet, retained: &FieldSet, schema: Schema<'_>) {
+    for (element, set) in removed.children.iter().filter(|(_, set)| !set.is_empty()) {
+        let PathElement::Field(name) = element else { continue };
         let field = schema.field(name);
         let Some(value) = object.get_mut(name) else { continue };
-        let keepers = kept.child(element);
-        let is_empty = remove_in(value, set, keepers.unwrap_or(&Fields::default()), field);
-        if is_empty || (keepers.is_none() && value.is_object() && is_plain(value, field)) {
+        let retained_children = retained.child(element);
+        let is_empty = remove_in(value, set, retained_children.unwrap_or(&FieldSet::default()), field);
+        if is_empty || (retained_children.is_none() && value.is_object() && has_only_scalars(value, field)) {
             object.remove(name);
         }
     }
 }
 
 /// Returns whether a value has only scalar fields, as defaults do, and no non-empty lists or maps.
-fn is_plain(value: &Value, field: FieldSchema<'_>) -> bool {
+fn has_only_scalars(value: &Value, field: FieldSchema<'_>) -> bool {
     match (Form::of(field, value), value) {
         (Form::Fields(schema), Value::Object(object)) => {
-            object.iter().all(|(name, inner)| is_plain(inner, schema.field(name)))
+            object.iter().all(|(name, inner)| has_only_scalars(inner, schema.field(name)))
         }
         (_, Value::Object(entries)) => entries.is_empty(),
         (_, Value::Array(items)) => items.is_empty(),
@@ -99,20 +102,20 @@ fn is_plain(value: &Value, field: FieldSchema<'_>) -> bool {
 }
 
 /// Removes fields from a value. Returns whether the value itself must be removed.
-fn remove_in(value: &mut Value, gone: &Fields, kept: &Fields, field: FieldSchema<'_>) -> bool {
-    let nothing = Fields::default();
+fn remove_in(value: &mut Value, removed: &FieldSet, retained: &FieldSet, field: FieldSchema<'_>) -> bool {
+    let empty = FieldSet::default();
     match (Form::of(field, value), value) {
         (Form::Fields(schema), Value::Object(object)) => {
-            remove(object, gone, kept, schema);
-            gone.member && object.is_empty()
+            remove(object, removed, retained, schema);
+            removed.member && object.is_empty()
         }
         (Form::Keys(schema), Value::Object(entries)) => {
-            for (element, set) in &gone.children {
-                let Element::Field(key) = element else { continue };
+            for (element, set) in &removed.children {
+                let PathElement::Field(key) = element else { continue };
                 if set.member {
                     entries.remove(key);
                 } else if let Some(Value::Object(inner)) = entries.get_mut(key) {
-                    remove(inner, set, kept.child(element).unwrap_or(&nothing), schema);
+                    remove(inner, set, retained.child(element).unwrap_or(&empty), schema);
                 }
             }
             entries.is_empty()
@@ -121,13 +124,13 @@ fn remove_in(value: &mut Value, gone: &Fields, kept: &Fields, field: FieldSchema
             let mut seen = BTreeSet::new();
             items.retain_mut(|item| {
                 let element = element_of(&keys, schema, item);
-                let Some(set) = gone.children.get(&element) else { return true };
+                let Some(set) = removed.children.get(&element) else { return true };
                 let is_first = !seen.contains(&element);
                 if let Value::Object(item) = item
                     && !set.member
                     && is_first
                 {
-                    remove(item, set, kept.child(&element).unwrap_or(&nothing), schema);
+                    remove(item, set, retained.child(&element).unwrap_or(&empty), schema);
                 }
                 seen.insert(element);
                 !set.member
@@ -135,9 +138,9 @@ fn remove_in(value: &mut Value, gone: &Fields, kept: &Fields, field: FieldSchema
             items.is_empty()
         }
         (Form::Values, Value::Array(items)) => {
-            items.retain(|item| !gone.children.contains_key(&value_of(item)));
+            items.retain(|item| !removed.children.contains_key(&value_of(item)));
             items.is_empty()
         }
-        _ => gone.member,
+        _ => removed.member,
     }
 }

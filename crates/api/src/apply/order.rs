@@ -3,7 +3,7 @@
 
 use std::collections::BTreeSet;
 
-use super::fields::Element;
+use super::fields::PathElement;
 use crate::counts::tally;
 
 /// An item of a merged list.
@@ -16,11 +16,12 @@ pub(super) enum Item {
 }
 
 /// Returns the items of two lists in their merged order, each once.
-pub(super) fn merged(old: &[Element], new: &[Element]) -> Vec<Item> {
-    let (in_old, in_new): (BTreeSet<&Element>, BTreeSet<&Element>) = (old.iter().collect(), new.iter().collect());
+pub(super) fn merged(old: &[PathElement], new: &[PathElement]) -> Vec<Item> {
+    let (in_old, in_new): (BTreeSet<&PathElement>, BTreeSet<&PathElement>) =
+        (old.iter().collect(), new.iter().collect());
     let mut shared = new.iter().filter(|element| in_old.contains(element));
     let mut next_shared = shared.next();
-    let mut taken: BTreeSet<&Element> = BTreeSet::new();
+    let mut taken: BTreeSet<&PathElement> = BTreeSet::new();
     let (mut items, mut left, mut right) = (Vec::new(), 0, 0);
     while left < old.len() || right < new.len() {
         if let (Some(one), Some(other)) = (old.get(left), new.get(right)) {
@@ -60,7 +61,7 @@ pub(super) fn merged(old: &[Element], new: &[Element]) -> Vec<Item> {
 }
 
 /// Returns the path elements that occur more than once.
-pub(super) fn repeated(elements: impl Iterator<Item = Element>) -> Vec<Element> {
+pub(super) fn duplicates(elements: impl Iterator<Item = PathElement>) -> Vec<PathElement> {
     tally(elements).into_iter().filter(|(_, count)| *count > 1).map(|(element, _)| element).collect()
 }
 
@@ -70,21 +71,21 @@ mod tests {
 
     use super::*;
 
-    fn elements(text: &str) -> Vec<Element> {
-        text.chars().map(|name| Element::Value(name.to_string())).collect()
+    fn elements(text: &str) -> Vec<PathElement> {
+        text.chars().map(|name| PathElement::Value(name.to_string())).collect()
     }
 
     fn order(old: &str, new: &str) -> String {
         let (left, right) = (elements(old), elements(new));
         let name = |item| match item {
-            Item::Old(place) => old.chars().nth(place).unwrap(),
-            Item::New(place) => new.chars().nth(place).unwrap(),
+            Item::Old(index) => old.chars().nth(index).unwrap(),
+            Item::New(index) => new.chars().nth(index).unwrap(),
         };
         merged(&left, &right).into_iter().map(name).collect()
     }
 
     #[test]
-    fn the_applied_list_decides_and_the_rest_stays_near_its_neighbours() {
+    fn applied_order_wins_and_other_items_stay_near_neighbors() {
         for (old, new, expected) in [
             ("abc", "abc", "abc"),
             ("abc", "cba", "cba"),
@@ -103,7 +104,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn nothing_is_lost_or_doubled(old in "[a-h]{0,8}", new in "[a-h]{0,8}") {
+        fn merged_list_has_each_item_once(old in "[a-h]{0,8}", new in "[a-h]{0,8}") {
             let unique = |text: &str| {
                 let mut seen = BTreeSet::new();
                 text.chars().filter(|name| seen.insert(*name)).collect::<String>()

@@ -4,10 +4,10 @@ use serde_json::{Map, Value, json};
 use squall_proto::meta::v1::ManagedFieldsEntry;
 
 use super::conflict::{Conflict, OnConflict};
-use super::entries::{Manager, Operation, Owner, capped, read, starting, write};
-use super::fields::Fields;
+use super::entries::{Manager, Operation, Owner, cap_updaters, initial_entries, read, write};
+use super::fields::FieldSet;
 use super::form::Schema;
-use super::last_applied::{self, own_before};
+use super::last_applied::{self, inherited_fields};
 use super::merge::{merge, remove};
 use super::walk::{difference, fields_of};
 use crate::kinds::{Kind, Object};
@@ -17,7 +17,7 @@ fn owned_part(object: &Object) -> Map<String, Value> {
     match object.to_json() {
         Value::Object(mut json) => {
             drop_nulls(&mut json);
-            stripped(json)
+            strip_server_fields(json)
         }
         _ => Map::new(),
     }
@@ -36,7 +36,7 @@ fn drop_nulls(fields: &mut Map<String, Value>) {
 }
 
 /// Removes the server-managed fields, which have no owner in Kubernetes.
-fn stripped(mut json: Map<String, Value>) -> Map<String, Value> {
+fn strip_server_fields(mut json: Map<String, Value>) -> Map<String, Value> {
     for field in ["apiVersion", "kind"] {
         json.remove(field);
     }
@@ -64,8 +64,8 @@ fn stripped(mut json: Map<String, Value>) -> Map<String, Value> {
 
 /// Removes the fields that a write to this resource or subresource ignores, so that they get no owner. Kubernetes calls
 /// them reset fields.
-fn taken(mut config: Map<String, Value>, kind: Kind, subresource: &str) -> Map<String, Value> {
-    let has_status = kind.has_part("status");
+fn strip_reset_fields(mut config: Map<String, Value>, kind: Kind, subresource: &str) -> Map<String, Value> {
+    let has_status = kind.has_subresource("status");
     match subresource {
         "status" => {
             config.remove("spec");
@@ -90,7 +90,7 @@ fn taken(mut config: Map<String, Value>, kind: Kind, subresource: &str) -> Map<S
 pub fn updated(old: Option<&Object>, new: &mut Object, manager: &Manager<'_>) {
     let requested = std::mem::take(&mut new.meta_mut().managed_fields);
     let stored = old.map(|old| old.meta().managed_fields.as_slice()).unwrap_or_default();
-    let entries = starting(stored, requested, manager.subresource);
+    let entries = initial_entries(stored, requested, manager.subresource);
     let exists = old.is_some_and(|old| !old.meta().uid.is_empty());
     if entries.is_empty() && (exists || manager.name.is_empty()) {
         return;
@@ -116,10 +116,10 @@ pub fn updated(old: Option<&Object>, new: &mut Object, manager: &Manager<'_>) {
         }
         for owner in owners.iter_mut().filter(|owner| owner.is(manager, Operation::Update, &api_version)) {
             owner.fields = owner.fields.clone().union(&found.set);
-            owner.entry.time = Some(manager.stamp());
+            owner.entry.time = Some(manager.timestamp());
         }
     }
-    new.meta_mut().managed_fields = write(capped(owners));
+    new.meta_mut().managed_fields = write(cap_updaters(owners));
 }
 
 /// Applies a configuration to an object. Returns the object's JSON with the new `managedFields`, or the conflicts with
@@ -133,79 +133,83 @@ pub fn applied(
     let kind = live.kind();
     let version = live.version().map(AsRef::as_ref);
     let (schema, api_version) = (Schema::of(kind, version), kind.info().api_version());
-    let whole = config;
-    let config = taken(stripped(config.as_object().cloned().unwrap_or_default()), kind, manager.subresource);
-    let wanted = fields_of(&config, schema);
+    let full_config = config;
+    let config = strip_reset_fields(
+        strip_server_fields(config.as_object().cloned().unwrap_or_default()),
+        kind,
+        manager.subresource,
+    );
+    let desired = fields_of(&config, schema);
     let before = owned_part(live);
     let mut merged = before.clone();
     merge(&mut merged, &config, schema);
     let changed = difference(&before, &merged, schema).set;
 
     let mut owners = read(&live.meta().managed_fields).unwrap_or_default();
-    owners.extend(before_first(live, &before, manager));
+    owners.extend(before_first_apply_owner(live, &before, manager));
     let own = owners.iter().position(|owner| owner.is(manager, Operation::Apply, &api_version));
-    let is_other = |place: usize| Some(place) != own;
-    let own_before = own_before(live, &before, manager, schema, stripped);
-    let conflicts = conflicts(&owners, &changed.without(&own_before), is_other);
+    let is_other = |index: usize| Some(index) != own;
+    let inherited = inherited_fields(live, &before, manager, schema, strip_server_fields);
+    let conflicts = conflicts(&owners, &changed.without(&inherited), is_other);
     if on_conflict == OnConflict::Refuse && !conflicts.is_empty() {
         return Err(conflicts);
     }
-    let others = owners.iter().enumerate().filter(|(place, _)| is_other(*place));
-    let owned_by_others = others.fold(Fields::default(), |all, (_, owner)| all.union(&owner.fields));
-    let given_up = own.map(|own| owners[own].fields.without(&wanted).without(&owned_by_others)).unwrap_or_default();
-    remove(&mut merged, &given_up, &wanted.clone().union(&owned_by_others), schema);
+    let others = owners.iter().enumerate().filter(|(index, _)| is_other(*index));
+    let owned_by_others = others.fold(FieldSet::default(), |all, (_, owner)| all.union(&owner.fields));
+    let released = own.map(|own| owners[own].fields.without(&desired).without(&owned_by_others)).unwrap_or_default();
+    remove(&mut merged, &released, &desired.clone().union(&owned_by_others), schema);
 
-    for (place, owner) in owners.iter_mut().enumerate() {
-        if is_other(place) {
-            owner.fields = owner.fields.without(&changed).without(&given_up);
+    for (index, owner) in owners.iter_mut().enumerate() {
+        if is_other(index) {
+            owner.fields = owner.fields.without(&changed).without(&released);
         }
     }
     let mut owner =
         own.map_or_else(|| Owner::new(manager, Operation::Apply, api_version.clone()), |own| owners.remove(own));
-    owner.fields = wanted;
+    owner.fields = desired;
     owner.entry.api_version = api_version;
     // As in Kubernetes, an apply that changes nothing does not update the time.
     if merged != before {
-        owner.entry.time = Some(manager.stamp());
+        owner.entry.time = Some(manager.timestamp());
     }
     owners.push(owner);
-    let mut object = with_books(live, merged, &write(owners));
-    last_applied::keep(&mut object, whole, manager);
+    let mut object = with_managed_fields(live, merged, &write(owners));
+    last_applied::update_annotation(&mut object, full_config, manager);
     Ok(object)
 }
 
 /// Returns the `before-first-apply` owner, which Kubernetes assigns to all fields of an existing object without
 /// `managedFields`.
-fn before_first(live: &Object, before: &Map<String, Value>, manager: &Manager<'_>) -> Option<Owner> {
+fn before_first_apply_owner(live: &Object, before: &Map<String, Value>, manager: &Manager<'_>) -> Option<Owner> {
     let (meta, kind) = (live.meta(), live.kind());
     let exists = !meta.uid.is_empty() && meta.managed_fields.is_empty();
-    let before = taken(before.clone(), kind, "");
+    let before = strip_reset_fields(before.clone(), kind, "");
     let earlier = Manager { name: "before-first-apply", subresource: "", ..*manager };
     let mut owner = Owner::new(&earlier, Operation::Update, kind.info().api_version());
-    owner.entry.time = Some(earlier.stamp());
+    owner.entry.time = Some(earlier.timestamp());
     exists.then(|| Owner { fields: fields_of(&before, Schema::of(kind, live.version().map(AsRef::as_ref))), ..owner })
 }
 
-fn conflicts(owners: &[Owner], changed: &Fields, is_other: impl Fn(usize) -> bool) -> Vec<Conflict> {
-    let others = owners.iter().enumerate().filter(|(place, _)| is_other(*place));
+fn conflicts(owners: &[Owner], changed: &FieldSet, is_other: impl Fn(usize) -> bool) -> Vec<Conflict> {
+    let others = owners.iter().enumerate().filter(|(index, _)| is_other(*index));
     others
         .flat_map(|(_, owner)| {
-            let paths = owner.fields.common(changed).paths().into_iter();
-            paths.map(|path| Conflict { manager: owner.shown(), path }).collect::<Vec<_>>()
+            let paths = owner.fields.intersection(changed).paths().into_iter();
+            paths.map(|path| Conflict { manager: owner.display_name(), path }).collect::<Vec<_>>()
         })
         .collect()
 }
 
 /// Returns the merged object with the server-managed fields restored and the new `managedFields`.
-fn with_books(live: &Object, merged: Map<String, Value>, entries: &[ManagedFieldsEntry]) -> Value {
+fn with_managed_fields(live: &Object, merged: Map<String, Value>, entries: &[ManagedFieldsEntry]) -> Value {
     let mut json = live.to_json();
-    let kept = json.get("metadata").cloned().unwrap_or_else(|| json!({}));
+    let original = json.get("metadata").cloned().unwrap_or_else(|| json!({}));
     if let Value::Object(json) = &mut json {
         json.retain(|key, _| matches!(key.as_str(), "apiVersion" | "kind"));
         json.extend(merged);
         let metadata = json.entry("metadata").or_insert_with(|| json!({}));
-        if let (Value::Object(metadata), Value::Object(kept)) = (metadata, kept) {
-            for (key, value) in kept {
+        if let (Value::Object(metadata), Value::Object(original)) = (metadata, original) {
+            for (key, value) in original {
                 // Fields that managers own have been merged or removed already.
                 if !matches!(key.as_str(), "labels" | "annotations" | "finalizers" | "ownerReferences") {
                     metadata.insert(key, value);
@@ -252,7 +256,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_longer_applied_goes_and_what_others_own_stays() {
+    fn apply_removes_released_fields_and_keeps_fields_of_others() {
         let live = object(json!({"metadata": {"name": "kubia"}}));
         let first = config(Some(3), json!({"a": "1", "b": "2"}), json!([{"name": "c", "image": "i:1"}]));
         let live = apply(&live, "one", first, OnConflict::Refuse).unwrap();
@@ -277,7 +281,7 @@ mod tests {
     }
 
     #[test]
-    fn an_object_that_is_given_up_goes_with_its_defaults() {
+    fn released_object_is_removed_with_its_defaults() {
         let probe = |probe: Value| config(None, json!({}), json!([{"name": "c", "readinessProbe": probe}]));
         let mut live = object(json!({"metadata": {"name": "kubia"}}));
         live = apply(&live, "one", probe(json!({"tcpSocket": {"port": 80}})), OnConflict::Refuse).unwrap();
@@ -293,13 +297,13 @@ mod tests {
         // Another manager owns part of the probe, so only the released part is removed.
         let part = probe(json!({"periodSeconds": 7}));
         let shared = apply(&live, "two", part, OnConflict::TakeOver).unwrap();
-        let kept = apply(&shared, "one", none, OnConflict::Refuse).unwrap();
-        assert_eq!(containers(&kept)[0]["readinessProbe"]["periodSeconds"], 7);
-        assert_eq!(containers(&kept)[0]["readinessProbe"].get("tcpSocket"), None);
+        let partial = apply(&shared, "one", none, OnConflict::Refuse).unwrap();
+        assert_eq!(containers(&partial)[0]["readinessProbe"]["periodSeconds"], 7);
+        assert_eq!(containers(&partial)[0]["readinessProbe"].get("tcpSocket"), None);
     }
 
     #[test]
-    fn labels_and_lists_that_nobody_owns_stay() {
+    fn unowned_labels_and_lists_are_kept() {
         let live = object(json!({"metadata": {"name": "kubia", "labels": {"old": "1"}, "annotations": {"older": "2"}},
             "spec": {"template": {"spec": {"containers": [{"name": "c"}]}}}}));
         let mine = config(Some(3), json!({"mine": "3"}), json!([{"name": "d"}]));
@@ -311,7 +315,7 @@ mod tests {
     }
 
     #[test]
-    fn the_applied_order_wins() {
+    fn apply_uses_order_of_applied_list() {
         let named = |names: &[&str]| -> Value { names.iter().map(|name| json!({"name": name})).collect() };
         let mut live = object(json!({"metadata": {"name": "kubia"}}));
         for (order, expected) in
@@ -325,20 +329,21 @@ mod tests {
     }
 
     #[test]
-    fn a_status_is_owned_by_those_who_write_it() {
+    fn status_is_owned_only_through_status_subresource() {
         let live = object(json!({"metadata": {"name": "kubia"}}));
-        let whole = json!({"spec": {"replicas": 2}, "status": {"replicas": 9}, "metadata": {"labels": {"a": "1"}}});
-        let books = |subresource| {
+        let full_config =
+            json!({"spec": {"replicas": 2}, "status": {"replicas": 9}, "metadata": {"labels": {"a": "1"}}});
+        let owned_fields = |subresource| {
             let manager = Manager { subresource, ..manager("one") };
-            let applied = object(applied(&live, &whole, &manager, OnConflict::Refuse).unwrap());
+            let applied = object(applied(&live, &full_config, &manager, OnConflict::Refuse).unwrap());
             String::from_utf8(applied.meta().managed_fields[0].fields_v1.clone().unwrap().raw).unwrap()
         };
-        assert_eq!(books(""), r#"{"f:metadata":{"f:labels":{"f:a":{}}},"f:spec":{"f:replicas":{}}}"#);
-        assert_eq!(books("status"), r#"{"f:status":{"f:replicas":{}}}"#);
+        assert_eq!(owned_fields(""), r#"{"f:metadata":{"f:labels":{"f:a":{}}},"f:spec":{"f:replicas":{}}}"#);
+        assert_eq!(owned_fields("status"), r#"{"f:status":{"f:replicas":{}}}"#);
     }
 
     #[test]
-    fn an_element_without_a_key_is_named() {
+    fn ambiguities_reports_items_without_key() {
         let containers = json!([{"image": "x"}, null, {"name": "c", "ports": [{"hostPort": 1}]}, 5]);
         let mut config = config(None, json!({}), containers);
         config["metadata"]["finalizers"] = json!(["a", null]);
@@ -356,7 +361,7 @@ mod tests {
     }
 
     #[test]
-    fn an_element_that_comes_twice_is_named() {
+    fn ambiguities_reports_duplicate_keys() {
         let ports = json!([{"name": "c", "ports": [{"containerPort": 80}, {"containerPort": 80, "protocol": "TCP"}]}]);
         let mut config = config(None, json!({}), ports);
         config["metadata"]["finalizers"] = json!(["a", "a"]);
@@ -371,15 +376,15 @@ mod tests {
     }
 
     #[test]
-    fn another_value_for_what_another_owns_is_a_conflict() {
+    fn different_value_for_owned_field_is_conflict() {
         let live = object(json!({"metadata": {"name": "kubia"}}));
         let live = apply(&live, "one", config(Some(3), json!({}), json!([])), OnConflict::Refuse).unwrap();
         let same = apply(&live, "two", config(Some(3), json!({}), json!([])), OnConflict::Refuse).unwrap();
         assert_eq!(same.meta().managed_fields.len(), 2, "both own it");
-        let wanted = config(Some(5), json!({}), json!([]));
-        let conflicts = apply(&live, "two", wanted.clone(), OnConflict::Refuse).unwrap_err();
+        let desired = config(Some(5), json!({}), json!([]));
+        let conflicts = apply(&live, "two", desired.clone(), OnConflict::Refuse).unwrap_err();
         assert_eq!(conflicts, [Conflict { manager: "\"one\"".to_owned(), path: ".spec.replicas".to_owned() }]);
-        let forced = apply(&live, "two", wanted, OnConflict::TakeOver).unwrap();
+        let forced = apply(&live, "two", desired, OnConflict::TakeOver).unwrap();
         assert_eq!(deployment(&forced).spec.replicas, Some(5));
         assert!(
             apply(&forced, "one", config(Some(3), json!({}), json!([])), OnConflict::Refuse).is_err(),
@@ -388,7 +393,7 @@ mod tests {
     }
 
     #[test]
-    fn an_update_takes_over_what_it_changes() {
+    fn update_takes_ownership_of_changed_fields() {
         let live = object(json!({"metadata": {"name": "kubia"}}));
         let live = apply(&live, "one", config(Some(3), json!({"a": "1"}), json!([])), OnConflict::Refuse).unwrap();
         let mut scaled = deployment(&live);
@@ -404,17 +409,17 @@ mod tests {
 
     /// Client-side apply has its own manager. Its annotation shows which fields are unchanged since that apply.
     #[test]
-    fn kubectl_goes_on_from_its_older_apply() {
+    fn kubectl_takes_over_from_client_side_apply() {
         const LAST: &str = "kubectl.kubernetes.io/last-applied-configuration";
-        let mut wanted = config(Some(3), json!({"a": "1"}), json!([]));
-        wanted["metadata"]["annotations"] = json!({LAST: wanted.to_string()});
-        let mut live = object(wanted.clone());
+        let mut desired = config(Some(3), json!({"a": "1"}), json!([]));
+        desired["metadata"]["annotations"] = json!({LAST: desired.to_string()});
+        let mut live = object(desired.clone());
         updated(None, &mut live, &manager("kubectl-client-side-apply"));
         let next = config(Some(5), json!({"a": "1"}), json!([]));
         assert!(apply(&live, "other", next.clone(), OnConflict::Refuse).is_err());
-        let taken = apply(&live, "kubectl", next, OnConflict::Refuse).unwrap();
-        assert_eq!(deployment(&taken).spec.replicas, Some(5));
-        let last: Value = serde_json::from_str(&taken.meta().annotations[LAST]).unwrap();
+        let migrated = apply(&live, "kubectl", next, OnConflict::Refuse).unwrap();
+        assert_eq!(deployment(&migrated).spec.replicas, Some(5));
+        let last: Value = serde_json::from_str(&migrated.meta().annotations[LAST]).unwrap();
         assert_eq!((&last["spec"]["replicas"], last["metadata"].get("annotations")), (&json!(5), None));
         // Another manager has changed the field since.
         let mut scaled = deployment(&live);
@@ -427,28 +432,28 @@ mod tests {
     }
 
     #[test]
-    fn who_applies_is_the_same_in_each_version_and_has_a_time_for_a_change() {
+    fn applier_matches_across_versions_and_gets_time_only_on_change() {
         let containers = json!([{"name": "c"}]);
         let mut live = object(json!({"metadata": {"name": "kubia"}}));
         live = apply(&live, "one", config(Some(3), json!({}), containers.clone()), OnConflict::Refuse).unwrap();
         live.meta_mut().managed_fields[0].api_version = "apps/v1beta1".to_owned();
-        let given_up =
+        let released =
             apply(&live, "one", config(None, json!({"a": "1"}), containers.clone()), OnConflict::Refuse).unwrap();
-        assert_eq!(deployment(&given_up).spec.replicas, None);
-        assert_eq!(given_up.meta().managed_fields.len(), 1);
-        let shared = apply(&given_up, "two", config(None, json!({"a": "1"}), containers), OnConflict::Refuse).unwrap();
+        assert_eq!(deployment(&released).spec.replicas, None);
+        assert_eq!(released.meta().managed_fields.len(), 1);
+        let shared = apply(&released, "two", config(None, json!({"a": "1"}), containers), OnConflict::Refuse).unwrap();
         let entries = shared.meta().managed_fields.iter();
         let times: Vec<(&str, bool)> = entries.map(|entry| (entry.manager.as_str(), entry.time.is_some())).collect();
         assert_eq!(times, [("two", false), ("one", true)]);
     }
 
     #[test]
-    fn nothing_new_changes_nothing() {
+    fn no_op_apply_and_update_change_nothing() {
         let live = object(json!({"metadata": {"name": "kubia"}}));
-        let wanted = config(Some(3), json!({"a": "1"}), json!([{"name": "c", "ports": [{"containerPort": 80}]}]));
-        let live = apply(&live, "one", wanted.clone(), OnConflict::Refuse).unwrap();
+        let desired = config(Some(3), json!({"a": "1"}), json!([{"name": "c", "ports": [{"containerPort": 80}]}]));
+        let live = apply(&live, "one", desired.clone(), OnConflict::Refuse).unwrap();
         let later = Manager { now: Time { seconds: 99, nanos: 0 }, ..manager("one") };
-        assert_eq!(object(applied(&live, &wanted, &later, OnConflict::Refuse).unwrap()), live);
+        assert_eq!(object(applied(&live, &desired, &later, OnConflict::Refuse).unwrap()), live);
         let mut same = live.clone();
         updated(Some(&live), &mut same, &later);
         assert_eq!(same, live);

@@ -25,14 +25,14 @@ fn in_container(field: &Value) -> Value {
     json!({"spec": {"template": {"spec": {"containers": [container]}}}})
 }
 
-fn shape(name: &'static str, places: [&'static str; 2], values: [Value; 2]) -> Shape {
-    let [pointer, path] = places;
+fn shape(name: &'static str, paths: [&'static str; 2], values: [Value; 2]) -> Shape {
+    let [pointer, path] = paths;
     let [one, other] = values;
     Shape { name, kind: Kind::Deployment, one, other, pointer, path }
 }
 
-fn container_shape(name: &'static str, places: [&'static str; 2], values: [Value; 2]) -> Shape {
-    shape(name, places, values.map(|field| in_container(&field)))
+fn container_shape(name: &'static str, paths: [&'static str; 2], values: [Value; 2]) -> Shape {
+    shape(name, paths, values.map(|field| in_container(&field)))
 }
 
 /// Returns a field for each kind of ownership: leaf, map key, field of a list item, and atomic map, struct and list.
@@ -172,7 +172,7 @@ fn of_other_kinds() -> Vec<Shape> {
 
 /// The object under test and the shape of its field.
 #[derive(Clone)]
-struct Play<'a> {
+struct Fixture<'a> {
     shape: &'a Shape,
     live: Object,
 }
@@ -181,30 +181,30 @@ fn manager(name: &str) -> Manager<'_> {
     Manager { name, subresource: "", now: Time { seconds: 0, nanos: 0 } }
 }
 
-impl<'a> Play<'a> {
+impl<'a> Fixture<'a> {
     fn of(shape: &'a Shape) -> Self {
         let live = Object::from_json(shape.kind, json!({"metadata": {"name": "x"}})).unwrap();
         Self { shape, live }
     }
 
-    fn tried(&self, name: &str, config: &Value, on_conflict: OnConflict) -> Result<Self, Vec<Conflict>> {
+    fn try_apply(&self, name: &str, config: &Value, on_conflict: OnConflict) -> Result<Self, Vec<Conflict>> {
         let json = applied(&self.live, config, &manager(name), on_conflict)?;
         Ok(Self { live: Object::from_json(self.shape.kind, json).unwrap(), ..self.clone() })
     }
 
     fn apply(&self, name: &str, config: &Value) -> Self {
-        self.tried(name, config, OnConflict::Refuse).unwrap_or_else(|conflicts| {
+        self.try_apply(name, config, OnConflict::Refuse).unwrap_or_else(|conflicts| {
             panic!("{}: {name} has conflicts {conflicts:?}", self.shape.name);
         })
     }
 
     fn force(&self, name: &str, config: &Value) -> Self {
-        self.tried(name, config, OnConflict::TakeOver).unwrap()
+        self.try_apply(name, config, OnConflict::TakeOver).unwrap()
     }
 
     /// Returns the manager and path of each conflict that an apply would have.
     fn conflicts(&self, name: &str, config: &Value) -> Vec<(String, String)> {
-        let conflicts = self.tried(name, config, OnConflict::Refuse).err().unwrap_or_default();
+        let conflicts = self.try_apply(name, config, OnConflict::Refuse).err().unwrap_or_default();
         conflicts.into_iter().map(|conflict| (conflict.manager, conflict.path)).collect()
     }
 
@@ -244,123 +244,124 @@ impl Shape {
     }
 }
 
-type Story = (&'static str, fn(&Shape));
+type Case = (&'static str, fn(&Shape));
 
-const STORIES: [Story; 14] = [
+const CASES: [Case; 14] = [
     ("an applied field is set and owned", |shape| {
-        let play = Play::of(shape).apply("one", &shape.one);
-        assert_eq!((play.value(), play.owners()), (shape.at(&shape.one), vec!["one"]));
+        let fixture = Fixture::of(shape).apply("one", &shape.one);
+        assert_eq!((fixture.value(), fixture.owners()), (shape.at(&shape.one), vec!["one"]));
     }),
     ("reapplying changes nothing", |shape| {
-        let play = Play::of(shape).apply("one", &shape.one);
-        assert_eq!(play.apply("one", &shape.one).live, play.live);
+        let fixture = Fixture::of(shape).apply("one", &shape.one);
+        assert_eq!(fixture.apply("one", &shape.one).live, fixture.live);
     }),
     ("the owner can change the field", |shape| {
-        let play = Play::of(shape).apply("one", &shape.one).apply("one", &shape.other);
-        assert_eq!((play.value(), play.owners()), (shape.at(&shape.other), vec!["one"]));
+        let fixture = Fixture::of(shape).apply("one", &shape.one).apply("one", &shape.other);
+        assert_eq!((fixture.value(), fixture.owners()), (shape.at(&shape.other), vec!["one"]));
     }),
     ("a field released by its only owner is removed", |shape| {
-        let play = Play::of(shape).apply("one", &shape.one).apply("one", &json!({}));
-        assert_eq!((play.value(), play.owners()), (None, vec![]));
+        let fixture = Fixture::of(shape).apply("one", &shape.one).apply("one", &json!({}));
+        assert_eq!((fixture.value(), fixture.owners()), (None, vec![]));
     }),
     ("the same value is shared without a conflict", |shape| {
-        let play = Play::of(shape).apply("one", &shape.one).apply("two", &shape.one);
-        assert_eq!((play.value(), play.owners()), (shape.at(&shape.one), vec!["one", "two"]));
+        let fixture = Fixture::of(shape).apply("one", &shape.one).apply("two", &shape.one);
+        assert_eq!((fixture.value(), fixture.owners()), (shape.at(&shape.one), vec!["one", "two"]));
     }),
     ("a shared field stays when one owner releases it", |shape| {
-        let play = Play::of(shape).apply("one", &shape.one).apply("two", &shape.one).apply("one", &json!({}));
-        assert_eq!((play.value(), play.owners()), (shape.at(&shape.one), vec!["two"]));
+        let fixture = Fixture::of(shape).apply("one", &shape.one).apply("two", &shape.one).apply("one", &json!({}));
+        assert_eq!((fixture.value(), fixture.owners()), (shape.at(&shape.one), vec!["two"]));
     }),
     ("a field released by all owners is removed", |shape| {
-        let shared = Play::of(shape).apply("one", &shape.one).apply("two", &shape.one);
-        let play = shared.apply("one", &json!({})).apply("two", &json!({}));
-        assert_eq!((play.value(), play.owners()), (None, vec![]));
+        let shared = Fixture::of(shape).apply("one", &shape.one).apply("two", &shape.one);
+        let fixture = shared.apply("one", &json!({})).apply("two", &json!({}));
+        assert_eq!((fixture.value(), fixture.owners()), (None, vec![]));
     }),
     ("another value is a conflict at the field", |shape| {
-        let play = Play::of(shape).apply("one", &shape.one);
-        assert_eq!(play.conflicts("two", &shape.other), [("\"one\"".to_owned(), shape.path.to_owned())]);
+        let fixture = Fixture::of(shape).apply("one", &shape.one);
+        assert_eq!(fixture.conflicts("two", &shape.other), [("\"one\"".to_owned(), shape.path.to_owned())]);
     }),
     ("another value for a shared field conflicts with each owner", |shape| {
-        let play = Play::of(shape).apply("one", &shape.one).apply("two", &shape.one);
-        let met: Vec<String> = play.conflicts("three", &shape.other).into_iter().map(|(owner, _)| owner).collect();
-        assert_eq!(met, ["\"one\"", "\"two\""]);
+        let fixture = Fixture::of(shape).apply("one", &shape.one).apply("two", &shape.one);
+        let conflicts: Vec<String> =
+            fixture.conflicts("three", &shape.other).into_iter().map(|(owner, _)| owner).collect();
+        assert_eq!(conflicts, ["\"one\"", "\"two\""]);
     }),
     ("force takes ownership, and the old owner then conflicts", |shape| {
-        let play = Play::of(shape).apply("one", &shape.one).force("two", &shape.other);
-        assert_eq!(play.value(), shape.at(&shape.other));
-        assert_eq!(play.conflicts("one", &shape.one), [("\"two\"".to_owned(), shape.path.to_owned())]);
+        let fixture = Fixture::of(shape).apply("one", &shape.one).force("two", &shape.other);
+        assert_eq!(fixture.value(), shape.at(&shape.other));
+        assert_eq!(fixture.conflicts("one", &shape.one), [("\"two\"".to_owned(), shape.path.to_owned())]);
     }),
     ("a field stays when its former owner releases it", |shape| {
-        let play = Play::of(shape).apply("one", &shape.one).force("two", &shape.other).apply("one", &json!({}));
-        assert_eq!(play.value(), shape.at(&shape.other));
+        let fixture = Fixture::of(shape).apply("one", &shape.one).force("two", &shape.other).apply("one", &json!({}));
+        assert_eq!(fixture.value(), shape.at(&shape.other));
     }),
     ("an update takes ownership of the fields that it changes", |shape| {
-        let play = Play::of(shape).apply("one", &shape.one).update("hand", |json| shape.set_other(json));
-        let met = play.conflicts("one", &shape.one);
-        assert_eq!((met.len(), &met[0].1), (1, &shape.path.to_owned()));
-        assert!(met[0].0.starts_with("\"hand\" using "), "{met:?}");
+        let fixture = Fixture::of(shape).apply("one", &shape.one).update("hand", |json| shape.set_other(json));
+        let conflicts = fixture.conflicts("one", &shape.one);
+        assert_eq!((conflicts.len(), &conflicts[0].1), (1, &shape.path.to_owned()));
+        assert!(conflicts[0].0.starts_with("\"hand\" using "), "{conflicts:?}");
         // In Kubernetes, the manager that applied a list item can remove it, even if an update has changed its fields.
         let is_in_an_element = shape.pointer.contains("/0/");
-        let left = shape.at(&shape.other).filter(|_| !is_in_an_element);
-        assert_eq!(play.apply("one", &json!({})).value(), left, "the update owns it");
+        let remaining = shape.at(&shape.other).filter(|_| !is_in_an_element);
+        assert_eq!(fixture.apply("one", &json!({})).value(), remaining, "the update owns it");
     }),
     ("a field removed by an update has no owner", |shape| {
-        let play = Play::of(shape).apply("one", &shape.one).update("hand", |json| shape.remove(json));
-        assert_eq!(play.value(), None);
-        assert_eq!(play.apply("two", &shape.other).value(), shape.at(&shape.other), "no conflict");
+        let fixture = Fixture::of(shape).apply("one", &shape.one).update("hand", |json| shape.remove(json));
+        assert_eq!(fixture.value(), None);
+        assert_eq!(fixture.apply("two", &shape.other).value(), shape.at(&shape.other), "no conflict");
     }),
     ("an untracked field belongs to before-first-apply", |shape| {
         let mut json = shape.one.clone();
         json["metadata"]["name"] = "x".into();
         json["metadata"]["uid"] = "u".into();
-        let play = Play { shape, live: Object::from_json(shape.kind, json).unwrap() };
-        let met = play.conflicts("one", &shape.other);
-        assert_eq!((met.len(), &met[0].1), (1, &shape.path.to_owned()));
-        assert!(met[0].0.starts_with("\"before-first-apply\" using "), "{met:?}");
-        let same = play.apply("one", &shape.one);
+        let fixture = Fixture { shape, live: Object::from_json(shape.kind, json).unwrap() };
+        let conflicts = fixture.conflicts("one", &shape.other);
+        assert_eq!((conflicts.len(), &conflicts[0].1), (1, &shape.path.to_owned()));
+        assert!(conflicts[0].0.starts_with("\"before-first-apply\" using "), "{conflicts:?}");
+        let same = fixture.apply("one", &shape.one);
         assert_eq!(same.owners(), ["one", "before-first-apply"]);
         assert_eq!(same.apply("one", &json!({})).value(), shape.at(&shape.one), "it is shared");
     }),
 ];
 
 #[test]
-fn each_shape_goes_through_each_story() {
+fn every_case_holds_for_every_shape() {
     let shapes = shapes();
-    assert!(shapes.len() * STORIES.len() >= 120);
+    assert!(shapes.len() * CASES.len() >= 120);
     for shape in &shapes {
-        for (story, tell) in STORIES {
-            let told = std::panic::catch_unwind(std::panic::AssertUnwindSafe(|| tell(shape)));
-            assert!(told.is_ok(), "{}: {story}", shape.name);
+        for (case, run) in CASES {
+            let result = std::panic::catch_unwind(std::panic::AssertUnwindSafe(|| run(shape)));
+            assert!(result.is_ok(), "{}: {case}", shape.name);
         }
     }
 }
 
 /// Set items have no values that could differ, so each manager owns its own items.
 #[test]
-fn a_set_is_owned_element_by_element() {
+fn set_is_owned_item_by_item() {
     let shape = shape("finalizers", ["/metadata/finalizers", ""], [json!({}), json!({})]);
     let of = |names: &[&str]| json!({"metadata": {"finalizers": names}});
-    let play = Play::of(&shape).apply("one", &of(&["a", "b"])).apply("two", &of(&["b", "c"]));
-    assert_eq!(play.value(), Some(json!(["a", "b", "c"])));
-    assert_eq!(play.apply("one", &of(&["b"])).value(), Some(json!(["b", "c"])));
-    assert_eq!(play.apply("one", &json!({})).value(), Some(json!(["b", "c"])));
-    assert_eq!(play.apply("one", &json!({})).apply("two", &json!({})).value(), None);
+    let fixture = Fixture::of(&shape).apply("one", &of(&["a", "b"])).apply("two", &of(&["b", "c"]));
+    assert_eq!(fixture.value(), Some(json!(["a", "b", "c"])));
+    assert_eq!(fixture.apply("one", &of(&["b"])).value(), Some(json!(["b", "c"])));
+    assert_eq!(fixture.apply("one", &json!({})).value(), Some(json!(["b", "c"])));
+    assert_eq!(fixture.apply("one", &json!({})).apply("two", &json!({})).value(), None);
 }
 
 /// A list item stays while another manager owns some of its fields. Only the released fields are removed.
 #[test]
-fn an_element_with_fields_of_others_stays() {
+fn list_item_with_fields_of_other_manager_is_kept() {
     let path = ["/spec/template/spec/containers", ""];
     let shape = shape("containers", path, [json!({}), json!({})]);
-    let play = Play::of(&shape)
+    let fixture = Fixture::of(&shape)
         .apply("one", &in_container(&json!({"image": "i:1"})))
         .apply("two", &in_container(&json!({"command": ["run"]})));
-    let parts = |play: Play<'_>| {
-        let containers = play.value().unwrap();
+    let parts = |fixture: Fixture<'_>| {
+        let containers = fixture.value().unwrap();
         assert_eq!((containers.as_array().unwrap().len(), &containers[0]["name"]), (1, &json!("c")));
         ["image", "command"].map(|field| containers[0].get(field).is_some())
     };
-    assert_eq!(parts(play.clone()), [true, true]);
-    assert_eq!(parts(play.apply("one", &json!({}))), [false, true]);
-    assert_eq!(parts(play.apply("two", &json!({}))), [true, false]);
+    assert_eq!(parts(fixture.clone()), [true, true]);
+    assert_eq!(parts(fixture.apply("one", &json!({}))), [false, true]);
+    assert_eq!(parts(fixture.apply("two", &json!({}))), [true, false]);
 }

@@ -4,44 +4,44 @@ use std::collections::{BTreeMap, HashSet};
 
 use serde_json::{Map, Value};
 
-use super::fields::{Element, Fields};
+use super::fields::{FieldSet, PathElement};
 use super::form::{FieldSchema, Form, Schema, element_of, has_key, value_of};
-use super::order::repeated;
+use super::order::duplicates;
 use crate::kinds::{Kind, Version};
 
 /// The difference between two documents.
 #[derive(Debug, Default)]
 pub(super) struct Difference {
     /// The fields that were added or changed.
-    pub(super) set: Fields,
+    pub(super) set: FieldSet,
     /// The fields that were removed.
-    pub(super) removed: Fields,
+    pub(super) removed: FieldSet,
 }
 
 impl Difference {
-    fn put(&mut self, element: &Element, inner: Self) {
+    fn put(&mut self, element: &PathElement, inner: Self) {
         self.set.put(element.clone(), inner.set);
         self.removed.put(element.clone(), inner.removed);
     }
 }
 
 /// Returns the fields of an object.
-pub(super) fn fields_of(object: &Map<String, Value>, schema: Schema<'_>) -> Fields {
-    let mut fields = Fields::default();
+pub(super) fn fields_of(object: &Map<String, Value>, schema: Schema<'_>) -> FieldSet {
+    let mut fields = FieldSet::default();
     for (name, value) in object {
         let field = schema.field(name);
-        fields.put(Element::Field(name.clone()), fields_in(value, field));
+        fields.put(PathElement::Field(name.clone()), fields_in(value, field));
     }
     fields
 }
 
-fn fields_in(value: &Value, field: FieldSchema<'_>) -> Fields {
-    let mut fields = Fields::default();
+fn fields_in(value: &Value, field: FieldSchema<'_>) -> FieldSet {
+    let mut fields = FieldSet::default();
     match (Form::of(field, value), value) {
         (Form::Fields(schema), Value::Object(object)) if !object.is_empty() => return fields_of(object, schema),
         (Form::Keys(schema), Value::Object(entries)) if !entries.is_empty() => {
             for (key, value) in entries {
-                fields.put(Element::Field(key.clone()), fields_under_key(value, schema));
+                fields.put(PathElement::Field(key.clone()), fields_under_key(value, schema));
             }
         }
         (Form::Elements(keys, schema), Value::Array(items)) => {
@@ -50,21 +50,21 @@ fn fields_in(value: &Value, field: FieldSchema<'_>) -> Fields {
             }
         }
         (Form::Values, Value::Array(items)) => {
-            items.iter().for_each(|item| fields.put(value_of(item), Fields::leaf()));
+            items.iter().for_each(|item| fields.put(value_of(item), FieldSet::leaf()));
         }
-        _ => return Fields::leaf(),
+        _ => return FieldSet::leaf(),
     }
     fields
 }
 
-fn fields_under_key(value: &Value, schema: Schema<'_>) -> Fields {
+fn fields_under_key(value: &Value, schema: Schema<'_>) -> FieldSet {
     let inner = value.as_object().filter(|_| schema.is_some()).map(|object| fields_of(object, schema));
-    Fields::leaf().union(&inner.unwrap_or_default())
+    FieldSet::leaf().union(&inner.unwrap_or_default())
 }
 
-fn fields_of_element(item: &Value, schema: Schema<'_>) -> Fields {
+fn fields_of_element(item: &Value, schema: Schema<'_>) -> FieldSet {
     let inner = item.as_object().map(|object| fields_of(object, schema)).unwrap_or_default();
-    Fields::leaf().union(&inner)
+    FieldSet::leaf().union(&inner)
 }
 
 /// Returns an error message for each list item in `config` that cannot be identified uniquely. The messages are those
@@ -73,39 +73,39 @@ fn fields_of_element(item: &Value, schema: Schema<'_>) -> Fields {
 pub fn ambiguities(kind: Kind, version: Option<&Version>, config: &Value) -> Vec<String> {
     let mut found = Vec::new();
     if let Value::Object(config) = config {
-        note_ambiguities(config, Schema::of(kind, version), "", &mut found);
+        collect_ambiguities(config, Schema::of(kind, version), "", &mut found);
     }
     found
 }
 
-fn note_ambiguities(object: &Map<String, Value>, schema: Schema<'_>, path: &str, found: &mut Vec<String>) {
+fn collect_ambiguities(object: &Map<String, Value>, schema: Schema<'_>, path: &str, found: &mut Vec<String>) {
     for (name, value) in object {
         let field = schema.field(name);
         let path = format!("{path}.{name}");
         match (Form::of(field, value), value) {
-            (Form::Fields(schema), Value::Object(object)) => note_ambiguities(object, schema, &path, found),
+            (Form::Fields(schema), Value::Object(object)) => collect_ambiguities(object, schema, &path, found),
             (Form::Keys(schema), Value::Object(entries)) if schema.is_some() => {
                 for (key, value) in entries {
                     if let Value::Object(value) = value {
-                        note_ambiguities(value, schema, &format!("{path}.{key}"), found);
+                        collect_ambiguities(value, schema, &format!("{path}.{key}"), found);
                     }
                 }
             }
             (Form::Elements(keys, schema), Value::Array(items)) => {
-                let problems = items.iter().map(|item| unidentified(&keys, schema, item));
+                let problems = items.iter().map(|item| identity_error(&keys, schema, item));
                 let named: Vec<&Value> = identified(items, problems, &path, found).collect();
-                note_repeated(named.iter().map(|item| element_of(&keys, schema, item)), &path, found);
+                collect_duplicates(named.iter().map(|item| element_of(&keys, schema, item)), &path, found);
                 for item in named {
                     if let Value::Object(inner) = item {
-                        let path = format!("{path}{}", element_of(&keys, schema, item).shown());
-                        note_ambiguities(inner, schema, &path, found);
+                        let path = format!("{path}{}", element_of(&keys, schema, item).display());
+                        collect_ambiguities(inner, schema, &path, found);
                     }
                 }
             }
             (Form::Values, Value::Array(items)) => {
                 let problems = items.iter().map(|item| item.is_null().then(|| NULL_VALUE.to_owned()));
                 let values = identified(items, problems, &path, found);
-                note_repeated(values.map(value_of), &path, found);
+                collect_duplicates(values.map(value_of), &path, found);
             }
             _ => {}
         }
@@ -115,7 +115,7 @@ fn note_ambiguities(object: &Map<String, Value>, schema: Schema<'_>, path: &str,
 const NULL_VALUE: &str = "associative list without keys has an element that's an explicit null";
 
 /// Returns the error for an item of an associative list that `keys` cannot identify.
-fn unidentified(keys: &[&str], schema: Schema<'_>, item: &Value) -> Option<String> {
+fn identity_error(keys: &[&str], schema: Schema<'_>, item: &Value) -> Option<String> {
     match item {
         Value::Null => Some("associative list with keys may not have a null element".to_owned()),
         Value::Object(item) if keys.iter().any(|key| has_key(item, schema, key)) => None,
@@ -135,19 +135,19 @@ fn identified<'a>(
     path: &str,
     found: &mut Vec<String>,
 ) -> std::vec::IntoIter<&'a Value> {
-    let mut whole = Vec::with_capacity(items.len());
-    for (place, (item, problem)) in items.iter().zip(problems).enumerate() {
+    let mut valid = Vec::with_capacity(items.len());
+    for (index, (item, problem)) in items.iter().zip(problems).enumerate() {
         match problem {
-            None => whole.push(item),
-            Some(problem) => found.push(format!("{path}: element {place}: {problem}")),
+            None => valid.push(item),
+            Some(problem) => found.push(format!("{path}: element {index}: {problem}")),
         }
     }
-    whole.into_iter()
+    valid.into_iter()
 }
 
-fn note_repeated(elements: impl Iterator<Item = Element>, path: &str, found: &mut Vec<String>) {
-    let repeated = repeated(elements).into_iter();
-    found.extend(repeated.map(|step| format!("{path}: duplicate entries for key {}", step.shown())));
+fn collect_duplicates(elements: impl Iterator<Item = PathElement>, path: &str, found: &mut Vec<String>) {
+    let repeated = duplicates(elements).into_iter();
+    found.extend(repeated.map(|step| format!("{path}: duplicate entries for key {}", step.display())));
 }
 
 /// Returns the difference between two objects.
@@ -156,24 +156,24 @@ pub(super) fn difference(old: &Map<String, Value>, new: &Map<String, Value>, sch
     for (name, value) in new {
         let field = schema.field(name);
         let inner = match old.get(name) {
-            None if is_nothing(value) => Difference::default(),
-            None => Difference { set: fields_in(value, field), removed: Fields::default() },
+            None if is_absent(value) => Difference::default(),
+            None => Difference { set: fields_in(value, field), removed: FieldSet::default() },
             Some(before) => difference_in(before, value, field),
         };
-        found.put(&Element::Field(name.clone()), inner);
+        found.put(&PathElement::Field(name.clone()), inner);
     }
-    for (name, value) in old.iter().filter(|(name, value)| !new.contains_key(*name) && !is_nothing(value)) {
+    for (name, value) in old.iter().filter(|(name, value)| !new.contains_key(*name) && !is_absent(value)) {
         let field = schema.field(name);
-        found.removed.put(Element::Field(name.clone()), fields_in(value, field));
+        found.removed.put(PathElement::Field(name.clone()), fields_in(value, field));
     }
     found
 }
 
 /// Whether a value counts as absent: null, an empty list or map, or an object of only such values.
-fn is_nothing(value: &Value) -> bool {
+fn is_absent(value: &Value) -> bool {
     match value {
         Value::Null => true,
-        Value::Object(object) => object.values().all(is_nothing),
+        Value::Object(object) => object.values().all(is_absent),
         Value::Array(items) => items.is_empty(),
         _ => false,
     }
@@ -188,26 +188,28 @@ fn difference_in(old: &Value, new: &Value, field: FieldSchema<'_>) -> Difference
         (Form::Keys(schema), Value::Object(old), Value::Object(new)) => {
             let mut found = Difference::default();
             for (key, value) in new.iter().filter(|(key, value)| old.get(*key) != Some(value)) {
-                found.set.put(Element::Field(key.clone()), fields_under_key(value, schema));
+                found.set.put(PathElement::Field(key.clone()), fields_under_key(value, schema));
             }
             for (key, value) in old.iter().filter(|(key, _)| !new.contains_key(*key)) {
-                found.removed.put(Element::Field(key.clone()), fields_under_key(value, schema));
+                found.removed.put(PathElement::Field(key.clone()), fields_under_key(value, schema));
             }
             found
         }
-        (Form::Elements(keys, schema), Value::Array(old), Value::Array(new)) => elements(old, new, &keys, schema),
+        (Form::Elements(keys, schema), Value::Array(old), Value::Array(new)) => {
+            list_difference(old, new, &keys, schema)
+        }
         (Form::Values, Value::Array(old), Value::Array(new)) => {
             let mut found = Difference::default();
             let (before, after): (HashSet<&Value>, HashSet<&Value>) = (old.iter().collect(), new.iter().collect());
-            after.difference(&before).for_each(|item| found.set.put(value_of(item), Fields::leaf()));
-            before.difference(&after).for_each(|item| found.removed.put(value_of(item), Fields::leaf()));
+            after.difference(&before).for_each(|item| found.set.put(value_of(item), FieldSet::leaf()));
+            before.difference(&after).for_each(|item| found.removed.put(value_of(item), FieldSet::leaf()));
             found
         }
-        _ => Difference { set: Fields::leaf(), removed: Fields::default() },
+        _ => Difference { set: FieldSet::leaf(), removed: FieldSet::default() },
     }
 }
 
-fn elements(old: &[Value], new: &[Value], keys: &[&str], schema: Schema<'_>) -> Difference {
+fn list_difference(old: &[Value], new: &[Value], keys: &[&str], schema: Schema<'_>) -> Difference {
     let mut found = Difference::default();
     let (before, after) = (by_element(old, keys, schema), by_element(new, keys, schema));
     for item in new {
@@ -231,7 +233,7 @@ fn elements(old: &[Value], new: &[Value], keys: &[&str], schema: Schema<'_>) -> 
 }
 
 /// Indexes a list by path element. The first of several duplicates wins.
-fn by_element<'a>(list: &'a [Value], keys: &[&str], schema: Schema<'_>) -> BTreeMap<Element, &'a Value> {
+fn by_element<'a>(list: &'a [Value], keys: &[&str], schema: Schema<'_>) -> BTreeMap<PathElement, &'a Value> {
     let mut items = BTreeMap::new();
     for item in list {
         items.entry(element_of(keys, schema, item)).or_insert(item);

@@ -12,7 +12,7 @@ type Outcome = Result<Value, Failure>;
 /// Whether a comprehension continues after an iteration.
 #[derive(PartialEq, Eq)]
 pub enum Next {
-    Round,
+    Continue,
     Stop,
 }
 
@@ -20,7 +20,7 @@ pub enum Next {
 pub enum Accumulator {
     /// For `all` and `exists`. `decisive_value` is the value that ends the loop early.
     Decision {
-        decides: bool,
+        decisive_value: bool,
         is_decided: bool,
         failure: Option<Failure>,
     },
@@ -39,8 +39,8 @@ pub enum Accumulator {
 impl Accumulator {
     pub fn new(kind: MacroKind) -> Self {
         match kind {
-            MacroKind::All => Self::Decision { decides: false, is_decided: false, failure: None },
-            MacroKind::Exists => Self::Decision { decides: true, is_decided: false, failure: None },
+            MacroKind::All => Self::Decision { decisive_value: false, is_decided: false, failure: None },
+            MacroKind::Exists => Self::Decision { decisive_value: true, is_decided: false, failure: None },
             MacroKind::ExistsOne => Self::Count(0),
             MacroKind::Filter => Self::List { keeps_element: true, items: Vec::new() },
             MacroKind::TransformMap => Self::Map { merges: false, map: BTreeMap::new() },
@@ -53,40 +53,40 @@ impl Accumulator {
     }
 
     /// Adds the result of one iteration. `first` is the value of the first loop variable: an element or a key.
-    pub fn add(&mut self, found: Outcome, first: Option<Value>) -> Result<Next, Failure> {
+    pub fn add(&mut self, result: Outcome, first: Option<Value>) -> Result<Next, Failure> {
         match self {
-            Self::Decision { decides, is_decided, failure } => match found {
-                Ok(Value::Bool(value)) if value == *decides => {
+            Self::Decision { decisive_value, is_decided, failure } => match result {
+                Ok(Value::Bool(value)) if value == *decisive_value => {
                     *is_decided = true;
                     return Ok(Next::Stop);
                 }
                 Ok(Value::Bool(_)) => {}
                 Ok(_) => *failure = failure.take().or_else(|| Some(Failure::Error(NO_OVERLOAD.to_owned()))),
-                Err(found) => *failure = failure.take().or(Some(found)),
+                Err(result) => *failure = failure.take().or(Some(result)),
             },
-            Self::Count(count) => *count = count.saturating_add(u64::from(truth(found?)?)),
+            Self::Count(count) => *count = count.saturating_add(u64::from(as_bool(result?)?)),
             Self::List { keeps_element: true, items } => {
-                if truth(found?)? {
+                if as_bool(result?)? {
                     items.extend(first);
                 }
             }
-            Self::List { items, .. } => items.push(found?),
-            Self::Map { merges: false, map } => insert(map, &first.unwrap_or_default(), found?)?,
+            Self::List { items, .. } => items.push(result?),
+            Self::Map { merges: false, map } => insert(map, &first.unwrap_or_default(), result?)?,
             Self::Map { map, .. } => {
-                let Value::Map(entries) = found? else { return Err(Failure::Error(NO_OVERLOAD.to_owned())) };
+                let Value::Map(entries) = result? else { return Err(Failure::Error(NO_OVERLOAD.to_owned())) };
                 for (key, value) in entries.iter() {
                     insert(map, &key.clone().into(), value.clone())?;
                 }
             }
         }
-        Ok(Next::Round)
+        Ok(Next::Continue)
     }
 
-    pub fn end(self) -> Outcome {
+    pub fn finish(self) -> Outcome {
         match self {
-            Self::Decision { decides, is_decided: true, .. } => Ok(Value::Bool(decides)),
+            Self::Decision { decisive_value, is_decided: true, .. } => Ok(Value::Bool(decisive_value)),
             Self::Decision { failure: Some(failure), .. } => Err(failure),
-            Self::Decision { decides, .. } => Ok(Value::Bool(!decides)),
+            Self::Decision { decisive_value, .. } => Ok(Value::Bool(!decisive_value)),
             Self::Count(count) => Ok(Value::Bool(count == 1)),
             Self::List { items, .. } => Ok(Value::List(items.into())),
             Self::Map { map, .. } => Ok(Value::Map(Arc::new(map))),
@@ -94,7 +94,7 @@ impl Accumulator {
     }
 }
 
-fn truth(value: Value) -> Result<bool, Failure> {
+fn as_bool(value: Value) -> Result<bool, Failure> {
     if let Value::Bool(value) = value { Ok(value) } else { Err(Failure::Error(NO_OVERLOAD.to_owned())) }
 }
 

@@ -1,16 +1,16 @@
 //! Function calls: selects the overload for the argument values, and computes the call's cost and result.
 
+use crate::cel::costs::{self, Arg, NEW_LIST};
 use crate::cel::functions::Overload;
-use crate::cel::prices::{self, Arg, NEW_LIST};
+use crate::cel::library_types::{Cidr, LibraryValue};
 use crate::cel::range::Range;
-use crate::cel::special::{Cidr, Special};
 use crate::cel::typed::{Checked, Typed};
 use crate::cel::types::{Declaration, Type};
 use crate::cel::value::{Key, Value};
 use crate::cel::{NO_OVERLOAD, core_functions, equality, library};
 
 /// Returns the overload that matches the argument values.
-pub fn overload(
+pub fn select_overload(
     function: &str,
     overloads: &[&'static Overload],
     values: &[Value],
@@ -19,7 +19,7 @@ pub fn overload(
     let takes_any = matches!(function, "flatten" | "sort");
     let fits = |overload: &&&Overload| {
         overload.args.len() == values.len()
-            && overload.args.iter().zip(values).all(|(kind, value)| takes_any || is(value, kind))
+            && overload.args.iter().zip(values).all(|(kind, value)| takes_any || has_type(value, kind))
     };
     overloads.iter().find(fits).copied().ok_or_else(|| no_overload(function, values))
 }
@@ -39,11 +39,13 @@ fn no_overload(function: &str, values: &[Value]) -> String {
 }
 
 /// Returns whether a value has the given type. For a list or map, only the first element is checked.
-fn is(value: &Value, kind: &Type) -> bool {
+fn has_type(value: &Value, kind: &Type) -> bool {
     match (kind, value) {
         (Type::Variable(_) | Type::Dyn, _) => true,
-        (Type::List(of), Value::List(items)) => items.first().is_none_or(|item| is(item, of)),
-        (Type::Map(_, of), Value::Map(entries)) => entries.values().next().is_none_or(|value| is(value, of)),
+        (Type::List(element_type), Value::List(items)) => items.first().is_none_or(|item| has_type(item, element_type)),
+        (Type::Map(_, element_type), Value::Map(entries)) => {
+            entries.values().next().is_none_or(|value| has_type(value, element_type))
+        }
         (Type::Library(name), Value::Library(value)) => value.type_name() == *name,
         _ => matches!(
             (kind, value),
@@ -56,47 +58,51 @@ fn is(value: &Value, kind: &Type) -> bool {
                 | (Type::Bytes, Value::Bytes(_))
                 | (Type::Duration, Value::Duration(_))
                 | (Type::Timestamp, Value::Timestamp(_))
-                | (Type::OfTypes, Value::Type(_))
+                | (Type::TypeOfType, Value::Type(_))
                 | (Type::Optional(_), Value::Optional(_))
         ),
     }
 }
 
 /// Functions whose cost depends on the overload. cel-go charges 1 if the overload is not known at compile time.
-const BY_OVERLOAD: [&str; 9] = ["_+_", "_<_", "_<=_", "_>_", "_>=_", "@in", "bytes", "sort", "string"];
+const COST_DEPENDS_ON_OVERLOAD: [&str; 9] = ["_+_", "_<_", "_<=_", "_>_", "_>=_", "@in", "bytes", "sort", "string"];
 
 /// Returns the cost that is charged before a call (Kubernetes' `CallCost` and cel-go's `costCall`). `candidates` is the
 /// number of overloads that matched at compile time.
-pub fn price(function: &str, fitting: usize, overload: &Overload, args: &[Checked], values: &[Value]) -> u64 {
+pub fn call_cost(function: &str, candidates: usize, overload: &Overload, args: &[Checked], values: &[Value]) -> u64 {
     match (function, args, values) {
-        ("sort", _, [Value::List(items)]) if fitting > 1 => sorting_unknown(items),
-        _ if fitting > 1 && BY_OVERLOAD.contains(&function) => values.iter().map(effort).fold(1, u64::max),
+        ("sort", _, [Value::List(items)]) if candidates > 1 => dynamic_sort_cost(items),
+        _ if candidates > 1 && COST_DEPENDS_ON_OVERLOAD.contains(&function) => {
+            values.iter().map(min_cost).fold(1, u64::max)
+        }
         // cel-go looks up constants in a hash table.
-        ("@in", [_, Checked { node: Typed::Constant { .. }, .. }], [_, list]) => list.size() / SEARCHED,
+        ("@in", [_, Checked { node: Typed::Constant { .. }, .. }], [_, list]) => list.size() / COMPARISONS_PER_UNIT,
         // These functions are charged for their result instead.
         ("join" | "slice", ..) => 0,
-        ("isSorted" | "sum" | "max" | "min" | "indexOf" | "lastIndexOf", _, [of, ..]) => traversal(of),
+        ("isSorted" | "sum" | "max" | "min" | "indexOf" | "lastIndexOf", _, [target, ..]) => traversal_cost(target),
         ("_==_", _, [Value::Library(_), _]) => 1,
         // The runtime cost uses the receiver's length, whereas the static estimate uses the argument's length.
         ("startsWith" | "endsWith", _, [text, _]) => text.size().div_ceil(10),
-        ("sort" | "distinct", _, [Value::List(items)]) => comparing_all(items),
-        ("containsIP" | "containsCIDR", _, [Value::Library(Special::Cidr(range)), other]) => {
-            contained(function, *range, other)
+        ("sort" | "distinct", _, [Value::List(items)]) => pairwise_cost(items),
+        ("containsIP" | "containsCIDR", _, [Value::Library(LibraryValue::Cidr(range)), other]) => {
+            containment_cost(function, *range, other)
         }
-        ("validate", _, [Value::Library(Special::Format(format)), text]) => format.price(text.size()),
-        _ => prices::price(function, overload.text, &values.iter().map(arg).collect::<Vec<_>>()).cost.most,
+        ("validate", _, [Value::Library(LibraryValue::Format(format)), text]) => format.validation_cost(text.size()),
+        _ => costs::call_cost(function, overload.text, &values.iter().map(arg).collect::<Vec<_>>()).cost.max,
     }
 }
 
 /// Returns the cost of visiting every part of a value. A string costs 1 per 10 bytes.
-fn traversal(of: &Value) -> u64 {
+fn traversal_cost(part: &Value) -> u64 {
     let bytes = |length: usize| u64::try_from(length / 10).unwrap_or(u64::MAX);
-    match of {
+    match part {
         Value::String(text) => bytes(text.len()),
         Value::Bytes(text) => bytes(text.len()),
-        Value::List(items) => items.iter().map(traversal).fold(0, u64::saturating_add),
+        Value::List(items) => items.iter().map(traversal_cost).fold(0, u64::saturating_add),
         Value::Map(map) => {
-            let entry = |(key, value): (&Key, &Value)| traversal(&key.clone().into()).saturating_add(traversal(value));
+            let entry = |(key, value): (&Key, &Value)| {
+                traversal_cost(&key.clone().into()).saturating_add(traversal_cost(value))
+            };
             map.iter().map(entry).fold(0, u64::saturating_add)
         }
         _ => 1,
@@ -104,50 +110,50 @@ fn traversal(of: &Value) -> u64 {
 }
 
 /// Returns the cost of comparing all pairs of elements and building a new list.
-pub fn comparing_all(items: &[Value]) -> u64 {
+pub fn pairwise_cost(items: &[Value]) -> u64 {
     let size = u64::try_from(items.len()).unwrap_or(u64::MAX);
     let pairs = size.saturating_mul(size);
-    let more = if let Some(Value::String(_) | Value::Bytes(_)) = items.first() { pairs / 10 } else { 0 };
-    pairs.saturating_mul(2).saturating_add(more).saturating_add(NEW_LIST.most).saturating_add(1)
+    let string_cost = if let Some(Value::String(_) | Value::Bytes(_)) = items.first() { pairs / 10 } else { 0 };
+    pairs.saturating_mul(2).saturating_add(string_cost).saturating_add(NEW_LIST.max).saturating_add(1)
 }
 
 /// Returns the cost of sorting a list whose type was unknown at compile time. cel-go charges 1 regardless of the
 /// length.
-pub fn sorting_unknown(items: &[Value]) -> u64 {
+pub fn dynamic_sort_cost(items: &[Value]) -> u64 {
     u64::try_from(items.len()).unwrap_or(u64::MAX).max(1)
 }
 
 /// Returns the minimum cost of processing a value, which applies even where cel-go charges less.
-fn effort(of: &Value) -> u64 {
-    if let Value::List(_) = of { of.size() / SEARCHED } else { of.size() / WRITTEN }
+fn min_cost(value: &Value) -> u64 {
+    if let Value::List(_) = value { value.size() / COMPARISONS_PER_UNIT } else { value.size() / BYTES_PER_UNIT }
 }
 
 /// Returns the cost of a CIDR containment check: comparing the prefix bytes, and parsing the argument if it is a
 /// string.
-fn contained(function: &str, range: Cidr, other: &Value) -> u64 {
+fn containment_cost(function: &str, range: Cidr, other: &Value) -> u64 {
     let tenth = |size: u64| size.div_ceil(10);
     let bytes = u64::from(range.length.div_ceil(8));
-    let reading = if let Value::String(_) = other { tenth(other.size()) } else { 0 };
+    let parsing = if let Value::String(_) = other { tenth(other.size()) } else { 0 };
     let masking = if function == "containsCIDR" { tenth(bytes).saturating_add(1) } else { 0 };
-    tenth(bytes.saturating_mul(2)).saturating_add(reading).saturating_add(masking)
+    tenth(bytes.saturating_mul(2)).saturating_add(parsing).saturating_add(masking)
 }
 
 /// How many values can be compared, elements copied, or bytes written for one unit of cost.
-const SEARCHED: u64 = 32;
-const COPIED: u64 = 32;
-const WRITTEN: u64 = 256;
+const COMPARISONS_PER_UNIT: u64 = 32;
+const COPIES_PER_UNIT: u64 = 32;
+const BYTES_PER_UNIT: u64 = 256;
 
 /// Returns the additional cost of a call's result, beyond what was already `paid`. Kubernetes charges for the result of
 /// `join` only, so a cheap call can build a string of gigabytes there.
-pub fn surplus(function: &str, result: &Value, paid: u64) -> u64 {
+pub fn result_cost(function: &str, result: &Value, paid: u64) -> u64 {
     match (function, result) {
-        ("join", text) => Range::of(text.size()).scaled(0.2).most,
-        ("slice", list) => list.size().saturating_add(NEW_LIST.most).saturating_add(1),
-        ("_+_" | "replace" | "format", Value::String(_)) => (result.size() / WRITTEN).saturating_sub(paid),
+        ("join", text) => Range::of(text.size()).scaled(0.2).max,
+        ("slice", list) => list.size().saturating_add(NEW_LIST.max).saturating_add(1),
+        ("_+_" | "replace" | "format", Value::String(_)) => (result.size() / BYTES_PER_UNIT).saturating_sub(paid),
         ("getQuery", Value::Map(parameters)) => {
-            parameters.values().map(Value::size).fold(0, u64::saturating_add) / COPIED
+            parameters.values().map(Value::size).fold(0, u64::saturating_add) / COPIES_PER_UNIT
         }
-        ("_+_" | "flatten", Value::List(_)) => (result.size() / COPIED).saturating_sub(paid),
+        ("_+_" | "flatten", Value::List(_)) => (result.size() / COPIES_PER_UNIT).saturating_sub(paid),
         _ => 0,
     }
 }
@@ -167,7 +173,7 @@ fn arg(value: &Value) -> Arg {
 }
 
 /// Calls a function. Values with a schema are compared and concatenated according to their list type.
-pub fn result(
+pub fn invoke(
     function: &str,
     overload: &Overload,
     declaration: Option<&Declaration>,
@@ -185,7 +191,7 @@ pub fn result(
             }
         }
         ("_+_", [Value::List(one), Value::List(other)], Some(declared)) => {
-            Ok(Value::List(declared.plus(one, other).into()))
+            Ok(Value::List(declared.concat(one, other).into()))
         }
         _ => {
             core_functions::call(function, values).unwrap_or_else(|| library::call(function, &overload.result, values))
@@ -203,7 +209,7 @@ mod tests {
     }
 
     #[test]
-    fn calls_cost_what_they_cost_in_kubernetes() {
+    fn call_costs_match_kubernetes() {
         for (expression, cost) in [
             ("1 in [1, 2]", 0),
             ("x == [1, 2]", 2),
@@ -227,7 +233,7 @@ mod tests {
     }
 
     #[test]
-    fn a_call_that_no_overload_fits_names_the_types() {
+    fn no_matching_overload_error_names_argument_types() {
         for (expression, reason) in [
             ("x.isLessThan(x)", "no such overload: isLessThan(list, list)"),
             ("x.lowerAscii()", "no such overload: lowerAscii(list)"),
@@ -239,15 +245,19 @@ mod tests {
     }
 
     #[test]
-    fn cheap_calls_that_make_much_are_paid() {
-        for (expression, is_paid) in [
+    fn large_results_of_cheap_calls_are_charged() {
+        for (expression, fits_budget) in [
             ("lists.range(1000).all(i, text.replace('a', text) != '')", false),
             ("lists.range(100).all(i, text.replace('a', text) != '')", true),
             ("lists.range(1000).all(i, [lists.range(10000)].all(l, [l, l, l, l].flatten() != []))", false),
         ] {
             let program = Program::compile(expression, vec![Variable::any("text")]).unwrap();
             let (found, _) = program.eval(vec![("text", Value::from("a".repeat(1_000).as_str()))], 1_000_000);
-            assert_eq!(found, if is_paid { Ok(Value::Bool(true)) } else { Err(Failure::OutOfBudget) }, "{expression}");
+            assert_eq!(
+                found,
+                if fits_budget { Ok(Value::Bool(true)) } else { Err(Failure::OutOfBudget) },
+                "{expression}"
+            );
         }
     }
 }

@@ -14,7 +14,7 @@ use crate::cel::variable::{MESSAGES, Variable};
 
 /// Type-checks an expression. On failure, returns at least one problem.
 pub fn check(expr: Expr, variables: Vec<Variable>) -> Result<Checked, Vec<Problem>> {
-    let mut checker = Checker { scope: variables, found: Substitution::default(), problems: Vec::new() };
+    let mut checker = Checker { scope: variables, substitution: Substitution::default(), problems: Vec::new() };
     let mut checked = checker.expr(expr);
     if checker.problems.is_empty() {
         checker.resolve(&mut checked);
@@ -30,7 +30,7 @@ pub fn check(expr: Expr, variables: Vec<Variable>) -> Result<Checked, Vec<Proble
 pub(super) struct Checker {
     /// The variables in scope, innermost last.
     pub(super) scope: Vec<Variable>,
-    found: Substitution,
+    substitution: Substitution,
     problems: Vec<Problem>,
 }
 
@@ -39,12 +39,12 @@ impl Checker {
         self.problems.push(Problem::new(at, message));
     }
 
-    pub(super) fn known(&self, kind: &Type) -> Type {
-        self.found.known(kind)
+    pub(super) fn substitute(&self, kind: &Type) -> Type {
+        self.substitution.substitute(kind)
     }
 
     pub(super) fn assign(&mut self, types: &[(Type, Type)]) -> bool {
-        self.found.assign(types)
+        self.substitution.assign(types)
     }
 
     pub(super) fn expr(&mut self, expr: Expr) -> Checked {
@@ -60,7 +60,7 @@ impl Checker {
             Node::List(elements) => self.list(at, elements),
             Node::Map(entries) => self.map(at, entries),
             Node::Message(message) => self.message(at, message),
-            Node::Macro(of) => self.macro_call(at, *of),
+            Node::Macro(call) => self.macro_call(at, *call),
         }
     }
 
@@ -70,7 +70,7 @@ impl Checker {
             return Checked { at, kind, declaration, node: Typed::Ident(name) };
         }
         if let Some(kind) = type_named(&name) {
-            return Checked { at, kind: Type::OfTypes, declaration: None, node: Typed::TypeName(kind) };
+            return Checked { at, kind: Type::TypeOfType, declaration: None, node: Typed::TypeName(kind) };
         }
         self.report(at, format!("undeclared reference to '{name}' (in container '')"));
         Checked::error(at)
@@ -84,12 +84,12 @@ impl Checker {
             if !self.is_variable(&name)
                 && let Some(kind) = type_named(&name)
             {
-                return Checked { at, kind: Type::OfTypes, declaration: None, node: Typed::TypeName(kind) };
+                return Checked { at, kind: Type::TypeOfType, declaration: None, node: Typed::TypeName(kind) };
             }
         }
         let Select { operand, field, is_test, is_optional } = select;
         let operand = self.expr(*operand);
-        let kind = self.known(&operand.kind);
+        let kind = self.substitute(&operand.kind);
         let (target, was_optional) = kind.unwrapped();
         let field = declared_name(target, field);
         let (result, declaration) = self.field(at, target, &operand, &field);
@@ -112,16 +112,18 @@ impl Checker {
         self.scope.iter().any(|variable| variable.name == first)
     }
 
-    fn field(&mut self, at: usize, target: &Type, of: &Checked, field: &str) -> (Type, Option<Arc<Declaration>>) {
+    fn field(&mut self, at: usize, target: &Type, operand: &Checked, field: &str) -> (Type, Option<Arc<Declaration>>) {
         match target {
             Type::Map(_, value) => {
-                let declared = of.declaration.as_ref().and_then(|of| of.element().cloned());
+                let declared = operand.declaration.as_ref().and_then(|operand| operand.element().cloned());
                 ((**value).clone(), declared)
             }
             Type::Object(object) => {
                 let Shape::Object(fields) = &object.shape else { return (Type::Error, None) };
                 match fields.get(field) {
-                    Some(found) => (crate::cel::types::type_of(&found.declaration), Some(found.declaration.clone())),
+                    Some(substitution) => {
+                        (crate::cel::types::type_of(&substitution.declaration), Some(substitution.declaration.clone()))
+                    }
                     None => {
                         self.report(at, format!("undefined field '{field}'"));
                         (Type::Error, None)
@@ -153,7 +155,7 @@ impl Checker {
         let mut checked = Vec::new();
         let mut is_member = false;
         if let Some(target) = target {
-            match self.space(&target, &name) {
+            match self.namespaced_function(&target, &name) {
                 Some(qualified) => name = qualified,
                 None => {
                     is_member = true;
@@ -171,21 +173,23 @@ impl Checker {
 
     /// Returns the qualified name of a namespaced function such as `sets.contains`, or `None` if the call is a method
     /// call.
-    fn space(&self, target: &Expr, name: &str) -> Option<String> {
-        let Node::Ident(space) = &target.node else { return None };
-        let whole = format!("{space}.{name}");
+    fn namespaced_function(&self, target: &Expr, name: &str) -> Option<String> {
+        let Node::Ident(namespaced_function) = &target.node else { return None };
+        let qualified = format!("{namespaced_function}.{name}");
         // As in Kubernetes, `jsonpatch` is available only to expressions that build patches.
-        if space == "jsonpatch" && !self.scope.iter().any(|variable| matches!(variable.kind, Type::Library(MESSAGES))) {
+        if namespaced_function == "jsonpatch"
+            && !self.scope.iter().any(|variable| matches!(variable.kind, Type::Library(MESSAGES)))
+        {
             return None;
         }
-        (!self.is_variable(space) && functions::find(&whole).is_some()).then_some(whole)
+        (!self.is_variable(namespaced_function) && functions::find(&qualified).is_some()).then_some(qualified)
     }
 
     fn logical(&mut self, at: usize, name: &str, args: Vec<Expr>) -> Checked {
         let args: Vec<Checked> = args.into_iter().map(|arg| self.expr(arg)).collect();
         for arg in &args {
             if !self.assign(&[(arg.kind.clone(), Type::Bool)]) {
-                let kind = self.known(&arg.kind);
+                let kind = self.substitute(&arg.kind);
                 self.report(arg.at, format!("expected type 'bool' but found '{kind}'"));
             }
         }
@@ -202,10 +206,10 @@ impl Checker {
         is_member: bool,
     ) -> Checked {
         let mut result: Option<Type> = None;
-        let mut fitting = Vec::new();
+        let mut matching = Vec::new();
         for overload in overloads.iter().filter(|overload| overload.is_member == is_member) {
-            let Some(kind) = self.fit(overload, &args) else { continue };
-            fitting.push(overload);
+            let Some(kind) = self.match_overload(overload, &args) else { continue };
+            matching.push(overload);
             result = Some(match result {
                 None => kind,
                 Some(before) if before.is_dyn() || before.to_string() == kind.to_string() => before,
@@ -216,40 +220,44 @@ impl Checker {
             self.no_overload(at, &name, &args, is_member);
             return Checked::error(at);
         };
-        let declaration = indexed(&name, &args).filter(|_| name.starts_with("_["));
-        let node = Typed::Call { function: name, overloads: fitting, args };
+        let declaration = element_declaration(&name, &args).filter(|_| name.starts_with("_["));
+        let node = Typed::Call { function: name, overloads: matching, args };
         Checked { at, kind, declaration, node }
     }
 
     /// Returns the result type of an overload, if the arguments match it.
-    fn fit(&mut self, overload: &Overload, args: &[Checked]) -> Option<Type> {
+    fn match_overload(&mut self, overload: &Overload, args: &[Checked]) -> Option<Type> {
         if overload.args.len() != args.len() {
             return None;
         }
-        let variables = [self.found.fresh(), self.found.fresh()];
-        let wanted = |kind: &Type| instance(kind, &variables);
-        let types: Vec<_> = args.iter().zip(&overload.args).map(|(arg, of)| (arg.kind.clone(), wanted(of))).collect();
-        self.assign(&types).then(|| self.known(&wanted(&overload.result)))
+        let variables = [self.substitution.fresh(), self.substitution.fresh()];
+        let instantiated = |kind: &Type| instantiate(kind, &variables);
+        let types: Vec<_> = args
+            .iter()
+            .zip(&overload.args)
+            .map(|(arg, parameter)| (arg.kind.clone(), instantiated(parameter)))
+            .collect();
+        self.assign(&types).then(|| self.substitute(&instantiated(&overload.result)))
     }
 
     fn no_overload(&mut self, at: usize, name: &str, args: &[Checked], is_member: bool) {
-        let types: Vec<String> = args.iter().map(|arg| self.free_to_dyn(&arg.kind)).collect();
+        let types: Vec<String> = args.iter().map(|arg| self.display_type(&arg.kind)).collect();
         let applied = match types.split_first() {
-            Some((target, rest)) if is_member => format!("{target}.({})", rest.join(", ")),
+            Some((target, others)) if is_member => format!("{target}.({})", others.join(", ")),
             _ => format!("({})", types.join(", ")),
         };
         self.report(at, format!("found no matching overload for '{name}' applied to '{applied}'"));
     }
 
-    pub(super) fn free_to_dyn(&self, kind: &Type) -> String {
-        let mut kind = self.known(kind);
-        free(&mut kind);
+    pub(super) fn display_type(&self, kind: &Type) -> String {
+        let mut kind = self.substitute(kind);
+        unresolved_to_dyn(&mut kind);
         kind.to_string()
     }
 
     fn element(&mut self, element: Element) -> (Checked, Type) {
         let value = self.expr(element.value);
-        let kind = self.known(&value.kind);
+        let kind = self.substitute(&value.kind);
         if !element.is_optional {
             return (value, kind);
         }
@@ -272,16 +280,16 @@ impl Checker {
     }
 
     fn list(&mut self, at: usize, elements: Vec<Element>) -> Checked {
-        let mut of = None;
+        let mut element_type = None;
         let mut checked = Vec::new();
         for element in elements {
             let is_optional = element.is_optional;
             let (value, kind) = self.element(element);
-            of = Some(self.join(of, kind));
+            element_type = Some(self.join(element_type, kind));
             checked.push((value, is_optional));
         }
-        let of = of.unwrap_or_else(|| self.found.fresh());
-        Checked { at, kind: Type::list(of), declaration: None, node: Typed::List(checked) }
+        let element_type = element_type.unwrap_or_else(|| self.substitution.fresh());
+        Checked { at, kind: Type::list(element_type), declaration: None, node: Typed::List(checked) }
     }
 
     fn map(&mut self, at: usize, entries: Vec<Entry>) -> Checked {
@@ -295,16 +303,18 @@ impl Checker {
             values = Some(self.join(values, kind));
             checked.push((key, value, is_optional));
         }
-        let key = keys.unwrap_or_else(|| self.found.fresh());
-        let value = values.unwrap_or_else(|| self.found.fresh());
+        let key = keys.unwrap_or_else(|| self.substitution.fresh());
+        let value = values.unwrap_or_else(|| self.substitution.fresh());
         Checked { at, kind: Type::map(key, value), declaration: None, node: Typed::Map(checked) }
     }
 
     /// Checks an object of a named type, which is treated as a map of its fields. The consumer of the value validates
     /// the fields.
     fn message(&mut self, at: usize, Message { name, fields }: Message) -> Checked {
-        let space = name.split('.').next().unwrap_or_default();
-        let is_known = |variable: &Variable| variable.name == space && matches!(variable.kind, Type::Library(MESSAGES));
+        let namespaced_function = name.split('.').next().unwrap_or_default();
+        let is_known = |variable: &Variable| {
+            variable.name == namespaced_function && matches!(variable.kind, Type::Library(MESSAGES))
+        };
         if !self.scope.iter().any(is_known) {
             self.report(at, format!("undeclared reference to '{name}' (in container '')"));
             return Checked::error(at);
@@ -321,9 +331,9 @@ impl Checker {
 
     /// Replaces all type variables in the tree with their inferred types.
     fn resolve(&self, checked: &mut Checked) {
-        checked.kind = self.known(&checked.kind);
-        free(&mut checked.kind);
-        checked.each_below(&mut |below| self.resolve(below));
+        checked.kind = self.substitute(&checked.kind);
+        unresolved_to_dyn(&mut checked.kind);
+        checked.for_each_child(&mut |child| self.resolve(child));
     }
 }
 
@@ -338,13 +348,13 @@ fn declared_name(target: &Type, field: String) -> String {
     }
 }
 
-fn indexed(name: &str, args: &[Checked]) -> Option<Arc<Declaration>> {
+fn element_declaration(name: &str, args: &[Checked]) -> Option<Arc<Declaration>> {
     let of = args.first()?.declaration.as_ref()?;
     matches!(name, "_[_]" | "_[?_]").then(|| of.element().cloned()).flatten()
 }
 
-fn instance(kind: &Type, variables: &[Type; 2]) -> Type {
-    let inner = |kind: &Type| Arc::new(instance(kind, variables));
+fn instantiate(kind: &Type, variables: &[Type; 2]) -> Type {
+    let inner = |kind: &Type| Arc::new(instantiate(kind, variables));
     match kind {
         Type::Variable(index) => variables.get(*index).cloned().unwrap_or(Type::Dyn),
         Type::List(element) => Type::List(inner(element)),
@@ -355,13 +365,13 @@ fn instance(kind: &Type, variables: &[Type; 2]) -> Type {
 }
 
 /// Replaces unresolved type variables with `dyn`.
-fn free(kind: &mut Type) {
+fn unresolved_to_dyn(kind: &mut Type) {
     match kind {
         Type::Variable(_) => *kind = Type::Dyn,
-        Type::List(element) | Type::Optional(element) => free(Arc::make_mut(element)),
+        Type::List(element) | Type::Optional(element) => unresolved_to_dyn(Arc::make_mut(element)),
         Type::Map(key, value) => {
-            free(Arc::make_mut(key));
-            free(Arc::make_mut(value));
+            unresolved_to_dyn(Arc::make_mut(key));
+            unresolved_to_dyn(Arc::make_mut(value));
         }
         _ => {}
     }
@@ -397,7 +407,7 @@ fn type_named(name: &str) -> Option<&'static str> {
         "optional_type",
     ];
     // Only the two `net` library types can be named in rules.
-    let libraries = functions::LIBRARY.iter().map(|(_, name)| name).filter(|name| name.starts_with("net."));
+    let libraries = functions::LIBRARY_TYPES.iter().map(|(_, name)| name).filter(|name| name.starts_with("net."));
     NAMES.iter().chain(libraries).find(|known| **known == name).copied()
 }
 

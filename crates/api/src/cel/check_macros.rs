@@ -9,8 +9,8 @@ use crate::cel::types::{Declaration, Type};
 use crate::cel::variable::Variable;
 
 impl Checker {
-    pub(super) fn macro_call(&mut self, at: usize, of: Macro) -> Checked {
-        let Macro { kind, range, variables, filter, body } = of;
+    pub(super) fn macro_call(&mut self, at: usize, call: Macro) -> Checked {
+        let Macro { kind, range, variables, filter, body } = call;
         let range = self.expr(range);
         let types = self.variable_types(&range, kind, variables.len());
         let before = self.scope.len();
@@ -36,17 +36,17 @@ impl Checker {
 
     /// Returns whether a call of `bind` on `target` is the `cel.bind` macro.
     pub(super) fn is_bindings(&self, target: Option<&Expr>) -> bool {
-        let is_space = matches!(target, Some(Expr { node: Node::Ident(name), .. }) if name == "cel");
-        is_space && self.scope.iter().any(Variable::is_bindings)
+        let is_cel_namespace = matches!(target, Some(Expr { node: Node::Ident(name), .. }) if name == "cel");
+        is_cel_namespace && self.scope.iter().any(Variable::is_bindings)
     }
 
     /// Checks `cel.bind(name, value, body)`.
     pub(super) fn bind(&mut self, at: usize, args: Vec<Expr>) -> Checked {
-        let Ok([Expr { at: place, node: name, .. }, value, body]) = <[Expr; 3]>::try_from(args) else {
+        let Ok([Expr { at: name_at, node: name, .. }, value, body]) = <[Expr; 3]>::try_from(args) else {
             return Checked::error(at);
         };
         let Node::Ident(name) = name else {
-            self.report(place, "cel.bind() variable names must be simple identifiers".to_owned());
+            self.report(name_at, "cel.bind() variable names must be simple identifiers".to_owned());
             return Checked::error(at);
         };
         let value = self.expr(value);
@@ -68,7 +68,7 @@ impl Checker {
     fn condition(&mut self, expr: Expr) -> Checked {
         let checked = self.expr(expr);
         if !self.assign(&[(checked.kind.clone(), Type::Bool)]) {
-            let kind = self.known(&checked.kind);
+            let kind = self.substitute(&checked.kind);
             self.report(checked.at, format!("expected type 'bool' but found '{kind}'"));
         }
         checked
@@ -80,11 +80,11 @@ impl Checker {
         kind: MacroKind,
         variables: usize,
     ) -> Vec<(Type, Option<Arc<Declaration>>)> {
-        let found = self.known(&range.kind);
-        let inner = range.declaration.as_ref().and_then(|of| of.element().cloned());
+        let found = self.substitute(&range.kind);
+        let inner = range.declaration.as_ref().and_then(|element| element.element().cloned());
         if matches!(kind, MacroKind::OptMap | MacroKind::OptFlatMap) {
             return match found {
-                Type::Optional(of) => vec![((*of).clone(), range.declaration.clone())],
+                Type::Optional(element) => vec![((*element).clone(), range.declaration.clone())],
                 other if other.is_dyn() => vec![(Type::Dyn, None)],
                 other => {
                     let name = if kind == MacroKind::OptMap { "optMap" } else { "optFlatMap" };
@@ -95,8 +95,8 @@ impl Checker {
         }
         let is_pair = variables == 2;
         match found {
-            Type::List(of) if is_pair => vec![(Type::Int, None), ((*of).clone(), inner)],
-            Type::List(of) => vec![((*of).clone(), inner)],
+            Type::List(element) if is_pair => vec![(Type::Int, None), ((*element).clone(), inner)],
+            Type::List(element) => vec![((*element).clone(), inner)],
             Type::Map(key, value) if is_pair => vec![((*key).clone(), None), ((*value).clone(), inner)],
             Type::Map(key, _) => vec![((*key).clone(), None)],
             Type::Variable(_) | Type::Dyn | Type::Error => {
@@ -116,22 +116,22 @@ impl Checker {
     }
 
     fn macro_type(&mut self, at: usize, kind: MacroKind, range: &Checked, body: &Checked) -> Type {
-        let of = self.known(&body.kind);
+        let body_type = self.substitute(&body.kind);
         match kind {
             MacroKind::All | MacroKind::Exists | MacroKind::ExistsOne => Type::Bool,
-            MacroKind::Map => Type::list(of),
-            MacroKind::Filter => match self.known(&range.kind) {
+            MacroKind::Map => Type::list(body_type),
+            MacroKind::Filter => match self.substitute(&range.kind) {
                 Type::Map(key, _) => Type::List(key),
                 list @ Type::List(_) => list,
                 _ => Type::list(Type::Dyn),
             },
-            MacroKind::TransformMap => match self.known(&range.kind) {
-                Type::Map(key, _) => Type::map((*key).clone(), of),
-                Type::List(_) => Type::map(Type::Int, of),
-                _ => Type::map(Type::Dyn, of),
+            MacroKind::TransformMap => match self.substitute(&range.kind) {
+                Type::Map(key, _) => Type::map((*key).clone(), body_type),
+                Type::List(_) => Type::map(Type::Int, body_type),
+                _ => Type::map(Type::Dyn, body_type),
             },
             MacroKind::TransformMapEntry => {
-                match of {
+                match body_type {
                     map @ Type::Map(..) => map,
                     other if other.is_dyn() => Type::map(Type::Dyn, Type::Dyn),
                     other => {
@@ -143,10 +143,10 @@ impl Checker {
                     }
                 }
             }
-            MacroKind::SortBy => self.sorted_type(at, range, &of),
-            MacroKind::Bind => of,
-            MacroKind::OptMap => Type::optional(of),
-            MacroKind::OptFlatMap => match of {
+            MacroKind::SortBy => self.sorted_type(at, range, &body_type),
+            MacroKind::Bind => body_type,
+            MacroKind::OptMap => Type::optional(body_type),
+            MacroKind::OptFlatMap => match body_type {
                 kind @ Type::Optional(_) => kind,
                 other if other.is_dyn() => Type::Dyn,
                 other => {
@@ -164,9 +164,9 @@ impl Checker {
 
     /// Returns the result type of `sortBy` with keys of type `key`.
     fn sorted_type(&mut self, at: usize, range: &Checked, key: &Type) -> Type {
-        let found = self.known(&range.kind);
+        let found = self.substitute(&range.kind);
         if !key.is_dyn() && !key.is_ordered() || !found.is_dyn() && !matches!(found, Type::List(_)) {
-            let [target, key] = [&found, key].map(|kind| self.free_to_dyn(kind));
+            let [target, key] = [&found, key].map(|kind| self.display_type(kind));
             let applied = format!("{target}.(list({key}))");
             self.report(at, format!("found no matching overload for '@sortByAssociatedKeys' applied to '{applied}'"));
             return Type::Error;

@@ -14,8 +14,8 @@ const CONVERSIONS: [&str; 10] =
 /// Replaces constant lists, maps and conversions with their values. An expression that fails is kept, so that it fails
 /// at run time.
 pub fn fold(expr: &mut Checked) {
-    expr.each_below(&mut fold);
-    let is_made_of_constants = match &expr.node {
+    expr.for_each_child(&mut fold);
+    let is_foldable = match &expr.node {
         Typed::List(items) => items.iter().all(|(item, is_optional)| is_constant(item) && !is_optional),
         // An object of a named type is built in each evaluation.
         Typed::Map(entries) if matches!(expr.kind, Type::Map(..)) => {
@@ -24,21 +24,21 @@ pub fn fold(expr: &mut Checked) {
         Typed::Call { function, args, .. } => CONVERSIONS.contains(&function.as_str()) && args.iter().all(is_constant),
         _ => false,
     };
-    if is_made_of_constants && let Some(value) = value(expr) {
+    if is_foldable && let Some(value) = value(expr) {
         let of = std::mem::replace(expr, Checked::error(expr.at));
         let (at, kind, declaration) = (of.at, of.kind.clone(), of.declaration.clone());
-        *expr = Checked { at, kind, declaration, node: Typed::Constant { value, of: Box::new(of) } };
+        *expr = Checked { at, kind, declaration, node: Typed::Constant { value, original: Box::new(of) } };
     }
 }
 
-fn value(of: &Checked) -> Option<Value> {
+fn value(expr: &Checked) -> Option<Value> {
     let mut patterns = Patterns::default();
-    Evaluator::new(Vec::new(), u64::MAX, &mut patterns).eval(of).ok()
+    Evaluator::new(Vec::new(), u64::MAX, &mut patterns).eval(expr).ok()
 }
 
 /// Returns whether an expression is a constant.
-pub fn is_constant(of: &Checked) -> bool {
-    matches!(of.node, Typed::Literal(_) | Typed::TypeName(_) | Typed::Constant { .. })
+pub fn is_constant(expr: &Checked) -> bool {
+    matches!(expr.node, Typed::Literal(_) | Typed::TypeName(_) | Typed::Constant { .. })
 }
 
 #[cfg(test)]

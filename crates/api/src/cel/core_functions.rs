@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use jiff::{SignedDuration, Timestamp};
 
-use crate::cel::value::{Key, Value, whole};
+use crate::cel::value::{Key, Value, exact_integer};
 use crate::cel::{NO_OVERLOAD, go, time};
 
 type Outcome = Result<Value, String>;
@@ -14,21 +14,21 @@ type Outcome = Result<Value, String>;
 pub fn call(function: &str, args: &[Value]) -> Option<Outcome> {
     let outcome = match (function, args) {
         ("!_", [Value::Bool(value)]) => Ok(Value::Bool(!value)),
-        ("-_", [value]) => negated(value),
-        ("_+_" | "_-_" | "_*_" | "_/_" | "_%_", [one, other]) => calculated(function, one, other),
-        ("_<_" | "_<=_" | "_>_" | "_>=_", [one, other]) => compared(function, one, other),
+        ("-_", [value]) => negate(value),
+        ("_+_" | "_-_" | "_*_" | "_/_" | "_%_", [left, right]) => arithmetic(function, left, right),
+        ("_<_" | "_<=_" | "_>_" | "_>=_", [left, right]) => compare(function, left, right),
         ("@in", [value, Value::List(items)]) => Ok(Value::Bool(items.contains(value))),
         ("@in", [value, Value::Map(map)]) => Ok(Value::Bool(value.key().is_some_and(|key| map.contains_key(&key)))),
-        ("_[?_]", [of, index]) | ("_[_]", [of @ Value::Optional(_), index]) => Ok(found(of, index)),
-        ("_[_]", [of, index]) => indexed(of, index),
+        ("_[?_]", [container, index]) | ("_[_]", [container @ Value::Optional(_), index]) => {
+            Ok(optional_index(container, index))
+        }
+        ("_[_]", [container, index]) => index_into(container, index),
         ("size", [value @ (Value::String(_) | Value::Bytes(_) | Value::List(_) | Value::Map(_))]) => {
             Ok(Value::Int(i64::try_from(value.size()).unwrap_or(i64::MAX)))
         }
         ("type", [value]) => Ok(Value::Type(value.type_name())),
         ("dyn", [value]) => Ok(value.clone()),
-        ("bool" | "int" | "uint" | "double" | "bytes" | "duration" | "timestamp", [value]) => {
-            converted(function, value)
-        }
+        ("bool" | "int" | "uint" | "double" | "bytes" | "duration" | "timestamp", [value]) => convert(function, value),
         ("string", [Value::String(_)]) => args.first().cloned().ok_or_else(|| NO_OVERLOAD.to_owned()),
         ("string", [value]) if !matches!(value, Value::Library(_)) => {
             text(value).map(|text| Value::from(text.as_str()))
@@ -42,9 +42,9 @@ pub fn call(function: &str, args: &[Value]) -> Option<Outcome> {
         }
         (getter, [at @ (Value::Duration(_) | Value::Timestamp(_)), zone @ ..]) if getter.starts_with("get") => {
             let zone = if let Some(Value::String(zone)) = zone.first() { Some(&**zone) } else { None };
-            time::part(getter, at, zone).map(Value::Int)
+            time::component(getter, at, zone).map(Value::Int)
         }
-        _ => return optional(function, args),
+        _ => return call_optional(function, args),
     };
     Some(outcome)
 }
@@ -53,7 +53,7 @@ fn no_overload<T>() -> Result<T, String> {
     Err(NO_OVERLOAD.to_owned())
 }
 
-fn negated(value: &Value) -> Outcome {
+fn negate(value: &Value) -> Outcome {
     match value {
         Value::Int(value) => value.checked_neg().map(Value::Int).ok_or_else(|| "integer overflow".to_owned()),
         Value::Double(value) => Ok(Value::Double(-value)),
@@ -61,75 +61,75 @@ fn negated(value: &Value) -> Outcome {
     }
 }
 
-fn calculated(function: &str, one: &Value, other: &Value) -> Outcome {
-    match (one, other) {
-        (Value::Int(one), Value::Int(other)) => integer(function, *one, *other).map(Value::Int),
-        (Value::Uint(one), Value::Uint(other)) => unsigned(function, *one, *other).map(Value::Uint),
-        (Value::Double(one), Value::Double(other)) => match function {
-            "_+_" => Ok(Value::Double(one + other)),
-            "_-_" => Ok(Value::Double(one - other)),
-            "_*_" => Ok(Value::Double(one * other)),
-            "_/_" => Ok(Value::Double(one / other)),
+fn arithmetic(function: &str, left: &Value, right: &Value) -> Outcome {
+    match (left, right) {
+        (Value::Int(left), Value::Int(right)) => int_arithmetic(function, *left, *right).map(Value::Int),
+        (Value::Uint(left), Value::Uint(right)) => uint_arithmetic(function, *left, *right).map(Value::Uint),
+        (Value::Double(left), Value::Double(right)) => match function {
+            "_+_" => Ok(Value::Double(left + right)),
+            "_-_" => Ok(Value::Double(left - right)),
+            "_*_" => Ok(Value::Double(left * right)),
+            "_/_" => Ok(Value::Double(left / right)),
             _ => no_overload(),
         },
-        (Value::String(one), Value::String(other)) if function == "_+_" => Ok(Value::from(&*format!("{one}{other}"))),
-        (Value::Bytes(one), Value::Bytes(other)) if function == "_+_" => {
-            Ok(Value::Bytes(one.iter().chain(other.iter()).copied().collect()))
+        (Value::String(left), Value::String(right)) if function == "_+_" => Ok(Value::from(&*format!("{left}{right}"))),
+        (Value::Bytes(left), Value::Bytes(right)) if function == "_+_" => {
+            Ok(Value::Bytes(left.iter().chain(right.iter()).copied().collect()))
         }
-        (Value::List(one), Value::List(other)) if function == "_+_" => {
-            Ok(Value::List(one.iter().chain(other.iter()).cloned().collect()))
+        (Value::List(left), Value::List(right)) if function == "_+_" => {
+            Ok(Value::List(left.iter().chain(right.iter()).cloned().collect()))
         }
-        _ => shifted(function, one, other).unwrap_or_else(no_overload),
+        _ => time_arithmetic(function, left, right).unwrap_or_else(no_overload),
     }
 }
 
-fn integer(function: &str, one: i64, other: i64) -> Result<i64, String> {
+fn int_arithmetic(function: &str, left: i64, right: i64) -> Result<i64, String> {
     let result = match function {
-        "_+_" => one.checked_add(other),
-        "_-_" => one.checked_sub(other),
-        "_*_" => one.checked_mul(other),
-        "_/_" if other == 0 => return Err("division by zero".to_owned()),
-        "_/_" => one.checked_div(other),
-        _ if other == 0 => return Err("modulus by zero".to_owned()),
-        _ => one.checked_rem(other),
+        "_+_" => left.checked_add(right),
+        "_-_" => left.checked_sub(right),
+        "_*_" => left.checked_mul(right),
+        "_/_" if right == 0 => return Err("division by zero".to_owned()),
+        "_/_" => left.checked_div(right),
+        _ if right == 0 => return Err("modulus by zero".to_owned()),
+        _ => left.checked_rem(right),
     };
     result.ok_or_else(|| "integer overflow".to_owned())
 }
 
-fn unsigned(function: &str, one: u64, other: u64) -> Result<u64, String> {
+fn uint_arithmetic(function: &str, left: u64, right: u64) -> Result<u64, String> {
     let result = match function {
-        "_+_" => one.checked_add(other),
-        "_-_" => one.checked_sub(other),
-        "_*_" => one.checked_mul(other),
-        "_/_" if other == 0 => return Err("division by zero".to_owned()),
-        "_/_" => one.checked_div(other),
-        _ if other == 0 => return Err("modulus by zero".to_owned()),
-        _ => one.checked_rem(other),
+        "_+_" => left.checked_add(right),
+        "_-_" => left.checked_sub(right),
+        "_*_" => left.checked_mul(right),
+        "_/_" if right == 0 => return Err("division by zero".to_owned()),
+        "_/_" => left.checked_div(right),
+        _ if right == 0 => return Err("modulus by zero".to_owned()),
+        _ => left.checked_rem(right),
     };
     result.ok_or_else(|| "unsigned integer overflow".to_owned())
 }
 
 /// Adds or subtracts timestamps and durations. Returns `None` for other operands.
-fn shifted(function: &str, one: &Value, other: &Value) -> Option<Outcome> {
+fn time_arithmetic(function: &str, left: &Value, right: &Value) -> Option<Outcome> {
     let moved = |at: &Timestamp, by: Option<SignedDuration>| by.and_then(|by| at.checked_add(by).ok());
-    let result = match (function, one, other) {
-        ("_+_", Value::Duration(one), Value::Duration(other)) => one.checked_add(*other).map(Value::Duration),
-        ("_-_", Value::Duration(one), Value::Duration(other)) => one.checked_sub(*other).map(Value::Duration),
+    let result = match (function, left, right) {
+        ("_+_", Value::Duration(left), Value::Duration(right)) => left.checked_add(*right).map(Value::Duration),
+        ("_-_", Value::Duration(left), Value::Duration(right)) => left.checked_sub(*right).map(Value::Duration),
         ("_+_", Value::Timestamp(at), Value::Duration(by)) | ("_+_", Value::Duration(by), Value::Timestamp(at)) => {
             moved(at, Some(*by)).map(Value::Timestamp)
         }
         ("_-_", Value::Timestamp(at), Value::Duration(by)) => moved(at, by.checked_neg()).map(Value::Timestamp),
-        ("_-_", Value::Timestamp(one), Value::Timestamp(other)) => Some(Value::Duration(one.duration_since(*other))),
+        ("_-_", Value::Timestamp(left), Value::Timestamp(right)) => Some(Value::Duration(left.duration_since(*right))),
         _ => return None,
     };
     let overflow = if matches!(result, Some(Value::Timestamp(_))) { "timestamp overflow" } else { "duration overflow" };
     Some(result.ok_or_else(|| overflow.to_owned()))
 }
 
-fn compared(function: &str, one: &Value, other: &Value) -> Outcome {
+fn compare(function: &str, left: &Value, right: &Value) -> Outcome {
     let is_number = |value: &Value| matches!(value, Value::Int(_) | Value::Uint(_) | Value::Double(_));
-    let order = one.compare(other);
-    if order.is_none() && !(is_number(one) && is_number(other)) {
+    let order = left.compare(right);
+    if order.is_none() && !(is_number(left) && is_number(right)) {
         return no_overload();
     }
     Ok(Value::Bool(match function {
@@ -140,30 +140,30 @@ fn compared(function: &str, one: &Value, other: &Value) -> Outcome {
     }))
 }
 
-fn indexed(of: &Value, index: &Value) -> Outcome {
-    match (of, index.key()) {
+fn index_into(container: &Value, index: &Value) -> Outcome {
+    match (container, index.key()) {
         (Value::List(items), Some(Key::Int(at))) => {
             let item = usize::try_from(at).ok().and_then(|at| items.get(at)).cloned();
             item.ok_or_else(|| format!("index out of bounds: {at}"))
         }
         (Value::Map(map), Some(key)) => {
-            map.get(&key).cloned().ok_or_else(|| format!("no such key: {}", text_of_key(&key)))
+            map.get(&key).cloned().ok_or_else(|| format!("no such key: {}", key_to_string(&key)))
         }
         _ => no_overload(),
     }
 }
 
 /// Returns the element as an optional value. The list or map can itself be an optional.
-fn found(of: &Value, index: &Value) -> Value {
-    let of = match of {
+fn optional_index(container: &Value, index: &Value) -> Value {
+    let container = match container {
         Value::Optional(None) => return Value::Optional(None),
         Value::Optional(Some(inner)) => inner,
         other => other,
     };
-    Value::Optional(indexed(of, index).ok().map(Arc::new))
+    Value::Optional(index_into(container, index).ok().map(Arc::new))
 }
 
-fn text_of_key(key: &Key) -> String {
+fn key_to_string(key: &Key) -> String {
     match key {
         Key::Bool(value) => value.to_string(),
         Key::Int(value) => value.to_string(),
@@ -172,13 +172,13 @@ fn text_of_key(key: &Key) -> String {
     }
 }
 
-fn converted(to: &str, value: &Value) -> Outcome {
+fn convert(to: &str, value: &Value) -> Outcome {
     let name = match to {
         "duration" => "google.protobuf.Duration",
         "timestamp" => "google.protobuf.Timestamp",
         name => name,
     };
-    let wrong = || format!("type conversion error from '{}' to '{name}'", value.type_name());
+    let conversion_error = || format!("type conversion error from '{}' to '{name}'", value.type_name());
     let result = match (to, value) {
         ("bool", Value::String(text)) => match &**text {
             "1" | "t" | "T" | "TRUE" | "true" | "True" => Some(Value::Bool(true)),
@@ -187,14 +187,14 @@ fn converted(to: &str, value: &Value) -> Outcome {
         },
         ("int", Value::String(text)) => text.parse().ok().map(Value::Int),
         ("int", Value::Uint(value)) => return i64::try_from(*value).map(Value::Int).map_err(|_| overflow()),
-        ("int", Value::Double(value)) => return whole(value.trunc()).map(Value::Int).ok_or_else(overflow),
+        ("int", Value::Double(value)) => return exact_integer(value.trunc()).map(Value::Int).ok_or_else(overflow),
         ("int", Value::Timestamp(at)) => Some(Value::Int(at.as_second())),
         ("int", Value::Duration(span)) => i64::try_from(span.as_nanos()).ok().map(Value::Int),
         ("uint", Value::String(text)) => text.parse().ok().map(Value::Uint),
-        ("uint", Value::Int(value)) => return u64::try_from(*value).map(Value::Uint).map_err(|_| below_zero()),
+        ("uint", Value::Int(value)) => return u64::try_from(*value).map(Value::Uint).map_err(|_| uint_overflow()),
         ("uint", Value::Double(value)) => {
-            let value = whole(value.trunc()).and_then(|value| u64::try_from(value).ok());
-            return value.map(Value::Uint).ok_or_else(below_zero);
+            let value = exact_integer(value.trunc()).and_then(|value| u64::try_from(value).ok());
+            return value.map(Value::Uint).ok_or_else(uint_overflow);
         }
         ("double", Value::String(text)) => text.parse().ok().map(Value::Double),
         ("double", Value::Int(_) | Value::Uint(_)) => value.as_double().map(Value::Double),
@@ -207,14 +207,14 @@ fn converted(to: &str, value: &Value) -> Outcome {
         (_, same) if *same.type_name() == *name => Some(same.clone()),
         _ => return no_overload(),
     };
-    result.ok_or_else(wrong)
+    result.ok_or_else(conversion_error)
 }
 
 fn overflow() -> String {
     "integer overflow".to_owned()
 }
 
-fn below_zero() -> String {
+fn uint_overflow() -> String {
     "unsigned integer overflow".to_owned()
 }
 
@@ -236,7 +236,7 @@ pub fn text(value: &Value) -> Result<String, String> {
 }
 
 /// Calls a function on optional values, or returns `None` for any other function.
-fn optional(function: &str, args: &[Value]) -> Option<Outcome> {
+fn call_optional(function: &str, args: &[Value]) -> Option<Outcome> {
     let some = |value: &Value| Value::Optional(Some(Arc::new(value.clone())));
     Some(Ok(match (function, args) {
         ("optional.none", []) => Value::Optional(None),

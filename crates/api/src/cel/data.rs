@@ -11,7 +11,7 @@ use serde_json::Value as Json;
 
 use crate::cel::time;
 use crate::cel::types::{Declaration, ListKind, Shape};
-use crate::cel::value::{Key, Value, whole};
+use crate::cel::value::{Key, Value, exact_integer};
 
 impl Declaration {
     /// Converts JSON data to a CEL value. As in Kubernetes, null and undeclared fields are omitted.
@@ -21,7 +21,7 @@ impl Declaration {
             (Shape::Double, Json::Number(number)) => number.as_f64().map_or(Value::Null, Value::Double),
             (_, Json::Number(number)) => match (number.as_i64(), number.as_f64()) {
                 (Some(value), _) => Value::Int(value),
-                (None, Some(value)) => whole(value).map_or(Value::Double(value), Value::Int),
+                (None, Some(value)) => exact_integer(value).map_or(Value::Double(value), Value::Int),
                 (None, None) => Value::Null,
             },
             (Shape::List(element, _), Json::Array(items)) => {
@@ -39,7 +39,7 @@ impl Declaration {
                 };
                 Value::Map(Arc::new(declared.iter().filter_map(entry).collect()))
             }
-            (shape, Json::String(text)) => text_value(shape, text),
+            (shape, Json::String(text)) => string_value(shape, text),
             (_, Json::Bool(value)) => Value::Bool(*value),
             // Schema validation rejects data that does not have its declared type.
             _ => Value::Null,
@@ -66,20 +66,20 @@ impl Declaration {
 
     /// Concatenates two lists. As in Kubernetes, a `set` list skips duplicates, and in a `map` list an element replaces
     /// the existing element with the same keys.
-    pub(crate) fn plus(&self, one: &[Value], other: &[Value]) -> Vec<Value> {
+    pub(crate) fn concat(&self, one: &[Value], other: &[Value]) -> Vec<Value> {
         let kind = if let Shape::List(_, kind) = &self.shape { kind } else { &ListKind::Atomic };
         if *kind == ListKind::Atomic {
             return one.iter().chain(other).cloned().collect();
         }
         let mut all: Vec<Value> = one.to_vec();
-        let mut places: BTreeMap<Vec<Ordered>, usize> =
-            one.iter().enumerate().map(|(place, item)| (identity(item, kind), place)).collect();
+        let mut positions: BTreeMap<Vec<Ordered>, usize> =
+            one.iter().enumerate().map(|(position, item)| (identity(item, kind), position)).collect();
         for item in other {
             let identity = identity(item, kind);
-            match places.get(&identity).and_then(|place| all.get_mut(*place)) {
-                Some(known) => *known = item.clone(),
+            match positions.get(&identity).and_then(|position| all.get_mut(*position)) {
+                Some(existing) => *existing = item.clone(),
                 None => {
-                    places.insert(identity, all.len());
+                    positions.insert(identity, all.len());
                     all.push(item.clone());
                 }
             }
@@ -88,7 +88,7 @@ impl Declaration {
     }
 }
 
-fn text_value(shape: &Shape, text: &str) -> Value {
+fn string_value(shape: &Shape, text: &str) -> Value {
     let special = match shape {
         Shape::Bytes => BASE64_STANDARD.decode(text).ok().map(|bytes| Value::Bytes(bytes.into())),
         Shape::Duration => time::duration(text).map(Value::Duration),

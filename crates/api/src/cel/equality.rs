@@ -25,7 +25,7 @@ mod tests {
     use crate::cel::{Failure, NO_OVERLOAD, Program, Value};
 
     #[test]
-    fn added_types_are_only_compared_with_themselves() {
+    fn library_types_compare_only_with_same_type() {
         for (expression, expected) in [
             ("quantity('1k') == quantity('1000')", Some(true)),
             ("quantity('1') == null", Some(false)),

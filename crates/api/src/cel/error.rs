@@ -26,11 +26,11 @@ pub const MAX_SHOWN: usize = 16;
 pub fn display(text: &str, mut problems: Vec<Problem>) -> String {
     problems.sort_by_key(|problem| problem.at);
     problems.dedup();
-    let shown = problems.iter().take(MAX_SHOWN).map(|problem| show(text, problem)).collect::<Vec<_>>();
+    let shown = problems.iter().take(MAX_SHOWN).map(|problem| format_problem(text, problem)).collect::<Vec<_>>();
     shown.join("\n")
 }
 
-fn show(text: &str, problem: &Problem) -> String {
+fn format_problem(text: &str, problem: &Problem) -> String {
     let before: Vec<char> = text.chars().take(problem.at).collect();
     let line = before.iter().filter(|c| **c == '\n').count();
     let column = before.iter().rev().take_while(|c| **c != '\n').count();
@@ -47,7 +47,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_problem_shows_its_line_and_place() {
+    fn problem_shows_line_and_column() {
         let shown = display("a\nb.c", vec![Problem::new(3, "undefined field 'c'".to_owned())]);
         assert_eq!(shown, "ERROR: <input>:2:2: undefined field 'c'\n | b.c\n | .^");
     }

@@ -9,9 +9,9 @@ use std::sync::Arc;
 use regex::Regex;
 
 use crate::cel::accumulator::insert;
+use crate::cel::attributes::is_attribute_call;
 use crate::cel::functions::Overload;
 use crate::cel::patterns::Patterns;
-use crate::cel::reading::is_reading;
 use crate::cel::scope::Local;
 use crate::cel::typed::{Checked, Typed};
 use crate::cel::types::Type;
@@ -25,35 +25,40 @@ pub const NEW_LIST: u64 = 10;
 const NEW_MAP: u64 = 30;
 const NEW_OBJECT: u64 = 40;
 /// Maximum number of loop iterations per unit of budget. Some iterations cost nothing but still take time.
-const ROUNDS: u64 = 4;
+const ITERATIONS_PER_UNIT: u64 = 4;
 
 /// The state of one evaluation.
 pub struct Evaluator<'a, 'p> {
     /// The variables in scope, innermost last.
     pub(super) scope: Vec<Local<'a>>,
     /// The remaining cost budget.
-    left: u64,
-    rounds: u64,
+    remaining_budget: u64,
+    remaining_iterations: u64,
     patterns: &'p mut Patterns,
 }
 
 impl<'a, 'p> Evaluator<'a, 'p> {
     pub fn new(variables: Vec<(&'a str, Value)>, budget: u64, patterns: &'p mut Patterns) -> Self {
         let scope = variables.into_iter().map(|(name, value)| Local::known(name, value)).collect();
-        Self { scope, left: budget, rounds: budget.saturating_mul(ROUNDS), patterns }
+        Self {
+            scope,
+            remaining_budget: budget,
+            remaining_iterations: budget.saturating_mul(ITERATIONS_PER_UNIT),
+            patterns,
+        }
     }
 
-    pub fn left(&self) -> u64 {
-        self.left
+    pub fn remaining_budget(&self) -> u64 {
+        self.remaining_budget
     }
 
     pub(super) fn spend(&mut self, cost: u64) -> Result<(), Failure> {
-        self.left = self.left.checked_sub(cost).ok_or(Failure::OutOfBudget)?;
+        self.remaining_budget = self.remaining_budget.checked_sub(cost).ok_or(Failure::OutOfBudget)?;
         Ok(())
     }
 
-    pub(super) fn count_round(&mut self) -> Result<(), Failure> {
-        self.rounds = self.rounds.checked_sub(1).ok_or(Failure::OutOfBudget)?;
+    pub(super) fn count_iteration(&mut self) -> Result<(), Failure> {
+        self.remaining_iterations = self.remaining_iterations.checked_sub(1).ok_or(Failure::OutOfBudget)?;
         Ok(())
     }
 
@@ -62,8 +67,8 @@ impl<'a, 'p> Evaluator<'a, 'p> {
             Typed::Literal(literal) => Ok(literal.into()),
             Typed::Constant { value, .. } => Ok(value.clone()),
             Typed::TypeName(name) => Ok(Value::Type((*name).into())),
-            Typed::Ident(_) | Typed::Select { .. } | Typed::Has { .. } => self.read(expr),
-            Typed::Call { function, .. } if is_reading(function) => self.read(expr),
+            Typed::Ident(_) | Typed::Select { .. } | Typed::Has { .. } => self.eval_attribute(expr),
+            Typed::Call { function, .. } if is_attribute_call(function) => self.eval_attribute(expr),
             Typed::Call { function, overloads, args } => self.call(function, overloads, args),
             Typed::List(elements) => self.list(elements),
             Typed::Map(entries) => self.map(entries, if let Type::Map(..) = expr.kind { NEW_MAP } else { NEW_OBJECT }),
@@ -77,44 +82,44 @@ impl<'a, 'p> Evaluator<'a, 'p> {
         match (function, args) {
             ("_&&_", terms) => return self.logical(terms.iter(), false),
             ("_||_", terms) => return self.logical(terms.iter(), true),
-            ("or" | "orValue", [of, other]) => return self.alternative(function, of, other),
+            ("or" | "orValue", [optional, other]) => return self.alternative(function, optional, other),
             _ => {}
         }
         let values = args.iter().map(|arg| self.eval(arg)).collect::<Result<Vec<_>, _>>()?;
         let failed = |problem: String| error(&problem);
-        let overload = calls::overload(function, overloads, &values).map_err(failed)?;
-        let price = calls::price(function, overloads.len(), overload, args, &values);
-        self.spend(price)?;
-        if let ("matches" | "find" | "findAll", [Value::String(text), Value::String(pattern), rest @ ..]) =
+        let overload = calls::select_overload(function, overloads, &values).map_err(failed)?;
+        let cost = calls::call_cost(function, overloads.len(), overload, args, &values);
+        self.spend(cost)?;
+        if let ("matches" | "find" | "findAll", [Value::String(text), Value::String(pattern), extra_args @ ..]) =
             (function, values.as_slice())
         {
             let pattern = self.pattern(pattern)?;
-            return Ok(searched(function, &pattern, text, rest));
+            return Ok(regex_search(function, &pattern, text, extra_args));
         }
         let declaration = args.iter().find_map(|arg| arg.declaration.as_deref());
-        let result = calls::result(function, overload, declaration, &values).map_err(failed)?;
-        self.spend(calls::surplus(function, &result, price))?;
+        let result = calls::invoke(function, overload, declaration, &values).map_err(failed)?;
+        self.spend(calls::result_cost(function, &result, cost))?;
         Ok(result)
     }
 
     /// Evaluates `&&` or `||`. A term with the decisive value determines the result, even if other terms fail.
-    fn logical(&mut self, terms: impl Iterator<Item = &'a Checked>, decides: bool) -> Outcome {
+    fn logical(&mut self, terms: impl Iterator<Item = &'a Checked>, decisive_value: bool) -> Outcome {
         let mut failure = None;
         for term in terms {
             match self.eval(term) {
-                Ok(Value::Bool(value)) if value == decides => return Ok(Value::Bool(decides)),
+                Ok(Value::Bool(value)) if value == decisive_value => return Ok(Value::Bool(decisive_value)),
                 Ok(Value::Bool(_)) => {}
                 Ok(_) => failure = failure.or_else(|| Some(error(NO_OVERLOAD))),
                 Err(Failure::OutOfBudget) => return Err(Failure::OutOfBudget),
                 Err(found) => failure = failure.or(Some(found)),
             }
         }
-        failure.map_or(Ok(Value::Bool(!decides)), Err)
+        failure.map_or(Ok(Value::Bool(!decisive_value)), Err)
     }
 
     /// Evaluates `or` or `orValue`, which cost nothing. The alternative is evaluated only if the optional is empty.
-    fn alternative(&mut self, function: &str, of: &'a Checked, other: &'a Checked) -> Outcome {
-        match self.eval(of)? {
+    fn alternative(&mut self, function: &str, optional: &'a Checked, other: &'a Checked) -> Outcome {
+        match self.eval(optional)? {
             Value::Optional(None) => self.eval(other),
             Value::Optional(Some(inner)) if function == "orValue" => Ok(inner.as_ref().clone()),
             value => Ok(value),
@@ -122,7 +127,7 @@ impl<'a, 'p> Evaluator<'a, 'p> {
     }
 
     fn pattern(&mut self, text: &Arc<str>) -> Result<Regex, Failure> {
-        self.spend(self.patterns.price(text))?;
+        self.spend(self.patterns.compile_cost(text))?;
         self.patterns.compiled(text).ok_or_else(|| error(&format!("error parsing regexp: `{text}`")))
     }
 
@@ -135,8 +140,8 @@ impl<'a, 'p> Evaluator<'a, 'p> {
         Ok(Value::List(items.into()))
     }
 
-    fn map(&mut self, entries: &'a [(Checked, Checked, bool)], price: u64) -> Outcome {
-        self.spend(price)?;
+    fn map(&mut self, entries: &'a [(Checked, Checked, bool)], cost: u64) -> Outcome {
+        self.spend(cost)?;
         let mut map = BTreeMap::new();
         for (key, value, is_optional) in entries {
             let (key, value) = (self.eval(key)?, self.eval(value)?);
@@ -159,16 +164,16 @@ fn present(value: Value, is_optional: bool) -> Option<Value> {
     }
 }
 
-fn searched(function: &str, pattern: &Regex, text: &str, limit: &[Value]) -> Value {
+fn regex_search(function: &str, pattern: &Regex, text: &str, limit: &[Value]) -> Value {
     match function {
         "matches" => Value::Bool(pattern.is_match(text)),
         "find" => Value::from(pattern.find(text).map_or("", |found| found.as_str())),
         _ => {
-            let most = match limit.first() {
-                Some(Value::Int(most)) => usize::try_from(*most).unwrap_or(usize::MAX),
+            let max = match limit.first() {
+                Some(Value::Int(max)) => usize::try_from(*max).unwrap_or(usize::MAX),
                 _ => usize::MAX,
             };
-            Value::List(pattern.find_iter(text).take(most).map(|found| Value::from(found.as_str())).collect())
+            Value::List(pattern.find_iter(text).take(max).map(|found| Value::from(found.as_str())).collect())
         }
     }
 }

@@ -26,7 +26,7 @@ pub fn find(name: &str) -> Option<&'static [Overload]> {
 }
 
 /// The library types: each type's name in the table, and its name in error messages.
-pub const LIBRARY: [(&str, &str); 12] = [
+pub const LIBRARY_TYPES: [(&str, &str); 12] = [
     ("Quantity", "kubernetes.Quantity"),
     ("URL", "kubernetes.URL"),
     ("IP", "net.IP"),
@@ -54,24 +54,24 @@ fn table() -> BTreeMap<&'static str, Vec<Overload>> {
     FUNCTIONS.lines().map(str::trim).filter(|line| !line.is_empty()).for_each(&mut add);
     for kind in COMPARABLE {
         for operator in ["_<_", "_<=_", "_>_", "_>=_"] {
-            add(kept(format!("{operator}({kind}, {kind}) -> bool")));
+            add(leak(format!("{operator}({kind}, {kind}) -> bool")));
         }
     }
     for (one, other) in
         [("int", "uint"), ("int", "double"), ("uint", "int"), ("uint", "double"), ("double", "int"), ("double", "uint")]
     {
         for operator in ["_<_", "_<=_", "_>_", "_>=_"] {
-            add(kept(format!("{operator}({one}, {other}) -> bool")));
+            add(leak(format!("{operator}({one}, {other}) -> bool")));
         }
     }
     for kind in COMPARABLE {
-        add(kept(format!("list<{kind}>.isSorted() -> bool")));
-        add(kept(format!("list<{kind}>.max() -> {kind}")));
-        add(kept(format!("list<{kind}>.min() -> {kind}")));
-        add(kept(format!("list<{kind}>.sort() -> list<{kind}>")));
+        add(leak(format!("list<{kind}>.isSorted() -> bool")));
+        add(leak(format!("list<{kind}>.max() -> {kind}")));
+        add(leak(format!("list<{kind}>.min() -> {kind}")));
+        add(leak(format!("list<{kind}>.sort() -> list<{kind}>")));
     }
     for kind in ["int", "uint", "double", "duration"] {
-        add(kept(format!("list<{kind}>.sum() -> {kind}")));
+        add(leak(format!("list<{kind}>.sum() -> {kind}")));
     }
     for getter in [
         "getFullYear",
@@ -85,11 +85,11 @@ fn table() -> BTreeMap<&'static str, Vec<Overload>> {
         "getSeconds",
         "getMilliseconds",
     ] {
-        add(kept(format!("timestamp.{getter}() -> int")));
-        add(kept(format!("timestamp.{getter}(string) -> int")));
+        add(leak(format!("timestamp.{getter}() -> int")));
+        add(leak(format!("timestamp.{getter}(string) -> int")));
     }
     for getter in ["getHours", "getMinutes", "getSeconds", "getMilliseconds"] {
-        add(kept(format!("duration.{getter}() -> int")));
+        add(leak(format!("duration.{getter}() -> int")));
     }
     for format in [
         "dns1123Label",
@@ -106,18 +106,18 @@ fn table() -> BTreeMap<&'static str, Vec<Overload>> {
         "date",
         "datetime",
     ] {
-        add(kept(format!("format.{format}() -> Format")));
+        add(leak(format!("format.{format}() -> Format")));
     }
     table
 }
 
 /// Leaks a signature. The table is built only once per process.
-fn kept(text: String) -> &'static str {
+fn leak(text: String) -> &'static str {
     Box::leak(text.into_boxed_str())
 }
 
 /// Function namespaces. A dot after one of these names does not start a method call.
-const SPACES: [&str; 7] = ["sets", "optional", "lists", "strings", "format", "ip", "jsonpatch"];
+const NAMESPACES: [&str; 7] = ["sets", "optional", "lists", "strings", "format", "ip", "jsonpatch"];
 
 /// Parses a signature: `name(args) -> result` or `target.name(args) -> result`.
 fn parse(text: &'static str) -> Option<(&'static str, Overload)> {
@@ -125,11 +125,11 @@ fn parse(text: &'static str) -> Option<(&'static str, Overload)> {
     let (name, args) = left.split_once('(')?;
     let args = args.strip_suffix(')')?;
     let (target, name) = match name.split_once('.') {
-        Some((target, method)) if !SPACES.contains(&target) => (Some(target), method),
+        Some((target, method)) if !NAMESPACES.contains(&target) => (Some(target), method),
         _ => (None, name),
     };
-    let types = target.into_iter().chain(split(args)).map(of).collect();
-    Some((name, Overload { text, is_member: target.is_some(), args: types, result: of(result) }))
+    let types = target.into_iter().chain(split(args)).map(parse_type).collect();
+    Some((name, Overload { text, is_member: target.is_some(), args: types, result: parse_type(result) }))
 }
 
 /// Splits at commas outside of `<>`.
@@ -142,18 +142,18 @@ fn split(text: &'static str) -> Vec<&'static str> {
     parts.map(str::trim).filter(|part| !part.is_empty()).collect()
 }
 
-fn of(text: &'static str) -> Type {
+fn parse_type(text: &'static str) -> Type {
     let inside = |name: &str| text.strip_prefix(name)?.strip_prefix('<')?.strip_suffix('>');
     if let Some(element) = inside("list") {
-        return Type::list(of(element));
+        return Type::list(parse_type(element));
     }
     if let Some(inner) = inside("opt") {
-        return Type::optional(of(inner));
+        return Type::optional(parse_type(inner));
     }
     if let Some(both) = inside("map")
         && let [key, value] = split(both).as_slice()
     {
-        return Type::map(of(key), of(value));
+        return Type::map(parse_type(key), parse_type(value));
     }
     match text {
         "A" | "K" => Type::Variable(0),
@@ -168,8 +168,10 @@ fn of(text: &'static str) -> Type {
         "bytes" => Type::Bytes,
         "duration" => Type::Duration,
         "timestamp" => Type::Timestamp,
-        "type" => Type::OfTypes,
-        name => LIBRARY.iter().find(|(known, _)| *known == name).map_or(Type::Error, |(_, name)| Type::Library(name)),
+        "type" => Type::TypeOfType,
+        name => {
+            LIBRARY_TYPES.iter().find(|(known, _)| *known == name).map_or(Type::Error, |(_, name)| Type::Library(name))
+        }
     }
 }
 
@@ -380,7 +382,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_line_of_the_table_is_read() {
+    fn every_signature_in_table_parses() {
         for line in FUNCTIONS.lines().filter(|line| !line.is_empty()) {
             let (name, overload) = parse(line).unwrap_or_else(|| panic!("{line}"));
             assert!(find(name).is_some_and(|found| found.iter().any(|known| known.text == line)), "{line}");

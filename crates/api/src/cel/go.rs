@@ -67,7 +67,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn texts_are_quoted_as_go_does() {
+    fn string_quoting_matches_go() {
         for (text, expected) in [
             ("a'b\"c\\", r#""a'b\"c\\""#),
             ("\x07\x08\x0c\n\r\t\x0b\x00\x7f", r#""\a\b\f\n\r\t\v\x00\x7f""#),
@@ -80,7 +80,7 @@ mod tests {
     }
 
     #[test]
-    fn numbers_are_written_as_go_does() {
+    fn number_formatting_matches_go() {
         for (value, expected) in [
             (0.0, "0"),
             (-0.0, "-0"),

@@ -27,7 +27,7 @@ const SYMBOLS: [&str; 28] = [
 ];
 
 /// Splits source text into tokens. The last token is [`TokenKind::End`].
-pub fn tokens(text: &str) -> Result<Vec<Token>, Problem> {
+pub fn tokenize(text: &str) -> Result<Vec<Token>, Problem> {
     let chars: Vec<char> = text.chars().collect();
     let mut lexer = Lexer { chars, at: 0 };
     let mut found = Vec::new();
@@ -86,7 +86,7 @@ impl Lexer {
         }
         if next.is_ascii_alphabetic() || next == '_' {
             let name = self.take_while(|next| next.is_ascii_alphanumeric() || next == '_');
-            return Ok(word(name));
+            return Ok(keyword_or_ident(name));
         }
         if next == '`' {
             return self.quoted();
@@ -120,15 +120,15 @@ impl Lexer {
         self.skip(prefix);
         let (is_raw, is_bytes) = (letters.contains('r'), letters.contains('b'));
         let quote = self.peek(0).unwrap_or('"');
-        let is_long = (0..3).all(|ahead| self.peek(ahead) == Some(quote));
-        let length = if is_long { 3 } else { 1 };
+        let is_triple_quoted = (0..3).all(|ahead| self.peek(ahead) == Some(quote));
+        let length = if is_triple_quoted { 3 } else { 1 };
         self.skip(length);
         let mut bytes = Vec::new();
         loop {
             match self.peek(0) {
                 Some(next) if next == quote && (0..length).all(|ahead| self.peek(ahead) == Some(quote)) => break,
                 None => return Err(unclosed(start, quote)),
-                Some('\n' | '\r') if !is_long => return Err(unclosed(start, quote)),
+                Some('\n' | '\r') if !is_triple_quoted => return Err(unclosed(start, quote)),
                 Some('\\') if !is_raw => self.escape(is_bytes, &mut bytes)?,
                 Some(next) => {
                     bytes.extend(next.encode_utf8(&mut [0; 4]).as_bytes());
@@ -148,8 +148,8 @@ impl Lexer {
     /// Reads an escape sequence. In a bytes literal, a numeric escape denotes a byte instead of a code point.
     fn escape(&mut self, is_bytes: bool, into: &mut Vec<u8>) -> Result<(), Problem> {
         let start = self.at;
-        let wrong = || Problem::syntax(start, "invalid escape sequence".to_owned());
-        let letter = self.peek(1).ok_or_else(wrong)?;
+        let invalid = || Problem::syntax(start, "invalid escape sequence".to_owned());
+        let letter = self.peek(1).ok_or_else(invalid)?;
         let simple = match letter {
             'a' => '\u{7}',
             'b' => '\u{8}',
@@ -159,7 +159,7 @@ impl Lexer {
             't' => '\t',
             'v' => '\u{b}',
             '\\' | '"' | '\'' | '`' | '?' => letter,
-            _ => return self.numeric_escape(letter, is_bytes, into).ok_or_else(wrong),
+            _ => return self.numeric_escape(letter, is_bytes, into).ok_or_else(invalid),
         };
         into.extend(simple.encode_utf8(&mut [0; 4]).as_bytes());
         self.skip(2);
@@ -191,7 +191,7 @@ impl Lexer {
         if self.peek(0) == Some('0') && matches!(self.peek(1), Some('x' | 'X')) {
             self.skip(2);
             let digits = self.take_while(|next| next.is_ascii_hexdigit());
-            return self.whole(start, &digits, 16);
+            return self.integer(start, &digits, 16);
         }
         let digits = self.take_while(|next| next.is_ascii_digit());
         let mut text = digits.clone();
@@ -208,7 +208,7 @@ impl Lexer {
             }
         }
         if text == digits {
-            return self.whole(start, &digits, 10);
+            return self.integer(start, &digits, 10);
         }
         let value = text.parse().map_err(|_| Problem::syntax(start, "invalid double literal".to_owned()))?;
         Ok(TokenKind::Literal(Literal::Double(value)))
@@ -216,19 +216,19 @@ impl Lexer {
 
     /// Parses an integer literal. The magnitude of `i64::MIN` is out of range without its sign, so the parser checks
     /// that the sign is present.
-    fn whole(&mut self, start: usize, digits: &str, radix: u32) -> Result<TokenKind, Problem> {
+    fn integer(&mut self, start: usize, digits: &str, radix: u32) -> Result<TokenKind, Problem> {
         let value = u64::from_str_radix(digits, radix);
         if matches!(self.peek(0), Some('u' | 'U')) {
             self.skip(1);
             let value = value.map_err(|_| Problem::syntax(start, "invalid uint literal".to_owned()))?;
             return Ok(TokenKind::Literal(Literal::Uint(value)));
         }
-        let wrong = || Problem::syntax(start, "invalid int literal".to_owned());
-        let value = value.map_err(|_| wrong())?;
+        let invalid = || Problem::syntax(start, "invalid int literal".to_owned());
+        let value = value.map_err(|_| invalid())?;
         if value == i64::MAX.unsigned_abs().saturating_add(1) {
             return Ok(TokenKind::Literal(Literal::Int(i64::MIN)));
         }
-        Ok(TokenKind::Literal(Literal::Int(i64::try_from(value).map_err(|_| wrong())?)))
+        Ok(TokenKind::Literal(Literal::Int(i64::try_from(value).map_err(|_| invalid())?)))
     }
 
     fn quoted(&mut self) -> Result<TokenKind, Problem> {
@@ -247,7 +247,7 @@ fn unclosed(at: usize, quote: char) -> Problem {
     Problem::syntax(at, format!("token recognition error at: '{quote}'"))
 }
 
-fn word(name: String) -> TokenKind {
+fn keyword_or_ident(name: String) -> TokenKind {
     match name.as_str() {
         "true" => TokenKind::Literal(Literal::Bool(true)),
         "false" => TokenKind::Literal(Literal::Bool(false)),

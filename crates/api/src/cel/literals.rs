@@ -10,36 +10,38 @@ use crate::cel::{library, time};
 use crate::go_regex;
 
 /// Returns the problems with the literals of an expression.
-pub fn problems(of: &Checked) -> Vec<Problem> {
-    let mut found = mixed(of);
-    found.extend(wrong(of));
+pub fn problems(expr: &Checked) -> Vec<Problem> {
+    let mut found = heterogeneous_literals(expr);
+    found.extend(invalid_arguments(expr));
     found
 }
 
-fn wrong(of: &Checked) -> Vec<Problem> {
-    let own = if let Typed::Call { function, args, .. } = &of.node { problem(of.at, function, args) } else { None };
-    own.into_iter().chain(of.below().into_iter().flat_map(wrong)).collect()
+fn invalid_arguments(expr: &Checked) -> Vec<Problem> {
+    let own = if let Typed::Call { function, args, .. } = &expr.node { problem(expr.at, function, args) } else { None };
+    own.into_iter().chain(expr.children().into_iter().flat_map(invalid_arguments)).collect()
 }
 
 /// Checks that the elements of each list, and the keys and values of each map, have a single type. Arguments of
 /// `format` are exempt.
-fn mixed(of: &Checked) -> Vec<Problem> {
-    let own = match &of.node {
+fn heterogeneous_literals(expr: &Checked) -> Vec<Problem> {
+    let own = match &expr.node {
         Typed::Call { function, .. } if function == "format" => return Vec::new(),
-        Typed::List(items) => others(items.iter().map(|(item, is_optional)| (item, *is_optional))).take(1).collect(),
+        Typed::List(items) => {
+            type_mismatches(items.iter().map(|(item, is_optional)| (item, *is_optional))).take(1).collect()
+        }
         // Objects of a named type are exempt.
-        Typed::Map(entries) if matches!(of.kind, Type::Map(..)) => {
-            let keys = others(entries.iter().map(|(key, ..)| (key, false)));
-            let values = others(entries.iter().map(|(_, value, is_optional)| (value, *is_optional)));
+        Typed::Map(entries) if matches!(expr.kind, Type::Map(..)) => {
+            let keys = type_mismatches(entries.iter().map(|(key, ..)| (key, false)));
+            let values = type_mismatches(entries.iter().map(|(_, value, is_optional)| (value, *is_optional)));
             keys.take(MAX_SHOWN).chain(values.take(MAX_SHOWN)).collect()
         }
         _ => Vec::new(),
     };
-    own.into_iter().chain(of.below().into_iter().flat_map(mixed)).collect()
+    own.into_iter().chain(expr.children().into_iter().flat_map(heterogeneous_literals)).collect()
 }
 
 /// Returns a problem for each element whose type differs from that of the first element.
-fn others<'a>(parts: impl Iterator<Item = (&'a Checked, bool)>) -> impl Iterator<Item = Problem> {
+fn type_mismatches<'a>(parts: impl Iterator<Item = (&'a Checked, bool)>) -> impl Iterator<Item = Problem> {
     let kind = |(part, is_optional): (&'a Checked, bool)| {
         (part.at, if is_optional { part.kind.unwrapped().0 } else { &part.kind })
     };
@@ -53,12 +55,12 @@ fn others<'a>(parts: impl Iterator<Item = (&'a Checked, bool)>) -> impl Iterator
 }
 
 fn problem(at: usize, function: &str, args: &[Checked]) -> Option<Problem> {
-    let text = |place: usize| match args.get(place) {
+    let text = |position: usize| match args.get(position) {
         Some(Checked { at, node: Typed::Literal(Literal::String(text)), .. }) => Some((*at, text)),
         _ => None,
     };
-    let (place, is_right) = match (function, args) {
-        ("matches", _) => text(1).map(|(at, text)| (at, go_regex::compiled(text, MAX_PROGRAM).is_ok()))?,
+    let (position, is_valid) = match (function, args) {
+        ("matches", _) => text(1).map(|(at, text)| (at, go_regex::compile(text, MAX_PROGRAM).is_ok()))?,
         ("duration", _) => text(0).map(|(at, text)| (at, time::duration(text).is_some()))?,
         ("timestamp", _) => text(0).map(|(at, text)| (at, time::timestamp(text).is_some()))?,
         ("format", [_, Checked { node: Typed::List(items), .. }]) => {
@@ -66,7 +68,7 @@ fn problem(at: usize, function: &str, args: &[Checked]) -> Option<Problem> {
         }
         _ => return None,
     };
-    (!is_right).then(|| Problem::new(place, format!("invalid {function} argument")))
+    (!is_valid).then(|| Problem::new(position, format!("invalid {function} argument")))
 }
 
 #[cfg(test)]
@@ -74,7 +76,7 @@ mod tests {
     use crate::cel::{Program, Variable};
 
     #[test]
-    fn a_wrong_literal_is_found_before_any_evaluation() {
+    fn invalid_literal_fails_at_compile_time() {
         for (expression, problem) in [
             ("'a'.matches('[')", "1:13: invalid matches argument"),
             ("duration('1d') > duration('1h')", "1:10: invalid duration argument"),

@@ -6,26 +6,26 @@ use crate::cel::accumulator::{Accumulator, Next};
 use crate::cel::ast::MacroKind;
 use crate::cel::constants::is_constant;
 use crate::cel::eval::{Evaluator, NEW_LIST, Outcome, error};
-use crate::cel::scope::{Bound, Local};
+use crate::cel::scope::{Binding, Local};
 use crate::cel::typed::Checked;
 use crate::cel::value::Value;
 use crate::cel::{Failure, NO_OVERLOAD, calls, library};
 
 /// The costs of a comprehension. cel-go expands a macro to a loop that reads and updates an accumulator in each
 /// iteration.
-struct Prices {
+struct LoopCosts {
     /// The cost of checking the loop condition before each iteration.
-    look: u64,
+    condition: u64,
     /// The cost of an iteration that the filter does not skip.
-    round: u64,
+    iteration: u64,
     /// The additional cost of an iteration whose body is true.
-    hit: u64,
+    on_match: u64,
     end: u64,
 }
 
-impl Prices {
+impl LoopCosts {
     fn of(kind: MacroKind, body: &Checked) -> Self {
-        let (look, round, hit, end) = match kind {
+        let (condition, iteration, on_match, end) = match kind {
             // `@not_strictly_false(accu)`, and `accu && body`.
             MacroKind::All => (2, 1, 0, 1),
             // `@not_strictly_false(!accu)`, and `accu || body`.
@@ -41,7 +41,7 @@ impl Prices {
             _ if is_constant(body) => (0, 2, 0, 1),
             _ => (0, NEW_LIST.saturating_add(2), 0, 1),
         };
-        Self { look, round, hit, end }
+        Self { condition, iteration, on_match, end }
     }
 }
 
@@ -56,8 +56,8 @@ impl<'a> Evaluator<'a, '_> {
     ) -> Outcome {
         match (kind, variables) {
             (MacroKind::OptMap | MacroKind::OptFlatMap, [name]) => self.optional(kind, range, name, body),
-            (MacroKind::Bind, [name]) => self.within(Local { name, value: Bound::Lazy(range) }, body),
-            (MacroKind::SortBy, _) => self.sorted(range, variables, body),
+            (MacroKind::Bind, [name]) => self.eval_with_local(Local { name, value: Binding::Lazy(range) }, body),
+            (MacroKind::SortBy, _) => self.sort_by(range, variables, body),
             _ => {
                 let range = self.eval(range)?;
                 self.fold(kind, range, variables, filter, body)
@@ -66,7 +66,7 @@ impl<'a> Evaluator<'a, '_> {
     }
 
     /// Evaluates an expression with an additional variable in scope.
-    fn within(&mut self, variable: Local<'a>, body: &'a Checked) -> Outcome {
+    fn eval_with_local(&mut self, variable: Local<'a>, body: &'a Checked) -> Outcome {
         self.scope.push(variable);
         let result = self.eval(body);
         self.scope.pop();
@@ -81,16 +81,16 @@ impl<'a> Evaluator<'a, '_> {
         filter: Option<&'a Checked>,
         body: &'a Checked,
     ) -> Outcome {
-        let prices = Prices::of(kind, body);
+        let costs = LoopCosts::of(kind, body);
         let mut result = Accumulator::new(kind);
-        let mut rounds = rounds(range, variables.len())?.into_iter();
-        while let Some(values) = rounds.next() {
-            self.count_round()?;
-            self.spend(prices.look)?;
+        let mut iterations = iterations(range, variables.len())?.into_iter();
+        while let Some(values) = iterations.next() {
+            self.count_iteration()?;
+            self.spend(costs.condition)?;
             let scope = self.scope.len();
             let first = values.first().cloned();
             self.scope.extend(variables.iter().zip(values).map(|(name, value)| Local::known(name, value)));
-            let found = self.round(&prices, filter, body);
+            let found = self.iteration(&costs, filter, body);
             self.scope.truncate(scope);
             match found {
                 Ok(None) => {}
@@ -98,20 +98,20 @@ impl<'a> Evaluator<'a, '_> {
                 found => {
                     if result.add(found.map(Option::unwrap_or_default), first)? == Next::Stop {
                         // cel-go checks the loop condition once more before it stops.
-                        self.spend(if rounds.next().is_some() { prices.look } else { 0 })?;
+                        self.spend(if iterations.next().is_some() { costs.condition } else { 0 })?;
                         break;
                     }
                 }
             }
         }
-        self.spend(prices.end)?;
-        result.end()
+        self.spend(costs.end)?;
+        result.finish()
     }
 
     /// Evaluates the body for one element, unless the filter skips the element.
-    fn round(
+    fn iteration(
         &mut self,
-        prices: &Prices,
+        costs: &LoopCosts,
         filter: Option<&'a Checked>,
         body: &'a Checked,
     ) -> Result<Option<Value>, Failure> {
@@ -120,10 +120,10 @@ impl<'a> Evaluator<'a, '_> {
             Some(Value::Bool(true)) | None => {}
             Some(_) => return Err(error(NO_OVERLOAD)),
         }
-        self.spend(prices.round)?;
+        self.spend(costs.iteration)?;
         let found = self.eval(body)?;
         if let Value::Bool(true) = found {
-            self.spend(prices.hit)?;
+            self.spend(costs.on_match)?;
         }
         Ok(Some(found))
     }
@@ -131,15 +131,16 @@ impl<'a> Evaluator<'a, '_> {
     /// Evaluates `x.optMap(v, e)`, which expands to `x.hasValue() ? optional.of(e with v = x.value()) :
     /// optional.none()`. The first use of `v` is therefore charged for `x` again.
     fn optional(&mut self, kind: MacroKind, range: &'a Checked, name: &'a str, body: &'a Checked) -> Outcome {
-        let before = self.left();
+        let before = self.remaining_budget();
         let Value::Optional(inner) = self.eval(range)? else { return Err(error(NO_OVERLOAD)) };
         self.spend(1)?;
-        let price = before.saturating_sub(self.left());
+        let cost = before.saturating_sub(self.remaining_budget());
         let Some(inner) = inner else {
             self.spend(1)?;
             return Ok(Value::Optional(None));
         };
-        let result = self.within(Local { name, value: Bound::Unpaid(inner.as_ref().clone(), price) }, body)?;
+        let result =
+            self.eval_with_local(Local { name, value: Binding::Uncharged(inner.as_ref().clone(), cost) }, body)?;
         if kind == MacroKind::OptFlatMap {
             return Ok(result);
         }
@@ -148,19 +149,19 @@ impl<'a> Evaluator<'a, '_> {
     }
 
     /// Evaluates `x.sortBy(v, e)`, which sorts `x` by `x.map(v, e)`.
-    fn sorted(&mut self, range: &'a Checked, variables: &'a [String], key: &'a Checked) -> Outcome {
+    fn sort_by(&mut self, range: &'a Checked, variables: &'a [String], key: &'a Checked) -> Outcome {
         let range = self.eval(range)?;
         // The list is bound to a variable and read twice.
         self.spend(2)?;
         let keys = self.fold(MacroKind::Map, range.clone(), variables, None, key)?;
         let (Value::List(items), Value::List(keys)) = (&range, &keys) else { return Err(error(NO_OVERLOAD)) };
-        self.spend(if key.kind.is_dyn() { calls::sorting_unknown(keys) } else { calls::comparing_all(keys) })?;
+        self.spend(if key.kind.is_dyn() { calls::dynamic_sort_cost(keys) } else { calls::pairwise_cost(keys) })?;
         library::sorted(items, keys).map_err(|problem| error(&problem))
     }
 }
 
 /// Returns the values of the loop variables for each iteration.
-fn rounds(range: Value, variables: usize) -> Result<Vec<Vec<Value>>, Failure> {
+fn iterations(range: Value, variables: usize) -> Result<Vec<Vec<Value>>, Failure> {
     Ok(match range {
         Value::List(items) if variables == 2 => {
             let index = |index: usize| Value::Int(i64::try_from(index).unwrap_or(i64::MAX));
@@ -193,7 +194,7 @@ mod tests {
     /// constants are free. For example, `l.map(x, x)` costs 1 for `l`, 1 for the result, and five times `accu + [x]`: 1
     /// for `accu`, 10 for the list, 1 for `x` and 1 for the addition.
     #[test]
-    fn macros_cost_what_their_loops_do() {
+    fn macro_costs_match_their_expansions() {
         for (expression, cost) in [
             ("l.all(x, true)", 1 + 5 * 3 + 1),
             ("l.all(x, x > 1)", 1 + 5 + 2 + 1),
@@ -218,7 +219,7 @@ mod tests {
     }
 
     #[test]
-    fn lists_are_sorted_by_keys() {
+    fn sort_by_orders_by_key() {
         for (expression, expected) in [
             ("[2, 3, 1].sortBy(x, -x)", json!([3, 2, 1])),
             ("[{'n': 'b'}, {'n': 'a'}].sortBy(x, x.n).map(x, x.n)", json!(["a", "b"])),
@@ -227,7 +228,7 @@ mod tests {
         ] {
             assert_eq!(evaluated(expression).0.map(|found| found.to_json()), Ok(Some(expected)), "{expression}");
         }
-        let refused = |expression: &str| Program::compile(expression, vec![Variable::any("l")]).unwrap_err();
+        let compile_error = |expression: &str| Program::compile(expression, vec![Variable::any("l")]).unwrap_err();
         for (expression, reason) in [
             (
                 "[1].sortBy(x, [x])",
@@ -237,12 +238,12 @@ mod tests {
             ("l.sortBy(1, 1)", "argument is not an identifier"),
             ("cel.bind(x, 1, x)", "undeclared reference to 'cel'"),
         ] {
-            assert!(refused(expression).contains(reason), "{expression}: {}", refused(expression));
+            assert!(compile_error(expression).contains(reason), "{expression}: {}", compile_error(expression));
         }
     }
 
     #[test]
-    fn rounds_that_cost_nothing_are_counted() {
+    fn zero_cost_iterations_are_bounded() {
         let data: Json = vec![0; 2_000].into();
         let expression = "l.exists_one(a, l.exists_one(b, l.exists_one(c, false)))";
         let program = Program::compile(expression, vec![Variable::any("l")]).unwrap();

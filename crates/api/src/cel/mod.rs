@@ -8,11 +8,13 @@
 
 mod accumulator;
 mod ast;
+mod attributes;
 mod calls;
 mod check;
 mod check_macros;
 mod constants;
 mod core_functions;
+mod costs;
 mod data;
 mod equality;
 mod error;
@@ -22,16 +24,14 @@ mod functions;
 pub(crate) mod go;
 mod lexer;
 mod library;
+mod library_types;
 mod literals;
 mod loops;
 mod nodes;
 mod parser;
 mod patterns;
-mod prices;
 mod range;
-mod reading;
 mod scope;
-mod special;
 mod substitution;
 mod time;
 mod typed;
@@ -43,8 +43,8 @@ use std::sync::Arc;
 
 use types::Type;
 
+pub use library_types::{AccessCheck, Authorizer};
 pub use patterns::Patterns;
-pub use special::{AccessCheck, Authorizer};
 pub use types::{Declaration, Field, ListKind, Shape, escape, is_reserved};
 pub use value::{Key, Value};
 pub use variable::Variable;
@@ -53,7 +53,7 @@ pub use variable::Variable;
 const NO_OVERLOAD: &str = "no such overload";
 
 /// The maximum cost of one evaluation (Kubernetes: `PerCallLimit`, about 0.1 s).
-pub const MOST_FOR_A_CALL: u64 = 1_000_000;
+pub const PER_CALL_COST_LIMIT: u64 = 1_000_000;
 
 /// A parsed and type-checked expression.
 #[derive(Debug, Clone)]
@@ -108,15 +108,15 @@ impl Program {
     /// Returns the error of an invalid constant conversion such as `int('x')`, if there is one. Kubernetes detects
     /// these before evaluation.
     #[must_use]
-    pub fn wrong_constant(&self) -> Option<String> {
-        self.0.wrong_constant()
+    pub fn constant_error(&self) -> Option<String> {
+        self.0.constant_error()
     }
 
     /// Returns the estimated maximum cost of an evaluation, based on the size limits declared in `data`. Kubernetes
     /// uses this estimate to accept or reject rules.
     #[must_use]
-    pub fn most_cost(&self, data: &Arc<Declaration>) -> u64 {
-        estimate::most(&self.0, data)
+    pub fn max_cost(&self, data: &Arc<Declaration>) -> u64 {
+        estimate::max_cost(&self.0, data)
     }
 
     /// Evaluates the expression. Returns the value and the cost, which is at most `budget`.
@@ -133,7 +133,11 @@ impl Program {
     ) -> (Result<Value, Failure>, u64) {
         let mut evaluator = eval::Evaluator::new(variables, budget, patterns);
         let value = evaluator.eval(&self.0);
-        let spent = if value == Err(Failure::OutOfBudget) { budget } else { budget.saturating_sub(evaluator.left()) };
+        let spent = if value == Err(Failure::OutOfBudget) {
+            budget
+        } else {
+            budget.saturating_sub(evaluator.remaining_budget())
+        };
         (value, spent)
     }
 }

@@ -12,8 +12,8 @@ pub(super) fn too_deep(at: usize) -> Problem {
 }
 
 /// Builds an expression whose deepest child has depth `child_depth`.
-pub(super) fn node(at: usize, below: usize, node: Node) -> Result<Expr, Problem> {
-    let depth = below.saturating_add(1);
+pub(super) fn node(at: usize, child_depth: usize, node: Node) -> Result<Expr, Problem> {
+    let depth = child_depth.saturating_add(1);
     if depth > MAX_DEPTH {
         return Err(too_deep(at));
     }
@@ -70,7 +70,7 @@ pub(super) fn has(at: usize, mut args: Vec<Expr>) -> Result<Expr, Problem> {
 pub(super) fn expand(at: usize, name: &str, target: &Expr, args: &[Expr]) -> Result<Option<Expr>, Problem> {
     // The last argument is the body. The others are one or two variables and an optional filter.
     let names = args.iter().take_while(|arg| matches!(arg.node, Node::Ident(_))).count();
-    let Some((kind, variables)) = shape(name, args.len(), names) else { return Ok(None) };
+    let Some((kind, variables)) = match_macro(name, args.len(), names) else { return Ok(None) };
     let name_of = |arg: &Expr| match &arg.node {
         Node::Ident(name) => Ok(name.clone()),
         _ if name.starts_with("opt") => {
@@ -101,11 +101,11 @@ pub(super) fn expand(at: usize, name: &str, target: &Expr, args: &[Expr]) -> Res
 
 /// Returns the macro that a call invokes and its number of variables. With three arguments, `map` has one variable and
 /// a filter, whereas the other macros have two variables.
-fn shape(name: &str, args: usize, names: usize) -> Option<(MacroKind, usize)> {
+fn match_macro(name: &str, args: usize, names: usize) -> Option<(MacroKind, usize)> {
     [1, 2].into_iter().find_map(|variables: usize| {
         let (kind, may_filter) = MacroKind::named(name, variables)?;
-        let without = variables.saturating_add(1);
-        let fits = args == without || (may_filter && args == without.saturating_add(1));
+        let unfiltered_args = variables.saturating_add(1);
+        let fits = args == unfiltered_args || (may_filter && args == unfiltered_args.saturating_add(1));
         // If a variable is not an identifier, report the error for the form with the fewest variables.
         (fits && (names >= variables || variables == 1 || args > 2)).then_some((kind, variables))
     })

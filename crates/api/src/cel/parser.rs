@@ -2,7 +2,7 @@
 
 use crate::cel::ast::{Call, Element, Entry, Expr, Literal, Message, Node};
 use crate::cel::error::Problem;
-use crate::cel::lexer::{Token, TokenKind, tokens};
+use crate::cel::lexer::{Token, TokenKind, tokenize};
 use crate::cel::nodes::{MAX_DEPTH, call, depth_of, expand, has, join, negative, node, select, too_deep};
 
 /// Maximum length of an expression in characters, as in cel-go.
@@ -29,7 +29,7 @@ pub const RESERVED: [&str; 16] = [
 ];
 
 /// The tokens that can start an expression, as listed in errors from CEL's ANTLR grammar.
-const BEGINNINGS: &str = "{'[', '{', '(', '.', '-', '!', 'true', 'false', 'null', NUM_FLOAT, NUM_INT, NUM_UINT, STRING, \
+const EXPRESSION_START_TOKENS: &str = "{'[', '{', '(', '.', '-', '!', 'true', 'false', 'null', NUM_FLOAT, NUM_INT, NUM_UINT, STRING, \
                           BYTES, IDENTIFIER}";
 
 /// Binary operators and their precedence, lowest first. All are left-associative.
@@ -57,7 +57,7 @@ pub fn parse(text: &str) -> Result<Expr, Problem> {
         let message = format!("expression code point size exceeds limit: size: {size}, limit {MAX_LENGTH}");
         return Err(Problem::new(0, message));
     }
-    let mut parser = Parser { tokens: tokens(text)?, at: 0, open: 0 };
+    let mut parser = Parser { tokens: tokenize(text)?, at: 0, depth: 0 };
     let found = parser.expr()?;
     match parser.peek().kind {
         TokenKind::End => Ok(found),
@@ -69,7 +69,7 @@ struct Parser {
     tokens: Vec<Token>,
     at: usize,
     /// The current recursion depth.
-    open: usize,
+    depth: usize,
 }
 
 impl Parser {
@@ -112,8 +112,8 @@ impl Parser {
     }
 
     fn expr(&mut self) -> Result<Expr, Problem> {
-        self.open = self.open.saturating_add(1);
-        if self.open > MAX_DEPTH {
+        self.depth = self.depth.saturating_add(1);
+        if self.depth > MAX_DEPTH {
             return Err(too_deep(self.peek().at));
         }
         let condition = self.binary(1)?;
@@ -127,22 +127,22 @@ impl Parser {
                 call(at, "_?_:_", vec![condition, then, otherwise])
             }
         };
-        self.open = self.open.saturating_sub(1);
+        self.depth = self.depth.saturating_sub(1);
         found
     }
 
     /// Parses operators whose precedence is at least `min_precedence`.
-    fn binary(&mut self, least: u8) -> Result<Expr, Problem> {
+    fn binary(&mut self, min_precedence: u8) -> Result<Expr, Problem> {
         let mut left = self.unary()?;
         loop {
             let TokenKind::Symbol(symbol) = self.peek().kind else { return Ok(left) };
-            let Some((_, name, binding)) =
-                BINARY.iter().find(|(known, _, binding)| *known == symbol && *binding >= least)
+            let Some((_, name, precedence)) =
+                BINARY.iter().find(|(known, _, precedence)| *known == symbol && *precedence >= min_precedence)
             else {
                 return Ok(left);
             };
             let at = self.next().at;
-            let right = self.binary(binding.saturating_add(1))?;
+            let right = self.binary(precedence.saturating_add(1))?;
             left = join(at, name, left, right)?;
         }
     }
@@ -210,10 +210,10 @@ impl Parser {
         node(at, depth, Node::Message(Message { name, fields }))
     }
 
-    fn index(&mut self, at: usize, of: Expr, is_optional: bool) -> Result<Expr, Problem> {
+    fn index(&mut self, at: usize, operand: Expr, is_optional: bool) -> Result<Expr, Problem> {
         let index = self.expr()?;
         self.expect("]")?;
-        call(at, if is_optional { "_[?_]" } else { "_[_]" }, vec![of, index])
+        call(at, if is_optional { "_[?_]" } else { "_[_]" }, vec![operand, index])
     }
 
     fn field_name(&mut self) -> Result<String, Problem> {
@@ -249,7 +249,7 @@ impl Parser {
                 break;
             }
             if self.is(end) && end == ")" {
-                return Err(self.unexpected(BEGINNINGS));
+                return Err(self.unexpected(EXPRESSION_START_TOKENS));
             }
         }
         Ok(args)
@@ -287,7 +287,7 @@ impl Parser {
                     _ => Err(self.unexpected("IDENTIFIER")),
                 }
             }
-            _ => Err(self.unexpected(BEGINNINGS)),
+            _ => Err(self.unexpected(EXPRESSION_START_TOKENS)),
         }
     }
 
@@ -356,9 +356,9 @@ mod tests {
     }
 
     #[test]
-    fn errors_say_where() {
+    fn syntax_errors_report_position() {
         for (text, expected) in [
-            ("self.x >", &*format!("8: Syntax error: mismatched input '<EOF>' expecting {BEGINNINGS}")),
+            ("self.x >", &*format!("8: Syntax error: mismatched input '<EOF>' expecting {EXPRESSION_START_TOKENS}")),
             ("1 2", "2: Syntax error: mismatched input '2' expecting <EOF>"),
             ("(1", "2: Syntax error: mismatched input '<EOF>' expecting ')'"),
             ("'a", "0: Syntax error: token recognition error at: '''"),

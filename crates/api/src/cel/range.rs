@@ -3,37 +3,37 @@
 /// An inclusive lower and upper bound.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Range {
-    pub least: u64,
-    pub most: u64,
+    pub min: u64,
+    pub max: u64,
 }
 
 impl Range {
-    pub const UNKNOWN: Self = Self { least: 0, most: u64::MAX };
+    pub const UNKNOWN: Self = Self { min: 0, max: u64::MAX };
 
     pub const fn of(value: u64) -> Self {
-        Self { least: value, most: value }
+        Self { min: value, max: value }
     }
 
-    pub const fn up_to(most: u64) -> Self {
-        Self { least: 0, most }
+    pub const fn up_to(max: u64) -> Self {
+        Self { min: 0, max }
     }
 
     pub fn plus(self, other: Self) -> Self {
-        Self { least: self.least.saturating_add(other.least), most: self.most.saturating_add(other.most) }
+        Self { min: self.min.saturating_add(other.min), max: self.max.saturating_add(other.max) }
     }
 
     pub fn times(self, other: Self) -> Self {
-        Self { least: self.least.saturating_mul(other.least), most: self.most.saturating_mul(other.most) }
+        Self { min: self.min.saturating_mul(other.min), max: self.max.saturating_mul(other.max) }
     }
 
     /// Multiplies both bounds by a factor, rounding up.
     pub fn scaled(self, factor: f64) -> Self {
-        Self { least: scaled(self.least, factor), most: scaled(self.most, factor) }
+        Self { min: scaled(self.min, factor), max: scaled(self.max, factor) }
     }
 
     /// Returns the smallest range that contains both ranges.
-    pub fn or(self, other: Self) -> Self {
-        Self { least: self.least.min(other.least), most: self.most.max(other.most) }
+    pub fn union(self, other: Self) -> Self {
+        Self { min: self.min.min(other.min), max: self.max.max(other.max) }
     }
 }
 
@@ -52,11 +52,11 @@ mod tests {
     use super::*;
 
     #[test]
-    fn nothing_wraps() {
+    fn arithmetic_saturates() {
         let all = Range::UNKNOWN;
-        assert_eq!(all.plus(Range::of(1)).most, u64::MAX);
-        assert_eq!(all.times(all).most, u64::MAX);
-        assert_eq!(all.scaled(2.0).most, u64::MAX);
+        assert_eq!(all.plus(Range::of(1)).max, u64::MAX);
+        assert_eq!(all.times(all).max, u64::MAX);
+        assert_eq!(all.scaled(2.0).max, u64::MAX);
         assert_eq!(Range::of(11).scaled(0.1), Range::of(2));
     }
 }

@@ -11,7 +11,7 @@ const MAX_SIZE: usize = 4096;
 /// The binding of each type variable. A failed unification is rolled back.
 #[derive(Debug, Default)]
 pub struct Substitution {
-    found: Vec<Option<Type>>,
+    bindings: Vec<Option<Type>>,
     /// The undo log: each variable that was set, with its previous binding.
     changes: Vec<(usize, Option<Type>)>,
 }
@@ -19,27 +19,31 @@ pub struct Substitution {
 impl Substitution {
     /// Returns a new, unbound type variable.
     pub fn fresh(&mut self) -> Type {
-        self.found.push(None);
-        Type::Variable(self.found.len().saturating_sub(1))
+        self.bindings.push(None);
+        Type::Variable(self.bindings.len().saturating_sub(1))
     }
 
     /// Replaces type variables with their bindings.
-    pub fn known(&self, kind: &Type) -> Type {
+    pub fn substitute(&self, kind: &Type) -> Type {
         self.apply(kind, MAX_DEPTH, &mut { MAX_SIZE })
     }
 
     /// Substitutes recursively. A recursive or exponentially growing type becomes `dyn` where it exceeds the limits.
     fn apply(&self, kind: &Type, depth: usize, size: &mut usize) -> Type {
-        let (Some(below), Some(left)) = (depth.checked_sub(1), size.checked_sub(1)) else { return Type::Dyn };
-        *size = left;
+        let (Some(inner_depth), Some(remaining)) = (depth.checked_sub(1), size.checked_sub(1)) else {
+            return Type::Dyn;
+        };
+        *size = remaining;
         match kind {
             Type::Variable(index) => match self.get(*index) {
-                Some(found) => self.apply(found, below, size),
+                Some(bound) => self.apply(bound, inner_depth, size),
                 None => kind.clone(),
             },
-            Type::List(element) => Type::list(self.apply(element, below, size)),
-            Type::Map(key, value) => Type::map(self.apply(key, below, size), self.apply(value, below, size)),
-            Type::Optional(of) => Type::optional(self.apply(of, below, size)),
+            Type::List(element) => Type::list(self.apply(element, inner_depth, size)),
+            Type::Map(key, value) => {
+                Type::map(self.apply(key, inner_depth, size), self.apply(value, inner_depth, size))
+            }
+            Type::Optional(of) => Type::optional(self.apply(of, inner_depth, size)),
             other => other.clone(),
         }
     }
@@ -49,13 +53,13 @@ impl Substitution {
     pub fn assign(&mut self, types: &[(Type, Type)]) -> bool {
         let before = self.changes.len();
         let mut size = MAX_SIZE;
-        let fits = types.iter().all(|(one, other)| self.fits(one, other, MAX_DEPTH, &mut size));
+        let fits = types.iter().all(|(one, other)| self.unify(one, other, MAX_DEPTH, &mut size));
         if fits {
             self.changes.clear();
         } else {
             while self.changes.len() > before {
                 let Some((variable, old)) = self.changes.pop() else { break };
-                if let Some(slot) = self.found.get_mut(variable) {
+                if let Some(slot) = self.bindings.get_mut(variable) {
                     *slot = old;
                 }
             }
@@ -64,21 +68,23 @@ impl Substitution {
     }
 
     fn get(&self, variable: usize) -> Option<&Type> {
-        self.found.get(variable).and_then(Option::as_ref)
+        self.bindings.get(variable).and_then(Option::as_ref)
     }
 
-    fn fits(&mut self, one: &Type, other: &Type, depth: usize, size: &mut usize) -> bool {
-        let (Some(below), Some(left)) = (depth.checked_sub(1), size.checked_sub(1)) else { return false };
-        *size = left;
+    fn unify(&mut self, one: &Type, other: &Type, depth: usize, size: &mut usize) -> bool {
+        let (Some(inner_depth), Some(remaining)) = (depth.checked_sub(1), size.checked_sub(1)) else { return false };
+        *size = remaining;
         match (one, other) {
             (Type::Variable(a), Type::Variable(b)) if a == b => true,
-            (_, Type::Variable(index)) => self.bind(*index, one, below, size),
-            (Type::Variable(index), _) => self.bind(*index, other, below, size),
+            (_, Type::Variable(index)) => self.bind(*index, one, inner_depth, size),
+            (Type::Variable(index), _) => self.bind(*index, other, inner_depth, size),
             _ if one.is_dyn() || other.is_dyn() => true,
             (Type::Null, of) | (of, Type::Null) => of.is_nullable(),
-            (Type::List(a), Type::List(b)) | (Type::Optional(a), Type::Optional(b)) => self.fits(a, b, below, size),
+            (Type::List(a), Type::List(b)) | (Type::Optional(a), Type::Optional(b)) => {
+                self.unify(a, b, inner_depth, size)
+            }
             (Type::Map(key, value), Type::Map(key2, value2)) => {
-                self.fits(key, key2, below, size) && self.fits(value, value2, below, size)
+                self.unify(key, key2, inner_depth, size) && self.unify(value, value2, inner_depth, size)
             }
             (Type::Object(a), Type::Object(b)) => Arc::ptr_eq(a, b),
             (Type::Library(a), Type::Library(b)) => a == b,
@@ -87,13 +93,13 @@ impl Substitution {
     }
 
     fn bind(&mut self, variable: usize, kind: &Type, depth: usize, size: &mut usize) -> bool {
-        let Some(known) = self.get(variable).cloned() else {
+        let Some(bound) = self.get(variable).cloned() else {
             self.set(variable, kind);
             return true;
         };
-        let fits = self.fits(kind, &known, depth, size);
+        let fits = self.unify(kind, &bound, depth, size);
         // A more general type replaces the previous binding.
-        if fits && (kind.is_dyn() || matches!(known, Type::Null)) {
+        if fits && (kind.is_dyn() || matches!(bound, Type::Null)) {
             self.set(variable, kind);
         }
         fits
@@ -103,7 +109,7 @@ impl Substitution {
         if matches!(kind, Type::Variable(other) if *other == variable) {
             return;
         }
-        if let Some(slot) = self.found.get_mut(variable) {
+        if let Some(slot) = self.bindings.get_mut(variable) {
             let old = slot.replace(kind.clone());
             self.changes.push((variable, old));
         }
@@ -115,23 +121,23 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_failed_attempt_leaves_nothing_behind() {
-        let mut found = Substitution::default();
-        let variable = found.fresh();
-        assert!(!found.assign(&[(variable.clone(), Type::Int), (variable.clone(), Type::String)]));
-        assert!(found.assign(&[(variable.clone(), Type::String)]));
-        assert_eq!(found.known(&Type::list(variable)).to_string(), "list(string)");
+    fn failed_unification_is_rolled_back() {
+        let mut substitution = Substitution::default();
+        let variable = substitution.fresh();
+        assert!(!substitution.assign(&[(variable.clone(), Type::Int), (variable.clone(), Type::String)]));
+        assert!(substitution.assign(&[(variable.clone(), Type::String)]));
+        assert_eq!(substitution.substitute(&Type::list(variable)).to_string(), "list(string)");
     }
 
     #[test]
-    fn a_type_that_doubles_has_an_end() {
-        let mut found = Substitution::default();
-        let mut kind = found.fresh();
+    fn exponentially_growing_type_is_bounded() {
+        let mut substitution = Substitution::default();
+        let mut kind = substitution.fresh();
         for _ in 0..60 {
-            let next = found.fresh();
-            assert!(found.assign(&[(next.clone(), Type::map(kind.clone(), kind))]));
+            let next = substitution.fresh();
+            assert!(substitution.assign(&[(next.clone(), Type::map(kind.clone(), kind))]));
             kind = next;
         }
-        assert!(found.known(&kind).to_string().len() < 100_000);
+        assert!(substitution.substitute(&kind).to_string().len() < 100_000);
     }
 }

@@ -41,8 +41,8 @@ pub fn display(duration: SignedDuration) -> String {
 
 /// Implements getters such as `getHours` for a timestamp or duration. `zone` is a time zone name, or an offset such as
 /// `+02:00`.
-pub fn part(name: &str, of: &Value, zone: Option<&str>) -> Result<i64, String> {
-    match of {
+pub fn component(name: &str, value: &Value, zone: Option<&str>) -> Result<i64, String> {
+    match value {
         Value::Duration(duration) => Ok(match name {
             "getHours" => duration.as_hours(),
             "getMinutes" => duration.as_mins(),
@@ -51,13 +51,13 @@ pub fn part(name: &str, of: &Value, zone: Option<&str>) -> Result<i64, String> {
         }),
         Value::Timestamp(timestamp) => {
             let zone = zone.map_or(Ok(TimeZone::UTC), zone_named)?;
-            Ok(part_of(name, zone.to_datetime(*timestamp)))
+            Ok(datetime_component(name, zone.to_datetime(*timestamp)))
         }
         _ => Err(crate::cel::NO_OVERLOAD.to_owned()),
     }
 }
 
-fn part_of(name: &str, at: DateTime) -> i64 {
+fn datetime_component(name: &str, at: DateTime) -> i64 {
     // Months and days are zero-based, except in `getDate`.
     match name {
         "getFullYear" => at.year().into(),
@@ -95,7 +95,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_the_forms_of_go_and_of_rfc_3339_are_read() {
+    fn only_go_and_rfc_3339_formats_are_accepted() {
         for (text, seconds) in [("1h30m", 5400.0), ("-1.5s", -1.5), ("0", 0.0), ("100ms", 0.1), ("2us", 0.000_002)] {
             assert_eq!(duration(text).map(|found| found.as_secs_f64()), Some(seconds), "{text}");
         }
@@ -110,11 +110,11 @@ mod tests {
     }
 
     #[test]
-    fn parts_are_those_of_the_zone() {
+    fn components_use_given_time_zone() {
         let at = Value::Timestamp(timestamp("2024-01-01T23:30:00Z").unwrap());
-        assert_eq!(part("getDate", &at, Some("+01:00")), Ok(2));
-        assert_eq!(part("getHours", &at, Some("-02:30")), Ok(21));
-        assert_eq!(part("getDayOfWeek", &at, None), Ok(1));
-        assert!(part("getHours", &at, Some("Nowhere")).is_err());
+        assert_eq!(component("getDate", &at, Some("+01:00")), Ok(2));
+        assert_eq!(component("getHours", &at, Some("-02:30")), Ok(21));
+        assert_eq!(component("getDayOfWeek", &at, None), Ok(1));
+        assert!(component("getHours", &at, Some("Nowhere")).is_err());
     }
 }

@@ -25,7 +25,7 @@ pub enum Typed {
     /// A constant-folded expression and its value.
     Constant {
         value: Value,
-        of: Box<Checked>,
+        original: Box<Checked>,
     },
     Ident(String),
     TypeName(&'static str),
@@ -64,10 +64,10 @@ impl Checked {
     }
 
     /// Visits the direct children.
-    pub fn each_below(&mut self, visit: &mut impl FnMut(&mut Self)) {
+    pub fn for_each_child(&mut self, visit: &mut impl FnMut(&mut Self)) {
         match &mut self.node {
             Typed::Literal(_) | Typed::Ident(_) | Typed::TypeName(_) => {}
-            Typed::Constant { of, .. } => visit(of),
+            Typed::Constant { original, .. } => visit(original),
             Typed::Select { operand, .. } | Typed::Has { operand, .. } => visit(operand),
             Typed::Call { args, .. } => args.iter_mut().for_each(visit),
             Typed::List(elements) => elements.iter_mut().for_each(|(element, _)| visit(element)),
@@ -86,7 +86,7 @@ impl Checked {
     }
 
     /// Returns the error of the first invalid literal conversion in this expression or its descendants.
-    pub fn wrong_constant(&self) -> Option<String> {
+    pub fn constant_error(&self) -> Option<String> {
         if let Typed::Call { function, args, .. } = &self.node
             && let [Self { node: Typed::Literal(literal), .. }] = args.as_slice()
             && matches!(function.as_str(), "bool" | "int" | "uint" | "double" | "bytes" | "string")
@@ -94,20 +94,20 @@ impl Checked {
         {
             return Some(problem);
         }
-        self.below().into_iter().find_map(Self::wrong_constant)
+        self.children().into_iter().find_map(Self::constant_error)
     }
 
     /// Returns whether the expression references the variable.
     pub fn uses(&self, variable: &str) -> bool {
         matches!(&self.node, Typed::Ident(name) if name == variable)
-            || self.below().into_iter().any(|below| below.uses(variable))
+            || self.children().into_iter().any(|child| child.uses(variable))
     }
 
     /// Returns the direct children.
-    pub fn below(&self) -> Vec<&Self> {
+    pub fn children(&self) -> Vec<&Self> {
         match &self.node {
             Typed::Literal(_) | Typed::Ident(_) | Typed::TypeName(_) => Vec::new(),
-            Typed::Constant { of, .. } => vec![of],
+            Typed::Constant { original, .. } => vec![original],
             Typed::Select { operand, .. } | Typed::Has { operand, .. } => vec![operand],
             Typed::Call { args, .. } => args.iter().collect(),
             Typed::List(elements) => elements.iter().map(|(element, _)| element).collect(),

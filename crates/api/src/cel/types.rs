@@ -23,7 +23,7 @@ pub enum Type {
     Duration,
     Timestamp,
     /// The type of types.
-    OfTypes,
+    TypeOfType,
     /// A Kubernetes library type, by name.
     Library(&'static str),
     List(Arc<Self>),
@@ -44,8 +44,8 @@ impl Type {
         Self::Map(Arc::new(key), Arc::new(value))
     }
 
-    pub fn optional(of: Self) -> Self {
-        Self::Optional(Arc::new(of))
+    pub fn optional(inner: Self) -> Self {
+        Self::Optional(Arc::new(inner))
     }
 
     /// Returns the type inside an optional, or the type itself, and whether it was optional.
@@ -112,7 +112,7 @@ impl fmt::Display for Type {
             Self::Bytes => f.write_str("bytes"),
             Self::Duration => f.write_str("duration"),
             Self::Timestamp => f.write_str("timestamp"),
-            Self::OfTypes => f.write_str("type"),
+            Self::TypeOfType => f.write_str("type"),
             Self::Library(name) => f.write_str(name),
             Self::List(element) => write!(f, "list({element})"),
             Self::Map(key, value) => write!(f, "map({key}, {value})"),
@@ -245,7 +245,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn names_are_escaped_as_kubernetes_does() {
+    fn field_name_escaping_matches_kubernetes() {
         for (name, expected) in [
             ("plain", Some("plain")),
             ("a-b", Some("a__dash__b")),

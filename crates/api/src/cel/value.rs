@@ -10,7 +10,7 @@ use jiff::{SignedDuration, Timestamp};
 use serde_json::Value as Json;
 
 use crate::cel::ast::Literal;
-use crate::cel::special::{Access, AccessCheck, Authorizer, Special, Stage};
+use crate::cel::library_types::{Access, AccessCheck, Authorizer, CheckState, LibraryValue};
 use crate::cel::variable::{AUTHORIZER, REQUEST_RESOURCE};
 
 /// A CEL value.
@@ -44,7 +44,7 @@ pub enum Value {
     /// An optional value.
     Optional(Option<Arc<Self>>),
     /// A value of a Kubernetes library type, such as a quantity.
-    Library(Special),
+    Library(LibraryValue),
 }
 
 /// A key of a map.
@@ -116,8 +116,12 @@ impl Value {
     /// requesting user, and a check that is preset to the request's resource.
     #[must_use]
     pub fn authorizer(authorizer: &Authorizer, request: AccessCheck) -> [(&'static str, Self); 2] {
-        let of = |stage, check| Self::Library(Special::Access(Arc::new(Access::new(stage, check, authorizer.clone()))));
-        [(AUTHORIZER, of(Stage::Authorizer, AccessCheck::default())), (REQUEST_RESOURCE, of(Stage::Resource, request))]
+        let value =
+            |state, check| Self::Library(LibraryValue::Access(Arc::new(Access::new(state, check, authorizer.clone()))));
+        [
+            (AUTHORIZER, value(CheckState::Authorizer, AccessCheck::default())),
+            (REQUEST_RESOURCE, value(CheckState::Resource, request)),
+        ]
     }
 
     /// Converts the value to JSON, or returns `None` if any part of it has no JSON form. An empty optional becomes
@@ -153,7 +157,7 @@ impl Value {
             Self::Bool(value) => Some(Key::Bool(*value)),
             Self::Int(value) => Some(Key::Int(*value)),
             Self::Uint(value) => Some(i64::try_from(*value).map_or(Key::Uint(*value), Key::Int)),
-            Self::Double(value) => whole(*value).map(Key::Int),
+            Self::Double(value) => exact_integer(*value).map(Key::Int),
             Self::String(value) => Some(Key::String(value.clone())),
             _ => None,
         }
@@ -277,7 +281,7 @@ impl Value {
 
 /// Converts a double to an integer, if it has no fractional part and is in range.
 #[expect(clippy::cast_possible_truncation, reason = "the range is checked before")]
-pub(crate) fn whole(value: f64) -> Option<i64> {
+pub(crate) fn exact_integer(value: f64) -> Option<i64> {
     const LIMIT: f64 = 9_223_372_036_854_775_808.0;
     (value.fract() == 0.0 && (-LIMIT..LIMIT).contains(&value)).then_some(value as i64)
 }
@@ -299,14 +303,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn values_are_equal_across_types_of_numbers_only() {
+    fn only_numbers_are_equal_across_types() {
         assert_eq!(Value::Int(1), Value::Double(1.0));
         assert_eq!(Value::Uint(u64::MAX), Value::Uint(u64::MAX));
         assert_ne!(Value::Double(f64::NAN), Value::Double(f64::NAN));
         assert_ne!(Value::Int(1), Value::from("1"));
         assert_ne!(Value::Null, Value::Bool(false));
         assert_eq!(Value::Uint(7).key(), Value::Int(7).key());
-        assert_eq!(whole(1e300), None);
-        assert_eq!(whole(-9.223_372_036_854_776e18), Some(i64::MIN));
+        assert_eq!(exact_integer(1e300), None);
+        assert_eq!(exact_integer(-9.223_372_036_854_776e18), Some(i64::MIN));
     }
 }

@@ -5,14 +5,14 @@ use squall_proto::autoscaling::v2::{
 };
 use squall_proto::resource::Quantity;
 
-use super::layout::{Layout, moment};
+use super::layout::{Layout, format_time};
 
 const UNKNOWN: &str = "<unknown>";
 
 pub fn describe(layout: &mut Layout, scaler: &HorizontalPodAutoscaler) {
     let (meta, spec, status) = (&scaler.metadata, &scaler.spec, &scaler.status);
     layout.head(meta);
-    layout.field("CreationTimestamp", moment(&meta.creation_timestamp));
+    layout.field("CreationTimestamp", format_time(&meta.creation_timestamp));
     let target = &spec.scale_target_ref;
     layout.field("Reference", format_args!("{}/{}", target.kind, target.name));
     layout.field("Metrics", "( current / target )");
@@ -56,27 +56,27 @@ fn describe_rules(layout: &mut Layout, direction: &str, rules: Option<&HpaScalin
 }
 
 /// Formats a metric with its current and target values.
-fn metric_text(metric: &MetricSpec, seen: Option<&MetricStatus>) -> String {
+fn metric_text(metric: &MetricSpec, status: Option<&MetricStatus>) -> String {
     if let Some(external) = &metric.external {
-        let current = seen.and_then(|seen| Some(&seen.external.as_ref()?.current));
-        return format!("{:?} {}", external.metric.name, either(&external.target, current));
+        let current = status.and_then(|status| Some(&status.external.as_ref()?.current));
+        return format!("{:?} {}", external.metric.name, value_or_average(&external.target, current));
     }
     if let Some(pods) = &metric.pods {
-        let current = seen.and_then(|seen| Some(&seen.pods.as_ref()?.current));
+        let current = status.and_then(|status| Some(&status.pods.as_ref()?.current));
         return format!("{:?} on pods:\t{}", pods.metric.name, average(&pods.target, current));
     }
     if let Some(object) = &metric.object {
-        let current = seen.and_then(|seen| Some(&seen.object.as_ref()?.current));
+        let current = status.and_then(|status| Some(&status.object.as_ref()?.current));
         let of = &object.described_object;
-        let values = either(&object.target, current);
+        let values = value_or_average(&object.target, current);
         return format!("{:?} on {}/{} {values}", object.metric.name, of.kind, of.name);
     }
     if let Some(resource) = &metric.resource {
-        let current = seen.and_then(|seen| Some(&seen.resource.as_ref()?.current));
+        let current = status.and_then(|status| Some(&status.resource.as_ref()?.current));
         return format!("resource {} on pods{}", resource.name, utilization(&resource.target, current));
     }
     if let Some(resource) = &metric.container_resource {
-        let current = seen.and_then(|seen| Some(&seen.container_resource.as_ref()?.current));
+        let current = status.and_then(|status| Some(&status.container_resource.as_ref()?.current));
         let of = format!("resource {} of container \"{}\" on pods", resource.name, resource.container);
         return format!("{of}{}", utilization(&resource.target, current));
     }
@@ -94,7 +94,7 @@ fn average(target: &MetricTarget, current: Option<&MetricValueStatus>) -> String
 }
 
 /// Formats the average values for an `AverageValue` target, and the total values otherwise.
-fn either(target: &MetricTarget, current: Option<&MetricValueStatus>) -> String {
+fn value_or_average(target: &MetricTarget, current: Option<&MetricValueStatus>) -> String {
     if target.r#type == "AverageValue" {
         return format!("(target average value):\t{}", average(target, current));
     }

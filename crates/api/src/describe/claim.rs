@@ -3,18 +3,18 @@
 use jiff::Timestamp;
 use squall_proto::core::v1::{PersistentVolumeClaim, Pod};
 
-use super::layout::{Layout, moment};
+use super::layout::{Layout, format_time};
 use crate::age;
 
 /// The legacy storage class annotation, which Kubernetes still honors.
-const CLASS: &str = "volume.beta.kubernetes.io/storage-class";
+const STORAGE_CLASS_ANNOTATION: &str = "volume.beta.kubernetes.io/storage-class";
 /// The access modes and their abbreviations, in display order.
-const MODES: [(&str, &str); 4] =
+const ACCESS_MODES: [(&str, &str); 4] =
     [("ReadWriteOnce", "RWO"), ("ReadOnlyMany", "ROX"), ("ReadWriteMany", "RWX"), ("ReadWriteOncePod", "RWOP")];
 
 /// Returns the storage class of a claim, or an empty string if it has none.
 pub fn class(claim: &PersistentVolumeClaim) -> &str {
-    let named = claim.metadata.annotations.get(CLASS).or(claim.spec.storage_class_name.as_ref());
+    let named = claim.metadata.annotations.get(STORAGE_CLASS_ANNOTATION).or(claim.spec.storage_class_name.as_ref());
     named.map_or("", String::as_str)
 }
 
@@ -34,7 +34,7 @@ pub fn describe(layout: &mut Layout, claim: &PersistentVolumeClaim, pods: &[Pod]
     let capacity = status.capacity.get("storage").map_or("0", |capacity| &capacity.string);
     layout.field("Capacity", if is_bound { capacity } else { "" });
     let has = |mode: &str| is_bound && status.access_modes.iter().any(|found| found == mode);
-    let modes: Vec<&str> = MODES.iter().filter(|(mode, _)| has(mode)).map(|(_, short)| *short).collect();
+    let modes: Vec<&str> = ACCESS_MODES.iter().filter(|(mode, _)| has(mode)).map(|(_, short)| *short).collect();
     layout.field("Access Modes", modes.join(","));
     if let Some(mode) = &spec.volume_mode {
         layout.field("VolumeMode", mode);
@@ -70,7 +70,7 @@ fn describe_conditions(layout: &mut Layout, claim: &PersistentVolumeClaim) {
     layout.line("  Type\tStatus\tLastProbeTime\tLastTransitionTime\tReason\tMessage");
     layout.line("  ----\t------\t-----------------\t------------------\t------\t-------");
     for condition in &claim.status.conditions {
-        let times = [&condition.last_probe_time, &condition.last_transition_time].map(moment);
+        let times = [&condition.last_probe_time, &condition.last_transition_time].map(format_time);
         layout.line(format_args!(
             "  {} \t{} \t{} \t{} \t{} \t{}",
             condition.r#type, condition.status, times[0], times[1], condition.reason, condition.message

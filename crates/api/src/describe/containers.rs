@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use squall_proto::core::v1::{Container, ContainerPort, ContainerState, ContainerStatus, EnvVar};
 use squall_proto::resource::Quantity;
 
-use super::layout::{Layout, moment};
+use super::layout::{Layout, format_time};
 use super::probe;
 use crate::table::or_none;
 
@@ -37,20 +37,20 @@ fn describe_one(layout: &mut Layout, container: &Container, status: Option<&Cont
     }
     describe_ports(layout, "Port", &container.ports, |port| port.container_port);
     describe_ports(layout, "Host Port", &container.ports, |port| port.host_port);
-    describe_words(layout, "Command", &container.command);
-    describe_words(layout, "Args", &container.args);
+    describe_args(layout, "Command", &container.command);
+    describe_args(layout, "Args", &container.args);
     if let Some(status) = status {
         describe_status(layout, status);
     }
     describe_amounts(layout, "Limits", &container.resources.limits);
     describe_amounts(layout, "Requests", &container.resources.requests);
-    for (label, asked) in [
+    for (label, configured) in [
         ("Liveness", &container.liveness_probe),
         ("Readiness", &container.readiness_probe),
         ("Startup", &container.startup_probe),
     ] {
-        if let Some(asked) = asked {
-            layout.field(&format!("    {label}"), probe::text(asked));
+        if let Some(configured) = configured {
+            layout.field(&format!("    {label}"), probe::text(configured));
         }
     }
     describe_environment(layout, &container.env);
@@ -67,10 +67,10 @@ fn describe_ports(layout: &mut Layout, label: &str, ports: &[ContainerPort], num
     layout.field(&format!("    {label}{plural}"), or_none(&texts.join(", ")));
 }
 
-fn describe_words(layout: &mut Layout, label: &str, words: &[String]) {
-    if !words.is_empty() {
+fn describe_args(layout: &mut Layout, label: &str, args: &[String]) {
+    if !args.is_empty() {
         layout.line(format_args!("    {label}:"));
-        words.iter().flat_map(|word| word.split('\n')).for_each(|line| layout.line(format_args!("      {line}")));
+        args.iter().flat_map(|arg| arg.split('\n')).for_each(|line| layout.line(format_args!("      {line}")));
     }
 }
 
@@ -84,22 +84,22 @@ fn describe_status(layout: &mut Layout, status: &ContainerStatus) {
 }
 
 fn describe_state(layout: &mut Layout, label: &str, state: &ContainerState) {
-    let mut is = |what: &str| layout.field(&format!("    {label}"), what);
+    let mut set_state = |what: &str| layout.field(&format!("    {label}"), what);
     if let Some(running) = &state.running {
-        is("Running");
-        layout.field("      Started", moment(&running.started_at));
+        set_state("Running");
+        layout.field("      Started", format_time(&running.started_at));
     } else if let Some(terminated) = &state.terminated {
-        is("Terminated");
+        set_state("Terminated");
         layout.field_if_set("      Reason", &terminated.reason);
         layout.field_if_set("      Message", &terminated.message);
         layout.field("      Exit Code", terminated.exit_code);
         if terminated.signal > 0 {
             layout.field("      Signal", terminated.signal);
         }
-        layout.field("      Started", moment(&terminated.started_at));
-        layout.field("      Finished", moment(&terminated.finished_at));
+        layout.field("      Started", format_time(&terminated.started_at));
+        layout.field("      Finished", format_time(&terminated.finished_at));
     } else {
-        is("Waiting");
+        set_state("Waiting");
         layout.field_if_set("      Reason", state.waiting.as_ref().map_or("", |waiting| &waiting.reason));
     }
 }

@@ -2,7 +2,7 @@
 
 use squall_proto::apps::v1::{Deployment, ReplicaSet};
 
-use super::layout::{Layout, moment};
+use super::layout::{Layout, format_time};
 use super::template;
 use crate::labels::Selector;
 use crate::revision;
@@ -11,7 +11,7 @@ use crate::table::or_none;
 pub fn describe(layout: &mut Layout, deployment: &Deployment, sets: &[ReplicaSet]) {
     let (meta, spec, status) = (&deployment.metadata, &deployment.spec, &deployment.status);
     layout.identity(meta);
-    layout.field("CreationTimestamp", moment(&meta.creation_timestamp));
+    layout.field("CreationTimestamp", format_time(&meta.creation_timestamp));
     layout.pairs("Labels", &meta.labels);
     layout.annotations("Annotations", &meta.annotations);
     let selector = Selector::from_label_selector(spec.selector.as_ref()).map(|selector| selector.to_string());
@@ -48,7 +48,7 @@ pub fn describe(layout: &mut Layout, deployment: &Deployment, sets: &[ReplicaSet
 
 fn describe_sets(layout: &mut Layout, deployment: &Deployment, sets: &[ReplicaSet]) {
     let mut owned: Vec<&ReplicaSet> = sets.iter().filter(|set| revision::is_owned(set, deployment)).collect();
-    let new = revision::find_new(deployment, &mut owned).map(|place| owned.remove(place));
+    let new = revision::find_new(deployment, &mut owned).map(|index| owned.remove(index));
     let text = |set: &&ReplicaSet| {
         let (actual, desired) = (set.status.replicas, set.spec.replicas.unwrap_or(1));
         format!("{} ({actual}/{desired} replicas created)", set.metadata.name)

@@ -11,7 +11,7 @@ pub fn describe(layout: &mut Layout, events: &[Event], now: Timestamp) {
         layout.field("Events", "<none>");
         return;
     }
-    layout.settle();
+    layout.flush();
     layout.line("Events:");
     layout.line("  Type\tReason\tAge\tFrom\tMessage");
     layout.line("  ----\t------\t----\t----\t-------");

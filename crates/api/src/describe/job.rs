@@ -5,7 +5,7 @@ use std::fmt::Display;
 use squall_proto::batch::v1::{CronJob, Job, JobSpec};
 use squall_proto::meta::v1::LabelSelector;
 
-use super::layout::{Layout, moment};
+use super::layout::{Layout, format_time};
 use super::template;
 use crate::age;
 use crate::labels::Selector;
@@ -13,7 +13,7 @@ use crate::table::or_none;
 
 const UNSET: &str = "<unset>";
 /// The list of completed indexes is truncated at the first comma after this many bytes.
-const MAX_INDEXES: usize = 50;
+const MAX_INDEXES_LEN: usize = 50;
 
 pub fn describe(layout: &mut Layout, job: &Job) {
     let (meta, spec, status) = (&job.metadata, &job.spec, &job.status);
@@ -28,8 +28,8 @@ pub fn describe(layout: &mut Layout, job: &Job) {
     if_some(layout, "Suspend", spec.suspend);
     if_some(layout, "Backoff Limit", spec.backoff_limit);
     if_some(layout, "TTL Seconds After Finished", spec.ttl_seconds_after_finished);
-    if_some(layout, "Start Time", status.start_time.as_ref().map(moment));
-    if_some(layout, "Completed At", status.completion_time.as_ref().map(moment));
+    if_some(layout, "Start Time", status.start_time.as_ref().map(format_time));
+    if_some(layout, "Completed At", status.completion_time.as_ref().map(format_time));
     if let (Some(start), Some(end)) = (&status.start_time, &status.completion_time) {
         layout.field("Duration", age::human(end.seconds.saturating_sub(start.seconds)));
     }
@@ -55,7 +55,7 @@ pub fn describe_cron_job(layout: &mut Layout, job: &CronJob) {
     let deadline = spec.starting_deadline_seconds.map(|seconds| format!("{seconds}s"));
     layout.field("Starting Deadline Seconds", or_unset(deadline));
     describe_template(layout, &spec.job_template.spec);
-    layout.field("Last Schedule Time", or_unset(status.last_schedule_time.as_ref().map(moment)));
+    layout.field("Last Schedule Time", or_unset(status.last_schedule_time.as_ref().map(format_time)));
     let active: Vec<&str> = status.active.iter().map(|job| job.name.as_str()).collect();
     layout.field("Active Jobs", or_none(&active.join(", ")));
 }
@@ -84,7 +84,7 @@ fn if_some(layout: &mut Layout, label: &str, value: Option<impl Display>) {
 }
 
 fn shortened(indexes: &str) -> String {
-    let comma = indexes.char_indices().find(|(place, letter)| *place >= MAX_INDEXES && *letter == ',');
+    let comma = indexes.char_indices().find(|(offset, character)| *offset >= MAX_INDEXES_LEN && *character == ',');
     match comma.and_then(|(end, _)| indexes.get(..=end)) {
         Some(start) => format!("{start}..."),
         None => or_none(indexes),
@@ -96,7 +96,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_long_list_of_indexes_ends_at_a_comma() {
+    fn long_index_list_is_truncated_at_comma() {
         assert_eq!(shortened(""), "<none>");
         assert_eq!(shortened("0-3,7"), "0-3,7");
         let long = format!("{},60,70", "1".repeat(55));

@@ -14,22 +14,22 @@ use crate::table::NONE;
 
 const PADDING: usize = 2;
 /// The maximum length of an annotation on one line. A longer value is printed below its key.
-const MAX_ANNOTATION: usize = 140;
+const MAX_ANNOTATION_LEN: usize = 140;
 /// An internal annotation of kubectl, which descriptions hide.
 const LAST_APPLIED: &str = "kubectl.kubernetes.io/last-applied-configuration";
 
 /// A description under construction.
 #[derive(Debug, Default)]
 pub struct Layout {
-    done: String,
+    output: String,
     /// Lines that are not aligned yet; cells end with a tab.
-    open: String,
+    pending: String,
 }
 
 impl Layout {
     /// Adds a line; tabs separate its cells.
     pub fn line(&mut self, text: impl Display) {
-        self.open.push_str(&format!("{text}\n"));
+        self.pending.push_str(&format!("{text}\n"));
     }
 
     /// Adds `Label:` and a value.
@@ -66,9 +66,9 @@ impl Layout {
         let mut lines = Vec::new();
         for (key, value) in annotations.iter().filter(|(key, _)| *key != LAST_APPLIED) {
             let value = value.strip_suffix('\n').unwrap_or(value);
-            if key.len().saturating_add(value.len()).saturating_add(2) > MAX_ANNOTATION || value.contains('\n') {
+            if key.len().saturating_add(value.len()).saturating_add(2) > MAX_ANNOTATION_LEN || value.contains('\n') {
                 lines.push(format!("{key}:"));
-                lines.extend(value.split('\n').map(|line| format!("  {}", shortened(line, MAX_ANNOTATION - 2))));
+                lines.extend(value.split('\n').map(|line| format!("  {}", shortened(line, MAX_ANNOTATION_LEN - 2))));
             } else {
                 lines.push(format!("{key}: {value}"));
             }
@@ -107,25 +107,25 @@ impl Layout {
     }
 
     /// Aligns the lines so far. Later lines are aligned separately.
-    pub fn settle(&mut self) {
+    pub fn flush(&mut self) {
         let mut writer = TabWriter::new(Vec::new()).minwidth(0).padding(PADDING);
         // Writing to memory cannot fail, and the output is valid UTF-8 because the input is.
-        let aligned = writer.write_all(self.open.as_bytes()).ok().and_then(|()| writer.into_inner().ok());
-        self.done.push_str(&String::from_utf8_lossy(&aligned.unwrap_or_default()));
-        self.open.clear();
+        let aligned = writer.write_all(self.pending.as_bytes()).ok().and_then(|()| writer.into_inner().ok());
+        self.output.push_str(&String::from_utf8_lossy(&aligned.unwrap_or_default()));
+        self.pending.clear();
     }
 
     /// Returns the lines that are not aligned yet, with their tabs.
     #[must_use]
     pub fn unaligned(self) -> String {
-        self.open
+        self.pending
     }
 
     /// Returns the whole text, aligned.
     #[must_use]
     pub fn finish(mut self) -> String {
-        self.settle();
-        self.done
+        self.flush();
+        self.output
     }
 }
 
@@ -155,7 +155,7 @@ fn toleration_text(toleration: &Toleration) -> String {
 
 /// Formats a time in UTC like Go's `RFC1123Z`: `Mon, 23 Nov 2026 21:30:07 +0000`.
 #[must_use]
-pub fn moment(time: &Time) -> String {
+pub fn format_time(time: &Time) -> String {
     if time.is_zero() {
         return "Mon, 01 Jan 0001 00:00:00 +0000".to_owned();
     }
@@ -167,7 +167,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn columns_end_where_a_line_has_no_cell() {
+    fn line_without_tab_ends_column_block() {
         let mut layout = Layout::default();
         layout.field("Name", "kubia");
         layout.field("CreationTimestamp", "now");
@@ -180,7 +180,7 @@ mod tests {
     }
 
     #[test]
-    fn long_annotations_stand_below_their_key_and_the_last_applied_is_hidden() {
+    fn long_annotations_wrap_and_last_applied_is_hidden() {
         let mut layout = Layout::default();
         let long = "x".repeat(200);
         let annotations = [("a", "1"), ("b", long.as_str()), ("c", "two\nlines\n"), (LAST_APPLIED, "{}")]
@@ -194,7 +194,7 @@ mod tests {
     }
 
     #[test]
-    fn tolerations_read_as_in_kubectl() {
+    fn tolerations_are_formatted_like_kubectl() {
         let toleration = |key: &str, operator: &str, value: &str, seconds| Toleration {
             key: key.to_owned(),
             operator: operator.to_owned(),

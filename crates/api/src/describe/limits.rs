@@ -3,7 +3,7 @@
 use serde_json::Value;
 
 use super::layout::Layout;
-use crate::kinds::KeptObject;
+use crate::kinds::SchemaDefinedObject;
 
 /// The columns, as LimitRange field and heading.
 const COLUMNS: [(&str, &str); 5] = [
@@ -14,13 +14,13 @@ const COLUMNS: [(&str, &str); 5] = [
     ("maxLimitRequestRatio", "Max Limit/Request Ratio"),
 ];
 
-pub fn describe_limit_range(layout: &mut Layout, range: &KeptObject) {
+pub fn describe_limit_range(layout: &mut Layout, range: &SchemaDefinedObject) {
     layout.identity(&range.metadata);
     head(layout, "");
     rows(layout, range, "");
 }
 
-pub fn describe_limits(layout: &mut Layout, ranges: &[KeptObject]) {
+pub fn describe_limits(layout: &mut Layout, ranges: &[SchemaDefinedObject]) {
     if ranges.is_empty() {
         layout.line("\nNo LimitRange resource.");
         return;
@@ -38,7 +38,7 @@ fn head(layout: &mut Layout, indent: &str) {
 }
 
 /// Adds a row for each type and resource. An unset limit is shown as `-`.
-fn rows(layout: &mut Layout, range: &KeptObject, indent: &str) {
+fn rows(layout: &mut Layout, range: &SchemaDefinedObject, indent: &str) {
     let limits = range.at("spec.limits").and_then(Value::as_array).map(Vec::as_slice).unwrap_or_default();
     for limit in limits {
         let amounts = COLUMNS.map(|(field, _)| limit.get(field).and_then(Value::as_object));
@@ -48,8 +48,8 @@ fn rows(layout: &mut Layout, range: &KeptObject, indent: &str) {
         for resource in resources {
             let cells = amounts.map(|amounts| amounts?.get(resource)?.as_str());
             let cells = cells.map(|cell| cell.unwrap_or("-")).join("\t");
-            let of = limit.get("type").and_then(Value::as_str).unwrap_or_default();
-            layout.line(format_args!("{indent}{of}\t{resource}\t{cells}"));
+            let limit_type = limit.get("type").and_then(Value::as_str).unwrap_or_default();
+            layout.line(format_args!("{indent}{limit_type}\t{resource}\t{cells}"));
         }
     }
 }

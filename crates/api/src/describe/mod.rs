@@ -35,7 +35,7 @@ use squall_proto::coordination::v1::Lease;
 use squall_proto::core::v1::{Event, PersistentVolumeClaim, Pod, PodTemplateSpec, ResourceQuota};
 use squall_proto::discovery::v1::EndpointSlice;
 
-use crate::kinds::{KeptObject, Object};
+use crate::kinds::{Object, SchemaDefinedObject};
 use layout::Layout;
 
 const LIMIT_RANGE: &str = "LimitRange";
@@ -56,7 +56,7 @@ pub struct Related {
     /// The quotas of a namespace.
     pub quotas: Vec<ResourceQuota>,
     /// The LimitRanges of a namespace.
-    pub limits: Vec<KeptObject>,
+    pub limits: Vec<SchemaDefinedObject>,
 }
 
 /// Describes a pod template with tab-separated cells, as kubectl does for the template of a revision.
@@ -99,7 +99,7 @@ pub fn describe(object: &Object, related: &Related, now: Timestamp) -> String {
         Object::ClusterRoleBinding(binding) => {
             access::describe_binding(&mut layout, &binding.metadata, &binding.role_ref, &binding.subjects);
         }
-        Object::Kept(kept) => describe_kept(&mut layout, object, kept, related, now),
+        Object::Kept(schema_defined) => describe_schema_defined(&mut layout, object, schema_defined, related, now),
         Object::Event(_) | Object::Lease(_) | Object::CustomResourceDefinition(_) | Object::Custom(_) => {
             generic::describe(&mut layout, object);
         }
@@ -111,22 +111,28 @@ pub fn describe(object: &Object, related: &Related, now: Timestamp) -> String {
 }
 
 /// Describes an object of a schema-defined kind. Commonly used kinds have a dedicated layout.
-fn describe_kept(layout: &mut Layout, object: &Object, kept: &KeptObject, related: &Related, now: Timestamp) {
+fn describe_schema_defined(
+    layout: &mut Layout,
+    object: &Object,
+    schema_defined: &SchemaDefinedObject,
+    related: &Related,
+    now: Timestamp,
+) {
     let pods = &related.pods;
-    let is_described = match kept.kind().name() {
+    let is_described = match schema_defined.kind().name() {
         LIMIT_RANGE => {
-            limits::describe_limit_range(layout, kept);
+            limits::describe_limit_range(layout, schema_defined);
             true
         }
-        "StatefulSet" => typed(object, |set: &StatefulSet| stateful_set::describe(layout, set, pods)),
-        "DaemonSet" => typed(object, |set: &DaemonSet| daemon_set::describe(layout, set, pods)),
-        "Job" => typed(object, |job: &Job| job::describe(layout, job)),
-        "CronJob" => typed(object, |job: &CronJob| job::describe_cron_job(layout, job)),
+        "StatefulSet" => describe_as(object, |set: &StatefulSet| stateful_set::describe(layout, set, pods)),
+        "DaemonSet" => describe_as(object, |set: &DaemonSet| daemon_set::describe(layout, set, pods)),
+        "Job" => describe_as(object, |job: &Job| job::describe(layout, job)),
+        "CronJob" => describe_as(object, |job: &CronJob| job::describe_cron_job(layout, job)),
         "PersistentVolumeClaim" => {
-            typed(object, |claim: &PersistentVolumeClaim| claim::describe(layout, claim, pods, now))
+            describe_as(object, |claim: &PersistentVolumeClaim| claim::describe(layout, claim, pods, now))
         }
         "HorizontalPodAutoscaler" => {
-            typed(object, |scaler: &HorizontalPodAutoscaler| autoscaler::describe(layout, scaler))
+            describe_as(object, |scaler: &HorizontalPodAutoscaler| autoscaler::describe(layout, scaler))
         }
         _ => false,
     };
@@ -136,7 +142,7 @@ fn describe_kept(layout: &mut Layout, object: &Object, kept: &KeptObject, relate
 }
 
 /// Converts `object` to `K` and describes it. Returns `false` if the conversion fails.
-fn typed<K: TryFrom<Object>>(object: &Object, describe: impl FnOnce(&K)) -> bool {
+fn describe_as<K: TryFrom<Object>>(object: &Object, describe: impl FnOnce(&K)) -> bool {
     K::try_from(object.clone()).map(|object| describe(&object)).is_ok()
 }
 

@@ -7,13 +7,13 @@ use squall_proto::core::v1::{Node, Pod, ResourceRequirements};
 use squall_proto::resource::Quantity;
 
 use super::Related;
-use super::layout::{Layout, moment};
+use super::layout::{Layout, format_time};
 use crate::age;
 use crate::kinds::{is_pod_terminal, node_roles};
 use crate::quantity::{self, Milli};
 
 /// The resources that are totaled over a node's pods.
-const SUMMED: [&str; 3] = ["cpu", "memory", "ephemeral-storage"];
+const TOTALED_RESOURCES: [&str; 3] = ["cpu", "memory", "ephemeral-storage"];
 
 pub fn describe(layout: &mut Layout, node: &Node, related: &Related, now: Timestamp) {
     let meta = &node.metadata;
@@ -21,7 +21,7 @@ pub fn describe(layout: &mut Layout, node: &Node, related: &Related, now: Timest
     layout.field("Roles", node_roles(node));
     layout.pairs("Labels", &meta.labels);
     layout.annotations("Annotations", &meta.annotations);
-    layout.field("CreationTimestamp", moment(&meta.creation_timestamp));
+    layout.field("CreationTimestamp", format_time(&meta.creation_timestamp));
     let taints: Vec<String> = node.spec.taints.iter().map(taint_text).collect();
     layout.list("Taints", &taints);
     layout.field("Unschedulable", node.spec.unschedulable);
@@ -50,7 +50,7 @@ fn taint_text(taint: &squall_proto::core::v1::Taint) -> String {
 fn describe_lease(layout: &mut Layout, related: &Related) {
     let Some(lease) = &related.lease else { return };
     let time = |time: &Option<squall_proto::meta::v1::MicroTime>| match time {
-        Some(time) => moment(&squall_proto::meta::v1::Time { seconds: time.seconds, nanos: 0 }),
+        Some(time) => format_time(&squall_proto::meta::v1::Time { seconds: time.seconds, nanos: 0 }),
         None => "<unset>".to_owned(),
     };
     layout.line("Lease:");
@@ -67,7 +67,8 @@ fn describe_conditions(layout: &mut Layout, node: &Node) {
     layout.line("  Type\tStatus\tLastHeartbeatTime\tLastTransitionTime\tReason\tMessage");
     layout.line("  ----\t------\t-----------------\t------------------\t------\t-------");
     for condition in &node.status.conditions {
-        let (heartbeat, transition) = (moment(&condition.last_heartbeat_time), moment(&condition.last_transition_time));
+        let (heartbeat, transition) =
+            (format_time(&condition.last_heartbeat_time), format_time(&condition.last_transition_time));
         layout.line(format_args!(
             "  {} \t{} \t{heartbeat} \t{transition} \t{} \t{}",
             condition.r#type, condition.status, condition.reason, condition.message
@@ -118,7 +119,7 @@ fn describe_allocated(layout: &mut Layout, node: &Node, pods: &[&Pod]) {
     layout.line("  (Total limits may be over 100 percent, i.e., overcommitted.)");
     layout.line("  Resource\tRequests\tLimits");
     layout.line("  --------\t--------\t------");
-    for name in SUMMED {
+    for name in TOTALED_RESOURCES {
         let share = |side| share(name, total(pods, name, side), node);
         layout.line(format_args!("  {name}\t{}\t{}", share(requests), share(limits)));
     }
@@ -136,15 +137,15 @@ fn limits(resources: &ResourceRequirements) -> &BTreeMap<String, Quantity> {
 }
 
 fn total(pods: &[&Pod], name: &str, side: Side) -> Milli {
-    let of_pods = pods.iter().flat_map(|pod| &pod.spec.containers);
-    let amounts = of_pods.filter_map(|container| side(&container.resources).get(name)).filter_map(quantity::parse);
+    let containers = pods.iter().flat_map(|pod| &pod.spec.containers);
+    let amounts = containers.filter_map(|container| side(&container.resources).get(name)).filter_map(quantity::parse);
     amounts.fold(Milli::default(), Milli::plus)
 }
 
 /// Formats an amount and its percentage of the node's allocatable amount, such as `500m (1%)`.
 fn share(name: &str, amount: Milli, node: &Node) -> String {
-    let whole = node.status.allocatable.get(name).and_then(quantity::parse).unwrap_or_default();
-    let percent = amount.0.saturating_mul(100).checked_div(whole.0).unwrap_or(0);
+    let allocatable = node.status.allocatable.get(name).and_then(quantity::parse).unwrap_or_default();
+    let percent = amount.0.saturating_mul(100).checked_div(allocatable.0).unwrap_or(0);
     let text = if name == "cpu" { quantity::decimal(amount) } else { quantity::binary(amount) };
     format!("{text} ({percent}%)")
 }

@@ -3,7 +3,7 @@
 use jiff::Timestamp;
 use squall_proto::core::v1::Pod;
 
-use super::layout::{Layout, moment};
+use super::layout::{Layout, format_time};
 use super::{containers, volumes};
 use crate::age;
 use crate::kinds::{is_pod_terminal, pod_condition};
@@ -21,7 +21,7 @@ pub fn describe(layout: &mut Layout, pod: &Pod, now: Timestamp) {
         node => layout.field("Node", format_args!("{node}/{}", status.host_ip)),
     }
     if let Some(start) = &status.start_time {
-        layout.field("Start Time", moment(start));
+        layout.field("Start Time", format_time(start));
     }
     layout.pairs("Labels", &meta.labels);
     layout.annotations("Annotations", &meta.annotations);

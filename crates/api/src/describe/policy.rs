@@ -4,7 +4,7 @@ use squall_proto::core::v1::{Namespace, NamespaceCondition, ResourceQuota};
 use squall_proto::policy::v1::PodDisruptionBudget;
 use squall_proto::resource::Quantity;
 
-use super::layout::{Layout, moment};
+use super::layout::{Layout, format_time};
 use crate::labels::Selector;
 use crate::table::or_none;
 
@@ -12,8 +12,8 @@ pub fn describe_budget(layout: &mut Layout, budget: &PodDisruptionBudget) {
     layout.identity(&budget.metadata);
     let (spec, status) = (&budget.spec, &budget.status);
     match (&spec.min_available, &spec.max_unavailable) {
-        (Some(least), _) => layout.field("Min available", least),
-        (None, Some(most)) => layout.field("Max unavailable", most),
+        (Some(min), _) => layout.field("Min available", min),
+        (None, Some(max)) => layout.field("Max unavailable", max),
         (None, None) => {}
     }
     let selector = Selector::from_label_selector(spec.selector.as_ref()).map(|selector| selector.to_string());
@@ -48,7 +48,7 @@ pub fn describe_namespace(layout: &mut Layout, namespace: &Namespace, quotas: &[
         layout.line("  ----\t------\t------------------\t------\t-------");
         for condition in &namespace.status.conditions {
             let NamespaceCondition { r#type, status, reason, message, last_transition_time } = condition;
-            let transition = moment(last_transition_time);
+            let transition = format_time(last_transition_time);
             layout.line(format_args!("  {type}\t{status}\t{transition}\t{reason}\t{message}"));
         }
     }

@@ -11,7 +11,7 @@ use crate::meta;
 use crate::table::{or_none, pairs};
 
 /// The properties that are shown for both kinds.
-struct Shown<'a> {
+struct ReplicaSummary<'a> {
     meta: &'a ObjectMeta,
     selector: String,
     desired: i32,
@@ -25,7 +25,7 @@ pub fn describe_replica_set(layout: &mut Layout, set: &ReplicaSet, pods: &[Pod])
     let selector = Selector::from_label_selector(set.spec.selector.as_ref()).map(|selector| selector.to_string());
     let condition = |c: &'_ ReplicaSetCondition| [c.r#type.clone(), c.status.clone(), c.reason.clone()];
     let conditions: Vec<[String; 3]> = set.status.conditions.iter().map(condition).collect();
-    let shown = Shown {
+    let summary = ReplicaSummary {
         meta: &set.metadata,
         selector: selector.unwrap_or_default(),
         desired: set.spec.replicas.unwrap_or(1),
@@ -33,14 +33,14 @@ pub fn describe_replica_set(layout: &mut Layout, set: &ReplicaSet, pods: &[Pod])
         template: &set.spec.template,
         conditions: conditions.iter().map(|cells| cells.each_ref().map(String::as_str)).collect(),
     };
-    shown.describe(layout, pods);
+    summary.describe(layout, pods);
 }
 
 pub fn describe_controller(layout: &mut Layout, controller: &ReplicationController, pods: &[Pod]) {
     let condition = |c: &'_ ReplicationControllerCondition| [c.r#type.clone(), c.status.clone(), c.reason.clone()];
     let conditions: Vec<[String; 3]> = controller.status.conditions.iter().map(condition).collect();
     let template = controller.spec.template.clone().unwrap_or_default();
-    let shown = Shown {
+    let summary = ReplicaSummary {
         meta: &controller.metadata,
         selector: pairs(&controller.spec.selector),
         desired: controller.spec.replicas.unwrap_or(1),
@@ -48,10 +48,10 @@ pub fn describe_controller(layout: &mut Layout, controller: &ReplicationControll
         template: &template,
         conditions: conditions.iter().map(|cells| cells.each_ref().map(String::as_str)).collect(),
     };
-    shown.describe(layout, pods);
+    summary.describe(layout, pods);
 }
 
-impl Shown<'_> {
+impl ReplicaSummary<'_> {
     fn describe(&self, layout: &mut Layout, pods: &[Pod]) {
         layout.identity(self.meta);
         layout.field("Selector", or_none(&self.selector));
@@ -74,8 +74,9 @@ impl Shown<'_> {
 
 /// Adds the number of an owner's pods in each phase.
 pub fn pods_status(layout: &mut Layout, owner: &ObjectMeta, pods: &[Pod]) {
-    let mine = |pod: &&Pod| meta::controller_of(&pod.metadata).is_some_and(|controller| controller.uid == owner.uid);
-    let count = |phase: &str| pods.iter().filter(mine).filter(|pod| pod.status.phase == phase).count();
+    let is_owned =
+        |pod: &&Pod| meta::controller_of(&pod.metadata).is_some_and(|controller| controller.uid == owner.uid);
+    let count = |phase: &str| pods.iter().filter(is_owned).filter(|pod| pod.status.phase == phase).count();
     let [running, waiting, succeeded, failed] = ["Running", "Pending", "Succeeded", "Failed"].map(count);
     layout.field(
         "Pods Status",

@@ -3,14 +3,14 @@
 use squall_proto::apps::v1::StatefulSet;
 use squall_proto::core::v1::{PersistentVolumeClaim, Pod};
 
-use super::layout::{Layout, moment};
+use super::layout::{Layout, format_time};
 use super::{claim, replicas, template};
 use crate::labels::Selector;
 
 pub fn describe(layout: &mut Layout, set: &StatefulSet, pods: &[Pod]) {
     let (meta, spec) = (&set.metadata, &set.spec);
     layout.identity(meta);
-    layout.field("CreationTimestamp", moment(&meta.creation_timestamp));
+    layout.field("CreationTimestamp", format_time(&meta.creation_timestamp));
     layout.field("Selector", Selector::from_label_selector(spec.selector.as_ref()).unwrap_or_default());
     layout.pairs("Labels", &meta.labels);
     layout.annotations("Annotations", &meta.annotations);
@@ -36,13 +36,13 @@ fn describe_claims(layout: &mut Layout, claims: &[PersistentVolumeClaim]) {
         return;
     }
     layout.line("Volume Claims:");
-    for wanted in claims {
-        layout.field("  Name", &wanted.metadata.name);
-        layout.field("  StorageClass", claim::class(wanted));
-        layout.pairs("  Labels", &wanted.metadata.labels);
-        layout.pairs("  Annotations", &wanted.metadata.annotations);
-        let capacity = wanted.spec.resources.requests.get("storage");
+    for claim_template in claims {
+        layout.field("  Name", &claim_template.metadata.name);
+        layout.field("  StorageClass", claim::class(claim_template));
+        layout.pairs("  Labels", &claim_template.metadata.labels);
+        layout.pairs("  Annotations", &claim_template.metadata.annotations);
+        let capacity = claim_template.spec.resources.requests.get("storage");
         layout.field("  Capacity", capacity.map_or("<default>", |capacity| &capacity.string));
-        layout.field("  Access Modes", format_args!("[{}]", wanted.spec.access_modes.join(" ")));
+        layout.field("  Access Modes", format_args!("[{}]", claim_template.spec.access_modes.join(" ")));
     }
 }

@@ -21,30 +21,30 @@ pub fn describe(layout: &mut Layout, volumes: &[Volume], indent: &str) {
 fn describe_source(layout: &mut Layout, volume: &Volume) {
     let optional = |optional: Option<bool>| optional.unwrap_or(false);
     let source = &volume.volume_source;
-    let mut is = |what: &str| layout.field("    Type", what);
+    let mut set_type = |what: &str| layout.field("    Type", what);
     if let Some(empty) = &source.empty_dir {
-        is("EmptyDir (a temporary directory that shares a pod's lifetime)");
+        set_type("EmptyDir (a temporary directory that shares a pod's lifetime)");
         layout.field("    Medium", &empty.medium);
         let limit = empty.size_limit.as_ref().map_or("<unset>", |limit| &limit.string);
         layout.field("    SizeLimit", limit);
     } else if let Some(host) = &source.host_path {
-        is("HostPath (bare host directory volume)");
+        set_type("HostPath (bare host directory volume)");
         layout.field("    Path", &host.path);
         layout.field("    HostPathType", host.r#type.as_deref().unwrap_or_default());
     } else if let Some(secret) = &source.secret {
-        is("Secret (a volume populated by a Secret)");
+        set_type("Secret (a volume populated by a Secret)");
         layout.field("    SecretName", &secret.secret_name);
         layout.field("    Optional", optional(secret.optional));
     } else if let Some(map) = &source.config_map {
-        is("ConfigMap (a volume populated by a ConfigMap)");
+        set_type("ConfigMap (a volume populated by a ConfigMap)");
         layout.field("    Name", &map.local_object_reference.name);
         layout.field("    Optional", optional(map.optional));
     } else if let Some(claim) = &source.persistent_volume_claim {
-        is("PersistentVolumeClaim (a reference to a PersistentVolumeClaim in the same namespace)");
+        set_type("PersistentVolumeClaim (a reference to a PersistentVolumeClaim in the same namespace)");
         layout.field("    ClaimName", &claim.claim_name);
         layout.field("    ReadOnly", claim.read_only);
     } else if let Some(projected) = &source.projected {
-        is("Projected (a volume that contains injected data from multiple sources)");
+        set_type("Projected (a volume that contains injected data from multiple sources)");
         describe_projected(layout, projected);
     } else {
         layout.line("    <unknown>");

@@ -20,9 +20,9 @@ fn budget_of(spec: Value) -> PodDisruptionBudget {
 }
 
 #[test]
-fn a_budget_counts_as_kubernetes_does() {
+fn budget_counts_match_kubernetes() {
     // Columns: spec, ready pods, unready pods, desired replicas, and the resulting (expected, desired, allowed).
-    for (spec, ready, unready, wanted, expected) in [
+    for (spec, ready, unready, replicas, expected) in [
         (json!({"minAvailable": 2}), 3, 1, 9, (4, 2, 1)),
         (json!({"minAvailable": 0}), 1, 0, 0, (1, 0, 1)),
         (json!({"minAvailable": "50%"}), 3, 1, 4, (4, 2, 1)),
@@ -40,13 +40,13 @@ fn a_budget_counts_as_kubernetes_does() {
         (json!({}), 3, 0, 3, (0, 0, 0)),
         (json!({"minAvailable": 0}), 0, 0, 0, (0, 0, 0)),
     ] {
-        let found = budget(&budget_of(spec.clone()), pods(ready, unready).iter(), wanted, NOW);
-        assert_eq!((found.expected, found.desired, found.allowed()), expected, "{spec} {ready} {unready} {wanted}");
+        let found = budget(&budget_of(spec.clone()), pods(ready, unready).iter(), replicas, NOW);
+        assert_eq!((found.expected, found.desired, found.allowed()), expected, "{spec} {ready} {unready} {replicas}");
     }
 }
 
 #[test]
-fn a_pod_that_goes_is_expected_and_not_healthy() {
+fn terminating_pod_is_expected_but_not_healthy() {
     let mut all = pods(3, 0);
     all[0].metadata.deletion_timestamp = Some(Time { seconds: 1, nanos: 0 });
     let found = budget(&budget_of(json!({"minAvailable": 2})), all.iter(), 0, NOW);
@@ -54,7 +54,7 @@ fn a_pod_that_goes_is_expected_and_not_healthy() {
 }
 
 #[test]
-fn a_pod_that_somebody_announced_to_disrupt_does_not_count_for_two_minutes() {
+fn disrupted_pod_is_unhealthy_for_two_minutes() {
     let mut before = budget_of(json!({"minAvailable": 1}));
     let time = Time { seconds: 1_000, nanos: 0 };
     before.status.disrupted_pods.extend([("0".to_owned(), time), ("gone".to_owned(), time)]);
@@ -68,7 +68,7 @@ fn a_pod_that_somebody_announced_to_disrupt_does_not_count_for_two_minutes() {
 }
 
 #[test]
-fn the_scales_of_controllers_add_up() {
+fn expected_scale_sums_controller_scales() {
     let owned = |name: &str, owner: Option<&str>| {
         let mut pod = pod(name, true);
         pod.metadata.owner_references.extend(owner.map(|owner| OwnerReference {
@@ -85,7 +85,7 @@ fn the_scales_of_controllers_add_up() {
         "job" => Err("jobs.batch does not implement the scale subresource".to_owned()),
         _ => Ok(None),
     };
-    let ok = |pods, has_unmanaged| Ok(Wanted { pods, has_unmanaged });
+    let ok = |pods, has_unmanaged| Ok(ExpectedScale { pods, has_unmanaged });
     for (owners, expected) in [
         (&[][..], ok(0, false)),
         (&[Some("old"), Some("new"), Some("new")], ok(5, false)),
@@ -96,18 +96,18 @@ fn the_scales_of_controllers_add_up() {
     ] {
         let pods: Vec<Pod> =
             owners.iter().enumerate().map(|(number, owner)| owned(&number.to_string(), *owner)).collect();
-        assert_eq!(wanted(pods.iter(), find), expected, "{owners:?}");
+        assert_eq!(expected_scale(pods.iter(), find), expected, "{owners:?}");
     }
 }
 
 #[test]
-fn an_eviction_goes_by_the_status_of_the_budget() {
+fn eviction_is_checked_against_budget_status() {
     let status = |allowed: i32, healthy: i32, desired: i32| json!({"observedGeneration": 1, "disruptionsAllowed": allowed, "currentHealthy": healthy, "desiredHealthy": desired});
     let with = |mut status: Value, more: Value| {
         status.as_object_mut().unwrap().extend(more.as_object().cloned().unwrap());
         status
     };
-    let said = |reason: &str, message: &str| json!({"conditions": [{"type": ALLOWED, "status": "False", "reason": reason, "message": message}]});
+    let condition = |reason: &str, message: &str| json!({"conditions": [{"type": DISRUPTION_ALLOWED, "status": "False", "reason": reason, "message": message}]});
     let always = json!({"unhealthyPodEvictionPolicy": "AlwaysAllow"});
     // The result is the remaining disruptions, `None` if the budget is not consumed, or the cause of the rejection.
     for (spec, status, is_ready, expected) in [
@@ -121,11 +121,11 @@ fn an_eviction_goes_by_the_status_of_the_budget() {
         (json!({}), with(status(2, 3, 1), json!({"observedGeneration": 0})), true, Err("still being processed")),
         (
             json!({}),
-            with(status(0, 3, 1), said(SYNC_FAILED, "no scale")),
+            with(status(0, 3, 1), condition(SYNC_FAILED, "no scale")),
             true,
             Err("because it failed sync: no scale"),
         ),
-        (json!({}), with(status(0, 3, 1), said("Paused", "by me")), true, Err("currently (Paused): by me")),
+        (json!({}), with(status(0, 3, 1), condition("Paused", "by me")), true, Err("currently (Paused): by me")),
         (json!({}), status(0, 3, 1), true, Err("does not allow evicting pods currently")),
     ] {
         let mut budget = budget_of(spec.clone());
@@ -135,7 +135,11 @@ fn an_eviction_goes_by_the_status_of_the_budget() {
             (Ok(Some(charged)), Ok(Some(left))) => {
                 assert_eq!(charged.disruptions_allowed, left, "{status}");
                 assert!(charged.disrupted_pods.contains_key("a"));
-                assert_eq!(charged.conditions.len(), usize::from(left == 0), "the last allowed eviction changes the condition");
+                assert_eq!(
+                    charged.conditions.len(),
+                    usize::from(left == 0),
+                    "the last allowed eviction changes the condition"
+                );
             }
             (Ok(None), Ok(None)) => {}
             (Err(error), Err(cause)) => {
@@ -149,7 +153,7 @@ fn an_eviction_goes_by_the_status_of_the_budget() {
 }
 
 #[test]
-fn a_budget_that_cannot_be_computed_allows_nothing_and_says_why() {
+fn failed_sync_allows_no_disruptions_and_sets_condition() {
     let mut before = budget_of(json!({"maxUnavailable": 1}));
     before.status.disruptions_allowed = 3;
     let status = failed(&before, "found no controllers for pod \"a\"".to_owned(), NOW);

@@ -60,7 +60,7 @@ mod tests {
     use crate::kinds::Kind;
 
     #[test]
-    fn messages_are_kubernetes_own() {
+    fn messages_match_kubernetes() {
         assert_eq!(Error::not_found(Kind::Deployment, "x").to_string(), "deployments.apps \"x\" not found");
         assert_eq!(Error::already_exists(Kind::Pod, "x").to_string(), "pods \"x\" already exists");
         let mut errors = Errors::default();

@@ -71,15 +71,15 @@ impl Error {
 
     /// A subresource that the kind does not have, such as `pods/resize`.
     #[must_use]
-    pub fn no_such_part(kind: Kind, name: &str, part: &str) -> Self {
+    pub fn no_such_subresource(kind: Kind, name: &str, subresource: &str) -> Self {
         let plural = kind.info().plural_group();
-        let why = match part {
+        let hint = match subresource {
             "token" => ": tokens are not supported here; users authenticate with certificates",
             "ephemeralcontainers" | "resize" => ": simulated containers cannot be changed while they run",
             _ => "",
         };
         let message =
-            format!("the server could not find the requested resource: {plural} {name:?} has no {part:?}{why}");
+            format!("the server could not find the requested resource: {plural} {name:?} has no {subresource:?}{hint}");
         Self::new(Reason::NotFound, message, Some(StatusDetails::default()))
     }
 
@@ -107,7 +107,7 @@ impl Error {
 
     /// An eviction that the pod's disruption budget does not allow.
     #[must_use]
-    pub fn disruption_refused(cause: String) -> Self {
+    pub fn eviction_rejected(cause: String) -> Self {
         let message = "Cannot evict pod as it would violate the pod's disruption budget.".to_owned();
         let cause = StatusCause { reason: "DisruptionBudget".to_owned(), message: cause, field: String::new() };
         let details = StatusDetails { causes: vec![cause], ..StatusDetails::default() };

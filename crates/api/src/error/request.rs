@@ -16,7 +16,7 @@ impl Error {
     /// The caller lacks a permission: `pods "x" is forbidden: User "eve" cannot ...`. `resource` is empty for a
     /// non-resource path.
     #[must_use]
-    pub fn refused(group: &str, resource: &str, name: &str, detail: &str) -> Self {
+    pub fn access_denied(group: &str, resource: &str, name: &str, detail: &str) -> Self {
         let qualified = if group.is_empty() { resource.to_owned() } else { format!("{resource}.{group}") };
         let message = match (resource, name) {
             ("", _) => format!("forbidden: {detail}"),

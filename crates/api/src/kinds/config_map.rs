@@ -3,7 +3,7 @@
 use jiff::Timestamp;
 use squall_proto::core::v1::ConfigMap;
 
-use super::data::{validate_fixed, validate_keys, validate_size};
+use super::data::{validate_immutable, validate_keys, validate_size};
 use super::{Kind, KindInfo, Resource, Scope};
 use crate::field::{Errors, Path};
 use crate::table::{Column, narrow};
@@ -32,13 +32,13 @@ impl Resource for ConfigMap {
             errors.invalid(&Path::new("data").key(key), key, "duplicate of key present in binaryData");
         }
         validate_keys(self.binary_data.keys(), "binaryData", errors);
-        let texts: usize = self.data.values().map(String::len).sum();
-        validate_size(texts.saturating_add(self.binary_data.values().map(Vec::len).sum()), errors);
+        let text_bytes: usize = self.data.values().map(String::len).sum();
+        validate_size(text_bytes.saturating_add(self.binary_data.values().map(Vec::len).sum()), errors);
     }
 
     fn validate_update(&self, old: &Self, errors: &mut Errors) {
         let changed = [("data", self.data != old.data), ("binaryData", self.binary_data != old.binary_data)];
-        validate_fixed(old.immutable, self.immutable, &changed, errors);
+        validate_immutable(old.immutable, self.immutable, &changed, errors);
     }
 
     fn row(&self, now: Timestamp) -> Vec<String> {

@@ -27,8 +27,8 @@ pub(super) fn validate_conversion(conversion: &CustomResourceConversion, path: &
         None => errors.required(&client, "required when strategy is set to Webhook"),
         Some(config) => validate_client(config, &client, errors),
     }
-    let reviewed = webhook.map(|webhook| webhook.conversion_review_versions.as_slice()).unwrap_or_default();
-    validate_review_versions(reviewed, &versions, errors);
+    let review_versions = webhook.map(|webhook| webhook.conversion_review_versions.as_slice()).unwrap_or_default();
+    validate_review_versions(review_versions, &versions, errors);
 }
 
 fn validate_client(config: &WebhookClientConfig, path: &Path, errors: &mut Errors) {

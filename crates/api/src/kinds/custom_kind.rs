@@ -14,7 +14,7 @@ use super::{KindInfo, Scope};
 use crate::names;
 
 /// The maximum number of custom kinds that a process interns. Each permanently takes a few hundred bytes.
-const MOST: usize = 65_536;
+const MAX_CUSTOM_KINDS: usize = 65_536;
 
 /// A custom kind.
 #[derive(Clone, Copy)]
@@ -37,17 +37,17 @@ pub struct CustomName {
     pub is_namespaced: bool,
 }
 
-static KNOWN: LazyLock<RwLock<BTreeMap<CustomName, CustomKind>>> = LazyLock::new(RwLock::default);
+static INTERNED: LazyLock<RwLock<BTreeMap<CustomName, CustomKind>>> = LazyLock::new(RwLock::default);
 
 impl CustomKind {
     /// Interns the kind with this name. Returns `None` if the limit of custom kinds is reached.
     #[must_use]
     pub fn of(name: &CustomName) -> Option<Self> {
-        if let Some(known) = KNOWN.read().get(name) {
+        if let Some(known) = INTERNED.read().get(name) {
             return Some(*known);
         }
-        let mut known = KNOWN.write();
-        if known.len() >= MOST {
+        let mut known = INTERNED.write();
+        if known.len() >= MAX_CUSTOM_KINDS {
             return None;
         }
         Some(*known.entry(name.clone()).or_insert_with(|| Self(Box::leak(Box::new(info(name))))))
@@ -74,13 +74,13 @@ impl CustomKind {
 }
 
 fn info(name: &CustomName) -> KindInfo {
-    let kept = |text: &str| -> &'static str { Box::leak(text.to_owned().into_boxed_str()) };
+    let leak = |text: &str| -> &'static str { Box::leak(text.to_owned().into_boxed_str()) };
     KindInfo {
-        kind: kept(&name.kind),
-        group: kept(&name.group),
-        version: kept(&name.version),
-        plural: kept(&name.plural),
-        singular: kept(&name.singular),
+        kind: leak(&name.kind),
+        group: leak(&name.group),
+        version: leak(&name.version),
+        plural: leak(&name.plural),
+        singular: leak(&name.singular),
         short_names: &[],
         scope: if name.is_namespaced { Scope::Namespaced } else { Scope::Cluster },
         message: "squall.api.v1.CustomObject",
@@ -127,7 +127,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn equal_names_are_one_kind() {
+    fn equal_names_intern_to_same_kind() {
         let name = CustomName {
             group: "example.com".to_owned(),
             version: "v1".to_owned(),

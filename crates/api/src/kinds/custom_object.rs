@@ -23,21 +23,21 @@ use crate::warnings::Warnings;
 /// The maximum nesting depth of an object. The JSON parser allows 127 levels, and `managedFields` adds a few levels.
 const MAX_DEPTH: usize = 100;
 
-fn is_deeper(value: &Value, levels: usize) -> bool {
+fn exceeds_depth(value: &Value, levels: usize) -> bool {
     let below = || levels.checked_sub(1);
     match value {
-        Value::Object(fields) => below().is_none_or(|left| fields.values().any(|field| is_deeper(field, left))),
-        Value::Array(items) => below().is_none_or(|left| items.iter().any(|item| is_deeper(item, left))),
+        Value::Object(fields) => below().is_none_or(|left| fields.values().any(|field| exceeds_depth(field, left))),
+        Value::Array(items) => below().is_none_or(|left| items.iter().any(|item| exceeds_depth(item, left))),
         _ => false,
     }
 }
 
 /// Kubernetes' message for validation rules that were skipped because of other errors.
-const UNCHECKED: &str = "some validation rules were not checked because the object was invalid; correct the existing \
+const RULES_SKIPPED_MESSAGE: &str = "some validation rules were not checked because the object was invalid; correct the existing \
                          errors to complete validation";
 
 /// The top-level fields that are not stored in `fields`.
-const APART: [&str; 3] = ["apiVersion", "kind", "metadata"];
+const TYPED_FIELDS: [&str; 3] = ["apiVersion", "kind", "metadata"];
 
 /// An object of a custom kind.
 #[derive(Debug, Clone)]
@@ -91,7 +91,7 @@ impl CustomObject {
             Some(metadata) => Option::<ObjectMeta>::deserialize(metadata)?.unwrap_or_default(),
             None => ObjectMeta::default(),
         };
-        APART.iter().for_each(|name| drop(fields.remove(*name)));
+        TYPED_FIELDS.iter().for_each(|name| drop(fields.remove(*name)));
         fields.values_mut().for_each(whole_numbers);
         Ok(Self { kind, metadata, fields, version: None, lacks_defaults: false, stored_in: String::new() })
     }
@@ -139,11 +139,11 @@ impl CustomObject {
 
     /// Attaches `version` to the object and switches to that version's kind. Missing fields get their defaults, as when
     /// Kubernetes reads a stored object.
-    pub fn follow(&mut self, version: &Arc<Version>) {
+    pub fn attach_version(&mut self, version: &Arc<Version>) {
         self.kind = version.kind();
         self.version = Some(version.clone());
         // The schema may have lost fields or gained defaults since the object was stored.
-        self.on_fields(|value| drop(prune(value, version.schema(), Root::Resource)));
+        self.modify_fields(|value| drop(prune(value, version.schema(), Root::Resource)));
         if version.has_defaults() {
             self.set_defaults();
         }
@@ -152,17 +152,20 @@ impl CustomObject {
     /// Attaches `version` to a stored object, like [`Self::attach_version`]. If the object was stored in another
     /// version and the kind has a conversion webhook, the object stays unchanged in its stored version, with no version
     /// attached, until it is converted.
-    pub(super) fn read_by(&mut self, version: &Arc<Version>) -> Result<(), String> {
-        let own = match (version.webhook(), self.stored_in.as_str()) {
+    pub(super) fn attach_version_on_read(&mut self, version: &Arc<Version>) -> Result<(), String> {
+        let stored_version = match (version.webhook(), self.stored_in.as_str()) {
             (None, _) => version.kind().info().version,
-            (Some(_), "") => version.origin(&self.fields),
+            (Some(_), "") => version.guess_stored_version(&self.fields),
             (Some(_), stored) => stored,
         };
-        if own == version.kind().info().version {
-            self.follow(version);
+        if stored_version == version.kind().info().version {
+            self.attach_version(version);
             return Ok(());
         }
-        self.kind = version.kind().in_version(own).ok_or("this process has reached its limit of custom kinds; restart it")?;
+        self.kind = version
+            .kind()
+            .in_version(stored_version)
+            .ok_or("this process has reached its limit of custom kinds; restart it")?;
         self.version = None;
         Ok(())
     }
@@ -196,7 +199,7 @@ impl CustomObject {
         names.try_fold(first, |value, name| value.get(name))
     }
 
-    fn on_fields(&mut self, change: impl FnOnce(&mut Value)) {
+    fn modify_fields(&mut self, change: impl FnOnce(&mut Value)) {
         let mut value = Value::Object(std::mem::take(&mut self.fields));
         change(&mut value);
         if let Value::Object(fields) = value {
@@ -207,7 +210,7 @@ impl CustomObject {
     pub(super) fn set_defaults(&mut self) {
         let Some(version) = self.version.clone() else { return };
         let mut lacks_defaults = false;
-        self.on_fields(|value| {
+        self.modify_fields(|value| {
             drop_nulls(value, Some(version.schema()));
             lacks_defaults = fill(value, version.schema()).is_err();
         });
@@ -215,7 +218,7 @@ impl CustomObject {
     }
 
     /// Returns the whole object as JSON, for validation against its schema.
-    fn whole(&self) -> Value {
+    fn to_json_value(&self) -> Value {
         let info = self.kind.info();
         let mut fields = self.fields.clone();
         fields.insert("apiVersion".to_owned(), info.api_version().into());
@@ -226,28 +229,28 @@ impl CustomObject {
 
     fn check(&self, old: Option<&Self>, errors: &mut Errors) {
         let Some(version) = &self.version else { return };
-        if self.fields.values().any(|value| is_deeper(value, MAX_DEPTH)) {
+        if self.fields.values().any(|value| exceeds_depth(value, MAX_DEPTH)) {
             // A deeper object could not be read back from the store.
             return errors.invalid(&Path::default(), &"", &format!("must not nest more than {MAX_DEPTH} levels deep"));
         }
         if self.lacks_defaults {
             return errors.invalid(&Path::default(), &"", &format!("the defaults take more than {MAX_FILLED} bytes"));
         }
-        let (value, old) = (self.whole(), old.map(Self::whole));
+        let (value, old) = (self.to_json_value(), old.map(Self::to_json_value));
         check_change(&value, old.as_ref(), version.schema(), &Path::default(), errors);
-        let mut repeated = Errors::default();
-        check_lists(&value, version.schema(), &Path::default(), &mut repeated);
+        let mut duplicates = Errors::default();
+        check_lists(&value, version.schema(), &Path::default(), &mut duplicates);
         let mut before = Errors::default();
         if let Some(old) = &old {
             check_lists(old, version.schema(), &Path::default(), &mut before);
         }
         // As in Kubernetes, an object that already had duplicate list elements may keep them.
         if before.is_empty() {
-            errors.append(repeated);
+            errors.append(duplicates);
         }
         if errors.are_blocking() {
             if version.schema().has_rules() {
-                errors.invalid(&Path::default(), &Value::Null, UNCHECKED);
+                errors.invalid(&Path::default(), &Value::Null, RULES_SKIPPED_MESSAGE);
             }
         } else {
             check_rules(&value, old.as_ref(), version.schema(), &Path::default(), errors);
@@ -295,18 +298,18 @@ impl CustomObject {
         if !self.has_status() {
             return StatusUpdate::Unsupported;
         }
-        let mut kept = old.clone();
-        kept.take_status(self);
-        kept.metadata.managed_fields = std::mem::take(&mut self.metadata.managed_fields);
-        kept.metadata.resource_version.clear();
-        kept.version.clone_from(&self.version);
-        *self = kept;
+        let mut updated = old.clone();
+        updated.take_status(self);
+        updated.metadata.managed_fields = std::mem::take(&mut self.metadata.managed_fields);
+        updated.metadata.resource_version.clear();
+        updated.version.clone_from(&self.version);
+        *self = updated;
         StatusUpdate::Taken
     }
 
     pub(super) fn warn(&self, _old: Option<&Self>, warnings: &mut Warnings) {
         if let Some(text) = self.version.as_ref().and_then(|version| version.deprecation()) {
-            warnings.say(text.to_owned());
+            warnings.push(text.to_owned());
         }
     }
 
@@ -332,8 +335,8 @@ impl CustomObject {
         let name = self.metadata.name.clone();
         match self.version.as_ref().filter(|version| !version.columns().is_empty()) {
             Some(version) => {
-                let whole = self.whole();
-                let cells = version.columns().iter().map(|column| column.cell(&whole, now));
+                let json = self.to_json_value();
+                let cells = version.columns().iter().map(|column| column.cell(&json, now));
                 std::iter::once(name).chain(cells).collect()
             }
             None => vec![name, age::since(&self.metadata.creation_timestamp, now)],
@@ -344,9 +347,9 @@ impl CustomObject {
 impl Object {
     /// Attaches `version` to an object from the store. An object that needs webhook conversion first keeps the kind of
     /// its stored version and gets no version attached.
-    pub fn read_by(&mut self, version: Option<&Arc<Version>>) -> Result<(), String> {
+    pub fn attach_version_on_read(&mut self, version: Option<&Arc<Version>>) -> Result<(), String> {
         match (self, version) {
-            (Self::Custom(object), Some(version)) => object.read_by(version),
+            (Self::Custom(object), Some(version)) => object.attach_version_on_read(version),
             _ => Ok(()),
         }
     }
@@ -390,7 +393,7 @@ mod tests {
     fn widget(json: Value) -> CustomObject {
         let version = version();
         let mut object = CustomObject::from_json(version.kind(), json).unwrap();
-        object.follow(&version);
+        object.attach_version(&version);
         object
     }
 
@@ -401,7 +404,7 @@ mod tests {
     }
 
     #[test]
-    fn an_object_survives_its_encoding_and_is_filled_in() {
+    fn object_round_trips_and_gets_defaults() {
         let object = widget(json!({"apiVersion": "x", "metadata": {"name": "a"}, "spec": {"size": 2}}));
         let decoded = CustomObject::decode(object.kind(), &object.to_protobuf()).unwrap();
         assert_eq!(decoded, object);
@@ -416,7 +419,7 @@ mod tests {
     type Stored<'a> = (&'a str, &'a [&'a str], &'a str, &'a Value);
 
     /// Returns v2, which is the current storage version.
-    fn second(strategy: &str, stored: &[&str]) -> Arc<Version> {
+    fn version_v2(strategy: &str, stored: &[&str]) -> Arc<Version> {
         let version = |name: &str, field: &str| {
             let spec = json!({"type": "object", "properties": {field: {"type": "string"}}});
             json!({"name": name, "served": true, "storage": name == "v2",
@@ -432,8 +435,8 @@ mod tests {
     }
 
     #[test]
-    fn an_object_is_read_in_the_version_that_it_was_stored_in() {
-        let (host, address, nothing) = (json!({"host": "a"}), json!({"address": "a:80"}), json!({}));
+    fn object_is_read_in_stored_version() {
+        let (host, address, empty) = (json!({"host": "a"}), json!({"address": "a:80"}), json!({}));
         let both = ["v1", "v2"];
         // Columns: the stored object, the version in which it is read, its spec there, and whether a write migrates it.
         let table: [(Stored<'_>, &str, &Value, bool); 8] = [
@@ -445,35 +448,35 @@ mod tests {
             (("Webhook", &both, "", &address), "v2", &address, true),
             (("Webhook", &["v2"], "", &address), "v2", &address, false),
             // Without a webhook, the object is read in the requested version.
-            (("None", &both, "v1", &host), "v2", &nothing, true),
+            (("None", &both, "v1", &host), "v2", &empty, true),
             (("None", &["v2"], "", &address), "v2", &address, false),
         ];
-        for ((strategy, stored, own, spec), read_in, found, moves) in table {
-            let version = second(strategy, stored);
+        for ((strategy, stored, own, spec), read_in, found, migrates) in table {
+            let version = version_v2(strategy, stored);
             let json = json!({"spec": spec}).to_string().into();
             let bytes = Wire { metadata: None, json, version: own.to_owned() }.encode_to_vec();
             let mut object = CustomObject::decode(version.kind(), &bytes).unwrap();
-            object.read_by(&version).unwrap();
+            object.attach_version_on_read(&version).unwrap();
             let case = format!("{strategy} {stored:?} {own:?} {spec}");
             assert_eq!((object.kind.info().version, object.field("spec")), (read_in, Some(found)), "{case}");
             // After conversion, the object has the storage version attached.
-            object.follow(&version);
-            assert_eq!(object.is_outdated(), moves, "{case}");
+            object.attach_version(&version);
+            assert_eq!(object.is_outdated(), migrates, "{case}");
             assert_eq!(Wire::decode(object.to_protobuf().as_slice()).unwrap().version, "v2", "{case}");
         }
     }
 
     #[test]
-    fn an_object_that_could_not_be_read_back_is_refused() {
+    fn too_deeply_nested_object_is_rejected() {
         let deep = |levels: usize| (0..levels).fold(json!(1), |inner, _| json!([inner]));
-        assert!(!is_deeper(&deep(100), 100) && is_deeper(&deep(101), 100));
+        assert!(!exceeds_depth(&deep(100), 100) && exceeds_depth(&deep(101), 100));
         let mut object = widget(json!({"spec": {"size": 1}}));
         object.fields_mut().insert("free".to_owned(), deep(120));
         assert!(problems(&object, None)[0].contains("must not nest more than 100 levels deep"));
     }
 
     #[test]
-    fn spec_and_status_change_apart() {
+    fn spec_and_status_update_independently() {
         let mut old = widget(json!({"spec": {"size": 1}, "status": {"ready": true}}));
         old.prepare_create();
         assert_eq!((old.field("status"), old.metadata.generation), (None, 1));
@@ -489,7 +492,7 @@ mod tests {
     }
 
     #[test]
-    fn an_object_that_no_longer_fits_can_be_changed_elsewhere() {
+    fn validation_ratcheting_allows_unrelated_changes() {
         let wrong = widget(json!({"spec": {"size": 0}}));
         assert_eq!(problems(&wrong, None).len(), 1);
         let changed = widget(json!({"spec": {"size": 0, "color": "blue"}}));

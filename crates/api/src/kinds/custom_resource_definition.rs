@@ -143,7 +143,7 @@ impl Resource for CustomResourceDefinition {
     fn warn(&self, old: Option<&Self>, warnings: &mut Warnings) {
         let before = old.map(unrecognized_formats).unwrap_or_default();
         for format in unrecognized_formats(self).difference(&before) {
-            warnings.say(format!("unrecognized format {format:?}"));
+            warnings.push(format!("unrecognized format {format:?}"));
         }
     }
 

@@ -46,12 +46,17 @@ pub(super) fn validate_size(bytes: usize, errors: &mut Errors) {
 }
 
 /// Rejects changes to an immutable object. `changed` lists each data field and whether it has changed.
-pub(super) fn validate_fixed(was: Option<bool>, is: Option<bool>, changed: &[(&str, bool)], errors: &mut Errors) {
+pub(super) fn validate_immutable(
+    was_immutable: Option<bool>,
+    is_immutable: Option<bool>,
+    changed: &[(&str, bool)],
+    errors: &mut Errors,
+) {
     const DETAIL: &str = "field is immutable when `immutable` is set";
-    if was != Some(true) {
+    if was_immutable != Some(true) {
         return;
     }
-    if is != Some(true) {
+    if is_immutable != Some(true) {
         errors.forbidden(&Path::new("immutable"), DETAIL);
     }
     for (field, _) in changed.iter().filter(|(_, changed)| *changed) {
@@ -75,10 +80,10 @@ mod tests {
     }
 
     #[test]
-    fn what_is_fixed_stays() {
-        let problems = |was, is, changed| {
+    fn immutable_data_cannot_change() {
+        let problems = |was_immutable, is_immutable, changed| {
             let mut errors = Errors::default();
-            validate_fixed(was, is, &[("data", changed)], &mut errors);
+            validate_immutable(was_immutable, is_immutable, &[("data", changed)], &mut errors);
             errors.iter().count()
         };
         assert_eq!(problems(None, None, true), 0);

@@ -58,7 +58,7 @@ pub struct Version {
 #[derive(Debug, Default)]
 struct StorageHistory {
     /// The current storage version.
-    present: &'static str,
+    current: &'static str,
     /// All versions in which objects may be stored, oldest first.
     all: Vec<(&'static str, Arc<Schema>)>,
 }
@@ -67,7 +67,7 @@ impl StorageHistory {
     fn of(versions: &[Version], stored: &[String]) -> Self {
         let named = |name: &String| versions.iter().find(|version| version.kind.info().version == name);
         Self {
-            present: versions.iter().find(|version| version.storage).map_or("", |version| version.kind.info().version),
+            current: versions.iter().find(|version| version.storage).map_or("", |version| version.kind.info().version),
             all: stored
                 .iter()
                 .filter_map(named)
@@ -207,7 +207,7 @@ impl Version {
     ) -> Result<Self, String> {
         let schema = version.schema.as_ref().and_then(|schema| schema.open_apiv3_schema.as_ref());
         let schema = structural::compile(schema.ok_or("there is no schema")?)?;
-        let parts = version.subresources.as_ref();
+        let subresources = version.subresources.as_ref();
         let kind = CustomKind::of(name).ok_or("this process has reached its limit of custom kinds; restart it")?;
         let warning = || format!("{}/{} {} is deprecated", name.group, name.version, name.kind);
         Ok(Self {
@@ -219,8 +219,8 @@ impl Version {
             deprecation: version.deprecated.then(|| version.deprecation_warning.clone().unwrap_or_else(warning)),
             has_defaults: schema.has_defaults(),
             schema: Arc::new(schema),
-            has_status: parts.is_some_and(|parts| parts.status.is_some()),
-            scale: parts.and_then(|parts| parts.scale.clone()),
+            has_status: subresources.is_some_and(|subresources| subresources.status.is_some()),
+            scale: subresources.and_then(|subresources| subresources.scale.clone()),
             columns: version.additional_printer_columns.iter().map(PrinterColumn::of).collect(),
             selectable: version
                 .selectable_fields
@@ -242,12 +242,12 @@ impl Version {
     /// Returns the version name to store with an object of this version. Without a conversion webhook, all versions
     /// have the same format, so this is the storage version.
     pub(super) fn written_as(&self) -> &'static str {
-        if self.webhook.is_some() { self.kind.info().version } else { self.storage_history.present }
+        if self.webhook.is_some() { self.kind.info().version } else { self.storage_history.current }
     }
 
     /// Guesses the version of an object that an earlier release stored without a version: the oldest version whose
     /// schema has the most of the object's fields.
-    pub(super) fn origin(&self, fields: &Map<String, Value>) -> &'static str {
+    pub(super) fn guess_stored_version(&self, fields: &Map<String, Value>) -> &'static str {
         let unknown = |(_, schema): &&(&'static str, Arc<Schema>)| {
             structural::prune(&mut Value::Object(fields.clone()), schema, Root::Resource).len()
         };
@@ -262,7 +262,7 @@ impl Version {
     pub(super) fn is_outdated(&self, stored: &str) -> bool {
         match stored {
             "" => self.storage_history.all.len() > 1,
-            stored => stored != self.storage_history.present,
+            stored => stored != self.storage_history.current,
         }
     }
 
@@ -348,12 +348,12 @@ pub fn version_rank(version: &str) -> Rank<'_> {
     let other = (0, 0, 0, Reverse(version));
     let Some(rest) = version.strip_prefix('v') else { return other };
     let end = rest.find(|letter: char| !letter.is_ascii_digit()).unwrap_or(rest.len());
-    let (major, stage) = rest.split_at(end);
+    let (major, suffix) = rest.split_at(end);
     let Ok(major) = major.parse() else { return other };
-    let (level, minor) = match stage {
+    let (level, minor) = match suffix {
         "" => return (3, major, 0, Reverse(version)),
-        stage if stage.starts_with("beta") => (2, stage.trim_start_matches("beta")),
-        stage if stage.starts_with("alpha") => (1, stage.trim_start_matches("alpha")),
+        suffix if suffix.starts_with("beta") => (2, suffix.trim_start_matches("beta")),
+        suffix if suffix.starts_with("alpha") => (1, suffix.trim_start_matches("alpha")),
         _ => return other,
     };
     minor.parse().map_or(other, |minor| (level, major, minor, Reverse(version)))
@@ -364,7 +364,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn versions_are_ranked_as_by_kubernetes() {
+    fn version_priority_matches_kubernetes() {
         let mut versions = ["foo1", "v1alpha1", "v10", "v1", "v1beta2", "v2", "v1beta1", "foo", "v11alpha2"];
         versions.sort_by_key(|version| Reverse(version_rank(version)));
         assert_eq!(versions, ["v10", "v2", "v1", "v1beta2", "v1beta1", "v11alpha2", "v1alpha1", "foo", "foo1"]);

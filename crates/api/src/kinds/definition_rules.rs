@@ -16,11 +16,12 @@ use crate::{jsonpath, names, structural};
 const COLUMN_TYPES: [&str; 5] = ["boolean", "date", "integer", "number", "string"];
 const COLUMN_FORMATS: [&str; 8] = ["byte", "date", "date-time", "double", "float", "int32", "int64", "password"];
 /// The API groups of built-in types that are never stored.
-const OWN_GROUPS: [&str; 4] = ["authentication.k8s.io", "authorization.k8s.io", "apidiscovery.k8s.io", "meta.k8s.io"];
+const RESERVED_GROUPS: [&str; 4] =
+    ["authentication.k8s.io", "authorization.k8s.io", "apidiscovery.k8s.io", "meta.k8s.io"];
 const MAX_VERSIONS: usize = 100;
 const MAX_SELECTABLE_FIELDS: usize = 8;
 /// The maximum length of a column's path, in bytes.
-const MAX_PATH: usize = 1024;
+const MAX_PATH_BYTES: usize = 1024;
 
 /// The facts about a stored definition that decide which changes are allowed.
 #[derive(Debug, Clone, Copy)]
@@ -36,8 +37,8 @@ pub(super) fn validate(
     errors: &mut Errors,
 ) {
     let (spec, path) = (&definition.spec, Path::new("spec"));
-    let wanted = format!("{}.{}", spec.names.plural, spec.group);
-    if definition.metadata.name != wanted {
+    let expected_name = format!("{}.{}", spec.names.plural, spec.group);
+    if definition.metadata.name != expected_name {
         let detail = "must be spec.names.plural+\".\"+spec.group";
         errors.invalid(&Path::new("metadata").child("name"), &definition.metadata.name, detail);
     }
@@ -65,15 +66,15 @@ pub(super) fn validate_update(
     errors: &mut Errors,
 ) {
     let (spec, before, path) = (&new.spec, &old.spec, Path::new("spec"));
-    let mut fixed = vec![
+    let mut immutable = vec![
         (path.child("group"), &spec.group, &before.group),
         (path.child("names").child("plural"), &spec.names.plural, &before.names.plural),
     ];
     if update.is_established {
-        fixed.push((path.child("scope"), &spec.scope, &before.scope));
-        fixed.push((path.child("names").child("kind"), &spec.names.kind, &before.names.kind));
+        immutable.push((path.child("scope"), &spec.scope, &before.scope));
+        immutable.push((path.child("names").child("kind"), &spec.names.kind, &before.names.kind));
     }
-    for (path, new, _) in fixed.into_iter().filter(|(_, new, old)| new != old) {
+    for (path, new, _) in immutable.into_iter().filter(|(_, new, old)| new != old) {
         errors.invalid(&path, new, "field is immutable");
     }
 }
@@ -86,7 +87,7 @@ fn validate_group(group: &str, path: &Path, errors: &mut Errors) {
         errors.invalid(path, &group, &problems.join(","));
     } else if !group.contains('.') {
         errors.invalid(path, &group, "should be a domain with at least one dot");
-    } else if OWN_GROUPS.contains(&group) || Kind::ALL.iter().any(|kind| kind.info().group == group) {
+    } else if RESERVED_GROUPS.contains(&group) || Kind::ALL.iter().any(|kind| kind.info().group == group) {
         // Kubernetes accepts such a definition. Here its objects would be stored among the built-in objects, whose
         // controllers would delete them.
         errors.forbidden(path, "must not be a group of this cluster's own kinds");
@@ -150,9 +151,9 @@ fn validate_versions(
     }
     for (index, version) in spec.versions.iter().enumerate() {
         let is_same = |old: &CustomResourceDefinitionVersion| old.name == version.name && old.schema == version.schema;
-        let is_kept = old.is_some_and(|old| old.versions.iter().any(is_same));
-        let accepted = if is_kept { Accepted::Before } else { Accepted::No };
-        validate_version(version, accepted, &Places::of(spec, index), index == 0, errors);
+        let is_unchanged = old.is_some_and(|old| old.versions.iter().any(is_same));
+        let accepted = if is_unchanged { Accepted::Before } else { Accepted::No };
+        validate_version(version, accepted, &ErrorPaths::of(spec, index), index == 0, errors);
     }
     if seen.len() < spec.versions.len() {
         errors.invalid(path, &names_of(spec), "must contain unique version names");
@@ -169,25 +170,25 @@ fn names_of(spec: &CustomResourceDefinitionSpec) -> Vec<&str> {
 
 /// The paths at which errors in a version are reported. Kubernetes' internal type moves a setting to the top level of
 /// the spec if all versions share it, which is always the case with a single version.
-struct Places {
+struct ErrorPaths {
     version: Path,
-    schema: Shared,
-    parts: Shared,
-    columns: Shared,
-    fields: Shared,
+    schema: SettingPath,
+    subresources: SettingPath,
+    columns: SettingPath,
+    fields: SettingPath,
 }
 
 /// The error path of a setting, and whether all versions share the setting.
-struct Shared {
+struct SettingPath {
     path: Path,
     is_shared: bool,
 }
 
-impl Places {
+impl ErrorPaths {
     fn of(spec: &CustomResourceDefinitionSpec, index: usize) -> Self {
-        let (whole, version) = (Path::new("spec"), Path::new("spec").child("versions").index(index));
-        let place = |name: &str, shared: &str, is_shared: bool| Shared {
-            path: if is_shared { whole.child(shared) } else { version.child(name) },
+        let (spec_path, version) = (Path::new("spec"), Path::new("spec").child("versions").index(index));
+        let setting_path = |name: &str, shared: &str, is_shared: bool| SettingPath {
+            path: if is_shared { spec_path.child(shared) } else { version.child(name) },
             is_shared,
         };
         let first = spec.versions.first();
@@ -195,14 +196,18 @@ impl Places {
             first.is_some_and(|first| spec.versions.iter().all(|version| is_same(first, version)))
         };
         Self {
-            schema: place("schema", "validation", same(|one, other| one.schema == other.schema)),
-            parts: place("subresources", "subresources", same(|one, other| one.subresources == other.subresources)),
-            columns: place(
+            schema: setting_path("schema", "validation", same(|one, other| one.schema == other.schema)),
+            subresources: setting_path(
+                "subresources",
+                "subresources",
+                same(|one, other| one.subresources == other.subresources),
+            ),
+            columns: setting_path(
                 "additionalPrinterColumns",
                 "additionalPrinterColumns",
                 same(|one, other| one.additional_printer_columns == other.additional_printer_columns),
             ),
-            fields: place(
+            fields: setting_path(
                 "selectableFields",
                 "selectableFields",
                 same(|one, other| one.selectable_fields == other.selectable_fields),
@@ -216,30 +221,32 @@ impl Places {
 fn validate_version(
     version: &CustomResourceDefinitionVersion,
     accepted: Accepted,
-    places: &Places,
+    paths: &ErrorPaths,
     is_first: bool,
     errors: &mut Errors,
 ) {
-    validate_warning(version, &places.version.child("deprecationWarning"), errors);
-    let is_here = |place: &Shared| is_first || !place.is_shared;
+    validate_warning(version, &paths.version.child("deprecationWarning"), errors);
+    let should_validate = |setting: &SettingPath| is_first || !setting.is_shared;
     let schema = version.schema.as_ref().and_then(|schema| schema.open_apiv3_schema.as_ref());
     match schema {
-        None => errors.required(&places.version.child("schema").child("openAPIV3Schema"), ""),
-        Some(schema) if is_here(&places.schema) => {
-            let path = places.schema.path.child("openAPIV3Schema");
+        None => errors.required(&paths.version.child("schema").child("openAPIV3Schema"), ""),
+        Some(schema) if should_validate(&paths.schema) => {
+            let path = paths.schema.path.child("openAPIV3Schema");
             structural::validate_again(schema, accepted, &path, errors);
         }
         Some(_) => {}
     }
-    if let Some(parts) = version.subresources.as_ref().filter(|_| is_here(&places.parts)) {
-        validate_parts(parts, &places.parts.path, errors);
+    if let Some(subresources) = version.subresources.as_ref().filter(|_| should_validate(&paths.subresources)) {
+        validate_subresources(subresources, &paths.subresources.path, errors);
     }
-    for (index, column) in version.additional_printer_columns.iter().enumerate().filter(|_| is_here(&places.columns)) {
-        validate_column(column, &places.columns.path.index(index), errors);
+    for (index, column) in
+        version.additional_printer_columns.iter().enumerate().filter(|_| should_validate(&paths.columns))
+    {
+        validate_column(column, &paths.columns.path.index(index), errors);
     }
-    if is_here(&places.fields) && !version.selectable_fields.is_empty() {
+    if should_validate(&paths.fields) && !version.selectable_fields.is_empty() {
         let compiled = schema.and_then(|schema| structural::compile(schema).ok());
-        validate_selectable(&version.selectable_fields, compiled.as_ref(), &places.fields.path, errors);
+        validate_selectable(&version.selectable_fields, compiled.as_ref(), &paths.fields.path, errors);
     }
 }
 
@@ -273,13 +280,13 @@ fn validate_column(column: &CustomResourceColumnDefinition, path: &Path, errors:
         let formats = format!("must be one of {}", COLUMN_FORMATS.join(","));
         errors.invalid(&path.child("format"), &column.format, &formats);
     }
-    let place = path.child("JSONPath");
+    let json_path_field = path.child("JSONPath");
     let mut found = Errors::default();
-    validate_path(&column.json_path, &place, &mut found);
+    validate_path(&column.json_path, &json_path_field, &mut found);
     if found.is_empty()
         && let Err(problem) = printer_path(&column.json_path)
     {
-        found.invalid(&place, &column.json_path, &problem);
+        found.invalid(&json_path_field, &column.json_path, &problem);
     }
     errors.append(found);
 }
@@ -287,9 +294,9 @@ fn validate_column(column: &CustomResourceColumnDefinition, path: &Path, errors:
 /// Parses the path of a printer column. Rejects paths whose evaluation could take more than linear time, such as
 /// repeated recursive descent.
 pub(super) fn printer_path(text: &str) -> Result<jsonpath::Path, String> {
-    if text.len() > MAX_PATH || !jsonpath::is_simple(text) {
+    if text.len() > MAX_PATH_BYTES || !jsonpath::is_simple(text) {
         return Err(format!(
-            "must consist of names, indexes, at most two \"*\", one \"..\" and one filter, and have at most {MAX_PATH} bytes"
+            "must consist of names, indexes, at most two \"*\", one \"..\" and one filter, and have at most {MAX_PATH_BYTES} bytes"
         ));
     }
     jsonpath::Path::relaxed(text)
@@ -304,15 +311,15 @@ fn validate_path(text: &str, path: &Path, errors: &mut Errors) {
     }
 }
 
-fn validate_parts(parts: &CustomResourceSubresources, path: &Path, errors: &mut Errors) {
-    let Some(scale) = &parts.scale else { return };
+fn validate_subresources(subresources: &CustomResourceSubresources, path: &Path, errors: &mut Errors) {
+    let Some(scale) = &subresources.scale else { return };
     let label = scale.label_selector_path.as_deref().unwrap_or_default();
     let paths: [(&str, &str, &[&str], &str); 3] = [
         ("specReplicasPath", &scale.spec_replicas_path, &[".spec."], "under .spec"),
         ("statusReplicasPath", &scale.status_replicas_path, &[".status."], "under .status"),
         ("labelSelectorPath", label, &[".spec.", ".status."], "under either .spec or .status"),
     ];
-    for (field, text, prefixes, place) in paths {
+    for (field, text, prefixes, location) in paths {
         if field == "labelSelectorPath" && text.is_empty() {
             continue;
         }
@@ -320,7 +327,7 @@ fn validate_parts(parts: &CustomResourceSubresources, path: &Path, errors: &mut 
         let mut found = Errors::default();
         validate_path(text, &path, &mut found);
         if found.is_empty() && !prefixes.iter().any(|prefix| text.starts_with(prefix)) {
-            found.invalid(&path, &text, &format!("should be a json path {place}"));
+            found.invalid(&path, &text, &format!("should be a json path {location}"));
         }
         errors.append(found);
     }
@@ -387,19 +394,19 @@ fn validate_stored(definition: &CustomResourceDefinition, path: &Path, errors: &
     }
 }
 
-const APPROVAL: &str = "api-approved.kubernetes.io";
+const APPROVAL_ANNOTATION: &str = "api-approved.kubernetes.io";
 
 /// Requires the approval annotation for Kubernetes' protected groups.
 fn validate_approval(definition: &CustomResourceDefinition, errors: &mut Errors) {
     let group = &definition.spec.group;
     let is_protected = ["k8s.io", "kubernetes.io"]
         .iter()
-        .any(|own| group == own || group.strip_suffix(own).is_some_and(|rest| rest.ends_with('.')));
+        .any(|domain| group == domain || group.strip_suffix(domain).is_some_and(|rest| rest.ends_with('.')));
     if !is_protected {
         return;
     }
-    let path = Path::new("metadata").child("annotations").key(APPROVAL);
-    match definition.metadata.annotations.get(APPROVAL).map(String::as_str) {
+    let path = Path::new("metadata").child("annotations").key(APPROVAL_ANNOTATION);
+    match definition.metadata.annotations.get(APPROVAL_ANNOTATION).map(String::as_str) {
         None | Some("") => {
             let detail = "protected groups must have approval annotation \"api-approved.kubernetes.io\", see \
                           https://github.com/kubernetes/enhancements/pull/1111";

@@ -117,12 +117,7 @@ impl Resource for Deployment {
     }
 
     fn warn(&self, old: Option<&Self>, warnings: &mut Warnings) {
-        pod_warnings::warn_of_workload(
-            &self.metadata,
-            Some(&self.spec.template),
-            old.map(|old| &old.metadata),
-            warnings,
-        );
+        pod_warnings::warn_workload(&self.metadata, Some(&self.spec.template), old.map(|old| &old.metadata), warnings);
     }
 
     fn row(&self, now: Timestamp) -> Vec<String> {

@@ -16,7 +16,7 @@ use crate::{age, names};
 /// A spec as Kubernetes prints it in messages.
 #[derive(Serialize)]
 #[serde(rename_all = "PascalCase")]
-struct Printed<'a> {
+struct GoSpec<'a> {
     min_available: Option<&'a IntOrString>,
     selector: Option<&'a LabelSelector>,
     max_unavailable: Option<&'a IntOrString>,
@@ -49,13 +49,13 @@ impl Resource for PodDisruptionBudget {
     fn validate(&self, errors: &mut Errors) {
         let (spec, path) = (&self.spec, Path::new("spec"));
         if spec.min_available.is_some() && spec.max_unavailable.is_some() {
-            let printed = Printed {
+            let go_spec = GoSpec {
                 min_available: spec.min_available.as_ref(),
                 selector: spec.selector.as_ref(),
                 max_unavailable: spec.max_unavailable.as_ref(),
                 unhealthy_pod_eviction_policy: spec.unhealthy_pod_eviction_policy.as_deref(),
             };
-            errors.invalid(&path, &printed, "minAvailable and maxUnavailable cannot be both set");
+            errors.invalid(&path, &go_spec, "minAvailable and maxUnavailable cannot be both set");
         }
         for (field, amount) in [("minAvailable", &spec.min_available), ("maxUnavailable", &spec.max_unavailable)] {
             let (Some(amount), path) = (amount, path.child(field)) else { continue };

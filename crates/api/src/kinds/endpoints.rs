@@ -10,7 +10,7 @@ use crate::warnings::Warnings;
 use crate::{age, names};
 
 /// How many addresses a table shows.
-const SHOWN: usize = 3;
+const MAX_TABLE_ADDRESSES: usize = 3;
 
 impl Resource for Endpoints {
     const KIND: Kind = Kind::Endpoints;
@@ -77,7 +77,11 @@ impl Resource for Endpoints {
 pub(super) fn first_few(texts: &[String]) -> String {
     match texts.len() {
         0 => NONE.to_owned(),
-        count if count > SHOWN => format!("{} + {} more...", texts[..SHOWN].join(","), count.saturating_sub(SHOWN)),
+        count if count > MAX_TABLE_ADDRESSES => format!(
+            "{} + {} more...",
+            texts[..MAX_TABLE_ADDRESSES].join(","),
+            count.saturating_sub(MAX_TABLE_ADDRESSES)
+        ),
         _ => texts.join(","),
     }
 }

@@ -10,7 +10,7 @@ use crate::table::{Column, narrow, wide};
 use crate::{age, names};
 
 /// Validates the fields that Kubernetes requires of an event with an `eventTime`.
-fn validate_report(event: &Event, errors: &mut Errors) {
+fn validate_reporting_fields(event: &Event, errors: &mut Errors) {
     let component = Path::new("reportingComponent");
     if event.reporting_component.is_empty() {
         errors.required(&component, "");
@@ -27,9 +27,9 @@ fn validate_report(event: &Event, errors: &mut Errors) {
     validate_length("message", &event.message, 1_024, errors);
 }
 
-fn validate_length(field: &str, text: &str, most: usize, errors: &mut Errors) {
-    if text.len() > most {
-        errors.invalid(&Path::new(field), &"", &format!("can have at most {most} characters"));
+fn validate_length(field: &str, text: &str, max: usize, errors: &mut Errors) {
+    if text.len() > max {
+        errors.invalid(&Path::new(field), &"", &format!("can have at most {max} characters"));
     }
 }
 
@@ -63,19 +63,19 @@ impl Resource for Event {
 
     fn validate(&self, errors: &mut Errors) {
         let namespace = &self.involved_object.namespace;
-        let is_new = !self.event_time.is_zero();
+        let has_event_time = !self.event_time.is_zero();
         let matches = match (self.metadata.namespace.as_str(), namespace.as_str()) {
             ("default", "") => true,
-            ("kube-system", "") => is_new,
+            ("kube-system", "") => has_event_time,
             (_, "") => false,
-            (own, other) => is_new || own == other,
+            (own, other) => has_event_time || own == other,
         };
         if !matches {
             let path = Path::new("involvedObject").child("namespace");
             errors.invalid(&path, namespace, "does not match event.namespace");
         }
-        if is_new {
-            validate_report(self, errors);
+        if has_event_time {
+            validate_reporting_fields(self, errors);
         }
     }
 

@@ -6,11 +6,11 @@ use std::sync::LazyLock;
 use super::{Kind, KindInfo};
 
 /// The kinds by group and plural. The store looks one up on each write.
-static FOUND: LazyLock<HashMap<(&str, &str), Kind>> = LazyLock::new(|| {
+static BY_GROUP_AND_PLURAL: LazyLock<HashMap<(&str, &str), Kind>> = LazyLock::new(|| {
     let names = Kind::ALL.iter().map(|kind| (kind.info().group, kind.info().plural));
     names
         .filter_map(|(group, plural)| {
-            Some(((group, plural), Kind::best(|info| info.group == group && info.plural == plural)?))
+            Some(((group, plural), Kind::find_preferred(|info| info.group == group && info.plural == plural)?))
         })
         .collect()
 });
@@ -19,20 +19,22 @@ impl Kind {
     /// Returns the kind with this plural in this group. If there are several versions, returns the storage version.
     #[must_use]
     pub fn find(group: &str, plural: &str) -> Option<Self> {
-        FOUND.get(&(group, plural)).copied()
+        BY_GROUP_AND_PLURAL.get(&(group, plural)).copied()
     }
 
     /// Returns the kind with this plural in a version of a group.
     #[must_use]
     pub fn served(group: &str, version: &str, plural: &str) -> Option<Self> {
         let found = Self::find(group, plural).filter(|kind| kind.info().version == version);
-        found.or_else(|| Self::best(|info| info.group == group && info.plural == plural && info.version == version))
+        found.or_else(|| {
+            Self::find_preferred(|info| info.group == group && info.plural == plural && info.version == version)
+        })
     }
 
     /// Returns the kind that matches a predicate, preferring a storage version to a converted version.
-    fn best(is_wanted: impl Fn(&KindInfo) -> bool) -> Option<Self> {
-        let wanted = Self::ALL.iter().copied().filter(|kind| is_wanted(kind.info()));
-        wanted.min_by_key(|kind| kind.stored() != *kind)
+    fn find_preferred(predicate: impl Fn(&KindInfo) -> bool) -> Option<Self> {
+        let matching = Self::ALL.iter().copied().filter(|kind| predicate(kind.info()));
+        matching.min_by_key(|kind| kind.stored() != *kind)
     }
 
     /// Returns the kind of a manifest.
@@ -44,10 +46,10 @@ impl Kind {
     /// Returns the kind that a user means by `deploy`, `deployments`, `Deployment`, `deployments.apps` or
     /// `deployment.v1.apps`.
     #[must_use]
-    pub fn of_word(word: &str) -> Option<Self> {
-        let word = word.to_ascii_lowercase();
-        let (name, group) = word.split_once('.').map_or((word.as_str(), None), |(name, group)| (name, Some(group)));
-        Self::best(|info| {
+    pub fn from_user_name(input: &str) -> Option<Self> {
+        let input = input.to_ascii_lowercase();
+        let (name, group) = input.split_once('.').map_or((input.as_str(), None), |(name, group)| (name, Some(group)));
+        Self::find_preferred(|info| {
             let versioned = format!("{}.{}", info.version, info.group);
             let in_group = group.is_none_or(|group| group == info.group || group == versioned.trim_end_matches('.'));
             let named =
@@ -62,12 +64,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn users_name_kinds_in_many_ways() {
-        for word in ["deploy", "deployment", "Deployments", "deployments.apps", "deployment.v1.apps"] {
-            assert_eq!(Kind::of_word(word), Some(Kind::Deployment), "{word}");
+    fn from_user_name_accepts_all_spellings() {
+        for input in ["deploy", "deployment", "Deployments", "deployments.apps", "deployment.v1.apps"] {
+            assert_eq!(Kind::from_user_name(input), Some(Kind::Deployment), "{input}");
         }
-        for word in ["", "foo", "pods.apps", "deploy.apps"] {
-            assert_eq!(Kind::of_word(word), None, "{word}");
+        for input in ["", "foo", "pods.apps", "deploy.apps"] {
+            assert_eq!(Kind::from_user_name(input), None, "{input}");
         }
     }
 }

@@ -68,10 +68,10 @@ impl Resource for Node {
 
     fn warn(&self, _old: Option<&Self>, warnings: &mut Warnings) {
         if self.spec.config_source.is_some() {
-            warnings.say("spec.configSource: the feature is removed".to_owned());
+            warnings.push("spec.configSource: the feature is removed".to_owned());
         }
         if !self.spec.external_id.is_empty() {
-            warnings.say("spec.externalID: this field is deprecated, and is unused by Kubernetes".to_owned());
+            warnings.push("spec.externalID: this field is deprecated, and is unused by Kubernetes".to_owned());
         }
         for (index, range) in self.spec.pod_cidrs.iter().enumerate() {
             warnings.of_range(&Path::new("spec").child("podCIDRs").index(index), range);
@@ -150,7 +150,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn each_role_is_shown_once() {
+    fn node_roles_are_deduplicated() {
         for (labels, expected) in [
             (&[][..], "<none>"),
             (&[("kubernetes.io/role", "agent"), ("node-role.kubernetes.io/agent", "")], "agent"),
@@ -164,7 +164,7 @@ mod tests {
     }
 
     #[test]
-    fn a_kernel_is_shown_with_its_architecture() {
+    fn kernel_column_includes_architecture() {
         let of = |version: &str, architecture: &str| {
             let (kernel_version, architecture) = (version.to_owned(), architecture.to_owned());
             kernel(&NodeSystemInfo { kernel_version, architecture, ..NodeSystemInfo::default() })

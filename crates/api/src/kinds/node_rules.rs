@@ -33,7 +33,7 @@ pub(super) fn validate(node: &Node, errors: &mut Errors) {
 /// A taint as Kubernetes prints it in messages.
 #[derive(Serialize)]
 #[serde(rename_all = "PascalCase")]
-struct Printed<'a> {
+struct GoForm<'a> {
     key: &'a str,
     value: &'a str,
     effect: &'a str,
@@ -56,8 +56,8 @@ fn validate_taints(taints: &[Taint], path: &Path, errors: &mut Errors) {
         }
         if !seen.insert((&taint.key, &taint.effect)) {
             let Taint { key, value, effect, time_added } = taint;
-            let printed = Printed { key, value, effect, time_added: time_added.as_ref() };
-            errors.duplicate_because(&path, &printed, "taints must be unique by key and effect pair");
+            let go_form = GoForm { key, value, effect, time_added: time_added.as_ref() };
+            errors.duplicate_because(&path, &go_form, "taints must be unique by key and effect pair");
         }
     }
 }

@@ -24,7 +24,7 @@ use squall_proto::rbac::v1::{ClusterRole, ClusterRoleBinding, Role, RoleBinding}
 use super::custom_kind::{CustomKind, CustomName};
 use super::custom_object::CustomObject;
 use super::definition::Version;
-use super::kept::{KeptKind, KeptObject, rules};
+use super::schema_defined::{SchemaDefinedKind, SchemaDefinedObject, rules};
 use super::{KindInfo, Meta, Resource, StatusUpdate};
 use crate::field::Errors;
 use crate::table::{Column, narrow};
@@ -43,7 +43,7 @@ macro_rules! kinds {
         pub enum Kind {
             $($kind,)*
             /// A schema-defined kind.
-            Kept(KeptKind),
+            Kept(SchemaDefinedKind),
             /// A custom resource kind.
             Custom(CustomKind),
         }
@@ -78,7 +78,7 @@ macro_rules! kinds {
                         Ok(object) => Ok(Object::$kind(Box::new(object))),
                         Err(error) => Err(error.to_string()),
                     },)*
-                    Self::Kept(kind) => KeptObject::decode(kind, bytes).map(Object::from),
+                    Self::Kept(kind) => SchemaDefinedObject::decode(kind, bytes).map(Object::from),
                     Self::Custom(kind) => CustomObject::decode(kind, bytes).map(Object::from),
                 }
             }
@@ -89,7 +89,7 @@ macro_rules! kinds {
                         Ok(object) => Ok(Object::$kind(Box::new(object))),
                         Err(problem) => Err(serde_json::Error::custom(problem)),
                     },)*
-                    Self::Kept(kind) => KeptObject::from_json(kind, json).map(Object::from),
+                    Self::Kept(kind) => SchemaDefinedObject::from_json(kind, json).map(Object::from),
                     Self::Custom(kind) => CustomObject::from_json(kind, json).map(Object::from),
                 }
             }
@@ -101,7 +101,7 @@ macro_rules! kinds {
         pub enum Object {
             $($kind(Box<$kind>),)*
             /// An object of a schema-defined kind.
-            Kept(Box<KeptObject>),
+            Kept(Box<SchemaDefinedObject>),
             /// An object of a custom kind.
             Custom(Box<CustomObject>),
         }
@@ -128,7 +128,7 @@ macro_rules! kinds {
         }
 
         $(
-            impl OfKind for $kind {
+            impl AnyObject for $kind {
                 fn own_kind(&self) -> Kind { Kind::$kind }
                 fn validate_replacement(&self, old: &Self, errors: &mut Errors) {
                     self.validate_again(old, errors);
@@ -174,12 +174,12 @@ impl TryFrom<Object> for CustomObject {
 }
 
 /// The operations that typed, schema-defined and custom objects have in common.
-pub(super) trait OfKind {
+pub(super) trait AnyObject {
     fn own_kind(&self) -> Kind;
     fn validate_replacement(&self, old: &Self, errors: &mut Errors);
 }
 
-impl OfKind for CustomObject {
+impl AnyObject for CustomObject {
     fn own_kind(&self) -> Kind {
         Kind::Custom(self.kind())
     }
@@ -220,15 +220,15 @@ impl Kind {
     /// All built-in kinds.
     pub const ALL: &'static [Self] = &Self::all();
 
-    const fn all() -> [Self; Self::TYPED.len() + KeptKind::COUNT] {
-        let mut all = [Self::Kept(KeptKind::at(0)); Self::TYPED.len() + KeptKind::COUNT];
-        let mut place = 0;
-        while place < all.len() {
-            all[place] = match place.checked_sub(Self::TYPED.len()) {
-                None => Self::TYPED[place],
-                Some(kept) => Self::Kept(KeptKind::at(kept)),
+    const fn all() -> [Self; Self::TYPED.len() + SchemaDefinedKind::COUNT] {
+        let mut all = [Self::Kept(SchemaDefinedKind::at(0)); Self::TYPED.len() + SchemaDefinedKind::COUNT];
+        let mut index = 0;
+        while index < all.len() {
+            all[index] = match index.checked_sub(Self::TYPED.len()) {
+                None => Self::TYPED[index],
+                Some(offset) => Self::Kept(SchemaDefinedKind::at(offset)),
             };
-            place = place.saturating_add(1);
+            index = index.saturating_add(1);
         }
         all
     }
@@ -323,9 +323,9 @@ impl Object {
     }
 
     /// Attaches a version of its definition to a custom resource. Does nothing for other objects.
-    pub fn follow(&mut self, version: Option<&Arc<Version>>) {
+    pub fn attach_version(&mut self, version: Option<&Arc<Version>>) {
         if let (Self::Custom(object), Some(version)) = (self, version) {
-            object.follow(version);
+            object.attach_version(version);
         }
     }
 
@@ -365,7 +365,7 @@ impl Object {
     }
 
     /// Validates an update of the status or metadata of an object. `old` must be of the same kind.
-    pub fn validate_part(&self, old: &Self, errors: &mut Errors) {
+    pub fn validate_subresource_update(&self, old: &Self, errors: &mut Errors) {
         match (self, old) {
             (Self::Custom(new), Self::Custom(old)) => new.validate_replacement(old, errors),
             // The rest of the object is unchanged.
@@ -433,7 +433,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_kind_has_a_message_and_a_full_row() {
+    fn every_kind_has_message_and_complete_row() {
         for kind in Kind::ALL {
             let info = kind.info();
             assert!(squall_proto::schema::Message::find(info.message).is_some(), "{}", info.message);
@@ -445,7 +445,7 @@ mod tests {
     }
 
     #[test]
-    fn json_text_begins_with_the_kind() {
+    fn json_text_starts_with_kind() {
         let text = |typed| String::from_utf8(Object::decode(Kind::Lease, &[]).unwrap().to_json_text(typed)).unwrap();
         assert!(text(Typed::Yes).starts_with(r#"{"kind":"Lease","apiVersion":"coordination.k8s.io/v1","metadata":{"#));
         assert!(text(Typed::No).starts_with(r#"{"metadata":{"#));

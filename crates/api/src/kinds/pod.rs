@@ -78,13 +78,13 @@ impl Resource for Pod {
         spec.service_account.clone_from(&spec.service_account_name);
         spec.priority.get_or_insert(0);
         spec.preemption_policy.get_or_insert_with(|| "PreemptLowerPriority".to_owned());
-        tolerate_lost_nodes(&mut spec.tolerations);
-        self.status.conditions.extend(gated(&self.spec));
+        add_default_tolerations(&mut spec.tolerations);
+        self.status.conditions.extend(gated_condition(&self.spec));
     }
 
     fn prepare_update(&mut self, old: &Self) {
         self.status = old.status.clone();
-        tolerate_lost_nodes(&mut self.spec.tolerations);
+        add_default_tolerations(&mut self.spec.tolerations);
         if self.spec != old.spec {
             self.metadata.generation = old.metadata.generation.saturating_add(1);
         }
@@ -113,7 +113,7 @@ impl Resource for Pod {
     /// As in Kubernetes, pod updates cause no warnings, because they are frequent and rarely made by people.
     fn warn(&self, old: Option<&Self>, warnings: &mut Warnings) {
         if old.is_none() {
-            pod_warnings::warn_of_name(&self.metadata.name, "the Pod's hostname", warnings);
+            pod_warnings::warn_name(&self.metadata.name, "the Pod's hostname", warnings);
             pod_warnings::warn(&self.metadata.annotations, &self.spec, &Path::default(), warnings);
         }
     }
@@ -136,7 +136,7 @@ impl Resource for Pod {
 
 /// Lets a pod stay on a not-ready or unreachable node for five minutes, unless it has its own toleration. Kubernetes
 /// does this in the `DefaultTolerationSeconds` admission plugin, which also handles updates.
-fn tolerate_lost_nodes(tolerations: &mut Vec<Toleration>) {
+fn add_default_tolerations(tolerations: &mut Vec<Toleration>) {
     for key in ["node.kubernetes.io/not-ready", "node.kubernetes.io/unreachable"] {
         tolerate(tolerations, key);
     }
@@ -158,7 +158,7 @@ fn tolerate(tolerations: &mut Vec<Toleration>, key: &str) {
 }
 
 /// Returns the `SchedulingGated` condition if the pod has scheduling gates.
-fn gated(spec: &PodSpec) -> Option<PodCondition> {
+fn gated_condition(spec: &PodSpec) -> Option<PodCondition> {
     (!spec.scheduling_gates.is_empty()).then(|| PodCondition {
         r#type: "PodScheduled".to_owned(),
         status: "False".to_owned(),
@@ -172,7 +172,7 @@ fn gated(spec: &PodSpec) -> Option<PodCondition> {
 fn qos_class(pod: &Pod) -> &'static str {
     let spec = &pod.spec;
     let parts: Vec<&ResourceRequirements> = match &spec.resources {
-        Some(whole) if pod_spec::has_resources(spec) => vec![whole],
+        Some(pod_level) if pod_spec::has_resources(spec) => vec![pod_level],
         _ => spec.init_containers.iter().chain(&spec.containers).map(|container| &container.resources).collect(),
     };
     let amount = |list: &BTreeMap<String, Quantity>, name: &str| {
@@ -249,7 +249,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_update_that_leaves_out_the_usual_tolerations_gets_them_back() {
+    fn update_restores_default_tolerations() {
         let mut old = Pod::default();
         old.prepare_create();
         let mut new = old.clone();
@@ -265,7 +265,7 @@ mod tests {
     }
 
     #[test]
-    fn a_new_pod_behind_a_gate_says_so() {
+    fn new_pod_with_scheduling_gates_shows_scheduling_gated() {
         for (gates, expected) in [(&[][..], "Pending"), (&["a", "b"], "SchedulingGated")] {
             let gate = |name: &&str| squall_proto::core::v1::PodSchedulingGate { name: (*name).to_owned() };
             let mut pod = Pod::default();
@@ -276,7 +276,7 @@ mod tests {
     }
 
     #[test]
-    fn a_condition_keeps_its_time_while_its_status_stays() {
+    fn transition_time_changes_only_with_status() {
         let at = |second| Timestamp::from_second(second).unwrap();
         let condition = |status: &str, reason: &str| PodCondition {
             r#type: "DisruptionTarget".to_owned(),
@@ -298,11 +298,11 @@ mod tests {
     }
 
     #[test]
-    fn the_class_of_a_pod_follows_from_its_resources() {
+    fn qos_class_follows_from_resources() {
         use serde_json::{Value, json};
         let both = |cpu: &str| json!({"cpu": cpu, "memory": "1Gi"});
         let all = |requests: Value, limits: Value| json!({"requests": requests, "limits": limits});
-        for (containers, whole, expected) in [
+        for (containers, pod_level, expected) in [
             (vec![json!({})], Value::Null, "BestEffort"),
             (vec![all(json!({"cpu": "0", "ephemeral-storage": "1"}), json!({}))], Value::Null, "BestEffort"),
             (vec![all(both("1"), both("1"))], Value::Null, "Guaranteed"),
@@ -312,7 +312,7 @@ mod tests {
             (vec![all(both("1"), both("1"))], all(both("2"), both("3")), "Burstable"),
         ] {
             let containers: Vec<Value> = containers.into_iter().map(|own| json!({"resources": own})).collect();
-            let json = json!({"spec": {"containers": containers, "resources": whole}});
+            let json = json!({"spec": {"containers": containers, "resources": pod_level}});
             assert_eq!(qos_class(&serde_json::from_value(json.clone()).unwrap()), expected, "{json}");
         }
     }

@@ -50,17 +50,17 @@ pub fn summarize(pod: &Pod) -> Summary {
     let runs = |status: &ContainerStatus| is_sidecar(status) && status.started == Some(true);
     let init = &pod.status.init_container_statuses;
     let incomplete = init.iter().position(|status| !has_completed(status) && !runs(status));
-    let begun = init.iter().take(incomplete.unwrap_or(init.len()));
-    let mut ready = begun.filter(|status| runs(status) && status.ready && !has_completed(status)).count();
-    let mut text = first_word(pod);
+    let started = init.iter().take(incomplete.unwrap_or(init.len()));
+    let mut ready = started.filter(|status| runs(status) && status.ready && !has_completed(status)).count();
+    let mut text = base_status(pod);
     let is_initialized = pod_condition(pod, "Initialized").is_some_and(|condition| condition.status == "True");
     if let Some(index) = incomplete {
         text = init_text(pod, index);
     }
     let counted: Vec<&ContainerStatus> = if incomplete.is_none() || is_initialized {
         let statuses = &pod.status.container_statuses;
-        let (words, running) = main_text(statuses, text);
-        text = words;
+        let (status_text, running) = main_text(statuses, text);
+        text = status_text;
         if text == "Completed" && running > 0 {
             (if is_pod_ready(pod) { "Running" } else { "NotReady" }).clone_into(&mut text);
         }
@@ -85,7 +85,7 @@ pub fn summarize(pod: &Pod) -> Summary {
     }
 }
 
-fn first_word(pod: &Pod) -> String {
+fn base_status(pod: &Pod) -> String {
     let is_gated = pod_condition(pod, "PodScheduled").is_some_and(|condition| condition.reason == "SchedulingGated");
     match (&pod.status.reason, is_gated) {
         (_, true) => "SchedulingGated".to_owned(),
@@ -101,7 +101,7 @@ fn has_completed(status: &ContainerStatus) -> bool {
 fn init_text(pod: &Pod, index: usize) -> String {
     let status = &pod.status.init_container_statuses[index];
     if let Some(terminated) = &status.state.terminated {
-        return format!("Init:{}", end_text(terminated));
+        return format!("Init:{}", terminated_text(terminated));
     }
     match &status.state.waiting {
         Some(waiting) if !waiting.reason.is_empty() && waiting.reason != "PodInitializing" => {
@@ -111,7 +111,7 @@ fn init_text(pod: &Pod, index: usize) -> String {
     }
 }
 
-fn end_text(terminated: &ContainerStateTerminated) -> String {
+fn terminated_text(terminated: &ContainerStateTerminated) -> String {
     match (terminated.reason.as_str(), terminated.signal) {
         ("", 0) => format!("ExitCode:{}", terminated.exit_code),
         ("", signal) => format!("Signal:{signal}"),
@@ -126,7 +126,7 @@ fn main_text(statuses: &[ContainerStatus], mut text: String) -> (String, usize) 
         let waits = status.state.waiting.as_ref().filter(|waiting| !waiting.reason.is_empty());
         match (waits, &status.state.terminated) {
             (Some(waiting), _) => text.clone_from(&waiting.reason),
-            (None, Some(terminated)) => text = end_text(terminated),
+            (None, Some(terminated)) => text = terminated_text(terminated),
             (None, None) if status.ready && status.state.running.is_some() => running = running.saturating_add(1),
             (None, None) => {}
         }
@@ -154,7 +154,7 @@ mod tests {
         (format!("{}/{}", summary.ready, summary.total), summary.text.clone(), summary.restarts(now))
     }
 
-    fn told(ready: &str, text: &str, restarts: &str) -> (String, String, String) {
+    fn row(ready: &str, text: &str, restarts: &str) -> (String, String, String) {
         (ready.to_owned(), text.to_owned(), restarts.to_owned())
     }
 
@@ -170,27 +170,27 @@ mod tests {
             "lastState": {"terminated": {"exitCode": 1, "finishedAt": "1970-01-01T00:01:35Z"}}});
         let main = json!({"name": "m", "ready": true, "restartCount": 2, "state": {"running": {}}});
         let status = json!({"phase": "Running", "initContainerStatuses": [done, runs], "containerStatuses": [main]});
-        assert_eq!(columns(&pod(spec(), status)), told("2/2", "Running", "3 (5s ago)"));
+        assert_eq!(columns(&pod(spec(), status)), row("2/2", "Running", "3 (5s ago)"));
     }
 
     #[test]
-    fn an_init_container_comes_first() {
+    fn init_container_status_takes_precedence() {
         let waits = |reason: &str| json!({"name": "i", "restartCount": 2, "state": {"waiting": {"reason": reason}}});
         let of = |init: Value| columns(&pod(spec(), json!({"phase": "Pending", "initContainerStatuses": [init]})));
-        assert_eq!(of(waits("PodInitializing")), told("0/2", "Init:0/2", "2"));
-        assert_eq!(of(waits("CrashLoopBackOff")), told("0/2", "Init:CrashLoopBackOff", "2"));
+        assert_eq!(of(waits("PodInitializing")), row("0/2", "Init:0/2", "2"));
+        assert_eq!(of(waits("CrashLoopBackOff")), row("0/2", "Init:CrashLoopBackOff", "2"));
         let failed = json!({"name": "i", "state": {"terminated": {"exitCode": 3}}});
-        assert_eq!(of(failed), told("0/2", "Init:ExitCode:3", "0"));
+        assert_eq!(of(failed), row("0/2", "Init:ExitCode:3", "0"));
         let starts =
             json!([{"name": "i", "state": {"terminated": {"exitCode": 0}}}, {"name": "s", "state": {"running": {}}}]);
         let starting = pod(spec(), json!({"phase": "Pending", "initContainerStatuses": starts}));
-        assert_eq!(columns(&starting), told("0/2", "Init:1/2", "0"));
+        assert_eq!(columns(&starting), row("0/2", "Init:1/2", "0"));
     }
 
     #[test]
-    fn a_gate_comes_before_everything() {
+    fn scheduling_gate_takes_precedence() {
         let conditions = json!([{"type": "PodScheduled", "status": "False", "reason": "SchedulingGated"}]);
         let gated = pod(json!({"containers": [{"name": "m"}]}), json!({"phase": "Pending", "conditions": conditions}));
-        assert_eq!(columns(&gated), told("0/1", "SchedulingGated", "0"));
+        assert_eq!(columns(&gated), row("0/1", "SchedulingGated", "0"));
     }
 }

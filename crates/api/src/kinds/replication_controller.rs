@@ -95,7 +95,7 @@ impl Resource for ReplicationController {
     }
 
     fn warn(&self, old: Option<&Self>, warnings: &mut Warnings) {
-        pod_warnings::warn_of_workload(
+        pod_warnings::warn_workload(
             &self.metadata,
             self.spec.template.as_ref(),
             old.map(|old| &old.metadata),

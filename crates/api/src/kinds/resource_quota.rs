@@ -60,7 +60,7 @@ impl Resource for ResourceQuota {
 
     fn warn(&self, old: Option<&Self>, warnings: &mut Warnings) {
         if old.is_none() {
-            warn_of_requests(&self.spec.hard, warnings);
+            warn_requests_above_limits(&self.spec.hard, warnings);
         }
     }
 
@@ -81,7 +81,7 @@ impl Resource for ResourceQuota {
 }
 
 /// The compute resources of pods.
-const COMPUTE: [&str; 9] = [
+const COMPUTE_RESOURCES: [&str; 9] = [
     "cpu",
     "memory",
     "ephemeral-storage",
@@ -98,7 +98,7 @@ const SCOPES: [&str; 6] =
 fn validate_hard(name: &str, amount: &Quantity, path: &Path, errors: &mut Errors) {
     pod_spec::resource_name(name, path, errors);
     let is_standard = pod_spec::COUNTED.contains(&name)
-        || COMPUTE.contains(&name)
+        || COMPUTE_RESOURCES.contains(&name)
         || name == "requests.storage"
         || ["hugepages-", "requests.hugepages-"].iter().any(|prefix| name.starts_with(prefix));
     if !name.contains('/') && !is_standard {
@@ -109,11 +109,11 @@ fn validate_hard(name: &str, amount: &Quantity, path: &Path, errors: &mut Errors
 
 /// Returns whether a scope can be applied to a resource. Scopes select pods, so a scoped quota can limit only pods and
 /// their resources. `BestEffort` pods request no resources, so only their number can be limited.
-fn fits(scope: &str, resource: &str) -> bool {
+fn scope_applies_to(scope: &str, resource: &str) -> bool {
     let is_pods = resource == "pods" || resource == "count/pods";
     match scope {
         "BestEffort" => is_pods,
-        _ => is_pods || COMPUTE.contains(&resource),
+        _ => is_pods || COMPUTE_RESOURCES.contains(&resource),
     }
 }
 
@@ -123,7 +123,9 @@ fn validate_scopes(spec: &ResourceQuotaSpec, path: &Path, errors: &mut Errors) {
         errors.invalid(path, &spec.scopes, "unsupported scope");
     }
     let scopes: BTreeSet<&String> = spec.scopes.iter().filter(|scope| SCOPES.contains(&scope.as_str())).collect();
-    let is_unfit = |scope: &&String| spec.hard.keys().any(|resource| !resource.contains('/') && !fits(scope, resource));
+    let is_unfit = |scope: &&String| {
+        spec.hard.keys().any(|resource| !resource.contains('/') && !scope_applies_to(scope, resource))
+    };
     if scopes.iter().any(is_unfit) {
         errors.invalid(path, &spec.scopes, "unsupported scope applied to resource");
     }
@@ -143,7 +145,7 @@ fn validate_scope_selector(spec: &ResourceQuotaSpec, path: &Path, errors: &mut E
         if !SCOPES.contains(&scope.as_str()) {
             errors.invalid(&path.child("scopeName"), scope, "unsupported scope");
         }
-        if spec.hard.keys().any(|resource| !resource.contains('/') && !fits(scope, resource)) {
+        if spec.hard.keys().any(|resource| !resource.contains('/') && !scope_applies_to(scope, resource)) {
             errors.invalid(&path, selector, "unsupported scope applied to resource");
         }
         validate_operator(requirement, &path, errors);
@@ -184,16 +186,18 @@ fn sorted(scopes: &[String]) -> Vec<&String> {
 }
 
 /// Warns if a request quota exceeds the corresponding limit quota.
-fn warn_of_requests(hard: &BTreeMap<String, Quantity>, warnings: &mut Warnings) {
+fn warn_requests_above_limits(hard: &BTreeMap<String, Quantity>, warnings: &mut Warnings) {
     for resource in ["cpu", "memory", "storage", "ephemeral-storage"] {
         let (name, bare) = (format!("requests.{resource}"), ["cpu", "memory"].contains(&resource));
         let request = hard.get_key_value(&name).or_else(|| hard.get_key_value(resource).filter(|_| bare));
         let limit = hard.get_key_value(&format!("limits.{resource}"));
-        if let (Some((request, most)), Some((limit, least))) = (request, limit)
-            && quantity::parse(most) > quantity::parse(least)
+        if let (Some((request, request_amount)), Some((limit, limit_amount))) = (request, limit)
+            && quantity::parse(request_amount) > quantity::parse(limit_amount)
         {
-            let (most, least) = (&most.string, &least.string);
-            warnings.say(format!("ResourceQuota {request} ({most}) should be less than {limit} ({least})"));
+            let (request_amount, limit_amount) = (&request_amount.string, &limit_amount.string);
+            warnings.push(format!(
+                "ResourceQuota {request} ({request_amount}) should be less than {limit} ({limit_amount})"
+            ));
         }
     }
 }
@@ -213,7 +217,7 @@ mod tests {
     }
 
     #[test]
-    fn a_quota_limits_what_can_be_counted() {
+    fn quota_validates_resource_names_and_amounts() {
         let good =
             [("pods", "10"), ("count/deployments.apps", "3"), ("cpu", "500m"), ("requests.example.com/gpu", "1")];
         assert_eq!(problems(&good, &[]), Vec::<String>::new());
@@ -229,7 +233,7 @@ mod tests {
     }
 
     #[test]
-    fn scopes_fit_each_other_and_the_resources() {
+    fn scopes_must_be_compatible_with_each_other_and_resources() {
         assert_eq!(problems(&[("pods", "1")], &["BestEffort", "Terminating"]), Vec::<String>::new());
         assert_eq!(
             problems(&[("pods", "1")], &["BestEffort", "NotBestEffort"]),

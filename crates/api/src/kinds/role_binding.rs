@@ -88,8 +88,8 @@ impl Resource for ClusterRoleBinding {
 }
 
 fn set_defaults(role: &mut RoleRef, subjects: &mut [Subject]) {
-    let people = subjects.iter_mut().filter(|subject| ["User", "Group"].contains(&subject.kind.as_str()));
-    for group in people.map(|subject| &mut subject.api_group).chain([&mut role.api_group]) {
+    let users_and_groups = subjects.iter_mut().filter(|subject| ["User", "Group"].contains(&subject.kind.as_str()));
+    for group in users_and_groups.map(|subject| &mut subject.api_group).chain([&mut role.api_group]) {
         if group.is_empty() {
             GROUP.clone_into(group);
         }
@@ -143,7 +143,7 @@ fn validate_subject(subject: &Subject, scope: Scope, path: &Path, errors: &mut E
 /// A role reference as Kubernetes prints it in errors, with Go field names.
 #[derive(Serialize)]
 #[serde(rename_all = "PascalCase")]
-struct InGo<'a> {
+struct GoRoleRef<'a> {
     #[serde(rename = "APIGroup")]
     api_group: &'a str,
     kind: &'a str,
@@ -152,7 +152,7 @@ struct InGo<'a> {
 
 fn validate_same_role(new: &RoleRef, old: &RoleRef, errors: &mut Errors) {
     if new != old {
-        let value = InGo { api_group: &new.api_group, kind: &new.kind, name: &new.name };
+        let value = GoRoleRef { api_group: &new.api_group, kind: &new.kind, name: &new.name };
         errors.invalid(&Path::new("roleRef"), &value, "cannot change roleRef");
     }
 }

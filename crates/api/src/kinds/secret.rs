@@ -3,14 +3,14 @@
 use jiff::Timestamp;
 use squall_proto::core::v1::Secret;
 
-use super::data::{validate_fixed, validate_keys, validate_size};
+use super::data::{validate_immutable, validate_keys, validate_size};
 use super::{Kind, KindInfo, Resource, Scope};
 use crate::field::{Errors, Path};
 use crate::table::{Column, narrow};
 use crate::warnings::Warnings;
 use crate::{age, names};
 
-const PEM: &[u8] = b"-----BEGIN ";
+const PEM_MARKER: &[u8] = b"-----BEGIN ";
 
 impl Resource for Secret {
     const KIND: Kind = Kind::Secret;
@@ -45,7 +45,7 @@ impl Resource for Secret {
         if self.r#type != old.r#type {
             errors.invalid(&Path::new("type"), &self.r#type, "field is immutable");
         }
-        validate_fixed(old.immutable, self.immutable, &[("data", self.data != old.data)], errors);
+        validate_immutable(old.immutable, self.immutable, &[("data", self.data != old.data)], errors);
     }
 
     fn prepare_create(&mut self) {
@@ -62,11 +62,12 @@ impl Resource for Secret {
 
     /// Warns if a TLS key or certificate is not PEM. Kubernetes also checks that they form a pair.
     fn warn(&self, _old: Option<&Self>, warnings: &mut Warnings) {
-        let is_pem =
-            |name: &str| self.data.get(name).is_some_and(|bytes| bytes.windows(PEM.len()).any(|part| part == PEM));
+        let is_pem = |name: &str| {
+            self.data.get(name).is_some_and(|bytes| bytes.windows(PEM_MARKER.len()).any(|part| part == PEM_MARKER))
+        };
         let missing = [("tls.crt", "certificate"), ("tls.key", "key")].into_iter().find(|(name, _)| !is_pem(name));
         if let Some((_, part)) = missing.filter(|_| self.r#type == "kubernetes.io/tls") {
-            warnings.say(format!("tls: failed to find any PEM data in {part} input"));
+            warnings.push(format!("tls: failed to find any PEM data in {part} input"));
         }
     }
 
@@ -81,7 +82,7 @@ impl Resource for Secret {
 }
 
 /// The types of secrets with required keys.
-const DEMANDED_KEYS: [(&str, &[&str]); 4] = [
+const REQUIRED_KEYS: [(&str, &[&str]); 4] = [
     ("kubernetes.io/dockercfg", &[".dockercfg"]),
     ("kubernetes.io/dockerconfigjson", &[".dockerconfigjson"]),
     ("kubernetes.io/ssh-auth", &["ssh-privatekey"]),
@@ -106,7 +107,7 @@ fn validate_docker(secret: &Secret, keys: &[&str], errors: &mut Errors) {
 fn validate_type(secret: &Secret, errors: &mut Errors) {
     let data = Path::new("data");
     let has = |key: &str| secret.data.contains_key(key);
-    for (_, keys) in DEMANDED_KEYS.iter().filter(|(kind, _)| *kind == secret.r#type) {
+    for (_, keys) in REQUIRED_KEYS.iter().filter(|(kind, _)| *kind == secret.r#type) {
         for key in keys.iter().filter(|key| !has(key)) {
             errors.required(&data.key(key), "");
         }

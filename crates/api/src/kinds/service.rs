@@ -84,14 +84,14 @@ impl Resource for Service {
 
     fn prepare_create(&mut self) {
         self.status = ServiceStatus::default();
-        same_addresses(self);
+        sync_cluster_ips(self);
     }
 
     fn prepare_update(&mut self, old: &Self) {
         self.status = old.status.clone();
         service_type::keep_allocated(self, old);
         service_type::drop_unused(self, old);
-        same_addresses(self);
+        sync_cluster_ips(self);
     }
 
     fn prepare_status_update(&mut self, old: &Self) -> StatusUpdate {
@@ -117,7 +117,7 @@ impl Resource for Service {
 }
 
 /// Makes `clusterIP` and `clusterIPs[0]` the same.
-fn same_addresses(service: &mut Service) {
+fn sync_cluster_ips(service: &mut Service) {
     let spec = &mut service.spec;
     match (spec.cluster_ip.is_empty(), spec.cluster_ips.is_empty()) {
         (false, true) => spec.cluster_ips.push(spec.cluster_ip.clone()),

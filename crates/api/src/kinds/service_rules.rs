@@ -14,8 +14,8 @@ use crate::warnings::Warnings;
 const TYPES: [&str; 4] = ["ClusterIP", "ExternalName", "LoadBalancer", "NodePort"];
 const PROTOCOLS: [&str; 3] = ["SCTP", "TCP", "UDP"];
 /// Kubernetes' maximum session affinity timeout, in seconds.
-const MAX_AFFINITY: i32 = 86_400;
-const BALANCERS_ONLY: &str = "may only be used when `type` is 'LoadBalancer'";
+const MAX_AFFINITY_SECONDS: i32 = 86_400;
+const LOAD_BALANCER_ONLY: &str = "may only be used when `type` is 'LoadBalancer'";
 const SOURCE_RANGES: &str = "service.beta.kubernetes.io/load-balancer-source-ranges";
 const TOPOLOGY_MODE: &str = "service.kubernetes.io/topology-mode";
 const TOPOLOGY_HINTS: &str = "service.kubernetes.io/topology-aware-hints";
@@ -50,14 +50,14 @@ pub(super) fn validate(service: &Service, errors: &mut Errors) {
     errors.required_one_of(&path.child("type"), &spec.r#type, &TYPES);
     validate_numbers(spec, &path.child("ports"), errors);
     validate_sources(spec, annotations, &path, errors);
-    validate_balancer(spec, &path, errors);
+    validate_load_balancer(spec, &path, errors);
     validate_traffic(spec, &path, errors);
 }
 
 /// Validates that the cluster IP does not change, unless the old or new type is `ExternalName`.
 pub(super) fn validate_update(new: &ServiceSpec, old: &ServiceSpec, errors: &mut Errors) {
-    let fixed = new.r#type != "ExternalName" && old.r#type != "ExternalName" && !old.cluster_ip.is_empty();
-    if fixed && new.cluster_ip != old.cluster_ip {
+    let is_immutable = new.r#type != "ExternalName" && old.r#type != "ExternalName" && !old.cluster_ip.is_empty();
+    if is_immutable && new.cluster_ip != old.cluster_ip {
         let path = Path::new("spec").child("clusterIPs").index(0);
         errors.invalid(&path, &new.cluster_ips, "may not change once set");
     }
@@ -125,8 +125,8 @@ fn validate_affinity(spec: &ServiceSpec, path: &Path, errors: &mut Errors) {
             let seconds = config.and_then(|config| config.client_ip.as_ref()?.timeout_seconds);
             match seconds {
                 None => errors.required(&path, "when session affinity type is ClientIP"),
-                Some(seconds) if !(1..=MAX_AFFINITY).contains(&seconds) => {
-                    let detail = format!("must be greater than 0 and less than {MAX_AFFINITY}");
+                Some(seconds) if !(1..=MAX_AFFINITY_SECONDS).contains(&seconds) => {
+                    let detail = format!("must be greater than 0 and less than {MAX_AFFINITY_SECONDS}");
                     errors.invalid(&path, &seconds, &detail);
                 }
                 Some(_) => {}
@@ -179,7 +179,7 @@ fn validate_addresses(spec: &ServiceSpec, path: &Path, errors: &mut Errors) {
 /// A port as Kubernetes prints it in messages.
 #[derive(Serialize)]
 #[serde(rename_all = "PascalCase")]
-struct Printed<'a> {
+struct GoForm<'a> {
     name: &'a str,
     protocol: &'a str,
     app_protocol: Option<&'a str>,
@@ -205,7 +205,7 @@ fn validate_numbers(spec: &ServiceSpec, path: &Path, errors: &mut Errors) {
     let mut seen = HashSet::new();
     for (index, port) in spec.ports.iter().enumerate() {
         if !seen.insert((&port.protocol, port.port)) {
-            let printed = Printed {
+            let go_form = GoForm {
                 name: "",
                 protocol: &port.protocol,
                 app_protocol: None,
@@ -213,7 +213,7 @@ fn validate_numbers(spec: &ServiceSpec, path: &Path, errors: &mut Errors) {
                 target_port: 0,
                 node_port: 0,
             };
-            errors.duplicate(&path.index(index), &printed);
+            errors.duplicate(&path.index(index), &go_form);
         }
     }
     for (index, port) in spec.ports.iter().enumerate() {
@@ -225,19 +225,19 @@ fn validate_numbers(spec: &ServiceSpec, path: &Path, errors: &mut Errors) {
 }
 
 fn validate_sources(spec: &ServiceSpec, annotations: &BTreeMap<String, String>, path: &Path, errors: &mut Errors) {
-    let is_balancer = spec.r#type == "LoadBalancer";
+    let is_load_balancer = spec.r#type == "LoadBalancer";
     if !spec.load_balancer_source_ranges.is_empty() {
         let path = path.child("LoadBalancerSourceRanges");
-        if !is_balancer {
-            errors.forbidden(&path, BALANCERS_ONLY);
+        if !is_load_balancer {
+            errors.forbidden(&path, LOAD_BALANCER_ONLY);
         }
         for (index, range) in spec.load_balancer_source_ranges.iter().enumerate() {
             addresses::validate_range(range.trim(), &path.index(index), errors);
         }
     } else if let Some(ranges) = annotations.get(SOURCE_RANGES) {
         let path = Path::new("metadata").child("annotations").key(SOURCE_RANGES);
-        if !is_balancer {
-            errors.forbidden(&path, BALANCERS_ONLY);
+        if !is_load_balancer {
+            errors.forbidden(&path, LOAD_BALANCER_ONLY);
         }
         for range in ranges.split(',').map(str::trim).filter(|_| !ranges.trim().is_empty()) {
             addresses::validate_range(range, &path, errors);
@@ -245,16 +245,16 @@ fn validate_sources(spec: &ServiceSpec, annotations: &BTreeMap<String, String>, 
     }
 }
 
-fn validate_balancer(spec: &ServiceSpec, path: &Path, errors: &mut Errors) {
-    let is_balancer = spec.r#type == "LoadBalancer";
-    if spec.allocate_load_balancer_node_ports.is_some() && !is_balancer {
-        errors.forbidden(&path.child("allocateLoadBalancerNodePorts"), BALANCERS_ONLY);
+fn validate_load_balancer(spec: &ServiceSpec, path: &Path, errors: &mut Errors) {
+    let is_load_balancer = spec.r#type == "LoadBalancer";
+    if spec.allocate_load_balancer_node_ports.is_some() && !is_load_balancer {
+        errors.forbidden(&path.child("allocateLoadBalancerNodePorts"), LOAD_BALANCER_ONLY);
     }
     match &spec.load_balancer_class {
-        Some(class) if is_balancer => {
+        Some(class) if is_load_balancer => {
             errors.named(&path.child("loadBalancerClass"), class, names::qualified_name);
         }
-        Some(_) => errors.forbidden(&path.child("loadBalancerClass"), BALANCERS_ONLY),
+        Some(_) => errors.forbidden(&path.child("loadBalancerClass"), LOAD_BALANCER_ONLY),
         None => {}
     }
 }
@@ -295,11 +295,11 @@ fn validate_traffic(spec: &ServiceSpec, path: &Path, errors: &mut Errors) {
 pub(super) fn warn(service: &Service, warnings: &mut Warnings) {
     let spec = &service.spec;
     if service.metadata.annotations.contains_key(TOPOLOGY_HINTS) {
-        warnings.say(format!("annotation {TOPOLOGY_HINTS} is deprecated, please use {TOPOLOGY_MODE} instead"));
+        warnings.push(format!("annotation {TOPOLOGY_HINTS} is deprecated, please use {TOPOLOGY_MODE} instead"));
     }
-    let (is_headless, is_name) =
+    let (is_headless, is_external_name) =
         (spec.r#type == "ClusterIP" && spec.cluster_ip == "None", spec.r#type == "ExternalName");
-    let mut ignored = |field: &str, case: &str| warnings.say(format!("{field} is ignored {case}"));
+    let mut ignored = |field: &str, case: &str| warnings.push(format!("{field} is ignored {case}"));
     if is_headless {
         let case = "for headless services";
         let fields = [
@@ -313,18 +313,18 @@ pub(super) fn warn(service: &Service, warnings: &mut Warnings) {
     for (index, address) in spec.external_ips.iter().enumerate() {
         warnings.of_address(&path.child("externalIPs").index(index), address);
     }
-    if !spec.external_ips.is_empty() && !is_headless && !is_name {
-        warnings.say("spec.externalIPs is deprecated and may no longer be implemented in some clusters".to_owned());
+    if !spec.external_ips.is_empty() && !is_headless && !is_external_name {
+        warnings.push("spec.externalIPs is deprecated and may no longer be implemented in some clusters".to_owned());
     }
     warnings.of_address(&path.child("loadBalancerIP"), &spec.load_balancer_ip);
     for (index, range) in spec.load_balancer_source_ranges.iter().enumerate() {
         warnings.of_range(&path.child("loadBalancerSourceRanges").index(index), range);
     }
-    if is_name && !spec.external_ips.is_empty() {
-        warnings.say("spec.externalIPs is ignored when spec.type is \"ExternalName\"".to_owned());
+    if is_external_name && !spec.external_ips.is_empty() {
+        warnings.push("spec.externalIPs is ignored when spec.type is \"ExternalName\"".to_owned());
     }
-    if !is_name && !spec.external_name.is_empty() {
-        warnings.say("spec.externalName is ignored when spec.type is not \"ExternalName\"".to_owned());
+    if !is_external_name && !spec.external_name.is_empty() {
+        warnings.push("spec.externalName is ignored when spec.type is not \"ExternalName\"".to_owned());
     }
     if spec.traffic_distribution.as_deref() == Some("PreferClose") {
         let text = "\"PreferClose\" is deprecated; use \"PreferSameZone\"";

@@ -29,10 +29,10 @@ fn keep_node_ports(new: &mut [ServicePort], old: &[ServicePort]) {
     let mut used: BTreeSet<i32> = &ports(new) & &ports(old);
     let by_name: BTreeMap<&str, i32> = old.iter().map(|port| (port.name.as_str(), port.node_port)).collect();
     for port in new.iter_mut().filter(|port| port.node_port == 0) {
-        if let Some(kept) = by_name.get(port.name.as_str())
-            && used.insert(*kept)
+        if let Some(old_port) = by_name.get(port.name.as_str())
+            && used.insert(*old_port)
         {
-            port.node_port = *kept;
+            port.node_port = *old_port;
         }
     }
 }
@@ -42,7 +42,7 @@ fn keep_node_ports(new: &mut [ServicePort], old: &[ServicePort]) {
 pub fn drop_unused(new: &mut Service, old: &Service) {
     let dropped = |needs: fn(&Service) -> bool| needs(old) && !needs(new);
     let (ips, node_ports, health) = (dropped(needs_cluster_ip), dropped(needs_node_ports), dropped(needs_health_port));
-    let (balancer, policy) = (dropped(is_load_balancer), dropped(is_external));
+    let (load_balancer, policy) = (dropped(is_load_balancer), dropped(is_external));
     let (from, to) = (&old.spec, &mut new.spec);
     if ips {
         if to.cluster_ip == from.cluster_ip && to.cluster_ips == from.cluster_ips {
@@ -66,10 +66,10 @@ pub fn drop_unused(new: &mut Service, old: &Service) {
     if health && to.health_check_node_port == from.health_check_node_port {
         to.health_check_node_port = 0;
     }
-    if balancer && to.allocate_load_balancer_node_ports == from.allocate_load_balancer_node_ports {
+    if load_balancer && to.allocate_load_balancer_node_ports == from.allocate_load_balancer_node_ports {
         to.allocate_load_balancer_node_ports = None;
     }
-    if balancer && to.load_balancer_class == from.load_balancer_class {
+    if load_balancer && to.load_balancer_class == from.load_balancer_class {
         to.load_balancer_class = None;
     }
     if policy && to.external_traffic_policy == from.external_traffic_policy {
@@ -108,24 +108,24 @@ mod tests {
     use super::*;
     use crate::Resource;
 
-    fn service(of: &str) -> Service {
+    fn service(service_type: &str) -> Service {
         let mut service = Service::default();
-        of.clone_into(&mut service.spec.r#type);
+        service_type.clone_into(&mut service.spec.r#type);
         service.spec.ports.push(ServicePort { port: 80, ..ServicePort::default() });
         service.set_defaults();
         service
     }
 
-    fn balancer() -> Service {
-        let mut balancer = service("LoadBalancer");
-        "Local".clone_into(&mut balancer.spec.external_traffic_policy);
-        "127.64.0.9".clone_into(&mut balancer.spec.cluster_ip);
-        balancer.spec.cluster_ips.push("127.64.0.9".to_owned());
-        balancer.spec.ports[0].node_port = 30_001;
-        balancer.spec.health_check_node_port = 30_002;
-        balancer.spec.load_balancer_class = Some("example.com/mine".to_owned());
-        balancer.status.load_balancer.ingress.push(Default::default());
-        balancer
+    fn load_balancer() -> Service {
+        let mut load_balancer = service("LoadBalancer");
+        "Local".clone_into(&mut load_balancer.spec.external_traffic_policy);
+        "127.64.0.9".clone_into(&mut load_balancer.spec.cluster_ip);
+        load_balancer.spec.cluster_ips.push("127.64.0.9".to_owned());
+        load_balancer.spec.ports[0].node_port = 30_001;
+        load_balancer.spec.health_check_node_port = 30_002;
+        load_balancer.spec.load_balancer_class = Some("example.com/mine".to_owned());
+        load_balancer.status.load_balancer.ingress.push(Default::default());
+        load_balancer
     }
 
     fn changed(old: &Service, to: &str) -> Service {
@@ -137,25 +137,25 @@ mod tests {
     }
 
     #[test]
-    fn a_new_type_drops_what_it_has_no_use_for() {
-        let inside = changed(&balancer(), "ClusterIP");
-        let spec = &inside.spec;
+    fn type_change_drops_unused_fields() {
+        let cluster_ip = changed(&load_balancer(), "ClusterIP");
+        let spec = &cluster_ip.spec;
         assert_eq!((spec.external_traffic_policy.as_str(), spec.allocate_load_balancer_node_ports), ("", None));
         assert_eq!((spec.ports[0].node_port, spec.health_check_node_port), (0, 0));
         assert_eq!((&spec.load_balancer_class, spec.cluster_ip.as_str()), (&None, "127.64.0.9"));
-        assert!(inside.status.load_balancer.ingress.is_empty());
-        let node = changed(&balancer(), "NodePort");
+        assert!(cluster_ip.status.load_balancer.ingress.is_empty());
+        let node = changed(&load_balancer(), "NodePort");
         assert_eq!((node.spec.ports[0].node_port, node.spec.external_traffic_policy.as_str()), (30_001, "Local"));
-        let elsewhere = changed(&balancer(), "ExternalName");
-        assert_eq!((elsewhere.spec.cluster_ip.as_str(), elsewhere.spec.cluster_ips.len()), ("", 0));
-        assert_eq!((elsewhere.spec.ip_families.len(), &elsewhere.spec.ip_family_policy), (0, &None));
-        let with_addresses = changed(&Service { ..balancer() }, "LoadBalancer");
-        assert_eq!(with_addresses, balancer(), "the same type keeps everything");
+        let external_name = changed(&load_balancer(), "ExternalName");
+        assert_eq!((external_name.spec.cluster_ip.as_str(), external_name.spec.cluster_ips.len()), ("", 0));
+        assert_eq!((external_name.spec.ip_families.len(), &external_name.spec.ip_family_policy), (0, &None));
+        let with_addresses = changed(&Service { ..load_balancer() }, "LoadBalancer");
+        assert_eq!(with_addresses, load_balancer(), "the same type keeps everything");
     }
 
     #[test]
-    fn what_the_user_changes_too_stays_for_validation() {
-        let old = balancer();
+    fn type_change_keeps_fields_that_user_changed() {
+        let old = load_balancer();
         let mut new = old.clone();
         "ClusterIP".clone_into(&mut new.spec.r#type);
         new.spec.ports[0].node_port = 30_007;
@@ -165,8 +165,8 @@ mod tests {
     }
 
     #[test]
-    fn a_put_without_allocated_values_keeps_them() {
-        let old = balancer();
+    fn update_without_allocated_values_keeps_them() {
+        let old = load_balancer();
         let mut new = service("LoadBalancer");
         "Local".clone_into(&mut new.spec.external_traffic_policy);
         new.prepare_update(&old);

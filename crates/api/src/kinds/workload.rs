@@ -17,10 +17,10 @@ pub(super) fn validate_selector(selector: Option<&LabelSelector>, errors: &mut E
             errors.invalid(&path, selector, "empty selector is invalid for deployment");
         }
         Some(selector) => {
-            let mut own = Errors::default();
-            crate::labels::validate_selector(selector, &path, &mut own);
-            let is_valid = own.is_empty();
-            errors.append(own);
+            let mut selector_errors = Errors::default();
+            crate::labels::validate_selector(selector, &path, &mut selector_errors);
+            let is_valid = selector_errors.is_empty();
+            errors.append(selector_errors);
             if !is_valid {
                 errors.invalid(&path, selector, "invalid label selector");
             }

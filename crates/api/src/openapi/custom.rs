@@ -4,7 +4,7 @@ use serde_json::{Map, Value, json};
 use squall_proto::apiextensions::v1::{CustomResourceDefinition, JsonSchemaProps};
 use squall_proto::schema::Message;
 
-use super::definitions::{GroupVersion, name_of, needed};
+use super::definitions::{GroupVersion, name_of, required_messages};
 use super::operations::{Content, Path, paths_of};
 use super::v3::{self, API_VERSION, KIND};
 use crate::kinds::Version;
@@ -21,7 +21,7 @@ pub struct Custom<'a> {
 /// Builds the document of one group version from all its kinds.
 #[must_use]
 pub fn document(kinds: &[Custom<'_>]) -> Value {
-    let mut schemas: Map<String, Value> = needed(Some(GroupVersion { group: "", version: "v1" }))
+    let mut schemas: Map<String, Value> = required_messages(Some(GroupVersion { group: "", version: "v1" }))
         .into_iter()
         .filter(is_shared)
         .map(|m| (name_of(m), v3::schema(m)))
@@ -31,7 +31,7 @@ pub fn document(kinds: &[Custom<'_>]) -> Value {
         paths.extend(kind.paths());
         schemas.extend(kind.schemas());
     }
-    v3::of(paths, schemas)
+    v3::build(paths, schemas)
 }
 
 /// Returns whether every document needs `message`. These are the metadata, options, status and scale messages.
@@ -54,7 +54,7 @@ impl Custom<'_> {
     fn paths(&self) -> Vec<Path> {
         let info = self.version.kind().info();
         let content = |kind: &str| Content::Custom(self.name(kind));
-        paths_of(info, &self.version.parts(), &content(info.kind), &content(self.list_kind()))
+        paths_of(info, &self.version.subresources(), &content(info.kind), &content(self.list_kind()))
     }
 
     /// Returns the names and schemas of the kind and its list kind.
@@ -73,10 +73,10 @@ impl Custom<'_> {
         let versions = &self.definition.spec.versions;
         let version = versions.iter().find(|version| version.name == name);
         let schema = version.and_then(|version| version.schema.as_ref()?.open_apiv3_schema.as_ref());
-        let mut schema = schema.map(plain).unwrap_or_else(|| json!({"type": "object"}));
+        let mut schema = schema.map(to_json).unwrap_or_else(|| json!({"type": "object"}));
         let metadata = json!({"allOf": [{"$ref": reference("ObjectMeta")}], "description": METADATA});
         if let Some(properties) = properties_of(&mut schema) {
-            properties.extend(own_properties());
+            properties.extend(type_meta_properties());
             properties.insert("metadata".to_owned(), metadata);
         }
         schema["x-kubernetes-group-version-kind"] = self.gvk(self.version.kind().info().kind);
@@ -86,7 +86,7 @@ impl Custom<'_> {
     fn list_schema(&self) -> Value {
         let kind = self.version.kind().info().kind;
         let item = json!({"$ref": format!("#/components/schemas/{}", self.name(kind))});
-        let mut properties = own_properties();
+        let mut properties = type_meta_properties();
         properties.insert("items".to_owned(), json!({"type": "array", "items": item, "description": "The objects."}));
         properties.insert("metadata".to_owned(), json!({"allOf": [{"$ref": reference("ListMeta")}]}));
         json!({
@@ -105,7 +105,7 @@ fn reference(message: &str) -> String {
     format!("#/components/schemas/io.k8s.apimachinery.pkg.apis.meta.v1.{message}")
 }
 
-fn plain(schema: &JsonSchemaProps) -> Value {
+fn to_json(schema: &JsonSchemaProps) -> Value {
     serde_json::to_value(schema).unwrap_or_else(|_| json!({"type": "object"}))
 }
 
@@ -114,7 +114,7 @@ fn properties_of(schema: &mut Value) -> Option<&mut Map<String, Value>> {
     properties.as_object_mut()
 }
 
-fn own_properties() -> Map<String, Value> {
+fn type_meta_properties() -> Map<String, Value> {
     let described = |text: &str| json!({"type": "string", "description": text});
     [("apiVersion".to_owned(), described(API_VERSION)), ("kind".to_owned(), described(KIND))].into_iter().collect()
 }
@@ -125,7 +125,7 @@ mod tests {
     use crate::kinds::Definition;
 
     #[test]
-    fn a_kind_is_described_with_its_paths_and_every_reference_leads_somewhere() {
+    fn document_has_schema_and_paths_and_no_dangling_references() {
         let definition = json!({"spec": {"group": "stable.example.com", "scope": "Namespaced",
             "names": {"plural": "crontabs", "singular": "crontab", "kind": "CronTab", "listKind": "CronTabList"},
             "versions": [{"name": "v1", "served": true, "storage": true, "subresources": {"scale": {

@@ -58,13 +58,13 @@ pub struct GroupVersion {
 
 impl GroupVersion {
     /// Returns whether a kind belongs to this group version.
-    pub(super) fn has(self, info: &KindInfo) -> bool {
+    pub(super) fn contains(self, info: &KindInfo) -> bool {
         info.group == self.group && info.version == self.version
     }
 }
 
 /// Returns the group, version and kind of a top-level message.
-pub(super) fn kinds_of(message: &Message) -> Option<GroupVersionKind> {
+pub(super) fn gvk_of(message: &Message) -> Option<GroupVersionKind> {
     let gvk = |kind: Kind, name| {
         let info = kind.info();
         GroupVersionKind { group: info.group, version: info.version, kind: name }
@@ -131,13 +131,15 @@ fn type_of(field: &Field) -> Type {
 }
 
 /// Returns the messages that the kinds of `group_version` refer to, sorted by name. `None` selects all kinds.
-pub(super) fn needed(of: Option<GroupVersion>) -> Vec<&'static Message> {
+pub(super) fn required_messages(group_version: Option<GroupVersion>) -> Vec<&'static Message> {
     let mut found = BTreeSet::new();
-    let mut rest: Vec<&'static Message> = Vec::new();
-    for kind in Kind::ALL.iter().filter(|kind| of.is_none_or(|of| of.has(kind.info()))) {
-        rest.extend(Message::find(kind.info().message));
-        rest.extend(Message::find(&format!("{}List", kind.info().message)));
-        rest.extend(kind.parts().iter().filter_map(|part| match part.kind {
+    let mut pending: Vec<&'static Message> = Vec::new();
+    for kind in
+        Kind::ALL.iter().filter(|kind| group_version.is_none_or(|group_version| group_version.contains(kind.info())))
+    {
+        pending.extend(Message::find(kind.info().message));
+        pending.extend(Message::find(&format!("{}List", kind.info().message)));
+        pending.extend(kind.subresources().iter().filter_map(|part| match part.kind {
             "Scale" => Message::find("autoscaling.v1.Scale"),
             "Binding" => Message::find("core.v1.Binding"),
             "Eviction" => Message::find("policy.v1.Eviction"),
@@ -145,12 +147,12 @@ pub(super) fn needed(of: Option<GroupVersion>) -> Vec<&'static Message> {
             _ => None,
         }));
     }
-    rest.extend(["meta.v1.Status", "meta.v1.DeleteOptions"].into_iter().filter_map(Message::find));
-    while let Some(message) = rest.pop() {
+    pending.extend(["meta.v1.Status", "meta.v1.DeleteOptions"].into_iter().filter_map(Message::find));
+    while let Some(message) = pending.pop() {
         if !found.insert(message.name) {
             continue;
         }
-        rest.extend(message.fields.iter().filter_map(|field| match field.kind {
+        pending.extend(message.fields.iter().filter_map(|field| match field.kind {
             FieldKind::Message(index) => Some(&MESSAGES[index]),
             _ => None,
         }));

@@ -1,6 +1,6 @@
 //! The paths of the API and their operations.
 
-use crate::kinds::{Kind, KindInfo, Part};
+use crate::kinds::{Kind, KindInfo, Subresource};
 
 use super::definitions::{GroupVersion, GroupVersionKind};
 
@@ -25,16 +25,16 @@ pub(super) struct Operation {
     /// The query parameters, by name and type.
     pub(super) parameters: &'static [(&'static str, &'static str)],
     /// The request body.
-    pub(super) takes: Content,
+    pub(super) request: Content,
     /// The response body.
-    pub(super) gives: Content,
+    pub(super) response: Content,
 }
 
 /// The content of a body.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) enum Content {
     /// No body.
-    Nothing,
+    Empty,
     /// A message of this name.
     Message(String),
     /// An object of a custom kind, whose schema has this name.
@@ -54,7 +54,7 @@ impl Path {
 
 impl Operation {
     /// Returns the status codes and descriptions of the successful responses.
-    pub(super) fn answers(&self) -> &'static [(&'static str, &'static str)] {
+    pub(super) fn responses(&self) -> &'static [(&'static str, &'static str)] {
         match self.method {
             "post" => &[("200", "OK"), ("201", "Created"), ("202", "Accepted")],
             "put" | "patch" => &[("200", "OK"), ("201", "Created")],
@@ -65,7 +65,7 @@ impl Operation {
 
     /// Returns whether the request body is required. The options of a delete request are optional.
     pub(super) fn needs_body(&self) -> bool {
-        self.takes != Content::Nothing && self.method != "delete"
+        self.request != Content::Empty && self.method != "delete"
     }
 }
 
@@ -101,29 +101,34 @@ pub(super) fn root(group: &str, version: &str) -> String {
 }
 
 /// Returns every path of the kinds in a group version.
-pub(super) fn paths(of: GroupVersion) -> Vec<Path> {
+pub(super) fn paths(group_version: GroupVersion) -> Vec<Path> {
     let described = |kind: &Kind| {
         let info = kind.info();
         let message = |name: String| Content::Message(name);
-        paths_of(info, &kind.parts(), &message(info.message.to_owned()), &message(format!("{}List", info.message)))
+        paths_of(
+            info,
+            &kind.subresources(),
+            &message(info.message.to_owned()),
+            &message(format!("{}List", info.message)),
+        )
     };
-    Kind::ALL.iter().filter(|kind| of.has(kind.info())).flat_map(described).collect()
+    Kind::ALL.iter().filter(|kind| group_version.contains(kind.info())).flat_map(described).collect()
 }
 
 /// Returns every path of a kind whose objects and lists have the content `object` and `list`.
-pub(super) fn paths_of(info: &'static KindInfo, parts: &[Part], object: &Content, list: &Content) -> Vec<Path> {
+pub(super) fn paths_of(info: &'static KindInfo, parts: &[Subresource], object: &Content, list: &Content) -> Vec<Path> {
     let gvk = GroupVersionKind { group: info.group, version: info.version, kind: info.kind };
     let root = format!("/{}", root(info.group, info.version));
     let scope = if info.is_namespaced() { "Namespaced" } else { "" };
     let group = capitalized(info.group.split('.').next().unwrap_or_default());
     let group = if group.is_empty() { "Core".to_owned() } else { group };
     let operation = move |method, verb: &str, what: &str, action, parameters| {
-        let (takes, gives) = contents(action, object, list);
+        let (request, response) = contents(action, object, list);
         let id = format!("{verb}{group}{}{scope}{what}", capitalized(info.version));
-        Operation { method, id, action, kind: gvk, parameters, takes, gives }
+        Operation { method, id, action, kind: gvk, parameters, request, response }
     };
-    let place = if info.is_namespaced() { "/namespaces/{namespace}" } else { "" };
-    let collection = format!("{root}{place}/{}", info.plural);
+    let namespace_segment = if info.is_namespaced() { "/namespaces/{namespace}" } else { "" };
+    let collection = format!("{root}{namespace_segment}/{}", info.plural);
     let mut paths = vec![
         Path {
             path: collection.clone(),
@@ -154,14 +159,14 @@ pub(super) fn paths_of(info: &'static KindInfo, parts: &[Part], object: &Content
         });
     }
     for part in parts {
-        let of = |method, verb: &str, action, parameters| {
+        let part_operation = |method, verb: &str, action, parameters| {
             let what = format!("{}{}", info.kind, capitalized(part.name));
             let version = if part.group == info.group { info.version } else { "v1" };
             let kind = GroupVersionKind { group: part.group, version, kind: part.kind };
-            let (takes, gives) = contents_of_part(part, action, object, list);
-            Operation { kind, takes, gives, ..operation(method, verb, &what, action, parameters) }
+            let (request, response) = contents_of_part(part, action, object, list);
+            Operation { kind, request, response, ..operation(method, verb, &what, action, parameters) }
         };
-        let operations = operations_of_part(part, of);
+        let operations = operations_of_part(part, part_operation);
         paths.push(Path { path: format!("{collection}/{{name}}/{}", part.name), operations });
     }
     paths
@@ -176,43 +181,43 @@ fn contents(action: &str, object: &Content, list: &Content) -> (Content, Content
     let status = || Content::Message("meta.v1.Status".to_owned());
     let options = || Content::Message("meta.v1.DeleteOptions".to_owned());
     match action {
-        "list" => (Content::Nothing, list.clone()),
+        "list" => (Content::Empty, list.clone()),
         "post" | "put" => (object.clone(), object.clone()),
         "patch" => (Content::Patch, object.clone()),
         "delete" if is_returned(object) => (options(), object.clone()),
         "delete" => (options(), status()),
         "deletecollection" => (options(), list.clone()),
-        _ => (Content::Nothing, object.clone()),
+        _ => (Content::Empty, object.clone()),
     }
 }
 
-fn contents_of_part(part: &Part, action: &str, whole: &Content, list: &Content) -> (Content, Content) {
-    let of = |name: &str| contents(action, &Content::Message(name.to_owned()), &Content::Nothing);
+fn contents_of_part(part: &Subresource, action: &str, object: &Content, list: &Content) -> (Content, Content) {
+    let for_message = |name: &str| contents(action, &Content::Message(name.to_owned()), &Content::Empty);
     match part.name {
-        "attach" | "exec" | "log" | "portforward" | "proxy" => (Content::Nothing, Content::Text),
-        "token" => of("authentication.v1.TokenRequest"),
-        "scale" => of("autoscaling.v1.Scale"),
+        "attach" | "exec" | "log" | "portforward" | "proxy" => (Content::Empty, Content::Text),
+        "token" => for_message("authentication.v1.TokenRequest"),
+        "scale" => for_message("autoscaling.v1.Scale"),
         // The response is a `Status` that reports success.
         "binding" => (Content::Message("core.v1.Binding".to_owned()), Content::Message("meta.v1.Status".to_owned())),
         "eviction" => {
             (Content::Message("policy.v1.Eviction".to_owned()), Content::Message("meta.v1.Status".to_owned()))
         }
-        _ => contents(action, whole, list),
+        _ => contents(action, object, list),
     }
 }
 
 type Parameters = &'static [(&'static str, &'static str)];
 
 fn operations_of_part(
-    part: &Part,
-    of: impl Fn(&'static str, &str, &'static str, Parameters) -> Operation,
+    part: &Subresource,
+    operation: impl Fn(&'static str, &str, &'static str, Parameters) -> Operation,
 ) -> Vec<Operation> {
     let verbs = part.verbs.iter().filter_map(|verb| match *verb {
-        "get" => Some(of("get", "read", "get", READ)),
-        "update" => Some(of("put", "replace", "put", WRITE)),
-        "patch" => Some(of("patch", "patch", "patch", PATCH)),
-        "create" => Some(of("post", "create", "post", WRITE)),
-        "delete" => Some(of("delete", "delete", "delete", DELETE)),
+        "get" => Some(operation("get", "read", "get", READ)),
+        "update" => Some(operation("put", "replace", "put", WRITE)),
+        "patch" => Some(operation("patch", "patch", "patch", PATCH)),
+        "create" => Some(operation("post", "create", "post", WRITE)),
+        "delete" => Some(operation("delete", "delete", "delete", DELETE)),
         _ => None,
     });
     verbs.collect()
@@ -228,7 +233,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_operation_has_an_id_of_its_own() {
+    fn operation_ids_are_unique() {
         for group in ["", "apps", "policy"].map(|group| GroupVersion { group, version: "v1" }) {
             let mut ids: Vec<String> = paths(group).into_iter().flat_map(|p| p.operations).map(|o| o.id).collect();
             let count = ids.len();
@@ -239,7 +244,7 @@ mod tests {
     }
 
     #[test]
-    fn a_part_has_a_path() {
+    fn subresource_has_path() {
         let apps = GroupVersion { group: "apps", version: "v1" };
         let found = paths(apps).into_iter().find(|path| path.path.ends_with("deployments/{name}/scale")).unwrap();
         assert_eq!(found.path, "/apis/apps/v1/namespaces/{namespace}/deployments/{name}/scale");

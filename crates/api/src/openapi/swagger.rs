@@ -22,14 +22,14 @@ pub fn document<'a>(documents: impl Iterator<Item = &'a Value>) -> Value {
 /// Converts a top-level schema. As in Kubernetes, a schema that preserves unknown fields loses its properties, because
 /// OpenAPI 2 clients would reject fields that are not listed.
 fn definition(schema: &Value) -> Value {
-    if schema[PRESERVES] == true {
+    if schema[PRESERVE_UNKNOWN_FIELDS] == true {
         let kind = "x-kubernetes-group-version-kind";
         return json!({"type": "object", kind: schema[kind]});
     }
-    referenced(schema)
+    convert_schema(schema)
 }
 
-const PRESERVES: &str = "x-kubernetes-preserve-unknown-fields";
+const PRESERVE_UNKNOWN_FIELDS: &str = "x-kubernetes-preserve-unknown-fields";
 
 /// Removes what OpenAPI 2 cannot express, as Kubernetes does: alternatives, `nullable`, and the structure of a value
 /// that preserves unknown fields.
@@ -39,23 +39,24 @@ fn simplify(schema: &mut Map<String, Value>) {
     if had_alternatives && schema.get("format").is_some_and(|format| format == "int-or-string") {
         schema.insert("type".to_owned(), "string".into());
     }
-    let is_anything = schema.get(PRESERVES) == Some(&Value::Bool(true));
+    let is_anything = schema.get(PRESERVE_UNKNOWN_FIELDS) == Some(&Value::Bool(true));
     if schema.remove("nullable") == Some(Value::Bool(true)) || is_anything {
         ["type", "items", "properties"].iter().for_each(|name| drop(schema.remove(*name)));
     }
 }
 
 /// Converts a schema and its references. OpenAPI 2 references point to `#/definitions` and may have sibling keys.
-fn referenced(schema: &Value) -> Value {
+fn convert_schema(schema: &Value) -> Value {
     let Value::Object(fields) = schema else { return schema.clone() };
-    let mut all: Map<String, Value> = fields.iter().map(|(name, value)| (name.clone(), below(name, value))).collect();
+    let mut all: Map<String, Value> =
+        fields.iter().map(|(name, value)| (name.clone(), convert_nested(name, value))).collect();
     simplify(&mut all);
     if let Some(reference) = all.get("$ref").and_then(Value::as_str) {
         let name = reference.trim_start_matches("#/components/schemas/").to_owned();
         all.insert("$ref".to_owned(), format!("#/definitions/{name}").into());
     }
-    let alone = all.get("allOf").and_then(Value::as_array).filter(|list| list.len() == 1);
-    if let Some(reference) = alone.and_then(|list| list[0].get("$ref")).cloned() {
+    let single = all.get("allOf").and_then(Value::as_array).filter(|list| list.len() == 1);
+    if let Some(reference) = single.and_then(|list| list[0].get("$ref")).cloned() {
         all.remove("allOf");
         all.insert("$ref".to_owned(), reference);
     }
@@ -64,13 +65,13 @@ fn referenced(schema: &Value) -> Value {
 
 /// Converts the schemas nested under the keyword `name`. The keys of `properties` are field names, even if they look
 /// like keywords.
-fn below(name: &str, value: &Value) -> Value {
+fn convert_nested(name: &str, value: &Value) -> Value {
     match (name, value) {
         ("properties", Value::Object(fields)) => {
-            fields.iter().map(|(name, field)| (name.clone(), referenced(field))).collect::<Map<_, _>>().into()
+            fields.iter().map(|(name, field)| (name.clone(), convert_schema(field))).collect::<Map<_, _>>().into()
         }
-        ("items" | "additionalProperties", schema) => referenced(schema),
-        ("allOf", Value::Array(schemas)) => schemas.iter().map(referenced).collect(),
+        ("items" | "additionalProperties", schema) => convert_schema(schema),
+        ("allOf", Value::Array(schemas)) => schemas.iter().map(convert_schema).collect(),
         (_, other) => other.clone(),
     }
 }
@@ -98,26 +99,29 @@ fn parameters(list: &Value) -> Vec<Value> {
 
 fn operation(operation: &Value) -> Value {
     let mut fields = operation.as_object().cloned().unwrap_or_default();
-    let mut given = parameters(&operation["parameters"]);
+    let mut all_parameters = parameters(&operation["parameters"]);
     if let Some(body) = fields.remove("requestBody") {
         fields.insert("consumes".to_owned(), media_types(&body["content"]));
         let required = body["required"].as_bool().unwrap_or(false);
-        given.push(json!({"name": "body", "in": "body", "required": required, "schema": schema_of(&body["content"])}));
+        all_parameters
+            .push(json!({"name": "body", "in": "body", "required": required, "schema": schema_of(&body["content"])}));
     }
-    fields.insert("parameters".to_owned(), given.into());
-    let answers = operation["responses"].as_object();
-    if let Some(content) = answers.and_then(|answers| answers.get("200")).map(|answer| &answer["content"]) {
+    fields.insert("parameters".to_owned(), all_parameters.into());
+    let v3_responses = operation["responses"].as_object();
+    if let Some(content) =
+        v3_responses.and_then(|v3_responses| v3_responses.get("200")).map(|v3_response| &v3_response["content"])
+    {
         fields.insert("produces".to_owned(), media_types(content));
     }
-    let response = |answer: &Value| {
-        let mut new = json!({"description": answer["description"]});
-        if answer["content"].is_object() {
-            new["schema"] = schema_of(&answer["content"]);
+    let response = |v3_response: &Value| {
+        let mut new = json!({"description": v3_response["description"]});
+        if v3_response["content"].is_object() {
+            new["schema"] = schema_of(&v3_response["content"]);
         }
         new
     };
     let responses: Map<String, Value> =
-        answers.into_iter().flatten().map(|(code, answer)| (code.clone(), response(answer))).collect();
+        v3_responses.into_iter().flatten().map(|(code, v3_response)| (code.clone(), response(v3_response))).collect();
     fields.insert("responses".to_owned(), responses.into());
     Value::Object(fields)
 }
@@ -129,7 +133,7 @@ fn media_types(content: &Value) -> Value {
 /// Returns the schema of a body, which is the same for all its media types.
 fn schema_of(content: &Value) -> Value {
     let first = content.as_object().and_then(|types| types.values().next());
-    first.map_or(Value::Null, |body| referenced(&body["schema"]))
+    first.map_or(Value::Null, |body| convert_schema(&body["schema"]))
 }
 
 #[cfg(test)]
@@ -138,7 +142,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_document_of_version_3_becomes_one_of_version_2() {
+    fn v3_document_converts_to_v2() {
         let apps = GroupVersion { group: "apps", version: "v1" };
         let document = document([super::super::v3(apps)].iter());
         let deployment = &document["definitions"]["io.k8s.api.apps.v1.Deployment"];
@@ -151,11 +155,11 @@ mod tests {
     }
 
     #[test]
-    fn a_field_may_have_the_name_of_a_part() {
+    fn property_may_be_named_like_keyword() {
         let schema = json!({"type": "object", "properties": {"not": {"type": "string"}, "nullable": {"type": "string",
             "nullable": true}, "any": {"anyOf": [{"type": "string"}]}}});
         let expected = json!({"type": "object", "properties": {"not": {"type": "string"}, "nullable": {}, "any": {}}});
         assert_eq!(definition(&schema), expected);
-        assert_eq!(definition(&json!({"type": "object", PRESERVES: true}))["type"], "object");
+        assert_eq!(definition(&json!({"type": "object", PRESERVE_UNKNOWN_FIELDS: true}))["type"], "object");
     }
 }

@@ -8,7 +8,9 @@ use squall_proto::openapi::v2::{
 };
 use squall_proto::schema::Message;
 
-use super::definitions::{GroupVersionKind, Type, kinds_of, merge_rules, name_of, needed, properties, scalar_of};
+use super::definitions::{
+    GroupVersionKind, Type, gvk_of, merge_rules, name_of, properties, required_messages, scalar_of,
+};
 use super::operations::Content;
 use super::v3::{API_VERSION, KIND, groups};
 use super::{TITLE, VERSION, operations};
@@ -17,7 +19,8 @@ use super::{TITLE, VERSION, operations};
 #[must_use]
 pub fn document() -> Document {
     let paths = groups().iter().flat_map(|(of, _)| operations::paths(*of)).map(path).collect();
-    let definitions = needed(None).into_iter().map(|message| named(&name_of(message), schema(message))).collect();
+    let definitions =
+        required_messages(None).into_iter().map(|message| named(&name_of(message), schema(message))).collect();
     Document {
         swagger: "2.0".to_owned(),
         info: Some(Info { title: TITLE.to_owned(), version: VERSION.to_owned() }),
@@ -56,7 +59,7 @@ fn path(path: operations::Path) -> NamedPathItem {
 
 fn described(operation: &operations::Operation) -> Operation {
     let query = operation.parameters.iter().map(|(name, kind)| in_query(name, kind));
-    let body = content(&operation.takes).map(|schema| in_body(schema, operation.needs_body()));
+    let body = content(&operation.request).map(|schema| in_body(schema, operation.needs_body()));
     Operation {
         operation_id: operation.id.clone(),
         parameters: query.chain(body).collect(),
@@ -94,22 +97,22 @@ fn responses(operation: &operations::Operation) -> Responses {
         value: Some(ResponseValue {
             response: Some(Response {
                 description: (*text).to_owned(),
-                schema: content(&operation.gives).map(|schema| SchemaItem { schema: Some(schema) }),
+                schema: content(&operation.response).map(|schema| SchemaItem { schema: Some(schema) }),
             }),
         }),
     };
-    let refused = NamedResponseValue {
+    let unauthorized = NamedResponseValue {
         name: "401".to_owned(),
         value: Some(ResponseValue {
             response: Some(Response { description: "Unauthorized".to_owned(), schema: None }),
         }),
     };
-    Responses { response_code: operation.answers().iter().map(response).chain([refused]).collect() }
+    Responses { response_code: operation.responses().iter().map(response).chain([unauthorized]).collect() }
 }
 
 fn content(content: &Content) -> Option<Schema> {
     match content {
-        Content::Nothing => None,
+        Content::Empty => None,
         // The protobuf document contains only built-in kinds, so this is not reached.
         Content::Custom(name) => Some(reference(name)),
         Content::Message(name) => Message::find(name).map(|message| reference(&name_of(message))),
@@ -146,7 +149,7 @@ fn schema(message: &'static Message) -> Schema {
             named(property.name, value)
         })
         .collect();
-    if let Some(kind) = kinds_of(message) {
+    if let Some(kind) = gvk_of(message) {
         let text = |description: &str| Schema {
             description: description.to_owned(),
             r#type: of_type("string"),
@@ -185,7 +188,7 @@ mod tests {
     use std::collections::BTreeSet;
 
     #[test]
-    fn every_reference_leads_somewhere() {
+    fn every_reference_resolves() {
         let definitions = document().definitions.unwrap().additional_properties;
         let names: BTreeSet<String> = definitions.iter().map(|d| format!("#/definitions/{}", d.name)).collect();
         let mut count = 0;
@@ -202,7 +205,7 @@ mod tests {
     }
 
     #[test]
-    fn each_part_of_a_path_in_braces_is_a_parameter_and_bodies_are_described() {
+    fn path_parameters_and_request_bodies_are_described() {
         let document = document();
         let definitions = document.definitions.unwrap().additional_properties;
         let mut bodies = 0;

@@ -6,7 +6,8 @@ use serde_json::{Map, Value, json};
 use squall_proto::schema::Message;
 
 use super::definitions::{
-    GroupVersion, GroupVersionKind, Property, Type, kinds_of, merge_rules, name_of, needed, properties, scalar_of,
+    GroupVersion, GroupVersionKind, Property, Type, gvk_of, merge_rules, name_of, properties, required_messages,
+    scalar_of,
 };
 use super::operations::{Content, Operation, Path, paths, root};
 use super::{TITLE, VERSION};
@@ -16,20 +17,21 @@ use crate::patch::{APPLY, JSON, MERGE, STRATEGIC};
 /// Returns the group versions that have a document, each with its path, such as `apis/apps/v1`.
 #[must_use]
 pub fn groups() -> Vec<(GroupVersion, String)> {
-    let of = |kind: &Kind| GroupVersion { group: kind.info().group, version: kind.info().version };
-    let groups: BTreeSet<GroupVersion> = Kind::ALL.iter().map(of).collect();
-    groups.into_iter().map(|of| (of, root(of.group, of.version))).collect()
+    let group_version = |kind: &Kind| GroupVersion { group: kind.info().group, version: kind.info().version };
+    let groups: BTreeSet<GroupVersion> = Kind::ALL.iter().map(group_version).collect();
+    groups.into_iter().map(|group_version| (group_version, root(group_version.group, group_version.version))).collect()
 }
 
 /// Builds the document of a group version.
 #[must_use]
-pub fn document(of: GroupVersion) -> Value {
-    let schemas = needed(Some(of)).into_iter().map(|message| (name_of(message), schema(message))).collect();
-    self::of(paths(of), schemas)
+pub fn document(group_version: GroupVersion) -> Value {
+    let schemas =
+        required_messages(Some(group_version)).into_iter().map(|message| (name_of(message), schema(message))).collect();
+    build(paths(group_version), schemas)
 }
 
 /// Builds a document from `paths` and `schemas`.
-pub(super) fn of(paths: Vec<Path>, schemas: Map<String, Value>) -> Value {
+pub(super) fn build(paths: Vec<Path>, schemas: Map<String, Value>) -> Value {
     let mut documented = Map::new();
     for path in paths {
         let mut item = path.operations.iter().map(|o| (o.method.to_owned(), operation(o))).collect::<Map<_, _>>();
@@ -61,7 +63,7 @@ fn operation(operation: &Operation) -> Value {
         "x-kubernetes-action": operation.action,
         "x-kubernetes-group-version-kind": gvk(&operation.kind),
     });
-    if let Some(content) = content(&operation.takes) {
+    if let Some(content) = content(&operation.request) {
         described["requestBody"] = json!({"content": content, "required": operation.needs_body()});
     }
     described
@@ -76,40 +78,40 @@ fn path_parameters(path: &Path) -> Value {
 /// `Status`.
 fn responses(operation: &Operation) -> Value {
     let mut responses = Map::new();
-    for (code, text) in operation.answers() {
+    for (code, text) in operation.responses() {
         let mut response = json!({"description": text});
-        if let Some(content) = content(&operation.gives) {
+        if let Some(content) = content(&operation.response) {
             response["content"] = content;
         }
         responses.insert((*code).to_owned(), response);
     }
-    let refused = content(&Content::Message("meta.v1.Status".to_owned()));
+    let failure = content(&Content::Message("meta.v1.Status".to_owned()));
     responses.insert("401".to_owned(), json!({"description": "Unauthorized"}));
-    responses.insert("default".to_owned(), json!({"description": "Failure", "content": refused}));
+    responses.insert("default".to_owned(), json!({"description": "Failure", "content": failure}));
     Value::Object(responses)
 }
 
 /// Describes a body in each of its media types.
 fn content(content: &Content) -> Option<Value> {
     let (types, schema): (&[&str], Value) = match content {
-        Content::Nothing => return None,
+        Content::Empty => return None,
         Content::Message(name) => {
             let name = Message::find(name).map(name_of)?;
-            (&OBJECTS, json!({"$ref": format!("#/components/schemas/{name}")}))
+            (&OBJECT_MEDIA_TYPES, json!({"$ref": format!("#/components/schemas/{name}")}))
         }
-        Content::Custom(name) => (&TEXTS, json!({"$ref": format!("#/components/schemas/{name}")})),
-        Content::Patch => (&PATCHES, json!({"description": "A patch.", "type": "object"})),
+        Content::Custom(name) => (&TEXT_MEDIA_TYPES, json!({"$ref": format!("#/components/schemas/{name}")})),
+        Content::Patch => (&PATCH_MEDIA_TYPES, json!({"description": "A patch.", "type": "object"})),
         Content::Text => (&["*/*"], json!({"type": "string"})),
     };
     Some(types.iter().map(|media_type| ((*media_type).to_owned(), json!({"schema": schema}))).collect())
 }
 
 /// The media types of objects.
-const OBJECTS: [&str; 3] = ["application/json", "application/yaml", "application/vnd.kubernetes.protobuf"];
+const OBJECT_MEDIA_TYPES: [&str; 3] = ["application/json", "application/yaml", "application/vnd.kubernetes.protobuf"];
 /// The media types of objects without a protobuf form.
-const TEXTS: [&str; 2] = ["application/json", "application/yaml"];
+const TEXT_MEDIA_TYPES: [&str; 2] = ["application/json", "application/yaml"];
 /// The media types of patches.
-const PATCHES: [&str; 4] = [JSON, MERGE, STRATEGIC, APPLY];
+const PATCH_MEDIA_TYPES: [&str; 4] = [JSON, MERGE, STRATEGIC, APPLY];
 
 pub(super) fn schema(message: &'static Message) -> Value {
     let mut schema = Map::new();
@@ -131,7 +133,7 @@ pub(super) fn schema(message: &'static Message) -> Value {
     let properties = properties(message);
     let required: Vec<&str> = properties.iter().filter(|p| p.field.required).map(|p| p.name).collect();
     let mut described: Map<String, Value> = properties.iter().map(|p| (p.name.to_owned(), property(p))).collect();
-    if let Some(kind) = kinds_of(message) {
+    if let Some(kind) = gvk_of(message) {
         described.insert("apiVersion".to_owned(), json!({"type": "string", "description": API_VERSION}));
         described.insert("kind".to_owned(), json!({"type": "string", "description": KIND}));
         schema.insert("x-kubernetes-group-version-kind".to_owned(), json!([gvk(&kind)]));
@@ -181,7 +183,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_reference_leads_somewhere() {
+    fn every_reference_resolves() {
         for (group, path) in groups() {
             let document = document(group);
             let schemas = &document["components"]["schemas"];
@@ -194,14 +196,14 @@ mod tests {
             }
             assert!(count > 10, "{path} has only {count} references");
             for operation in paths(group).iter().flat_map(|path| &path.operations) {
-                let described = |body: &Content| *body == Content::Nothing || content(body).is_some();
-                assert!(described(&operation.takes) && described(&operation.gives), "{}", operation.id);
+                let described = |body: &Content| *body == Content::Empty || content(body).is_some();
+                assert!(described(&operation.request) && described(&operation.response), "{}", operation.id);
             }
         }
     }
 
     #[test]
-    fn a_deployment_is_described() {
+    fn document_describes_deployment() {
         let document = document(GroupVersion { group: "apps", version: "v1" });
         let spec = &document["components"]["schemas"]["io.k8s.api.apps.v1.DeploymentSpec"];
         assert_eq!(spec["required"], json!(["selector", "template"]));

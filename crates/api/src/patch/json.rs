@@ -4,13 +4,13 @@
 use json_patch::PatchOperation;
 use serde_json::Value;
 
-use super::{Problem, mismatched, parsed, undecodable};
+use super::{Problem, decode_error, parse_json, type_mismatch};
 
 /// Kubernetes: the maximum number of operations in a patch.
 const MAX_OPERATIONS: usize = 10_000;
 
 /// Kubernetes: how many bytes the `copy` operations of a patch may add.
-const MAX_COPIED: usize = 3 << 20;
+const MAX_COPIED_BYTES: usize = 3 << 20;
 /// The maximum nesting depth of a document, which equals the limit of the JSON parser.
 const MAX_DEPTH: usize = 128;
 
@@ -21,10 +21,10 @@ pub struct Operations(json_patch::Patch);
 impl Operations {
     /// Parses a list of operations. As in Go, `null` is an empty list.
     pub(super) fn parse(bytes: &[u8]) -> Result<Self, Problem> {
-        let operations = match parsed(bytes).map_err(|problem| undecodable(&problem))? {
+        let operations = match parse_json(bytes).map_err(|problem| decode_error(&problem))? {
             Value::Null => Vec::new(),
             Value::Array(operations) => operations,
-            other => return Err(undecodable(&mismatched(&other, "value of type []handlers.jsonPatchOp"))),
+            other => return Err(decode_error(&type_mismatch(&other, "value of type []handlers.jsonPatchOp"))),
         };
         operations.iter().try_for_each(check)?;
         match operations.len() {
@@ -41,13 +41,13 @@ impl Operations {
 
     pub(super) fn apply(&self, target: &mut Value) -> Result<(), Problem> {
         let mut copied = 0;
-        for (place, operation) in self.0.0.iter().enumerate() {
+        for (index, operation) in self.0.0.iter().enumerate() {
             within_bounds(operation, target, &mut copied)?;
-            if is_test_of_nothing(operation, target) {
+            if tests_missing_field_for_null(operation, target) {
                 continue;
             }
             json_patch::patch(target, std::slice::from_ref(operation)).map_err(|mut error| {
-                error.operation = place;
+                error.operation = index;
                 Problem::Inapplicable(error.to_string())
             })?;
         }
@@ -60,11 +60,14 @@ fn check(operation: &Value) -> Result<(), Problem> {
     let fields = match operation {
         Value::Null => return Ok(()),
         Value::Object(fields) => fields,
-        other => return Err(undecodable(&mismatched(other, "value of type handlers.jsonPatchOp"))),
+        other => return Err(decode_error(&type_mismatch(other, "value of type handlers.jsonPatchOp"))),
     };
     for name in ["op", "path", "from"] {
         if let Some(value) = fields.get(name).filter(|value| !value.is_string() && !value.is_null()) {
-            return Err(undecodable(&mismatched(value, &format!("struct field jsonPatchOp.{name} of type string"))));
+            return Err(decode_error(&type_mismatch(
+                value,
+                &format!("struct field jsonPatchOp.{name} of type string"),
+            )));
         }
     }
     Ok(())
@@ -81,7 +84,7 @@ fn read(mut operation: Value) -> Result<PatchOperation, Problem> {
 
 /// Returns whether an operation tests a missing field for null. Kubernetes treats this as a match, and controllers rely
 /// on it to add the first finalizer.
-fn is_test_of_nothing(operation: &PatchOperation, target: &Value) -> bool {
+fn tests_missing_field_for_null(operation: &PatchOperation, target: &Value) -> bool {
     let PatchOperation::Test(test) = operation else { return false };
     let parent = test.path.parent().and_then(|parent| target.pointer(parent.as_str()));
     test.value.is_null() && parent.is_some_and(Value::is_object) && target.pointer(test.path.as_str()).is_none()
@@ -100,9 +103,9 @@ fn within_bounds(operation: &PatchOperation, target: &Value, copied: &mut usize)
     let Some(value) = value else { return Ok(()) };
     if let PatchOperation::Copy(_) = operation {
         *copied = copied.saturating_add(size(value));
-        if *copied > MAX_COPIED {
+        if *copied > MAX_COPIED_BYTES {
             return Err(Problem::Malformed(format!(
-                "Unable to copy, the accumulated size increase of copy is {copied}, exceeding the limit {MAX_COPIED}"
+                "Unable to copy, the accumulated size increase of copy is {copied}, exceeding the limit {MAX_COPIED_BYTES}"
             )));
         }
     }
@@ -126,8 +129,8 @@ fn size(value: &Value) -> usize {
     match value {
         Value::Array(items) => items.iter().map(|item| size(item).saturating_add(1)).sum::<usize>().saturating_add(2),
         Value::Object(fields) => {
-            let of = |(key, value): (&String, &Value)| size(value).saturating_add(key.len()).saturating_add(4);
-            fields.iter().map(of).sum::<usize>().saturating_add(2)
+            let entry_size = |(key, value): (&String, &Value)| size(value).saturating_add(key.len()).saturating_add(4);
+            fields.iter().map(entry_size).sum::<usize>().saturating_add(2)
         }
         Value::String(text) => text.len().saturating_add(2),
         Value::Null | Value::Bool(_) | Value::Number(_) => 1,
@@ -140,7 +143,7 @@ mod tests {
     use serde_json::json;
 
     #[test]
-    fn operations_are_done_in_order_or_refused() {
+    fn operations_apply_in_order_or_fail() {
         let mut target = json!({"spec": {"replicas": 3}});
         let patch =
             br#"[{"op":"test","path":"/spec/replicas","value":3},{"op":"replace","path":"/spec/replicas","value":5}]"#;
@@ -150,7 +153,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_list_of_operations_is_refused_in_the_words_of_go() {
+    fn malformed_patch_reports_go_error_message() {
         for (patch, expected) in [
             ("[", "unexpected end of JSON input"),
             ("{}", "json: cannot unmarshal object into Go value of type []handlers.jsonPatchOp"),
@@ -165,8 +168,8 @@ mod tests {
             assert_eq!(Operations::parse(patch.as_bytes()).map(|_| ()), Err(expected), "{patch}");
         }
         for patch in [r#"[{"op": "multiply", "path": "/a"}]"#, r#"[{"op": "add"}]"#, "[null]"] {
-            let refused = Operations::parse(patch.as_bytes()).map(|_| ());
-            assert!(matches!(refused, Err(Problem::Inapplicable(_))), "{patch}: {refused:?}");
+            let error = Operations::parse(patch.as_bytes()).map(|_| ());
+            assert!(matches!(error, Err(Problem::Inapplicable(_))), "{patch}: {error:?}");
         }
         assert!(Operations::parse(b"null").unwrap().is_empty());
         let mut target = json!({});
@@ -175,7 +178,7 @@ mod tests {
     }
 
     #[test]
-    fn a_field_that_is_not_there_is_null() {
+    fn missing_field_tests_as_null() {
         let patch = br#"[{"op":"test","path":"/metadata/finalizers","value":null},
             {"op":"add","path":"/metadata/finalizers","value":["a"]}]"#;
         let patch = Operations::parse(patch).unwrap();
@@ -195,19 +198,19 @@ mod tests {
             Operations::parse(&patch).unwrap()
         };
         let mut target = json!({"a": ["x".repeat(100)]});
-        let refused = copies("/a", "/a/-", 60).apply(&mut target).unwrap_err();
-        let Problem::Malformed(text) = refused else { panic!("{refused:?}") };
+        let error = copies("/a", "/a/-", 60).apply(&mut target).unwrap_err();
+        let Problem::Malformed(text) = error else { panic!("{error:?}") };
         assert!(
             text.starts_with("Unable to copy, the accumulated size increase of copy is ") || text.contains("nested")
         );
         let mut target = json!({"a": {"text": "x".repeat(200_000)}, "list": []});
-        let refused = copies("/a", "/list/-", 60).apply(&mut target).unwrap_err();
-        assert!(format!("{refused:?}").contains("exceeding the limit 3145728"), "{refused:?}");
+        let error = copies("/a", "/list/-", 60).apply(&mut target).unwrap_err();
+        assert!(format!("{error:?}").contains("exceeding the limit 3145728"), "{error:?}");
         assert!(target["list"].as_array().unwrap().len() < 17);
     }
 
     #[test]
-    fn nothing_nests_deeper_than_what_can_be_parsed() {
+    fn nesting_is_limited_to_parser_depth() {
         let mut target = json!({"a": {}});
         let operations: Vec<Value> = (0..1_000).map(|_| json!({"op": "copy", "from": "/a", "path": "/a/a"})).collect();
         let patch = Operations::parse(&serde_json::to_vec(&operations).unwrap()).unwrap();
@@ -216,9 +219,9 @@ mod tests {
     }
 
     #[test]
-    fn an_operation_that_fails_has_its_own_number() {
+    fn failed_operation_reports_its_index() {
         let patch = br#"[{"op":"add","path":"/a","value":1},{"op":"remove","path":"/nowhere"}]"#;
-        let refused = Operations::parse(patch).unwrap().apply(&mut json!({})).unwrap_err();
-        assert!(format!("{refused:?}").contains("'/1'"), "{refused:?}");
+        let error = Operations::parse(patch).unwrap().apply(&mut json!({})).unwrap_err();
+        assert!(format!("{error:?}").contains("'/1'"), "{error:?}");
     }
 }

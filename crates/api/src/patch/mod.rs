@@ -8,7 +8,7 @@ mod three_way;
 use serde_json::{Map, Value};
 use squall_proto::schema::Message;
 
-use crate::decode::word_of;
+use crate::decode::go_json_type;
 use crate::error::Error;
 
 pub use three_way::three_way;
@@ -72,16 +72,16 @@ impl Patch {
             return json::Operations::parse(bytes).map(Self::Json);
         }
         // Kubernetes omits the "error decoding patch" prefix only for a strategic merge patch.
-        let refused = |problem: String| match patch_type {
+        let to_problem = |problem: String| match patch_type {
             PatchType::Strategic => Problem::Malformed(problem),
-            PatchType::Json | PatchType::Merge => undecodable(&problem),
+            PatchType::Json | PatchType::Merge => decode_error(&problem),
         };
-        match (parsed(bytes).map_err(refused)?, patch_type) {
+        match (parse_json(bytes).map_err(to_problem)?, patch_type) {
             (document @ Value::Object(_), PatchType::Merge) => Ok(Self::Merge(document)),
             (document @ Value::Object(_), _) => Ok(Self::Strategic(document)),
             (Value::Null, PatchType::Merge) => Err(Problem::Malformed("Invalid JSON Patch".to_owned())),
             (Value::Null, _) => Ok(Self::Strategic(Value::Object(Map::new()))),
-            (other, _) => Err(refused(mismatched(&other, "value of type map[string]interface {}"))),
+            (other, _) => Err(to_problem(type_mismatch(&other, "value of type map[string]interface {}"))),
         }
     }
 
@@ -104,18 +104,18 @@ impl Patch {
     }
 }
 
-fn undecodable(problem: &str) -> Problem {
+fn decode_error(problem: &str) -> Problem {
     Problem::Malformed(format!("error decoding patch: {problem}"))
 }
 
-fn parsed(bytes: &[u8]) -> Result<Value, String> {
+fn parse_json(bytes: &[u8]) -> Result<Value, String> {
     serde_json::from_slice(bytes)
         .map_err(|error| if error.is_eof() { "unexpected end of JSON input".to_owned() } else { error.to_string() })
 }
 
 /// Returns Go's message for a JSON value that does not match the expected patch type.
-fn mismatched(found: &Value, wanted: &str) -> String {
-    format!("json: cannot unmarshal {} into Go {wanted}", word_of(found))
+fn type_mismatch(found: &Value, expected: &str) -> String {
+    format!("json: cannot unmarshal {} into Go {expected}", go_json_type(found))
 }
 
 #[cfg(test)]
@@ -123,7 +123,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_document_to_merge_is_an_object() {
+    fn merge_patch_must_be_object() {
         let parse = |patch_type, text: &str| match Patch::parse(patch_type, text.as_bytes()) {
             Ok(patch) => format!("{patch:?}"),
             Err(Problem::Malformed(text) | Problem::Inapplicable(text)) => text,

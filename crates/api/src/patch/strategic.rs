@@ -20,13 +20,13 @@ pub(super) type Schema = Option<&'static Message>;
 
 /// How a list merges.
 #[derive(Clone, Copy)]
-pub(super) enum Merging {
+pub(super) enum ListMerge {
     /// The list is replaced.
-    Not,
+    Replace,
     /// Strings and numbers merge by value.
-    Values,
+    ByValue,
     /// Objects merge by this field.
-    By(&'static str),
+    ByKey(&'static str),
 }
 
 /// Applies a patch to a document.
@@ -103,13 +103,13 @@ pub(super) fn element(field: Option<&'static Field>) -> Schema {
     }
 }
 
-pub(super) fn merging(field: Option<&'static Field>) -> Merging {
+pub(super) fn merging(field: Option<&'static Field>) -> ListMerge {
     match field {
         Some(field) if field.shape == Shape::List && field.patch_strategy.contains(&"merge") => match field.merge_key {
-            "" => Merging::Values,
-            key => Merging::By(key),
+            "" => ListMerge::ByValue,
+            key => ListMerge::ByKey(key),
         },
-        _ => Merging::Not,
+        _ => ListMerge::Replace,
     }
 }
 
@@ -119,10 +119,10 @@ fn retain_keys(target: &mut Object, patch: &mut Object) -> Result<(), Problem> {
     let keys: Option<HashSet<&str>> = directive.as_array().and_then(|keys| keys.iter().map(Value::as_str).collect());
     let Some(keys) = keys else { return malformed("$retainKeys must be a list of names") };
     // Kubernetes: a field that the patch removes need not be listed. kubectl sends both for the old member of a union.
-    let is_strange =
+    let is_unlisted =
         |(key, value): &(&String, &Value)| !value.is_null() && !key.starts_with('$') && !keys.contains(key.as_str());
-    if let Some((stranger, _)) = patch.iter().find(is_strange) {
-        return malformed(format!("{stranger:?} is set but not listed in $retainKeys"));
+    if let Some((unlisted, _)) = patch.iter().find(is_unlisted) {
+        return malformed(format!("{unlisted:?} is set but not listed in $retainKeys"));
     }
     target.retain(|key, _| keys.contains(key.as_str()));
     Ok(())
@@ -146,7 +146,7 @@ fn set_orders(target: &mut Object, patch: &mut Object, schema: Schema) -> Result
                 continue;
             }
         };
-        follows(new.as_deref().unwrap_or_default(), &order, merging)?;
+        check_order(new.as_deref().unwrap_or_default(), &order, merging)?;
         let old = target.get(name).and_then(Value::as_array).cloned();
         let merged = match (old.clone(), new) {
             (None, None) => continue,
@@ -160,7 +160,7 @@ fn set_orders(target: &mut Object, patch: &mut Object, schema: Schema) -> Result
 }
 
 /// Checks that the elements of a list are in the order that the patch specifies.
-fn follows(list: &[Value], order: &[Value], merging: Merging) -> Result<(), Problem> {
+fn check_order(list: &[Value], order: &[Value], merging: ListMerge) -> Result<(), Problem> {
     let mut rest = order.iter();
     let kept = list.iter().filter(|item| item.get(PATCH).is_none());
     for item in kept {
@@ -178,18 +178,18 @@ fn follows(list: &[Value], order: &[Value], merging: Merging) -> Result<(), Prob
 fn merge_list(
     old: Vec<Value>,
     new: Vec<Value>,
-    merging: Merging,
+    merging: ListMerge,
     field: Option<&'static Field>,
 ) -> Result<Vec<Value>, Problem> {
     match merging {
-        Merging::Not => Ok(clean_list(new)),
-        Merging::Values => {
+        ListMerge::Replace => Ok(clean_list(new)),
+        ListMerge::ByValue => {
             let mut known: HashSet<&Value> = old.iter().collect();
             let added: Vec<Value> = new.iter().filter(|value| known.insert(value)).cloned().collect();
             let merged = old.iter().cloned().chain(added).collect();
             Ok(ordered(merged, &new, &old, merging))
         }
-        Merging::By(key) => merge_objects(old, new, key, field),
+        ListMerge::ByKey(key) => merge_objects(old, new, key, field),
     }
 }
 
@@ -199,7 +199,7 @@ fn merge_objects(
     key: &'static str,
     field: Option<&'static Field>,
 ) -> Result<Vec<Value>, Problem> {
-    let merging = Merging::By(key);
+    let merging = ListMerge::ByKey(key);
     let (mut kept, mut deleted, mut replaced) = (Vec::new(), HashSet::new(), false);
     for item in new {
         match item.get(PATCH).map(|directive| directive.as_str().unwrap_or_default().to_owned()) {
@@ -219,9 +219,9 @@ fn merge_objects(
     }
     let mut merged: Vec<Value> =
         old.iter().filter(|item| identity(item, merging).is_none_or(|name| !deleted.contains(name))).cloned().collect();
-    let mut places: HashMap<Value, usize> = HashMap::new();
-    for (place, item) in merged.iter().enumerate() {
-        identity(item, merging).map(|name| places.entry(name.clone()).or_insert(place));
+    let mut indexes: HashMap<Value, usize> = HashMap::new();
+    for (index, item) in merged.iter().enumerate() {
+        identity(item, merging).map(|name| indexes.entry(name.clone()).or_insert(index));
     }
     for item in &kept {
         let Value::Object(patch) = item else {
@@ -230,10 +230,10 @@ fn merge_objects(
         let Some(name) = patch.get(key) else {
             return malformed(format!("map: {item} does not contain declared merge key: {key}"));
         };
-        match places.get(name).and_then(|place| merged.get_mut(*place)) {
+        match indexes.get(name).and_then(|index| merged.get_mut(*index)) {
             Some(Value::Object(target)) => merge_object(target, patch.clone(), element(field))?,
             _ => {
-                places.insert(name.clone(), merged.len());
+                indexes.insert(name.clone(), merged.len());
                 merged.push(without_directives(item.clone()));
             }
         }
@@ -243,14 +243,14 @@ fn merge_objects(
 
 /// Orders a merged list like Kubernetes: the elements in the patch follow the patch's order, and the others keep their
 /// order from the server.
-fn ordered(merged: Vec<Value>, order: &[Value], server: &[Value], merging: Merging) -> Vec<Value> {
-    let (order, server) = (places(order, merging), places(server, merging));
-    let place = |places: &HashMap<&Value, usize>, item: &Value| places.get(identity(item, merging)?).copied();
+fn ordered(merged: Vec<Value>, order: &[Value], server: &[Value], merging: ListMerge) -> Vec<Value> {
+    let (order, server) = (indexes(order, merging), indexes(server, merging));
+    let index_of = |positions: &HashMap<&Value, usize>, item: &Value| positions.get(identity(item, merging)?).copied();
     let (mut named, mut others): (Vec<Value>, Vec<Value>) =
-        merged.into_iter().partition(|item| place(&order, item).is_some());
-    named.sort_by_key(|item| place(&order, item));
-    others.sort_by_key(|item| place(&server, item));
-    let before = |left: &Value, right: &Value| match (place(&server, left), place(&server, right)) {
+        merged.into_iter().partition(|item| index_of(&order, item).is_some());
+    named.sort_by_key(|item| index_of(&order, item));
+    others.sort_by_key(|item| index_of(&server, item));
+    let before = |left: &Value, right: &Value| match (index_of(&server, left), index_of(&server, right)) {
         (Some(left), Some(right)) => left < right,
         _ => false,
     };
@@ -270,23 +270,23 @@ fn ordered(merged: Vec<Value>, order: &[Value], server: &[Value], merging: Mergi
 }
 
 /// Returns the value that identifies an element, or `None` if it lacks the merge key.
-fn identity(item: &Value, merging: Merging) -> Option<&Value> {
+fn identity(item: &Value, merging: ListMerge) -> Option<&Value> {
     match merging {
-        Merging::By(key) => item.get(key),
-        Merging::Values | Merging::Not => Some(item),
+        ListMerge::ByKey(key) => item.get(key),
+        ListMerge::ByValue | ListMerge::Replace => Some(item),
     }
 }
 
 /// Returns the first index of each element. The map avoids quadratic comparisons on long untrusted lists.
-fn places(list: &[Value], merging: Merging) -> HashMap<&Value, usize> {
-    let mut places = HashMap::new();
-    for (place, item) in list.iter().enumerate() {
-        identity(item, merging).map(|identity| places.entry(identity).or_insert(place));
+fn indexes(list: &[Value], merging: ListMerge) -> HashMap<&Value, usize> {
+    let mut indexes = HashMap::new();
+    for (index, item) in list.iter().enumerate() {
+        identity(item, merging).map(|identity| indexes.entry(identity).or_insert(index));
     }
-    places
+    indexes
 }
 
-fn same(one: &Value, other: &Value, merging: Merging) -> bool {
+fn same(one: &Value, other: &Value, merging: ListMerge) -> bool {
     identity(one, merging).is_some_and(|identified| identity(other, merging) == Some(identified))
 }
 
@@ -344,7 +344,7 @@ mod tests {
     }
 
     #[test]
-    fn an_element_is_deleted_and_a_list_replaced_by_directive() {
+    fn patch_directive_deletes_element_or_replaces_list() {
         let target = || containers(json!([{"name": "a"}, {"name": "b"}]));
         let delete = containers(json!([{"name": "a", "$patch": "delete"}]));
         assert_eq!(patched(target(), &delete).unwrap(), containers(json!([{"name": "b"}])));
@@ -353,7 +353,7 @@ mod tests {
     }
 
     #[test]
-    fn the_patch_may_give_the_order() {
+    fn set_element_order_directive_orders_list() {
         let target = containers(json!([{"name": "a"}, {"name": "b"}, {"name": "c"}]));
         let patch = json!({"spec": {"template": {"spec": {
             "$setElementOrder/containers": [{"name": "c"}, {"name": "a"}],
@@ -366,15 +366,15 @@ mod tests {
     }
 
     #[test]
-    fn retained_keys_are_the_only_ones_left() {
+    fn retain_keys_drops_unlisted_fields() {
         let target = json!({"spec": {"strategy": {"type": "RollingUpdate", "rollingUpdate": {"maxSurge": 1}}}});
         let patch = json!({"spec": {"strategy": {"$retainKeys": ["type"], "type": "Recreate"}}});
         assert_eq!(patched(target.clone(), &patch).unwrap(), json!({"spec": {"strategy": {"type": "Recreate"}}}));
         let by_kubectl = json!({"spec": {"strategy":
             {"$retainKeys": ["type"], "type": "Recreate", "rollingUpdate": null}}});
         assert_eq!(patched(target.clone(), &by_kubectl).unwrap(), json!({"spec": {"strategy": {"type": "Recreate"}}}));
-        let strange = json!({"spec": {"strategy": {"$retainKeys": ["type"], "rollingUpdate": {"maxSurge": 2}}}});
-        assert!(patched(target, &strange).is_err());
+        let unlisted = json!({"spec": {"strategy": {"$retainKeys": ["type"], "rollingUpdate": {"maxSurge": 2}}}});
+        assert!(patched(target, &unlisted).is_err());
         let volumes = |value: Value| json!({"spec": {"template": {"spec": {"volumes": [value]}}}});
         let switched = volumes(json!({"$retainKeys": ["name", "configMap"], "name": "d", "emptyDir": null,
             "configMap": {"name": "c"}}));
@@ -405,7 +405,7 @@ mod tests {
     }
 
     #[test]
-    fn a_patch_that_makes_no_sense_is_refused() {
+    fn malformed_patch_is_rejected() {
         for patch in [
             json!({"$patch": "explode"}),
             json!({"spec": {"$retainKeys": 3}}),

@@ -9,7 +9,7 @@ use squall_proto::schema::{Field, Message};
 use crate::kinds::Kind;
 
 use super::strategic::{
-    DELETE_FROM, Merging, Object, PATCH, RETAIN_KEYS, SET_ORDER, Schema, element, merging, replaces,
+    DELETE_FROM, ListMerge, Object, PATCH, RETAIN_KEYS, SET_ORDER, Schema, element, merging, replaces,
 };
 
 /// Returns the patch that deletes from `current` the fields that `original` had and `modified` no longer has, and sets
@@ -70,19 +70,19 @@ fn nested(original: &Value, modified: &Object, current: &Object, field: Option<&
 fn lists(patch: &mut Object, key: &str, lists: [&[Value]; 3], field: Option<&'static Field>) {
     let [original, modified, current] = lists;
     match merging(field) {
-        Merging::By(name) if lists.iter().all(|list| are_distinct(list, name)) => {
+        ListMerge::ByKey(name) if lists.iter().all(|list| are_distinct(list, name)) => {
             by_key(patch, key, lists, name, field);
         }
-        Merging::By(_) if !is_there(original, modified, current) => {
+        ListMerge::ByKey(_) if !is_up_to_date(original, modified, current) => {
             // The elements are not distinct, so the directive replaces the whole list.
             let directive = json!({PATCH: "replace"});
             patch.insert(key.to_owned(), modified.iter().cloned().chain([directive]).collect());
         }
-        Merging::Values => values(patch, key, lists),
-        Merging::Not if !is_there(original, modified, current) => {
+        ListMerge::ByValue => values(patch, key, lists),
+        ListMerge::Replace if !is_up_to_date(original, modified, current) => {
             patch.insert(key.to_owned(), modified.into());
         }
-        Merging::By(_) | Merging::Not => {}
+        ListMerge::ByKey(_) | ListMerge::Replace => {}
     }
 }
 
@@ -95,19 +95,19 @@ fn are_distinct(list: &[Value], name: &str) -> bool {
 
 /// Returns whether the live value of an atomic list is already up to date. If the same list was applied before, the
 /// live elements may have additional defaulted fields.
-fn is_there(original: &[Value], modified: &[Value], current: &[Value]) -> bool {
+fn is_up_to_date(original: &[Value], modified: &[Value], current: &[Value]) -> bool {
     modified == current || (original == modified && covers(&current.into(), &modified.into()))
 }
 
-fn covers(live: &Value, wanted: &Value) -> bool {
-    match (live, wanted) {
-        (Value::Object(live), Value::Object(wanted)) => {
-            wanted.iter().all(|(key, value)| live.get(key).map_or(value.is_null(), |live| covers(live, value)))
+fn covers(live: &Value, desired: &Value) -> bool {
+    match (live, desired) {
+        (Value::Object(live), Value::Object(desired)) => {
+            desired.iter().all(|(key, value)| live.get(key).map_or(value.is_null(), |live| covers(live, value)))
         }
-        (Value::Array(live), Value::Array(wanted)) => {
-            live.len() == wanted.len() && live.iter().zip(wanted).all(|(live, wanted)| covers(live, wanted))
+        (Value::Array(live), Value::Array(desired)) => {
+            live.len() == desired.len() && live.iter().zip(desired).all(|(live, desired)| covers(live, desired))
         }
-        (live, wanted) => live == wanted,
+        (live, desired) => live == desired,
     }
 }
 
@@ -132,10 +132,10 @@ fn by_key(patch: &mut Object, key: &str, lists: [&[Value]; 3], name: &'static st
             changes.push(Value::Object(inner));
         }
     }
-    let gone = original.iter().filter(|item| find(modified, item).is_none() && find(current, item).is_some());
-    changes.extend(gone.map(|item| json!({name: item.get(name), PATCH: "delete"})));
-    let places: Vec<usize> = modified.iter().filter_map(|item| find(current, item)).collect();
-    if !changes.is_empty() || !places.is_sorted() {
+    let removed = original.iter().filter(|item| find(modified, item).is_none() && find(current, item).is_some());
+    changes.extend(removed.map(|item| json!({name: item.get(name), PATCH: "delete"})));
+    let positions: Vec<usize> = modified.iter().filter_map(|item| find(current, item)).collect();
+    if !changes.is_empty() || !positions.is_sorted() {
         patch.insert(format!("{SET_ORDER}{key}"), modified.iter().map(identity).collect());
     }
     if !changes.is_empty() {
@@ -146,16 +146,16 @@ fn by_key(patch: &mut Object, key: &str, lists: [&[Value]; 3], name: &'static st
 /// Adds the patch of a list of strings or numbers, which merges by value.
 fn values(patch: &mut Object, key: &str, [original, modified, current]: [&[Value]; 3]) {
     let new: Vec<Value> = modified.iter().filter(|value| !current.contains(value)).cloned().collect();
-    let is_gone = |value: &&Value| !modified.contains(value) && current.contains(value);
-    let gone: Vec<Value> = original.iter().filter(is_gone).cloned().collect();
-    if !new.is_empty() || !gone.is_empty() {
+    let is_removed = |value: &&Value| !modified.contains(value) && current.contains(value);
+    let removed: Vec<Value> = original.iter().filter(is_removed).cloned().collect();
+    if !new.is_empty() || !removed.is_empty() {
         patch.insert(format!("{SET_ORDER}{key}"), modified.into());
     }
     if !new.is_empty() {
         patch.insert(key.to_owned(), new.into());
     }
-    if !gone.is_empty() {
-        patch.insert(format!("{DELETE_FROM}{key}"), gone.into());
+    if !removed.is_empty() {
+        patch.insert(format!("{DELETE_FROM}{key}"), removed.into());
     }
 }
 
@@ -180,7 +180,7 @@ mod tests {
     }
 
     #[test]
-    fn a_container_that_another_added_stays_and_one_that_was_applied_goes() {
+    fn foreign_container_is_kept_and_unapplied_container_is_deleted() {
         let original = pod(json!({"containers": [{"name": "a", "image": "a:1"}, {"name": "b"}]}));
         let modified = pod(json!({"containers": [{"name": "a", "image": "a:2"}]}));
         let current = pod(
@@ -197,7 +197,7 @@ mod tests {
     }
 
     #[test]
-    fn of_a_strategy_only_what_is_applied_stays() {
+    fn union_retains_only_applied_fields() {
         let current = json!({"spec": {"strategy": {"type": "RollingUpdate", "rollingUpdate": {"maxSurge": 1}}}});
         let modified = json!({"spec": {"strategy": {"type": "Recreate"}}});
         let (patch, result) = applied(&json!({}), &modified, &current);
@@ -215,7 +215,7 @@ mod tests {
     }
 
     #[test]
-    fn a_list_that_does_not_merge_is_left_alone_only_as_it_was_applied() {
+    fn atomic_list_is_unchanged_only_if_applied_before() {
         let tolerations = |list: Value| pod(json!({"tolerations": list}));
         let (long, short) = (json!([{"key": "x", "operator": "Exists"}]), json!([{"key": "x"}]));
         let (patch, _) = applied(&tolerations(short.clone()), &tolerations(short.clone()), &tolerations(long.clone()));
@@ -225,7 +225,7 @@ mod tests {
     }
 
     #[test]
-    fn elements_of_one_name_are_replaced_together() {
+    fn list_with_duplicate_keys_is_replaced() {
         let ports =
             |list: Value| json!({"spec": {"template": {"spec": {"containers": [{"name": "a", "ports": list}]}}}});
         let modified =
@@ -235,7 +235,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_longer_applied_goes_only_if_it_is_there() {
+    fn unapplied_field_is_deleted_only_if_present() {
         let original = json!({"metadata": {"labels": {"a": "1", "gone": "1", "b": "1"}}});
         let modified = json!({"metadata": {"labels": {"a": "1", "b": null}}});
         let current = json!({"metadata": {"labels": {"a": "1", "b": "1"}}});
@@ -280,14 +280,14 @@ mod tests {
 
     proptest! {
         #[test]
-        fn everything_applied_is_there_and_nothing_else_is_lost(
+        fn apply_sets_all_fields_and_preserves_others(
             original in containers(), modified in containers(), current in containers(),
         ) {
             let spec = |list: &Value| pod(json!({"containers": list}));
             let (_, result) = applied(&spec(&original), &spec(&modified), &spec(&current));
             let list = &result["spec"]["template"]["spec"]["containers"];
-            let (original, wanted, live, result) = (by_name(&original), by_name(&modified), by_name(&current), by_name(list));
-            for (name, container) in &wanted {
+            let (original, desired, live, result) = (by_name(&original), by_name(&modified), by_name(&current), by_name(list));
+            for (name, container) in &desired {
                 let found = &result[name];
                 if let Some(image) = container.get("image") {
                     prop_assert_eq!(&found["image"], image);
@@ -297,7 +297,7 @@ mod tests {
                 let env = by_name(&found["env"]);
                 prop_assert!(by_name(&container["env"]).keys().all(|variable| env.contains_key(variable)));
             }
-            for name in live.keys().filter(|name| !wanted.contains_key(*name)) {
+            for name in live.keys().filter(|name| !desired.contains_key(*name)) {
                 prop_assert_eq!(result.contains_key(name), !original.contains_key(name), "{}", name);
             }
             let names = |list: &Value| list.as_array().unwrap().iter().map(|item| item["name"].clone()).collect::<Vec<_>>();

@@ -47,8 +47,8 @@ fn starts(text: &str) -> Result<Starts, String> {
             crate::duration::parse(every).map_err(|problem| format!("failed to parse duration {text}: {problem}"))?;
         return Ok(Starts::Every(i64::try_from(every.as_secs()).unwrap_or(i64::MAX).max(1)));
     }
-    let text = match DESCRIPTORS.iter().find(|(word, _)| *word == text) {
-        Some((_, meaning)) => *meaning,
+    let text = match DESCRIPTORS.iter().find(|(descriptor, _)| *descriptor == text) {
+        Some((_, expansion)) => *expansion,
         None if text.starts_with('@') => return Err(format!("unrecognized descriptor: {text}")),
         None => text,
     };
@@ -144,7 +144,7 @@ mod tests {
     use super::Schedule;
 
     #[test]
-    fn schedules_are_understood_or_refused() {
+    fn parse_accepts_valid_and_rejects_invalid_schedules() {
         for good in [
             "* * * * *",
             "*/5 0-6 1,15 jan-MAR sun",

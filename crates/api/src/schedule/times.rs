@@ -11,7 +11,7 @@ use super::syntax::bit;
 
 const MINUTE: i64 = 60;
 /// How many years ahead to search for the next start.
-const YEARS: i16 = 5;
+const MAX_SEARCH_YEARS: i16 = 5;
 
 /// When a CronJob starts its Jobs.
 #[derive(Debug, Clone, PartialEq)]
@@ -96,7 +96,7 @@ impl Fields {
         }
         let minute = after.as_second().div_euclid(MINUTE).checked_add(1)?;
         let mut time = Timestamp::from_second(minute.checked_mul(MINUTE)?).ok()?;
-        let last_year = zone.to_datetime(time).year().checked_add(YEARS)?;
+        let last_year = zone.to_datetime(time).year().checked_add(MAX_SEARCH_YEARS)?;
         loop {
             let local = zone.to_datetime(time);
             if local.year() > last_year {
@@ -114,8 +114,8 @@ impl Fields {
                 return Some(time);
             }
             let later = minutes_later(time, minutes)?;
-            let is_even = zone.to_offset(later) == zone.to_offset(time);
-            time = if is_even { later } else { minutes_later(time, 1)? };
+            let same_offset = zone.to_offset(later) == zone.to_offset(time);
+            time = if same_offset { later } else { minutes_later(time, 1)? };
         }
     }
 
@@ -149,13 +149,13 @@ mod tests {
     use jiff::tz::TimeZoneDatabase;
 
     /// A schedule field and the predicate that it stands for.
-    type Meaning = (&'static str, fn(i64) -> bool);
+    type FieldCase = (&'static str, fn(i64) -> bool);
 
-    const MINUTES: [Meaning; 3] =
+    const MINUTES: [FieldCase; 3] =
         [("*", |_| true), ("1-59/29", |m| m == 1 || m == 30 || m == 59), ("15,45", |m| m % 30 == 15)];
-    const HOURS: [Meaning; 3] = [("*", |_| true), ("2", |h| h == 2), ("0,23", |h| h % 23 == 0)];
-    const DAYS: [Meaning; 2] = [("*", |_| true), ("4-9,29", |d| (4..10).contains(&d) || d == 29)];
-    const WEEKDAYS: [Meaning; 3] = [("?", |_| true), ("sun", |w| w == 0), ("SAT", |w| w == 6)];
+    const HOURS: [FieldCase; 3] = [("*", |_| true), ("2", |h| h == 2), ("0,23", |h| h % 23 == 0)];
+    const DAYS: [FieldCase; 2] = [("*", |_| true), ("4-9,29", |d| (4..10).contains(&d) || d == 29)];
+    const WEEKDAYS: [FieldCase; 3] = [("?", |_| true), ("sun", |w| w == 0), ("SAT", |w| w == 6)];
 
     /// The start times of three-day periods around clock changes.
     const CHANGES: [(&str, &str); 11] = [
@@ -197,10 +197,10 @@ mod tests {
     }
 
     #[test]
-    fn the_starts_are_those_that_a_look_at_each_minute_finds() {
-        for (name, begin) in CHANGES {
+    fn starts_match_brute_force_across_clock_changes() {
+        for (name, start) in CHANGES {
             let zone = TimeZoneDatabase::bundled().get(name).unwrap();
-            let time = |minute: i64| at(begin) + SignedDuration::from_mins(minute);
+            let time = |minute: i64| at(start) + SignedDuration::from_mins(minute);
             let minutes: Vec<_> =
                 (0..3 * 24 * 60).map(|minute| (time(minute), zone.to_datetime(time(minute)))).collect();
             for (minute, is_minute) in MINUTES {
@@ -224,7 +224,7 @@ mod tests {
     }
 
     #[test]
-    fn schedules_mean_what_cron_says() {
+    fn next_matches_cron_semantics() {
         for (text, after, next) in [
             ("@hourly", "2026-01-01T10:00:00Z", "2026-01-01T11:00:00Z"),
             ("@hourly", "2026-01-01T10:59:59.9Z", "2026-01-01T11:00:00Z"),
@@ -252,7 +252,7 @@ mod tests {
     }
 
     #[test]
-    fn an_interval_is_counted_from_the_last_start() {
+    fn interval_counts_from_last_start() {
         let schedule = Schedule::parse("@every 7m").unwrap();
         let (last, now) = (at("2026-01-01T00:00:30Z"), at("2026-01-01T01:00:00Z"));
         assert_eq!(schedule.latest(last, now), Some(at("2026-01-01T00:56:30Z")));
@@ -270,7 +270,7 @@ mod tests {
     }
 
     #[test]
-    fn no_time_is_out_of_reach() {
+    fn extreme_timestamps_do_not_overflow() {
         let schedule = Schedule::parse("* * * * *").unwrap();
         assert_eq!(schedule.next(Timestamp::MAX), None);
         assert!(schedule.latest(Timestamp::MIN, Timestamp::MAX).is_some());

@@ -20,25 +20,25 @@ pub fn check(value: &Value, schema: &Schema, path: &Path, errors: &mut Errors) {
 /// Kubernetes calls this `CRDValidationRatcheting`.
 pub fn check_change(value: &Value, old: Option<&Value>, schema: &Schema, path: &Path, errors: &mut Errors) {
     let mut found = Vec::new();
-    Place { name: String::new() }.value(value, old, schema, &mut found);
+    Validator { name: String::new() }.value(value, old, schema, &mut found);
     for problem in found {
         problem.report(path, errors);
     }
 }
 
 /// The maximum number of findings for one value, which keeps the errors from outgrowing the value.
-const MAX_FOUND: usize = 256;
+const MAX_FINDINGS: usize = 256;
 /// The maximum length of a field path in an error, in bytes. Clients can send keys of any length.
-const LONGEST_NAME: usize = 1024;
+const MAX_PATH_LEN: usize = 1024;
 
 /// Truncates a path to [`MAX_PATH_LEN`] bytes.
-pub(super) fn shortened(name: &str) -> String {
-    let end = (0..=LONGEST_NAME.min(name.len())).rev().find(|end| name.is_char_boundary(*end)).unwrap_or(0);
+pub(super) fn truncate_path(name: &str) -> String {
+    let end = (0..=MAX_PATH_LEN.min(name.len())).rev().find(|end| name.is_char_boundary(*end)).unwrap_or(0);
     name.get(..end).unwrap_or_default().to_owned()
 }
 
 /// A violation that has not been converted to a field error yet.
-struct Found {
+struct Finding {
     name: String,
     problem: Problem,
 }
@@ -61,13 +61,13 @@ enum Problem {
     TooLong(u64),
     TooMany {
         count: usize,
-        most: u64,
+        max: u64,
     },
     /// An error that is not attached to a field.
-    Whole(String),
+    Unattached(String),
 }
 
-impl Found {
+impl Finding {
     fn report(self, base: &Path, errors: &mut Errors) {
         let name = self.name.trim_start_matches('.');
         let path = if name.is_empty() { base.clone() } else { base.child(name) };
@@ -79,26 +79,26 @@ impl Found {
                 let allowed: Vec<&str> = allowed.iter().map(String::as_str).collect();
                 errors.not_supported(&path, &value, &allowed);
             }
-            Problem::TooLong(most) => {
-                let bytes = if most == 1 { "byte" } else { "bytes" };
-                errors.too_long(&path, &format!("may not be more than {most} {bytes}"));
+            Problem::TooLong(max) => {
+                let bytes = if max == 1 { "byte" } else { "bytes" };
+                errors.too_long(&path, &format!("may not be more than {max} {bytes}"));
             }
-            Problem::TooMany { count, most } => {
-                errors.too_many(&path, count, usize::try_from(most).unwrap_or(usize::MAX));
+            Problem::TooMany { count, max } => {
+                errors.too_many(&path, count, usize::try_from(max).unwrap_or(usize::MAX));
             }
-            Problem::Whole(message) => errors.invalid(base, &"", &message),
+            Problem::Unattached(message) => errors.invalid(base, &"", &message),
         }
     }
 }
 
 /// Walks a value and tracks the current field path.
-struct Place {
+struct Validator {
     /// The path relative to the root, such as `spec.list[0]`.
     name: String,
 }
 
-impl Place {
-    fn value(&mut self, value: &Value, old: Option<&Value>, schema: &Schema, found: &mut Vec<Found>) {
+impl Validator {
+    fn value(&mut self, value: &Value, old: Option<&Value>, schema: &Schema, found: &mut Vec<Finding>) {
         if old == Some(value) {
             return;
         }
@@ -119,21 +119,21 @@ impl Place {
         }
     }
 
-    fn check_type(&self, value: &Value, schema: &Schema, found: &mut Vec<Found>) {
+    fn check_type(&self, value: &Value, schema: &Schema, found: &mut Vec<Finding>) {
         if schema.types.is_empty()
             || (value.is_null() && schema.nullable)
-            || schema.types.iter().any(|of| of.fits(value))
+            || schema.types.iter().any(|of| of.matches(value))
         {
             return;
         }
-        let wanted: Vec<&str> = schema.types.iter().map(|wanted| wanted.name()).collect();
-        let is = type_name(value);
-        let message = format!("{} must be of type {}: {is:?}", self.in_body(), wanted.join(","));
-        self.add(found, Problem::Type { found: is, message });
+        let expected: Vec<&str> = schema.types.iter().map(|expected| expected.name()).collect();
+        let actual = type_name(value);
+        let message = format!("{} must be of type {}: {actual:?}", self.in_body(), expected.join(","));
+        self.add(found, Problem::Type { found: actual, message });
     }
 
-    fn check_values(&self, value: &Value, limits: &Limits, found: &mut Vec<Found>) {
-        let is_full = found.len() >= MAX_FOUND;
+    fn check_values(&self, value: &Value, limits: &Limits, found: &mut Vec<Finding>) {
+        let is_full = found.len() >= MAX_FINDINGS;
         if is_full || limits.values.is_empty() || limits.values.iter().any(|allowed| is_same(allowed, value)) {
             return;
         }
@@ -142,73 +142,80 @@ impl Place {
         self.add(found, Problem::NotSupported { value: value.clone(), allowed });
     }
 
-    fn check_text(&self, text: &str, value: &Value, schema: &Schema, found: &mut Vec<Found>) {
+    fn check_text(&self, text: &str, value: &Value, schema: &Schema, found: &mut Vec<Finding>) {
         let limits = &schema.limits;
         let length = u64::try_from(text.chars().count()).unwrap_or(u64::MAX);
-        if let Some(most) = limits.max_length.filter(|most| length > *most) {
-            self.add(found, Problem::TooLong(most));
+        if let Some(max) = limits.max_length.filter(|max| length > *max) {
+            self.add(found, Problem::TooLong(max));
         }
-        if let Some(least) = limits.min_length.filter(|least| length < *least) {
-            self.invalid(found, value, &format!("should be at least {least} chars long"));
+        if let Some(min) = limits.min_length.filter(|min| length < *min) {
+            self.invalid(found, value, &format!("should be at least {min} chars long"));
         }
         if let Some(pattern) = limits.pattern.as_ref().filter(|pattern| !pattern.regex.is_match(text)) {
             self.invalid(found, value, &format!("should match '{}'", pattern.text));
         }
         let is_text = schema.types.is_empty() || schema.types.contains(&Type::String);
-        if is_text && !formats::is(&limits.format, text) {
+        if is_text && !formats::is_valid(&limits.format, text) {
             self.invalid(found, value, &format!("must be of type {}: {text:?}", limits.format));
         }
     }
 
-    fn check_number(&self, value: &Value, schema: &Schema, found: &mut Vec<Found>) {
+    fn check_number(&self, value: &Value, schema: &Schema, found: &mut Vec<Finding>) {
         let limits = &schema.limits;
         let Some(number) = value.as_f64() else { return };
         if let Some(problem) = multiple_of(value, number, limits.multiple_of) {
             match problem {
-                Factor::None(factor) => {
-                    let place = self.name.trim_start_matches('.');
-                    let message = format!("factor MultipleOf declared for {place} must be positive: {factor}");
+                MultipleOfError::InvalidFactor(factor) => {
+                    let field_path = self.name.trim_start_matches('.');
+                    let message = format!("factor MultipleOf declared for {field_path} must be positive: {factor}");
                     self.add(found, Problem::Value { value: factor.into(), message });
                 }
-                Factor::Of(factor) => self.invalid(found, value, &format!("should be a multiple of {factor}")),
+                MultipleOfError::NotMultiple(factor) => {
+                    self.invalid(found, value, &format!("should be a multiple of {factor}"))
+                }
             }
         }
-        if let Some(Bound { value: most, exclusive }) = limits.maximum
-            && (number > most || (exclusive && number >= most))
+        if let Some(Bound { value: max, exclusive }) = limits.maximum
+            && (number > max || (exclusive && number >= max))
         {
-            let words = if exclusive { "less than" } else { "less than or equal to" };
-            self.invalid(found, value, &format!("should be {words} {most}"));
+            let comparison = if exclusive { "less than" } else { "less than or equal to" };
+            self.invalid(found, value, &format!("should be {comparison} {max}"));
         }
-        if let Some(Bound { value: least, exclusive }) = limits.minimum
-            && (number < least || (exclusive && number <= least))
+        if let Some(Bound { value: min, exclusive }) = limits.minimum
+            && (number < min || (exclusive && number <= min))
         {
-            let words = if exclusive { "greater than" } else { "greater than or equal to" };
-            self.invalid(found, value, &format!("should be {words} {least}"));
+            let comparison = if exclusive { "greater than" } else { "greater than or equal to" };
+            self.invalid(found, value, &format!("should be {comparison} {min}"));
         }
         let too_large = limits.format == "int32" && value.as_i64().is_none_or(|number| i32::try_from(number).is_err());
-        if schema.types == [Type::Integer] && (too_large || !Type::Integer.fits(value)) {
+        if schema.types == [Type::Integer] && (too_large || !Type::Integer.matches(value)) {
             let format = match limits.format.as_str() {
                 format @ ("int32" | "int64") => format!("with format {format}"),
                 _ => "(default format)".to_owned(),
             };
-            let place = self.name.trim_start_matches('.');
-            self.add(found, Problem::Whole(format!("Checked value must be of type integer {format} in {place}")));
+            let field_path = self.name.trim_start_matches('.');
+            self.add(
+                found,
+                Problem::Unattached(format!("Checked value must be of type integer {format} in {field_path}")),
+            );
         }
     }
 
-    fn check_items(&mut self, items: &[Value], old: Option<&Value>, schema: &Schema, found: &mut Vec<Found>) {
+    fn check_items(&mut self, items: &[Value], old: Option<&Value>, schema: &Schema, found: &mut Vec<Finding>) {
         if let Some(element) = schema.items.as_deref() {
-            let before = Elements::of(old, &schema.list);
+            let before = OldItems::of(old, &schema.list);
             for (index, item) in items.iter().enumerate() {
-                self.within(&format!("[{index}]"), |place| place.value(item, before.like(item), element, found));
+                self.within(&format!("[{index}]"), |validator| {
+                    validator.value(item, before.find_match(item), element, found)
+                });
             }
         }
         let count = u64::try_from(items.len()).unwrap_or(u64::MAX);
-        if let Some(least) = schema.limits.min_items.filter(|least| count < *least) {
-            self.invalid(found, &count.into(), &format!("should have at least {least} items"));
+        if let Some(min) = schema.limits.min_items.filter(|min| count < *min) {
+            self.invalid(found, &count.into(), &format!("should have at least {min} items"));
         }
-        if let Some(most) = schema.limits.max_items.filter(|most| count > *most) {
-            self.add(found, Problem::TooMany { count: items.len(), most });
+        if let Some(max) = schema.limits.max_items.filter(|max| count > *max) {
+            self.add(found, Problem::TooMany { count: items.len(), max });
         }
     }
 
@@ -217,22 +224,22 @@ impl Place {
         fields: &serde_json::Map<String, Value>,
         old: Option<&Value>,
         schema: &Schema,
-        found: &mut Vec<Found>,
+        found: &mut Vec<Finding>,
     ) {
         let limits = &schema.limits;
         let count = u64::try_from(fields.len()).unwrap_or(u64::MAX);
-        if let Some(least) = limits.min_properties.filter(|least| count < *least) {
-            self.invalid(found, &count.into(), &format!("should have at least {least} properties"));
+        if let Some(min) = limits.min_properties.filter(|min| count < *min) {
+            self.invalid(found, &count.into(), &format!("should have at least {min} properties"));
         }
-        if let Some(most) = limits.max_properties.filter(|most| count > *most) {
-            self.add(found, Problem::TooMany { count: fields.len(), most });
+        if let Some(max) = limits.max_properties.filter(|max| count > *max) {
+            self.add(found, Problem::TooMany { count: fields.len(), max });
         }
         let forbids = schema.additional.as_ref().is_some_and(|additional| !additional.allowed);
         for (name, value) in fields {
             match schema.field(name) {
                 Some(field) => {
                     let old = old.and_then(|old| old.get(name));
-                    self.within(&format!(".{name}"), |place| place.value(value, old, field, found));
+                    self.within(&format!(".{name}"), |validator| validator.value(value, old, field, found));
                 }
                 None if forbids => {
                     let message =
@@ -243,12 +250,12 @@ impl Place {
             }
         }
         for name in limits.required.iter().filter(|name| !fields.contains_key(*name)) {
-            self.within(&format!(".{name}"), |place| place.add(found, Problem::Required));
+            self.within(&format!(".{name}"), |validator| validator.add(found, Problem::Required));
         }
     }
 
-    fn check_alternatives(&mut self, value: &Value, limits: &Limits, found: &mut Vec<Found>) {
-        let mut tries = |schemas: &[Schema]| -> Vec<Vec<Found>> {
+    fn check_alternatives(&mut self, value: &Value, limits: &Limits, found: &mut Vec<Finding>) {
+        let mut validate_each = |schemas: &[Schema]| -> Vec<Vec<Finding>> {
             let attempt = |schema: &Schema| {
                 let mut found = Vec::new();
                 self.value(value, None, schema, &mut found);
@@ -256,12 +263,13 @@ impl Place {
             };
             schemas.iter().map(attempt).collect()
         };
-        let (any, one, all) = (tries(&limits.any_of), tries(&limits.one_of), tries(&limits.all_of));
-        let not = limits.not.as_deref().map(|schema| tries(std::slice::from_ref(schema)));
+        let (any, one, all) =
+            (validate_each(&limits.any_of), validate_each(&limits.one_of), validate_each(&limits.all_of));
+        let not = limits.not.as_deref().map(|schema| validate_each(std::slice::from_ref(schema)));
         let name = self.name.trim_start_matches('.').to_owned();
-        let valid = |tries: &[Vec<Found>]| tries.iter().filter(|found| found.is_empty()).count();
+        let valid = |validate_each: &[Vec<Finding>]| validate_each.iter().filter(|found| found.is_empty()).count();
         if !any.is_empty() && valid(&any) == 0 {
-            self.add(found, Problem::Whole(format!("{name:?} must validate at least one schema (anyOf)")));
+            self.add(found, Problem::Unattached(format!("{name:?} must validate at least one schema (anyOf)")));
             found.extend(any.into_iter().next().unwrap_or_default());
         }
         if !one.is_empty() && valid(&one) != 1 {
@@ -269,7 +277,10 @@ impl Place {
                 0 => "Found none valid".to_owned(),
                 count => format!("Found {count} valid alternatives"),
             };
-            self.add(found, Problem::Whole(format!("{name:?} must validate one and only one schema (oneOf). {why}")));
+            self.add(
+                found,
+                Problem::Unattached(format!("{name:?} must validate one and only one schema (oneOf). {why}")),
+            );
             if valid(&one) == 0 {
                 found.extend(one.into_iter().next().unwrap_or_default());
             }
@@ -277,14 +288,14 @@ impl Place {
         if valid(&all) < all.len() {
             let none = if valid(&all) == 0 { ". None validated" } else { "" };
             found.extend(all.into_iter().flatten());
-            self.add(found, Problem::Whole(format!("{name:?} must validate all the schemas (allOf){none}")));
+            self.add(found, Problem::Unattached(format!("{name:?} must validate all the schemas (allOf){none}")));
         }
         if not.is_some_and(|not| valid(&not) > 0) {
-            self.add(found, Problem::Whole(format!("{name:?} must not validate the schema (not)")));
+            self.add(found, Problem::Unattached(format!("{name:?} must not validate the schema (not)")));
         }
     }
 
-    fn invalid(&self, found: &mut Vec<Found>, value: &Value, rule: &str) {
+    fn invalid(&self, found: &mut Vec<Finding>, value: &Value, rule: &str) {
         let message = format!("{} {rule}", self.in_body());
         self.add(found, Problem::Value { value: value.clone(), message });
     }
@@ -294,34 +305,34 @@ impl Place {
         format!("{} in body", self.name.trim_start_matches('.'))
     }
 
-    fn add(&self, found: &mut Vec<Found>, problem: Problem) {
-        if found.len() < MAX_FOUND {
-            found.push(Found { name: shortened(&self.name), problem });
+    fn add(&self, found: &mut Vec<Finding>, problem: Problem) {
+        if found.len() < MAX_FINDINGS {
+            found.push(Finding { name: truncate_path(&self.name), problem });
         }
     }
 
-    fn within(&mut self, place: &str, walk: impl FnOnce(&mut Self)) {
+    fn within(&mut self, segment: &str, walk: impl FnOnce(&mut Self)) {
         let length = self.name.len();
-        self.name.push_str(place);
+        self.name.push_str(segment);
         walk(self);
         self.name.truncate(length);
     }
 }
 
 /// The old items of an associative list, by key. The items of other lists cannot be matched with new ones.
-pub(super) struct Elements<'a> {
+pub(super) struct OldItems<'a> {
     keys: &'a [String],
     by_keys: BTreeMap<Vec<Option<String>>, &'a Value>,
 }
 
-impl<'a> Elements<'a> {
+impl<'a> OldItems<'a> {
     pub(super) fn of(old: Option<&'a Value>, list: &'a ListType) -> Self {
         let ListType::Map(keys) = list else { return Self { keys: &[], by_keys: BTreeMap::new() } };
         let items = old.and_then(Value::as_array).into_iter().flatten();
         Self { keys, by_keys: items.map(|item| (identity(item, keys), item)).collect() }
     }
 
-    pub(super) fn like(&self, item: &Value) -> Option<&'a Value> {
+    pub(super) fn find_match(&self, item: &Value) -> Option<&'a Value> {
         if self.by_keys.is_empty() { None } else { self.by_keys.get(&identity(item, self.keys)).copied() }
     }
 }
@@ -342,7 +353,7 @@ impl Type {
         }
     }
 
-    fn fits(self, value: &Value) -> bool {
+    fn matches(self, value: &Value) -> bool {
         match (self, value) {
             (Self::Object, Value::Object(_))
             | (Self::Array, Value::Array(_))
@@ -358,23 +369,23 @@ impl Type {
 }
 
 /// The reason why a number fails `multipleOf`.
-enum Factor {
+enum MultipleOfError {
     /// The factor is invalid. Kubernetes divides an integer by the integer part of the factor, which must be positive.
-    None(i64),
-    Of(f64),
+    InvalidFactor(i64),
+    NotMultiple(f64),
 }
 
-fn multiple_of(value: &Value, number: f64, factor: Option<f64>) -> Option<Factor> {
+fn multiple_of(value: &Value, number: f64, factor: Option<f64>) -> Option<MultipleOfError> {
     let factor = factor?;
-    let Some(whole) = value.as_i64() else {
-        return ((number / factor).fract() != 0.0).then_some(Factor::Of(factor));
+    let Some(integer) = value.as_i64() else {
+        return ((number / factor).fract() != 0.0).then_some(MultipleOfError::NotMultiple(factor));
     };
     #[expect(clippy::cast_possible_truncation, reason = "the whole part is meant, and the cast saturates")]
     let by = factor as i64;
-    match whole.checked_rem(by) {
-        _ if by <= 0 => Some(Factor::None(by)),
+    match integer.checked_rem(by) {
+        _ if by <= 0 => Some(MultipleOfError::InvalidFactor(by)),
         Some(0) | None => None,
-        Some(_) => Some(Factor::Of(factor)),
+        Some(_) => Some(MultipleOfError::NotMultiple(factor)),
     }
 }
 
@@ -416,7 +427,7 @@ mod tests {
     }
 
     #[test]
-    fn each_limit_has_kubernetes_message() {
+    fn each_constraint_has_kubernetes_message() {
         for (schema, value, expected) in [
             (
                 json!({"type": "integer"}),
@@ -485,7 +496,7 @@ mod tests {
     }
 
     #[test]
-    fn values_within_the_limits_pass() {
+    fn values_within_constraints_pass() {
         for (schema, value) in [
             (json!({"type": "integer"}), json!(2.0)),
             (json!({"type": "number"}), json!(1)),
@@ -500,7 +511,7 @@ mod tests {
     }
 
     #[test]
-    fn fields_that_are_missing_and_elements_that_are_wrong_are_named() {
+    fn errors_name_missing_fields_and_invalid_items() {
         let schema = json!({"type": "object", "required": ["spec"], "properties": {"spec": {"type": "object",
             "required": ["b"], "properties": {"list": {"type": "array", "items": {"type": "object",
             "required": ["c"], "properties": {"c": {"type": "string"}}}}}}}});
@@ -517,7 +528,7 @@ mod tests {
     }
 
     #[test]
-    fn a_value_that_has_not_changed_is_not_checked_again() {
+    fn ratcheting_skips_unchanged_values() {
         let schema = json!({"type": "object", "properties": {
             "a": {"type": "integer"},
             "list": {"type": "array", "x-kubernetes-list-type": "map", "x-kubernetes-list-map-keys": ["k"],
@@ -536,7 +547,7 @@ mod tests {
     }
 
     #[test]
-    fn alternatives_are_tried_and_told() {
+    fn any_of_one_of_all_of_and_not_report_errors() {
         let schema = |word: &str| {
             json!({"type": "object", "properties": {"spec": {"type": "object", "properties": {
                 "a": {"type": "integer"}, "b": {"type": "integer"}},

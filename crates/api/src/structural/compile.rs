@@ -9,27 +9,27 @@ use super::{Additional, Bound, Limits, ListType, Pattern, Schema, Type};
 use crate::go_regex;
 
 /// The maximum length of a pattern and the maximum size of its compiled program, in bytes.
-const MAX_PATTERN: usize = 4096;
-const MAX_PROGRAM: usize = 1 << 17;
+const MAX_PATTERN_LEN: usize = 4096;
+const MAX_PROGRAM_SIZE: usize = 1 << 17;
 
 /// Compiles a schema with its CEL rules. Fails if the schema is not structural or a rule is invalid.
 pub fn compile(props: &JsonSchemaProps) -> Result<Schema, String> {
-    let mut schema = form(props)?;
+    let mut schema = compile_without_rules(props)?;
     attach(&mut schema, props)?;
     Ok(schema)
 }
 
 /// Compiles a schema without its CEL rules.
-pub(super) fn form(props: &JsonSchemaProps) -> Result<Schema, String> {
-    refuse_unsupported(props)?;
+pub(super) fn compile_without_rules(props: &JsonSchemaProps) -> Result<Schema, String> {
+    reject_unsupported(props)?;
     let items = match &props.items {
         Some(items) if !items.schemas.is_empty() => {
             return Err("OpenAPIV3Schema 'items' must be a schema, but is an array".to_owned());
         }
-        Some(items) => items.schema.as_deref().map(form).transpose()?.map(Box::new),
+        Some(items) => items.schema.as_deref().map(compile_without_rules).transpose()?.map(Box::new),
         None => None,
     };
-    let fields = props.properties.iter().map(|(name, field)| Ok((name.clone(), form(field)?)));
+    let fields = props.properties.iter().map(|(name, field)| Ok((name.clone(), compile_without_rules(field)?)));
     let mut schema = Schema {
         types: types(props)?,
         nullable: props.nullable,
@@ -38,7 +38,7 @@ pub(super) fn form(props: &JsonSchemaProps) -> Result<Schema, String> {
         additional: match &props.additional_properties {
             None => None,
             Some(more) => Some(Additional {
-                schema: more.schema.as_deref().map(form).transpose()?.map(Box::new),
+                schema: more.schema.as_deref().map(compile_without_rules).transpose()?.map(Box::new),
                 allowed: more.allows,
             }),
         },
@@ -56,11 +56,11 @@ pub(super) fn form(props: &JsonSchemaProps) -> Result<Schema, String> {
         rules: None,
         has_rules: false,
     };
-    schema.has_keyed_lists = schema.list != ListType::Atomic || schema.below().any(|below| below.has_keyed_lists);
+    schema.has_keyed_lists = schema.list != ListType::Atomic || schema.children().any(|below| below.has_keyed_lists);
     Ok(schema)
 }
 
-fn refuse_unsupported(props: &JsonSchemaProps) -> Result<(), String> {
+fn reject_unsupported(props: &JsonSchemaProps) -> Result<(), String> {
     let unsupported = [
         ("id", !props.id.is_empty()),
         ("$schema", !props.schema.is_empty()),
@@ -93,7 +93,7 @@ fn types(props: &JsonSchemaProps) -> Result<Vec<Type>, String> {
 }
 
 fn limits(props: &JsonSchemaProps) -> Result<Limits, String> {
-    let all = |schemas: &[JsonSchemaProps]| schemas.iter().map(form).collect::<Result<Vec<_>, _>>();
+    let all = |schemas: &[JsonSchemaProps]| schemas.iter().map(compile_without_rules).collect::<Result<Vec<_>, _>>();
     let bound = |value: Option<f64>, exclusive| value.map(|value| Bound { value, exclusive });
     Ok(Limits {
         format: props.format.clone(),
@@ -112,7 +112,7 @@ fn limits(props: &JsonSchemaProps) -> Result<Limits, String> {
         all_of: all(&props.all_of)?,
         any_of: all(&props.any_of)?,
         one_of: all(&props.one_of)?,
-        not: props.not.as_deref().map(form).transpose()?.map(Box::new),
+        not: props.not.as_deref().map(compile_without_rules).transpose()?.map(Box::new),
     })
 }
 
@@ -123,10 +123,10 @@ fn count(limit: Option<i64>) -> Option<u64> {
 
 /// Compiles a pattern. Matching takes linear time, and a pattern that compiles to a large program is an error.
 pub(super) fn regex(text: &str) -> Result<Regex, String> {
-    if text.len() > MAX_PATTERN {
-        return Err(format!("the expression is longer than {MAX_PATTERN} bytes"));
+    if text.len() > MAX_PATTERN_LEN {
+        return Err(format!("the expression is longer than {MAX_PATTERN_LEN} bytes"));
     }
-    go_regex::compiled(text, MAX_PROGRAM)
+    go_regex::compile(text, MAX_PROGRAM_SIZE)
 }
 
 fn pattern(text: &str) -> Result<Pattern, String> {

@@ -9,11 +9,11 @@ pub fn drop_nulls(value: &mut Value, schema: Option<&Schema>) {
     match value {
         Value::Object(fields) => fields.retain(|name, value| {
             let field = schema.and_then(|schema| schema.field(name));
-            let is_nothing = value.is_null() && field.is_some_and(|field| !field.nullable && field.default.is_none());
-            if !is_nothing {
+            let is_dropped = value.is_null() && field.is_some_and(|field| !field.nullable && field.default.is_none());
+            if !is_dropped {
                 drop_nulls(value, field);
             }
-            !is_nothing
+            !is_dropped
         }),
         Value::Array(items) => {
             let element = schema.and_then(|schema| schema.items.as_deref());
@@ -29,46 +29,48 @@ pub const MAX_FILLED: usize = 3 << 20;
 
 /// The error returned when the defaults would add more than [`MAX_FILLED`] bytes.
 #[derive(Debug, PartialEq, Eq)]
-pub struct Overfull;
+pub struct DefaultsTooLarge;
 
 /// Applies the default to every field that is missing, or that is null but not nullable.
-pub fn fill(value: &mut Value, schema: &Schema) -> Result<(), Overfull> {
+pub fn fill(value: &mut Value, schema: &Schema) -> Result<(), DefaultsTooLarge> {
     fill_within(value, schema, &mut MAX_FILLED.clone())
 }
 
 /// Applies defaults and deducts their size from `budget`.
-fn fill_within(value: &mut Value, schema: &Schema, room: &mut usize) -> Result<(), Overfull> {
+fn fill_within(value: &mut Value, schema: &Schema, budget: &mut usize) -> Result<(), DefaultsTooLarge> {
     match value {
         Value::Object(fields) => {
             for (name, field) in &schema.properties {
                 if let Some(default) = &field.default
                     && fields.get(name).is_none_or(|value| value.is_null() && !field.nullable)
                 {
-                    take(room, name.len().saturating_add(bytes_in(default)))?;
+                    spend(budget, name.len().saturating_add(approximate_size(default)))?;
                     fields.insert(name.clone(), default.clone());
                 }
             }
             let mut known = fields.iter_mut().filter_map(|(name, value)| Some((value, schema.field(name)?)));
-            known.try_for_each(|(value, field)| refill(value, field, room))
+            known.try_for_each(|(value, field)| fill_nested(value, field, budget))
         }
         Value::Array(items) => match schema.items.as_deref() {
-            Some(element) => items.iter_mut().try_for_each(|item| refill(item, element, room)),
+            Some(element) => items.iter_mut().try_for_each(|item| fill_nested(item, element, budget)),
             None => Ok(()),
         },
         _ => Ok(()),
     }
 }
 
-fn take(room: &mut usize, bytes: usize) -> Result<(), Overfull> {
-    *room = room.checked_sub(bytes).ok_or(Overfull)?;
+fn spend(budget: &mut usize, bytes: usize) -> Result<(), DefaultsTooLarge> {
+    *budget = budget.checked_sub(bytes).ok_or(DefaultsTooLarge)?;
     Ok(())
 }
 
 /// Returns the approximate size of a value in JSON, in bytes. The result is at least 1.
-fn bytes_in(value: &Value) -> usize {
+fn approximate_size(value: &Value) -> usize {
     let below = match value {
-        Value::Object(fields) => fields.iter().map(|(name, value)| name.len().saturating_add(bytes_in(value))).sum(),
-        Value::Array(items) => items.iter().map(bytes_in).sum(),
+        Value::Object(fields) => {
+            fields.iter().map(|(name, value)| name.len().saturating_add(approximate_size(value))).sum()
+        }
+        Value::Array(items) => items.iter().map(approximate_size).sum(),
         Value::String(text) => text.len(),
         _ => 0,
     };
@@ -83,7 +85,7 @@ pub fn whole_numbers(value: &mut Value) {
         Value::Number(number) if number.is_f64() => {
             let float = number.as_f64().unwrap_or_default();
             #[expect(clippy::cast_possible_truncation, reason = "the number is whole and within the range")]
-            if float.fract() == 0.0 && float.abs() < EXACT {
+            if float.fract() == 0.0 && float.abs() < MAX_EXACT_INTEGER {
                 *number = (float as i64).into();
             }
         }
@@ -92,17 +94,17 @@ pub fn whole_numbers(value: &mut Value) {
 }
 
 /// The magnitude (2^53) above which an `f64` cannot represent every integer.
-const EXACT: f64 = 9_007_199_254_740_992.0;
+const MAX_EXACT_INTEGER: f64 = 9_007_199_254_740_992.0;
 
-fn refill(value: &mut Value, schema: &Schema, room: &mut usize) -> Result<(), Overfull> {
+fn fill_nested(value: &mut Value, schema: &Schema, budget: &mut usize) -> Result<(), DefaultsTooLarge> {
     if value.is_null()
         && !schema.nullable
         && let Some(default) = &schema.default
     {
-        take(room, bytes_in(default))?;
+        spend(budget, approximate_size(default))?;
         value.clone_from(default);
     }
-    fill_within(value, schema, room)
+    fill_within(value, schema, budget)
 }
 
 #[cfg(test)]
@@ -113,7 +115,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_left_out_gets_its_default_and_a_null_that_is_no_value_goes() {
+    fn missing_fields_get_defaults_and_non_nullable_nulls_are_dropped() {
         let schema = json!({"type": "object", "properties": {
             "a": {"type": "string", "default": "x"},
             "b": {"type": "string", "nullable": true, "default": "y"},
@@ -134,11 +136,11 @@ mod tests {
     }
 
     #[test]
-    fn defaults_never_fill_in_more_than_there_is_room_for() {
+    fn fill_stops_at_byte_budget() {
         let element = json!({"type": "object", "properties": {"h": {"type": "string", "default": "x".repeat(1000)}}});
         let schema = compile(&serde_json::from_value(json!({"type": "array", "items": element})).unwrap()).unwrap();
         let mut value = json!(vec![json!({}); 10]);
-        assert_eq!(fill_within(&mut value, &schema, &mut 5100), Err(Overfull));
+        assert_eq!(fill_within(&mut value, &schema, &mut 5100), Err(DefaultsTooLarge));
         assert_eq!(value.as_array().unwrap().iter().filter(|item| item.get("h").is_some()).count(), 5);
         assert_eq!(fill_within(&mut value, &schema, &mut 5100), Ok(()));
         assert_eq!(fill_within(&mut value, &schema, &mut 0), Ok(()));

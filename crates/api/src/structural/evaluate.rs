@@ -3,24 +3,24 @@
 
 use std::sync::Arc;
 
-use crate::cel::{Failure, MOST_FOR_A_CALL, Patterns, Value};
+use crate::cel::{Failure, PER_CALL_COST_LIMIT, Patterns, Value};
 use serde_json::Value as Json;
 
 use super::expressions::{OLD_SELF, Rule, Rules, SELF};
-use super::{Elements, Schema, Type};
+use super::{OldItems, Schema, Type};
 use crate::field::{Errors, Path};
 
 /// The cost budget for all rules of one object, about one second. Kubernetes calls it `RuntimeCELCostBudget`.
-const MOST_FOR_AN_OBJECT: u64 = 10_000_000;
+const OBJECT_COST_BUDGET: u64 = 10_000_000;
 /// The maximum length of the result of a `messageExpression`, in bytes.
-const MAX_MESSAGE: usize = 5 * 1024;
+const MAX_MESSAGE_LEN: usize = 5 * 1024;
 
 /// Evaluates the CEL rules on a value that may replace `old`. The value must already conform to the schema.
 pub fn check_rules(value: &Json, old: Option<&Json>, schema: &Schema, path: &Path, errors: &mut Errors) {
     if schema.has_rules {
-        let mut judge = Judge { left: MOST_FOR_AN_OBJECT, patterns: Patterns::default(), errors };
+        let mut evaluator = Evaluator { remaining_budget: OBJECT_COST_BUDGET, patterns: Patterns::default(), errors };
         // If the budget runs out, an error has been added and the remaining rules are skipped.
-        let _ = judge.value(value, Old { value: old, is_same: false }, schema, path);
+        let _ = evaluator.value(value, Old { value: old, is_unchanged: false }, schema, path);
     }
 }
 
@@ -30,39 +30,39 @@ struct Old<'a> {
     value: Option<&'a Json>,
     /// Whether the value is unchanged. If so, only transition rules are evaluated, so that an object that violates a
     /// newer rule can still be changed elsewhere.
-    is_same: bool,
+    is_unchanged: bool,
 }
 
 /// The cost budget is exhausted.
 struct Exhausted;
 
-struct Judge<'a> {
-    left: u64,
+struct Evaluator<'a> {
+    remaining_budget: u64,
     patterns: Patterns,
     errors: &'a mut Errors,
 }
 
-impl Judge<'_> {
+impl Evaluator<'_> {
     fn value(&mut self, value: &Json, old: Old<'_>, schema: &Schema, path: &Path) -> Result<(), Exhausted> {
         if value.is_null() || !schema.has_rules {
             return Ok(());
         }
-        let old = Old { is_same: old.is_same || old.value == Some(value), ..old };
+        let old = Old { is_unchanged: old.is_unchanged || old.value == Some(value), ..old };
         if let Some(rules) = &schema.rules {
             self.rules(rules, value, old, schema, path)?;
         }
         match value {
             Json::Array(items) => {
                 let Some(element) = schema.items.as_deref() else { return Ok(()) };
-                let before = Elements::of(old.value, &schema.list);
+                let before = OldItems::of(old.value, &schema.list);
                 for (index, item) in items.iter().enumerate() {
-                    let old = Old { value: before.like(item), is_same: old.is_same };
+                    let old = Old { value: before.find_match(item), is_unchanged: old.is_unchanged };
                     self.value(item, old, element, &path.index(index))?;
                 }
             }
             Json::Object(fields) => {
                 for (name, field) in fields {
-                    let old = Old { value: old.value.and_then(|old| old.get(name)), is_same: old.is_same };
+                    let old = Old { value: old.value.and_then(|old| old.get(name)), is_unchanged: old.is_unchanged };
                     if let Some(schema) = schema.properties.get(name) {
                         self.value(field, old, schema, &path.child(name))?;
                     } else if let Some(schema) = schema.field(name) {
@@ -83,20 +83,20 @@ impl Judge<'_> {
         schema: &Schema,
         path: &Path,
     ) -> Result<(), Exhausted> {
-        if self.left == 0 {
+        if self.remaining_budget == 0 {
             return self.exhausted(path, schema);
         }
-        let seen = rules.declaration.value(value);
+        let current = rules.declaration.value(value);
         let before = old.value.filter(|old| !old.is_null()).map(|old| rules.declaration.value(old));
         for rule in &rules.all {
             let before = match (rule.is_transition, &before) {
-                (false, _) if old.is_same => continue,
+                (false, _) if old.is_unchanged => continue,
                 (false, _) => Value::Null,
-                (true, before) if rule.is_about_missing => Value::Optional(before.clone().map(Arc::new)),
+                (true, before) if rule.has_optional_old_self => Value::Optional(before.clone().map(Arc::new)),
                 (true, Some(before)) => before.clone(),
                 (true, None) => continue,
             };
-            let variables = vec![(SELF, seen.clone()), (OLD_SELF, before)];
+            let variables = vec![(SELF, current.clone()), (OLD_SELF, before)];
             self.rule(rule, variables, value, schema, path)?;
         }
         Ok(())
@@ -113,9 +113,11 @@ impl Judge<'_> {
         let text = if rule.definition.message.is_empty() { &rule.definition.rule } else { &rule.definition.message };
         let text = text.trim();
         let kind = schema.type_name();
-        let (found, cost) = rule.program.eval_with(variables.clone(), MOST_FOR_A_CALL, &mut self.patterns);
-        let Some(left) = self.left.checked_sub(cost) else { return self.exhausted(path, schema) };
-        self.left = left;
+        let (found, cost) = rule.program.eval_with(variables.clone(), PER_CALL_COST_LIMIT, &mut self.patterns);
+        let Some(remaining_budget) = self.remaining_budget.checked_sub(cost) else {
+            return self.exhausted(path, schema);
+        };
+        self.remaining_budget = remaining_budget;
         match found {
             Ok(Value::Bool(true)) => {}
             Ok(_) => {
@@ -130,7 +132,7 @@ impl Judge<'_> {
                 let default = || {
                     if rule.definition.message.is_empty() { format!("failed rule: {text}") } else { text.to_owned() }
                 };
-                self.broken(rule, &message.unwrap_or_else(default), value, schema, &path);
+                self.report_failure(rule, &message.unwrap_or_else(default), value, schema, &path);
             }
             Err(Failure::Error(error)) if error.starts_with("no such overload") => {
                 let detail = format!(
@@ -162,8 +164,8 @@ impl Judge<'_> {
     /// the budget is exhausted.
     fn message(&mut self, rule: &Rule, variables: Vec<(&str, Value)>) -> Result<Option<String>, String> {
         let Some(message) = &rule.message else { return Ok(None) };
-        let (found, cost) = message.eval_with(variables, MOST_FOR_A_CALL, &mut self.patterns);
-        self.left = self.left.checked_sub(cost).ok_or(
+        let (found, cost) = message.eval_with(variables, PER_CALL_COST_LIMIT, &mut self.patterns);
+        self.remaining_budget = self.remaining_budget.checked_sub(cost).ok_or(
             "messageExpression evaluation failed due to running out of cost budget, no further validation rules will be run",
         )?;
         let text = match found {
@@ -178,18 +180,18 @@ impl Judge<'_> {
             _ => return Ok(None),
         };
         let text = text.trim();
-        let can_be_shown = !text.is_empty() && text.len() <= MAX_MESSAGE && !text.contains('\n');
-        Ok(can_be_shown.then(|| text.to_owned()))
+        let is_usable = !text.is_empty() && text.len() <= MAX_MESSAGE_LEN && !text.contains('\n');
+        Ok(is_usable.then(|| text.to_owned()))
     }
 
-    fn broken(&mut self, rule: &Rule, message: &str, value: &Json, schema: &Schema, path: &Path) {
-        let is_whole = matches!(schema.types.as_slice(), [Type::Object | Type::Array]);
+    fn report_failure(&mut self, rule: &Rule, message: &str, value: &Json, schema: &Schema, path: &Path) {
+        let is_composite = matches!(schema.types.as_slice(), [Type::Object | Type::Array]);
         match rule.definition.reason.as_deref() {
             Some("FieldValueForbidden") => self.errors.forbidden(path, message),
             Some("FieldValueRequired") => self.errors.required(path, message),
-            Some("FieldValueDuplicate") if is_whole => self.errors.duplicate_whole(path),
+            Some("FieldValueDuplicate") if is_composite => self.errors.duplicate_whole(path),
             Some("FieldValueDuplicate") => self.errors.duplicate(path, value),
-            _ if is_whole => self.errors.invalid_whole(path, message),
+            _ if is_composite => self.errors.invalid_whole(path, message),
             _ => self.errors.invalid(path, value, message),
         }
     }
@@ -202,7 +204,7 @@ mod tests {
     use super::super::compile;
     use super::*;
 
-    fn judged(rules: &Json, length: usize) -> Vec<String> {
+    fn errors_for(rules: &Json, length: usize) -> Vec<String> {
         let schema = json!({"type": "array", "items": {"type": "integer"}, "x-kubernetes-validations": rules});
         let schema = compile(&serde_json::from_value(schema).unwrap()).unwrap();
         let mut errors = Errors::default();
@@ -213,19 +215,19 @@ mod tests {
     /// `self.all(x, x > 0)` costs 5 per item, plus 1 for the list and 1 for the result. `PerCallLimit` therefore allows
     /// 199,999 items, and `RuntimeCELCostBudget` allows ten such rules.
     #[test]
-    fn the_budget_ends_where_that_of_kubernetes_does() {
+    fn cost_budgets_match_kubernetes() {
         let rule = json!({"rule": "self.all(x, x > 0)"});
-        assert_eq!(judged(&json!([rule]), 199_999), [""; 0]);
+        assert_eq!(errors_for(&json!([rule]), 199_999), [""; 0]);
         let cancelled = "l: Invalid value: \"array\": 'operation cancelled: actual cost limit exceeded': no further \
                          validation rules will be run due to call cost exceeds limit for rule: self.all(x, x > 0)";
-        assert_eq!(judged(&json!([rule]), 200_000), [cancelled]);
-        assert_eq!(judged(&json!(vec![&rule; 10]), 199_999), [""; 0]);
+        assert_eq!(errors_for(&json!([rule]), 200_000), [cancelled]);
+        assert_eq!(errors_for(&json!(vec![&rule; 10]), 199_999), [""; 0]);
         let exhausted = "l: Invalid value: \"array\": validation failed due to running out of cost budget, no further \
                          validation rules will be run";
-        assert_eq!(judged(&json!(vec![&rule; 11]), 199_999), [exhausted]);
-        let speaking = json!([{"rule": "self.size() == 0", "messageExpression": "string(self.all(x, x > 0))"}]);
-        let silenced = "l: Invalid value: \"array\": no further validation rules will be run due to call cost exceeds limit \
+        assert_eq!(errors_for(&json!(vec![&rule; 11]), 199_999), [exhausted]);
+        let with_message = json!([{"rule": "self.size() == 0", "messageExpression": "string(self.all(x, x > 0))"}]);
+        let message_cancelled = "l: Invalid value: \"array\": no further validation rules will be run due to call cost exceeds limit \
                         for messageExpression: \"string(self.all(x, x > 0))\"";
-        assert_eq!(judged(&speaking, 200_000), [silenced]);
+        assert_eq!(errors_for(&with_message, 200_000), [message_cancelled]);
     }
 }

@@ -29,7 +29,7 @@ pub(super) struct Rule {
     pub(super) message: Option<Program>,
     /// Whether this is a transition rule, which uses `oldSelf` and normally applies only if there is an old value.
     pub(super) is_transition: bool,
-    pub(super) is_about_missing: bool,
+    pub(super) has_optional_old_self: bool,
     /// The field path for errors, relative to the value.
     pub(super) field: String,
     pub(super) definition: ValidationRule,
@@ -37,94 +37,94 @@ pub(super) struct Rule {
 
 /// The error from compiling a rule or its `messageExpression`.
 #[derive(Debug)]
-pub(super) enum Wrong {
+pub(super) enum CompileError {
     Rule(String),
     Message(String),
 }
 
 impl Rule {
     /// Compiles a rule for the values of `schema`.
-    pub(super) fn of(rule: &ValidationRule, schema: &Schema, data: &Arc<Declaration>) -> Result<Self, Wrong> {
-        let is_about_missing = rule.optional_old_self == Some(true);
-        let old = if is_about_missing { Variable::optional(OLD_SELF, data) } else { Variable::of(OLD_SELF, data) };
+    pub(super) fn of(rule: &ValidationRule, schema: &Schema, data: &Arc<Declaration>) -> Result<Self, CompileError> {
+        let has_optional_old_self = rule.optional_old_self == Some(true);
+        let old = if has_optional_old_self { Variable::optional(OLD_SELF, data) } else { Variable::of(OLD_SELF, data) };
         let variables = vec![Variable::of(SELF, data), old];
-        let failed = |error| Wrong::Rule(format!("compilation failed: {error}"));
+        let failed = |error| CompileError::Rule(format!("compilation failed: {error}"));
         let program = Program::compile(&rule.rule, variables.clone()).map_err(failed)?;
         if !program.is_condition() {
-            return Err(Wrong::Rule("cel expression must evaluate to a bool".to_owned()));
+            return Err(CompileError::Rule("cel expression must evaluate to a bool".to_owned()));
         }
-        if let Some(problem) = program.wrong_constant() {
-            return Err(Wrong::Rule(format!("program instantiation failed: {problem}")));
+        if let Some(problem) = program.constant_error() {
+            return Err(CompileError::Rule(format!("program instantiation failed: {problem}")));
         }
         Ok(Self {
             is_transition: program.uses(OLD_SELF),
             program,
             message: message(&rule.message_expression, variables)?,
-            is_about_missing,
+            has_optional_old_self,
             field: field_path(&rule.field_path, schema).unwrap_or_default(),
             definition: rule.clone(),
         })
     }
 }
 
-fn message(text: &str, variables: Vec<Variable>) -> Result<Option<Program>, Wrong> {
+fn message(text: &str, variables: Vec<Variable>) -> Result<Option<Program>, CompileError> {
     if text.is_empty() {
         return Ok(None);
     }
-    let failed = |error| Wrong::Message(format!("messageExpression compilation failed: {error}"));
+    let failed = |error| CompileError::Message(format!("messageExpression compilation failed: {error}"));
     let program = Program::compile(text, variables).map_err(failed)?;
     if program.is_text() {
         Ok(Some(program))
     } else {
-        Err(Wrong::Message("messageExpression must evaluate to a string".to_owned()))
+        Err(CompileError::Message("messageExpression must evaluate to a string".to_owned()))
     }
 }
 
 /// Returns the declaration of a nested value. A value that its parent's declaration does not expose may still have its
 /// own rules.
-pub(super) fn declared_below(schema: &Schema, known: Option<&Arc<Declaration>>) -> Option<Arc<Declaration>> {
+pub(super) fn nested_declaration(schema: &Schema, known: Option<&Arc<Declaration>>) -> Option<Arc<Declaration>> {
     known.cloned().or_else(|| declare(schema, schema.is_resource))
 }
 
 /// Adds the CEL rules to a compiled schema. Fails if a stored rule does not compile, because values cannot be validated
 /// without it.
 pub(super) fn attach(schema: &mut Schema, props: &JsonSchemaProps) -> Result<(), String> {
-    attach_below(schema, props, declare(schema, true).as_ref())
+    attach_nested(schema, props, declare(schema, true).as_ref())
 }
 
-fn attach_below(
+fn attach_nested(
     schema: &mut Schema,
     props: &JsonSchemaProps,
     declaration: Option<&Arc<Declaration>>,
 ) -> Result<(), String> {
     for (name, field) in &mut schema.properties {
         let Some(props) = props.properties.get(name) else { continue };
-        let declared = declared_below(field, declaration.and_then(|declaration| declaration.field(name)));
-        attach_below(field, props, declared.as_ref())?;
+        let declared = nested_declaration(field, declaration.and_then(|declaration| declaration.field(name)));
+        attach_nested(field, props, declared.as_ref())?;
     }
     let element = declaration.and_then(|declaration| declaration.element());
     let items = props.items.as_ref().and_then(|items| items.schema.as_deref());
     if let Some((schema, props)) = schema.items.as_deref_mut().zip(items) {
-        let declared = declared_below(schema, element);
-        attach_below(schema, props, declared.as_ref())?;
+        let declared = nested_declaration(schema, element);
+        attach_nested(schema, props, declared.as_ref())?;
     }
-    let more = schema.additional.as_mut().and_then(|more| more.schema.as_deref_mut());
-    let props_of_more = props.additional_properties.as_ref().and_then(|more| more.schema.as_deref());
-    if let Some((schema, props)) = more.zip(props_of_more) {
-        let declared = declared_below(schema, element);
-        attach_below(schema, props, declared.as_ref())?;
+    let additional = schema.additional.as_mut().and_then(|additional| additional.schema.as_deref_mut());
+    let additional_props = props.additional_properties.as_ref().and_then(|additional| additional.schema.as_deref());
+    if let Some((schema, props)) = additional.zip(additional_props) {
+        let declared = nested_declaration(schema, element);
+        attach_nested(schema, props, declared.as_ref())?;
     }
     if !props.x_kubernetes_validations.is_empty() {
         let declaration = declaration.cloned().ok_or("there are rules for a value without a type")?;
         let rule = |rule: &ValidationRule| {
-            Rule::of(rule, schema, &declaration).map_err(|wrong| match wrong {
-                Wrong::Rule(problem) | Wrong::Message(problem) => problem,
+            Rule::of(rule, schema, &declaration).map_err(|error| match error {
+                CompileError::Rule(problem) | CompileError::Message(problem) => problem,
             })
         };
         let all = props.x_kubernetes_validations.iter().map(rule).collect::<Result<_, _>>()?;
         schema.rules = Some(Arc::new(Rules { declaration, all }));
     }
-    schema.has_rules = schema.rules.is_some() || schema.below().any(|schema| schema.has_rules);
+    schema.has_rules = schema.rules.is_some() || schema.children().any(|schema| schema.has_rules);
     Ok(())
 }
 
@@ -142,16 +142,16 @@ mod tests {
     fn estimates(schema: &Schema) -> Vec<u64> {
         let own = schema.rules.iter().flat_map(|rules| {
             let programs = rules.all.iter().flat_map(|rule| [Some(&rule.program), rule.message.as_ref()]);
-            programs.flatten().map(|program| program.most_cost(&rules.declaration))
+            programs.flatten().map(|program| program.max_cost(&rules.declaration))
         });
-        own.chain(schema.below().flat_map(estimates)).collect()
+        own.chain(schema.children().flat_map(estimates)).collect()
     }
 
     #[test]
-    fn a_rule_is_estimated_as_kubernetes_does() {
+    fn cost_estimates_match_kubernetes() {
         let mut cases = CASES.lines().map(|line| serde_json::from_str::<Value>(line).unwrap());
         let common = cases.next().unwrap();
-        let mut wrong = Vec::new();
+        let mut mismatches = Vec::new();
         let mut count = 0;
         for case in cases.filter(|case| case.get("costs").is_some()) {
             let schema = case.get("schema").cloned().unwrap_or_else(|| {
@@ -166,9 +166,14 @@ mod tests {
             ours.sort_unstable();
             count += 1;
             if ours != theirs {
-                wrong.push(format!("{case}: ours {ours:?}, theirs {theirs:?}"));
+                mismatches.push(format!("{case}: ours {ours:?}, theirs {theirs:?}"));
             }
         }
-        assert!(count > 300 && wrong.is_empty(), "{} of {count} differ:\n{}", wrong.len(), wrong.join("\n"));
+        assert!(
+            count > 300 && mismatches.is_empty(),
+            "{} of {count} differ:\n{}",
+            mismatches.len(),
+            mismatches.join("\n")
+        );
     }
 }

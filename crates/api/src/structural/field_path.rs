@@ -5,7 +5,7 @@ use super::Schema;
 /// Returns the path as shown in errors, or `None` if it does not name a field of the schema. A path cannot refer to
 /// list items.
 pub(super) fn field_path(path: &str, schema: &Schema) -> Option<String> {
-    let (mut rest, mut schema, mut shown) = (path, schema, String::new());
+    let (mut rest, mut schema, mut formatted) = (path, schema, String::new());
     while !rest.is_empty() {
         let (name, after) = match rest.strip_prefix("['") {
             Some(quoted) => unquoted(quoted)?,
@@ -21,24 +21,24 @@ pub(super) fn field_path(path: &str, schema: &Schema) -> Option<String> {
         }
         if schema.properties.is_empty() {
             schema = schema.additional.as_ref()?.schema.as_deref()?;
-            shown = format!("{shown}[{name}]");
+            formatted = format!("{formatted}[{name}]");
         } else {
             schema = schema.properties.get(&name)?;
-            shown = if shown.is_empty() { name } else { format!("{shown}.{name}") };
+            formatted = if formatted.is_empty() { name } else { format!("{formatted}.{name}") };
         }
         rest = after;
     }
-    Some(shown)
+    Some(formatted)
 }
 
 /// Parses a quoted name up to the closing `']`. Returns the name and the remaining text.
 fn unquoted(text: &str) -> Option<(String, &str)> {
     let mut name = String::new();
-    let mut letters = text.char_indices();
+    let mut characters = text.char_indices();
     loop {
-        match letters.next()? {
+        match characters.next()? {
             (end, '\'') => return Some((name, text.get(end..)?.strip_prefix("']")?)),
-            (_, '\\') => name.push(match letters.next()?.1 {
+            (_, '\\') => name.push(match characters.next()?.1 {
                 'a' => '\u{7}',
                 'b' => '\u{8}',
                 'f' => '\u{c}',
@@ -46,10 +46,10 @@ fn unquoted(text: &str) -> Option<(String, &str)> {
                 'r' => '\r',
                 't' => '\t',
                 'v' => '\u{b}',
-                letter @ ('\'' | '\\') => letter,
+                character @ ('\'' | '\\') => character,
                 _ => return None,
             }),
-            (_, letter) => name.push(letter),
+            (_, character) => name.push(character),
         }
     }
 }

@@ -8,7 +8,7 @@ use base64::engine::general_purpose::STANDARD;
 use crate::names;
 
 /// Returns whether `text` is valid for `format`. Any text is valid for a format that is not checked here.
-pub(super) fn is(format: &str, text: &str) -> bool {
+pub(super) fn is_valid(format: &str, text: &str) -> bool {
     match format.replace('-', "").as_str() {
         "datetime" => text.parse::<jiff::Timestamp>().is_ok(),
         "date" => is_date(text),
@@ -71,12 +71,12 @@ fn is_date(text: &str) -> bool {
 
 fn is_cidr(text: &str) -> bool {
     let Some((address, length)) = text.split_once('/') else { return false };
-    let most = match address.parse::<IpAddr>() {
+    let max_length = match address.parse::<IpAddr>() {
         Ok(IpAddr::V4(_)) => 32,
         Ok(IpAddr::V6(_)) => 128,
         Err(_) => return false,
     };
-    length.bytes().all(|digit| digit.is_ascii_digit()) && length.parse::<u8>().is_ok_and(|length| length <= most)
+    length.bytes().all(|digit| digit.is_ascii_digit()) && length.parse::<u8>().is_ok_and(|length| length <= max_length)
 }
 
 fn is_mac(text: &str) -> bool {
@@ -110,27 +110,28 @@ fn is_hostname(text: &str) -> bool {
         (1..=63).contains(&label.len())
             && !label.starts_with('-')
             && !label.ends_with('-')
-            && label.chars().all(|letter| letter.is_alphanumeric() || letter == '-')
+            && label.chars().all(|character| character.is_alphanumeric() || character == '-')
     };
     text.len() <= 255 && text.strip_suffix('.').unwrap_or(text).split('.').all(is_label)
 }
 
 fn is_email(text: &str) -> bool {
     let Some((local, domain)) = text.rsplit_once('@') else { return false };
-    let is_part =
-        |part: &str| !part.is_empty() && !part.contains(|letter: char| letter.is_whitespace() || letter == '@');
+    let is_part = |part: &str| {
+        !part.is_empty() && !part.contains(|character: char| character.is_whitespace() || character == '@')
+    };
     is_part(local) && is_part(domain) && !local.starts_with('.') && !local.ends_with('.') && !local.contains("..")
 }
 
 fn is_uri(text: &str) -> bool {
     !text.is_empty()
-        && !text.contains(|letter: char| letter.is_ascii_control() || letter == ' ')
+        && !text.contains(|character: char| character.is_ascii_control() || character == ' ')
         && (text.starts_with('/') || text.split_once(':').is_some_and(|(scheme, _)| is_scheme(scheme)))
 }
 
 fn is_scheme(text: &str) -> bool {
-    text.starts_with(|letter: char| letter.is_ascii_alphabetic())
-        && text.chars().all(|letter| letter.is_ascii_alphanumeric() || matches!(letter, '+' | '-' | '.'))
+    text.starts_with(|character: char| character.is_ascii_alphabetic())
+        && text.chars().all(|character| character.is_ascii_alphanumeric() || matches!(character, '+' | '-' | '.'))
 }
 
 fn is_hex_color(text: &str) -> bool {
@@ -143,8 +144,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn each_format_has_texts_that_fit_and_texts_that_do_not() {
-        for (format, fits, fails) in [
+    fn each_format_accepts_valid_and_rejects_invalid_text() {
+        for (format, valid, invalid) in [
             ("date-time", "2026-12-01T02:00:00Z", "2026-12-01"),
             ("date", "2026-12-01", "2026-13-01"),
             ("ipv4", "10.0.0.1", "10.0.0"),
@@ -162,10 +163,10 @@ mod tests {
             ("k8s-short-name", "a-b", "a.b"),
             ("k8s-long-name", "a.b", "A.b"),
         ] {
-            assert!(is(format, fits), "{format} {fits}");
-            assert!(!is(format, fails), "{format} {fails}");
+            assert!(is_valid(format, valid), "{format} {valid}");
+            assert!(!is_valid(format, invalid), "{format} {invalid}");
             assert!(is_known(format), "{format}");
         }
-        assert!(is("anything", "x") && !is_known("anything"));
+        assert!(is_valid("anything", "x") && !is_known("anything"));
     }
 }

@@ -25,7 +25,7 @@ pub fn check_lists(value: &Value, schema: &Schema, path: &Path, errors: &mut Err
         Value::Array(items) => {
             match &schema.list {
                 ListType::Atomic => {}
-                ListType::Set => report_repeated(items, path, errors),
+                ListType::Set => report_duplicates(items, path, errors),
                 ListType::Map(keys) => check_map(items, keys, path, errors),
             }
             if let Some(element) = schema.items.as_deref() {
@@ -47,16 +47,16 @@ fn check_map(items: &[Value], keys: &[String], path: &Path, errors: &mut Errors)
         Value::Object(keys.iter().filter_map(of).collect::<Map<_, _>>())
     };
     let identities: Vec<Value> = items.iter().map(identity).collect();
-    report_repeated(&identities, path, errors);
+    report_duplicates(&identities, path, errors);
 }
 
 /// Reports the second occurrence of each value, but no later ones.
-fn report_repeated(values: &[Value], path: &Path, errors: &mut Errors) {
+fn report_duplicates(values: &[Value], path: &Path, errors: &mut Errors) {
     let mut seen: BTreeMap<String, usize> = BTreeMap::new();
     for (index, value) in values.iter().enumerate() {
-        let times = seen.entry(value.to_string()).or_default();
-        *times = times.saturating_add(1);
-        if *times == 2 {
+        let count = seen.entry(value.to_string()).or_default();
+        *count = count.saturating_add(1);
+        if *count == 2 {
             errors.duplicate(&path.index(index), value);
         }
     }
@@ -77,7 +77,7 @@ mod tests {
     }
 
     #[test]
-    fn an_element_that_a_set_or_a_map_has_twice_is_reported_once() {
+    fn duplicate_item_in_set_or_map_is_reported_once() {
         let set = json!({"type": "object", "properties": {"a": {
             "type": "array", "x-kubernetes-list-type": "set", "items": {"type": "string"}}}});
         assert_eq!(found(set, &json!({"a": ["x", "y", "x", "x"]})), ["a[2]: Duplicate value: \"x\""]);

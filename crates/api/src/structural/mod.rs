@@ -29,7 +29,7 @@ pub use evaluate::check_rules;
 pub use prune::{Root, prune};
 pub use rules::{Accepted, unrecognized_formats, validate, validate_again};
 
-use check::Elements;
+use check::OldItems;
 
 /// A compiled schema.
 #[derive(Debug, Clone, Default)]
@@ -134,7 +134,7 @@ struct Pattern {
 #[derive(Debug)]
 pub(crate) enum Parts<'a> {
     /// The value is atomic.
-    Whole,
+    Atomic,
     /// The fields of an object.
     Fields,
     /// The keys of a map, with the schema of its values.
@@ -150,12 +150,12 @@ impl Schema {
     pub(crate) fn parts(&self) -> Parts<'_> {
         let is_object = self.types == [Type::Object] || (self.types.is_empty() && !self.properties.is_empty());
         match (&self.list, self.items.as_deref()) {
-            _ if self.is_atomic => Parts::Whole,
+            _ if self.is_atomic => Parts::Atomic,
             (ListType::Map(keys), Some(item)) => Parts::Elements(keys, item),
             (ListType::Set, _) => Parts::Values,
             _ if is_object && !self.properties.is_empty() => Parts::Fields,
-            _ if is_object => Parts::Keys(self.additional.as_ref().and_then(|more| more.schema.as_deref())),
-            _ => Parts::Whole,
+            _ if is_object => Parts::Keys(self.additional.as_ref().and_then(|extra| extra.schema.as_deref())),
+            _ => Parts::Atomic,
         }
     }
 
@@ -176,9 +176,9 @@ impl Schema {
     }
 
     /// Returns the directly nested schemas.
-    fn below(&self) -> impl Iterator<Item = &Self> {
-        let more = self.additional.as_ref().and_then(|more| more.schema.as_deref());
-        self.properties.values().chain(self.items.as_deref()).chain(more)
+    fn children(&self) -> impl Iterator<Item = &Self> {
+        let extra = self.additional.as_ref().and_then(|extra| extra.schema.as_deref());
+        self.properties.values().chain(self.items.as_deref()).chain(extra)
     }
 
     /// Returns the name of the type, or an empty string unless there is exactly one.
@@ -189,7 +189,7 @@ impl Schema {
     /// Returns whether this schema or a nested one has a default.
     #[must_use]
     pub fn has_defaults(&self) -> bool {
-        self.default.is_some() || self.below().any(Self::has_defaults)
+        self.default.is_some() || self.children().any(Self::has_defaults)
     }
 
     /// Returns whether this schema or a nested one has CEL rules.

@@ -3,7 +3,7 @@
 use serde_json::{Map, Value};
 
 use super::Schema;
-use super::check::shortened;
+use super::check::truncate_path;
 
 /// The maximum number of removed fields whose paths are returned.
 const MAX_REMOVED: usize = 256;
@@ -56,37 +56,43 @@ impl Walk {
     }
 
     fn object(&mut self, fields: &mut Map<String, Value>, schema: Option<&Schema>, is_resource: bool) {
-        let keeps = schema.is_some_and(|schema| schema.preserves_unknown);
+        let preserves_unknown = schema.is_some_and(|schema| schema.preserves_unknown);
         let mut unknown = Vec::new();
         for (name, value) in fields.iter_mut() {
             if is_resource && is_meta(name) {
                 continue;
             }
             let dot = if self.path.is_empty() { "" } else { "." };
-            let place = format!("{dot}{name}");
+            let segment = format!("{dot}{name}");
             match schema.map(|schema| (schema.properties.get(name), schema.additional.as_ref())) {
-                Some((Some(field), _)) => self.within(&place, |walk| walk.value(value, Some(field), field.is_resource)),
+                Some((Some(field), _)) => {
+                    self.within(&segment, |walk| walk.value(value, Some(field), field.is_resource))
+                }
                 Some((None, Some(more))) => {
                     let field = more.schema.as_deref();
                     let is_resource = field.is_some_and(|field| field.is_resource);
-                    self.within(&place, |walk| walk.value(value, field, is_resource));
+                    self.within(&segment, |walk| walk.value(value, field, is_resource));
                 }
-                Some((None, None)) if keeps => {}
+                Some((None, None)) if preserves_unknown => {}
                 Some((None, None)) | None => unknown.push(name.clone()),
             }
         }
         for name in unknown {
             let dot = if self.path.is_empty() { "" } else { "." };
             if self.removed.len() < MAX_REMOVED {
-                self.removed.push(shortened(&format!("{}{dot}{}", shortened(&self.path), shortened(&name))));
+                self.removed.push(truncate_path(&format!(
+                    "{}{dot}{}",
+                    truncate_path(&self.path),
+                    truncate_path(&name)
+                )));
             }
             fields.remove(&name);
         }
     }
 
-    fn within(&mut self, place: &str, walk: impl FnOnce(&mut Self)) {
+    fn within(&mut self, segment: &str, walk: impl FnOnce(&mut Self)) {
         let length = self.path.len();
-        self.path.push_str(place);
+        self.path.push_str(segment);
         walk(self);
         self.path.truncate(length);
     }
@@ -124,7 +130,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_to_be_preserved_is_and_schemas_below_still_count() {
+    fn preserved_fields_are_kept_and_nested_schemas_still_prune() {
         let schema = json!({"type": "object", "properties": {
             "free": {"type": "object", "x-kubernetes-preserve-unknown-fields": true, "properties": {
                 "strict": {"type": "object", "properties": {"a": {"type": "string"}}}}},

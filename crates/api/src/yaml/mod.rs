@@ -1,9 +1,9 @@
 //! Converts YAML to JSON like Kubernetes, and JSON to YAML like kubectl. The booleans and octal numbers of YAML 1.1
 //! also apply to keys, so the key `y` becomes `"true"` and the key `010` becomes `"8"`.
 
-mod form;
 mod lines;
 mod order;
+mod scalar_style;
 mod writer;
 
 use std::borrow::Cow;
@@ -17,7 +17,7 @@ pub use lines::lines;
 pub use writer::write;
 
 /// The bound (2^53) below which an `f64` represents every integer exactly.
-const EXACT: f64 = 9_007_199_254_740_992.0;
+const MAX_EXACT_INTEGER: f64 = 9_007_199_254_740_992.0;
 
 /// The maximum number of overflowing floats in a document. Each one causes another parse.
 const MAX_TOO_LARGE: usize = 100;
@@ -75,7 +75,7 @@ pub fn read<T: DeserializeOwned>(text: &str) -> Result<T, serde_saphyr::Error> {
 
 /// Converts a float such as `3.0` to an integer, as Go does when it writes JSON.
 pub fn whole_number(number: f64) -> Value {
-    if number.fract() != 0.0 || number.abs() >= EXACT {
+    if number.fract() != 0.0 || number.abs() >= MAX_EXACT_INTEGER {
         return number.into();
     }
     #[expect(clippy::cast_possible_truncation, reason = "the value is an integer within range")]
@@ -165,7 +165,7 @@ impl<'de> Deserialize<'de> for Key {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         let key = match deserializer.deserialize_any(Converter)? {
             Value::String(key) => key,
-            Value::Number(number) if number.is_f64() => short(number.as_f64().unwrap_or_default()),
+            Value::Number(number) if number.is_f64() => format_float_key(number.as_f64().unwrap_or_default()),
             key @ (Value::Bool(_) | Value::Number(_)) => key.to_string(),
             key => return Err(D::Error::custom(format!("unsupported map key: {key}"))),
         };
@@ -174,7 +174,7 @@ impl<'de> Deserialize<'de> for Key {
 }
 
 /// Formats a float like Go, with the fewest digits that identify it as an `f32`.
-fn short(number: f64) -> String {
+fn format_float_key(number: f64) -> String {
     #[expect(clippy::cast_possible_truncation, reason = "Kubernetes: keys have this precision")]
     let number = number as f32;
     let text = format!("{number:e}");
@@ -193,7 +193,7 @@ mod tests {
 
     /// The results of kubectl 1.32.
     #[test]
-    fn keys_are_texts_of_what_yaml_1_1_reads() {
+    fn keys_follow_yaml_1_1() {
         for (key, expected) in [
             ("y", "true"),
             ("N", "false"),
@@ -247,7 +247,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_too_large_for_a_number_is_a_text() {
+    fn overflowing_float_is_read_as_string() {
         let json = to_json("é: 7e99999\nb: [-1e999, 7e2, \"1e999\"]\n1e999: {c: 9e400}").unwrap();
         assert_eq!(json, json!({"é": "7e99999", "b": ["-1e999", 700, "1e999"], "1e999": {"c": "9e400"}}));
         for bad in [".inf", "-.Inf", ".nan"] {

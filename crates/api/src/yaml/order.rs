@@ -2,8 +2,8 @@
 
 /// A token of a key. The variants are in sort order.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
-enum Part<'a> {
-    Sign(char),
+enum Token<'a> {
+    Symbol(char),
     /// A number: the count of its significant digits, those digits, and its length with leading zeros.
     Number(usize, &'a str, usize),
     Letter(char),
@@ -11,10 +11,10 @@ enum Part<'a> {
 
 /// Compares two keys. Kubernetes' order is not transitive for keys such as `a10`, `a1b` and `a2`, but this order is.
 pub fn compare(first: &str, second: &str) -> std::cmp::Ordering {
-    parts(first).cmp(parts(second))
+    tokens(first).cmp(tokens(second))
 }
 
-fn parts(text: &str) -> impl Iterator<Item = Part<'_>> {
+fn tokens(text: &str) -> impl Iterator<Item = Token<'_>> {
     let mut rest = text;
     std::iter::from_fn(move || {
         let after = rest.trim_start_matches(|character: char| character.is_ascii_digit());
@@ -22,12 +22,12 @@ fn parts(text: &str) -> impl Iterator<Item = Part<'_>> {
         if !number.is_empty() {
             rest = after;
             let digits = number.trim_start_matches('0');
-            return Some(Part::Number(digits.len(), digits, number.len()));
+            return Some(Token::Number(digits.len(), digits, number.len()));
         }
         let mut characters = rest.chars();
         let first = characters.next()?;
         rest = characters.as_str();
-        Some(if first.is_alphabetic() { Part::Letter(first) } else { Part::Sign(first) })
+        Some(if first.is_alphabetic() { Token::Letter(first) } else { Token::Symbol(first) })
     })
 }
 
@@ -37,7 +37,7 @@ mod tests {
 
     /// The expected order is that of kubectl.
     #[test]
-    fn numbers_are_in_the_order_of_their_values() {
+    fn keys_sort_like_kubectl() {
         let keys = [
             "",
             "~",

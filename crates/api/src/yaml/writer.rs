@@ -2,15 +2,15 @@
 
 use serde_json::{Map, Value};
 
-use super::form::{Form, escaped};
+use super::scalar_style::{ScalarStyle, escaped};
 use super::{order, whole_number};
 use crate::cel::go;
 
 /// A line ends at the first space after this column.
-const WIDTH: usize = 80;
+const FOLD_WIDTH: usize = 80;
 
 /// A longer key is written on its own line after a `?`.
-const LONG_KEY: usize = 128;
+const MAX_SIMPLE_KEY_BYTES: usize = 128;
 
 /// Formats a document.
 pub fn write(value: &Value) -> String {
@@ -59,7 +59,7 @@ impl Writer {
                     self.put(" ");
                 }
                 match value {
-                    Value::String(text) => self.words(text, deeper, true),
+                    Value::String(text) => self.string(text, deeper, true),
                     Value::Number(value) if value.is_f64() => self.put(&number(value.as_f64().unwrap_or_default())),
                     other => self.put(&other.to_string()),
                 }
@@ -70,17 +70,17 @@ impl Writer {
     fn fields(&mut self, fields: &Map<String, Value>, indent: usize, before: Before) {
         let mut fields: Vec<_> = fields.iter().collect();
         fields.sort_by(|(first, _), (second, _)| order::compare(first, second));
-        let mut goes_on = before == Before::Dash;
+        let mut continues = before == Before::Dash;
         for (key, value) in fields {
-            self.begin(indent, std::mem::take(&mut goes_on));
-            if key.len() > LONG_KEY || key.contains(['\n', '\r']) {
+            self.start_line(indent, std::mem::take(&mut continues));
+            if key.len() > MAX_SIMPLE_KEY_BYTES || key.contains(['\n', '\r']) {
                 self.put("? ");
-                self.words(key, indent.saturating_add(2), true);
-                self.begin(indent, false);
+                self.string(key, indent.saturating_add(2), true);
+                self.start_line(indent, false);
                 self.put(":");
                 self.value(value, indent, Before::Dash);
             } else {
-                self.words(key, indent, false);
+                self.string(key, indent, false);
                 self.put(":");
                 self.value(value, indent, Before::Key);
             }
@@ -88,20 +88,20 @@ impl Writer {
     }
 
     fn items(&mut self, items: &[Value], indent: usize, before: Before) {
-        let mut goes_on = before == Before::Dash;
+        let mut continues = before == Before::Dash;
         for item in items {
-            self.begin(indent, std::mem::take(&mut goes_on));
+            self.start_line(indent, std::mem::take(&mut continues));
             self.put("-");
             self.value(item, indent, Before::Dash);
         }
     }
 
     /// Writes a string. Continuation lines start at `indent`.
-    fn words(&mut self, text: &str, indent: usize, may_fold: bool) {
-        let quote = match Form::of(text) {
-            Form::Literal => return self.literal(text, indent),
-            Form::Quoted(quote) => Some(quote),
-            Form::Plain => None,
+    fn string(&mut self, text: &str, indent: usize, may_fold: bool) {
+        let quote = match ScalarStyle::of(text) {
+            ScalarStyle::Literal => return self.literal(text, indent),
+            ScalarStyle::Quoted(quote) => Some(quote),
+            ScalarStyle::Plain => None,
         };
         quote.into_iter().for_each(|quote| self.push(quote));
         let (mut last, mut characters) = (' ', text.chars().peekable());
@@ -110,8 +110,8 @@ impl Writer {
             // Only in double quotes can a line begin with a space.
             let is_between = last != ' ' && next.is_some_and(|next| next != ' ' || quote == Some('"'));
             last = character;
-            if character == ' ' && may_fold && is_between && self.column > WIDTH {
-                self.begin(indent, false);
+            if character == ' ' && may_fold && is_between && self.column > FOLD_WIDTH {
+                self.start_line(indent, false);
                 if next == Some(' ') {
                     self.put("\\");
                 }
@@ -140,15 +140,15 @@ impl Writer {
             self.text.push('\n');
             self.column = 0;
             if !line.is_empty() {
-                self.begin(indent, false);
+                self.start_line(indent, false);
                 self.put(line);
             }
         }
     }
 
     /// Starts a new line, or continues the current line after a dash.
-    fn begin(&mut self, indent: usize, goes_on: bool) {
-        if goes_on {
+    fn start_line(&mut self, indent: usize, continues: bool) {
+        if continues {
             self.put(" ");
         } else {
             self.end_line();
@@ -201,7 +201,7 @@ mod tests {
 
     /// The results of kubectl 1.37.
     #[test]
-    fn texts_have_the_quotes_that_kubectl_gives_them() {
+    fn string_quoting_matches_kubectl() {
         PLAIN.split('¦').for_each(|text| check(text, text));
         IN_DOUBLE_QUOTES.split('¦').for_each(|text| check(text, &format!("\"{text}\"")));
         IN_SINGLE_QUOTES.split('¦').for_each(|text| check(text, &format!("'{text}'")));
@@ -232,7 +232,7 @@ mod tests {
     }
 
     #[test]
-    fn lists_and_long_texts_stand_where_kubectl_puts_them() {
+    fn list_and_fold_layout_matches_kubectl() {
         let words = "word ".repeat(18);
         let document = json!({"data": {
             "a": {"empty": {}, "none": [], "nothing": null, "numbers": [80, 1.5, 1_234_567.5, -1, true]},
@@ -281,7 +281,7 @@ data:
     }
 
     #[test]
-    fn each_text_reads_back() {
+    fn strings_round_trip() {
         let signs = "a0e.-:, \n\t#'\"~?&";
         let one: Vec<String> = signs.chars().map(String::from).collect();
         let more = |texts: &[String]| -> Vec<String> {

@@ -1,7 +1,7 @@
 //! Kubeconfig files in the standard format, with an extension that lists all apiservers. Certificates, keys and tokens
 //! may be inline or in separate files.
 
-mod other;
+mod external;
 
 use std::io;
 use std::os::unix::fs::MetadataExt;
@@ -16,25 +16,25 @@ use serde_json::{Map, Value};
 use crate::error::Error;
 use crate::files;
 
-pub use other::{Login, OtherCluster, Trust};
+pub use external::{ExecPlugin, ExternalCluster, Trust};
 
 /// The name of the extension that lists all apiservers of a cluster.
-const ENDPOINTS: &str = "squall.dev/endpoints";
+const ENDPOINTS_EXTENSION: &str = "squall.dev/endpoints";
 
 /// The default directory of a cluster.
-pub const FOLDER: &str = ".squall";
+pub const DIR: &str = ".squall";
 /// The name of the kubeconfig file in a cluster's directory.
-const FILE: &str = "kubeconfig";
+const FILE_NAME: &str = "kubeconfig";
 
 /// Returns the nearest `.squall` directory in `start` or one of its ancestors. Directories owned by other users are
 /// skipped, because their clusters could read what is sent to them.
 #[must_use]
-pub fn nearest_folder(here: &Path) -> Option<PathBuf> {
-    let is_ours = |path: &Path| {
+pub fn nearest_dir(start: &Path) -> Option<PathBuf> {
+    let is_owned_by_user = |path: &Path| {
         let metadata = path.symlink_metadata();
         metadata.is_ok_and(|metadata| metadata.is_dir() && metadata.uid() == geteuid().as_raw())
     };
-    here.ancestors().map(|folder| folder.join(FOLDER)).find(|folder| is_ours(folder))
+    start.ancestors().map(|dir| dir.join(DIR)).find(|dir| is_owned_by_user(dir))
 }
 
 /// A kubeconfig file.
@@ -46,16 +46,16 @@ pub struct Kubeconfig {
     kind: String,
     #[serde(rename = "current-context", default)]
     current_context: String,
-    #[serde(default, deserialize_with = "listed")]
+    #[serde(default, deserialize_with = "null_as_empty")]
     clusters: Vec<NamedCluster>,
-    #[serde(default, deserialize_with = "listed")]
+    #[serde(default, deserialize_with = "null_as_empty")]
     contexts: Vec<NamedContext>,
-    #[serde(default, deserialize_with = "listed")]
+    #[serde(default, deserialize_with = "null_as_empty")]
     users: Vec<NamedUser>,
 }
 
 /// Deserializes a list that may be `null`, which kubectl writes for an empty list.
-fn listed<'de, D: Deserializer<'de>, T: Deserialize<'de>>(deserializer: D) -> Result<Vec<T>, D::Error> {
+fn null_as_empty<'de, D: Deserializer<'de>, T: Deserialize<'de>>(deserializer: D) -> Result<Vec<T>, D::Error> {
     Ok(Option::deserialize(deserializer)?.unwrap_or_default())
 }
 
@@ -172,7 +172,7 @@ impl Kubeconfig {
             certificate_authority: String::new(),
             insecure_skip_tls_verify: false,
             proxy_url: String::new(),
-            extensions: vec![NamedExtension { name: ENDPOINTS.to_owned(), extension }],
+            extensions: vec![NamedExtension { name: ENDPOINTS_EXTENSION.to_owned(), extension }],
         };
         let context = ContextFields {
             cluster: entry.name.clone(),
@@ -198,7 +198,7 @@ impl Kubeconfig {
     /// Sets the server URL to an address that any running apiserver serves. Kubernetes clients use only this URL, while
     /// [`Kubeconfig::current`] still returns the individual apiservers.
     #[must_use]
-    pub fn behind(mut self, server: &str) -> Self {
+    pub fn with_server(mut self, server: &str) -> Self {
         for named in &mut self.clusters {
             server.clone_into(&mut named.cluster.server);
         }
@@ -207,7 +207,7 @@ impl Kubeconfig {
 
     /// Sets the name that clients expect in the server's certificate, regardless of the server's address.
     #[must_use]
-    pub fn expecting(mut self, name: &str) -> Self {
+    pub fn with_tls_server_name(mut self, name: &str) -> Self {
         for named in &mut self.clusters {
             name.clone_into(&mut named.cluster.tls_server_name);
         }
@@ -217,7 +217,7 @@ impl Kubeconfig {
     /// Creates a kubeconfig for another user of the current cluster, with the same server URL.
     pub fn for_user(&self, entry: &ClusterEntry) -> Result<Self, Error> {
         let (_, cluster) = self.context()?;
-        Ok(Self::of(entry).behind(&cluster.server).expecting(&cluster.tls_server_name))
+        Ok(Self::of(entry).with_server(&cluster.server).with_tls_server_name(&cluster.tls_server_name))
     }
 
     /// Returns the server URL that Kubernetes clients use in the current context.
@@ -241,22 +241,22 @@ impl Kubeconfig {
     /// Reads and merges several files, and also returns the path of the first. If several files define a name, the
     /// first definition wins. As in kubectl, missing files are skipped unless all are missing.
     pub fn read_all(paths: &[PathBuf]) -> Result<(PathBuf, Self), Error> {
-        let mut there = paths.iter().filter(|path| path.exists());
-        let Some(first) = there.next().or(paths.first()) else { return Err(missing("file", "")) };
-        let mut whole = Self::read(first)?;
-        for path in there {
-            whole.add(Self::read(path)?);
+        let mut existing = paths.iter().filter(|path| path.exists());
+        let Some(first) = existing.next().or(paths.first()) else { return Err(missing("file", "")) };
+        let mut merged = Self::read(first)?;
+        for path in existing {
+            merged.add(Self::read(path)?);
         }
-        Ok((first.clone(), whole))
+        Ok((first.clone(), merged))
     }
 
     fn add(&mut self, other: Self) {
         if self.current_context.is_empty() {
             self.current_context = other.current_context;
         }
-        add_new(&mut self.clusters, other.clusters, |one| &one.name);
-        add_new(&mut self.contexts, other.contexts, |one| &one.name);
-        add_new(&mut self.users, other.users, |one| &one.name);
+        add_new(&mut self.clusters, other.clusters, |entry| &entry.name);
+        add_new(&mut self.contexts, other.contexts, |entry| &entry.name);
+        add_new(&mut self.users, other.users, |entry| &entry.name);
     }
 
     /// Reads and parses a file.
@@ -275,27 +275,27 @@ impl Kubeconfig {
     }
 
     /// Resolves relative paths against the directory of the kubeconfig.
-    fn resolve(&mut self, folder: &Path) {
-        let of_clusters = self.clusters.iter_mut().map(|named| &mut named.cluster.certificate_authority);
-        let of_users = self.users.iter_mut().flat_map(|named| {
+    fn resolve(&mut self, dir: &Path) {
+        let cluster_files = self.clusters.iter_mut().map(|named| &mut named.cluster.certificate_authority);
+        let user_files = self.users.iter_mut().flat_map(|named| {
             let UserFields { client_certificate, client_key, token_file, .. } = &mut named.user;
             [client_certificate, client_key, token_file]
         });
-        for file in of_clusters.chain(of_users).filter(|file| !file.is_empty()) {
-            *file = folder.join(file.as_str()).display().to_string();
+        for file in cluster_files.chain(user_files).filter(|file| !file.is_empty()) {
+            *file = dir.join(file.as_str()).display().to_string();
         }
     }
 
     /// Returns the kubeconfig files to use: the explicit path, else the paths from `KUBECONFIG`, else
     /// `.squall/kubeconfig` in `start` or one of its ancestors.
-    pub fn find(named: Option<&Path>, from_environment: Vec<PathBuf>, here: &Path) -> Result<Vec<PathBuf>, Error> {
-        if let Some(path) = named {
+    pub fn find(explicit: Option<&Path>, from_environment: Vec<PathBuf>, start: &Path) -> Result<Vec<PathBuf>, Error> {
+        if let Some(path) = explicit {
             return Ok(vec![path.to_owned()]);
         }
         if !from_environment.is_empty() {
             return Ok(from_environment);
         }
-        let nearest = nearest_folder(here).map(|folder| folder.join(FILE)).filter(|file| file.is_file());
+        let nearest = nearest_dir(start).map(|dir| dir.join(FILE_NAME)).filter(|file| file.is_file());
         nearest.map(|file| vec![file]).ok_or_else(|| {
             Error::Config(
                 "no cluster found: this directory and its parents have no .squall/kubeconfig; start a cluster with \
@@ -321,30 +321,34 @@ impl Kubeconfig {
         let (context, cluster) = self.context()?;
         let user =
             self.users.iter().find(|user| user.name == context.user).ok_or_else(|| missing("user", &context.user))?;
-        if let Some(program) = user.user.program() {
+        if let Some(exec_command) = user.user.exec_command() {
             return Err(Error::Config(format!(
-                "the kubeconfig's user {:?} authenticates with the exec plugin {program:?}, which only kubectl runs",
+                "the kubeconfig's user {:?} authenticates with the exec plugin {exec_command:?}, which only kubectl runs",
                 user.name
             )));
         }
-        let ca = bytes("certificate-authority", &cluster.certificate_authority_data, &cluster.certificate_authority)?;
+        let ca = inline_or_file(
+            "certificate-authority",
+            &cluster.certificate_authority_data,
+            &cluster.certificate_authority,
+        )?;
         if ca.is_empty() {
             return Err(missing("certificate authority for the cluster", &context.cluster));
         }
-        let listed = cluster.extensions.iter().find(|extension| extension.name == ENDPOINTS);
+        let endpoints = cluster.extensions.iter().find(|extension| extension.name == ENDPOINTS_EXTENSION);
         // Earlier releases wrote a bare list, which Java clients reject.
-        let listed = listed.map(|named| named.extension.get("endpoints").unwrap_or(&named.extension));
-        let listed = listed.and_then(|endpoints| serde_json::from_value(endpoints.clone()).ok());
+        let endpoints = endpoints.map(|named| named.extension.get("endpoints").unwrap_or(&named.extension));
+        let endpoints = endpoints.and_then(|endpoints| serde_json::from_value(endpoints.clone()).ok());
         Ok(ClusterEntry {
             name: context.cluster.clone(),
-            endpoints: listed.unwrap_or_else(|| vec![cluster.server.clone()]),
+            endpoints: endpoints.unwrap_or_else(|| vec![cluster.server.clone()]),
             ca,
-            certificate: bytes(
+            certificate: inline_or_file(
                 "client-certificate",
                 &user.user.client_certificate_data,
                 &user.user.client_certificate,
             )?,
-            key: bytes("client-key", &user.user.client_key_data, &user.user.client_key)?,
+            key: inline_or_file("client-key", &user.user.client_key_data, &user.user.client_key)?,
             token: user.user.token()?,
             user: user.name.split('@').next().unwrap_or_default().to_owned(),
             namespace: context.namespace.clone().unwrap_or_else(|| "default".to_owned()),
@@ -354,16 +358,16 @@ impl Kubeconfig {
 
 /// Appends the entries whose names are not present yet.
 fn add_new<T>(known: &mut Vec<T>, more: Vec<T>, name: impl Fn(&T) -> &String) {
-    for one in more {
-        if known.iter().all(|other| name(other) != name(&one)) {
-            known.push(one);
+    for entry in more {
+        if known.iter().all(|other| name(other) != name(&entry)) {
+            known.push(entry);
         }
     }
 }
 
 impl UserFields {
     /// Returns the exec credential plugin, if the user has no other credentials.
-    fn program(&self) -> Option<&str> {
+    fn exec_command(&self) -> Option<&str> {
         let own = [&self.client_certificate_data, &self.client_certificate, &self.token, &self.token_file];
         let exec = self.exec.as_ref().filter(|_| own.iter().all(|text| text.is_empty()))?;
         exec.get("command").and_then(Value::as_str)
@@ -380,19 +384,21 @@ impl UserFields {
 }
 
 /// Returns the inline base64 data, or else the contents of the file.
-fn bytes(what: &str, data: &str, file: &str) -> Result<Vec<u8>, Error> {
+fn inline_or_file(field: &str, data: &str, file: &str) -> Result<Vec<u8>, Error> {
     if data.is_empty() && !file.is_empty() {
-        return files::bytes(file).map_err(|error| unreadable(what, file, &error));
+        return files::bytes(file).map_err(|error| unreadable(field, file, &error));
     }
-    STANDARD.decode(data).map_err(|error| Error::Config(format!("the kubeconfig's {what}-data is not base64: {error}")))
+    STANDARD
+        .decode(data)
+        .map_err(|error| Error::Config(format!("the kubeconfig's {field}-data is not base64: {error}")))
 }
 
-fn unreadable(what: &str, file: &str, error: &io::Error) -> Error {
-    Error::Config(format!("unable to read the kubeconfig's {what} {file}: {error}"))
+fn unreadable(field: &str, file: &str, error: &io::Error) -> Error {
+    Error::Config(format!("unable to read the kubeconfig's {field} {file}: {error}"))
 }
 
-fn missing(what: &str, name: &str) -> Error {
-    Error::Config(format!("the kubeconfig has no {what} {name:?}"))
+fn missing(field: &str, name: &str) -> Error {
+    Error::Config(format!("the kubeconfig has no {field} {name:?}"))
 }
 
 #[cfg(test)]
@@ -400,7 +406,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_kubeconfig_reads_back() {
+    fn kubeconfig_round_trips() {
         let entry = ClusterEntry {
             name: "squall".to_owned(),
             endpoints: vec!["https://127.64.48.1:6443".to_owned(), "https://127.64.48.2:6443".to_owned()],
@@ -414,7 +420,7 @@ mod tests {
         let shared = "https://127.64.48.254:6443";
         for (config, server) in [
             (Kubeconfig::of(&entry), "https://127.64.48.1:6443"),
-            (Kubeconfig::of(&entry).behind(shared).expecting("apiserver.squall"), shared),
+            (Kubeconfig::of(&entry).with_server(shared).with_tls_server_name("apiserver.squall"), shared),
         ] {
             let read: Kubeconfig =
                 serde_json::from_value(squall_api::manifest::parse(&config.to_text()).unwrap()).unwrap();
@@ -426,15 +432,19 @@ mod tests {
             assert_eq!(earlier.current().unwrap(), entry, "earlier releases wrote the bare list");
             let robot = ClusterEntry { user: "robot".to_owned(), ..entry.clone() };
             let text = read.for_user(&robot).unwrap().to_text();
-            assert_eq!(text, config.to_text().replace("admin@", "robot@"), "another user gets the same server settings");
+            assert_eq!(
+                text,
+                config.to_text().replace("admin@", "robot@"),
+                "another user gets the same server settings"
+            );
         }
     }
 
     #[test]
-    fn credentials_may_be_in_files_and_configs_in_several() {
-        let folder = tempfile::tempdir().unwrap();
+    fn read_all_merges_files_and_loads_credential_files() {
+        let dir = tempfile::tempdir().unwrap();
         let write = |name: &str, text: &str| -> PathBuf {
-            let path = folder.path().join(name);
+            let path = dir.path().join(name);
             std::fs::write(&path, text).unwrap();
             path
         };
@@ -454,7 +464,7 @@ contexts: [{name: a, context: {cluster: a, user: me}}, {name: b, context: {clust
         );
         let later = write("later", "current-context: b\nclusters: [{name: a, cluster: {server: 'https://other'}}]\n");
         let empty = write("empty", "");
-        let paths = [folder.path().join("nosuch"), empty.clone(), users, clusters, later];
+        let paths = [dir.path().join("nosuch"), empty.clone(), users, clusters, later];
         let (first, config) = Kubeconfig::read_all(&paths).unwrap();
         let entry = config.current().unwrap();
         assert_eq!((first, entry.ca.as_slice(), entry.token.as_str()), (empty.clone(), &b"ca"[..], "secret"));
@@ -473,21 +483,21 @@ contexts: [{name: a, context: {cluster: a, user: me}}, {name: b, context: {clust
     }
 
     #[test]
-    fn the_nearest_cluster_is_meant() {
-        let folder = tempfile::tempdir().unwrap();
-        let (outer, inner) = (folder.path().join("a"), folder.path().join("a/b"));
-        std::fs::create_dir_all(outer.join(FOLDER)).unwrap();
+    fn nearest_dir_finds_closest_ancestor() {
+        let dir = tempfile::tempdir().unwrap();
+        let (outer, inner) = (dir.path().join("a"), dir.path().join("a/b"));
+        std::fs::create_dir_all(outer.join(DIR)).unwrap();
         std::fs::create_dir_all(&inner).unwrap();
-        assert_eq!(nearest_folder(&inner), Some(outer.join(FOLDER)));
-        std::os::unix::fs::symlink(outer.join(FOLDER), inner.join(FOLDER)).unwrap();
-        assert_eq!(nearest_folder(&inner), Some(outer.join(FOLDER)), "symlinks are skipped");
-        std::fs::remove_file(inner.join(FOLDER)).unwrap();
-        std::fs::create_dir(inner.join(FOLDER)).unwrap();
-        assert_eq!(nearest_folder(&inner), Some(inner.join(FOLDER)));
+        assert_eq!(nearest_dir(&inner), Some(outer.join(DIR)));
+        std::os::unix::fs::symlink(outer.join(DIR), inner.join(DIR)).unwrap();
+        assert_eq!(nearest_dir(&inner), Some(outer.join(DIR)), "symlinks are skipped");
+        std::fs::remove_file(inner.join(DIR)).unwrap();
+        std::fs::create_dir(inner.join(DIR)).unwrap();
+        assert_eq!(nearest_dir(&inner), Some(inner.join(DIR)));
     }
 
     #[test]
-    fn what_is_missing_is_named() {
+    fn errors_name_missing_file() {
         let error = Kubeconfig::find(None, Vec::new(), Path::new("/nowhere")).unwrap_err().to_string();
         assert!(error.contains("\"cluster up\""), "{error}");
         let error = Kubeconfig::read(Path::new("/nowhere/x")).unwrap_err().to_string();

@@ -11,30 +11,30 @@ use rustix::process::Signal;
 use squall_client::{Client, ClusterEntry};
 use squall_process::flags::ProcessFlags;
 
-use super::folders::{Duties, Duty, HOST, Newcomer, needed};
-use crate::files::{make_folder, read_json, write_private};
-use crate::found::{end, working_in};
+use super::dirs::{HOST_FILE, HostSpec, JoiningApiserver, MemberSpec, required_files};
+use crate::discovery::{stop, working_in};
+use crate::files::{make_dir, read_json, write_private};
 use crate::member::{MemberName, Role};
 use crate::process::ProcessId;
 use crate::programs::{Programs, own_name};
 
 /// How often the members are checked.
-const LOOK: Duration = Duration::from_millis(100);
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
 /// The minimum time between two starts of a member.
-const REST: Duration = Duration::from_secs(1);
+const RESTART_DELAY: Duration = Duration::from_secs(1);
 /// The timeout of one request to add an API server to the Raft group.
-const TAKE_IN: Duration = Duration::from_secs(120);
+const ADD_MEMBER_TIMEOUT: Duration = Duration::from_secs(120);
 
 /// The running members of this host. Dropping this stops them.
 pub struct Joined {
-    folder: PathBuf,
-    duties: Duties,
+    dir: PathBuf,
+    spec: HostSpec,
     programs: Programs,
     running: Vec<Running>,
 }
 
 struct Running {
-    duty: Duty,
+    member_spec: MemberSpec,
     child: Child,
     since: Instant,
 }
@@ -42,13 +42,13 @@ struct Running {
 /// The remaining work to make a host part of its cluster.
 #[derive(Debug)]
 pub struct Arrival {
-    folder: PathBuf,
-    duties: Duties,
+    dir: PathBuf,
+    spec: HostSpec,
 }
 
 /// A report that a member exited and was restarted.
 #[derive(Debug)]
-pub struct News {
+pub struct MemberRestart {
     /// The member.
     pub member: MemberName,
     /// The exit status.
@@ -63,98 +63,98 @@ impl Joined {
     ///
     /// # Errors
     /// Fails if the directory is incomplete, its members are already running, or a member cannot be started.
-    pub fn start(folder: &Path, elsewhere: Option<&Path>) -> anyhow::Result<Self> {
-        let folder = match elsewhere {
-            Some(elsewhere) => {
-                make_folder(&elsewhere.join("pki"))?;
-                let mut files = needed(folder)?.into_iter();
-                files.try_for_each(|(name, bytes)| write_private(&elsewhere.join(name), &bytes))?;
-                elsewhere
+    pub fn start(dir: &Path, work_dir: Option<&Path>) -> anyhow::Result<Self> {
+        let dir = match work_dir {
+            Some(work_dir) => {
+                make_dir(&work_dir.join("pki"))?;
+                let mut files = required_files(dir)?.into_iter();
+                files.try_for_each(|(name, bytes)| write_private(&work_dir.join(name), &bytes))?;
+                work_dir
             }
-            None => folder,
+            None => dir,
         };
-        let description = folder.join(HOST);
+        let description = dir.join(HOST_FILE);
         ensure!(
             description.is_file(),
             "{} is not a host directory; \"{} cluster plan\" creates one",
-            folder.display(),
+            dir.display(),
             own_name()
         );
-        let duties: Duties = read_json(&description)?;
-        let folder = folder.canonicalize().with_context(|| format!("finding {}", folder.display()))?;
-        let there = working_in(&folder);
-        ensure!(there.is_empty(), "the members of {} are running already", duties.host);
+        let spec: HostSpec = read_json(&description)?;
+        let dir = dir.canonicalize().with_context(|| format!("finding {}", dir.display()))?;
+        let existing = working_in(&dir);
+        ensure!(existing.is_empty(), "the members of {} are running already", spec.host);
         for needed in ["logs", "run", "data"] {
-            make_folder(&folder.join(needed))?;
+            make_dir(&dir.join(needed))?;
         }
-        let mut joined = Self { folder, duties, programs: Programs::find()?, running: Vec::new() };
-        for duty in joined.duties.members.clone() {
-            let running = joined.run(duty)?;
+        let mut joined = Self { dir, spec, programs: Programs::find()?, running: Vec::new() };
+        for member_spec in joined.spec.members.clone() {
+            let running = joined.run(member_spec)?;
             joined.running.push(running);
         }
         Ok(joined)
     }
 
-    fn run(&self, duty: Duty) -> anyhow::Result<Running> {
-        let path = self.log(duty.name);
+    fn run(&self, member_spec: MemberSpec) -> anyhow::Result<Running> {
+        let path = self.log(member_spec.name);
         let log = File::options().create(true).append(true).open(&path);
         let log = log.with_context(|| format!("opening {}", path.display()))?;
         // If this process is killed, its members exit too.
         let process = ProcessFlags { end_with_stdin: true, ..ProcessFlags::default() };
-        let mut command = self.programs.command(&duty.program)?;
-        let arguments = duty.arguments(has_begun(&self.folder, duty.name));
-        command.current_dir(&self.folder).args(arguments).args(process.to_args());
-        command.env("OTEL_SERVICE_NAME", duty.name.to_string()).process_group(0);
+        let mut command = self.programs.command(&member_spec.program)?;
+        let arguments = member_spec.arguments(has_joined(&self.dir, member_spec.name));
+        command.current_dir(&self.dir).args(arguments).args(process.to_args());
+        command.env("OTEL_SERVICE_NAME", member_spec.name.to_string()).process_group(0);
         command.stdin(Stdio::piped()).stdout(log.try_clone()?).stderr(log);
-        let child = command.spawn().with_context(|| format!("starting {}", duty.name))?;
-        Ok(Running { duty, child, since: Instant::now() })
+        let child = command.spawn().with_context(|| format!("starting {}", member_spec.name))?;
+        Ok(Running { member_spec, child, since: Instant::now() })
     }
 
     fn log(&self, member: MemberName) -> PathBuf {
-        self.folder.join(format!("logs/{member}.log"))
+        self.dir.join(format!("logs/{member}.log"))
     }
 
     /// Returns the name of this host.
     #[must_use]
     pub fn host(&self) -> &str {
-        &self.duties.host
+        &self.spec.host
     }
 
     /// Returns the names of this host's members.
     #[must_use]
     pub fn members(&self) -> Vec<MemberName> {
-        self.duties.members.iter().map(|duty| duty.name).collect()
+        self.spec.members.iter().map(|member_spec| member_spec.name).collect()
     }
 
     /// Returns the remaining work to make this host part of the cluster.
     #[must_use]
     pub fn arrival(&self) -> Arrival {
-        Arrival { folder: self.folder.clone(), duties: self.duties.clone() }
+        Arrival { dir: self.dir.clone(), spec: self.spec.clone() }
     }
 
     /// Waits until a member exits, and restarts it. The restart is delayed if the member had only just started.
     ///
     /// # Errors
     /// Fails if the member cannot be restarted.
-    pub async fn look_after(&mut self) -> anyhow::Result<News> {
+    pub async fn supervise(&mut self) -> anyhow::Result<MemberRestart> {
         loop {
-            let ended = self.running.iter_mut().enumerate().find_map(|(place, running)| {
+            let exited = self.running.iter_mut().enumerate().find_map(|(index, running)| {
                 let status = running.child.try_wait().ok()??;
-                Some((place, status.to_string()))
+                Some((index, status.to_string()))
             });
-            let Some((place, end)) = ended else {
-                tokio::time::sleep(LOOK).await;
+            let Some((index, end)) = exited else {
+                tokio::time::sleep(POLL_INTERVAL).await;
                 continue;
             };
-            let Some(gone) = self.running.get(place) else { continue };
-            let (duty, since) = (gone.duty.clone(), gone.since);
-            tokio::time::sleep(REST.saturating_sub(since.elapsed())).await;
-            let member = duty.name;
-            let again = self.run(duty)?;
-            if let Some(gone) = self.running.get_mut(place) {
-                *gone = again;
+            let Some(slot) = self.running.get(index) else { continue };
+            let (member_spec, since) = (slot.member_spec.clone(), slot.since);
+            tokio::time::sleep(RESTART_DELAY.saturating_sub(since.elapsed())).await;
+            let member = member_spec.name;
+            let restarted = self.run(member_spec)?;
+            if let Some(slot) = self.running.get_mut(index) {
+                *slot = restarted;
             }
-            return Ok(News { member, end, log: self.log(member) });
+            return Ok(MemberRestart { member, end, log: self.log(member) });
         }
     }
 
@@ -164,11 +164,11 @@ impl Joined {
     /// Fails if a member does not exit.
     pub fn stop(&mut self) -> anyhow::Result<()> {
         // Skip exited members, because their PIDs may have been reused.
-        let still =
+        let alive =
             self.running.iter_mut().filter_map(|it| matches!(it.child.try_wait(), Ok(None)).then(|| it.child.id()));
-        let ids: Vec<ProcessId> = still.filter_map(|pid| ProcessId::of(pid).ok()).collect();
+        let ids: Vec<ProcessId> = alive.filter_map(|pid| ProcessId::of(pid).ok()).collect();
         ids.iter().try_for_each(|process| process.signal(Signal::CONT))?;
-        end(&ids)?;
+        stop(&ids)?;
         self.running.iter_mut().for_each(|running| drop(running.child.wait()));
         self.running.clear();
         Ok(())
@@ -177,17 +177,17 @@ impl Joined {
 
 /// Returns the name of the marker file that records that an API server has been part of the Raft group. From then on it
 /// must not come back without its data, because it could violate Raft's guarantees.
-fn begun(apiserver: MemberName) -> String {
+fn joined_marker(apiserver: MemberName) -> String {
     format!("{apiserver}.begun")
 }
 
-fn has_begun(folder: &Path, member: MemberName) -> bool {
-    folder.join(begun(member)).exists()
+fn has_joined(dir: &Path, member: MemberName) -> bool {
+    dir.join(joined_marker(member)).exists()
 }
 
 impl Arrival {
     fn apiserver(&self) -> Option<MemberName> {
-        self.duties.members.iter().map(|duty| duty.name).find(|member| member.role == Role::Apiserver)
+        self.spec.members.iter().map(|member_spec| member_spec.name).find(|member| member.role == Role::Apiserver)
     }
 
     /// Adds this host's API server to the Raft group if necessary, and waits until it is ready. Waits for a quorum
@@ -196,50 +196,50 @@ impl Arrival {
     /// # Errors
     /// Fails if the certificates of this host cannot be read.
     pub async fn complete(self) -> anyhow::Result<()> {
-        let Some(own) = self.apiserver() else { return Ok(()) };
-        self.be_taken_in(own).await?;
-        self.serves(own).await?;
-        write_private(&self.folder.join(begun(own)), b"")
+        let Some(apiserver) = self.apiserver() else { return Ok(()) };
+        self.join_group(apiserver).await?;
+        self.wait_until_ready(apiserver).await?;
+        write_private(&self.dir.join(joined_marker(apiserver)), b"")
     }
 
-    async fn be_taken_in(&self, own: MemberName) -> anyhow::Result<()> {
-        let newcomer = self.duties.newcomer.clone().filter(|_| !has_begun(&self.folder, own));
-        let Some(Newcomer { id, url }) = newcomer else { return Ok(()) };
-        let client = self.client()?.with_deadline(TAKE_IN);
+    async fn join_group(&self, apiserver: MemberName) -> anyhow::Result<()> {
+        let newcomer = self.spec.newcomer.clone().filter(|_| !has_joined(&self.dir, apiserver));
+        let Some(JoiningApiserver { id, url }) = newcomer else { return Ok(()) };
+        let client = self.client()?.with_deadline(ADD_MEMBER_TIMEOUT);
         while let Err(error) = client.add_member(id, &url).await {
             tracing::debug!(%error, "the apiserver has not been added to the Raft group yet");
-            tokio::time::sleep(REST).await;
+            tokio::time::sleep(RESTART_DELAY).await;
         }
         Ok(())
     }
 
     /// Waits until the API server of this host is ready.
-    async fn serves(&self, own: MemberName) -> anyhow::Result<()> {
-        let client = self.client()?.with_deadline(REST);
+    async fn wait_until_ready(&self, apiserver: MemberName) -> anyhow::Result<()> {
+        let client = self.client()?.with_deadline(RESTART_DELAY);
         loop {
             for endpoint in client.endpoints() {
                 let status = client.member_status(&endpoint).await;
-                if status.is_ok_and(|status| status.ready && status.name == own.to_string()) {
+                if status.is_ok_and(|status| status.ready && status.name == apiserver.to_string()) {
                     return Ok(());
                 }
             }
-            tokio::time::sleep(LOOK).await;
+            tokio::time::sleep(POLL_INTERVAL).await;
         }
     }
 
     /// Returns a client with the certificate of this host's apiserver.
     fn client(&self) -> anyhow::Result<Client> {
         let read = |name: &str| {
-            let path = self.folder.join("pki").join(name);
+            let path = self.dir.join("pki").join(name);
             std::fs::read(&path).with_context(|| format!("reading {}", path.display()))
         };
-        let own = self.apiserver().context("this host has no apiserver")?;
+        let apiserver = self.apiserver().context("this host has no apiserver")?;
         let entry = ClusterEntry {
             name: "squall".to_owned(),
-            endpoints: self.duties.apiservers.clone(),
+            endpoints: self.spec.apiservers.clone(),
             ca: read("ca.crt")?,
-            certificate: read(&format!("{own}.crt"))?,
-            key: read(&format!("{own}.key"))?,
+            certificate: read(&format!("{apiserver}.crt"))?,
+            key: read(&format!("{apiserver}.key"))?,
             token: String::new(),
             user: String::new(),
             namespace: String::new(),

@@ -21,7 +21,7 @@ pub struct HostsFile {
     #[serde(default)]
     pub network: Network,
     /// The timing profile.
-    #[serde(default = "usual_timing")]
+    #[serde(default = "default_timing")]
     pub timing: TimingProfile,
     /// As in kubeadm: the address of a load balancer in front of the API servers, or a DNS name that resolves to all of
     /// them.
@@ -54,7 +54,7 @@ pub struct HostEntry {
 }
 
 /// Defaults to the Kubernetes timing, because hosts have higher latency than local processes.
-fn usual_timing() -> TimingProfile {
+fn default_timing() -> TimingProfile {
     TimingProfile::K8s
 }
 
@@ -117,7 +117,7 @@ impl Layout {
         for entry in &file.hosts {
             let host = match known.iter().find(|host| host.name == entry.name) {
                 Some(host) => unchanged(host, entry)?,
-                None => next.place(entry, before.is_none()),
+                None => next.assign(entry, before.is_none()),
             };
             next.hosts.push(host);
         }
@@ -131,12 +131,15 @@ impl Layout {
         if let Some(name) = next.hosts.iter().find(|host| next.leaving.iter().any(|gone| gone.name == host.name)) {
             bail!("a host {:?} is still leaving the cluster; give the new one another name", name.name);
         }
-        ensure!(next.next_node <= MAX_NODES, "this cluster has used all {MAX_NODES} node numbers; create a new cluster");
+        ensure!(
+            next.next_node <= MAX_NODES,
+            "this cluster has used all {MAX_NODES} node numbers; create a new cluster"
+        );
         Ok(next)
     }
 
     /// Assigns members to a new host.
-    fn place(&mut self, entry: &HostEntry, founds: bool) -> Host {
+    fn assign(&mut self, entry: &HostEntry, founds: bool) -> Host {
         let take = |next: &mut usize| {
             let number = *next;
             *next += 1;
@@ -154,25 +157,25 @@ impl Layout {
     }
 
     /// Returns the steps that lead from the previous layout to this one.
-    pub fn steps(&self, before: Option<&Self>, folder: &Path, name: &str) -> Vec<Step> {
-        let path = folder.to_string_lossy();
+    pub fn steps(&self, before: Option<&Self>, dir: &Path, name: &str) -> Vec<Step> {
+        let path = dir.to_string_lossy();
         let quoted = shlex::try_quote(&path).unwrap_or_else(|_| path.as_ref().into());
         // If nothing changed, list all steps again.
         let before = before.filter(|before| before.hosts != self.hosts);
         let is_new = |host: &Host| !before.is_some_and(|before| before.hosts.contains(host));
         let (new, old): (Vec<&Host>, Vec<&Host>) = self.hosts.iter().partition(|host| is_new(host));
-        let learn = |host: &Host| format!("sh {}/network.sh", host.name);
-        let learning = old.into_iter().map(|host| Step { host: host.name.clone(), command: learn(host) });
+        let route_command = |host: &Host| format!("sh {}/network.sh", host.name);
+        let routing = old.into_iter().map(|host| Step { host: host.name.clone(), command: route_command(host) });
         let joining = new.into_iter().map(|host| Step {
             host: host.name.clone(),
-            command: format!("{} && {name} cluster join {}", learn(host), host.name),
+            command: format!("{} && {name} cluster join {}", route_command(host), host.name),
         });
         let leaving = self.leaving.iter().map(|host| Step {
             host: String::new(),
             command: format!("{name} cluster leave {} --plan {quoted}", host.name),
         });
         // Update the existing hosts first, because they need routes to the new ones.
-        learning.chain(leaving).chain(joining).collect()
+        routing.chain(leaving).chain(joining).collect()
     }
 }
 
@@ -258,7 +261,7 @@ mod tests {
     }
 
     #[test]
-    fn a_host_keeps_its_members_and_no_number_is_used_twice() {
+    fn hosts_keep_members_and_numbers_are_not_reused() {
         let first = Layout::next(None, &file(&["a", "b", "c"])).unwrap();
         assert!(first.hosts.iter().all(|host| host.founds));
         assert_eq!(steps(&first, None)[2], "c: sh c/network.sh && ctl cluster join c");
@@ -280,12 +283,12 @@ mod tests {
     }
 
     #[test]
-    fn an_endpoint_is_a_host_and_perhaps_a_port() {
-        for right in ["192.0.2.9", "192.0.2.9:6443", "squall.example", "lb:443"] {
-            assert!(is_endpoint(right), "{right}");
+    fn endpoint_is_host_with_optional_port() {
+        for valid in ["192.0.2.9", "192.0.2.9:6443", "squall.example", "lb:443"] {
+            assert!(is_endpoint(valid), "{valid}");
         }
-        for wrong in ["", ":6443", "lb:", "lb:0", "lb:65536", "https://lb", "lb/x", "a b", "a..b", "lb:1:2", "@lb"] {
-            assert!(!is_endpoint(wrong), "{wrong}");
+        for invalid in ["", ":6443", "lb:", "lb:0", "lb:65536", "https://lb", "lb/x", "a b", "a..b", "lb:1:2", "@lb"] {
+            assert!(!is_endpoint(invalid), "{invalid}");
         }
         let mut file = file(&["a"]);
         file.control_plane_endpoint = Some("https://lb".to_owned());
@@ -293,21 +296,21 @@ mod tests {
     }
 
     #[test]
-    fn a_wrong_list_says_what_is_wrong() {
-        let refused = |change: fn(&mut HostsFile)| {
+    fn invalid_hosts_file_is_rejected_with_reason() {
+        let error_for = |change: fn(&mut HostsFile)| {
             let mut file = file(&["a", "b"]);
             change(&mut file);
             Layout::next(None, &file).unwrap_err().to_string()
         };
-        assert!(refused(|file| file.hosts[1].name = "a".to_owned()).contains("two hosts are named"));
+        assert!(error_for(|file| file.hosts[1].name = "a".to_owned()).contains("two hosts are named"));
         for name in ["../a", "", "-a", "a-", "pki", "A"] {
             let mut file = file(&["a", "b"]);
             name.clone_into(&mut file.hosts[1].name);
             assert!(Layout::next(None, &file).unwrap_err().to_string().contains("not a valid host name"), "{name}");
         }
-        assert!(refused(|file| file.hosts[1].address = file.hosts[0].address).contains("two hosts have the address"));
-        assert!(refused(|file| file.hosts[1].address = [10, 77, 1, 1].into()).contains("network of services"));
-        assert!(refused(|file| file.hosts.iter_mut().for_each(|host| host.apiserver = false)).starts_with("0 hosts"));
+        assert!(error_for(|file| file.hosts[1].address = file.hosts[0].address).contains("two hosts have the address"));
+        assert!(error_for(|file| file.hosts[1].address = [10, 77, 1, 1].into()).contains("network of services"));
+        assert!(error_for(|file| file.hosts.iter_mut().for_each(|host| host.apiserver = false)).starts_with("0 hosts"));
         let first = Layout::next(None, &file(&["a"])).unwrap();
         assert!(Layout::next(Some(&first), &file(&["b"])).unwrap_err().to_string().contains("several steps"));
         let mut moved = file(&["a"]);

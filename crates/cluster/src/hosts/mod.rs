@@ -4,13 +4,13 @@
 //! files that a host needs to run its members, `joining` runs the members on a host, and `leaving` removes a host's
 //! members from the cluster.
 
-mod folders;
+mod dirs;
 mod joining;
 mod layout;
 mod leaving;
 mod network;
 
-pub use joining::{Arrival, Joined, News};
+pub use joining::{Arrival, Joined, MemberRestart};
 pub use layout::{HostEntry, HostsFile};
 pub use leaving::leave;
 
@@ -18,7 +18,7 @@ use std::path::Path;
 
 use anyhow::{Context, ensure};
 
-use crate::files::{make_folder, read_json, write_json};
+use crate::files::{make_dir, read_json, write_json};
 use crate::programs::own_name;
 use layout::Layout;
 
@@ -54,15 +54,15 @@ pub struct Plan {
 ///
 /// # Errors
 /// Fails if the hosts file is invalid or conflicts with the existing plan, or if the directory cannot be written.
-pub fn plan(folder: &Path, file: &HostsFile, name: &str) -> anyhow::Result<Plan> {
-    let path = folder.join(LAYOUT);
+pub fn plan(dir: &Path, file: &HostsFile, name: &str) -> anyhow::Result<Plan> {
+    let path = dir.join(LAYOUT);
     let before: Option<Layout> = if path.exists() { Some(read_json(&path)?) } else { None };
     let after = Layout::next(before.as_ref(), file)?;
-    make_folder(folder)?;
+    make_dir(dir)?;
     // Write the layout first, so no member number is ever assigned twice.
     write_json(&path, &after)?;
-    folders::write(folder, &after)?;
-    let steps = after.steps(before.as_ref(), folder, name);
+    dirs::write(dir, &after)?;
+    let steps = after.steps(before.as_ref(), dir, name);
     let nodes = after.hosts.iter().map(|host| host.nodes.len()).sum();
     let apiservers = after.hosts.iter().filter(|host| host.apiserver.is_some()).count();
     Ok(Plan { hosts: after.hosts.len(), apiservers, nodes, steps })
@@ -72,21 +72,21 @@ pub fn plan(folder: &Path, file: &HostsFile, name: &str) -> anyhow::Result<Plan>
 ///
 /// # Errors
 /// Fails if the directory does not contain a complete plan.
-pub fn values(folder: &Path) -> anyhow::Result<serde_json::Value> {
+pub fn values(dir: &Path) -> anyhow::Result<serde_json::Value> {
     let host = |host: &layout::Host| {
-        let files = folders::needed(&folder.join(&host.name))?;
+        let files = dirs::required_files(&dir.join(&host.name))?;
         // The keys of a Secret cannot contain slashes.
         let files =
             files.into_iter().map(|(name, bytes)| (name.replace('/', "__"), String::from_utf8_lossy(&bytes).into()));
         let files: serde_json::Map<String, serde_json::Value> = files.collect();
         anyhow::Ok(serde_json::json!({"name": host.name, "address": host.address, "files": files}))
     };
-    let hosts = read(folder)?.hosts.iter().map(host).collect::<anyhow::Result<Vec<_>>>()?;
+    let hosts = read(dir)?.hosts.iter().map(host).collect::<anyhow::Result<Vec<_>>>()?;
     Ok(serde_json::json!({ "hosts": hosts }))
 }
 
-fn read(folder: &Path) -> anyhow::Result<Layout> {
-    let path = folder.join(LAYOUT);
-    ensure!(path.is_file(), "there is no plan in {}; make one with \"{} cluster plan\"", folder.display(), own_name());
+fn read(dir: &Path) -> anyhow::Result<Layout> {
+    let path = dir.join(LAYOUT);
+    ensure!(path.is_file(), "there is no plan in {}; make one with \"{} cluster plan\"", dir.display(), own_name());
     read_json(&path).context("reading the plan")
 }

@@ -89,7 +89,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_network_is_a_16() {
+    fn network_must_be_a_slash_16() {
         let network = Network::try_from("10.9.0.0/16".to_owned()).unwrap();
         assert_eq!((network.node(3), network.services()), ("10.9.67.0/24".to_owned(), "10.9.0.0/20".to_owned()));
         assert_eq!(Network::try_from(String::from(network)), Ok(network));

@@ -10,11 +10,11 @@ use squall_client::Client;
 use tokio::net::TcpStream;
 use tokio::task::JoinSet;
 
-use super::proxy::{Proxy, carry, take_in};
-use super::way::{End, Way};
+use super::direction::{Direction, End};
+use super::proxy::{Proxy, accept_loop, relay};
 
 /// The timeout of a health check.
-const PATIENCE: Duration = Duration::from_secs(1);
+const HEALTH_CHECK_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// An API server that the balancer can choose.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -31,9 +31,9 @@ pub struct Backend {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Health {
     /// The API server does not respond.
-    Silent,
+    Unresponsive,
     /// The API server responds, but has no quorum.
-    Alone,
+    NoQuorum,
     Ready,
 }
 
@@ -43,48 +43,54 @@ impl Proxy {
     pub fn balance(
         self: &Arc<Self>,
         from: End,
-        entrance: SocketAddr,
+        listen_address: SocketAddr,
         backends: impl Fn() -> anyhow::Result<(Vec<Backend>, Client)> + Clone + Send + 'static,
     ) -> anyhow::Result<()> {
         if self.is_balanced(from) {
             return Ok(());
         }
         let proxy = self.clone();
-        take_in(entrance, move |stream| {
+        accept_loop(listen_address, move |stream| {
             let (proxy, backends) = (proxy.clone(), backends.clone());
             async move {
                 let (all, client) = backends().map_err(io::Error::other)?;
-                proxy.carry_to_one(stream, from, all, &client).await
+                proxy.forward_to_healthiest(stream, from, all, &client).await
             }
         })?;
-        self.note_balanced(from);
+        self.add_balanced(from);
         Ok(())
     }
 
-    async fn carry_to_one(&self, near: TcpStream, from: End, all: Vec<Backend>, client: &Client) -> io::Result<()> {
+    async fn forward_to_healthiest(
+        &self,
+        inbound: TcpStream,
+        from: End,
+        all: Vec<Backend>,
+        client: &Client,
+    ) -> io::Result<()> {
         // A real health check would take the same path, and so would fail for the API servers that this end is
         // partitioned from.
-        let (within_reach, cut_off): (Vec<_>, Vec<_>) =
-            all.into_iter().partition(|backend| self.is_open(Way { from, to: backend.end }));
-        let chosen = match healthiest(within_reach, client).await {
+        let (reachable, partitioned): (Vec<_>, Vec<_>) =
+            all.into_iter().partition(|backend| self.is_open(Direction { from, to: backend.end }));
+        let chosen = match healthiest(reachable, client).await {
             Some(backend) => backend,
-            None => cut_off.into_iter().next().ok_or(io::ErrorKind::NotConnected)?,
+            None => partitioned.into_iter().next().ok_or(io::ErrorKind::NotConnected)?,
         };
-        carry(near, chosen.address, &self.lanes(Way { from, to: chosen.end })).await
+        relay(inbound, chosen.address, &self.lanes(Direction { from, to: chosen.end })).await
     }
 }
 
 /// Returns the first backend that is ready, or otherwise the healthiest one.
 async fn healthiest(backends: Vec<Backend>, client: &Client) -> Option<Backend> {
-    let client = client.with_deadline(PATIENCE);
+    let client = client.with_deadline(HEALTH_CHECK_TIMEOUT);
     let mut checks = JoinSet::new();
     for backend in backends {
         let client = client.clone();
         checks.spawn(async move {
             let health = match client.member_status(&backend.url).await {
                 Ok(status) if status.ready => Health::Ready,
-                Ok(_) => Health::Alone,
-                Err(_) => Health::Silent,
+                Ok(_) => Health::NoQuorum,
+                Err(_) => Health::Unresponsive,
             };
             (health, backend)
         });

@@ -5,15 +5,15 @@ use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 use std::time::Duration;
 
-use squall_process::{destination, say_connected};
+use squall_process::{confirm_connected, destination};
 use tokio::net::TcpStream;
 
-use super::pass::Lane;
-use super::proxy::{Lanes, Proxy, take_in};
-use super::way::{End, Way};
+use super::direction::{Direction, End};
+use super::lane::Lane;
+use super::proxy::{Lanes, Proxy, accept_loop};
 
 /// The time within which a client must send its destination.
-const PATIENCE: Duration = Duration::from_secs(5);
+const DESTINATION_TIMEOUT: Duration = Duration::from_secs(5);
 
 impl Proxy {
     /// Accepts the connections from one end to nodes, for as long as the async runtime lives. `owner_of` returns the
@@ -21,64 +21,67 @@ impl Proxy {
     pub fn gateway(
         self: &Arc<Self>,
         from: End,
-        entrance: SocketAddr,
-        whose: impl Fn(IpAddr) -> Option<End> + Copy + Send + 'static,
+        listen_address: SocketAddr,
+        owner_of: impl Fn(IpAddr) -> Option<End> + Copy + Send + 'static,
     ) -> anyhow::Result<()> {
         if self.has_gateway(from) {
             return Ok(());
         }
         let proxy = self.clone();
-        take_in(entrance, move |stream| {
+        accept_loop(listen_address, move |stream| {
             let proxy = proxy.clone();
-            async move { proxy.connect_through(stream, from, whose).await }
+            async move { proxy.connect_through(stream, from, owner_of).await }
         })?;
-        self.note_gateway(from);
+        self.add_gateway(from);
         Ok(())
     }
 
     async fn connect_through(
         &self,
-        mut near: TcpStream,
+        mut inbound: TcpStream,
         from: End,
-        whose: impl Fn(IpAddr) -> Option<End>,
+        owner_of: impl Fn(IpAddr) -> Option<End>,
     ) -> io::Result<()> {
-        let target = tokio::time::timeout(PATIENCE, destination(&mut near)).await??;
-        let to = whose(target.ip()).ok_or_else(|| io::Error::other(format!("no node has the address {target}")))?;
+        let target = tokio::time::timeout(DESTINATION_TIMEOUT, destination(&mut inbound)).await??;
+        let to = owner_of(target.ip()).ok_or_else(|| io::Error::other(format!("no node has the address {target}")))?;
         // There is no link between a node and its own pods.
-        let lanes =
-            if from == to { (Arc::new(Lane::new()), Arc::new(Lane::new())) } else { self.lanes(Way { from, to }) };
-        carry(near, target, &lanes).await
+        let lanes = if from == to {
+            (Arc::new(Lane::new()), Arc::new(Lane::new()))
+        } else {
+            self.lanes(Direction { from, to })
+        };
+        relay(inbound, target, &lanes).await
     }
 }
 
-async fn carry(mut near: TcpStream, target: SocketAddr, lanes: &Lanes) -> io::Result<()> {
-    let (forth, back) = lanes;
+async fn relay(mut inbound: TcpStream, target: SocketAddr, lanes: &Lanes) -> io::Result<()> {
+    let (forward, back) = lanes;
     let mut nothing = [0];
-    let carried = async {
-        let far = tokio::select! {
-            far = connect(target, lanes) => far?,
+    let relaying = async {
+        let outbound = tokio::select! {
+            outbound = connect(target, lanes) => outbound?,
             // A client sends nothing before it is connected, so this only returns if the client has given up.
-            gone = near.peek(&mut nothing) => return gone.map(drop),
+            gone = inbound.peek(&mut nothing) => return gone.map(drop),
         };
-        say_connected(&mut near).await?;
-        far.set_nodelay(true)?;
-        near.set_nodelay(true)?;
-        let ((near_read, near_write), (far_read, far_write)) = (near.into_split(), far.into_split());
-        tokio::try_join!(forth.pass(near_read, far_write), back.pass(far_read, near_write)).map(drop)
+        confirm_connected(&mut inbound).await?;
+        outbound.set_nodelay(true)?;
+        inbound.set_nodelay(true)?;
+        let ((near_read, near_write), (far_read, far_write)) = (inbound.into_split(), outbound.into_split());
+        tokio::try_join!(forward.forward(near_read, far_write), back.forward(far_read, near_write)).map(drop)
     };
     tokio::select! {
-        ended = carried => ended,
-        () = forth.broken_off() => Ok(()),
-        () = back.broken_off() => Ok(()),
+        result = relaying => result,
+        () = forward.wait_for_reset() => Ok(()),
+        () = back.wait_for_reset() => Ok(()),
     }
 }
 
-async fn connect(target: SocketAddr, (forth, back): &Lanes) -> io::Result<TcpStream> {
-    forth.open(&forth.waiting, 1).await;
-    let far = squall_process::carried::connect(target).await?;
+async fn connect(target: SocketAddr, (forward, back): &Lanes) -> io::Result<TcpStream> {
+    forward.wait_until_open(&forward.waiting, 1).await;
+    let outbound = squall_process::privileged_ports::connect(target).await?;
     // The handshake also needs the reverse direction.
-    back.open(&back.waiting, 1).await;
-    Ok(far)
+    back.wait_until_open(&back.waiting, 1).await;
+    Ok(outbound)
 }
 
 #[cfg(test)]
@@ -107,18 +110,18 @@ mod tests {
         });
         let proxy = Arc::new(Proxy::default());
         let free = std::net::TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap();
-        let whose = |address: IpAddr| address.is_loopback().then(|| "kubelet-1".parse().unwrap());
-        proxy.gateway("kubelet-0".parse().unwrap(), free, whose).unwrap();
+        let owner_of = |address: IpAddr| address.is_loopback().then(|| "kubelet-1".parse().unwrap());
+        proxy.gateway("kubelet-0".parse().unwrap(), free, owner_of).unwrap();
         (proxy, Gateway::new(Some(free)), target)
     }
 
-    async fn ask(gateway: Gateway, target: SocketAddr) -> io::Result<String> {
+    async fn request_echo(gateway: Gateway, target: SocketAddr) -> io::Result<String> {
         let mut stream = gateway.dial(target).await?;
         stream.write_all(b"hello").await?;
         stream.shutdown().await?;
-        let mut answer = String::new();
-        stream.read_to_string(&mut answer).await?;
-        Ok(answer)
+        let mut response = String::new();
+        stream.read_to_string(&mut response).await?;
+        Ok(response)
     }
 
     fn fault(from: &str, to: &str, passage: Passage) -> Fault {
@@ -128,26 +131,26 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn what_goes_between_nodes_can_be_held_and_broken_off() {
+    async fn node_to_node_connections_can_be_held_and_reset() {
         let (proxy, gateway, target) = nodes().await;
-        assert_eq!(ask(gateway, target).await.unwrap(), "hello");
+        assert_eq!(request_echo(gateway, target).await.unwrap(), "hello");
         proxy.inject(fault("kubelet-0", "kubelet-1", Passage::Reset)).unwrap();
-        assert!(ask(gateway, target).await.is_err());
+        assert!(request_echo(gateway, target).await.is_err());
         let receipt = proxy.heal("fault").unwrap();
         assert_eq!((receipt.count, receipt.text.as_str()), (1, "1 connections broken off"));
         // Only the reverse direction is held, which is enough to block the handshake.
         proxy.inject(fault("kubelet-1", "kubelet-0", Passage::Held)).unwrap();
-        let asking = tokio::spawn(ask(gateway, target));
+        let request = tokio::spawn(request_echo(gateway, target));
         let waited = tokio::time::timeout(Duration::from_secs(30), async {
             while proxy.list()[0].receipt.as_ref().unwrap().count == 0 {
                 tokio::task::yield_now().await;
             }
         });
         assert!(waited.await.is_ok(), "{:?}", proxy.list());
-        assert!(!asking.is_finished());
+        assert!(!request.is_finished());
         assert_eq!(proxy.heal("fault").unwrap().text, "1 connections kept waiting");
-        assert_eq!(asking.await.unwrap().unwrap(), "hello");
-        let nobody = "192.0.2.1:80".parse().unwrap();
-        assert!(ask(gateway, nobody).await.is_err(), "the gateway leads only to nodes");
+        assert_eq!(request.await.unwrap().unwrap(), "hello");
+        let unroutable = "192.0.2.1:80".parse().unwrap();
+        assert!(request_echo(gateway, unroutable).await.is_err(), "the gateway leads only to nodes");
     }
 }

@@ -9,11 +9,11 @@
 
 mod balancer;
 mod condition;
+mod direction;
 mod gateway;
-mod pass;
+mod lane;
 mod proxy;
-mod way;
 
 pub use balancer::Backend;
+pub use direction::{CLIENTS, Direction, End};
 pub use proxy::Proxy;
-pub use way::{CLIENTS, End, Way};

@@ -12,12 +12,12 @@ use parking_lot::{Mutex, MutexGuard};
 use squall_process::faults::{Fault, InForce, LinkFault, Passage, Receipt, Target, What};
 use tokio::net::{TcpListener, TcpStream};
 
-use super::condition::{Condition, concerns, ends, is_way};
-use super::pass::Lane;
-use super::way::{End, Way};
+use super::condition::{Condition, affects, ends, is_link};
+use super::direction::{Direction, End};
+use super::lane::Lane;
 
 /// The delay after a failed `accept`.
-const RETRY: Duration = Duration::from_millis(20);
+const RETRY_DELAY: Duration = Duration::from_millis(20);
 
 /// The proxy for all links of a cluster.
 #[derive(Default)]
@@ -25,9 +25,9 @@ pub struct Proxy(Mutex<State>);
 
 #[derive(Default)]
 struct State {
-    lanes: BTreeMap<Way, Arc<Lane>>,
+    lanes: BTreeMap<Direction, Arc<Lane>>,
     /// The directions that have a listener.
-    entrances: BTreeSet<Way>,
+    listening: BTreeSet<Direction>,
     /// The ends that have a gateway to nodes.
     gateways: BTreeSet<End>,
     /// The ends that have a listener on the shared API server address.
@@ -39,19 +39,19 @@ struct Entry {
     fault: Fault,
     link: LinkFault,
     /// The counters at the time the fault was injected.
-    before: Done,
+    before: Counters,
 }
 
 /// Counters for the effects of faults.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-struct Done {
+struct Counters {
     held: u64,
     delayed: u64,
     waiting: u64,
     broken: u64,
 }
 
-impl Done {
+impl Counters {
     fn since(self, before: Self) -> Self {
         Self {
             held: self.held - before.held,
@@ -77,9 +77,9 @@ impl Done {
             (self.broken, "connections broken off"),
             (self.delayed, "bytes delayed"),
         ];
-        let said: Vec<String> =
+        let descriptions: Vec<String> =
             parts.iter().filter(|(count, _)| *count > 0).map(|(count, what)| format!("{count} {what}")).collect();
-        let text = if said.is_empty() { "nothing was sent".to_owned() } else { said.join(", ") };
+        let text = if descriptions.is_empty() { "nothing was sent".to_owned() } else { descriptions.join(", ") };
         Receipt { count: parts.iter().map(|(count, _)| count).sum(), text }
     }
 }
@@ -90,17 +90,17 @@ impl Proxy {
     }
 
     /// Accepts the connections from one end to an API server, for as long as the async runtime lives.
-    pub fn connect(&self, way: Way, entrance: SocketAddr, target: SocketAddr) -> anyhow::Result<()> {
+    pub fn connect(&self, direction: Direction, listen_address: SocketAddr, target: SocketAddr) -> anyhow::Result<()> {
         let mut state = self.state();
-        if state.entrances.contains(&way) {
+        if state.listening.contains(&direction) {
             return Ok(());
         }
-        let lanes = (state.lane(way), state.lane(way.back()));
-        take_in(entrance, move |stream| {
+        let lanes = (state.lane(direction), state.lane(direction.reversed()));
+        accept_loop(listen_address, move |stream| {
             let lanes = lanes.clone();
-            async move { carry(stream, target, &lanes).await }
+            async move { relay(stream, target, &lanes).await }
         })?;
-        state.entrances.insert(way);
+        state.listening.insert(direction);
         state.apply();
         Ok(())
     }
@@ -111,7 +111,7 @@ impl Proxy {
         self.state().gateways.contains(&from)
     }
 
-    pub(super) fn note_gateway(&self, from: End) {
+    pub(super) fn add_gateway(&self, from: End) {
         self.state().gateways.insert(from);
     }
 
@@ -119,21 +119,21 @@ impl Proxy {
         self.state().balanced.contains(&from)
     }
 
-    pub(super) fn note_balanced(&self, from: End) {
+    pub(super) fn add_balanced(&self, from: End) {
         self.state().balanced.insert(from);
     }
 
     /// Returns whether both directions are open.
-    pub(super) fn is_open(&self, way: Way) -> bool {
-        let (forth, back) = self.lanes(way);
-        forth.is_open() && back.is_open()
+    pub(super) fn is_open(&self, direction: Direction) -> bool {
+        let (forward, back) = self.lanes(direction);
+        forward.is_open() && back.is_open()
     }
 
     /// Returns the lanes of both directions, with the active faults applied.
-    pub(super) fn lanes(&self, way: Way) -> Lanes {
+    pub(super) fn lanes(&self, direction: Direction) -> Lanes {
         let mut state = self.state();
         let known = state.lanes.len();
-        let lanes = (state.lane(way), state.lane(way.back()));
+        let lanes = (state.lane(direction), state.lane(direction.reversed()));
         if state.lanes.len() > known {
             state.apply();
         }
@@ -142,22 +142,22 @@ impl Proxy {
 }
 
 impl State {
-    fn lane(&mut self, way: Way) -> Arc<Lane> {
-        self.lanes.entry(way).or_insert_with(|| Arc::new(Lane::new())).clone()
+    fn lane(&mut self, direction: Direction) -> Arc<Lane> {
+        self.lanes.entry(direction).or_insert_with(|| Arc::new(Lane::new())).clone()
     }
 
     /// Applies the active faults to every lane.
     fn apply(&self) {
-        for (way, lane) in &self.lanes {
-            let concerned = self.faults.values().filter(|entry| entry.concerns(*way));
-            lane.set(concerned.fold(Condition::WHOLE, |condition, entry| condition.and(&entry.link)));
+        for (direction, lane) in &self.lanes {
+            let affected = self.faults.values().filter(|entry| entry.affects(*direction));
+            lane.set(affected.fold(Condition::HEALTHY, |condition, entry| condition.and(&entry.link)));
         }
     }
 
-    fn done(&self, entry: &Entry) -> Done {
-        let concerned = || self.lanes.iter().filter(|(way, _)| entry.concerns(**way)).map(|(_, lane)| lane);
-        let sum = |part: fn(&Lane) -> &AtomicU64| concerned().map(|lane| part(lane).load(Ordering::Relaxed)).sum();
-        Done {
+    fn counters(&self, entry: &Entry) -> Counters {
+        let affected = || self.lanes.iter().filter(|(direction, _)| entry.affects(**direction)).map(|(_, lane)| lane);
+        let sum = |part: fn(&Lane) -> &AtomicU64| affected().map(|lane| part(lane).load(Ordering::Relaxed)).sum();
+        Counters {
             held: sum(|lane| &lane.held),
             delayed: sum(|lane| &lane.delayed),
             waiting: sum(|lane| &lane.waiting),
@@ -166,20 +166,20 @@ impl State {
     }
 
     fn receipt(&self, entry: &Entry) -> Receipt {
-        self.done(entry).since(entry.before).of(&entry.link).receipt()
+        self.counters(entry).since(entry.before).of(&entry.link).receipt()
     }
 
     fn check(&self, link: &LinkFault) -> Result<(), String> {
         let (from, to) = ends(link)?;
         if let (Some(from), Some(to)) = (from, to)
-            && !is_way(Way { from, to })
+            && !is_link(Direction { from, to })
         {
             return Err(format!(
                 "there is no link between {from} and {to}: one of them must be an apiserver, or both must be nodes"
             ));
         }
-        let is_there = |end: End| self.lanes.keys().any(|way| way.from == end);
-        match [from, to].into_iter().flatten().find(|end| !is_there(*end)) {
+        let has_links = |end: End| self.lanes.keys().any(|direction| direction.from == end);
+        match [from, to].into_iter().flatten().find(|end| !has_links(*end)) {
             Some(missing) => Err(format!("{missing} has no links in this cluster")),
             None => Ok(()),
         }
@@ -187,8 +187,8 @@ impl State {
 }
 
 impl Entry {
-    fn concerns(&self, way: Way) -> bool {
-        ends(&self.link).is_ok_and(|ends| concerns(&self.link, ends, way))
+    fn affects(&self, direction: Direction) -> bool {
+        ends(&self.link).is_ok_and(|ends| affects(&self.link, ends, direction))
     }
 }
 
@@ -199,8 +199,8 @@ impl Target for Proxy {
         };
         let mut state = self.state();
         state.check(&link)?;
-        let mut entry = Entry { fault, link, before: Done::default() };
-        entry.before = state.done(&entry);
+        let mut entry = Entry { fault, link, before: Counters::default() };
+        entry.before = state.counters(&entry);
         state.faults.insert(entry.fault.name.clone(), entry);
         state.apply();
         Ok(())
@@ -225,21 +225,22 @@ impl Target for Proxy {
 pub(super) type Lanes = (Arc<Lane>, Arc<Lane>);
 
 /// Accepts all connections to an address, for as long as the async runtime lives.
-pub(super) fn take_in<F>(
-    entrance: SocketAddr,
+pub(super) fn accept_loop<F>(
+    listen_address: SocketAddr,
     mut serve: impl FnMut(TcpStream) -> F + Send + 'static,
 ) -> anyhow::Result<()>
 where
     F: Future<Output = io::Result<()>> + Send + 'static,
 {
-    let listener = std::net::TcpListener::bind(entrance).with_context(|| format!("listening on {entrance}"))?;
+    let listener =
+        std::net::TcpListener::bind(listen_address).with_context(|| format!("listening on {listen_address}"))?;
     listener.set_nonblocking(true)?;
     let listener = TcpListener::from_std(listener)?;
     tokio::spawn(async move {
         loop {
             let Ok((stream, _)) = listener.accept().await else {
                 // The connection is already gone, or there are no free descriptors, which may last a while.
-                tokio::time::sleep(RETRY).await;
+                tokio::time::sleep(RETRY_DELAY).await;
                 continue;
             };
             let serving = serve(stream);
@@ -250,24 +251,24 @@ where
     Ok(())
 }
 
-pub(super) async fn carry(near: TcpStream, target: SocketAddr, (forth, back): &Lanes) -> io::Result<()> {
-    let carried = async {
-        forth.open(&forth.waiting, 1).await;
-        let far = TcpStream::connect(target).await?;
-        far.set_nodelay(true)?;
-        near.set_nodelay(true)?;
-        let ((near_read, near_write), (far_read, far_write)) = (near.into_split(), far.into_split());
+pub(super) async fn relay(inbound: TcpStream, target: SocketAddr, (forward, back): &Lanes) -> io::Result<()> {
+    let relaying = async {
+        forward.wait_until_open(&forward.waiting, 1).await;
+        let outbound = TcpStream::connect(target).await?;
+        outbound.set_nodelay(true)?;
+        inbound.set_nodelay(true)?;
+        let ((near_read, near_write), (far_read, far_write)) = (inbound.into_split(), outbound.into_split());
         // When one direction ends, the other has nothing left to send, because TLS sends its close notification before
         // closing.
         tokio::select! {
-            ended = forth.pass(near_read, far_write) => ended,
-            ended = back.pass(far_read, near_write) => ended,
+            result = forward.forward(near_read, far_write) => result,
+            result = back.forward(far_read, near_write) => result,
         }
     };
     tokio::select! {
-        ended = carried => ended,
-        () = forth.broken_off() => Ok(()),
-        () = back.broken_off() => Ok(()),
+        result = relaying => result,
+        () = forward.wait_for_reset() => Ok(()),
+        () = back.wait_for_reset() => Ok(()),
     }
 }
 
@@ -304,27 +305,27 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_link_holds_back_lets_through_and_breaks_off_and_says_so() {
+    async fn link_holds_releases_and_resets_with_receipts() {
         let (proxy, target) = (Proxy::default(), echo().await);
-        let way = Way { from: "client-0".parse().unwrap(), to: "apiserver-0".parse().unwrap() };
+        let direction = Direction { from: "client-0".parse().unwrap(), to: "apiserver-0".parse().unwrap() };
         // Find a free address.
-        let entrance = TcpListener::bind("127.0.0.1:0").await.unwrap().local_addr().unwrap();
-        proxy.connect(way, entrance, target).unwrap();
-        let mut stream = TcpStream::connect(entrance).await.unwrap();
-        let mut answer = [0];
+        let listen_address = TcpListener::bind("127.0.0.1:0").await.unwrap().local_addr().unwrap();
+        proxy.connect(direction, listen_address, target).unwrap();
+        let mut stream = TcpStream::connect(listen_address).await.unwrap();
+        let mut response = [0];
         stream.write_all(b"a").await.unwrap();
-        stream.read_exact(&mut answer).await.unwrap();
+        stream.read_exact(&mut response).await.unwrap();
         for (from, to) in [("client-0", "apiserver-0"), ("apiserver-0", "client-0")] {
             proxy.inject(cut(from, to, Passage::Held)).unwrap();
             stream.write_all(b"b").await.unwrap();
-            let silent = tokio::time::timeout(Duration::from_millis(50), stream.read_exact(&mut answer)).await;
+            let silent = tokio::time::timeout(Duration::from_millis(50), stream.read_exact(&mut response)).await;
             assert!(silent.is_err(), "bytes came through from {from} to {to}");
             assert_eq!(proxy.heal("cut").unwrap().text, "1 bytes held back");
-            stream.read_exact(&mut answer).await.unwrap();
-            assert_eq!(&answer, b"b");
+            stream.read_exact(&mut response).await.unwrap();
+            assert_eq!(&response, b"b");
         }
         proxy.inject(cut("client-0", "", Passage::Reset)).unwrap();
-        assert!(matches!(stream.read(&mut answer).await, Ok(0) | Err(_)), "the connection is still open");
+        assert!(matches!(stream.read(&mut response).await, Ok(0) | Err(_)), "the connection is still open");
         assert_eq!(proxy.list()[0].receipt.as_ref().unwrap().text, "1 connections broken off");
         for (from, to) in [("client-0", "client-1"), ("kubelet-0", ""), ("moon", "")] {
             assert!(proxy.inject(cut(from, to, Passage::Held)).is_err(), "{from} {to}");
@@ -332,13 +333,13 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn what_is_delayed_or_throttled_comes_later() {
+    async fn delay_and_throttle_slow_down_bytes() {
         let (proxy, target) = (Proxy::default(), echo().await);
-        let way = Way { from: "kubelet-0".parse().unwrap(), to: "apiserver-0".parse().unwrap() };
-        let entrance = TcpListener::bind("127.0.0.1:0").await.unwrap().local_addr().unwrap();
-        proxy.connect(way, entrance, target).unwrap();
-        let mut stream = TcpStream::connect(entrance).await.unwrap();
-        let mut answer = [0; 10];
+        let direction = Direction { from: "kubelet-0".parse().unwrap(), to: "apiserver-0".parse().unwrap() };
+        let listen_address = TcpListener::bind("127.0.0.1:0").await.unwrap().local_addr().unwrap();
+        proxy.connect(direction, listen_address, target).unwrap();
+        let mut stream = TcpStream::connect(listen_address).await.unwrap();
+        let mut response = [0; 10];
         for (delay_ms, bytes_per_second) in [(40, 0), (0, 250)] {
             let link = LinkFault {
                 from: "kubelet-0".to_owned(),
@@ -350,7 +351,7 @@ mod tests {
             proxy.inject(Fault { name: "slow".to_owned(), what: Some(What::Link(link)) }).unwrap();
             let start = std::time::Instant::now();
             stream.write_all(b"0123456789").await.unwrap();
-            stream.read_exact(&mut answer).await.unwrap();
+            stream.read_exact(&mut response).await.unwrap();
             assert!(start.elapsed() >= Duration::from_millis(40), "only {:?} late", start.elapsed());
             assert_eq!(proxy.heal("slow").unwrap().text, "10 bytes delayed");
         }

@@ -10,8 +10,8 @@ use squall_cluster::{Options, TimingProfile};
 use tempfile::tempdir;
 
 use crate::bench::load::{Load, median};
-use crate::bench::record::{RATE, Table};
-use crate::bench::startup::Idle;
+use crate::bench::record::{RATE_UNIT, Table};
+use crate::bench::startup::IdleUsage;
 use crate::bench::store::{Bench, Target, Workload};
 use crate::bench::{failover, rollout, scale, startup, store, workloads};
 
@@ -45,7 +45,7 @@ impl Benchmark {
 
     /// Runs all rounds of the benchmark.
     pub async fn run(self) -> anyhow::Result<Table> {
-        let mut table = Table { name: self.name(), yardsticks: vec![yardstick()], figures: Vec::new() };
+        let mut table = Table { name: self.name(), reference_seconds: vec![reference_seconds()], metrics: Vec::new() };
         let rounds = match self {
             Self::Workloads | Self::Size | Self::Scale => 1,
             Self::Startup | Self::Store | Self::Failover | Self::Rollout => 3,
@@ -53,29 +53,29 @@ impl Benchmark {
         };
         for _ in 0..rounds {
             Box::pin(self.round(&mut table)).await.with_context(|| format!("measuring {}", self.name()))?;
-            table.yardsticks.push(yardstick());
+            table.reference_seconds.push(reference_seconds());
         }
         Ok(table)
     }
 
     async fn round(self, table: &mut Table) -> anyhow::Result<()> {
         match self {
-            Self::Startup => of_startup(table).await,
-            Self::Store => of_store(table).await,
-            Self::Failover => of_failover(table).await,
-            Self::Rollout => of_rollout(table).await,
-            Self::Workloads => of_workloads(table).await,
-            Self::Size => of_size(table).await,
-            Self::Scale => of_scale(table).await,
-            Self::Cost => of_cost(table).await,
+            Self::Startup => measure_startup(table).await,
+            Self::Store => measure_store(table).await,
+            Self::Failover => measure_failover(table).await,
+            Self::Rollout => measure_rollout(table).await,
+            Self::Workloads => measure_workloads(table).await,
+            Self::Size => measure_size(table).await,
+            Self::Scale => measure_scale(table).await,
+            Self::Cost => measure_cost(table).await,
         }
     }
 }
 
 /// Times a reference computation that uses no Squall code, in seconds. Like a cluster, it allocates and chases
 /// pointers.
-fn yardstick() -> f64 {
-    let once = |_| {
+fn reference_seconds() -> f64 {
+    let time_once = |_| {
         let (start, mut random, mut map) = (Instant::now(), fastrand::Rng::with_seed(1), BTreeMap::new());
         for number in 0..100_000_u32 {
             map.insert(random.u64(..).to_string(), number);
@@ -83,15 +83,15 @@ fn yardstick() -> f64 {
         drop(black_box(map));
         start.elapsed().as_secs_f64()
     };
-    let several = || median((0..5).map(once).collect());
+    let median_of_five = || median((0..5).map(time_once).collect());
     // Use two threads, because a cluster keeps two cores busy and they may be hyperthreads of one physical core.
     std::thread::scope(|threads| {
-        threads.spawn(several);
-        several()
+        threads.spawn(median_of_five);
+        median_of_five()
     })
 }
 
-fn cluster(nodes: usize, timing: TimingProfile) -> Options {
+fn cluster_options(nodes: usize, timing: TimingProfile) -> Options {
     Options { apiservers: 3, controller_managers: 2, timing, ..Options::default() }.with_nodes(nodes)
 }
 
@@ -99,24 +99,24 @@ fn sum(by_role: &BTreeMap<String, f64>) -> f64 {
     by_role.values().sum()
 }
 
-async fn of_startup(table: &mut Table) -> anyhow::Result<()> {
-    for (crowd, with) in [(false, ""), (true, "`--shared`: ")] {
-        let options = Options { crowd, ..cluster(3, TimingProfile::Fast) };
+async fn measure_startup(table: &mut Table) -> anyhow::Result<()> {
+    for (multi_node, prefix) in [(false, ""), (true, "`--shared`: ")] {
+        let options = Options { crowd: multi_node, ..cluster_options(3, TimingProfile::Fast) };
         let report = startup::run(&options, 5, Duration::from_secs(5), drop).await?;
-        let idle = |of: fn(&Idle) -> f64| report.members.iter().map(of).sum();
-        let mut note = |name: &str, unit, value| table.note(&format!("{with}{name}"), unit, value);
-        note("from nothing until every node is ready", "s", median(report.ready_seconds));
-        note("CPU until then", "s", median(report.ready_cpu_seconds));
-        note("idle: CPU", "% of a core", idle(|member| member.cpu_percent));
-        note("idle: a second has", "wake-ups", idle(|member| member.wake_ups));
-        note("idle: memory", "MiB", idle(|member| member.proportional_mib));
-        note("the same, with shared pages counted for each process", "MiB", idle(|member| member.resident_mib));
+        let idle = |metric: fn(&IdleUsage) -> f64| report.members.iter().map(metric).sum();
+        let mut record = |name: &str, unit, value| table.record(&format!("{prefix}{name}"), unit, value);
+        record("from nothing until every node is ready", "s", median(report.ready_seconds));
+        record("CPU until then", "s", median(report.ready_cpu_seconds));
+        record("idle: CPU", "% of a core", idle(|member| member.cpu_percent));
+        record("idle: a second has", "wake-ups", idle(|member| member.wake_ups));
+        record("idle: memory", "MiB", idle(|member| member.proportional_mib));
+        record("the same, with shared pages counted for each process", "MiB", idle(|member| member.resident_mib));
     }
     Ok(())
 }
 
-async fn of_store(table: &mut Table) -> anyhow::Result<()> {
-    let bench = Bench::start(cluster(0, TimingProfile::K8s)).await?;
+async fn measure_store(table: &mut Table) -> anyhow::Result<()> {
+    let bench = Bench::start(cluster_options(0, TimingProfile::K8s)).await?;
     for (name, workload, clients) in [
         ("puts of one client", Workload::Put, 1),
         ("puts of 16 clients", Workload::Put, 16),
@@ -132,72 +132,78 @@ async fn of_store(table: &mut Table) -> anyhow::Result<()> {
         if let Some(error) = report.figures.first_error {
             bail!("{name}: {error}");
         }
-        table.note(name, RATE, report.figures.per_second);
+        table.record(name, RATE_UNIT, report.figures.per_second);
         let cpu = report.members.iter().map(|member| member.cpu_micros_per_operation).sum();
-        table.note(&format!("{name}: CPU of each"), "µs", cpu);
+        table.record(&format!("{name}: CPU of each"), "µs", cpu);
     }
     Ok(())
 }
 
-async fn of_failover(table: &mut Table) -> anyhow::Result<()> {
-    let report = failover::run(&cluster(0, TimingProfile::Fast), 7, drop).await?;
-    table.note("the first write after the leader is killed", "ms", median(report.first_write_ms));
+async fn measure_failover(table: &mut Table) -> anyhow::Result<()> {
+    let report = failover::run(&cluster_options(0, TimingProfile::Fast), 7, drop).await?;
+    table.record("the first write after the leader is killed", "ms", median(report.first_write_ms));
     Ok(())
 }
 
-async fn of_rollout(table: &mut Table) -> anyhow::Result<()> {
-    let small = rollout::run(tempdir()?.path(), &cluster(20, TimingProfile::Fast), 1_000, |_| ()).await?;
-    let large = rollout::creation(tempdir()?.path(), &cluster(200, TimingProfile::Fast), 10_000).await?;
+async fn measure_rollout(table: &mut Table) -> anyhow::Result<()> {
+    let small = rollout::run(tempdir()?.path(), &cluster_options(20, TimingProfile::Fast), 1_000, |_| ()).await?;
+    let large =
+        rollout::measure_creation(tempdir()?.path(), &cluster_options(200, TimingProfile::Fast), 10_000).await?;
     for (phase, pods) in small.phases.iter().map(|phase| (phase, "1,000")).chain([(&large, "10,000")]) {
-        table.note(&format!("{} {pods} pods", phase.name), "s", phase.seconds);
-        table.note(&format!("{} {pods} pods: CPU", phase.name), "s", sum(&phase.cpu_seconds));
+        table.record(&format!("{} {pods} pods", phase.name), "s", phase.seconds);
+        table.record(&format!("{} {pods} pods: CPU", phase.name), "s", sum(&phase.cpu_seconds));
     }
     let created = small.phases.first().context("no pods were created")?;
-    table.note("CPU of 10,000 over that of 1,000", "times", sum(&large.cpu_seconds) / sum(&created.cpu_seconds));
-    table.note("a pod is available after", "writes", created.writes_per_pod);
-    table.note("memory after two rollouts of 1,000", "MiB", small.resident_mib);
+    table.record("CPU of 10,000 over that of 1,000", "times", sum(&large.cpu_seconds) / sum(&created.cpu_seconds));
+    table.record("a pod is available after", "writes", created.writes_per_pod);
+    table.record("memory after two rollouts of 1,000", "MiB", small.resident_mib);
     Ok(())
 }
 
-async fn of_workloads(table: &mut Table) -> anyhow::Result<()> {
-    let (options, all) = (cluster(1_000, TimingProfile::K8s), workloads::Workload::value_variants());
+async fn measure_workloads(table: &mut Table) -> anyhow::Result<()> {
+    let (options, all) = (cluster_options(1_000, TimingProfile::K8s), workloads::Workload::value_variants());
     let report = workloads::run(tempdir()?.path(), &options, 1_000, all, |_, _| ()).await?;
     for cost in report.workloads.iter().filter(|cost| cost.workload != workloads::Workload::Deployment) {
-        table.note(&format!("{:?}: time", cost.workload), "of a Deployment's", cost.time_ratio);
-        table.note(&format!("{:?}: CPU", cost.workload), "of a Deployment's", cost.cpu_ratio);
+        table.record(&format!("{:?}: time", cost.workload), "of a Deployment's", cost.time_ratio);
+        table.record(&format!("{:?}: CPU", cost.workload), "of a Deployment's", cost.cpu_ratio);
     }
     Ok(())
 }
 
-async fn of_size(table: &mut Table) -> anyhow::Result<()> {
-    let report = Bench::start(cluster(0, TimingProfile::K8s)).await?.measure_size(150_000, 2_048).await?;
-    table.note("creation by 32 clients", "s", report.fill_seconds);
-    table.note("memory of an apiserver", "MiB", median(report.resident_mib));
-    table.note("a list of all", "s", report.list_seconds);
-    table.note("a snapshot, until a client has it", "s", report.snapshot_seconds);
-    table.note("writes of 16 clients right after the creation, p99.9", "ms", report.write_p999_ms);
-    table.note("the same while snapshots are taken without pause", "ms", report.write_p999_ms_during_snapshots);
-    table.note("a killed apiserver agrees with the others", "s", report.restart_seconds);
-    table.note("a new one votes", "s", report.new_member_seconds);
+async fn measure_size(table: &mut Table) -> anyhow::Result<()> {
+    let report = Bench::start(cluster_options(0, TimingProfile::K8s)).await?.measure_size(150_000, 2_048).await?;
+    table.record("creation by 32 clients", "s", report.fill_seconds);
+    table.record("memory of an apiserver", "MiB", median(report.resident_mib));
+    table.record("a list of all", "s", report.list_seconds);
+    table.record("a snapshot, until a client has it", "s", report.snapshot_seconds);
+    table.record("writes of 16 clients right after the creation, p99.9", "ms", report.write_p999_ms);
+    table.record("the same while snapshots are taken without pause", "ms", report.write_p999_ms_during_snapshots);
+    table.record("a killed apiserver agrees with the others", "s", report.restart_seconds);
+    table.record("a new one votes", "s", report.new_member_seconds);
     Ok(())
 }
 
-async fn of_scale(table: &mut Table) -> anyhow::Result<()> {
-    let report = scale::run(tempdir()?.path(), &cluster(5_000, TimingProfile::K8s), 150_000, |_| ()).await?;
+async fn measure_scale(table: &mut Table) -> anyhow::Result<()> {
+    let report = scale::run(tempdir()?.path(), &cluster_options(5_000, TimingProfile::K8s), 150_000, |_| ()).await?;
     for phase in &report.phases {
-        table.note(phase.name, "s", phase.seconds);
+        table.record(phase.name, "s", phase.seconds);
     }
     for (name, measured, limit) in report.objectives() {
-        table.note(&format!("p99 of a {name} (Kubernetes' objective: {limit} ms)"), "ms", measured);
+        table.record(&format!("p99 of a {name} (Kubernetes' objective: {limit} ms)"), "ms", measured);
     }
-    table.note("failed", "writes", report.writes.errors as f64);
-    table.note("memory after the fill", "MiB", report.filled_mib);
+    table.record("failed", "writes", report.writes.errors as f64);
+    table.record("memory after the fill", "MiB", report.filled_mib);
     Ok(())
 }
 
-async fn of_cost(table: &mut Table) -> anyhow::Result<()> {
-    let created = rollout::creation(tempdir()?.path(), &cluster(20, TimingProfile::Fast), 1_000).await?;
-    let yardstick = table.yardsticks.last().context("the reference computation was not timed")?.midpoint(yardstick());
-    table.note("CPU of creating 1,000 pods", "yardsticks", sum(&created.cpu_seconds) / yardstick);
+async fn measure_cost(table: &mut Table) -> anyhow::Result<()> {
+    let created =
+        rollout::measure_creation(tempdir()?.path(), &cluster_options(20, TimingProfile::Fast), 1_000).await?;
+    let reference = table
+        .reference_seconds
+        .last()
+        .context("the reference computation was not timed")?
+        .midpoint(reference_seconds());
+    table.record("CPU of creating 1,000 pods", "yardsticks", sum(&created.cpu_seconds) / reference);
     Ok(())
 }

@@ -23,7 +23,7 @@ pub struct Load {
 /// Throughput and latency statistics. Latencies cover successful operations only.
 #[derive(Debug, Clone, PartialEq, Serialize)]
 #[serde(rename_all = "camelCase")]
-pub struct Figures {
+pub struct Stats {
     /// The number of successful operations.
     pub operations: u64,
     /// The number of failed operations.
@@ -50,21 +50,21 @@ pub struct Figures {
 const MAX_MICROS: u64 = 60_000_000;
 
 /// Accumulates the latencies and errors of operations.
-pub struct Counts {
+pub struct Recorder {
     latencies: Histogram<u64>,
     errors: u64,
     first_error: Option<String>,
 }
 
-impl Counts {
+impl Recorder {
     pub fn new() -> anyhow::Result<Self> {
         Ok(Self { latencies: Histogram::new_with_max(MAX_MICROS, 3)?, errors: 0, first_error: None })
     }
 
     /// Records the result of one operation.
-    pub fn note(&mut self, result: anyhow::Result<()>, took: Duration) {
+    pub fn record(&mut self, result: anyhow::Result<()>, latency: Duration) {
         match result {
-            Ok(()) => self.latencies.saturating_record(u64::try_from(took.as_micros()).unwrap_or(MAX_MICROS)),
+            Ok(()) => self.latencies.saturating_record(u64::try_from(latency.as_micros()).unwrap_or(MAX_MICROS)),
             Err(error) => {
                 self.errors += 1;
                 self.first_error.get_or_insert_with(|| format!("{error:#}"));
@@ -75,10 +75,10 @@ impl Counts {
     /// Returns the statistics for a measurement that lasted `seconds`.
     #[expect(clippy::cast_precision_loss, reason = "counts are far below 2^52")]
     #[must_use]
-    pub fn figures(&self, seconds: f64) -> Figures {
+    pub fn stats(&self, seconds: f64) -> Stats {
         let latencies = &self.latencies;
         let quantile = |quantile| latencies.value_at_quantile(quantile) as f64 / 1_000.0;
-        Figures {
+        Stats {
             operations: latencies.len(),
             errors: self.errors,
             first_error: self.first_error.clone(),
@@ -96,32 +96,33 @@ impl Counts {
 /// A client that can send requests repeatedly.
 pub trait Client {
     /// Sends one request.
-    fn ask(&mut self) -> impl Future<Output = anyhow::Result<()>>;
+    fn send(&mut self) -> impl Future<Output = anyhow::Result<()>>;
 }
 
 /// Runs all clients for the duration of `load`. Calls `on_warmed_up` after the warm-up.
-pub async fn run<C: Client>(load: &Load, clients: Vec<C>, begun: impl AsyncFnOnce()) -> anyhow::Result<Figures> {
-    let counts = RefCell::new(Counts::new()?);
-    let begin = later(Instant::now(), load.warm_up);
-    let end = later(begin, load.duration);
-    let ask = |mut client: C| async move {
-        let result = client.ask().await;
+pub async fn run<C: Client>(load: &Load, clients: Vec<C>, on_warmed_up: impl AsyncFnOnce()) -> anyhow::Result<Stats> {
+    let recorder = RefCell::new(Recorder::new()?);
+    let measure_start = later(Instant::now(), load.warm_up);
+    let measure_end = later(measure_start, load.duration);
+    let send = |mut client: C| async move {
+        let result = client.send().await;
         (client, result)
     };
-    let note = |start: Instant, result: anyhow::Result<()>| {
-        if start >= begin {
-            counts.borrow_mut().note(result, start.elapsed());
+    let record = |start: Instant, result: anyhow::Result<()>| {
+        if start >= measure_start {
+            recorder.borrow_mut().record(result, start.elapsed());
         }
     };
-    let work =
-        clients.into_iter().map(|client| closed_loop(client, Duration::ZERO, move || Instant::now() < end, ask, note));
-    let mark = async {
-        tokio::time::sleep_until(begin.into()).await;
-        begun().await;
+    let work = clients
+        .into_iter()
+        .map(|client| closed_loop(client, Duration::ZERO, move || Instant::now() < measure_end, send, record));
+    let warm_up_timer = async {
+        tokio::time::sleep_until(measure_start.into()).await;
+        on_warmed_up().await;
     };
-    tokio::join!(join_all(work), mark);
-    let seconds = begin.elapsed().as_secs_f64();
-    Ok(counts.into_inner().figures(seconds))
+    tokio::join!(join_all(work), warm_up_timer);
+    let seconds = measure_start.elapsed().as_secs_f64();
+    Ok(recorder.into_inner().stats(seconds))
 }
 
 /// Returns the median of `values`, or NaN if there are none.
@@ -135,10 +136,10 @@ pub fn median(mut values: Vec<f64>) -> f64 {
 mod tests {
     use super::*;
 
-    struct Every(u64);
+    struct FailsEveryThird(u64);
 
-    impl Client for Every {
-        async fn ask(&mut self) -> anyhow::Result<()> {
+    impl Client for FailsEveryThird {
+        async fn send(&mut self) -> anyhow::Result<()> {
             tokio::time::sleep(Duration::from_millis(1)).await;
             self.0 += 1;
             anyhow::ensure!(!self.0.is_multiple_of(3), "every third fails");
@@ -147,14 +148,15 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn successes_and_failures_are_counted_after_the_warm_up() {
+    async fn run_counts_successes_and_failures_after_warm_up() {
         let load = Load { clients: 2, warm_up: Duration::from_millis(20), duration: Duration::from_millis(200) };
-        let begun = std::cell::Cell::new(false);
-        let figures = run(&load, vec![Every(0), Every(0)], async || begun.set(true)).await.unwrap();
-        assert!(begun.get());
-        assert!(figures.operations > 10 && figures.errors > 5, "{figures:?}");
-        assert!(figures.operations < 3 * figures.errors && figures.errors < figures.operations, "{figures:?}");
-        assert_eq!(figures.first_error.as_deref(), Some("every third fails"));
-        assert!(figures.p50_ms >= 1.0 && figures.p50_ms <= figures.p99_ms && figures.p99_ms <= figures.max_ms);
+        let on_warmed_up = std::cell::Cell::new(false);
+        let stats =
+            run(&load, vec![FailsEveryThird(0), FailsEveryThird(0)], async || on_warmed_up.set(true)).await.unwrap();
+        assert!(on_warmed_up.get());
+        assert!(stats.operations > 10 && stats.errors > 5, "{stats:?}");
+        assert!(stats.operations < 3 * stats.errors && stats.errors < stats.operations, "{stats:?}");
+        assert_eq!(stats.first_error.as_deref(), Some("every third fails"));
+        assert!(stats.p50_ms >= 1.0 && stats.p50_ms <= stats.p99_ms && stats.p99_ms <= stats.max_ms);
     }
 }

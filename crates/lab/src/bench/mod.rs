@@ -1,10 +1,10 @@
 //! Repeatable benchmarks. Each benchmark reports what it measured and how.
 
 pub mod all;
+mod bench_cluster;
 pub mod failover;
 mod fan_out;
 pub mod load;
-mod raised;
 pub mod record;
 pub mod rollout;
 pub mod scale;
@@ -13,4 +13,4 @@ pub mod startup;
 pub mod store;
 pub mod workloads;
 
-pub use raised::Raised;
+pub use bench_cluster::BenchCluster;

@@ -11,7 +11,7 @@ use squall_api::{Kind, Object};
 use squall_client::{Api, wait_for};
 use squall_cluster::leaders;
 
-use crate::bench::raised::{Raised, is_done, until};
+use crate::bench::bench_cluster::{BenchCluster, completed_revision, watch_until};
 
 const NAME: &str = "bench";
 
@@ -50,48 +50,48 @@ pub struct Phase {
 
 /// Runs the benchmark in an empty directory. `on_progress` receives each completed phase.
 pub async fn run(
-    folder: &Path,
+    dir: &Path,
     options: &squall_cluster::Options,
     pods: i32,
-    mut told: impl FnMut(&Phase),
+    mut on_progress: impl FnMut(&Phase),
 ) -> anyhow::Result<Report> {
-    let mut bench = Bench { raised: Raised::raise(folder, options).await?, pods };
+    let mut bench = Bench { bench_cluster: BenchCluster::start(dir, options).await?, pods };
     let mut phases = Vec::new();
     for (name, image) in [("create", ""), ("roll", "bench:v2")] {
         let phase = bench.phase(name, image).await?;
-        told(&phase);
+        on_progress(&phase);
         phases.push(phase);
     }
     let resumed_seconds = bench.kill_midway().await?;
-    let resident_mib = bench.raised.memory().values().sum();
-    bench.raised.cluster.down()?;
+    let resident_mib = bench.bench_cluster.memory().values().sum();
+    bench.bench_cluster.cluster.down()?;
     Ok(Report { pods, nodes: options.nodes, phases, resumed_seconds, resident_mib })
 }
 
 /// Measures only the creation phase, in an empty directory.
-pub async fn creation(folder: &Path, options: &squall_cluster::Options, pods: i32) -> anyhow::Result<Phase> {
-    let mut bench = Bench { raised: Raised::raise(folder, options).await?, pods };
+pub async fn measure_creation(dir: &Path, options: &squall_cluster::Options, pods: i32) -> anyhow::Result<Phase> {
+    let mut bench = Bench { bench_cluster: BenchCluster::start(dir, options).await?, pods };
     let phase = bench.phase("create", "").await?;
-    bench.raised.cluster.down()?;
+    bench.bench_cluster.cluster.down()?;
     Ok(phase)
 }
 
 struct Bench {
-    raised: Raised,
+    bench_cluster: BenchCluster,
     pods: i32,
 }
 
 impl Bench {
     async fn phase(&self, name: &'static str, image: &str) -> anyhow::Result<Phase> {
-        let before = self.raised.cpu();
-        let watch = self.raised.watch(Kind::Deployment);
+        let before = self.bench_cluster.cpu();
+        let watch = self.bench_cluster.watch(Kind::Deployment);
         let start = Instant::now();
         let from = match image {
-            "" => self.raised.create(NAME, self.pods).await?,
-            image => self.raised.set_image(NAME, image).await?,
+            "" => self.bench_cluster.create(NAME, self.pods).await?,
+            image => self.bench_cluster.set_image(NAME, image).await?,
         };
-        let to = until(watch, |object| match object {
-            Object::Deployment(deployment) => is_done(deployment, self.pods, from),
+        let to = watch_until(watch, |object| match object {
+            Object::Deployment(deployment) => completed_revision(deployment, self.pods, from),
             _ => None,
         })
         .await?;
@@ -102,24 +102,26 @@ impl Bench {
             seconds,
             pods_per_second: pods / seconds,
             writes_per_pod: f64::from(i32::try_from(to - from)?) / pods,
-            cpu_seconds: self.raised.cpu_since(&before),
+            cpu_seconds: self.bench_cluster.cpu_since(&before),
         })
     }
 
     /// Kills the leading controller-manager halfway through a rollout. Returns the time until the rollout's next step.
     async fn kill_midway(&mut self) -> anyhow::Result<f64> {
-        let (leader, _) = wait_for("an elected controller-manager", || leaders::elected(&self.raised.client)).await?;
+        let (leader, _) =
+            wait_for("an elected controller-manager", || leaders::elected(&self.bench_cluster.client)).await?;
         let half = self.pods / 2;
-        let watch = self.raised.watch(Kind::ReplicaSet);
-        let written = self.raised.set_image(NAME, "bench:v3").await?;
-        until(watch, |object| new_size(object).filter(|size| *size >= half)).await?;
-        let watch = self.raised.watch(Kind::ReplicaSet);
+        let watch = self.bench_cluster.watch(Kind::ReplicaSet);
+        let update_revision = self.bench_cluster.set_image(NAME, "bench:v3").await?;
+        watch_until(watch, |object| new_replica_count(object).filter(|size| *size >= half)).await?;
+        let watch = self.bench_cluster.watch(Kind::ReplicaSet);
         let start = Instant::now();
-        self.raised.cluster.kill(leader)?;
+        self.bench_cluster.cluster.kill(leader)?;
         // Requests sent before the kill still complete. Only steps after the Lease changes hands come from the new
         // leader.
-        let lease: Api<squall_api::coordination::v1::Lease> = Api::new(self.raised.client.clone(), "kube-system");
-        let taken = wait_for("another controller-manager to be elected", || async {
+        let lease: Api<squall_api::coordination::v1::Lease> =
+            Api::new(self.bench_cluster.client.clone(), "kube-system");
+        let takeover_revision = wait_for("another controller-manager to be elected", || async {
             let lease = lease.get("kube-controller-manager").await.map_err(|error| error.to_string())?;
             let holder = lease.spec.holder_identity.clone().unwrap_or_default();
             match holder == leader.to_string() {
@@ -128,14 +130,14 @@ impl Bench {
             }
         })
         .await?;
-        until(watch, |object| {
+        watch_until(watch, |object| {
             let version: u64 = object.meta().resource_version.parse().unwrap_or(0);
-            (version > taken && new_size(object).is_some()).then_some(())
+            (version > takeover_revision && new_replica_count(object).is_some()).then_some(())
         })
         .await?;
         let seconds = start.elapsed().as_secs_f64();
-        until(self.raised.watch(Kind::Deployment), |object| match object {
-            Object::Deployment(deployment) => is_done(deployment, self.pods, written),
+        watch_until(self.bench_cluster.watch(Kind::Deployment), |object| match object {
+            Object::Deployment(deployment) => completed_revision(deployment, self.pods, update_revision),
             _ => None,
         })
         .await?;
@@ -144,8 +146,8 @@ impl Bench {
 }
 
 /// Returns the replica count if `object` is the ReplicaSet for `bench:v3`.
-fn new_size(object: &Object) -> Option<i32> {
+fn new_replica_count(object: &Object) -> Option<i32> {
     let Object::ReplicaSet(set) = object else { return None };
-    let of_new = |set: &ReplicaSet| set.spec.template.spec.containers.iter().any(|c| c.image == "bench:v3");
-    of_new(set).then(|| set.spec.replicas.unwrap_or(1))
+    let has_new_image = |set: &ReplicaSet| set.spec.template.spec.containers.iter().any(|c| c.image == "bench:v3");
+    has_new_image(set).then(|| set.spec.replicas.unwrap_or(1))
 }

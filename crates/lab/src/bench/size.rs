@@ -12,7 +12,7 @@ use crate::bench::load::Load;
 use crate::bench::store::{Bench, NAMESPACE, Options, Target, Workload, prepare};
 
 /// How long write latency is measured, both with and without snapshots.
-const WRITES: Duration = Duration::from_secs(10);
+const WRITE_DURATION: Duration = Duration::from_secs(10);
 /// The number of concurrent writers.
 const WRITERS: usize = 16;
 
@@ -53,7 +53,7 @@ impl Bench {
         let start = Instant::now();
         prepare(&self.client, &options, &"x".repeat(value_bytes)).await?;
         let fill_seconds = start.elapsed().as_secs_f64();
-        let resident_mib = self.reading().await.into_iter().map(|reading| reading.usage.resident_mib()).collect();
+        let resident_mib = self.read_counters().await.into_iter().map(|reading| reading.usage.resident_mib()).collect();
         let start = Instant::now();
         let all = ResourceRef::collection(Kind::ConfigMap, NAMESPACE);
         let (_, listed) = self.client.list(&all, "", "", "").await?;
@@ -62,7 +62,7 @@ impl Bench {
         drop(listed);
         let write_p999_ms = self.timed_writes(value_bytes, objects).await?;
         let (leader, _) = wait_for("a Raft leader", || leaders::raft_leader(&self.client)).await?;
-        let client = self.client.beginning_with(leader.index);
+        let client = self.client.with_first_endpoint(leader.index);
         let start = Instant::now();
         let bytes = client.snapshot(&mut tokio::io::sink()).await?;
         let snapshot_seconds = start.elapsed().as_secs_f64();
@@ -81,7 +81,7 @@ impl Bench {
         self.cluster.kill(member)?;
         let start = Instant::now();
         self.cluster.start(member)?;
-        wait_for("all members to agree", || agreement::agreed(&self.client)).await?;
+        wait_for("all members to agree", || agreement::check_agreement(&self.client)).await?;
         let restart_seconds = start.elapsed().as_secs_f64();
         let start = Instant::now();
         self.cluster.add_apiserver().await?;
@@ -102,7 +102,7 @@ impl Bench {
     }
 
     async fn timed_writes(&self, value_bytes: usize, keys: usize) -> anyhow::Result<f64> {
-        let load = Load { clients: WRITERS, warm_up: Duration::from_secs(1), duration: WRITES };
+        let load = Load { clients: WRITERS, warm_up: Duration::from_secs(1), duration: WRITE_DURATION };
         let options =
             Options { workload: Workload::Put, load, target: Target::Leader, connections: 8, value_bytes, keys };
         let figures = self.measure(&options).await?;

@@ -4,11 +4,11 @@ use std::time::{Duration, Instant};
 
 use anyhow::Context;
 use serde::Serialize;
-use squall_client::PATIENCE;
+use squall_client::WAIT_TIMEOUT;
 use squall_cluster::{Cluster, Lifetime, MemberName, Options, ThreadTime, Usage, wait_until_ready};
 
 /// How long a cluster runs before it counts as idle.
-const SETTLE: Duration = Duration::from_secs(5);
+const SETTLE_TIME: Duration = Duration::from_secs(5);
 
 /// The results of the startup benchmark.
 #[derive(Debug, Clone, Serialize)]
@@ -21,13 +21,13 @@ pub struct Report {
     /// How long the last cluster was measured while idle.
     pub idle_seconds: f64,
     /// The resource use of each member.
-    pub members: Vec<Idle>,
+    pub members: Vec<IdleUsage>,
 }
 
 /// The resource use of an idle member.
 #[derive(Debug, Clone, Serialize)]
 #[serde(rename_all = "camelCase")]
-pub struct Idle {
+pub struct IdleUsage {
     /// The member's name.
     pub member: MemberName,
     /// The CPU time in percent of one core.
@@ -46,25 +46,25 @@ pub async fn run(
     options: &Options,
     runs: usize,
     idle: Duration,
-    mut told: impl FnMut(String),
+    mut on_progress: impl FnMut(String),
 ) -> anyhow::Result<Report> {
     let (mut ready_seconds, mut ready_cpu_seconds) = (Vec::new(), Vec::new());
     let mut members = Vec::new();
     let mut idle_seconds = 0.0;
     for run in 1..=runs {
-        let folder = tempfile::tempdir()?;
+        let dir = tempfile::tempdir()?;
         let start = Instant::now();
-        let mut cluster = Cluster::create(folder.path(), options.clone(), Lifetime::Attached)?;
+        let mut cluster = Cluster::create(dir.path(), options.clone(), Lifetime::Attached)?;
         cluster.start_all()?;
         let client = cluster.client()?;
-        wait_until_ready(&mut cluster, &client, PATIENCE).await?;
+        wait_until_ready(&mut cluster, &client, WAIT_TIMEOUT).await?;
         let seconds = start.elapsed().as_secs_f64();
-        ready_cpu_seconds.push(spent(&cluster)?.iter().map(|spent| spent.ran.as_secs_f64()).sum());
-        told(format!("run {run} of {runs}: ready after {seconds:.2} s"));
+        ready_cpu_seconds.push(cpu_usage(&cluster)?.iter().map(|usage| usage.cpu_time.as_secs_f64()).sum());
+        on_progress(format!("run {run} of {runs}: ready after {seconds:.2} s"));
         ready_seconds.push(seconds);
         if run == runs {
-            told(format!("measuring the idle cluster for {} s", idle.as_secs()));
-            (idle_seconds, members) = watch(&cluster, idle).await?;
+            on_progress(format!("measuring the idle cluster for {} s", idle.as_secs()));
+            (idle_seconds, members) = measure_idle(&cluster, idle).await?;
         }
         cluster.down()?;
     }
@@ -73,40 +73,40 @@ pub async fn run(
     Ok(Report { ready_seconds, ready_cpu_seconds, idle_seconds, members })
 }
 
-async fn watch(cluster: &Cluster, idle: Duration) -> anyhow::Result<(f64, Vec<Idle>)> {
-    tokio::time::sleep(SETTLE).await;
-    let (start, before) = (Instant::now(), spent(cluster)?);
+async fn measure_idle(cluster: &Cluster, idle: Duration) -> anyhow::Result<(f64, Vec<IdleUsage>)> {
+    tokio::time::sleep(SETTLE_TIME).await;
+    let (start, before) = (Instant::now(), cpu_usage(cluster)?);
     tokio::time::sleep(idle).await;
-    let (seconds, after) = (start.elapsed().as_secs_f64(), spent(cluster)?);
+    let (seconds, after) = (start.elapsed().as_secs_f64(), cpu_usage(cluster)?);
     let members = before.iter().zip(&after).map(|(before, after)| {
-        Some(Idle {
+        Some(IdleUsage {
             member: after.member,
-            cpu_percent: after.ran.saturating_sub(before.ran).as_secs_f64() / seconds * 100.0,
+            cpu_percent: after.cpu_time.saturating_sub(before.cpu_time).as_secs_f64() / seconds * 100.0,
             resident_mib: Usage::of_process(after.pid)?.resident_mib(),
             proportional_mib: Usage::proportional_mib(after.pid)?,
-            wake_ups: after.turns.saturating_sub(before.turns) as f64 / seconds,
+            wake_ups: after.timeslices.saturating_sub(before.timeslices) as f64 / seconds,
         })
     });
     Ok((seconds, members.collect::<Option<_>>().context("reading the memory of the members")?))
 }
 
 /// The CPU time of a member since it started, and the number of times that it was scheduled.
-struct Spent {
+struct CpuUsage {
     member: MemberName,
     pid: i32,
-    ran: Duration,
-    turns: u64,
+    cpu_time: Duration,
+    timeslices: u64,
 }
 
 /// Reads per-thread CPU times, because the process total has a resolution of 10 ms and a member may use less.
-fn spent(cluster: &Cluster) -> anyhow::Result<Vec<Spent>> {
-    let of = |member| {
+fn cpu_usage(cluster: &Cluster) -> anyhow::Result<Vec<CpuUsage>> {
+    let read_member = |member| {
         let pid = cluster.state(member).1.with_context(|| format!("{member} is not running"))?;
         let threads = ThreadTime::of_process(pid);
-        let ran = threads.iter().map(|thread| thread.ran).sum::<Duration>();
+        let cpu_time = threads.iter().map(|thread| thread.ran).sum::<Duration>();
         // Not every system reports per-thread times.
-        let ran = ran.max(Usage::of_process(pid).map_or(Duration::ZERO, |usage| usage.cpu));
-        Ok(Spent { member, pid, ran, turns: threads.iter().map(|thread| thread.turns).sum() })
+        let cpu_time = cpu_time.max(Usage::of_process(pid).map_or(Duration::ZERO, |usage| usage.cpu));
+        Ok(CpuUsage { member, pid, cpu_time, timeslices: threads.iter().map(|thread| thread.turns).sum() })
     };
-    cluster.members().into_iter().map(of).collect()
+    cluster.members().into_iter().map(read_member).collect()
 }

@@ -8,15 +8,15 @@ use futures_util::{StreamExt, stream};
 use serde::Serialize;
 use squall_api::Kind;
 use squall_api::core::v1::ConfigMap;
-use squall_client::{Client, PATIENCE, ResourceRef, WriteOptions, manifest, wait_for};
+use squall_client::{Client, ResourceRef, WAIT_TIMEOUT, WriteOptions, manifest, wait_for};
 use squall_cluster::{Cluster, Lifetime, MemberName, Role, Usage, leaders, wait_until_ready};
 
 use crate::bench::fan_out;
-use crate::bench::load::{self, Figures, Load};
+use crate::bench::load::{self, Load, Stats};
 
 pub(super) const NAMESPACE: &str = "default";
 /// The number of keys created concurrently before the measurement.
-const PREPARE: usize = 32;
+const PREPARE_CONCURRENCY: usize = 32;
 
 /// The kind of requests.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, ValueEnum)]
@@ -72,7 +72,7 @@ pub struct Report {
     /// The number of clients.
     pub clients: usize,
     /// The rate and the latencies.
-    pub figures: Figures,
+    pub figures: Stats,
     /// The cost for each apiserver.
     pub members: Vec<MemberCost>,
 }
@@ -84,7 +84,8 @@ pub struct MemberCost {
     /// The apiserver's name.
     pub member: MemberName,
     /// Whether the apiserver was the leader.
-    pub leads: bool,
+    #[serde(rename = "leads")]
+    pub is_leader: bool,
     /// The CPU time per operation, in microseconds.
     pub cpu_micros_per_operation: f64,
     /// The number of fsyncs of its log during the measurement.
@@ -100,22 +101,22 @@ pub struct Bench {
     pub(super) cluster: Cluster,
     pub(super) client: Client,
     /// Deletes the cluster's directory when dropped.
-    _folder: tempfile::TempDir,
+    _dir: tempfile::TempDir,
 }
 
 impl Bench {
     /// Starts a cluster and stops its controller-managers.
     pub async fn start(options: squall_cluster::Options) -> anyhow::Result<Self> {
-        let folder = tempfile::tempdir()?;
-        let mut cluster = Cluster::create(folder.path(), options, Lifetime::Attached)?;
+        let dir = tempfile::tempdir()?;
+        let mut cluster = Cluster::create(dir.path(), options, Lifetime::Attached)?;
         cluster.start_all()?;
         let client = cluster.client()?;
-        wait_until_ready(&mut cluster, &client, PATIENCE).await?;
+        wait_until_ready(&mut cluster, &client, WAIT_TIMEOUT).await?;
         // Stop the controller-managers, which would watch every change, so that only the store is measured.
         for member in cluster.members().into_iter().filter(|member| member.role == Role::ControllerManager) {
             cluster.stop(member)?;
         }
-        Ok(Self { cluster, client, _folder: folder })
+        Ok(Self { cluster, client, _dir: dir })
     }
 
     /// Measures one workload.
@@ -125,14 +126,14 @@ impl Bench {
         prepare(&self.client, options, &value).await?;
         let connections = self.connections(options, leader)?;
         let mut before = Vec::new();
-        let begun = async || before = self.reading().await;
+        let on_warmed_up = async || before = self.read_counters().await;
         let figures = match options.workload {
-            Workload::Watch => fan_out::run(options, &connections, &value, begun).await?,
-            _ => load::run(&options.load, asking(options, &connections, &value), begun).await?,
+            Workload::Watch => fan_out::run(options, &connections, &value, on_warmed_up).await?,
+            _ => load::run(&options.load, load_clients(options, &connections, &value), on_warmed_up).await?,
         };
-        let members = before.into_iter().zip(self.reading().await).map(|(before, after)| MemberCost {
+        let members = before.into_iter().zip(self.read_counters().await).map(|(before, after)| MemberCost {
             member: after.member,
-            leads: after.member == leader,
+            is_leader: after.member == leader,
             cpu_micros_per_operation: per_operation(
                 after.usage.cpu.saturating_sub(before.usage.cpu),
                 figures.operations,
@@ -145,11 +146,11 @@ impl Bench {
     }
 
     /// Measures a workload on existing keys, without per-member costs.
-    pub(super) async fn measure(&self, options: &Options) -> anyhow::Result<Figures> {
+    pub(super) async fn measure(&self, options: &Options) -> anyhow::Result<Stats> {
         let (leader, _) = wait_for("a Raft leader", || leaders::raft_leader(&self.client)).await?;
         let connections = self.connections(options, leader)?;
         let value = "x".repeat(options.value_bytes);
-        load::run(&options.load, asking(options, &connections, &value), async || {}).await
+        load::run(&options.load, load_clients(options, &connections, &value), async || {}).await
     }
 
     fn connections(&self, options: &Options, leader: MemberName) -> anyhow::Result<Vec<Client>> {
@@ -159,21 +160,21 @@ impl Bench {
                 Target::Leader => leader.index,
                 Target::All => number % members,
             };
-            Ok(self.cluster.client()?.beginning_with(first))
+            Ok(self.cluster.client()?.with_first_endpoint(first))
         };
         (0..options.connections.clamp(1, options.load.clients.max(1))).map(connect).collect()
     }
 
     /// Reads the counters of all running apiservers.
-    pub(super) async fn reading(&self) -> Vec<Reading> {
+    pub(super) async fn read_counters(&self) -> Vec<Counters> {
         let mut readings = Vec::new();
         for member in self.cluster.members().into_iter().filter(|member| member.role == Role::Apiserver) {
             let Some(usage) = self.cluster.usage(member) else { continue };
             let metrics = self.client.metrics(&self.cluster.apiserver_url(member.index)).await.unwrap_or_default();
-            readings.push(Reading {
+            readings.push(Counters {
                 member,
                 usage,
-                fsyncs: count_of(&metrics, "squall_log_fsync_duration_seconds_count"),
+                fsyncs: counter_value(&metrics, "squall_log_fsync_duration_seconds_count"),
             });
         }
         readings
@@ -181,14 +182,14 @@ impl Bench {
 }
 
 /// The counters of one apiserver since it started.
-pub(super) struct Reading {
+pub(super) struct Counters {
     pub(super) member: MemberName,
     pub(super) usage: Usage,
     fsyncs: u64,
 }
 
 /// Returns the value of a counter in OpenMetrics text, or 0 if the counter is missing.
-fn count_of(metrics: &str, name: &str) -> u64 {
+fn counter_value(metrics: &str, name: &str) -> u64 {
     let value = metrics.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix(' '));
     value.and_then(|value| value.parse().ok()).unwrap_or(0)
 }
@@ -209,18 +210,19 @@ pub(super) fn object(number: usize, value: &str) -> ConfigMap {
 /// Creates every key.
 pub(super) async fn prepare(client: &Client, options: &Options, value: &str) -> anyhow::Result<()> {
     let all = ResourceRef::collection(Kind::ConfigMap, NAMESPACE);
-    let made = stream::iter(0..options.keys).map(async |number| {
+    let creations = stream::iter(0..options.keys).map(async |number| {
         match client.create(&all, manifest(&object(number, value).into()), WriteOptions::default()).await {
             Err(error) if error.is(squall_client::Reason::AlreadyExists) => Ok(()),
             other => other.map(drop),
         }
     });
-    let results: Vec<Result<(), squall_client::Error>> = made.buffer_unordered(PREPARE).collect().await;
+    let results: Vec<Result<(), squall_client::Error>> =
+        creations.buffer_unordered(PREPARE_CONCURRENCY).collect().await;
     results.into_iter().collect::<Result<(), _>>().context("creating the keys")
 }
 
-fn asking(options: &Options, connections: &[Client], value: &str) -> Vec<Asking> {
-    let client = |number: usize| Asking {
+fn load_clients(options: &Options, connections: &[Client], value: &str) -> Vec<LoadClient> {
+    let client = |number: usize| LoadClient {
         client: connections[number % connections.len()].clone(),
         workload: options.workload,
         value: value.to_owned(),
@@ -234,7 +236,7 @@ fn asking(options: &Options, connections: &[Client], value: &str) -> Vec<Asking>
 }
 
 /// One load client.
-struct Asking {
+struct LoadClient {
     client: Client,
     workload: Workload,
     value: String,
@@ -246,27 +248,27 @@ struct Asking {
     version: String,
 }
 
-impl load::Client for Asking {
-    async fn ask(&mut self) -> anyhow::Result<()> {
+impl load::Client for LoadClient {
+    async fn send(&mut self) -> anyhow::Result<()> {
         self.count += 1;
         let number = match self.workload {
             // Each client has its own key, so its preconditions always hold.
             Workload::ConditionalPut => self.number % self.keys,
             _ => (self.number + self.count * self.stride) % self.keys,
         };
-        let one = ResourceRef::object(Kind::ConfigMap, NAMESPACE, &format!("key-{number:08}"));
+        let resource = ResourceRef::object(Kind::ConfigMap, NAMESPACE, &format!("key-{number:08}"));
         match self.workload {
-            Workload::Put => self.put(&one, object(number, &self.value)).await.map(drop),
+            Workload::Put => self.put(&resource, object(number, &self.value)).await.map(drop),
             Workload::ConditionalPut => {
                 let mut map = object(number, &self.value);
                 map.metadata.resource_version = std::mem::take(&mut self.version);
                 // Each update must change the object.
                 map.data.insert("count".to_owned(), self.count.to_string());
-                self.version = self.put(&one, map).await?;
+                self.version = self.put(&resource, map).await?;
                 Ok(())
             }
-            Workload::Get => Ok(self.client.get(&one, "").await.map(drop)?),
-            Workload::StaleGet => Ok(self.client.get(&one, "0").await.map(drop)?),
+            Workload::Get => Ok(self.client.get(&resource, "").await.map(drop)?),
+            Workload::StaleGet => Ok(self.client.get(&resource, "0").await.map(drop)?),
             Workload::Range => {
                 let all = ResourceRef::collection(Kind::ConfigMap, NAMESPACE);
                 let (_, objects) = self.client.list(&all, "", "", "").await?;
@@ -278,13 +280,13 @@ impl load::Client for Asking {
     }
 }
 
-impl Asking {
-    async fn put(&self, one: &ResourceRef, mut map: ConfigMap) -> anyhow::Result<String> {
+impl LoadClient {
+    async fn put(&self, resource: &ResourceRef, mut map: ConfigMap) -> anyhow::Result<String> {
         if self.workload == Workload::Put {
             // The apiserver skips updates that change nothing, so each update must differ.
             map.data.insert("count".to_owned(), self.count.to_string());
         }
-        let reply = self.client.update(one, manifest(&map.into()), WriteOptions::default()).await?;
+        let reply = self.client.update(resource, manifest(&map.into()), WriteOptions::default()).await?;
         if self.workload == Workload::Put {
             return Ok(String::new());
         }
@@ -294,12 +296,12 @@ impl Asking {
 
 #[cfg(test)]
 mod tests {
-    use super::count_of;
+    use super::counter_value;
 
     #[test]
-    fn a_counter_is_found_by_its_whole_name() {
+    fn counter_value_matches_whole_name() {
         let text = "# TYPE fsync histogram\nfsync_count_other 9\nfsync_count 7\n# EOF\n";
-        assert_eq!(count_of(text, "fsync_count"), 7);
-        assert_eq!(count_of(text, "fsync"), 0);
+        assert_eq!(counter_value(text, "fsync_count"), 7);
+        assert_eq!(counter_value(text, "fsync"), 0);
     }
 }

@@ -15,8 +15,8 @@ use squall_api::{Kind, Object};
 use squall_client::{DeleteRequest, ResourceRef, manifest};
 use squall_cluster::Options;
 
+use crate::bench::bench_cluster::{BenchCluster, watch_until};
 use crate::bench::load::median;
-use crate::bench::raised::{Raised, until};
 
 /// The number of times that each kind is measured.
 const ROUNDS: usize = 3;
@@ -77,37 +77,37 @@ struct Sample {
 /// Runs the comparison in an empty directory. `on_progress` receives the kind and the duration in seconds of each
 /// creation.
 pub async fn run(
-    folder: &Path,
+    dir: &Path,
     options: &Options,
     pods: i32,
     others: &[Workload],
-    mut told: impl FnMut(Workload, f64),
+    mut on_progress: impl FnMut(Workload, f64),
 ) -> anyhow::Result<Report> {
-    let mut raised = Raised::raise(folder, options).await?;
+    let mut bench_cluster = BenchCluster::start(dir, options).await?;
     let mut samples: BTreeMap<Workload, Vec<Sample>> = BTreeMap::new();
     // Warm up: the first pods of a cluster cost more than later pods, whatever their kind.
-    sample(&raised, Workload::Deployment, pods).await?;
+    sample(&bench_cluster, Workload::Deployment, pods).await?;
     let workloads: BTreeSet<Workload> = others.iter().copied().chain([Workload::Deployment]).collect();
     for _ in 0..ROUNDS {
         for workload in &workloads {
-            let sample = sample(&raised, *workload, pods).await?;
-            told(*workload, sample.seconds);
+            let sample = sample(&bench_cluster, *workload, pods).await?;
+            on_progress(*workload, sample.seconds);
             samples.entry(*workload).or_default().push(sample);
         }
     }
-    raised.cluster.down()?;
+    bench_cluster.cluster.down()?;
     Ok(Report { pods, nodes: options.nodes, workloads: costs(&samples) })
 }
 
 /// Creates a workload, and deletes it once all its pods are ready.
-async fn sample(raised: &Raised, workload: Workload, pods: i32) -> anyhow::Result<Sample> {
+async fn sample(bench_cluster: &BenchCluster, workload: Workload, pods: i32) -> anyhow::Result<Sample> {
     let kind = workload.kind();
     let object = Object::from_json(kind, workload.manifest(pods))?;
-    let (before, watch, start) = (raised.cpu(), raised.watch(kind), Instant::now());
+    let (before, watch, start) = (bench_cluster.cpu(), bench_cluster.watch(kind), Instant::now());
     let collection = ResourceRef::collection(kind, "default");
-    let created = raised.client.create(&collection, manifest(&object), Default::default()).await?.object()?;
-    let to = until(watch, |object| {
-        let ready = object.to_json().pointer(workload.ready()).and_then(Value::as_i64);
+    let created = bench_cluster.client.create(&collection, manifest(&object), Default::default()).await?.object()?;
+    let to = watch_until(watch, |object| {
+        let ready = object.to_json().pointer(workload.ready_pointer()).and_then(Value::as_i64);
         (ready == Some(pods.into())).then(|| revision(object))
     })
     .await?;
@@ -115,11 +115,11 @@ async fn sample(raised: &Raised, workload: Workload, pods: i32) -> anyhow::Resul
     let written = i32::try_from(to.saturating_sub(revision(&created)))?;
     let sample = Sample {
         seconds,
-        cpu_seconds: raised.cpu_since(&before),
+        cpu_seconds: bench_cluster.cpu_since(&before),
         writes_per_pod: f64::from(written) / f64::from(pods),
     };
-    raised.client.delete(&ResourceRef::object(kind, "default", NAME), DeleteRequest::default()).await?;
-    raised.emptied().await?;
+    bench_cluster.client.delete(&ResourceRef::object(kind, "default", NAME), DeleteRequest::default()).await?;
+    bench_cluster.wait_for_no_pods().await?;
     Ok(sample)
 }
 
@@ -138,7 +138,7 @@ impl Workload {
     }
 
     /// Returns the JSON pointer to the number of ready pods in the workload's status.
-    fn ready(self) -> &'static str {
+    fn ready_pointer(self) -> &'static str {
         match self {
             Self::Deployment | Self::StatefulSet => "/status/availableReplicas",
             Self::DaemonSet => "/status/numberAvailable",
@@ -166,20 +166,21 @@ impl Workload {
 }
 
 fn costs(samples: &BTreeMap<Workload, Vec<Sample>>) -> Vec<Cost> {
-    let of = |samples: &[Sample], figure: &dyn Fn(&Sample) -> f64| median(samples.iter().map(figure).collect());
-    let all = |sample: &Sample| sample.cpu_seconds.values().sum::<f64>();
+    let median_of = |samples: &[Sample], metric: &dyn Fn(&Sample) -> f64| median(samples.iter().map(metric).collect());
+    let total_cpu = |sample: &Sample| sample.cpu_seconds.values().sum::<f64>();
     let base = samples.get(&Workload::Deployment).map(Vec::as_slice).unwrap_or_default();
     let costs = samples.iter().map(|(workload, samples)| {
         let roles = samples.first().into_iter().flat_map(|sample| sample.cpu_seconds.keys());
-        let by_role = |role: &String| of(samples, &|sample| sample.cpu_seconds.get(role).copied().unwrap_or(0.0));
-        let seconds = of(samples, &|sample| sample.seconds);
+        let by_role =
+            |role: &String| median_of(samples, &|sample| sample.cpu_seconds.get(role).copied().unwrap_or(0.0));
+        let seconds = median_of(samples, &|sample| sample.seconds);
         Cost {
             workload: *workload,
             seconds,
-            time_ratio: seconds / of(base, &|sample| sample.seconds),
+            time_ratio: seconds / median_of(base, &|sample| sample.seconds),
             cpu_seconds: roles.map(|role| (role.clone(), by_role(role))).collect(),
-            cpu_ratio: of(samples, &all) / of(base, &all),
-            writes_per_pod: of(samples, &|sample| sample.writes_per_pod),
+            cpu_ratio: median_of(samples, &total_cpu) / median_of(base, &total_cpu),
+            writes_per_pod: median_of(samples, &|sample| sample.writes_per_pod),
         }
     });
     costs.collect()
@@ -190,7 +191,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn costs_are_medians_in_times_of_those_of_a_deployment() {
+    fn costs_are_medians_relative_to_deployment() {
         let sample = |seconds: f64, cpu: f64| Sample {
             seconds,
             cpu_seconds: BTreeMap::from([("apiserver".to_owned(), cpu), ("kubelet".to_owned(), 1.0)]),

@@ -13,8 +13,8 @@ use tokio::sync::watch;
 pub use phase::Phase;
 pub use summary::{Summary, Takeover};
 
+use crate::runner::{self, Observer, RunOptions, View as RunnerView};
 use crate::scenario::{Scenario, built_in};
-use crate::stage::{self, Audience, RunOptions, View as RunnerView};
 
 const SCENARIO: &str = include_str!("demo.yaml");
 
@@ -24,29 +24,30 @@ pub struct View {
     /// The current phase.
     pub phase: Phase,
     /// Pods, leaders and requests.
-    pub stage: RunnerView,
+    pub runner: RunnerView,
 }
 
 /// Runs the demo in an empty directory and sends live snapshots to `views`. An error means that the demo could not
 /// complete; the summary says whether it passed.
 pub async fn run(
-    folder: &Path,
+    dir: &Path,
     nodes: usize,
     timing: TimingProfile,
     views: watch::Sender<View>,
 ) -> anyhow::Result<Summary> {
-    built_in::unpack(folder)?;
-    let mut scenario = Scenario::read(SCENARIO, "demo.yaml", &built_in::beside(folder)).map_err(anyhow::Error::msg)?;
+    built_in::unpack(dir)?;
+    let mut scenario =
+        Scenario::read(SCENARIO, "demo.yaml", &built_in::scenario_dir(dir)).map_err(anyhow::Error::msg)?;
     scenario.cluster.nodes = nodes;
-    let options = RunOptions::to_the_end(timing, None, folder.to_owned());
-    let of_notes = views.clone();
-    let audience = Audience {
+    let options = RunOptions::new(timing, None, dir.to_owned());
+    let phase_sender = views.clone();
+    let observer = Observer {
         note: Box::new(move |note| {
             if let Some(phase) = Phase::of(note) {
-                of_notes.send_modify(|view| view.phase = phase);
+                phase_sender.send_modify(|view| view.phase = phase);
             }
         }),
-        view: Some(Box::new(move |stage| views.send_modify(|view| view.stage = stage))),
+        view: Some(Box::new(move |runner| views.send_modify(|view| view.runner = runner))),
     };
-    Ok(Summary::of(&stage::play(&scenario, &options, audience).await?))
+    Ok(Summary::of(&runner::run(&scenario, &options, observer).await?))
 }

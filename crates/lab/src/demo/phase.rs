@@ -1,6 +1,6 @@
 //! Derives the phase of the demo from the notes of its run.
 
-use crate::stage::Note;
+use crate::runner::Note;
 
 /// A phase of the demo.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
@@ -54,10 +54,10 @@ mod tests {
     use crate::scenario::{Scenario, Step};
 
     #[test]
-    fn each_command_of_the_demo_begins_a_phase() {
+    fn each_demo_command_starts_a_phase() {
         let scenario = Scenario::read(SCENARIO, "demo.yaml", Path::new(".")).unwrap();
         let noted = scenario.arms[0].steps.iter().filter_map(|step| match step {
-            Step::Ctl(step) => Some(format!("$ {}", step.typed())),
+            Step::Ctl(step) => Some(format!("$ {}", step.command_line())),
             _ => None,
         });
         let phases = noted

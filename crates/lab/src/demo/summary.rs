@@ -8,7 +8,7 @@ use squall_referee::evidence::{FaultRecord, Lane, Requests};
 use squall_referee::judge::{Extremes, Judgement, extremes};
 use squall_referee::verdict::Outcome;
 
-use crate::stage::Record;
+use crate::runner::Record;
 
 /// A leader that was killed, and its successor.
 #[derive(Debug, Clone, PartialEq, Serialize)]
@@ -62,21 +62,22 @@ impl Summary {
     /// Summarizes a record.
     #[must_use]
     pub fn of(record: &Record) -> Self {
-        let offices = [("raft-leader", "Raft"), ("controller-leader", "controllers")];
-        let takeovers = offices.map(|(fault, office)| takeover(&record.faults, &record.lanes, fault, office));
+        let leaderships = [("raft-leader", "Raft"), ("controller-leader", "controllers")];
+        let takeovers =
+            leaderships.map(|(fault, leadership)| takeover(&record.faults, &record.lanes, fault, leadership));
         let verdict = &record.verdict;
         let failed = verdict.reasons.iter().filter(|reason| reason.outcome != Outcome::Pass);
-        let in_vain = takeovers.iter().filter_map(|takeover| takeover.as_ref().err().cloned());
+        let missing_takeovers = takeovers.iter().filter_map(|takeover| takeover.as_ref().err().cloned());
         let (from, to) = rollout(record);
-        let Requests { answered, failed: failed_requests, slowest_ms, .. } =
+        let Requests { succeeded, failed: failed_requests, slowest_ms, .. } =
             record.arms.first().map(|arm| arm.requests.clone()).unwrap_or_default();
         Self {
-            reasons: failed.map(|reason| reason.text.clone()).chain(in_vain).collect(),
+            reasons: failed.map(|reason| reason.text.clone()).chain(missing_takeovers).collect(),
             timing: record.timing.clone(),
             ready_seconds: record.ready_seconds,
             rollout_seconds: to.saturating_sub(from).as_secs_f64(),
             total_seconds: record.seconds,
-            requests: answered,
+            requests: succeeded,
             failed_requests,
             slowest_request_ms: slowest_ms,
             faults: takeovers.into_iter().filter_map(Result::ok).collect(),
@@ -95,17 +96,17 @@ fn rollout(record: &Record) -> (Duration, Duration) {
 }
 
 /// Returns the takeover after the fault `name`, or the reason why there was none.
-fn takeover(faults: &[FaultRecord], lanes: &[Lane], name: &str, office: &'static str) -> Result<Takeover, String> {
+fn takeover(faults: &[FaultRecord], lanes: &[Lane], name: &str, leadership: &'static str) -> Result<Takeover, String> {
     let fault = faults.iter().find(|fault| fault.name == name).ok_or_else(|| format!("{name} was not killed"))?;
     let killed = fault.victims.first().ok_or_else(|| format!("{name} was not killed: {}", fault.receipt.text))?;
-    let of_office = || lanes.iter().filter(|lane| lane.what == office && !lane.leader.is_empty());
-    let before = of_office().rfind(|lane| lane.from <= fault.from && lane.leader == *killed);
+    let leader_lanes = || lanes.iter().filter(|lane| lane.role == leadership && !lane.leader.is_empty());
+    let before = leader_lanes().rfind(|lane| lane.from <= fault.from && lane.leader == *killed);
     let epoch = before.map_or(0, |lane| lane.epoch);
-    let successor = of_office().find(|lane| lane.to > fault.from && lane.leader != *killed && lane.epoch > epoch);
+    let successor = leader_lanes().find(|lane| lane.to > fault.from && lane.leader != *killed && lane.epoch > epoch);
     let successor = successor.ok_or_else(|| format!("no other member took over after {killed} was killed"))?;
     Ok(Takeover {
         killed: killed.clone(),
-        led: office,
+        led: leadership,
         epoch,
         successor: successor.leader.clone(),
         successor_epoch: successor.epoch,
@@ -120,7 +121,7 @@ mod tests {
 
     fn lane(leader: &str, epoch: u64, from: u64, to: u64) -> Lane {
         let [from, to] = [from, to].map(Duration::from_secs);
-        Lane { what: "Raft", leader: leader.to_owned(), epoch, from, to }
+        Lane { role: "Raft", leader: leader.to_owned(), epoch, from, to }
     }
 
     fn fault(victims: &[&str]) -> FaultRecord {
@@ -131,13 +132,13 @@ mod tests {
             victims: victims.iter().map(|victim| (*victim).to_owned()).collect(),
             from: Duration::from_secs(5),
             to: Duration::from_secs(9),
-            receipt: Receipt { bit: true, failed: false, text: "ended by SIGKILL".to_owned() },
+            receipt: Receipt { took_effect: true, failed: false, text: "ended by SIGKILL".to_owned() },
             harm: Harm::ControlPlane,
         }
     }
 
     #[test]
-    fn the_successor_is_whoever_leads_next() {
+    fn takeover_finds_next_leader() {
         let lanes = [lane("a", 1, 0, 5), lane("", 0, 5, 6), lane("b", 2, 6, 12)];
         let found = takeover(&[fault(&["a"])], &lanes, "raft-leader", "Raft").unwrap();
         assert_eq!((found.epoch, found.successor.as_str(), found.successor_epoch), (1, "b", 2));
@@ -145,7 +146,7 @@ mod tests {
     }
 
     #[test]
-    fn without_a_successor_the_demo_shows_nothing() {
+    fn takeover_without_successor_is_error() {
         let takeover =
             |faults: &[FaultRecord], lanes: &[Lane]| takeover(faults, lanes, "raft-leader", "Raft").unwrap_err();
         assert!(takeover(&[fault(&["a"])], &[lane("a", 1, 0, 12)]).contains("took over"));

@@ -7,20 +7,20 @@
 //! - `state_diff` compares the settled states of a run with the baseline, and `rules` checks the other properties.
 //! - `search` runs all plans and shrinks those that fail. `report` formats the findings.
 
-mod likeness;
+mod baseline;
 mod manifests;
 mod plan;
 mod program;
-mod reference;
+mod project;
 mod report;
 mod rules;
 mod run;
 mod search;
-mod subject;
+mod state_diff;
 mod trace;
 
-pub use manifests::{Choice, Document, PLACES};
+pub use manifests::{Document, MANIFEST_DIRS, ManifestSource};
 pub use plan::Plan;
-pub use report::{Finding, Outcome, Report, Tried};
-pub use search::{Hearer, News, Options, Shard, describe, explore};
-pub use subject::Subject;
+pub use project::Project;
+pub use report::{Finding, Outcome, PlanResult, Report};
+pub use search::{Options, Progress, ProgressCallback, Shard, describe, explore};

@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use crate::report::junit;
 
 /// The maximum number of items that are printed from a list.
-const NAMED: usize = 5;
+const MAX_LISTED: usize = 5;
 
 /// The result of an exploration.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
@@ -20,7 +20,7 @@ pub struct Report {
     /// The rule violations.
     pub findings: Vec<Finding>,
     /// The plans that were run.
-    pub tried: Vec<Tried>,
+    pub tried: Vec<PlanResult>,
     /// The number of plans that did not fit in the budget.
     pub untried: usize,
     /// Whether the baseline runs had no fault points.
@@ -52,7 +52,7 @@ pub struct Finding {
 
 /// The result of running one plan.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-pub struct Tried {
+pub struct PlanResult {
     /// The plan.
     pub plan: String,
     /// The outcome.
@@ -92,36 +92,39 @@ impl Report {
         (self.untried, self.seconds) = (self.untried.saturating_add(other.untried), self.seconds.max(other.seconds));
     }
 
-    fn with(&self, outcome: Outcome) -> Vec<&Tried> {
+    fn with_outcome(&self, outcome: Outcome) -> Vec<&PlanResult> {
         self.tried.iter().filter(|tried| tried.outcome == outcome).collect()
     }
 
     /// Returns whether the report proves nothing: no plan passed and there are no findings.
     #[must_use]
     pub fn is_inconclusive(&self) -> bool {
-        self.findings.is_empty() && self.with(Outcome::Pass).is_empty()
+        self.findings.is_empty() && self.with_outcome(Outcome::Pass).is_empty()
     }
 
     /// Formats the report for a terminal.
     #[must_use]
     pub fn text(&self) -> String {
         let mut lines: Vec<String> =
-            self.findings.iter().map(|finding| format!("FAIL  {}\n", finding.told())).collect();
-        let [passed, failed, missed] = [Outcome::Pass, Outcome::Fail, Outcome::Missed].map(|it| self.with(it));
+            self.findings.iter().map(|finding| format!("FAIL  {}\n", finding.describe())).collect();
+        let [passed, failed, missed] = [Outcome::Pass, Outcome::Fail, Outcome::Missed].map(|it| self.with_outcome(it));
         lines.extend(
-            some(missed.iter().map(|it| format!("{}: {}", it.plan, it.text))).map(|it| format!("MISSED  {it}")),
+            truncated(missed.iter().map(|it| format!("{}: {}", it.plan, it.text))).map(|it| format!("MISSED  {it}")),
         );
-        lines.extend(some(self.not_compared.iter().cloned()).map(|it| format!("NOT COMPARED  {it}")));
+        lines.extend(truncated(self.not_compared.iter().cloned()).map(|it| format!("NOT COMPARED  {it}")));
         let mut counts = vec![format!("{} of {} plans pass", passed.len(), self.tried.len())];
-        for (count, words) in
+        for (count, label) in
             [(failed.len(), "fail"), (missed.len(), "missed their fault points"), (self.untried, "more were not run")]
         {
-            counts.extend((count > 0).then(|| format!("{count} {words}")));
+            counts.extend((count > 0).then(|| format!("{count} {label}")));
         }
         let counts = format!("{} ({:.0} s)", counts.join(", "), self.seconds);
         lines.push(match self.findings.len() {
             0 if self.unplanned => {
-                format!("INCONCLUSIVE: no fault plans because {} made no writes; pass objects for it to reconcile with -f", self.program)
+                format!(
+                    "INCONCLUSIVE: no fault plans because {} made no writes; pass objects for it to reconcile with -f",
+                    self.program
+                )
             }
             0 if passed.is_empty() => format!("INCONCLUSIVE: {counts}"),
             0 => format!("PASS: {counts}"),
@@ -143,10 +146,10 @@ impl Report {
         let mut suite = TestSuite::new(&self.program);
         suite.set_time(junit::duration(self.seconds));
         for finding in &self.findings {
-            let status = junit::non_success(NonSuccessKind::Failure, &finding.text, &finding.told());
+            let status = junit::non_success(NonSuccessKind::Failure, &finding.text, &finding.describe());
             suite.add_test_case(case(&format!("{} {}", finding.rule, finding.about), 0.0, status));
         }
-        for Tried { plan, outcome, text, seconds } in &self.tried {
+        for PlanResult { plan, outcome, text, seconds } in &self.tried {
             let status = match outcome {
                 Outcome::Pass => TestCaseStatus::success(),
                 Outcome::Fail => junit::non_success(NonSuccessKind::Failure, text, text),
@@ -163,13 +166,13 @@ impl Report {
 }
 
 impl Finding {
-    fn told(&self) -> String {
+    fn describe(&self) -> String {
         let mut text = format!("{}: {}\n  when    {}", self.rule, self.text, self.when);
-        let also: Vec<String> = some(self.also.iter().cloned()).collect();
+        let also: Vec<String> = truncated(self.also.iter().cloned()).collect();
         for (label, lines) in [("also", &also), ("log", &self.log), ("repeat", &vec![self.repeat.clone()])] {
-            for (place, line) in lines.iter().enumerate() {
+            for (index, line) in lines.iter().enumerate() {
                 // Writing to a string cannot fail.
-                let _ = write!(text, "\n  {:<8}{line}", if place == 0 { label } else { "" });
+                let _ = write!(text, "\n  {:<8}{line}", if index == 0 { label } else { "" });
             }
         }
         text
@@ -177,9 +180,9 @@ impl Finding {
 }
 
 /// Returns the first [`MAX_LISTED`] lines, followed by the number of omitted lines.
-fn some(lines: impl ExactSizeIterator<Item = String>) -> impl Iterator<Item = String> {
-    let more = lines.len().checked_sub(NAMED).filter(|more| *more > 0);
-    lines.take(NAMED).chain(more.map(|more| format!("and {more} more")))
+fn truncated(lines: impl ExactSizeIterator<Item = String>) -> impl Iterator<Item = String> {
+    let more = lines.len().checked_sub(MAX_LISTED).filter(|more| *more > 0);
+    lines.take(MAX_LISTED).chain(more.map(|more| format!("and {more} more")))
 }
 
 #[cfg(test)]
@@ -189,7 +192,7 @@ mod tests {
     fn shard(plan: &str, outcome: Outcome) -> Report {
         let [rule, about, text, when, repeat] = ["same-end", "Pod a", "a <b>", "then", "again"].map(str::to_owned);
         let finding = Finding { rule, about, text, when, also: Vec::new(), log: vec!["hello".to_owned()], repeat };
-        let tried = vec![Tried { plan: plan.to_owned(), outcome, text: "why".to_owned(), seconds: 1.0 }];
+        let tried = vec![PlanResult { plan: plan.to_owned(), outcome, text: "why".to_owned(), seconds: 1.0 }];
         Report {
             findings: (outcome == Outcome::Fail).then_some(finding).into_iter().collect(),
             tried,
@@ -198,7 +201,7 @@ mod tests {
     }
 
     #[test]
-    fn shards_make_one_report_with_each_finding_once() {
+    fn merge_combines_shards_and_deduplicates_findings() {
         let mut report = shard("1 rewind", Outcome::Missed);
         assert!(report.is_inconclusive());
         for (plan, outcome) in [("2 rewind", Outcome::Fail), ("3 rewind", Outcome::Fail), ("4 rewind", Outcome::Pass)] {

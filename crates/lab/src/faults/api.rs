@@ -15,18 +15,18 @@ use squall_process::faults::taps::Askers;
 use squall_referee::evidence::Receipt;
 
 use super::kind::{FaultKind, Injector, Track};
-use super::{Fault, Kill, Scene, Target, Victim};
+use super::{Fault, FaultContext, Kill, Target, Victim};
 use crate::help::examples;
-use crate::tap::{self, Aim, Deed, Position, Side, Tap};
+use crate::tap::{self, Action, CrashSide, FaultRule, Position, Tap};
 
 /// The error codes that an apiserver may return for a valid request.
-const ANSWERS: [i32; 5] = [409, 429, 500, 503, 504];
+const ERROR_CODES: [i32; 5] = [409, 429, 500, 503, 504];
 const VERBS: [&str; 8] = ["get", "list", "watch", "create", "update", "patch", "delete", "deletecollection"];
 /// The timeout for querying an apiserver's revision.
-const ASKING: Duration = Duration::from_millis(200);
+const REVISION_TIMEOUT: Duration = Duration::from_millis(200);
 
 /// The API fault. It is boxed because it has many more parameters than any other fault.
-pub type Api = Box<Requests>;
+pub type Api = Box<ApiFault>;
 
 /// Injects faults into the requests of one client, on every apiserver.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, Args)]
@@ -36,7 +36,7 @@ pub type Api = Box<Requests>;
     "fault api --user system:serviceaccount:default:robot --watch hold --for 10s",
     "fault api --of controller-leader --crash after --request 'POST pods #2'",
 ]))]
-pub struct Requests {
+pub struct ApiFault {
     /// Client, if it is a cluster member: controller-leader, node-1...
     #[arg(long, value_name = "VICTIM")]
     of: Option<Target>,
@@ -58,7 +58,7 @@ pub struct Requests {
     /// Only requests in this namespace
     #[serde(rename = "namespace")]
     #[arg(long = "in", value_name = "NAMESPACE", default_value = "", hide_default_value = true)]
-    place: String,
+    namespace: String,
     /// Only requests for objects with this name or a pattern like web-*
     #[serde(rename = "name")]
     #[arg(long, default_value = "", hide_default_value = true)]
@@ -71,7 +71,7 @@ pub struct Requests {
     request: Option<Position>,
     /// Kill the client before or after the write is applied, and restart it
     #[arg(long, value_enum)]
-    crash: Option<Side>,
+    crash: Option<CrashSide>,
     /// Apply the write, but drop the connection before the response
     #[arg(long)]
     lose_answer: bool,
@@ -84,7 +84,7 @@ pub struct Requests {
     delay: Duration,
     /// Disrupt the client's watches
     #[arg(long, value_enum)]
-    watch: Option<Watches>,
+    watch: Option<WatchFault>,
     /// Keep the client's watches this many revisions behind
     #[arg(long, value_name = "REVISIONS")]
     lag: Option<u64>,
@@ -96,7 +96,7 @@ pub struct Requests {
 /// A fault for watches.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ValueEnum)]
 #[serde(rename_all = "camelCase")]
-enum Watches {
+enum WatchFault {
     /// Withhold events until the fault is healed, then deliver them all
     Hold,
     /// Withhold events until the fault is healed, then end the watch with 410 Gone
@@ -117,36 +117,36 @@ impl FaultKind for Api {
         Injector::Api(self)
     }
 
-    fn draw(random: &mut Rng) -> Self {
-        let answer = random.choice([None, Some(409), Some(429), Some(500)]).flatten();
+    fn generate(random: &mut Rng) -> Self {
+        let error_code = random.choice([None, Some(409), Some(429), Some(500)]).flatten();
         let of = Some(Target::Members(Victim::All(Role::ControllerManager)));
-        Self::new(Requests {
+        Self::new(ApiFault {
             of,
             kind: "ReplicaSet".to_owned(),
             verb: "update".to_owned(),
-            answer,
-            lose_answer: answer.is_none(),
-            ..Requests::default()
+            answer: error_code,
+            lose_answer: error_code.is_none(),
+            ..ApiFault::default()
         })
     }
 }
 
-impl Requests {
+impl ApiFault {
     /// Returns the tap action for this fault, or an error if the parameters are invalid.
-    pub fn deed(&self) -> Result<Deed, String> {
+    pub fn action(&self) -> Result<Action, String> {
         let watch = self.watch.map(|watch| match watch {
-            Watches::Hold => Deed::Hold,
-            Watches::Skip => Deed::Skip,
-            Watches::Expire => Deed::Expire,
-            Watches::Close => Deed::Close,
+            WatchFault::Hold => Action::Hold,
+            WatchFault::Skip => Action::Skip,
+            WatchFault::Expire => Action::Expire,
+            WatchFault::Close => Action::Close,
         });
-        let delay = (!self.delay.is_zero()).then_some(Deed::Delay(self.delay));
-        let (crash, lose) = (self.crash.map(Deed::Crash), self.lose_answer.then_some(Deed::LoseAnswer));
+        let delay = (!self.delay.is_zero()).then_some(Action::Delay(self.delay));
+        let (crash, lose) = (self.crash.map(Action::Crash), self.lose_answer.then_some(Action::LoseResponse));
         let (answer, lag, older) =
-            (self.answer.map(Deed::Answer), self.lag.map(Deed::Lag), self.older.map(Deed::Older));
-        let deeds: Vec<Deed> = [crash, lose, answer, delay, watch, lag, older].into_iter().flatten().collect();
+            (self.answer.map(Action::Error), self.lag.map(Action::Lag), self.older.map(Action::StaleList));
+        let actions: Vec<Action> = [crash, lose, answer, delay, watch, lag, older].into_iter().flatten().collect();
         let is_event = self.request.as_ref().map(|request| request.method == tap::EVENT);
-        let problem = match deeds[..] {
+        let problem = match actions[..] {
             _ if self.of.is_none() && [&self.user, &self.group, &self.agent].iter().all(|word| word.is_empty()) => {
                 "no client is selected: set `of`, `user`, `group` or `agent`".to_owned()
             }
@@ -156,15 +156,19 @@ impl Requests {
             _ if self.write == Some(0) || self.write.is_some() && self.request.is_some() => {
                 "set either `write` (counting from 1) or `request`".to_owned()
             }
-            [Deed::Crash(_)] if self.of.is_none() => "`crash` requires `of`, the client to kill".to_owned(),
-            [Deed::Answer(code)] if !ANSWERS.contains(&code) => format!("`answer` must be one of {ANSWERS:?}, not {code}"),
+            [Action::Crash(_)] if self.of.is_none() => "`crash` requires `of`, the client to kill".to_owned(),
+            [Action::Error(code)] if !ERROR_CODES.contains(&code) => {
+                format!("`answer` must be one of {ERROR_CODES:?}, not {code}")
+            }
             [_] if (watch.is_some() || lag.is_some()) && (self.write.is_some() || is_event == Some(false)) => {
                 "a watch fault must start at an event, like \"EVENT pods #2\"".to_owned()
             }
-            [Deed::Crash(_) | Deed::LoseAnswer | Deed::Answer(_) | Deed::Older(_)] if is_event == Some(true) => {
+            [Action::Crash(_) | Action::LoseResponse | Action::Error(_) | Action::StaleList(_)]
+                if is_event == Some(true) =>
+            {
                 "this fault applies to a request, like \"POST pods #2\", not to an event".to_owned()
             }
-            [deed] => return Ok(deed),
+            [action] => return Ok(action),
             _ => "set exactly one of crash, loseAnswer, answer, delay, watch, lag or older".to_owned(),
         };
         Err(problem)
@@ -178,121 +182,126 @@ impl Requests {
         }
     }
 
-    async fn askers(&self, scene: &Scene<'_>) -> anyhow::Result<Askers> {
-        let mut askers = Askers { user: self.user.clone(), group: self.group.clone(), agent: self.agent.clone() };
+    async fn client_filter(&self, context: &FaultContext<'_>) -> anyhow::Result<Askers> {
+        let mut client_filter =
+            Askers { user: self.user.clone(), group: self.group.clone(), agent: self.agent.clone() };
         match &self.of {
             None => {}
             Some(Target::Command(name)) => {
-                let known = scene.commands.askers(name).with_context(|| format!("no command named {name} was started"))?;
-                askers = Askers { agent: askers.agent, ..known };
+                let known = context
+                    .commands
+                    .client_filter(name)
+                    .with_context(|| format!("no command named {name} was started"))?;
+                client_filter = Askers { agent: client_filter.agent, ..known };
             }
-            Some(Target::Members(victim)) => match scene.members(victim).await?.as_slice() {
+            Some(Target::Members(victim)) => match context.members(victim).await?.as_slice() {
                 [MemberName { role: Role::ControllerManager, .. }, ..] => {
-                    "system:controllers".clone_into(&mut askers.group);
+                    "system:controllers".clone_into(&mut client_filter.group);
                 }
                 [MemberName { role: Role::Kubelet, index }] | [_, MemberName { role: Role::Kubelet, index }]
                     if !matches!(victim, Victim::All(_)) =>
                 {
-                    askers.user = format!("system:node:node-{index}");
+                    client_filter.user = format!("system:node:node-{index}");
                 }
                 [MemberName { role: Role::Kubelet | Role::Crowd, .. }, ..] => {
-                    "system:nodes".clone_into(&mut askers.group);
+                    "system:nodes".clone_into(&mut client_filter.group);
                 }
                 _ => bail!("{victim} is not an API client; choose controller-managers, a node or a command"),
             },
         }
-        Ok(askers)
+        Ok(client_filter)
     }
 
     /// Injects the fault.
-    pub(super) async fn inject(&self, scene: &Scene<'_>) -> anyhow::Result<Tapped> {
-        let deed = self.deed().map_err(anyhow::Error::msg)?;
-        let askers = self.askers(scene).await?;
+    pub(super) async fn inject(&self, context: &FaultContext<'_>) -> anyhow::Result<ActiveApiFault> {
+        let action = self.action().map_err(anyhow::Error::msg)?;
+        let client_filter = self.client_filter(context).await?;
         let (verb, kind, namespace, name) =
-            (self.verb.clone(), self.kind.clone(), self.place.clone(), self.object.clone());
+            (self.verb.clone(), self.kind.clone(), self.namespace.clone(), self.object.clone());
         let (write, request) = (self.write, self.request.clone());
-        let aim = Aim::new(deed, tap::Target { verb, kind, namespace, name, group: String::new(), write, request });
-        let needs_revision = aim.needs_revision();
-        let at = if needs_revision { revision(scene).await } else { 0 };
-        let tap = Tap::open(&*scene.cluster.lock().await, &askers).await?;
-        tap.aim(aim, at).await;
-        Ok(Tapped { tap, of: self.of.clone(), needs_revision, trouble: None })
+        let rule =
+            FaultRule::new(action, tap::Target { verb, kind, namespace, name, group: String::new(), write, request });
+        let needs_revision = rule.needs_revision();
+        let at = if needs_revision { revision(context).await } else { 0 };
+        let tap = Tap::open(&*context.cluster.lock().await, &client_filter).await?;
+        tap.activate(rule, at).await;
+        Ok(ActiveApiFault { tap, of: self.of.clone(), needs_revision, error: None })
     }
 }
 
 /// Returns the highest revision among the apiservers.
-async fn revision(scene: &Scene<'_>) -> u64 {
-    let (client, endpoints) = (scene.client.with_deadline(ASKING), scene.client.endpoints());
-    let answers = join_all(endpoints.iter().map(|endpoint| client.member_status(endpoint))).await;
-    answers.into_iter().flatten().map(|status| status.revision).max().unwrap_or(0)
+async fn revision(context: &FaultContext<'_>) -> u64 {
+    let (client, endpoints) = (context.client.with_deadline(REVISION_TIMEOUT), context.client.endpoints());
+    let responses = join_all(endpoints.iter().map(|endpoint| client.member_status(endpoint))).await;
+    responses.into_iter().flatten().map(|status| status.revision).max().unwrap_or(0)
 }
 
 /// An active API fault.
-pub struct Tapped {
+pub struct ActiveApiFault {
     tap: Tap,
     of: Option<Target>,
     needs_revision: bool,
     /// The error from killing or restarting the client, if any.
-    trouble: Option<String>,
+    error: Option<String>,
 }
 
-impl Tapped {
+impl ActiveApiFault {
     /// Returns the client's name, if the lab manages its process.
     pub(super) fn victims(&self) -> Vec<String> {
         self.of.iter().map(Target::to_string).collect()
     }
 
     /// Advances the tap, and kills and restarts the client if it has reached the crash point.
-    pub(super) async fn attend(&mut self, scene: &Scene<'_>) {
-        let revision = if self.needs_revision { revision(scene).await } else { 0 };
-        let (Some(question), Some(victim)) = (self.tap.attend(revision).await, self.of.clone()) else { return };
-        let killed = Box::pin(Fault::Kill(Kill::from(victim)).inject("", scene)).await;
-        self.tap.lose(question).await;
-        self.trouble = match async { Box::pin(killed?.heal(scene)).await }.await {
+    pub(super) async fn poll(&mut self, context: &FaultContext<'_>) {
+        let revision = if self.needs_revision { revision(context).await } else { 0 };
+        let (Some(pending_write), Some(victim)) = (self.tap.poll(revision).await, self.of.clone()) else { return };
+        let killed = Box::pin(Fault::Kill(Kill::from(victim)).inject("", context)).await;
+        self.tap.drop_response(pending_write).await;
+        self.error = match async { Box::pin(killed?.heal(context)).await }.await {
             Ok(receipt) => receipt.failed.then_some(receipt.text),
             Err(error) => Some(format!("{error:#}")),
         };
     }
 
     /// Heals the fault.
-    pub(super) async fn heal(mut self, scene: &Scene<'_>) -> Receipt {
-        self.attend(scene).await;
-        let aim = self.tap.heal().await;
+    pub(super) async fn heal(mut self, context: &FaultContext<'_>) -> Receipt {
+        self.poll(context).await;
+        let rule = self.tap.heal().await;
         self.tap.close().await;
-        match (self.trouble, aim.as_ref().map(Aim::bites)) {
-            (Some(trouble), _) => Receipt::failed(trouble),
-            (None, Some((1, first))) => Receipt { bit: true, failed: false, text: format!("at {first}") },
-            (None, Some((bites @ 2.., first))) => {
-                Receipt { bit: true, failed: false, text: format!("{bites} times, first at {first}") }
+        match (self.error, rule.as_ref().map(FaultRule::hits)) {
+            (Some(error), _) => Receipt::failed(error),
+            (None, Some((1, first))) => Receipt { took_effect: true, failed: false, text: format!("at {first}") },
+            (None, Some((hits @ 2.., first))) => {
+                Receipt { took_effect: true, failed: false, text: format!("{hits} times, first at {first}") }
             }
-            (None, _) => Receipt { bit: false, failed: false, text: "no matching request was made".to_owned() },
+            (None, _) => Receipt { took_effect: false, failed: false, text: "no matching request was made".to_owned() },
         }
     }
 }
 
-impl Display for Requests {
+impl Display for ApiFault {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let named =
             [self.of.as_ref().map(Target::to_string).unwrap_or_default(), self.user.clone(), self.group.clone()];
-        let who = named.iter().find(|word| !word.is_empty()).unwrap_or(&self.agent);
-        match self.deed() {
-            Ok(Deed::Crash(Side::Before)) => write!(f, "{who} crashes before a write")?,
-            Ok(Deed::Crash(Side::After)) => write!(f, "{who} crashes after a write")?,
-            Ok(Deed::LoseAnswer) => write!(f, "{who} gets no response")?,
-            Ok(Deed::Answer(code)) => write!(f, "{who} gets {code}")?,
-            Ok(Deed::Delay(time)) => write!(f, "{who} waits {}", duration::format(time))?,
-            Ok(Deed::Hold) => write!(f, "the watches of {who} are held")?,
-            Ok(Deed::Skip) => write!(f, "the watches of {who} skip changes")?,
-            Ok(Deed::Expire) => write!(f, "the watches of {who} expire")?,
-            Ok(Deed::Close) => write!(f, "the watches of {who} are closed")?,
-            Ok(Deed::Lag(by)) => write!(f, "the watches of {who} lag by {by} revisions")?,
-            Ok(Deed::Older(_) | Deed::Rewind(_)) => write!(f, "{who} gets stale lists")?,
-            Err(_) => write!(f, "the requests of {who} are disrupted")?,
+        let client = named.iter().find(|word| !word.is_empty()).unwrap_or(&self.agent);
+        match self.action() {
+            Ok(Action::Crash(CrashSide::Before)) => write!(f, "{client} crashes before a write")?,
+            Ok(Action::Crash(CrashSide::After)) => write!(f, "{client} crashes after a write")?,
+            Ok(Action::LoseResponse) => write!(f, "{client} gets no response")?,
+            Ok(Action::Error(code)) => write!(f, "{client} gets {code}")?,
+            Ok(Action::Delay(time)) => write!(f, "{client} waits {}", duration::format(time))?,
+            Ok(Action::Hold) => write!(f, "the watches of {client} are held")?,
+            Ok(Action::Skip) => write!(f, "the watches of {client} skip changes")?,
+            Ok(Action::Expire) => write!(f, "the watches of {client} expire")?,
+            Ok(Action::Close) => write!(f, "the watches of {client} are closed")?,
+            Ok(Action::Lag(by)) => write!(f, "the watches of {client} lag by {by} revisions")?,
+            Ok(Action::StaleList(_) | Action::Rewind(_)) => write!(f, "{client} gets stale lists")?,
+            Err(_) => write!(f, "the requests of {client} are disrupted")?,
         }
         let position = self.request.as_ref().map(Position::to_string).or(self.write.map(|it| format!("write {it}")));
-        let words = [&self.verb, &self.kind, &self.place, &self.object].into_iter().chain(&position);
-        let words: Vec<&str> = words.map(String::as_str).filter(|word| !word.is_empty()).collect();
-        if words.is_empty() { Ok(()) } else { write!(f, " ({})", words.join(" ")) }
+        let filters = [&self.verb, &self.kind, &self.namespace, &self.object].into_iter().chain(&position);
+        let filters: Vec<&str> = filters.map(String::as_str).filter(|word| !word.is_empty()).collect();
+        if filters.is_empty() { Ok(()) } else { write!(f, " ({})", filters.join(" ")) }
     }
 }
 
@@ -303,11 +312,11 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_fault_says_whom_it_is_for_and_one_thing_that_can_happen() {
+    fn api_fault_requires_client_and_exactly_one_action() {
         let read =
-            |text: &str| manifest::typed::<Api>(text).map_err(|mistake| mistake.in_file("")).and_then(|api| api.deed());
-        assert_eq!(read("{of: command mine, crash: after, write: 3}"), Ok(Deed::Crash(Side::After)));
-        assert_eq!(read("{user: robot, watch: skip, request: 'EVENT pods #2'}"), Ok(Deed::Skip));
+            |text: &str| manifest::typed::<Api>(text).map_err(|error| error.in_file("")).and_then(|api| api.action());
+        assert_eq!(read("{of: command mine, crash: after, write: 3}"), Ok(Action::Crash(CrashSide::After)));
+        assert_eq!(read("{user: robot, watch: skip, request: 'EVENT pods #2'}"), Ok(Action::Skip));
         for (text, expected) in [
             ("{answer: 500}", "no client is selected"),
             ("{user: robot}", "exactly one of"),

@@ -12,7 +12,7 @@ use squall_cluster::Role;
 use squall_process::faults::{ClockFault, What};
 
 use super::Victim;
-use super::inside::{InsideFault, Survival};
+use super::in_process::{InProcessFault, Survival};
 use super::kind::{Effect, FaultKind, Injector, Track};
 use crate::help::examples;
 
@@ -69,14 +69,14 @@ impl FaultKind for Clock {
 
     fn injector(&self) -> Injector<'_> {
         let what = What::Clock(ClockFault { skew_ms: self.skew.0 });
-        Injector::Inside(InsideFault { of: &self.of, what, unit: UNIT, survival: Survival::Expected })
+        Injector::InProcess(InProcessFault { of: &self.of, what, unit: UNIT, survival: Survival::Expected })
     }
 
-    fn draw(random: &mut Rng) -> Self {
+    fn generate(random: &mut Rng) -> Self {
         Self { of: Victim::All(Role::Kubelet), skew: Skew(random.i64(-5_000..5_000)) }
     }
 
-    fn recognise(what: &What) -> Option<Effect> {
+    fn recognize(what: &What) -> Option<Effect> {
         let What::Clock(clock) = what else { return None };
         Some(Effect { text: format!("the clock is skewed by {} ms", clock.skew_ms), unit: Some(UNIT) })
     }

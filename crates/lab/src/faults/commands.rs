@@ -11,8 +11,8 @@ use squall_cluster::{ClientCommand, ClientProcess, Cluster, ProcessState};
 use squall_process::faults::taps::Askers;
 
 /// How long to wait for a command to exit.
-const PATIENCE: Duration = Duration::from_secs(5);
-const LOOK: Duration = Duration::from_millis(10);
+const EXIT_TIMEOUT: Duration = Duration::from_secs(5);
+const POLL_INTERVAL: Duration = Duration::from_millis(10);
 
 /// The background commands of an arm. Dropping this value kills them.
 #[derive(Default)]
@@ -25,16 +25,16 @@ pub struct Commands {
 struct Running {
     process: ClientProcess,
     /// The command to restart the process with after a kill, or `None` for a user command, which is not restarted.
-    again: Option<ClientCommand>,
+    restart_command: Option<ClientCommand>,
     /// Whether a fault stopped the process. Healing the fault restarts it if it is restartable.
     ended_by_fault: bool,
     /// The cached exit status.
-    end: Option<End>,
+    exit_status: Option<ExitStatus>,
 }
 
 /// The exit status of a command.
 #[derive(Clone)]
-struct End {
+struct ExitStatus {
     /// The exit code, or -1 if a signal killed the process.
     code: i32,
     /// A description of the exit, with the last line of output.
@@ -43,18 +43,18 @@ struct End {
 
 impl Running {
     /// Returns whether the process is running or will be restarted.
-    fn goes_on(&self) -> bool {
-        self.process.state() != ProcessState::Stopped || self.ended_by_fault && self.again.is_some()
+    fn is_alive(&self) -> bool {
+        self.process.state() != ProcessState::Stopped || self.ended_by_fault && self.restart_command.is_some()
     }
 
     /// Returns the exit status, or `None` while the process is running.
-    fn end(&mut self) -> Option<&End> {
-        if self.end.is_none() {
+    fn exit_status(&mut self) -> Option<&ExitStatus> {
+        if self.exit_status.is_none() {
             let code = self.process.ended().ok().flatten()?;
-            let how = if code == -1 { "was killed by a signal".to_owned() } else { format!("exited with {code}") };
-            self.end = Some(End { code, text: format!("{how}: {}", self.process.last_line()) });
+            let reason = if code == -1 { "was killed by a signal".to_owned() } else { format!("exited with {code}") };
+            self.exit_status = Some(ExitStatus { code, text: format!("{reason}: {}", self.process.last_line()) });
         }
-        self.end.as_ref()
+        self.exit_status.as_ref()
     }
 }
 
@@ -91,15 +91,15 @@ impl Commands {
     }
 
     /// Adds a command, and kills any previous command with the same name.
-    pub fn add(&self, name: &str, process: ClientProcess, again: Option<ClientCommand>) {
-        let new = Running { process, again, ended_by_fault: false, end: None };
+    pub fn add(&self, name: &str, process: ClientProcess, restart_command: Option<ClientCommand>) {
+        let new = Running { process, restart_command, ended_by_fault: false, exit_status: None };
         self.running().insert(name.to_owned(), new);
     }
 
     /// Returns the filter that matches the program's requests at the apiservers.
-    pub(super) fn askers(&self, name: &str) -> Option<Askers> {
+    pub(super) fn client_filter(&self, name: &str) -> Option<Askers> {
         let running = self.running();
-        let command = running.get(name)?.again.as_ref()?;
+        let command = running.get(name)?.restart_command.as_ref()?;
         Some(match &command.account {
             Some(it) => {
                 Askers { user: format!("system:serviceaccount:{}:{}", it.namespace, it.name), ..Askers::default() }
@@ -109,59 +109,60 @@ impl Commands {
     }
 
     /// Waits until a command has exited, and kills it after a timeout.
-    pub async fn ended(&self, name: &str) -> anyhow::Result<()> {
+    pub async fn wait_for_exit(&self, name: &str) -> anyhow::Result<()> {
         let start = Instant::now();
         while self.states().get(name).is_some_and(|state| *state != CommandState::Ended) {
-            if start.elapsed() >= PATIENCE {
+            if start.elapsed() >= EXIT_TIMEOUT {
                 return self.kill(name);
             }
-            tokio::time::sleep(LOOK).await;
+            tokio::time::sleep(POLL_INTERVAL).await;
         }
         Ok(())
     }
 
     /// Restarts a command if it has exited and is restartable.
-    pub fn start_again(&self, name: &str, cluster: &Cluster) -> anyhow::Result<()> {
+    pub fn restart(&self, name: &str, cluster: &Cluster) -> anyhow::Result<()> {
         let mut running = self.running();
-        let Some(ended) = running.get_mut(name) else { return Ok(()) };
-        if let Some(command) = ended.again.as_ref().filter(|_| ended.process.state() == ProcessState::Stopped) {
-            ended.process = cluster.start_client(command)?;
-            (ended.ended_by_fault, ended.end) = (false, None);
+        let Some(entry) = running.get_mut(name) else { return Ok(()) };
+        if let Some(command) = entry.restart_command.as_ref().filter(|_| entry.process.state() == ProcessState::Stopped)
+        {
+            entry.process = cluster.start_client(command)?;
+            (entry.ended_by_fault, entry.exit_status) = (false, None);
         }
         Ok(())
     }
 
     fn signal(&self, name: &str, send: fn(&ClientProcess) -> anyhow::Result<()>) -> anyhow::Result<()> {
-        self.signalled(name, send, |_| {})
+        self.signal_and_update(name, send, |_| {})
     }
 
     /// Stops a command and marks it as stopped by a fault. Both happen under one lock, so the exit is never observed
     /// without its cause.
-    fn end(&self, name: &str, send: fn(&ClientProcess) -> anyhow::Result<()>) -> anyhow::Result<()> {
-        self.signalled(name, send, |command| command.ended_by_fault = true)
+    fn stop(&self, name: &str, send: fn(&ClientProcess) -> anyhow::Result<()>) -> anyhow::Result<()> {
+        self.signal_and_update(name, send, |command| command.ended_by_fault = true)
     }
 
-    fn signalled(
+    fn signal_and_update(
         &self,
         name: &str,
         send: fn(&ClientProcess) -> anyhow::Result<()>,
-        then: fn(&mut Running),
+        update: fn(&mut Running),
     ) -> anyhow::Result<()> {
         let mut running = self.running();
         let found = running.get_mut(name).with_context(|| format!("no command was started as {name}"))?;
         send(&found.process).with_context(|| format!("the command {name}"))?;
-        then(found);
+        update(found);
         Ok(())
     }
 
     /// Sends SIGKILL to a command.
     pub fn kill(&self, name: &str) -> anyhow::Result<()> {
-        self.end(name, ClientProcess::kill)
+        self.stop(name, ClientProcess::kill)
     }
 
     /// Sends SIGTERM to a command.
     pub fn terminate(&self, name: &str) -> anyhow::Result<()> {
-        self.end(name, ClientProcess::terminate)
+        self.stop(name, ClientProcess::terminate)
     }
 
     /// Sends SIGSTOP to a command.
@@ -185,15 +186,15 @@ impl Commands {
     }
 
     /// Returns the commands that have exited and will not be restarted, with a description of each exit.
-    pub fn gone(&self) -> BTreeMap<String, String> {
+    pub fn exited(&self) -> BTreeMap<String, String> {
         let mut running = self.running();
-        let gone = running.iter_mut().filter(|(_, command)| !command.goes_on());
-        gone.filter_map(|(name, command)| Some((name.clone(), command.end()?.text.clone()))).collect()
+        let exited = running.iter_mut().filter(|(_, command)| !command.is_alive());
+        exited.filter_map(|(name, command)| Some((name.clone(), command.exit_status()?.text.clone()))).collect()
     }
 
     /// Returns whether any command is running or will be restarted.
-    pub fn are_at_work(&self) -> bool {
-        self.running().values().any(Running::goes_on)
+    pub fn any_alive(&self) -> bool {
+        self.running().values().any(Running::is_alive)
     }
 
     /// Describes the failure if a program started by a `run` step has exited on its own with an error.
@@ -202,13 +203,16 @@ impl Commands {
     /// still running, as after a lost leader election.
     pub fn failure(&self, expected: &BTreeSet<String>) -> Option<String> {
         let mut running = self.running();
-        let program = |command: &Running| command.again.as_ref().and_then(|again| again.program.clone());
-        let at_work: Vec<PathBuf> = running.values().filter(|command| command.goes_on()).filter_map(program).collect();
+        let program = |command: &Running| {
+            command.restart_command.as_ref().and_then(|restart_command| restart_command.program.clone())
+        };
+        let alive_programs: Vec<PathBuf> =
+            running.values().filter(|command| command.is_alive()).filter_map(program).collect();
         running.iter_mut().find_map(|(name, command)| {
-            if expected.contains(name) || program(command).is_none_or(|program| at_work.contains(&program)) {
+            if expected.contains(name) || program(command).is_none_or(|program| alive_programs.contains(&program)) {
                 return None;
             }
-            let End { code, text } = command.end()?;
+            let ExitStatus { code, text } = command.exit_status()?;
             (*code != 0).then(|| format!("the program {name} {text}"))
         })
     }

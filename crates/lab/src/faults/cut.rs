@@ -9,7 +9,7 @@ use squall_process::faults::{LinkFault, Passage, What};
 
 use super::LinkEnd;
 use super::kind::{Effect, FaultKind, Injector, Track};
-use super::links::{arrow, ends_in_words};
+use super::links::{arrow, describe_ends};
 use crate::help::examples_below;
 
 /// Drops the traffic between two ends, or resets their connections.
@@ -50,20 +50,20 @@ impl FaultKind for Cut {
         Injector::Link { from: &self.from, to: &self.to, fault }
     }
 
-    fn draw(random: &mut Rng) -> Self {
-        let (from, to) = LinkEnd::draw_ends(random);
+    fn generate(random: &mut Rng) -> Self {
+        let (from, to) = LinkEnd::generate_ends(random);
         let one_way = random.bool();
         Self { from, to, reset: random.bool(), one_way }
     }
 
-    fn recognise(what: &What) -> Option<Effect> {
+    fn recognize(what: &What) -> Option<Effect> {
         let What::Link(link) = what else { return None };
-        let how = match link.passage() {
+        let mode = match link.passage() {
             Passage::Held => "cut",
             Passage::Reset => "reset",
             Passage::Open => return None,
         };
-        Some(Effect { text: format!("{}: {how}", ends_in_words(link)), unit: None })
+        Some(Effect { text: format!("{}: {mode}", describe_ends(link)), unit: None })
     }
 }
 
@@ -89,7 +89,7 @@ impl Cut {
 
 impl Display for Cut {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let how = if self.reset { "reset" } else { "cut" };
-        write!(f, "{how} {} {} {}", self.from, arrow(self.one_way), self.to)
+        let mode = if self.reset { "reset" } else { "cut" };
+        write!(f, "{mode} {} {} {}", self.from, arrow(self.one_way), self.to)
     }
 }

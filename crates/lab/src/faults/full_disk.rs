@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use squall_process::faults::{DiskFault, What};
 
 use super::Victim;
-use super::inside::{InsideFault, Survival};
+use super::in_process::{InProcessFault, Survival};
 use super::kind::{Effect, FaultKind, Injector, Track};
 use super::victim::apiservers;
 use crate::help::examples;
@@ -34,14 +34,14 @@ impl FaultKind for FullDisk {
 
     fn injector(&self) -> Injector<'_> {
         let what = What::Disk(DiskFault { sync_delay_ms: 0, full: true });
-        Injector::Inside(InsideFault { of: &self.of, what, unit: UNIT, survival: Survival::MayEnd })
+        Injector::InProcess(InProcessFault { of: &self.of, what, unit: UNIT, survival: Survival::MayExit })
     }
 
-    fn draw(random: &mut Rng) -> Self {
+    fn generate(random: &mut Rng) -> Self {
         Self::new(if random.bool() { Victim::RaftLeader } else { Victim::RaftFollower })
     }
 
-    fn recognise(what: &What) -> Option<Effect> {
+    fn recognize(what: &What) -> Option<Effect> {
         let What::Disk(disk) = what else { return None };
         disk.full.then(|| Effect { text: "the disk is full".to_owned(), unit: Some(UNIT) })
     }

@@ -17,20 +17,20 @@ fn nodes(members: &[MemberName], role: Role) -> BTreeSet<String> {
 
 /// Returns the harm of signalling `members` in a cluster of `all` members. `node_harm` builds the harm for the nodes
 /// whose pods are affected.
-pub fn of_processes(of_nodes: fn(BTreeSet<String>) -> Harm, members: &[MemberName], all: &[MemberName]) -> Harm {
+pub fn of_processes(node_harm: fn(BTreeSet<String>) -> Harm, members: &[MemberName], all: &[MemberName]) -> Harm {
     let every_node = || nodes(all, Role::Kubelet);
     let count = |among: &[MemberName]| among.iter().filter(|member| member.role == Role::Apiserver).count();
     let (runtimes, kubelets) = (nodes(members, Role::Runtime), nodes(members, Role::Kubelet));
     if members.iter().any(|member| matches!(member.role, Role::Links | Role::Crowd)) {
         // The link proxy carries all traffic between nodes, and the multi-node kubelet runs all nodes.
-        of_nodes(every_node())
+        node_harm(every_node())
     } else if !runtimes.is_empty() {
-        of_nodes(runtimes)
+        node_harm(runtimes)
     } else if !kubelets.is_empty() {
-        Harm::Deafens(kubelets)
+        Harm::StaleEndpoints(kubelets)
     } else if count(members) * 2 >= count(all) && count(members) > 0 {
         // Without a quorum, no node learns of endpoint changes.
-        Harm::Deafens(every_node())
+        Harm::StaleEndpoints(every_node())
     } else {
         Harm::ControlPlane
     }
@@ -48,9 +48,9 @@ pub fn of_links(link: &LinkFault, links: &[(Option<End>, Option<End>)], all: &[M
     match (are_between_nodes, named.is_empty()) {
         (true, is_any) => {
             let nodes = if is_any { nodes(all, Role::Kubelet) } else { named };
-            if link.passage() == Passage::Reset { Harm::Resets(nodes) } else { Harm::Silences(nodes) }
+            if link.passage() == Passage::Reset { Harm::Resets(nodes) } else { Harm::Stalls(nodes) }
         }
-        (false, false) => Harm::Deafens(named),
+        (false, false) => Harm::StaleEndpoints(named),
         (false, true) => Harm::ControlPlane,
     }
 }
@@ -59,7 +59,7 @@ pub fn of_links(link: &LinkFault, links: &[(Option<End>, Option<End>)], all: &[M
 pub fn of_watches(watch: &WatchFault, members: &[MemberName]) -> Harm {
     let kubelets = nodes(members, Role::Kubelet);
     match matches!(watch.kind.as_str(), "" | "EndpointSlice" | "Service") && !kubelets.is_empty() {
-        true => Harm::Deafens(kubelets),
+        true => Harm::StaleEndpoints(kubelets),
         false => Harm::ControlPlane,
     }
 }
@@ -72,7 +72,7 @@ mod tests {
         names.split_whitespace().map(|name| name.parse().unwrap()).collect()
     }
 
-    fn some(names: &str) -> BTreeSet<String> {
+    fn node_set(names: &str) -> BTreeSet<String> {
         names.split_whitespace().map(str::to_owned).collect()
     }
 
@@ -80,29 +80,29 @@ mod tests {
         "links-0 apiserver-0 apiserver-1 apiserver-2 controller-manager-0 runtime-0 runtime-1 kubelet-0 kubelet-1";
 
     #[test]
-    fn a_signal_reaches_requests_by_the_runtimes_and_the_links() {
+    fn process_harm_depends_on_role_of_victims() {
         for (killed, harm) in [
-            ("runtime-1 kubelet-1", Harm::Ends(some("node-1"))),
-            ("kubelet-1", Harm::Deafens(some("node-1"))),
-            ("links-0", Harm::Ends(some("node-0 node-1"))),
+            ("runtime-1 kubelet-1", Harm::Stops(node_set("node-1"))),
+            ("kubelet-1", Harm::StaleEndpoints(node_set("node-1"))),
+            ("links-0", Harm::Stops(node_set("node-0 node-1"))),
             ("apiserver-1", Harm::ControlPlane),
-            ("apiserver-1 apiserver-2", Harm::Deafens(some("node-0 node-1"))),
+            ("apiserver-1 apiserver-2", Harm::StaleEndpoints(node_set("node-0 node-1"))),
             ("controller-manager-0", Harm::ControlPlane),
         ] {
-            assert_eq!(of_processes(Harm::Ends, &members(killed), &members(ALL)), harm, "{killed}");
+            assert_eq!(of_processes(Harm::Stops, &members(killed), &members(ALL)), harm, "{killed}");
         }
     }
 
     #[test]
-    fn a_link_matters_if_nodes_are_at_both_ends() {
+    fn link_harm_affects_traffic_only_between_nodes() {
         let end = |name: &str| (name != "any").then(|| name.parse::<End>().unwrap());
         let reset = LinkFault { passage: Passage::Reset.into(), ..LinkFault::default() };
         let held = LinkFault { passage: Passage::Held.into(), ..LinkFault::default() };
         for (from, to, link, harm) in [
-            ("kubelet-1", "any", &held, Harm::Silences(some("node-1"))),
-            ("kubelet-1", "kubelet-0", &reset, Harm::Resets(some("node-0 node-1"))),
-            ("any", "any", &held, Harm::Silences(some("node-0 node-1"))),
-            ("apiserver-0", "kubelet-1", &held, Harm::Deafens(some("node-1"))),
+            ("kubelet-1", "any", &held, Harm::Stalls(node_set("node-1"))),
+            ("kubelet-1", "kubelet-0", &reset, Harm::Resets(node_set("node-0 node-1"))),
+            ("any", "any", &held, Harm::Stalls(node_set("node-0 node-1"))),
+            ("apiserver-0", "kubelet-1", &held, Harm::StaleEndpoints(node_set("node-1"))),
             ("apiserver-0", "any", &held, Harm::ControlPlane),
             ("client-0", "any", &held, Harm::ControlPlane),
         ] {

@@ -10,7 +10,7 @@ use squall_api::{Kind, duration};
 use squall_process::faults::{WatchFault, What};
 
 use super::Victim;
-use super::inside::{InsideFault, Survival};
+use super::in_process::{InProcessFault, Survival};
 use super::kind::{Effect, FaultKind, Injector, Track, milliseconds};
 use super::victim::watchers;
 use crate::help::examples;
@@ -41,10 +41,10 @@ pub struct Hold {
     delay: Duration,
 }
 
-fn parse_kind(word: &str) -> Result<String, String> {
-    match word.is_empty() || Kind::ALL.iter().any(|known| known.info().kind == word) {
-        true => Ok(word.to_owned()),
-        false => Err(format!("unknown kind {word:?}; expected a kind such as Pod or EndpointSlice")),
+fn parse_kind(text: &str) -> Result<String, String> {
+    match text.is_empty() || Kind::ALL.iter().any(|known| known.info().kind == text) {
+        true => Ok(text.to_owned()),
+        false => Err(format!("unknown kind {text:?}; expected a kind such as Pod or EndpointSlice")),
     }
 }
 
@@ -63,24 +63,24 @@ impl FaultKind for Hold {
     fn injector(&self) -> Injector<'_> {
         let (kind, object, delay_ms) = (self.kind.clone(), self.object.clone(), milliseconds(self.delay));
         let what = What::Watch(WatchFault { kind, object, delay_ms });
-        Injector::Inside(InsideFault { of: &self.of, what, unit: UNIT, survival: Survival::Expected })
+        Injector::InProcess(InProcessFault { of: &self.of, what, unit: UNIT, survival: Survival::Expected })
     }
 
-    fn draw(random: &mut Rng) -> Self {
+    fn generate(random: &mut Rng) -> Self {
         let delay = Duration::from_millis(random.u64(10..150));
         Self { of: Victim::ControllerLeader, kind: "Pod".to_owned(), object: String::new(), delay }
     }
 
-    fn recognise(what: &What) -> Option<Effect> {
+    fn recognize(what: &What) -> Option<Effect> {
         let What::Watch(watch) = what else { return None };
-        let how = if watch.delay_ms == 0 { "held back".to_owned() } else { format!("{} ms late", watch.delay_ms) };
-        let text = format!("events of {} {} are {how}", or_any(&watch.kind), or_any(&watch.object));
+        let effect = if watch.delay_ms == 0 { "held back".to_owned() } else { format!("{} ms late", watch.delay_ms) };
+        let text = format!("events of {} {} are {effect}", or_any(&watch.kind), or_any(&watch.object));
         Some(Effect { text, unit: Some(UNIT) })
     }
 }
 
-fn or_any(word: &str) -> &str {
-    if word.is_empty() { "any" } else { word }
+fn or_any(text: &str) -> &str {
+    if text.is_empty() { "any" } else { text }
 }
 
 impl Display for Hold {

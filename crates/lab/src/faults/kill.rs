@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use squall_referee::evidence::Harm;
 
 use super::kind::{FaultKind, Injector, Track};
-use super::processes::{AfterCommand, CommandSignal, Signal, has_ended, start_if_ended};
+use super::processes::{CommandHealing, CommandSignal, Signal, has_exited, start_if_exited};
 use super::{Commands, Target, Victim};
 
 /// Kills all victims at the same time.
@@ -21,14 +21,14 @@ pub struct Kill {
 }
 
 const SIGNAL: Signal = Signal {
-    done: "ended by SIGKILL",
-    harm: Harm::Ends,
+    effect: "ended by SIGKILL",
+    harm: Harm::Stops,
     send: |cluster, members| cluster.kill_all(members).err().into_iter().collect(),
-    has_landed: has_ended,
-    heal: start_if_ended,
+    has_taken_effect: has_exited,
+    heal: start_if_exited,
 };
 const COMMAND_SIGNAL: CommandSignal =
-    CommandSignal { done: "ended by SIGKILL", send: Commands::kill, after: AfterCommand::StartAgain };
+    CommandSignal { effect: "ended by SIGKILL", send: Commands::kill, healing: CommandHealing::Restart };
 
 impl FaultKind for Kill {
     const FORM: &'static str = "VICTIM";
@@ -40,8 +40,8 @@ impl FaultKind for Kill {
         self.victim.injector(&SIGNAL, &COMMAND_SIGNAL)
     }
 
-    fn draw(random: &mut Rng) -> Self {
-        Self::of(Victim::draw(random))
+    fn generate(random: &mut Rng) -> Self {
+        Self::of(Victim::generate(random))
     }
 }
 

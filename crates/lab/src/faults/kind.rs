@@ -5,8 +5,8 @@ use std::fmt::Display;
 use fastrand::Rng;
 use squall_process::faults::{LinkFault, What};
 
-use super::api::Requests;
-use super::inside::InsideFault;
+use super::api::ApiFault;
+use super::in_process::InProcessFault;
 use super::processes::{CommandSignal, Signal};
 use super::victim::{LinkEnd, Victim};
 
@@ -26,10 +26,10 @@ pub trait FaultKind: Display + Sized {
     fn injector(&self) -> Injector<'_>;
 
     /// Generates a fault with random parameters.
-    fn draw(random: &mut Rng) -> Self;
+    fn generate(random: &mut Rng) -> Self;
 
     /// Describes a fault that a process reports, if it is of this kind. Faults that send signals are never reported.
-    fn recognise(_what: &What) -> Option<Effect> {
+    fn recognize(_what: &What) -> Option<Effect> {
         None
     }
 }
@@ -59,9 +59,9 @@ pub enum Injector<'a> {
         fault: LinkFault,
     },
     /// Enables a fault inside members.
-    Inside(InsideFault<'a>),
+    InProcess(InProcessFault<'a>),
     /// Intercepts the requests of a client.
-    Api(&'a Requests),
+    Api(&'a ApiFault),
 }
 
 /// The description of an active fault.

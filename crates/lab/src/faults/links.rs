@@ -4,8 +4,8 @@ use squall_cluster::End;
 use squall_process::faults::{LinkFault, What};
 
 use super::harm::of_links;
-use super::inside::{Injection, Injections, heal};
-use super::{LinkEnd, Scene};
+use super::in_process::{Injection, Injections, heal};
+use super::{FaultContext, LinkEnd};
 
 /// Returns the arrow that reports show between the ends of a link.
 pub fn arrow(one_way: bool) -> &'static str {
@@ -13,7 +13,7 @@ pub fn arrow(one_way: bool) -> &'static str {
 }
 
 /// Formats the ends of a link fault that the link proxy reports.
-pub fn ends_in_words(link: &LinkFault) -> String {
+pub fn describe_ends(link: &LinkFault) -> String {
     let end = |text: &str| if text.is_empty() { "any".to_owned() } else { text.to_owned() };
     format!("{} {} {}", end(&link.from), arrow(link.one_way), end(&link.to))
 }
@@ -30,11 +30,11 @@ pub async fn inject(
     to: &LinkEnd,
     link: &LinkFault,
     name: &str,
-    scene: &Scene<'_>,
+    context: &FaultContext<'_>,
 ) -> anyhow::Result<Injections> {
-    let (senders, receivers) = (scene.ends(from).await?, scene.ends(to).await?);
+    let (senders, receivers) = (context.ends(from).await?, context.ends(to).await?);
     let (switch, members) = {
-        let cluster = scene.cluster.lock().await;
+        let cluster = context.cluster.lock().await;
         (cluster.links()?, cluster.members())
     };
     let text = |end: Option<End>| end.map(|end| end.to_string()).unwrap_or_default();
@@ -45,7 +45,7 @@ pub async fn inject(
         let link = LinkFault { from: text(from), to: text(to), ..link.clone() };
         let fault = squall_process::faults::Fault { name: name.clone(), what: Some(What::Link(link)) };
         if let Err(error) = switch.inject(fault).await {
-            heal(injections, scene, |_| true).await?;
+            heal(injections, context, |_| true).await?;
             return Err(error.into());
         }
         let of = [from, to].map(|end| end.map_or_else(|| "any".to_owned(), |end| end.to_string())).join(" and ");
@@ -59,11 +59,11 @@ mod tests {
     use squall_process::faults::Passage;
 
     use super::*;
-    use crate::faults::recognise;
+    use crate::faults::recognize;
 
     #[test]
-    fn link_faults_are_recognised_in_the_proxy() {
-        let text = |link: &LinkFault| recognise(&What::Link(link.clone())).map(|effect| effect.text);
+    fn recognize_describes_link_faults() {
+        let text = |link: &LinkFault| recognize(&What::Link(link.clone())).map(|effect| effect.text);
         let link = LinkFault { from: "client-0".to_owned(), delay_ms: 20, jitter_ms: 5, ..LinkFault::default() };
         assert_eq!(text(&link).as_deref(), Some("client-0 ↔ any: 20 ms late, up to 5 ms of jitter"));
         let cut = LinkFault { passage: Passage::Held.into(), one_way: true, ..link };

@@ -9,14 +9,14 @@
 //! - `commands` tracks the processes that an arm started.
 //! - [`manual`] handles faults that a user injects into a running cluster.
 
-pub mod by_hand;
 mod commands;
+mod context;
 mod harm;
-mod inside;
+mod in_process;
 mod kind;
 mod links;
+pub mod manual;
 mod processes;
-mod scene;
 mod victim;
 
 mod api;
@@ -42,12 +42,12 @@ use squall_process::faults::What;
 use squall_referee::evidence::{Harm, Receipt};
 
 pub use commands::{CommandState, Commands};
+pub use context::FaultContext;
 pub use cut::Cut;
 pub use full_disk::FullDisk;
 pub use kill::Kill;
 pub use kind::{Effect, FaultKind, Track};
 pub use pause::Pause;
-pub use scene::Scene;
 pub use slow_disk::SlowDisk;
 pub use terminate::Terminate;
 pub use victim::{LinkEnd, Target, Victim};
@@ -55,31 +55,31 @@ pub use victim::{LinkEnd, Target, Victim};
 use kind::Injector;
 
 /// How often an active API fault is polled.
-const LOOK: Duration = Duration::from_millis(10);
+const POLL_INTERVAL: Duration = Duration::from_millis(10);
 
 /// The target of a fault is not running: another fault stopped it, or it has not started yet.
 #[derive(Debug, thiserror::Error)]
 #[error("{0} is not running")]
-pub struct NotThere(String);
+pub struct NotRunning(String);
 
 /// A fault that has been injected and not yet healed.
 pub enum Active {
     /// Processes that were signalled.
-    Process(processes::Signalled),
+    Process(processes::SignalFault),
     /// A command that was signalled.
-    Command(processes::SignalledCommand),
+    Command(processes::CommandSignalFault),
     /// Link faults. At least one of them must take effect.
-    Links(inside::Injections),
+    Links(in_process::Injections),
     /// Faults inside members. All of them must take effect.
-    Inside(inside::Injections),
+    InProcess(in_process::Injections),
     /// A tap that intercepts requests until it is dropped.
-    Api(Box<api::Tapped>),
+    Api(Box<api::ActiveApiFault>),
 }
 
 /// The description of one fault type in the list of all faults.
-pub struct Row {
+pub struct FaultInfo {
     /// The fault's key in a scenario, such as `slowDisk`.
-    pub word: String,
+    pub key: String,
     /// The fault's parameters in a scenario, such as `{of, sync}`.
     pub form: &'static str,
     /// A one-sentence description for the help.
@@ -89,9 +89,9 @@ pub struct Row {
     /// The fault's relative probability within its track.
     pub weight: u32,
     /// Generates a random fault of this type.
-    pub draw: fn(&mut Rng) -> Fault,
+    pub generate: fn(&mut Rng) -> Fault,
     /// Describes a fault that a process reports, if it is of this type.
-    recognise: fn(&What) -> Option<Effect>,
+    recognize: fn(&What) -> Option<Effect>,
 }
 
 /// Generates [`Fault`] and [`all`] from the modules above. Each module defines a type that implements [`FaultKind`].
@@ -136,15 +136,15 @@ macro_rules! faults {
 
         /// Returns all fault types.
         #[must_use]
-        pub fn all() -> Vec<Row> {
-            vec![$(Row {
-                word: camel_case(stringify!($name)),
+        pub fn all() -> Vec<FaultInfo> {
+            vec![$(FaultInfo {
+                key: camel_case(stringify!($name)),
                 form: <$module::$name as FaultKind>::FORM,
                 effect: <$module::$name as FaultKind>::EFFECT,
                 track: <$module::$name as FaultKind>::TRACK,
                 weight: <$module::$name as FaultKind>::WEIGHT,
-                draw: |random| Fault::$name(<$module::$name as FaultKind>::draw(random)),
-                recognise: <$module::$name as FaultKind>::recognise,
+                generate: |random| Fault::$name(<$module::$name as FaultKind>::generate(random)),
+                recognize: <$module::$name as FaultKind>::recognize,
             },)*]
         }
     };
@@ -168,18 +168,18 @@ faults! {
 /// Splits a type name into lower-case words.
 fn words(name: &str) -> Vec<String> {
     let mut words: Vec<String> = Vec::new();
-    for letter in name.chars() {
-        match words.last_mut().filter(|_| letter.is_lowercase()) {
-            Some(word) => word.push(letter),
-            None => words.push(letter.to_lowercase().collect()),
+    for character in name.chars() {
+        match words.last_mut().filter(|_| character.is_lowercase()) {
+            Some(word) => word.push(character),
+            None => words.push(character.to_lowercase().collect()),
         }
     }
     words
 }
 
 fn camel_case(name: &str) -> String {
-    let mut letters = name.chars();
-    letters.next().map(|first| first.to_ascii_lowercase()).into_iter().chain(letters).collect()
+    let mut characters = name.chars();
+    characters.next().map(|first| first.to_ascii_lowercase()).into_iter().chain(characters).collect()
 }
 
 impl Fault {
@@ -192,18 +192,18 @@ impl Fault {
                 Some(name)
             }
             Injector::Api(api) => api.command(),
-            Injector::Process(..) | Injector::Link { .. } | Injector::Inside { .. } => None,
+            Injector::Process(..) | Injector::Link { .. } | Injector::InProcess { .. } => None,
         }
     }
 
     /// Checks that the parameters are consistent with each other.
     pub fn check(&self) -> Result<(), String> {
-        if let Injector::Api(api) = self.injector() { api.deed().map(drop) } else { Ok(()) }
+        if let Injector::Api(api) = self.injector() { api.action().map(drop) } else { Ok(()) }
     }
 
     /// Returns whether the fault only works while [`Active::poll_during`] runs.
     #[must_use]
-    pub fn is_attended(&self) -> bool {
+    pub fn needs_polling(&self) -> bool {
         matches!(self.injector(), Injector::Api(_))
     }
 
@@ -212,20 +212,22 @@ impl Fault {
     pub fn needs_links(&self) -> bool {
         match self.injector() {
             Injector::Link { .. } => true,
-            Injector::Process(..) | Injector::Command(..) | Injector::Inside(_) | Injector::Api(_) => false,
+            Injector::Process(..) | Injector::Command(..) | Injector::InProcess(_) | Injector::Api(_) => false,
         }
     }
 
     /// Injects the fault.
-    pub async fn inject(&self, name: &str, scene: &Scene<'_>) -> anyhow::Result<Active> {
+    pub async fn inject(&self, name: &str, context: &FaultContext<'_>) -> anyhow::Result<Active> {
         match self.injector() {
-            Injector::Process(signal, victim) => processes::signal(signal, victim, scene).await.map(Active::Process),
+            Injector::Process(signal, victim) => processes::signal(signal, victim, context).await.map(Active::Process),
             Injector::Command(signal, command) => {
-                processes::signal_command(signal, command, scene.commands).map(Active::Command)
+                processes::signal_command(signal, command, context.commands).map(Active::Command)
             }
-            Injector::Link { from, to, fault } => links::inject(from, to, &fault, name, scene).await.map(Active::Links),
-            Injector::Inside(fault) => inside::inject(&fault, name, scene).await.map(Active::Inside),
-            Injector::Api(api) => api.inject(scene).await.map(Box::new).map(Active::Api),
+            Injector::Link { from, to, fault } => {
+                links::inject(from, to, &fault, name, context).await.map(Active::Links)
+            }
+            Injector::InProcess(fault) => in_process::inject(&fault, name, context).await.map(Active::InProcess),
+            Injector::Api(api) => api.inject(context).await.map(Box::new).map(Active::Api),
         }
     }
 }
@@ -237,18 +239,18 @@ impl Active {
         match self {
             Self::Process(signalled) => signalled.victims(),
             Self::Command(signalled) => signalled.victims(),
-            Self::Links(injections) | Self::Inside(injections) => injections.victims(),
+            Self::Links(injections) | Self::InProcess(injections) => injections.victims(),
             Self::Api(tapped) => tapped.victims(),
         }
     }
 
     /// Keeps the fault active until `other` completes.
-    pub async fn during(&mut self, scene: &Scene<'_>, other: impl Future<Output = ()>) {
+    pub async fn poll_during(&mut self, context: &FaultContext<'_>, other: impl Future<Output = ()>) {
         let Self::Api(tapped) = self else { return other.await };
         let mut other = std::pin::pin!(other);
         // Never cancel a poll midway: a client that it killed must be restarted.
-        while tokio::time::timeout(LOOK, &mut other).await.is_err() {
-            tapped.attend(scene).await;
+        while tokio::time::timeout(POLL_INTERVAL, &mut other).await.is_err() {
+            tapped.poll(context).await;
         }
     }
 
@@ -258,25 +260,27 @@ impl Active {
         match self {
             Self::Process(signalled) => signalled.harm.clone(),
             Self::Command(_) | Self::Api(_) => Harm::ControlPlane,
-            Self::Links(injections) | Self::Inside(injections) => injections.harm.clone(),
+            Self::Links(injections) | Self::InProcess(injections) => injections.harm.clone(),
         }
     }
 
     /// Heals the fault and reports its effect.
-    pub async fn heal(self, scene: &Scene<'_>) -> anyhow::Result<Receipt> {
+    pub async fn heal(self, context: &FaultContext<'_>) -> anyhow::Result<Receipt> {
         match self {
-            Self::Process(signalled) => Ok(signalled.heal(scene).await),
-            Self::Command(signalled) => signalled.heal(scene).await,
-            Self::Links(injections) => inside::heal(injections, scene, |bits| bits.contains(&true)).await,
-            Self::Inside(injections) => inside::heal(injections, scene, |bits| !bits.contains(&false)).await,
-            Self::Api(tapped) => Ok(tapped.heal(scene).await),
+            Self::Process(signalled) => Ok(signalled.heal(context).await),
+            Self::Command(signalled) => signalled.heal(context).await,
+            Self::Links(injections) => in_process::heal(injections, context, |effects| effects.contains(&true)).await,
+            Self::InProcess(injections) => {
+                in_process::heal(injections, context, |effects| !effects.contains(&false)).await
+            }
+            Self::Api(tapped) => Ok(tapped.heal(context).await),
         }
     }
 }
 
 /// Describes a fault that a process reports.
-fn recognise(what: &What) -> Option<Effect> {
-    all().iter().find_map(|row| (row.recognise)(what))
+fn recognize(what: &What) -> Option<Effect> {
+    all().iter().find_map(|info| (info.recognize)(what))
 }
 
 #[cfg(test)]
@@ -288,26 +292,26 @@ mod tests {
     use super::*;
 
     #[test]
-    fn each_fault_has_one_word_in_scenarios_and_on_the_command_line() {
+    fn each_fault_has_scenario_key_and_subcommand() {
         let mut random = Rng::with_seed(1);
         let commands = Fault::augment_subcommands(Command::new("fault"));
-        let by_hand: BTreeSet<&str> = commands.get_subcommands().map(Command::get_name).collect();
-        for row in all() {
-            let fault = (row.draw)(&mut random);
+        let subcommands: BTreeSet<&str> = commands.get_subcommands().map(Command::get_name).collect();
+        for info in all() {
+            let fault = (info.generate)(&mut random);
             let json = serde_json::to_value(&fault).unwrap();
-            assert_eq!(json.as_object().unwrap().keys().collect::<Vec<_>>(), [&row.word], "{fault}");
+            assert_eq!(json.as_object().unwrap().keys().collect::<Vec<_>>(), [&info.key], "{fault}");
             assert_eq!(serde_json::from_value::<Fault>(json).unwrap(), fault);
-            assert!(by_hand.contains(fault.name().as_str()), "{} is not among {by_hand:?}", fault.name());
+            assert!(subcommands.contains(fault.name().as_str()), "{} is not among {subcommands:?}", fault.name());
         }
-        assert_eq!(by_hand.len(), all().len());
+        assert_eq!(subcommands.len(), all().len());
     }
 
     #[test]
-    fn the_guide_has_a_row_for_each_fault() {
-        let guide = include_str!("../../../../docs/guides/write-a-scenario.md");
-        for row in all() {
-            let wanted = format!("| `{}: {}` | {} |", row.word, row.form, row.effect);
-            assert!(guide.contains(&wanted), "docs/guides/write-a-scenario.md has no row\n{wanted}");
+    fn guide_has_row_for_each_fault() {
+        let guide = include_str!("../../../../docs/reference/scenarios.md");
+        for info in all() {
+            let expected = format!("| `{}: {}` | {} |", info.key, info.form, info.effect);
+            assert!(guide.contains(&expected), "docs/guides/write-a-scenario.md has no row\n{expected}");
         }
     }
 }

@@ -9,7 +9,7 @@ use squall_cluster::ProcessState;
 use squall_referee::evidence::Harm;
 
 use super::kind::{FaultKind, Injector, Track};
-use super::processes::{AfterCommand, CommandSignal, Signal, each};
+use super::processes::{CommandHealing, CommandSignal, Signal, for_each_member};
 use super::{Commands, Target, Victim};
 
 /// Freezes the victims. They stop responding, but their connections stay open.
@@ -22,10 +22,10 @@ pub struct Pause {
 }
 
 const SIGNAL: Signal = Signal {
-    done: "frozen",
-    harm: Harm::Silences,
-    send: |cluster, members| each(members, |member| cluster.pause(member)),
-    has_landed: |cluster, member, _| cluster.state(member).0 == ProcessState::Paused,
+    effect: "frozen",
+    harm: Harm::Stalls,
+    send: |cluster, members| for_each_member(members, |member| cluster.pause(member)),
+    has_taken_effect: |cluster, member, _| cluster.state(member).0 == ProcessState::Paused,
     // A member that was killed in the meantime cannot be resumed.
     heal: |cluster, member| match cluster.state(member).0 {
         ProcessState::Paused => cluster.resume(member),
@@ -33,7 +33,7 @@ const SIGNAL: Signal = Signal {
     },
 };
 const COMMAND_SIGNAL: CommandSignal =
-    CommandSignal { done: "frozen", send: Commands::pause, after: AfterCommand::Resume };
+    CommandSignal { effect: "frozen", send: Commands::pause, healing: CommandHealing::Resume };
 
 impl FaultKind for Pause {
     const FORM: &'static str = "VICTIM";
@@ -45,8 +45,8 @@ impl FaultKind for Pause {
         self.victim.injector(&SIGNAL, &COMMAND_SIGNAL)
     }
 
-    fn draw(random: &mut Rng) -> Self {
-        Self::of(Victim::draw(random))
+    fn generate(random: &mut Rng) -> Self {
+        Self::of(Victim::generate(random))
     }
 }
 

@@ -8,16 +8,16 @@ use squall_cluster::{Cluster, MemberName, ProcessState};
 use squall_referee::evidence::{Harm, Receipt};
 
 use super::harm::of_processes;
-use super::{Commands, NotThere, Scene, Victim};
+use super::{Commands, FaultContext, NotRunning, Victim};
 
 /// A signal takes a moment to take effect, so the process state is polled up to this many times.
-const LOOKS: usize = 100;
-const LOOK: Duration = Duration::from_millis(10);
+const MAX_POLLS: usize = 100;
+const POLL_INTERVAL: Duration = Duration::from_millis(10);
 
 /// A signal for members: how to send it, how to confirm its effect, and how to heal it.
 pub struct Signal {
     /// The effect as described in a receipt, such as `frozen`.
-    pub done: &'static str,
+    pub effect: &'static str,
     /// Returns the harm to Service requests on the given nodes.
     pub harm: fn(BTreeSet<String>) -> Harm,
     /// Signals all members. If signalling one member fails, the others are still signalled and the error goes into the
@@ -25,7 +25,7 @@ pub struct Signal {
     pub send: fn(&mut Cluster, &[MemberName]) -> Vec<anyhow::Error>,
     /// Returns whether the signal has taken effect on a member. The last argument is the member's PID before the
     /// signal.
-    pub has_landed: fn(&Cluster, MemberName, Option<i32>) -> bool,
+    pub has_taken_effect: fn(&Cluster, MemberName, Option<i32>) -> bool,
     /// Heals one member.
     pub heal: fn(&mut Cluster, MemberName) -> anyhow::Result<()>,
 }
@@ -33,53 +33,56 @@ pub struct Signal {
 /// A signal for a command.
 pub struct CommandSignal {
     /// The effect as described in a receipt.
-    pub done: &'static str,
+    pub effect: &'static str,
     /// Signals the command with the given name.
     pub send: fn(&Commands, &str) -> anyhow::Result<()>,
     /// How to heal the command.
-    pub after: AfterCommand,
+    pub healing: CommandHealing,
 }
 
 /// How to heal a signalled command.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum AfterCommand {
+pub enum CommandHealing {
     /// Send SIGCONT.
     Resume,
     /// Restart the command if a `run` step started it. User commands are not restarted.
-    StartAgain,
+    Restart,
 }
 
 /// An active signal fault on members.
-pub struct Signalled {
+pub struct SignalFault {
     signal: &'static Signal,
     members: Vec<MemberName>,
     /// How the fault affects requests to Services.
     pub harm: Harm,
     since: Instant,
     /// The members on which the signal was confirmed to take effect.
-    landed: Vec<String>,
-    trouble: Vec<String>,
+    confirmed: Vec<String>,
+    error_texts: Vec<String>,
 }
 
 /// An active signal fault on a command.
-pub struct SignalledCommand {
+pub struct CommandSignalFault {
     signal: &'static CommandSignal,
     name: String,
     since: Instant,
 }
 
 /// Calls `act` for each member and returns the errors.
-pub fn each(members: &[MemberName], mut act: impl FnMut(MemberName) -> anyhow::Result<()>) -> Vec<anyhow::Error> {
+pub fn for_each_member(
+    members: &[MemberName],
+    mut act: impl FnMut(MemberName) -> anyhow::Result<()>,
+) -> Vec<anyhow::Error> {
     members.iter().filter_map(|member| Some(act(*member).err()?.context(member.to_string()))).collect()
 }
 
 /// Returns whether a member has exited.
-pub fn has_ended(cluster: &Cluster, member: MemberName, _: Option<i32>) -> bool {
+pub fn has_exited(cluster: &Cluster, member: MemberName, _: Option<i32>) -> bool {
     cluster.state(member).0 == ProcessState::Stopped
 }
 
 /// Starts a member, unless another fault has already restarted it.
-pub fn start_if_ended(cluster: &mut Cluster, member: MemberName) -> anyhow::Result<()> {
+pub fn start_if_exited(cluster: &mut Cluster, member: MemberName) -> anyhow::Result<()> {
     match cluster.state(member).0 {
         ProcessState::Stopped => cluster.start(member),
         ProcessState::Running | ProcessState::Paused => Ok(()),
@@ -87,45 +90,49 @@ pub fn start_if_ended(cluster: &mut Cluster, member: MemberName) -> anyhow::Resu
 }
 
 /// Signals the members that `victim` currently resolves to.
-pub async fn signal(signal: &'static Signal, victim: &Victim, scene: &Scene<'_>) -> anyhow::Result<Signalled> {
-    let mut members = scene.members(victim).await?;
-    let mut cluster = scene.cluster.lock().await;
+pub async fn signal(
+    signal: &'static Signal,
+    victim: &Victim,
+    context: &FaultContext<'_>,
+) -> anyhow::Result<SignalFault> {
+    let mut members = context.members(victim).await?;
+    let mut cluster = context.cluster.lock().await;
     // Skip the members that another fault has stopped. That fault restarts them.
     members.retain(|member| cluster.state(*member).0 != ProcessState::Stopped);
-    ensure!(!members.is_empty(), NotThere(victim.to_string()));
+    ensure!(!members.is_empty(), NotRunning(victim.to_string()));
     let before: Vec<Option<i32>> = members.iter().map(|member| cluster.state(*member).1).collect();
     let since = Instant::now();
     let errors = (signal.send)(&mut cluster, &members);
-    let trouble = errors.iter().map(|error| format!("{error:#}")).collect();
+    let error_texts = errors.iter().map(|error| format!("{error:#}")).collect();
     let harm = of_processes(signal.harm, &members, &cluster.members());
-    let mut signalled = Signalled { signal, members, harm, since, landed: Vec::new(), trouble };
-    for _ in 0..LOOKS {
+    let mut signalled = SignalFault { signal, members, harm, since, confirmed: Vec::new(), error_texts };
+    for _ in 0..MAX_POLLS {
         let pairs = signalled.members.iter().zip(&before);
-        let landed = pairs.filter(|(member, before)| (signal.has_landed)(&cluster, **member, **before));
-        signalled.landed = landed.map(|(member, _)| member.to_string()).collect();
-        if signalled.landed.len() == signalled.members.len() {
+        let confirmed = pairs.filter(|(member, before)| (signal.has_taken_effect)(&cluster, **member, **before));
+        signalled.confirmed = confirmed.map(|(member, _)| member.to_string()).collect();
+        if signalled.confirmed.len() == signalled.members.len() {
             break;
         }
-        tokio::time::sleep(LOOK).await;
+        tokio::time::sleep(POLL_INTERVAL).await;
     }
     Ok(signalled)
 }
 
-impl Signalled {
+impl SignalFault {
     /// Returns the names of the members.
     pub fn victims(&self) -> Vec<String> {
         self.members.iter().map(MemberName::to_string).collect()
     }
 
     /// Heals the members.
-    pub async fn heal(mut self, scene: &Scene<'_>) -> Receipt {
-        let mut cluster = scene.cluster.lock().await;
-        let errors = each(&self.members, |member| (self.signal.heal)(&mut cluster, member));
-        self.trouble.extend(errors.iter().map(|error| format!("{error:#}")));
-        let (failed, all_landed) = (!self.trouble.is_empty(), self.landed.len() == self.members.len());
-        let mut text = in_words(&self.landed.join(", "), self.signal.done, self.since);
-        self.trouble.iter().for_each(|trouble| text.push_str(&format!("; {trouble}")));
-        Receipt { bit: all_landed && !failed, failed, text }
+    pub async fn heal(mut self, context: &FaultContext<'_>) -> Receipt {
+        let mut cluster = context.cluster.lock().await;
+        let errors = for_each_member(&self.members, |member| (self.signal.heal)(&mut cluster, member));
+        self.error_texts.extend(errors.iter().map(|error| format!("{error:#}")));
+        let (failed, all_confirmed) = (!self.error_texts.is_empty(), self.confirmed.len() == self.members.len());
+        let mut text = describe(&self.confirmed.join(", "), self.signal.effect, self.since);
+        self.error_texts.iter().for_each(|error_texts| text.push_str(&format!("; {error_texts}")));
+        Receipt { took_effect: all_confirmed && !failed, failed, text }
     }
 }
 
@@ -134,32 +141,32 @@ pub fn signal_command(
     signal: &'static CommandSignal,
     name: &str,
     commands: &Commands,
-) -> anyhow::Result<SignalledCommand> {
+) -> anyhow::Result<CommandSignalFault> {
     let since = Instant::now();
     (signal.send)(commands, name)?;
-    Ok(SignalledCommand { signal, name: name.to_owned(), since })
+    Ok(CommandSignalFault { signal, name: name.to_owned(), since })
 }
 
-impl SignalledCommand {
+impl CommandSignalFault {
     /// Returns the command's name.
     pub fn victims(&self) -> Vec<String> {
         vec![format!("command {}", self.name)]
     }
 
     /// Heals the command.
-    pub async fn heal(self, scene: &Scene<'_>) -> anyhow::Result<Receipt> {
-        match self.signal.after {
-            AfterCommand::Resume => scene.commands.resume(&self.name)?,
-            AfterCommand::StartAgain => {
-                scene.commands.ended(&self.name).await?;
-                scene.commands.start_again(&self.name, &*scene.cluster.lock().await)?;
+    pub async fn heal(self, context: &FaultContext<'_>) -> anyhow::Result<Receipt> {
+        match self.signal.healing {
+            CommandHealing::Resume => context.commands.resume(&self.name)?,
+            CommandHealing::Restart => {
+                context.commands.wait_for_exit(&self.name).await?;
+                context.commands.restart(&self.name, &*context.cluster.lock().await)?;
             }
         }
-        let text = in_words(&format!("the command {}", self.name), self.signal.done, self.since);
-        Ok(Receipt { bit: true, failed: false, text })
+        let text = describe(&format!("the command {}", self.name), self.signal.effect, self.since);
+        Ok(Receipt { took_effect: true, failed: false, text })
     }
 }
 
-fn in_words(victims: &str, done: &str, since: Instant) -> String {
-    format!("{victims} {done}, for {:.1} s", since.elapsed().as_secs_f64())
+fn describe(victims: &str, effect: &str, since: Instant) -> String {
+    format!("{victims} {effect}, for {:.1} s", since.elapsed().as_secs_f64())
 }

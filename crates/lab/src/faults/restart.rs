@@ -9,7 +9,7 @@ use squall_referee::evidence::Harm;
 
 use super::Victim;
 use super::kind::{FaultKind, Injector, Track};
-use super::processes::{Signal, each};
+use super::processes::{Signal, for_each_member};
 
 /// Restarts the victims one at a time.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, Args)]
@@ -21,10 +21,10 @@ pub struct Restart {
 }
 
 const SIGNAL: Signal = Signal {
-    done: "ended by SIGTERM and restarted",
+    effect: "ended by SIGTERM and restarted",
     harm: Harm::Restarts,
-    send: |cluster, members| each(members, |member| cluster.restart(member)),
-    has_landed: |cluster, member, pid_before| cluster.state(member).1 != pid_before,
+    send: |cluster, members| for_each_member(members, |member| cluster.restart(member)),
+    has_taken_effect: |cluster, member, pid_before| cluster.state(member).1 != pid_before,
     heal: |_, _| Ok(()),
 };
 
@@ -38,8 +38,8 @@ impl FaultKind for Restart {
         Injector::Process(&SIGNAL, &self.victim)
     }
 
-    fn draw(random: &mut Rng) -> Self {
-        Self::of(Victim::draw(random))
+    fn generate(random: &mut Rng) -> Self {
+        Self::of(Victim::generate(random))
     }
 }
 

@@ -11,7 +11,7 @@ use squall_process::faults::{LinkFault, Passage, What};
 
 use super::LinkEnd;
 use super::kind::{Effect, FaultKind, Injector, Track, milliseconds};
-use super::links::{arrow, ends_in_words};
+use super::links::{arrow, describe_ends};
 use crate::help::examples_below;
 
 /// Delays the traffic between two ends, or limits its rate.
@@ -63,14 +63,14 @@ impl FaultKind for Slow {
         Injector::Link { from: &self.from, to: &self.to, fault }
     }
 
-    fn draw(random: &mut Rng) -> Self {
-        let (from, to) = LinkEnd::draw_ends(random);
+    fn generate(random: &mut Rng) -> Self {
+        let (from, to) = LinkEnd::generate_ends(random);
         let one_way = random.bool();
         let [delay, jitter] = [5..200, 0..100].map(|range| Duration::from_millis(random.u64(range)));
         Self { from, to, delay, jitter, bytes_per_second: 0, one_way }
     }
 
-    fn recognise(what: &What) -> Option<Effect> {
+    fn recognize(what: &What) -> Option<Effect> {
         let What::Link(link) = what else { return None };
         if link.passage() != Passage::Open {
             return None;
@@ -85,7 +85,7 @@ impl FaultKind for Slow {
         if link.bytes_per_second > 0 {
             parts.push(format!("{} bytes per second", link.bytes_per_second));
         }
-        Some(Effect { text: format!("{}: {}", ends_in_words(link), parts.join(", ")), unit: None })
+        Some(Effect { text: format!("{}: {}", describe_ends(link), parts.join(", ")), unit: None })
     }
 }
 

@@ -11,7 +11,7 @@ use squall_cluster::Role;
 use squall_process::faults::{DiskFault, What};
 
 use super::Victim;
-use super::inside::{InsideFault, Survival};
+use super::in_process::{InProcessFault, Survival};
 use super::kind::{Effect, FaultKind, Injector, Track, milliseconds};
 use super::victim::apiservers;
 use crate::help::examples;
@@ -41,14 +41,14 @@ impl FaultKind for SlowDisk {
 
     fn injector(&self) -> Injector<'_> {
         let what = What::Disk(DiskFault { sync_delay_ms: milliseconds(self.sync), full: false });
-        Injector::Inside(InsideFault { of: &self.of, what, unit: UNIT, survival: Survival::Expected })
+        Injector::InProcess(InProcessFault { of: &self.of, what, unit: UNIT, survival: Survival::Expected })
     }
 
-    fn draw(random: &mut Rng) -> Self {
+    fn generate(random: &mut Rng) -> Self {
         Self { of: Victim::All(Role::Apiserver), sync: Duration::from_millis(random.u64(5..60)) }
     }
 
-    fn recognise(what: &What) -> Option<Effect> {
+    fn recognize(what: &What) -> Option<Effect> {
         let What::Disk(disk) = what else { return None };
         let text = format!("each fsync takes {} ms longer", disk.sync_delay_ms);
         (!disk.full).then_some(Effect { text, unit: Some(UNIT) })

@@ -9,7 +9,7 @@ use squall_referee::evidence::Harm;
 
 use super::Victim;
 use super::kind::{FaultKind, Injector, Track};
-use super::processes::{Signal, each, has_ended, start_if_ended};
+use super::processes::{Signal, for_each_member, has_exited, start_if_exited};
 use super::victim::apiservers;
 
 /// Kills apiservers and leaves a partially written record at the end of their logs.
@@ -23,14 +23,14 @@ pub struct Tear {
 }
 
 const SIGNAL: Signal = Signal {
-    done: "ended by SIGKILL, its log torn",
-    harm: Harm::Ends,
+    effect: "ended by SIGKILL, its log torn",
+    harm: Harm::Stops,
     send: |cluster, members| {
         let killed = cluster.kill_all(members).err();
-        killed.into_iter().chain(each(members, |member| cluster.tear_log(member))).collect()
+        killed.into_iter().chain(for_each_member(members, |member| cluster.tear_log(member))).collect()
     },
-    has_landed: has_ended,
-    heal: start_if_ended,
+    has_taken_effect: has_exited,
+    heal: start_if_exited,
 };
 
 impl FaultKind for Tear {
@@ -43,8 +43,8 @@ impl FaultKind for Tear {
         Injector::Process(&SIGNAL, &self.victim)
     }
 
-    fn draw(random: &mut Rng) -> Self {
-        Self { victim: Victim::draw_apiservers(random) }
+    fn generate(random: &mut Rng) -> Self {
+        Self { victim: Victim::generate_apiservers(random) }
     }
 }
 

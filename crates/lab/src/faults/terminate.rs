@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use squall_referee::evidence::Harm;
 
 use super::kind::{FaultKind, Injector, Track};
-use super::processes::{AfterCommand, CommandSignal, Signal, each, has_ended, start_if_ended};
+use super::processes::{CommandHealing, CommandSignal, Signal, for_each_member, has_exited, start_if_exited};
 use super::{Commands, Target, Victim};
 
 /// Terminates the victims gracefully, one at a time.
@@ -21,14 +21,14 @@ pub struct Terminate {
 }
 
 const SIGNAL: Signal = Signal {
-    done: "ended by SIGTERM",
-    harm: Harm::Ends,
-    send: |cluster, members| each(members, |member| cluster.stop(member)),
-    has_landed: has_ended,
-    heal: start_if_ended,
+    effect: "ended by SIGTERM",
+    harm: Harm::Stops,
+    send: |cluster, members| for_each_member(members, |member| cluster.stop(member)),
+    has_taken_effect: has_exited,
+    heal: start_if_exited,
 };
 const COMMAND_SIGNAL: CommandSignal =
-    CommandSignal { done: "ended by SIGTERM", send: Commands::terminate, after: AfterCommand::StartAgain };
+    CommandSignal { effect: "ended by SIGTERM", send: Commands::terminate, healing: CommandHealing::Restart };
 
 impl FaultKind for Terminate {
     const FORM: &'static str = "VICTIM";
@@ -40,8 +40,8 @@ impl FaultKind for Terminate {
         self.victim.injector(&SIGNAL, &COMMAND_SIGNAL)
     }
 
-    fn draw(random: &mut Rng) -> Self {
-        Self::of(Victim::draw(random))
+    fn generate(random: &mut Rng) -> Self {
+        Self::of(Victim::generate(random))
     }
 }
 

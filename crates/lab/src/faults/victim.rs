@@ -35,7 +35,7 @@ pub enum Victim {
 }
 
 /// The keywords that select victims by role.
-const WORDS: [(&str, Victim); 9] = [
+const KEYWORDS: [(&str, Victim); 9] = [
     ("busiest-node", Victim::BusiestNode),
     ("raft-leader", Victim::RaftLeader),
     ("raft-follower", Victim::RaftFollower),
@@ -66,7 +66,7 @@ impl Victim {
     }
 
     /// Generates a victim that a random run may stop or freeze.
-    pub fn draw(random: &mut Rng) -> Self {
+    pub fn generate(random: &mut Rng) -> Self {
         let victims = [
             Self::RaftLeader,
             Self::RaftFollower,
@@ -82,19 +82,19 @@ impl Victim {
     }
 
     /// Generates a set of apiservers whose data a random run may damage.
-    pub fn draw_apiservers(random: &mut Rng) -> Self {
+    pub fn generate_apiservers(random: &mut Rng) -> Self {
         let victims = [Self::RaftLeader, Self::RaftFollower, Self::Quorum];
         victims[random.usize(..victims.len())].clone()
     }
 }
 
 /// Parses a victim and rejects it unless it has one of `roles`. `expected` describes these roles for the error.
-fn of_role(text: &str, roles: &[Role], wanted: &str) -> Result<Victim, String> {
+fn of_role(text: &str, roles: &[Role], expected: &str) -> Result<Victim, String> {
     let victim: Victim = text.parse()?;
     // For a node, the first role is the kubelet, which is the member that the fault affects.
     match victim.roles().first().is_some_and(|role| roles.contains(role)) {
         true => Ok(victim),
-        false => Err(format!("{text:?} is not a valid victim: this fault applies to {wanted}")),
+        false => Err(format!("{text:?} is not a valid victim: this fault applies to {expected}")),
     }
 }
 
@@ -130,7 +130,7 @@ victim_parser! {
     watchers, &[Role::ControllerManager, Role::Kubelet], "controller-managers and kubelets"
 }
 /// Parses a victim that can be the end of a link.
-fn linked(text: &str) -> Result<Victim, String> {
+fn parse_link_member(text: &str) -> Result<Victim, String> {
     const ROLES: &[Role] = &[Role::Apiserver, Role::ControllerManager, Role::Kubelet];
     of_role(text, ROLES, "links of apiservers, controller-managers and nodes")
 }
@@ -147,8 +147,8 @@ impl Display for Victim {
             | Self::RaftFollower
             | Self::ControllerLeader
             | Self::ControllerStandby => {
-                let word = WORDS.iter().find(|(_, victim)| victim == self).map_or("", |(word, _)| word);
-                f.write_str(word)
+                let keyword = KEYWORDS.iter().find(|(_, victim)| victim == self).map_or("", |(keyword, _)| keyword);
+                f.write_str(keyword)
             }
         }
     }
@@ -172,17 +172,17 @@ impl FromStr for Victim {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Self, String> {
-        if let Some((_, victim)) = WORDS.iter().find(|(word, _)| *word == text) {
+        if let Some((_, victim)) = KEYWORDS.iter().find(|(keyword, _)| *keyword == text) {
             return Ok(victim.clone());
         }
         if let Some(index) = text.strip_prefix("node-").and_then(|index| index.parse().ok()) {
             return Ok(Self::Node(index));
         }
         text.parse().map(Self::Member).map_err(|_| {
-            let words: Vec<&str> = WORDS.iter().map(|(word, _)| *word).collect();
+            let keywords: Vec<&str> = KEYWORDS.iter().map(|(keyword, _)| *keyword).collect();
             format!(
                 "unknown victim {text:?}: expected a member (apiserver-0), a node (node-1) or one of {}",
-                words.join(", ")
+                keywords.join(", ")
             )
         })
     }
@@ -259,7 +259,7 @@ pub enum LinkEnd {
 
 impl LinkEnd {
     /// Generates the two ends of a link for a random run.
-    pub fn draw_ends(random: &mut Rng) -> (Self, Self) {
+    pub fn generate_ends(random: &mut Rng) -> (Self, Self) {
         let all = |role| Self::Victim(Victim::All(role));
         let ends = [
             (Self::Victim(Victim::RaftLeader), all(Role::Apiserver)),
@@ -286,8 +286,8 @@ impl Display for LinkEnd {
 }
 
 impl From<LinkEnd> for String {
-    fn from(place: LinkEnd) -> Self {
-        place.to_string()
+    fn from(link_end: LinkEnd) -> Self {
+        link_end.to_string()
     }
 }
 
@@ -308,7 +308,7 @@ impl FromStr for LinkEnd {
             "any" => Ok(Self::Any),
             other => match other.strip_prefix("command ") {
                 Some(name) => Ok(Self::Command(name.to_owned())),
-                None => linked(other).map(Self::Victim),
+                None => parse_link_member(other).map(Self::Victim),
             },
         }
     }
@@ -319,7 +319,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn victims_read_back() {
+    fn victims_round_trip_through_strings() {
         for text in ["apiserver-1", "node-2", "busiest-node", "raft-leader", "quorum", "kubelets"] {
             assert_eq!(text.parse::<Victim>().unwrap().to_string(), text);
         }
@@ -335,7 +335,7 @@ mod tests {
     }
 
     #[test]
-    fn a_fault_takes_victims_of_its_sort_only() {
+    fn parsers_accept_only_victims_with_matching_role() {
         for (text, has_disk, watches, is_linked) in [
             ("apiserver-0", true, false, true),
             ("quorum", true, false, true),
@@ -344,8 +344,8 @@ mod tests {
             ("runtime-0", false, false, false),
             ("links-0", false, false, false),
         ] {
-            let sorts = [apiservers::parse(text), watchers::parse(text), linked(text)];
-            assert_eq!(sorts.map(|sort| sort.is_ok()), [has_disk, watches, is_linked], "{text}");
+            let results = [apiservers::parse(text), watchers::parse(text), parse_link_member(text)];
+            assert_eq!(results.map(|sort| sort.is_ok()), [has_disk, watches, is_linked], "{text}");
         }
     }
 }

@@ -6,7 +6,7 @@ use maud::{DOCTYPE, Markup, PreEscaped, html};
 
 use super::Summary;
 use super::chart::{self, Chart};
-use crate::stage::Record;
+use crate::runner::Record;
 use squall_referee::evidence::ArmRecord;
 use squall_referee::invariants;
 use squall_referee::judge::Judgement;
@@ -14,16 +14,16 @@ use squall_referee::verdict::{Outcome, Verdict};
 
 const STYLE: &str = include_str!("style.css");
 /// The maximum number of failed requests to list. Further requests are only counted.
-const LISTED: usize = 200;
+const MAX_LISTED: usize = 200;
 
 /// The maximum number of runs for which all details are shown. With more runs, only those that did not pass are shown
 /// in full.
-const IN_FULL: usize = 50;
+const MAX_DETAILED_RUNS: usize = 50;
 
 /// Formats all runs as one page.
 #[must_use]
 pub fn html(runs: &[Summary]) -> String {
-    let is_shown = |run: &&Summary| runs.len() <= IN_FULL || run.outcome != Outcome::Pass;
+    let is_shown = |run: &&Summary| runs.len() <= MAX_DETAILED_RUNS || run.outcome != Outcome::Pass;
     let title = match runs {
         [one] => format!("{}: {}", one.scenario, one.outcome),
         many => format!("{} scenarios", many.len()),
@@ -114,10 +114,10 @@ pub(super) fn section(record: &Record) -> String {
                     @for reason in &verdict.reasons { li { (badge(reason.outcome)) " " (reason.text) } }
                 }
             }
-            div.arms { @for arm in &record.arms { (of_arm(record, arm)) } }
+            div.arms { @for arm in &record.arms { (arm_section(record, arm)) } }
             (legend(record))
             (faults(record))
-            (invariants_of(verdict, record.journal.as_deref()))
+            (invariants_section(verdict, record.journal.as_deref()))
             (failed_requests(record))
             (logs(record))
             (notes(record))
@@ -126,9 +126,9 @@ pub(super) fn section(record: &Record) -> String {
     section.into_string()
 }
 
-fn of_arm(record: &Record, arm: &ArmRecord) -> Markup {
+fn arm_section(record: &Record, arm: &ArmRecord) -> Markup {
     let requests = &arm.requests;
-    let answered: usize = requests.answered.values().sum();
+    let succeeded: usize = requests.succeeded.values().sum();
     html! {
         article {
             h2 { (arm.name) }
@@ -145,10 +145,10 @@ fn of_arm(record: &Record, arm: &ArmRecord) -> Markup {
                     }
                 }
             }
-            @if answered + requests.failed > 0 {
+            @if succeeded + requests.failed > 0 {
                 p.meta {
-                    (answered) " requests succeeded ("
-                    @for (index, (version, count)) in requests.answered.iter().enumerate() {
+                    (succeeded) " requests succeeded ("
+                    @for (index, (version, count)) in requests.succeeded.iter().enumerate() {
                         @if index > 0 { ", " }
                         (count) " by " (version)
                     }
@@ -166,7 +166,7 @@ fn legend(record: &Record) -> Markup {
     html! {
         p.legend {
             @for (index, version) in versions.iter().enumerate() {
-                span { i class=(format!("key v{}", index % chart::COLOURS)) {} (version) " ready" }
+                span { i class=(format!("key v{}", index % chart::COLORS)) {} (version) " ready" }
             }
             span { i.key.line {} "available, as reported by controllers" }
             span { i.key.band {} "fault active" }
@@ -188,7 +188,7 @@ fn faults(record: &Record) -> Markup {
                         td { (fault.text) }
                         td { (seconds(fault.from)) }
                         td { (seconds(fault.to)) }
-                        td { @if fault.receipt.bit { "yes" } @else { b.no { "no" } } }
+                        td { @if fault.receipt.took_effect { "yes" } @else { b.no { "no" } } }
                         td { (fault.receipt.text) }
                     }
                 }
@@ -198,17 +198,17 @@ fn faults(record: &Record) -> Markup {
 }
 
 /// Formats the invariants with their first violations, and the other checks.
-fn invariants_of(verdict: &Verdict, journal: Option<&Path>) -> Markup {
+fn invariants_section(verdict: &Verdict, journal: Option<&Path>) -> Markup {
     html! {
         h2 { "Invariants" }
         @match &verdict.referee {
             None => p.no { "The history is incomplete and cannot be judged." },
-            Some(judged) => { (rules(judged, journal)) }
+            Some(judgement) => { (rules(judgement, journal)) }
         }
         @if let Some(journal) = journal {
             p.meta { "Inspect any revision with " code { "squall ui " (journal.display()) } }
         }
-        (troubled_times(verdict))
+        (availability_tables(verdict))
         @if let Some(checked) = &verdict.checked {
             p {
                 (checked.acknowledged) " acknowledged writes, " (checked.unknown)
@@ -220,20 +220,20 @@ fn invariants_of(verdict: &Verdict, journal: Option<&Path>) -> Markup {
         @if let Some((revision, hash)) = &verdict.agreed {
             p { "At the end, all apiservers have the state hash " code { (hash) } " at revision " (revision) "." }
         }
-        @if let Some(worst) = &verdict.processor { p.meta { "Worst CPU contention on this machine: " (worst) "." } }
+        @if let Some(worst) = &verdict.cpu { p.meta { "Worst CPU contention on this machine: " (worst) "." } }
     }
 }
 
 /// Formats a table with one row per invariant. With a journal, each violation includes the command to inspect it.
-fn rules(judged: &Judgement, journal: Option<&Path>) -> Markup {
-    let revisions = &judged.revisions;
+fn rules(judgement: &Judgement, journal: Option<&Path>) -> Markup {
+    let revisions = &judgement.revisions;
     html! {
-        p.meta { (judged.changes) " changes in revisions " (revisions.start()) " to " (revisions.end()) }
+        p.meta { (judgement.changes) " changes in revisions " (revisions.start()) " to " (revisions.end()) }
         table {
             thead { tr { th { "rule" } th { "first bad revision" } th { "written by" } th { "finding" } } }
             tbody {
                 @for rule in invariants::ALL.iter().map(|invariant| invariant.rule.name) {
-                    tr { td { (rule) } (finding(judged, rule, journal)) }
+                    tr { td { (rule) } (finding(judgement, rule, journal)) }
                 }
             }
         }
@@ -241,23 +241,23 @@ fn rules(judged: &Judgement, journal: Option<&Path>) -> Markup {
 }
 
 /// Formats the table cells for the first violation of an invariant, if any.
-fn finding(judged: &Judgement, rule: &str, journal: Option<&Path>) -> Markup {
-    let Some(broken) = judged.violations.iter().find(|violation| violation.invariant == rule) else {
+fn finding(judgement: &Judgement, rule: &str, journal: Option<&Path>) -> Markup {
+    let Some(first) = judgement.violations.iter().find(|violation| violation.invariant == rule) else {
         return html! { td.yes { "none" } td {} td {} };
     };
     html! {
         td.no {
-            (broken.revision)
+            (first.revision)
             @if let Some(journal) = journal {
-                br; code { "squall ui " (journal.display()) " --revision " (broken.revision) }
+                br; code { "squall ui " (journal.display()) " --revision " (first.revision) }
             }
         }
-        td { (broken.writer) }
-        td { (broken.violation) }
+        td { (first.writer) }
+        td { (first.violation) }
     }
 }
 
-fn troubled_times(verdict: &Verdict) -> Markup {
+fn availability_tables(verdict: &Verdict) -> Markup {
     html! {
         @if !verdict.outages.is_empty() {
             h2 { "No ready endpoint under load" }
@@ -269,7 +269,7 @@ fn troubled_times(verdict: &Verdict) -> Markup {
                             td { (outage.arm) "/" (outage.service) }
                             td { (seconds(outage.from)) }
                             td { (seconds(outage.to)) }
-                            td { (outage.charged_to) }
+                            td { (outage.attributed_to) }
                         }
                     }
                 }
@@ -286,8 +286,8 @@ fn troubled_times(verdict: &Verdict) -> Markup {
                             td { (seconds(dip.from)) }
                             td { (seconds(dip.to)) }
                             td { (dip.fewest) }
-                            td { (dip.wanted) }
-                            td { (dip.charged_to) }
+                            td { (dip.required) }
+                            td { (dip.attributed_to) }
                         }
                     }
                 }
@@ -308,18 +308,18 @@ fn failed_requests(record: &Record) -> Markup {
             table {
                 thead { tr { th { "arm" } th { "started" } th { "duration" } th { "error" } th { "attributed to" } } }
                 tbody {
-                    @for (arm, failure) in failed.iter().take(LISTED) {
+                    @for (arm, failure) in failed.iter().take(MAX_LISTED) {
                         tr {
                             td { (arm) }
                             td { (seconds(failure.at)) }
-                            td { (seconds(failure.took)) }
+                            td { (seconds(failure.duration)) }
                             td { (failure.error) }
-                            td { (failure.charged_to) }
+                            td { (failure.attributed_to) }
                         }
                     }
                 }
             }
-            @if failed.len() > LISTED { p.meta { "and " (failed.len() - LISTED) " more" } }
+            @if failed.len() > MAX_LISTED { p.meta { "and " (failed.len() - MAX_LISTED) " more" } }
         }
     }
 }
@@ -330,12 +330,12 @@ fn logs(record: &Record) -> Markup {
         @if !record.logs.is_empty() { h2 { "Container logs" } }
         @for log in &record.logs {
             @let failures = record.arms.iter().flat_map(|arm| &arm.requests.failures);
-            @let lost: Vec<_> = failures.filter(|failure| failure.pod_ip == Some(log.address)).collect();
-            @let seen = lost.iter().take(LISTED).map(|failure| (failure.at, format!("» client error: {}", failure.error)));
-            @let own = log.lines.iter().skip(log.lines.len().saturating_sub(LISTED)).map(|line| (line.at, line.text.clone()));
-            @let lines = { let mut lines: Vec<_> = own.chain(seen).collect(); lines.sort_by_key(|(at, _)| *at); lines };
+            @let failed: Vec<_> = failures.filter(|failure| failure.pod_ip == Some(log.address)).collect();
+            @let client_errors = failed.iter().take(MAX_LISTED).map(|failure| (failure.at, format!("» client error: {}", failure.error)));
+            @let log_lines = log.lines.iter().skip(log.lines.len().saturating_sub(MAX_LISTED)).map(|line| (line.at, line.text.clone()));
+            @let lines = { let mut lines: Vec<_> = log_lines.chain(client_errors).collect(); lines.sort_by_key(|(at, _)| *at); lines };
             details {
-                summary { (log.pod) ", " (log.container) ": " (lost.len()) " failed requests" }
+                summary { (log.pod) ", " (log.container) ": " (failed.len()) " failed requests" }
                 pre { @for (at, text) in &lines { (format!("{:7.2} s  {text}\n", at.as_secs_f64())) } }
             }
         }

@@ -25,8 +25,8 @@ pub struct Point {
 pub fn series(history: &History, namespace: &str) -> Vec<Point> {
     let mut points = vec![point(&history.start, namespace, Duration::ZERO)];
     history.walk(|step| {
-        let meta = step.change.subject.meta();
-        if meta.namespace != namespace || matches!(step.change.subject, Subject::Event(_) | Subject::EndpointSlice(_)) {
+        let meta = step.change.object.meta();
+        if meta.namespace != namespace || matches!(step.change.object, Subject::Event(_) | Subject::EndpointSlice(_)) {
             return;
         }
         let next = point(step.world, namespace, step.change.at);
@@ -51,15 +51,15 @@ fn point(world: &World, namespace: &str, at: Duration) -> Point {
     let of_sets = world.stateful_sets().map(|object| (&object.metadata, object.status.available_replicas));
     let of_daemons = world.daemon_sets().map(|object| (&object.metadata, object.status.number_available));
     let all = of_deployments.chain(of_controllers).chain(of_sets).chain(of_daemons);
-    let here = all.filter(|(meta, _)| meta.namespace == namespace);
-    point.available = here.map(|(_, available)| available).sum();
+    let in_namespace = all.filter(|(meta, _)| meta.namespace == namespace);
+    point.available = in_namespace.map(|(_, available)| available).sum();
     point
 }
 
 /// Returns the point that is in effect at `time`.
 #[must_use]
-pub fn at(points: &[Point], moment: Duration) -> &Point {
-    let later = points.partition_point(|point| point.at <= moment);
+pub fn at(points: &[Point], time: Duration) -> &Point {
+    let later = points.partition_point(|point| point.at <= time);
     // The first point is at time zero.
     &points[later.saturating_sub(1)]
 }

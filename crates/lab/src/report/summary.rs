@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 use squall_referee::verdict::{Outcome, Reason};
 
 use super::html;
-use crate::stage::Record;
+use crate::runner::Record;
 
 /// The result of one run.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
@@ -39,9 +39,9 @@ impl Summary {
 
     /// Returns the summary of a run that could not complete.
     #[must_use]
-    pub fn of_none(problem: String) -> Self {
+    pub fn incomplete(error: String) -> Self {
         let outcome = Outcome::Inconclusive;
-        let reasons = vec![Reason { outcome, text: problem }];
+        let reasons = vec![Reason { outcome, text: error }];
         Self { scenario: "(could not run)".to_owned(), seconds: 0.0, outcome, reasons, section: String::new() }
     }
 }

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use super::series::{self, series};
-use crate::stage::{ProgramLog, Record};
+use crate::runner::{ProgramLog, Record};
 use squall_referee::evidence::ArmRecord;
 
 /// The width of the timeline.
@@ -18,18 +18,20 @@ pub fn text(record: &Record) -> String {
     lines.extend(record.verdict.reasons.iter().map(|reason| format!("  {}: {}", reason.outcome, reason.text)));
     for arm in &record.arms {
         lines.push(String::new());
-        lines.extend(of_arm(record, arm));
+        lines.extend(arm_lines(record, arm));
     }
     lines.push(String::new());
     lines.push("faults".to_owned());
     for fault in &record.faults {
         let (from, to) = (fault.from.as_secs_f64(), fault.to.as_secs_f64());
-        let bit = if fault.receipt.bit { "took effect" } else { "no effect" };
-        lines
-            .push(format!("  {from:5.1} to {to:5.1} s  {}: {} ({bit}): {}", fault.arm, fault.text, fault.receipt.text));
+        let effect = if fault.receipt.took_effect { "took effect" } else { "no effect" };
+        lines.push(format!(
+            "  {from:5.1} to {to:5.1} s  {}: {} ({effect}): {}",
+            fault.arm, fault.text, fault.receipt.text
+        ));
     }
     lines.push(String::new());
-    lines.extend(judged(record));
+    lines.extend(check_lines(record));
     lines.join("\n") + "\n"
 }
 
@@ -39,19 +41,18 @@ fn headline(record: &Record) -> String {
     format!("{}  {scenario}: {title} ({seconds:.0} s, timing {timing}{mutant})", record.verdict.outcome)
 }
 
-fn of_arm(record: &Record, arm: &ArmRecord) -> Vec<String> {
+fn arm_lines(record: &Record, arm: &ArmRecord) -> Vec<String> {
     let points = series(&record.history, arm.namespace());
     let mut lines = vec![arm.name.clone()];
     let versions: BTreeSet<&String> = points.iter().flat_map(|point| point.ready.keys()).collect();
     for version in versions {
-        let cells = columns(record.played, |moment| {
-            digit(series::at(&points, moment).ready.get(version).copied().unwrap_or(0))
-        });
+        let cells =
+            columns(record.duration, |time| digit(series::at(&points, time).ready.get(version).copied().unwrap_or(0)));
         lines.push(row(&format!("{version} ready"), &cells));
     }
-    lines.push(row("clients", &columns(record.played, |moment| client_cell(record, arm, moment))));
-    lines.push(row("faults", &columns(record.played, |moment| fault_cell(record, arm, moment))));
-    lines.push(row("", &axis(record.played)));
+    lines.push(row("clients", &columns(record.duration, |time| client_cell(record, arm, time))));
+    lines.push(row("faults", &columns(record.duration, |time| fault_cell(record, arm, time))));
+    lines.push(row("", &axis(record.duration)));
     for expected in &arm.expected {
         lines.push(match &expected.instead {
             None => format!("  yes: {}", expected.text),
@@ -60,22 +61,25 @@ fn of_arm(record: &Record, arm: &ArmRecord) -> Vec<String> {
         lines.extend(expected.why.iter().map(|why| format!("       {why}")));
     }
     let requests = &arm.requests;
-    let answered: usize = requests.answered.values().sum();
-    if answered + requests.failed > 0 {
-        let by: Vec<String> =
-            requests.answered.iter().map(|(version, count)| format!("{count} by {version}")).collect();
+    let succeeded: usize = requests.succeeded.values().sum();
+    if succeeded + requests.failed > 0 {
+        let by_version: Vec<String> =
+            requests.succeeded.iter().map(|(version, count)| format!("{count} by {version}")).collect();
         lines.push(format!(
             "  requests: {} succeeded ({}), {} failed; median {:.1} ms, p99 {:.1} ms, max {:.0} ms",
-            answered,
-            by.join(", "),
+            succeeded,
+            by_version.join(", "),
             requests.failed,
             requests.median_ms,
             requests.p99_ms,
             requests.slowest_ms
         ));
     }
-    if let Some((first, log)) =
-        requests.failures.iter().map(|one| (one, ProgramLog::until(&record.logs, one))).find(|(_, log)| !log.is_empty())
+    if let Some((first, log)) = requests
+        .failures
+        .iter()
+        .map(|failure| (failure, ProgramLog::lines_before(&record.logs, failure)))
+        .find(|(_, log)| !log.is_empty())
     {
         lines.push(format!("  request failed at {:.2} s ({}); the pod logged:", first.at.as_secs_f64(), first.error));
         lines.extend(log.iter().map(|line| format!("    {line}")));
@@ -88,8 +92,8 @@ fn row(label: &str, cells: &str) -> String {
 }
 
 /// Returns one cell per time slot, computed at the middle of the slot.
-fn columns(played: Duration, cell: impl Fn(Duration) -> char) -> String {
-    let middle = |column: usize| played.mul_f64((column as f64 + 0.5) / COLUMNS as f64);
+fn columns(duration: Duration, cell: impl Fn(Duration) -> char) -> String {
+    let middle = |column: usize| duration.mul_f64((column as f64 + 0.5) / COLUMNS as f64);
     (0..COLUMNS).map(|column| cell(middle(column))).collect()
 }
 
@@ -102,33 +106,33 @@ fn digit(count: usize) -> char {
 }
 
 /// Returns the cell for the requests that started in this time slot: `x` if any failed, `-` if all succeeded.
-fn client_cell(record: &Record, arm: &ArmRecord, moment: Duration) -> char {
-    let half = record.played / u32::try_from(COLUMNS * 2).unwrap_or(1);
-    let within = |at: Duration| at + half >= moment && at < moment + half;
+fn client_cell(record: &Record, arm: &ArmRecord, time: Duration) -> char {
+    let half = record.duration / u32::try_from(COLUMNS * 2).unwrap_or(1);
+    let within = |at: Duration| at + half >= time && at < time + half;
     if arm.requests.failures.iter().any(|failure| within(failure.at)) {
         return 'x';
     }
     if arm.requests.all.iter().any(|request| within(request.at)) { '-' } else { ' ' }
 }
 
-fn fault_cell(record: &Record, arm: &ArmRecord, moment: Duration) -> char {
-    let half = record.played / u32::try_from(COLUMNS * 2).unwrap_or(1);
-    let here = record.faults.iter().filter(|fault| fault.arm == arm.name);
-    let mut in_force = here.filter(|fault| fault.from <= moment + half && moment <= fault.to + half);
-    if in_force.next().is_some() { '#' } else { ' ' }
+fn fault_cell(record: &Record, arm: &ArmRecord, time: Duration) -> char {
+    let half = record.duration / u32::try_from(COLUMNS * 2).unwrap_or(1);
+    let in_arm = record.faults.iter().filter(|fault| fault.arm == arm.name);
+    let mut active = in_arm.filter(|fault| fault.from <= time + half && time <= fault.to + half);
+    if active.next().is_some() { '#' } else { ' ' }
 }
 
-fn axis(played: Duration) -> String {
+fn axis(duration: Duration) -> String {
     let mut axis = vec![' '; COLUMNS];
     for part in 0..4 {
-        let label = format!("|{:.0} s", played.as_secs_f64() * f64::from(part) / 4.0);
+        let label = format!("|{:.0} s", duration.as_secs_f64() * f64::from(part) / 4.0);
         let at = COLUMNS / 4 * usize::try_from(part).unwrap_or(0);
-        axis.iter_mut().skip(at).zip(label.chars()).for_each(|(cell, letter)| *cell = letter);
+        axis.iter_mut().skip(at).zip(label.chars()).for_each(|(cell, character)| *cell = character);
     }
     axis.into_iter().collect()
 }
 
-fn judged(record: &Record) -> Vec<String> {
+fn check_lines(record: &Record) -> Vec<String> {
     let verdict = &record.verdict;
     let mut lines = Vec::new();
     if let Some(referee) = &verdict.referee {
@@ -148,7 +152,7 @@ fn judged(record: &Record) -> Vec<String> {
             outage.service,
             outage.from.as_secs_f64(),
             outage.to.as_secs_f64(),
-            outage.charged_to
+            outage.attributed_to
         )
     }));
     lines.extend(verdict.dips.iter().map(|dip| {
@@ -156,10 +160,10 @@ fn judged(record: &Record) -> Vec<String> {
             "{}: {} of at least {} pods ready between {:.1} s and {:.1} s, attributed to {}",
             dip.workload,
             dip.fewest,
-            dip.wanted,
+            dip.required,
             dip.from.as_secs_f64(),
             dip.to.as_secs_f64(),
-            dip.charged_to
+            dip.attributed_to
         )
     }));
     if let Some(checked) = &verdict.checked {
@@ -177,7 +181,7 @@ fn judged(record: &Record) -> Vec<String> {
     if let Some((revision, hash)) = &verdict.agreed {
         lines.push(format!("members: all agree at revision {revision} on the state hash {hash}"));
     }
-    lines.extend(verdict.processor.iter().map(|worst| format!("machine: at worst, {worst}")));
+    lines.extend(verdict.cpu.iter().map(|worst| format!("machine: at worst, {worst}")));
     lines
 }
 
@@ -186,15 +190,15 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_timeline_has_a_cell_for_each_part_of_the_time() {
-        let cells = columns(Duration::from_secs(60), |moment| digit(usize::try_from(moment.as_secs() / 10).unwrap()));
+    fn timeline_has_one_cell_per_time_slot() {
+        let cells = columns(Duration::from_secs(60), |time| digit(usize::try_from(time.as_secs() / 10).unwrap()));
         assert_eq!(cells.len(), COLUMNS);
         assert!(cells.starts_with("..........1111111111222"), "{cells}");
         assert!(axis(Duration::from_secs(40)).starts_with("|0 s           |10 s"));
     }
 
     #[test]
-    fn what_was_is_what_last_began() {
+    fn series_at_returns_latest_point_before_time() {
         let point = |at, active| super::super::Point {
             at: Duration::from_secs(at),
             ready: std::collections::BTreeMap::new(),

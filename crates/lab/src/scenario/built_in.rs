@@ -64,24 +64,24 @@ fn name(path: &'static str) -> &'static str {
 
 /// Returns the built-in scenario with this name, or `None` if there is none. The scenario expects its files where
 /// [`unpack`] writes them.
-pub fn find(wanted: &str, folder: &Path) -> Option<Result<Scenario, String>> {
-    let (path, text) = SCENARIOS.iter().find(|(path, _)| name(path) == wanted)?;
-    Some(Scenario::read(text, path, &beside(folder)))
+pub fn find(scenario_name: &str, dir: &Path) -> Option<Result<Scenario, String>> {
+    let (path, text) = SCENARIOS.iter().find(|(path, _)| name(path) == scenario_name)?;
+    Some(Scenario::read(text, path, &scenario_dir(dir)))
 }
 
 /// Returns the directory of the built-in scenarios once their files are unpacked into `dir`.
 #[must_use]
-pub fn beside(folder: &Path) -> PathBuf {
-    folder.join("chaos")
+pub fn scenario_dir(dir: &Path) -> PathBuf {
+    dir.join("chaos")
 }
 
 /// Writes the scenarios' manifests to `dir`.
-pub fn unpack(folder: &Path) -> anyhow::Result<()> {
-    let chaos = beside(folder);
+pub fn unpack(dir: &Path) -> anyhow::Result<()> {
+    let chaos = scenario_dir(dir);
     std::fs::create_dir_all(&chaos).with_context(|| format!("creating {}", chaos.display()))?;
     for (path, text) in MANIFESTS {
-        let path = folder.join(path);
-        let parent = path.parent().unwrap_or(folder);
+        let path = dir.join(path);
+        let parent = path.parent().unwrap_or(dir);
         std::fs::create_dir_all(parent).with_context(|| format!("creating {}", parent.display()))?;
         std::fs::write(&path, text).with_context(|| format!("writing {}", path.display()))?;
     }
@@ -93,18 +93,18 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_scenario_can_be_read_and_has_its_name() {
-        for wanted in names() {
-            let scenario = find(wanted, Path::new(".")).unwrap().unwrap();
-            assert_eq!(scenario.name, wanted);
-            assert!(scenario.explain.len() > 100, "{wanted} has no explanation");
+    fn built_in_scenarios_parse_and_match_file_names() {
+        for scenario_name in names() {
+            let scenario = find(scenario_name, Path::new(".")).unwrap().unwrap();
+            assert_eq!(scenario.name, scenario_name);
+            assert!(scenario.explain.len() > 100, "{scenario_name} has no explanation");
         }
     }
 
     #[test]
-    fn no_scenario_is_left_out() {
-        let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../examples/chaos");
-        let there = std::fs::read_dir(folder).unwrap().count();
-        assert_eq!(there, names().count());
+    fn every_example_scenario_is_built_in() {
+        let dir = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../examples/chaos");
+        let file_count = std::fs::read_dir(dir).unwrap().count();
+        assert_eq!(file_count, names().count());
     }
 }

@@ -4,26 +4,26 @@ use std::collections::BTreeSet;
 
 use serde_json::{Map, Value};
 
-use super::Shape;
+use super::ClusterConfig;
 use super::condition::Condition;
 use super::step::{Drain, FaultStep, Step};
 
 /// Validates steps in order, and tracks the names that they define.
-pub struct Known {
+pub struct StepValidator {
     commands: BTreeSet<String>,
     faults: BTreeSet<String>,
-    is_loaded: bool,
+    has_load: bool,
     nodes: usize,
     has_links: bool,
     has_checkers: bool,
 }
 
-impl Known {
+impl StepValidator {
     /// Creates a validator for an arm that runs on `cluster`.
-    pub fn of(cluster: &Shape) -> Self {
+    pub fn new(cluster: &ClusterConfig) -> Self {
         let (commands, faults) = (BTreeSet::new(), BTreeSet::new());
         let (has_links, has_checkers) = (cluster.links, cluster.checkers > 0);
-        Self { commands, faults, is_loaded: false, nodes: cluster.nodes, has_links, has_checkers }
+        Self { commands, faults, has_load: false, nodes: cluster.nodes, has_links, has_checkers }
     }
 
     /// Validates a step and records the names that it defines. An unnamed fault gets a numbered name.
@@ -34,12 +34,12 @@ impl Known {
             Step::Apply(step) => return step.objects.iter().try_for_each(check_object),
             Step::Drain(drain) => return self.check_drain(drain),
             Step::Await(step) => return self.check_condition(&step.condition),
-            Step::Rest(_) | Step::Meet(_) => {}
-            Step::Load(_) if self.is_loaded => {
+            Step::Sleep(_) | Step::Barrier(_) => {}
+            Step::Load(_) if self.has_load => {
                 return Err("an arm can have only one `load` step; use another arm for another Service".to_owned());
             }
             Step::Load(step) => {
-                self.is_loaded = true;
+                self.has_load = true;
                 return step.load.check();
             }
             Step::Fault(fault) => return self.check_fault(fault),
@@ -93,7 +93,7 @@ impl Known {
     /// Rejects a condition that can never hold or that always holds.
     pub fn check_condition(&self, condition: &Condition) -> Result<(), String> {
         match condition {
-            Condition::Served { .. } | Condition::FailedRequests(_) if !self.is_loaded => {
+            Condition::Served { .. } | Condition::FailedRequests(_) if !self.has_load => {
                 Err("this arm sends no requests: it has no `load` step before this one".to_owned())
             }
             Condition::Acknowledged(_) if !self.has_checkers => {

@@ -12,8 +12,8 @@ use squall_api::kinds::{OneKind, is_pod_active, is_pod_ready};
 use squall_referee::history::World;
 
 use super::count::Count;
-use super::expression::ObjectsAre;
-use super::workload::{ClaimIs, JobIs, JobsOf, Rollout};
+use super::expression::ObjectsCondition;
+use super::workload::{ClaimCondition, CronJobCondition, JobCondition, Rollout};
 use crate::faults::CommandState;
 use crate::objects::State;
 
@@ -53,13 +53,13 @@ pub enum Condition {
     /// A ReplicationController does not exist.
     NoController(String),
     /// A Job exists.
-    Job(JobIs),
+    Job(JobCondition),
     /// The Jobs of a CronJob.
-    Jobs(JobsOf),
+    Jobs(CronJobCondition),
     /// A PersistentVolumeClaim exists.
-    Claim(ClaimIs),
+    Claim(ClaimCondition),
     /// Objects of any kind.
-    Objects(Box<ObjectsAre>),
+    Objects(Box<ObjectsCondition>),
     /// Pods that are not terminating.
     Pods {
         /// Counts only pods with this image. `None` counts all pods.
@@ -96,7 +96,7 @@ pub enum Condition {
         /// The name of the involved object. `None` counts the events of all objects.
         object: Option<String>,
         /// The number of events.
-        #[serde(default = "once")]
+        #[serde(default = "at_least_once")]
         count: Count,
     },
     /// A background command is in this state.
@@ -121,12 +121,12 @@ pub enum Condition {
     All(Vec<Condition>),
 }
 
-const fn once() -> Count {
+const fn at_least_once() -> Count {
     Count::AtLeast(1)
 }
 
 /// Everything that the conditions of one arm can observe.
-pub struct Seen<'a> {
+pub struct Observation<'a> {
     /// The latest recorded state of the store.
     pub world: &'a World,
     /// The objects of every kind, if the scenario needs them and they have been read.
@@ -136,104 +136,113 @@ pub struct Seen<'a> {
     /// The arm's background commands by name.
     pub commands: BTreeMap<String, CommandState>,
     /// The number of successful requests, by version.
-    pub answers: BTreeMap<String, usize>,
+    pub responses: BTreeMap<String, usize>,
     /// The number of failed requests.
     pub failed: usize,
     /// The number of acknowledged writes by the checkers.
     pub acknowledged: u64,
     /// The commands that have exited and will not be restarted, with a description of each exit.
-    pub gone: BTreeMap<String, String>,
+    pub exited: BTreeMap<String, String>,
 }
 
 impl Condition {
     /// Checks the condition. The error describes the actual state.
-    pub fn holds(&self, seen: &Seen<'_>) -> Result<(), String> {
+    pub fn holds(&self, observed: &Observation<'_>) -> Result<(), String> {
         match self {
-            Self::RolledOut(rollout) => rollout.holds(seen),
-            Self::Job(job) => job.holds(seen),
-            Self::Jobs(jobs) => jobs.holds(seen),
-            Self::Claim(claim) => claim.holds(seen),
-            Self::Objects(objects) => objects.holds(seen),
+            Self::RolledOut(rollout) => rollout.holds(observed),
+            Self::Job(job) => job.holds(observed),
+            Self::Jobs(jobs) => jobs.holds(observed),
+            Self::Claim(claim) => claim.holds(observed),
+            Self::Objects(objects) => objects.holds(observed),
             Self::NewReplicaSet { deployment, image, replicas, available } => {
-                let (new, _) = seen.sets(deployment)?;
+                let (new, _) = observed.sets(deployment)?;
                 let new = new.ok_or_else(|| format!("deployment {deployment} has no new ReplicaSet"))?;
-                let has = first_image(&new.spec.template.spec.containers);
-                if let Some(wanted) = image.as_ref().filter(|wanted| *wanted != has) {
-                    return Err(format!("the newest ReplicaSet of {deployment} has the image {has}, not {wanted}"));
+                let actual_image = first_image(&new.spec.template.spec.containers);
+                if let Some(expected) = image.as_ref().filter(|expected| *expected != actual_image) {
+                    return Err(format!(
+                        "the newest ReplicaSet of {deployment} has the image {actual_image}, not {expected}"
+                    ));
                 }
-                let (size, there) = (i64::from(new.spec.replicas.unwrap_or(1)), new.status.available_replicas.into());
-                sized(&new.metadata.name, (*replicas, size), (*available, there))
+                let (size, available_now) =
+                    (i64::from(new.spec.replicas.unwrap_or(1)), new.status.available_replicas.into());
+                check_replicas(&new.metadata.name, (*replicas, size), (*available, available_now))
             }
             Self::OldReplicaSets { deployment, replicas } => {
-                let (_, old) = seen.sets(deployment)?;
+                let (_, old) = observed.sets(deployment)?;
                 let total = old.iter().map(|set| i64::from(set.spec.replicas.unwrap_or(1))).sum();
-                said(replicas.holds(total), || format!("the old ReplicaSets of {deployment} have {total} desired pods"))
+                require(replicas.holds(total), || {
+                    format!("the old ReplicaSets of {deployment} have {total} desired pods")
+                })
             }
             Self::Controller { name, replicas, available } => {
-                let controller = seen.world.controllers().find(|rc| is_in(&rc.metadata, seen.namespace, name));
+                let controller =
+                    observed.world.controllers().find(|rc| has_name(&rc.metadata, observed.namespace, name));
                 let rc = controller.ok_or_else(|| format!("there is no ReplicationController {name}"))?;
-                let (size, there) = (i64::from(rc.spec.replicas.unwrap_or(1)), rc.status.available_replicas.into());
-                sized(name, (*replicas, size), (*available, there))
+                let (size, available_now) =
+                    (i64::from(rc.spec.replicas.unwrap_or(1)), rc.status.available_replicas.into());
+                check_replicas(name, (*replicas, size), (*available, available_now))
             }
             Self::NoController(name) => {
-                let found = seen.world.controllers().any(|rc| is_in(&rc.metadata, seen.namespace, name));
-                said(!found, || format!("the ReplicationController {name} exists"))
+                let found = observed.world.controllers().any(|rc| has_name(&rc.metadata, observed.namespace, name));
+                require(!found, || format!("the ReplicationController {name} exists"))
             }
-            Self::Pods { image, labels, ready, active } => seen.pods_hold(image.as_deref(), labels, (*ready, *active)),
-            Self::Endpoints { service, ready, terminating } => seen.endpoints_hold(service, *ready, *terminating),
+            Self::Pods { image, labels, ready, active } => {
+                observed.pods_hold(image.as_deref(), labels, (*ready, *active))
+            }
+            Self::Endpoints { service, ready, terminating } => observed.endpoints_hold(service, *ready, *terminating),
             Self::Restarts { labels, count } => {
-                let statuses = seen.pods(labels).flat_map(|pod| &pod.status.container_statuses);
+                let statuses = observed.pods(labels).flat_map(|pod| &pod.status.container_statuses);
                 let number = statuses.map(|status| i64::from(status.restart_count)).sum();
-                said(count.holds(number), || format!("found {number} restarts"))
+                require(count.holds(number), || format!("found {number} restarts"))
             }
             Self::Events { reason, object, count } => {
-                let number = seen.events(reason, object.as_deref());
-                said(count.holds(number), || format!("found {number} {reason} events"))
+                let number = observed.events(reason, object.as_deref());
+                require(count.holds(number), || format!("found {number} {reason} events"))
             }
             Self::FailedRequests(count) => {
-                let number = i64::try_from(seen.failed).unwrap_or(i64::MAX);
-                said(count.holds(number), || format!("{number} requests failed"))
+                let number = i64::try_from(observed.failed).unwrap_or(i64::MAX);
+                require(count.holds(number), || format!("{number} requests failed"))
             }
             Self::Acknowledged(count) => {
-                let number = i64::try_from(seen.acknowledged).unwrap_or(i64::MAX);
-                said(count.holds(number), || format!("{number} writes were acknowledged"))
+                let number = i64::try_from(observed.acknowledged).unwrap_or(i64::MAX);
+                require(count.holds(number), || format!("{number} writes were acknowledged"))
             }
-            Self::Command { name, is } => match seen.commands.get(name) {
-                Some(state) => said(state == is, || match seen.gone.get(name) {
+            Self::Command { name, is } => match observed.commands.get(name) {
+                Some(state) => require(state == is, || match observed.exited.get(name) {
                     Some(end) => format!("{name} {end}"),
                     None => format!("{name} is {state:?}").to_lowercase(),
                 }),
                 None => Err(format!("no command was started as {name}")),
             },
             Self::Served { version, requests } => {
-                let number = i64::try_from(seen.answers.get(version).copied().unwrap_or(0)).unwrap_or(i64::MAX);
-                said(requests.holds(number), || format!("{number} requests were served by {version}"))
+                let number = i64::try_from(observed.responses.get(version).copied().unwrap_or(0)).unwrap_or(i64::MAX);
+                require(requests.holds(number), || format!("{number} requests were served by {version}"))
             }
-            Self::All(conditions) => conditions.iter().try_for_each(|condition| condition.holds(seen)),
+            Self::All(conditions) => conditions.iter().try_for_each(|condition| condition.holds(observed)),
         }
     }
 }
 
 /// Returns whether `number` matches `expected`. `None` matches any number.
-pub(super) fn fits(wanted: Option<Count>, number: i64) -> bool {
-    wanted.is_none_or(|wanted| wanted.holds(number))
+pub(super) fn matches_count(expected: Option<Count>, number: i64) -> bool {
+    expected.is_none_or(|expected| expected.holds(number))
 }
 
-fn counted(items: impl Iterator) -> i64 {
+fn count_items(items: impl Iterator) -> i64 {
     i64::try_from(items.count()).unwrap_or(i64::MAX)
 }
 
-pub(super) fn said(holds: bool, otherwise: impl FnOnce() -> String) -> Result<(), String> {
-    if holds { Ok(()) } else { Err(otherwise()) }
+pub(super) fn require(holds: bool, describe_actual: impl FnOnce() -> String) -> Result<(), String> {
+    if holds { Ok(()) } else { Err(describe_actual()) }
 }
 
-fn sized(name: &str, replicas: (Option<Count>, i64), available: (Option<Count>, i64)) -> Result<(), String> {
-    said(fits(replicas.0, replicas.1) && fits(available.0, available.1), || {
+fn check_replicas(name: &str, replicas: (Option<Count>, i64), available: (Option<Count>, i64)) -> Result<(), String> {
+    require(matches_count(replicas.0, replicas.1) && matches_count(available.0, available.1), || {
         format!("{name} has {} desired and {} available pods", replicas.1, available.1)
     })
 }
 
-pub(super) fn is_in(meta: &squall_api::metav1::v1::ObjectMeta, namespace: &str, name: &str) -> bool {
+pub(super) fn has_name(meta: &squall_api::metav1::v1::ObjectMeta, namespace: &str, name: &str) -> bool {
     meta.namespace == namespace && meta.name == name
 }
 
@@ -247,7 +256,7 @@ fn has_image(pod: &Pod, image: Option<&str>) -> bool {
 
 impl Condition {
     /// Returns the objects that the condition refers to, other than pods.
-    pub fn subjects(&self) -> Vec<(Kind, String)> {
+    pub fn referenced_objects(&self) -> Vec<(Kind, String)> {
         match self {
             Self::RolledOut(rollout) => vec![(rollout.of.kind(), rollout.name.clone())],
             Self::Job(job) => vec![(Job::kind(), job.name.clone())],
@@ -257,7 +266,7 @@ impl Condition {
                 vec![(Kind::Deployment, deployment.clone())]
             }
             Self::Controller { name, .. } => vec![(Kind::ReplicationController, name.clone())],
-            Self::All(conditions) => conditions.iter().flat_map(Self::subjects).collect(),
+            Self::All(conditions) => conditions.iter().flat_map(Self::referenced_objects).collect(),
             Self::NoController(_)
             | Self::Objects(_)
             | Self::Pods { .. }
@@ -301,7 +310,7 @@ fn selector(labels: &BTreeMap<String, String>) -> String {
     labels.iter().map(|(key, value)| format!("{key}={value}")).collect::<Vec<_>>().join(",")
 }
 
-impl<'a> Seen<'a> {
+impl<'a> Observation<'a> {
     fn pods(&self, labels: &'a BTreeMap<String, String>) -> impl Iterator<Item = &'a Pod> + use<'a> {
         let (world, namespace) = (self.world, self.namespace);
         let has_all = move |pod: &&Pod| labels.iter().all(|(key, value)| pod.metadata.labels.get(key) == Some(value));
@@ -315,18 +324,19 @@ impl<'a> Seen<'a> {
         (ready, active): (Option<Count>, Option<Count>),
     ) -> Result<(), String> {
         let pods: Vec<_> = self.pods(labels).filter(|pod| is_pod_active(pod) && has_image(pod, image)).collect();
-        let (are_ready, are_there) = (counted(pods.iter().filter(|pod| is_pod_ready(pod))), counted(pods.iter()));
-        said(fits(ready, are_ready) && fits(active, are_there), || {
-            format!("found {are_there} matching pods, {are_ready} of them ready")
+        let (ready_count, total) = (count_items(pods.iter().filter(|pod| is_pod_ready(pod))), count_items(pods.iter()));
+        require(matches_count(ready, ready_count) && matches_count(active, total), || {
+            format!("found {total} matching pods, {ready_count} of them ready")
         })
     }
 
     fn endpoints_hold(&self, service: &str, ready: Option<Count>, terminating: Option<Count>) -> Result<(), String> {
-        let all: Vec<_> = self.world.endpoints_of(self.namespace, service).map(|one| &one.conditions).collect();
-        let are_ready = counted(all.iter().filter(|conditions| conditions.ready.unwrap_or(true)));
-        let are_terminating = counted(all.iter().filter(|conditions| conditions.terminating.unwrap_or(false)));
-        said(fits(ready, are_ready) && fits(terminating, are_terminating), || {
-            format!("{service} has {are_ready} ready and {are_terminating} terminating endpoints")
+        let all: Vec<_> =
+            self.world.endpoints_of(self.namespace, service).map(|endpoint| &endpoint.conditions).collect();
+        let ready_count = count_items(all.iter().filter(|conditions| conditions.ready.unwrap_or(true)));
+        let terminating_count = count_items(all.iter().filter(|conditions| conditions.terminating.unwrap_or(false)));
+        require(matches_count(ready, ready_count) && matches_count(terminating, terminating_count), || {
+            format!("{service} has {ready_count} ready and {terminating_count} terminating endpoints")
         })
     }
 
@@ -342,23 +352,23 @@ impl<'a> Seen<'a> {
     }
 }
 
-impl Seen<'_> {
+impl Observation<'_> {
     pub(super) fn deployment(&self, name: &str) -> Result<&Deployment, String> {
-        let found = self.world.deployments().find(|deployment| is_in(&deployment.metadata, self.namespace, name));
+        let found = self.world.deployments().find(|deployment| has_name(&deployment.metadata, self.namespace, name));
         found.ok_or_else(|| format!("there is no Deployment {name}"))
     }
 
     fn sets(&self, deployment: &str) -> Result<(Option<&ReplicaSet>, Vec<&ReplicaSet>), String> {
         let deployment = self.deployment(deployment)?;
         let mut sets: Vec<&ReplicaSet> = self.world.sets_of(&deployment.metadata.uid).collect();
-        let new = squall_api::revision::find_new(deployment, &mut sets).map(|place| sets.remove(place));
+        let new = squall_api::revision::find_new(deployment, &mut sets).map(|index| sets.remove(index));
         Ok((new, sets))
     }
 }
 
 impl Display for Condition {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let and = |f: &mut fmt::Formatter<'_>, replicas: &Option<Count>, available: &Option<Count>| {
+        let write_counts = |f: &mut fmt::Formatter<'_>, replicas: &Option<Count>, available: &Option<Count>| {
             if let Some(count) = replicas {
                 write!(f, ", {count} desired")?;
             }
@@ -373,14 +383,14 @@ impl Display for Condition {
             Self::NewReplicaSet { deployment, image, replicas, available } => {
                 write!(f, "the new ReplicaSet of {deployment} exists")?;
                 image.as_ref().map_or(Ok(()), |image| write!(f, ", with {image}"))?;
-                and(f, replicas, available)
+                write_counts(f, replicas, available)
             }
             Self::OldReplicaSets { deployment, replicas } => {
                 write!(f, "the old ReplicaSets of {deployment} have {replicas} desired pods")
             }
             Self::Controller { name, replicas, available } => {
                 write!(f, "the ReplicationController {name} exists")?;
-                and(f, replicas, available)
+                write_counts(f, replicas, available)
             }
             Self::NoController(name) => write!(f, "there is no ReplicationController {name}"),
             Self::Endpoints { service, ready, terminating } => {

@@ -22,9 +22,9 @@ impl Count {
     #[must_use]
     pub fn holds(self, number: i64) -> bool {
         match self {
-            Self::Exactly(wanted) => number == wanted,
-            Self::AtLeast(least) => number >= least,
-            Self::AtMost(most) => number <= most,
+            Self::Exactly(expected) => number == expected,
+            Self::AtLeast(min) => number >= min,
+            Self::AtMost(max) => number <= max,
         }
     }
 }
@@ -55,9 +55,9 @@ impl FromStr for Count {
 
 impl<'de> Deserialize<'de> for Count {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        struct Text;
+        struct CountVisitor;
 
-        impl Visitor<'_> for Text {
+        impl Visitor<'_> for CountVisitor {
             type Value = Count;
 
             fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -76,7 +76,7 @@ impl<'de> Deserialize<'de> for Count {
                 text.parse().map_err(E::custom)
             }
         }
-        deserializer.deserialize_any(Text)
+        deserializer.deserialize_any(CountVisitor)
     }
 }
 
@@ -95,7 +95,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn counts_are_read_and_hold() {
+    fn count_parses_and_matches_numbers() {
         for (text, holds) in [("2", [false, true, false]), (">=2", [false, true, true]), ("<=2", [true, true, false])] {
             let count: Count = text.parse().unwrap();
             assert_eq!([1, 2, 3].map(|number| count.holds(number)), holds, "{text}");

@@ -7,14 +7,14 @@ use std::fmt::{self, Display};
 use serde::{Deserialize, Serialize};
 use squall_api::cel::{Failure, Program, Value, Variable};
 
-use super::condition::{Seen, said};
+use super::condition::{Observation, require};
 use super::count::Count;
 use crate::objects::Change;
 
 /// The cost limit of one evaluation. Kubernetes uses this limit for all rules of one object.
-const BUDGET: u64 = 10_000_000;
+const COST_LIMIT: u64 = 10_000_000;
 /// The variables that an expression can use.
-const NAMES: [&str; 4] = ["object", "oldObject", "objects", "history"];
+const VARIABLES: [&str; 4] = ["object", "oldObject", "objects", "history"];
 
 /// A Boolean CEL expression.
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -27,8 +27,8 @@ pub struct Expression {
 impl Expression {
     /// Evaluates the expression. `value` is called for each variable that the expression uses.
     pub fn holds(&self, value: impl Fn(&str) -> Value) -> Result<bool, String> {
-        let used = NAMES.into_iter().filter(|name| self.program.uses(name));
-        match self.program.eval(used.map(|name| (name, value(name))).collect(), BUDGET).0 {
+        let used = VARIABLES.into_iter().filter(|name| self.program.uses(name));
+        match self.program.eval(used.map(|name| (name, value(name))).collect(), COST_LIMIT).0 {
             Ok(Value::Bool(holds)) => Ok(holds),
             Ok(_) => Err("the result is not a Boolean".to_owned()),
             Err(Failure::Error(text)) => Err(text),
@@ -41,7 +41,7 @@ impl TryFrom<String> for Expression {
     type Error = String;
 
     fn try_from(text: String) -> Result<Self, String> {
-        let program = Program::compile(&text, NAMES.map(Variable::any).to_vec())?;
+        let program = Program::compile(&text, VARIABLES.map(Variable::any).to_vec())?;
         match program.is_condition() || program.is_any() {
             true => Ok(Self { text, program }),
             false => Err(format!("{text:?} is a {}, not true or false", program.kind())),
@@ -72,7 +72,7 @@ impl Display for Expression {
 /// A condition on the objects of any kind, in the arm's namespace or cluster-scoped.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct ObjectsAre {
+pub struct ObjectsCondition {
     /// The kind or its plural, such as `Box` or `boxes`.
     kind: String,
     name: Option<String>,
@@ -89,22 +89,23 @@ const fn some() -> Count {
     Count::AtLeast(1)
 }
 
-impl ObjectsAre {
+impl ObjectsCondition {
     /// Checks the condition. The error describes the actual state.
-    pub(super) fn holds(&self, seen: &Seen<'_>) -> Result<(), String> {
-        let state = seen.objects.ok_or("the objects have not been read yet")?;
-        let is_meant = |found: &&Change| {
-            let (info, labels) = (found.kind.info(), &found.object["metadata"]["labels"]);
+    pub(super) fn holds(&self, observed: &Observation<'_>) -> Result<(), String> {
+        let state = observed.objects.ok_or("the objects have not been read yet")?;
+        let is_selected = |change: &&Change| {
+            let (info, labels) = (change.kind.info(), &change.object["metadata"]["labels"]);
             (self.kind.eq_ignore_ascii_case(info.kind) || self.kind == info.plural)
-                && ["", seen.namespace].contains(&found.meta("namespace"))
-                && self.name.as_ref().is_none_or(|name| name == found.meta("name"))
+                && ["", observed.namespace].contains(&change.meta("namespace"))
+                && self.name.as_ref().is_none_or(|name| name == change.meta("name"))
                 && self.labels.iter().all(|(key, value)| labels[key].as_str() == Some(value))
         };
         // An object that lacks a field used by the expression, such as a status, does not count.
-        let test = |found: &Change| self.test.as_ref().map_or(Ok(true), |it| it.holds(|_| Value::from(&*found.object)));
-        let results: Vec<Result<bool, String>> = state.values().filter(is_meant).map(test).collect();
+        let test =
+            |change: &Change| self.test.as_ref().map_or(Ok(true), |it| it.holds(|_| Value::from(&*change.object)));
+        let results: Vec<Result<bool, String>> = state.values().filter(is_selected).map(test).collect();
         let number = results.iter().filter(|result| **result == Ok(true)).count();
-        said(self.count.holds(i64::try_from(number).unwrap_or(i64::MAX)), || {
+        require(self.count.holds(i64::try_from(number).unwrap_or(i64::MAX)), || {
             let problem = results.iter().find_map(|result| result.as_ref().err());
             let problem = problem.map(|problem| format!(" ({problem})")).unwrap_or_default();
             format!("found {number} matching among {} {}{problem}", results.len(), self.kind)
@@ -112,7 +113,7 @@ impl ObjectsAre {
     }
 }
 
-impl Display for ObjectsAre {
+impl Display for ObjectsCondition {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{} {}", self.count, self.kind)?;
         self.name.iter().try_for_each(|name| write!(f, " {name}"))?;

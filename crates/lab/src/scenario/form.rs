@@ -8,7 +8,7 @@ use serde::de::{self, DeserializeSeed, Deserializer, IntoDeserializer, MapAccess
 use serde::{Deserialize, de::Error as _};
 use serde_json::Value;
 
-use super::step::{Apply, Await, Ctl, Drain, FaultStep, Heal, Meet, Rest, Resume, Run, StartLoad, Step};
+use super::step::{Apply, Await, Barrier, Ctl, Drain, FaultStep, Heal, Resume, Run, Sleep, StartLoad, Step};
 
 /// Generates the lists of step keys, and the function that deserializes the step for a key. A key may have one
 /// deprecated alias, which is accepted but not suggested in errors.
@@ -32,8 +32,8 @@ forms! {
     "apply" => Apply(Apply),
     "drain" => Drain(Drain),
     "await" => Await(Await),
-    "sleep" | "rest" => Rest(Rest),
-    "barrier" | "meet" => Meet(Meet),
+    "sleep" | "rest" => Sleep(Sleep),
+    "barrier" | "meet" => Barrier(Barrier),
     "load" => Load(StartLoad),
     "fault" => Fault(Box<FaultStep>),
     "heal" => Heal(Heal),
@@ -64,9 +64,12 @@ impl<'de> Visitor<'de> for StepVisitor {
             }
             before.push((key, map.next_value::<Value>()?));
         }
-        let there: Vec<String> = before.into_iter().map(|(key, _)| key).collect();
-        let heads = HEADS.join(", ");
-        Err(M::Error::custom(format!("a step must have exactly one of {heads}; this one has {}", there.join(", "))))
+        let found_keys: Vec<String> = before.into_iter().map(|(key, _)| key).collect();
+        let step_keys = HEADS.join(", ");
+        Err(M::Error::custom(format!(
+            "a step must have exactly one of {step_keys}; this one has {}",
+            found_keys.join(", ")
+        )))
     }
 }
 

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 use squall_api::duration;
-use squall_checkers::traffic::PAUSE;
+use squall_checkers::traffic::DEFAULT_PAUSE;
 
 /// Requests to a Service, sent as a client inside the cluster would send them.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -54,21 +54,28 @@ impl Load {
     /// Returns a load of `clients` clients on `service`.
     #[must_use]
     pub fn of(service: &str, clients: usize) -> Self {
-        Self { service: service.to_owned(), port: None, host: String::new(), path: root(), clients, pause: PAUSE }
+        Self {
+            service: service.to_owned(),
+            port: None,
+            host: String::new(),
+            path: root(),
+            clients,
+            pause: DEFAULT_PAUSE,
+        }
     }
 
     /// Validates the host and the path.
     pub(super) fn check(&self) -> Result<(), String> {
-        let has_no = |text: &str, refused: &str| {
-            text.chars().all(|letter| letter.is_ascii_graphic() && !refused.contains(letter))
+        let is_valid = |text: &str, forbidden: &str| {
+            text.chars().all(|character| character.is_ascii_graphic() && !forbidden.contains(character))
         };
         if self.service.is_empty() && self.host.is_empty() {
             return Err("a load needs a `service` or a `host`".to_owned());
         }
-        if !has_no(&self.host, "/?#") {
+        if !is_valid(&self.host, "/?#") {
             return Err(format!("{:?} is not a valid host name", self.host));
         }
-        if !self.path.starts_with('/') || !has_no(&self.path, "#") {
+        if !self.path.starts_with('/') || !is_valid(&self.path, "#") {
             return Err(format!("{:?} is not a valid path: it must start with / and contain no spaces", self.path));
         }
         Ok(())
@@ -87,7 +94,7 @@ fn root() -> String {
 }
 
 const fn pause() -> Duration {
-    PAUSE
+    DEFAULT_PAUSE
 }
 
 const fn few() -> usize {

@@ -14,8 +14,8 @@ pub type Matrix = BTreeMap<String, Vec<String>>;
 pub fn combinations(matrix: &Matrix) -> Vec<Vec<(String, String)>> {
     let mut combinations: Vec<Vec<(String, String)>> = vec![Vec::new()];
     for (key, values) in matrix {
-        let with = |known: &Vec<(String, String)>| {
-            let with = |value: &String| [known.clone(), vec![(key.clone(), value.clone())]].concat();
+        let with = |combination: &Vec<(String, String)>| {
+            let with = |value: &String| [combination.clone(), vec![(key.clone(), value.clone())]].concat();
             values.iter().map(with).collect::<Vec<_>>()
         };
         combinations = combinations.iter().flat_map(with).collect();
@@ -24,13 +24,13 @@ pub fn combinations(matrix: &Matrix) -> Vec<Vec<(String, String)>> {
 }
 
 /// Returns `item` with `${key}` substituted in every string. Fails if a key has no value.
-pub fn filled<T: Serialize + DeserializeOwned>(item: &T, values: &[(String, String)]) -> Result<T, String> {
+pub fn substitute<T: Serialize + DeserializeOwned>(item: &T, values: &[(String, String)]) -> Result<T, String> {
     let mut tree = serde_json::to_value(item).map_err(|error| error.to_string())?;
-    fill(&mut tree, values)?;
+    substitute_in_tree(&mut tree, values)?;
     serde_json::from_value(tree).map_err(|error| error.to_string())
 }
 
-fn fill(tree: &mut Value, values: &[(String, String)]) -> Result<(), String> {
+fn substitute_in_tree(tree: &mut Value, values: &[(String, String)]) -> Result<(), String> {
     match tree {
         Value::String(text) => {
             for (key, value) in values {
@@ -41,8 +41,8 @@ fn fill(tree: &mut Value, values: &[(String, String)]) -> Result<(), String> {
                 None => Ok(()),
             }
         }
-        Value::Array(items) => items.iter_mut().try_for_each(|item| fill(item, values)),
-        Value::Object(fields) => fields.values_mut().try_for_each(|field| fill(field, values)),
+        Value::Array(items) => items.iter_mut().try_for_each(|item| substitute_in_tree(item, values)),
+        Value::Object(fields) => fields.values_mut().try_for_each(|field| substitute_in_tree(field, values)),
         Value::Null | Value::Bool(_) | Value::Number(_) => Ok(()),
     }
 }
@@ -52,15 +52,16 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_combination_is_filled_in() {
+    fn substitute_fills_in_every_combination() {
         let matrix = BTreeMap::from([
             ("a".to_owned(), vec!["1".to_owned(), "2".to_owned()]),
             ("b".to_owned(), vec!["x".to_owned()]),
         ]);
         let all = combinations(&matrix);
-        let texts: Vec<String> = all.iter().map(|values| filled(&"${a}-${b}".to_owned(), values).unwrap()).collect();
+        let texts: Vec<String> =
+            all.iter().map(|values| substitute(&"${a}-${b}".to_owned(), values).unwrap()).collect();
         assert_eq!(texts, ["1-x", "2-x"]);
-        assert!(filled(&"${c}".to_owned(), &all[0]).unwrap_err().contains("${c}"));
+        assert!(substitute(&"${c}".to_owned(), &all[0]).unwrap_err().contains("${c}"));
         assert_eq!(combinations(&BTreeMap::new()), [vec![]]);
     }
 }

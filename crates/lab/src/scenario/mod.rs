@@ -11,6 +11,7 @@
 
 pub mod built_in;
 mod check;
+pub mod command_line;
 mod condition;
 mod count;
 mod expression;
@@ -20,7 +21,6 @@ mod matrix;
 mod prospect;
 mod read;
 mod step;
-pub mod words;
 mod workload;
 mod write;
 
@@ -31,19 +31,19 @@ use std::time::Duration;
 use anyhow::Context;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
-use squall_checkers::clients::Others;
+use squall_checkers::clients::ReadClients;
 use squall_referee::evidence::Floor;
 
-pub use condition::{Condition, Seen};
+pub use condition::{Condition, Observation};
 pub use count::Count;
-pub use expression::{Expression, ObjectsAre};
+pub use expression::{Expression, ObjectsCondition};
 pub use load::{Load, Port};
 pub use prospect::Prospect;
 pub use step::{
-    Apply, Await, Ctl, Drain, Exit, Expectation, FaultStep, Heal, Healing, Meet, Moment, Objects, Rest, Resume, Run,
-    StartLoad, Step,
+    Apply, Await, Barrier, Ctl, Drain, Exit, Expectation, FaultStep, Heal, Healing, Objects, Resume, Run, Sleep,
+    StartLoad, Step, Trigger,
 };
-pub use workload::{Rolled, Rollout};
+pub use workload::{Rollout, WorkloadKind};
 
 /// The node name that makes a drain evict the pods of all nodes at once, as when a node pool is replaced.
 pub const ALL_NODES: &str = "all";
@@ -58,7 +58,7 @@ pub struct Scenario {
     /// What the scenario demonstrates and why that matters.
     pub explain: String,
     /// The configuration of the scenario's cluster.
-    pub cluster: Shape,
+    pub cluster: ClusterConfig,
     /// The time limit for all arms.
     pub limit: Duration,
     /// How long the cluster may take to recover after all faults are healed.
@@ -72,7 +72,7 @@ pub struct Scenario {
     /// Simulated images in addition to the built-in images.
     pub images: Option<Images>,
     /// The directory that contains the files used by the scenario's commands.
-    pub folder: PathBuf,
+    pub dir: PathBuf,
 }
 
 /// Simulated images.
@@ -88,7 +88,7 @@ pub enum Images {
 /// The configuration of a scenario's cluster.
 #[derive(Debug, Clone, Serialize, Deserialize, PartialEq, Eq)]
 #[serde(rename_all = "camelCase", deny_unknown_fields, default)]
-pub struct Shape {
+pub struct ClusterConfig {
     /// The number of apiservers.
     pub apiservers: usize,
     /// The number of controller-managers.
@@ -109,7 +109,7 @@ pub struct Shape {
     pub watchers: usize,
 }
 
-impl Default for Shape {
+impl Default for ClusterConfig {
     fn default() -> Self {
         Self {
             apiservers: 3,
@@ -152,8 +152,8 @@ impl Arm {
 
     /// Returns the commands that the arm waits for to exit. Their exit is not a failure.
     #[must_use]
-    pub fn ending_commands(&self) -> BTreeSet<String> {
-        self.conditions().flat_map(Condition::ending_commands).collect()
+    pub fn commands_expected_to_exit(&self) -> BTreeSet<String> {
+        self.conditions().flat_map(Condition::commands_expected_to_exit).collect()
     }
 
     /// Returns the conditions of the arm's steps and expectations.
@@ -162,11 +162,11 @@ impl Arm {
     }
 }
 
-impl Shape {
+impl ClusterConfig {
     /// Returns the numbers of read-only and watch-only clients.
     #[must_use]
-    pub fn others(&self) -> Others {
-        Others { readers: self.readers, watchers: self.watchers }
+    pub fn others(&self) -> ReadClients {
+        ReadClients { readers: self.readers, watchers: self.watchers }
     }
 }
 
@@ -174,7 +174,7 @@ impl Scenario {
     /// Returns the scenario with only this arm, or `None` if there is no such arm.
     #[must_use]
     pub fn only(&self, arm: &str) -> Option<Self> {
-        let arms: Vec<Arm> = self.arms.iter().filter(|own| own.name == arm).cloned().collect();
+        let arms: Vec<Arm> = self.arms.iter().filter(|candidate| candidate.name == arm).cloned().collect();
         (!arms.is_empty()).then(|| Self { arms, ..self.clone() })
     }
 
@@ -182,12 +182,12 @@ impl Scenario {
     ///
     /// # Errors
     /// Returns an error if the file cannot be written.
-    pub fn catalogue(&self, folder: &Path) -> anyhow::Result<Option<PathBuf>> {
+    pub fn catalog(&self, dir: &Path) -> anyhow::Result<Option<PathBuf>> {
         match &self.images {
             None => Ok(None),
-            Some(Images::File(path)) => Ok(Some(self.folder.join(path))),
+            Some(Images::File(path)) => Ok(Some(self.dir.join(path))),
             Some(Images::Inline(images)) => {
-                let path = folder.join("images.json");
+                let path = dir.join("images.json");
                 let text = serde_json::to_vec(&json!({"images": images})).context("writing the images")?;
                 std::fs::write(&path, text).with_context(|| format!("writing {}", path.display()))?;
                 Ok(Some(path))

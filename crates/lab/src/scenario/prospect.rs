@@ -4,9 +4,9 @@ use std::collections::BTreeSet;
 
 use squall_api::apps::v1::Deployment;
 
-use super::condition::{Condition, Seen, first_image, is_in};
+use super::condition::{Condition, Observation, first_image, has_name};
 use super::count::Count;
-use super::workload::has_ended;
+use super::workload::is_finished;
 use crate::faults::CommandState;
 
 /// Whether a false condition can still become true, ordered from best to worst.
@@ -15,42 +15,44 @@ pub enum Prospect {
     /// The cluster may make the condition true on its own.
     Open,
     /// A user must create or change an object first.
-    NeedsAChange,
+    NeedsChange,
     /// The condition can never become true: a counter has passed its limit, or a required command has exited.
-    None,
+    Impossible,
 }
 
 impl Condition {
     /// Returns the prospect of the condition, assuming that it is false now.
     #[must_use]
-    pub fn prospect(&self, seen: &Seen<'_>) -> Prospect {
-        let needs_a_change = |is_missing: bool| if is_missing { Prospect::NeedsAChange } else { Prospect::Open };
+    pub fn prospect(&self, observed: &Observation<'_>) -> Prospect {
+        let needs_change = |is_missing: bool| if is_missing { Prospect::NeedsChange } else { Prospect::Open };
         match self {
-            Self::FailedRequests(count) => grown(*count, seen.failed),
-            Self::Served { version, requests } => grown(*requests, seen.answers.get(version).copied().unwrap_or(0)),
-            Self::Acknowledged(count) => grown(*count, seen.acknowledged),
+            Self::FailedRequests(count) => counter_prospect(*count, observed.failed),
+            Self::Served { version, requests } => {
+                counter_prospect(*requests, observed.responses.get(version).copied().unwrap_or(0))
+            }
+            Self::Acknowledged(count) => counter_prospect(*count, observed.acknowledged),
             Self::Command { name, is: CommandState::Running | CommandState::Stopped }
-                if seen.gone.contains_key(name) =>
+                if observed.exited.contains_key(name) =>
             {
-                Prospect::None
+                Prospect::Impossible
             }
-            Self::RolledOut(rollout) => needs_a_change(!rollout.is_begun(seen)),
-            Self::Job(job) => needs_a_change(job.find(seen).is_none_or(has_ended)),
-            Self::Jobs(jobs) => needs_a_change(jobs.find(seen).is_none()),
+            Self::RolledOut(rollout) => needs_change(!rollout.is_started(observed)),
+            Self::Job(job) => needs_change(job.find(observed).is_none_or(is_finished)),
+            Self::Jobs(jobs) => needs_change(jobs.find(observed).is_none()),
             Self::NewReplicaSet { deployment, image, .. } => {
-                let is_as_wanted = |found: &Deployment| {
-                    let has = first_image(&found.spec.template.spec.containers);
-                    image.as_ref().is_none_or(|wanted| wanted == has)
+                let has_expected_image = |found: &Deployment| {
+                    let actual = first_image(&found.spec.template.spec.containers);
+                    image.as_ref().is_none_or(|expected| expected == actual)
                 };
-                needs_a_change(!seen.deployment(deployment).is_ok_and(is_as_wanted))
+                needs_change(!observed.deployment(deployment).is_ok_and(has_expected_image))
             }
-            Self::OldReplicaSets { deployment, .. } => needs_a_change(seen.deployment(deployment).is_err()),
-            Self::Controller { name, .. } => {
-                needs_a_change(!seen.world.controllers().any(|found| is_in(&found.metadata, seen.namespace, name)))
-            }
+            Self::OldReplicaSets { deployment, .. } => needs_change(observed.deployment(deployment).is_err()),
+            Self::Controller { name, .. } => needs_change(
+                !observed.world.controllers().any(|found| has_name(&found.metadata, observed.namespace, name)),
+            ),
             Self::All(conditions) => {
-                let failing = conditions.iter().filter(|condition| condition.holds(seen).is_err());
-                failing.map(|condition| condition.prospect(seen)).max().unwrap_or(Prospect::Open)
+                let failing = conditions.iter().filter(|condition| condition.holds(observed).is_err());
+                failing.map(|condition| condition.prospect(observed)).max().unwrap_or(Prospect::Open)
             }
             Self::Command { .. }
             | Self::Claim(_)
@@ -65,43 +67,43 @@ impl Condition {
 
     /// Returns whether the condition counts failed requests, each of which is attributed to a cause.
     #[must_use]
-    pub fn is_about_lost_requests(&self) -> bool {
+    pub fn counts_failed_requests(&self) -> bool {
         match self {
             Self::FailedRequests(_) => true,
-            Self::All(conditions) => conditions.iter().any(Self::is_about_lost_requests),
+            Self::All(conditions) => conditions.iter().any(Self::counts_failed_requests),
             _ => false,
         }
     }
 
     /// Returns whether the condition needs objects of every kind to be read.
     #[must_use]
-    pub fn is_about_any_kind(&self) -> bool {
+    pub fn needs_all_objects(&self) -> bool {
         match self {
             Self::Objects(_) => true,
-            Self::All(conditions) => conditions.iter().any(Self::is_about_any_kind),
+            Self::All(conditions) => conditions.iter().any(Self::needs_all_objects),
             _ => false,
         }
     }
 
     /// Returns the commands that the condition expects to have exited.
     #[must_use]
-    pub fn ending_commands(&self) -> BTreeSet<String> {
+    pub fn commands_expected_to_exit(&self) -> BTreeSet<String> {
         match self {
             Self::Command { name, is: CommandState::Ended } => BTreeSet::from([name.clone()]),
-            Self::All(conditions) => conditions.iter().flat_map(Self::ending_commands).collect(),
+            Self::All(conditions) => conditions.iter().flat_map(Self::commands_expected_to_exit).collect(),
             _ => BTreeSet::new(),
         }
     }
 }
 
 /// Returns the prospect of a condition on a counter that only increases.
-fn grown(wanted: Count, number: impl TryInto<i64>) -> Prospect {
+fn counter_prospect(expected: Count, number: impl TryInto<i64>) -> Prospect {
     let number = number.try_into().unwrap_or(i64::MAX);
-    let is_past = match wanted {
-        Count::Exactly(most) | Count::AtMost(most) => number > most,
+    let is_past = match expected {
+        Count::Exactly(max) | Count::AtMost(max) => number > max,
         Count::AtLeast(_) => false,
     };
-    if is_past { Prospect::None } else { Prospect::Open }
+    if is_past { Prospect::Impossible } else { Prospect::Open }
 }
 
 #[cfg(test)]
@@ -112,7 +114,7 @@ mod tests {
     use squall_api::batch::v1::Job;
     use squall_api::kinds::OneKind;
     use squall_api::{Kind, Object};
-    use squall_referee::history::{Change, Fate, Subject, World};
+    use squall_referee::history::{Change, ChangeType, Subject, World};
 
     use super::*;
 
@@ -128,44 +130,44 @@ mod tests {
             (Job::kind(), json!({"metadata": meta("busy")})),
         ]) {
             let subject = Subject::of(Object::from_json(kind, object).unwrap()).unwrap();
-            world.apply(&Change { revision, subject, fate: Fate::Stored, at: Duration::ZERO });
+            world.apply(&Change { revision, object: subject, change_type: ChangeType::Stored, at: Duration::ZERO });
         }
         world
     }
 
     #[test]
-    fn what_cannot_come_to_hold_any_more_is_known_at_once() {
+    fn prospect_detects_conditions_that_cannot_become_true() {
         let world = world();
-        let seen = Seen {
+        let observed = Observation {
             objects: None,
             world: &world,
             namespace: "arm",
             commands: [("mine".to_owned(), CommandState::Ended)].into(),
-            answers: [("v1".to_owned(), 7)].into(),
+            responses: [("v1".to_owned(), 7)].into(),
             failed: 3,
             acknowledged: 0,
-            gone: [("mine".to_owned(), "exited with 1: no".to_owned())].into(),
+            exited: [("mine".to_owned(), "exited with 1: no".to_owned())].into(),
         };
         for (condition, prospect) in [
-            (json!({"failedRequests": 0}), Prospect::None),
-            (json!({"failedRequests": "<=2"}), Prospect::None),
+            (json!({"failedRequests": 0}), Prospect::Impossible),
+            (json!({"failedRequests": "<=2"}), Prospect::Impossible),
             (json!({"failedRequests": 4}), Prospect::Open),
             (json!({"failedRequests": ">=9"}), Prospect::Open),
-            (json!({"served": {"version": "v1", "requests": "<=6"}}), Prospect::None),
+            (json!({"served": {"version": "v1", "requests": "<=6"}}), Prospect::Impossible),
             (json!({"served": {"version": "v2", "requests": ">=1"}}), Prospect::Open),
-            (json!({"command": {"name": "mine", "is": "running"}}), Prospect::None),
+            (json!({"command": {"name": "mine", "is": "running"}}), Prospect::Impossible),
             (json!({"command": {"name": "other", "is": "running"}}), Prospect::Open),
             (json!({"rolledOut": {"deployment": "web"}}), Prospect::Open),
-            (json!({"rolledOut": {"deployment": "web", "image": "web:v3"}}), Prospect::NeedsAChange),
-            (json!({"rolledOut": {"deployment": "wob"}}), Prospect::NeedsAChange),
-            (json!({"controller": {"name": "web"}}), Prospect::NeedsAChange),
+            (json!({"rolledOut": {"deployment": "web", "image": "web:v3"}}), Prospect::NeedsChange),
+            (json!({"rolledOut": {"deployment": "wob"}}), Prospect::NeedsChange),
+            (json!({"controller": {"name": "web"}}), Prospect::NeedsChange),
             (json!({"job": {"name": "busy", "succeeded": 4}}), Prospect::Open),
-            (json!({"job": {"name": "done", "succeeded": 4}}), Prospect::NeedsAChange),
-            (json!({"all": [{"rolledOut": {"deployment": "wob"}}, {"failedRequests": 0}]}), Prospect::None),
+            (json!({"job": {"name": "done", "succeeded": 4}}), Prospect::NeedsChange),
+            (json!({"all": [{"rolledOut": {"deployment": "wob"}}, {"failedRequests": 0}]}), Prospect::Impossible),
             (json!({"all": [{"rolledOut": {"deployment": "web"}}, {"failedRequests": 3}]}), Prospect::Open),
         ] {
             let read: Condition = serde_json::from_value(condition.clone()).unwrap();
-            assert_eq!(read.prospect(&seen), prospect, "{condition}");
+            assert_eq!(read.prospect(&observed), prospect, "{condition}");
         }
     }
 }

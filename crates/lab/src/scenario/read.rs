@@ -9,10 +9,10 @@ use squall_api::{duration, manifest};
 use squall_process::faults::mutants::Mutant;
 use squall_referee::evidence::Floor;
 
-use super::check::Known;
-use super::matrix::{Matrix, combinations, filled};
+use super::check::StepValidator;
+use super::matrix::{Matrix, combinations, substitute};
 use super::step::{Expectation, Step};
-use super::{Arm, Images, Scenario, Shape};
+use super::{Arm, ClusterConfig, Images, Scenario};
 
 /// Returns the default time limit of a scenario.
 const fn limit() -> Duration {
@@ -32,7 +32,7 @@ struct ScenarioFile {
     title: String,
     explain: String,
     #[serde(default)]
-    cluster: Shape,
+    cluster: ClusterConfig,
     #[serde(default = "limit", with = "duration")]
     limit: Duration,
     #[serde(default = "settle", with = "duration")]
@@ -70,22 +70,22 @@ fn known_mutant<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<Str
 }
 
 /// An error message and its location in the file.
-type Problem = (Location, String);
+type LocatedError = (Location, String);
 
 impl Scenario {
     /// Parses a scenario. `file` is the file name for error messages, and `dir` is the working directory of the
     /// scenario's commands.
-    pub fn read(text: &str, file: &str, folder: &Path) -> Result<Self, String> {
-        let read: ScenarioFile = manifest::typed(text).map_err(|mistake| mistake.in_file(file))?;
-        finish(read, folder).map_err(|(at, problem)| format!("{file}:{}:{}: {problem}", at.line(), at.column()))
+    pub fn read(text: &str, file: &str, dir: &Path) -> Result<Self, String> {
+        let read: ScenarioFile = manifest::typed(text).map_err(|error| error.in_file(file))?;
+        finish(read, dir).map_err(|(at, problem)| format!("{file}:{}:{}: {problem}", at.line(), at.column()))
     }
 }
 
-fn finish(file: ScenarioFile, folder: &Path) -> Result<Scenario, Problem> {
+fn finish(file: ScenarioFile, dir: &Path) -> Result<Scenario, LocatedError> {
     let mut arms: Vec<Arm> = Vec::new();
     for form in file.arms {
         let at = form.referenced;
-        for arm in repeated(form.value, at, &file.cluster)? {
+        for arm in expand_arm(form.value, at, &file.cluster)? {
             if arms.iter().any(|other| other.name == arm.name) {
                 return Err((at, format!("duplicate arm name {:?}", arm.name)));
             }
@@ -106,34 +106,34 @@ fn finish(file: ScenarioFile, folder: &Path) -> Result<Scenario, Problem> {
         arms,
         faults_may_miss: false,
         images: file.images,
-        folder: folder.to_owned(),
+        dir: dir.to_owned(),
     })
 }
 
 /// Returns one arm for each combination of the `forEach` values.
-fn repeated(form: ArmForm, at: Location, cluster: &Shape) -> Result<Vec<Arm>, Problem> {
+fn expand_arm(form: ArmForm, at: Location, cluster: &ClusterConfig) -> Result<Vec<Arm>, LocatedError> {
     let combinations = combinations(&form.for_each);
-    let arm = checked(form, cluster)?;
+    let arm = validate_arm(form, cluster)?;
     let fill = |values: &Vec<(String, String)>| {
         // The name is also used as a namespace, so it must be a valid one.
-        let name = filled(&arm.name, values)?.replace([':', '_'], "-").to_lowercase();
-        let (steps, expect) = (filled(&arm.steps, values)?, filled(&arm.expect, values)?);
+        let name = substitute(&arm.name, values)?.replace([':', '_'], "-").to_lowercase();
+        let (steps, expect) = (substitute(&arm.steps, values)?, substitute(&arm.expect, values)?);
         Ok(Arm { name, steps, expect, ..arm.clone() })
     };
     combinations.iter().map(fill).collect::<Result<_, String>>().map_err(|problem| (at, problem))
 }
 
 /// Validates the steps and expectations of an arm, and names its unnamed faults.
-fn checked(form: ArmForm, cluster: &Shape) -> Result<Arm, Problem> {
-    let mut known = Known::of(cluster);
+fn validate_arm(form: ArmForm, cluster: &ClusterConfig) -> Result<Arm, LocatedError> {
+    let mut validator = StepValidator::new(cluster);
     let mut steps = Vec::new();
     for Spanned { value: mut step, referenced: at, .. } in form.steps {
-        known.check(&mut step).map_err(|problem| (at, problem))?;
+        validator.check(&mut step).map_err(|problem| (at, problem))?;
         steps.push(step);
     }
     let mut expect = Vec::new();
     for Spanned { value: expectation, referenced: at, .. } in form.expect {
-        known.check_condition(&expectation.condition).map_err(|problem| (at, problem))?;
+        validator.check_condition(&expectation.condition).map_err(|problem| (at, problem))?;
         expect.push(expectation);
     }
     let ArmForm { name, namespace, clients_may_fail, never_fewer, .. } = form;
@@ -177,41 +177,41 @@ arms:
     }
 
     #[test]
-    fn a_scenario_is_read_and_its_arms_are_repeated() {
+    fn read_expands_arms_and_names_faults() {
         let scenario = read(GOOD).unwrap();
         let names: Vec<&str> = scenario.arms.iter().map(|arm| arm.name.as_str()).collect();
         assert_eq!(names, ["arm-scale-up-1", "arm-pod-2"]);
-        assert!(matches!(&scenario.arms[1].steps[0], Step::Ctl(ctl) if ctl.words[4] == "pod:2"));
+        assert!(matches!(&scenario.arms[1].steps[0], Step::Ctl(ctl) if ctl.args[4] == "pod:2"));
         let faults: Vec<&str> = scenario.faults().map(|(_, fault)| fault.name.as_str()).collect();
         assert_eq!(faults, ["fault-1", "cut", "fault-1", "cut"]);
     }
 
     /// Each incident has an arm that fails and an arm with the fix, and the README table links it with the same source.
     #[test]
-    fn every_incident_can_be_read_and_is_in_the_table() {
-        let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../examples/incidents");
-        let table = std::fs::read_to_string(folder.join("README.md")).unwrap();
-        let files = std::fs::read_dir(&folder).unwrap().map(|entry| entry.unwrap().path());
+    fn every_incident_parses_and_is_listed_in_readme() {
+        let dir = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../examples/incidents");
+        let table = std::fs::read_to_string(dir.join("README.md")).unwrap();
+        let files = std::fs::read_dir(&dir).unwrap().map(|entry| entry.unwrap().path());
         let files: Vec<_> = files.filter(|path| path.extension().is_some_and(|end| end == "yaml")).collect();
         assert!(files.len() >= 15, "only {} incidents", files.len());
         for path in files {
             let name = path.file_stem().unwrap().to_str().unwrap();
             let text = std::fs::read_to_string(&path).unwrap();
-            let scenario = Scenario::read(&text, name, &folder).unwrap();
+            let scenario = Scenario::read(&text, name, &dir).unwrap();
             assert_eq!(scenario.name, name);
             let arms: Vec<&str> = scenario.arms.iter().map(|arm| arm.name.as_str()).collect();
             assert_eq!(arms, ["fails", "holds"], "{name}");
             let source = scenario.explain.lines().find(|line| line.starts_with("https://")).unwrap();
-            let is_its_row = |row: &str| row.contains(&format!("({name}.yaml)")) && row.contains(source);
-            assert!(table.lines().any(is_its_row), "the table has no row for {name} with {source}");
+            let is_row = |row: &str| row.contains(&format!("({name}.yaml)")) && row.contains(source);
+            assert!(table.lines().any(is_row), "the table has no row for {name} with {source}");
             let steps = scenario.arms.iter().flat_map(|arm| &arm.steps);
             let applied =
                 steps.filter_map(|step| if let Step::Apply(apply) = step { Some(&apply.objects) } else { None });
             for object in applied.flat_map(Objects::iter) {
-                let word = |field: &str| object[field].as_str().unwrap();
-                let kind = Kind::of_manifest(word("apiVersion"), word("kind")).unwrap();
+                let string_field = |field: &str| object[field].as_str().unwrap();
+                let kind = Kind::of_manifest(string_field("apiVersion"), string_field("kind")).unwrap();
                 let decoded = decode::from_json(kind, Value::Object(object.clone()), FieldValidation::Strict);
-                assert!(decoded.is_ok(), "{name}: {}: {}", word("kind"), decoded.err().unwrap());
+                assert!(decoded.is_ok(), "{name}: {}: {}", string_field("kind"), decoded.err().unwrap());
             }
         }
     }
@@ -230,7 +230,7 @@ arms:
     }
 
     #[test]
-    fn a_load_is_for_a_service_or_for_a_host_and_a_path() {
+    fn load_accepts_service_or_host_and_path() {
         for (form, text) in [
             ("{service: web}", "load of web"),
             ("{service: web, port: 8080, path: /cart}", "load of web/cart"),
@@ -242,8 +242,8 @@ arms:
     }
 
     #[test]
-    fn what_is_wrong_is_told_with_its_place() {
-        for (from, to, told) in [
+    fn errors_include_line_and_column() {
+        for (from, to, expected) in [
             ("within: 5s", "within: soon", "x.yaml:13:13: invalid duration \"soon\""),
             ("within: 5s", "for: 5s", "x.yaml:13:5: unknown field `for`, expected one of await, within"),
             ("kill: command updater", "kill: command nobody", "x.yaml:14:5: no earlier step starts a command named"),
@@ -252,11 +252,7 @@ arms:
             ("kill: command updater", "tear: node-1", "x.yaml:14:19: \"node-1\" is not a valid victim"),
             ("kill: command updater", "fullDisk: kubelets", "x.yaml:14:23: \"kubelets\" is not a valid victim"),
             ("cut: {from: client}", "cut: {from: runtime-0}", "x.yaml:17:25: \"runtime-0\" is not a valid victim"),
-            (
-                "cut: {from: client}",
-                "hold: {of: raft-leader}",
-                "x.yaml:17:24: \"raft-leader\" is not a valid victim",
-            ),
+            ("cut: {from: client}", "hold: {of: raft-leader}", "x.yaml:17:24: \"raft-leader\" is not a valid victim"),
             ("cut: {from: client}", "hold: {of: node-1, kind: pods}", "x.yaml:17:38: unknown kind \"pods\""),
             (
                 "{command: {name: updater, is: stopped}}",
@@ -269,7 +265,11 @@ arms:
             ("- heal: cut", "- load: {service: web, path: cart}", "x.yaml:19:5: \"cart\" is not a valid path"),
             ("- heal: cut", "- within: 5s", "x.yaml:19:"),
             ("- heal: cut", "- await: {acknowledged: '>=1'}", "x.yaml:19:5: this scenario has no checkers"),
-            ("    for: 1s", "    for: 1s\n    until: {noController: a}", "x.yaml:14:5: a fault can have `for` or `until`"),
+            (
+                "    for: 1s",
+                "    for: 1s\n    until: {noController: a}",
+                "x.yaml:14:5: a fault can have `for` or `until`",
+            ),
             ("title: An", "cluster: {links: false}\ntitle: An", "x.yaml:17:5: this scenario has no links to break"),
             ("kill:", "slay:", "x.yaml:14:13: unknown variant `slay`"),
             ("expect:", "expects:", "x.yaml:20:3: unknown field `expects`"),
@@ -278,7 +278,7 @@ arms:
             ("step: [", "stage: [", "x.yaml:6:3: no value for ${step}"),
         ] {
             let problem = read(&GOOD.replace(from, to)).unwrap_err();
-            assert!(problem.starts_with(told), "{problem}\ndoes not start with\n{told}");
+            assert!(problem.starts_with(expected), "{problem}\ndoes not start with\n{expected}");
         }
     }
 }

@@ -7,9 +7,9 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use squall_api::duration;
 
+use super::command_line;
 use super::condition::Condition;
 use super::load::Load;
-use super::words;
 use crate::faults::Fault;
 
 /// Returns the default timeout of a condition.
@@ -37,9 +37,9 @@ pub enum Step {
     /// Waits until a condition holds.
     Await(Await),
     /// Waits for a fixed time.
-    Rest(Rest),
+    Sleep(Sleep),
     /// Waits for the other arms.
-    Meet(Meet),
+    Barrier(Barrier),
     /// Starts sending requests to a Service.
     Load(StartLoad),
     /// Injects a fault, immediately or when it is triggered.
@@ -55,8 +55,8 @@ pub enum Step {
 #[serde(deny_unknown_fields)]
 pub struct Ctl {
     /// The arguments of the command.
-    #[serde(rename = "ctl", with = "words")]
-    pub words: Vec<String>,
+    #[serde(rename = "ctl", with = "command_line")]
+    pub args: Vec<String>,
     /// The name under which the command runs in the background. If `None`, the step waits until the command exits.
     #[serde(rename = "as")]
     pub background: Option<String>,
@@ -68,8 +68,8 @@ pub struct Ctl {
 impl Ctl {
     /// Returns the command as a user would type it. In contrast, [`Step`] is displayed with its scenario key, `ctl`.
     #[must_use]
-    pub fn typed(&self) -> String {
-        format!("squall {}", words::join(&self.words))
+    pub fn command_line(&self) -> String {
+        format!("squall {}", command_line::join(&self.args))
     }
 }
 
@@ -78,8 +78,8 @@ impl Ctl {
 #[serde(deny_unknown_fields)]
 pub struct Run {
     /// The program and its arguments.
-    #[serde(rename = "run", with = "words")]
-    pub words: Vec<String>,
+    #[serde(rename = "run", with = "command_line")]
+    pub args: Vec<String>,
     /// The name by which conditions and faults refer to the program.
     #[serde(rename = "as")]
     pub name: String,
@@ -162,7 +162,7 @@ fn is_false(value: &bool) -> bool {
 /// Waits until every other arm that has a barrier with this name has reached it or has finished.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct Meet {
+pub struct Barrier {
     /// The name of the barrier.
     #[serde(rename = "barrier", alias = "meet")]
     pub name: String,
@@ -171,7 +171,7 @@ pub struct Meet {
 /// Waits for a fixed time.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct Rest {
+pub struct Sleep {
     /// The time to sleep.
     #[serde(rename = "sleep", alias = "rest", with = "duration")]
     pub time: Duration,
@@ -228,14 +228,15 @@ pub struct FaultStep {
     /// The fault to inject.
     pub fault: Fault,
     /// When the fault is injected.
-    pub moment: Moment,
+    #[serde(rename = "moment")]
+    pub trigger: Trigger,
     /// When the fault is healed.
     pub healing: Healing,
 }
 
 /// When a fault is injected.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Moment {
+pub enum Trigger {
     /// Immediately. The next step starts after the injection.
     Now,
     /// This long after the step is reached.
@@ -248,7 +249,7 @@ pub enum Moment {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Healing {
     /// When a `heal` step names the fault, or when all arms have finished.
-    InTheEnd,
+    AtEnd,
     /// After this time.
     After(Duration),
     /// When a condition holds.
@@ -276,32 +277,32 @@ impl TryFrom<FaultFields> for FaultStep {
     type Error = &'static str;
 
     fn try_from(form: FaultFields) -> Result<Self, Self::Error> {
-        let moment = match (form.after, form.when) {
-            (None, None) => Moment::Now,
-            (Some(Span(time)), None) => Moment::After(time),
-            (None, Some(condition)) => Moment::When(condition, Duration::ZERO),
-            (Some(Span(time)), Some(condition)) => Moment::When(condition, time),
+        let trigger = match (form.after, form.when) {
+            (None, None) => Trigger::Now,
+            (Some(Span(time)), None) => Trigger::After(time),
+            (None, Some(condition)) => Trigger::When(condition, Duration::ZERO),
+            (Some(Span(time)), Some(condition)) => Trigger::When(condition, time),
         };
         let healing = match (form.r#for, form.until) {
-            (None, None) => Healing::InTheEnd,
+            (None, None) => Healing::AtEnd,
             (Some(Span(time)), None) => Healing::After(time),
             (None, Some(condition)) => Healing::When(condition),
             (Some(_), Some(_)) => return Err("a fault can have `for` or `until`, not both"),
         };
-        Ok(Self { name: form.name, fault: form.fault, moment, healing })
+        Ok(Self { name: form.name, fault: form.fault, trigger, healing })
     }
 }
 
 impl From<FaultStep> for FaultFields {
     fn from(step: FaultStep) -> Self {
-        let (after, when) = match step.moment {
-            Moment::Now => (None, None),
-            Moment::After(time) => (Some(Span(time)), None),
-            Moment::When(condition, Duration::ZERO) => (None, Some(condition)),
-            Moment::When(condition, time) => (Some(Span(time)), Some(condition)),
+        let (after, when) = match step.trigger {
+            Trigger::Now => (None, None),
+            Trigger::After(time) => (Some(Span(time)), None),
+            Trigger::When(condition, Duration::ZERO) => (None, Some(condition)),
+            Trigger::When(condition, time) => (Some(Span(time)), Some(condition)),
         };
         let (r#for, until) = match step.healing {
-            Healing::InTheEnd => (None, None),
+            Healing::AtEnd => (None, None),
             Healing::After(time) => (Some(Span(time)), None),
             Healing::When(condition) => (None, Some(condition)),
         };
@@ -312,7 +313,7 @@ impl From<FaultStep> for FaultFields {
 impl FaultStep {
     /// Returns the conditions that trigger and heal the fault.
     fn conditions(&self) -> Vec<&Condition> {
-        let from = if let Moment::When(condition, _) = &self.moment { Some(condition) } else { None };
+        let from = if let Trigger::When(condition, _) = &self.trigger { Some(condition) } else { None };
         let to = if let Healing::When(condition) = &self.healing { Some(condition) } else { None };
         from.into_iter().chain(to).collect()
     }
@@ -337,7 +338,7 @@ impl Step {
     /// Returns a `ctl` step for `line`, which is split at spaces.
     #[must_use]
     pub fn ctl(line: &str, exit: Exit) -> Self {
-        Self::Ctl(Ctl { words: line.split(' ').map(str::to_owned).collect(), background: None, exit })
+        Self::Ctl(Ctl { args: line.split(' ').map(str::to_owned).collect(), background: None, exit })
     }
 
     /// Returns a step that waits until `condition` holds.
@@ -348,8 +349,8 @@ impl Step {
 
     /// Returns a step that sleeps for `time`.
     #[must_use]
-    pub fn rest(time: Duration) -> Self {
-        Self::Rest(Rest { time })
+    pub fn sleep(time: Duration) -> Self {
+        Self::Sleep(Sleep { time })
     }
 
     /// Returns a step that heals the named fault.
@@ -387,8 +388,8 @@ impl Step {
             | Self::Apply(_)
             | Self::Drain(_)
             | Self::Await(_)
-            | Self::Rest(_)
-            | Self::Meet(_)
+            | Self::Sleep(_)
+            | Self::Barrier(_)
             | Self::Load(_)
             | Self::Heal(_)
             | Self::Resume(_) => None,
@@ -399,8 +400,8 @@ impl Step {
 impl Display for Step {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Ctl(step) => write!(f, "ctl {}", words::join(&step.words)),
-            Self::Run(step) => write!(f, "run {}", words::join(&step.words)),
+            Self::Ctl(step) => write!(f, "ctl {}", command_line::join(&step.args)),
+            Self::Run(step) => write!(f, "run {}", command_line::join(&step.args)),
             Self::Apply(step) => {
                 let text = |object: &serde_json::Map<String, Value>, path: &str| {
                     Value::Object(object.clone()).pointer(path).and_then(Value::as_str).unwrap_or("?").to_owned()
@@ -410,8 +411,8 @@ impl Display for Step {
             }
             Self::Drain(step) => write!(f, "drain {}", step.node),
             Self::Await(step) => write!(f, "await {}", step.condition),
-            Self::Rest(step) => write!(f, "sleep {}", duration::format(step.time)),
-            Self::Meet(step) => write!(f, "barrier {}", step.name),
+            Self::Sleep(step) => write!(f, "sleep {}", duration::format(step.time)),
+            Self::Barrier(step) => write!(f, "barrier {}", step.name),
             Self::Load(step) => write!(f, "load of {}", step.load),
             Self::Fault(step) => write!(f, "fault {} ({})", step.name, step.fault),
             Self::Heal(step) => write!(f, "heal {}", step.fault),

@@ -11,7 +11,7 @@ use squall_api::kinds::OneKind;
 use squall_api::meta;
 use squall_api::metav1::v1::ObjectMeta;
 
-use super::condition::{Seen, first_image, fits, is_in, said};
+use super::condition::{Observation, first_image, has_name, matches_count, require};
 use super::count::Count;
 
 /// All pods of a workload have the newest version and are available.
@@ -19,7 +19,7 @@ use super::count::Count;
 #[serde(try_from = "RolloutFields", into = "RolloutFields")]
 pub struct Rollout {
     /// The kind of the workload.
-    pub of: Rolled,
+    pub of: WorkloadKind,
     /// The workload's name.
     pub name: String,
     /// The expected image of its pods; `None` accepts any.
@@ -29,7 +29,7 @@ pub struct Rollout {
 /// A workload kind that has rollouts.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[expect(missing_docs, reason = "the variants are named after Kubernetes kinds")]
-pub enum Rolled {
+pub enum WorkloadKind {
     Deployment,
     StatefulSet,
     DaemonSet,
@@ -55,9 +55,9 @@ impl TryFrom<RolloutFields> for Rollout {
     fn try_from(fields: RolloutFields) -> Result<Self, Self::Error> {
         let RolloutFields { deployment, stateful_set, daemon_set, image } = fields;
         let (of, name) = match (deployment, stateful_set, daemon_set) {
-            (Some(name), None, None) => (Rolled::Deployment, name),
-            (None, Some(name), None) => (Rolled::StatefulSet, name),
-            (None, None, Some(name)) => (Rolled::DaemonSet, name),
+            (Some(name), None, None) => (WorkloadKind::Deployment, name),
+            (None, Some(name), None) => (WorkloadKind::StatefulSet, name),
+            (None, None, Some(name)) => (WorkloadKind::DaemonSet, name),
             _ => return Err("`rolledOut` needs one of `deployment`, `statefulSet` and `daemonSet`"),
         };
         Ok(Self { of, name, image })
@@ -68,14 +68,14 @@ impl From<Rollout> for RolloutFields {
     fn from(Rollout { of, name, image }: Rollout) -> Self {
         let fields = Self { image, ..Self::default() };
         match of {
-            Rolled::Deployment => Self { deployment: Some(name), ..fields },
-            Rolled::StatefulSet => Self { stateful_set: Some(name), ..fields },
-            Rolled::DaemonSet => Self { daemon_set: Some(name), ..fields },
+            WorkloadKind::Deployment => Self { deployment: Some(name), ..fields },
+            WorkloadKind::StatefulSet => Self { stateful_set: Some(name), ..fields },
+            WorkloadKind::DaemonSet => Self { daemon_set: Some(name), ..fields },
         }
     }
 }
 
-impl Rolled {
+impl WorkloadKind {
     /// Returns the kind.
     #[must_use]
     pub fn kind(self) -> Kind {
@@ -91,45 +91,49 @@ impl Rolled {
 struct Progress<'a> {
     meta: &'a ObjectMeta,
     template: &'a PodTemplateSpec,
-    observed: i64,
-    wanted: i32,
+    observed_generation: i64,
+    desired: i32,
     /// The numbers of total, updated and available pods.
     counts: [i32; 3],
 }
 
 impl Rollout {
-    fn progress<'a>(&self, seen: &'a Seen<'_>) -> Result<Progress<'a>, String> {
-        let is_meant = |meta: &ObjectMeta| is_in(meta, seen.namespace, &self.name);
+    fn progress<'a>(&self, observation: &'a Observation<'_>) -> Result<Progress<'a>, String> {
+        let is_selected = |meta: &ObjectMeta| has_name(meta, observation.namespace, &self.name);
         let found = match self.of {
-            Rolled::Deployment => {
-                seen.world.deployments().find(|found| is_meant(&found.metadata)).map(|found| Progress {
+            WorkloadKind::Deployment => {
+                observation.world.deployments().find(|found| is_selected(&found.metadata)).map(|found| Progress {
                     meta: &found.metadata,
                     template: &found.spec.template,
-                    observed: found.status.observed_generation,
-                    wanted: found.spec.replicas.unwrap_or(1),
+                    observed_generation: found.status.observed_generation,
+                    desired: found.spec.replicas.unwrap_or(1),
                     counts: [found.status.replicas, found.status.updated_replicas, found.status.available_replicas],
                 })
             }
-            Rolled::StatefulSet => seen.world.stateful_sets().find(|found| is_meant(&found.metadata)).map(|found| {
-                let rolling = found.spec.update_strategy.rolling_update.as_ref();
-                let (wanted, status) = (found.spec.replicas.unwrap_or(1), &found.status);
-                // Pods below the partition keep their version, so count them as updated.
-                let kept = rolling.and_then(|rolling| rolling.partition).unwrap_or(0).clamp(0, wanted.max(0));
-                let updated = status.updated_replicas.saturating_add(kept).min(wanted.max(status.updated_replicas));
-                Progress {
+            WorkloadKind::StatefulSet => {
+                observation.world.stateful_sets().find(|found| is_selected(&found.metadata)).map(|found| {
+                    let rolling = found.spec.update_strategy.rolling_update.as_ref();
+                    let (desired, status) = (found.spec.replicas.unwrap_or(1), &found.status);
+                    // Pods below the partition keep their version, so count them as updated.
+                    let partitioned =
+                        rolling.and_then(|rolling| rolling.partition).unwrap_or(0).clamp(0, desired.max(0));
+                    let updated =
+                        status.updated_replicas.saturating_add(partitioned).min(desired.max(status.updated_replicas));
+                    Progress {
+                        meta: &found.metadata,
+                        template: &found.spec.template,
+                        observed_generation: status.observed_generation,
+                        desired,
+                        counts: [status.replicas, updated, status.available_replicas],
+                    }
+                })
+            }
+            WorkloadKind::DaemonSet => {
+                observation.world.daemon_sets().find(|found| is_selected(&found.metadata)).map(|found| Progress {
                     meta: &found.metadata,
                     template: &found.spec.template,
-                    observed: status.observed_generation,
-                    wanted,
-                    counts: [status.replicas, updated, status.available_replicas],
-                }
-            }),
-            Rolled::DaemonSet => {
-                seen.world.daemon_sets().find(|found| is_meant(&found.metadata)).map(|found| Progress {
-                    meta: &found.metadata,
-                    template: &found.spec.template,
-                    observed: found.status.observed_generation,
-                    wanted: found.status.desired_number_scheduled,
+                    observed_generation: found.status.observed_generation,
+                    desired: found.status.desired_number_scheduled,
                     counts: [
                         found.status.current_number_scheduled,
                         found.status.updated_number_scheduled,
@@ -142,22 +146,22 @@ impl Rollout {
     }
 
     /// Checks the condition. The error describes the actual state.
-    pub fn holds(&self, seen: &Seen<'_>) -> Result<(), String> {
-        let Progress { meta, template, observed, wanted, counts } = self.progress(seen)?;
+    pub fn holds(&self, observation: &Observation<'_>) -> Result<(), String> {
+        let Progress { meta, template, observed_generation, desired, counts } = self.progress(observation)?;
         let (name, has) = (&meta.name, first_image(&template.spec.containers));
         if let Some(image) = self.image.as_ref().filter(|image| *image != has) {
             return Err(format!("{name} has the image {has}, not {image}"));
         }
-        said(observed >= meta.generation && counts == [wanted; 3], || {
-            let [there, updated, available] = counts;
-            format!("{name} has {there} of {wanted} pods, {updated} of the newest version, {available} available")
+        require(observed_generation >= meta.generation && counts == [desired; 3], || {
+            let [total, updated, available] = counts;
+            format!("{name} has {total} of {desired} pods, {updated} of the newest version, {available} available")
         })
     }
 
     /// Returns whether the workload exists and has the expected image, so that its controller can complete the rollout.
-    pub fn is_begun(&self, seen: &Seen<'_>) -> bool {
+    pub fn is_started(&self, observation: &Observation<'_>) -> bool {
         let has = |progress: Progress<'_>, image: &String| image == first_image(&progress.template.spec.containers);
-        self.progress(seen).is_ok_and(|progress| self.image.as_ref().is_none_or(|image| has(progress, image)))
+        self.progress(observation).is_ok_and(|progress| self.image.as_ref().is_none_or(|image| has(progress, image)))
     }
 }
 
@@ -195,14 +199,14 @@ impl JobState {
 }
 
 /// Returns whether a Job has finished. The status of a finished Job no longer changes.
-pub fn has_ended(job: &Job) -> bool {
+pub fn is_finished(job: &Job) -> bool {
     matches!(JobState::of(job), JobState::Complete | JobState::Failed)
 }
 
 /// A condition on a Job.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct JobIs {
+pub struct JobCondition {
     /// The Job's name.
     pub name: String,
     /// The expected state; `None` accepts any.
@@ -215,27 +219,27 @@ pub struct JobIs {
     pub active: Option<Count>,
 }
 
-impl JobIs {
+impl JobCondition {
     /// Returns the Job, if it exists.
-    pub fn find<'a>(&self, seen: &'a Seen<'_>) -> Option<&'a Job> {
-        seen.world.jobs().find(|job| is_in(&job.metadata, seen.namespace, &self.name))
+    pub fn find<'a>(&self, observation: &'a Observation<'_>) -> Option<&'a Job> {
+        observation.world.jobs().find(|job| has_name(&job.metadata, observation.namespace, &self.name))
     }
 
     /// Checks the condition. The error describes the actual state.
-    pub fn holds(&self, seen: &Seen<'_>) -> Result<(), String> {
-        let job = self.find(seen).ok_or_else(|| format!("there is no Job {}", self.name))?;
+    pub fn holds(&self, observation: &Observation<'_>) -> Result<(), String> {
+        let job = self.find(observation).ok_or_else(|| format!("there is no Job {}", self.name))?;
         let (state, status) = (JobState::of(job), &job.status);
         let [succeeded, failed, active] = [status.succeeded, status.failed, status.active];
         let counts = [(self.succeeded, succeeded), (self.failed, failed), (self.active, active)];
-        let is_so = self.is.is_none_or(|wanted| wanted == state);
-        said(is_so && counts.iter().all(|(wanted, number)| fits(*wanted, i64::from(*number))), || {
+        let has_state = self.is.is_none_or(|desired| desired == state);
+        require(has_state && counts.iter().all(|(desired, number)| matches_count(*desired, i64::from(*number))), || {
             let state = format!("{state:?}").to_lowercase();
             format!("{} is {state}: {succeeded} pods succeeded, {failed} failed, {active} are active", self.name)
         })
     }
 }
 
-impl Display for JobIs {
+impl Display for JobCondition {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "job {} ", self.name)?;
         match self.is {
@@ -254,7 +258,7 @@ impl Display for JobIs {
 /// A condition on the existing Jobs of a CronJob.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
-pub struct JobsOf {
+pub struct CronJobCondition {
     /// The CronJob's name.
     pub cron_job: String,
     /// Counts only Jobs in this state. `None` counts all Jobs.
@@ -263,25 +267,28 @@ pub struct JobsOf {
     pub count: Count,
 }
 
-impl JobsOf {
+impl CronJobCondition {
     /// Returns the CronJob, if it exists.
-    pub fn find<'a>(&self, seen: &'a Seen<'_>) -> Option<&'a CronJob> {
-        seen.world.cron_jobs().find(|cron_job| is_in(&cron_job.metadata, seen.namespace, &self.cron_job))
+    pub fn find<'a>(&self, observation: &'a Observation<'_>) -> Option<&'a CronJob> {
+        observation
+            .world
+            .cron_jobs()
+            .find(|cron_job| has_name(&cron_job.metadata, observation.namespace, &self.cron_job))
     }
 
     /// Checks the condition. The error describes the actual state.
-    pub fn holds(&self, seen: &Seen<'_>) -> Result<(), String> {
-        let owner = self.find(seen).ok_or_else(|| format!("there is no CronJob {}", self.cron_job))?;
-        let own = seen.world.jobs().filter(|job| {
+    pub fn holds(&self, observation: &Observation<'_>) -> Result<(), String> {
+        let owner = self.find(observation).ok_or_else(|| format!("there is no CronJob {}", self.cron_job))?;
+        let owned = observation.world.jobs().filter(|job| {
             meta::controller_of(&job.metadata).is_some_and(|found| found.uid == owner.metadata.uid)
-                && self.is.is_none_or(|wanted| wanted == JobState::of(job))
+                && self.is.is_none_or(|desired| desired == JobState::of(job))
         });
-        let number = i64::try_from(own.count()).unwrap_or(i64::MAX);
-        said(self.count.holds(number), || format!("{} has {number} matching Jobs", self.cron_job))
+        let number = i64::try_from(owned.count()).unwrap_or(i64::MAX);
+        require(self.count.holds(number), || format!("{} has {number} matching Jobs", self.cron_job))
     }
 }
 
-impl Display for JobsOf {
+impl Display for CronJobCondition {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "cronjob {} has {} jobs", self.cron_job, self.count)?;
         self.is.map_or(Ok(()), |state| write!(f, " that are {}", format!("{state:?}").to_lowercase()))
@@ -291,7 +298,7 @@ impl Display for JobsOf {
 /// A condition on the phase of a PersistentVolumeClaim.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct ClaimIs {
+pub struct ClaimCondition {
     /// The claim's name.
     pub name: String,
     /// The expected phase.
@@ -310,16 +317,17 @@ pub enum ClaimPhase {
     Lost,
 }
 
-impl ClaimIs {
+impl ClaimCondition {
     /// Checks the condition. The error describes the actual state.
-    pub fn holds(&self, seen: &Seen<'_>) -> Result<(), String> {
-        let found = seen.world.claims().find(|claim| is_in(&claim.metadata, seen.namespace, &self.name));
+    pub fn holds(&self, observation: &Observation<'_>) -> Result<(), String> {
+        let found =
+            observation.world.claims().find(|claim| has_name(&claim.metadata, observation.namespace, &self.name));
         let phase = &found.ok_or_else(|| format!("there is no claim {}", self.name))?.status.phase;
-        said(*phase == format!("{:?}", self.is), || format!("the claim {} is {}", self.name, phase.to_lowercase()))
+        require(*phase == format!("{:?}", self.is), || format!("the claim {} is {}", self.name, phase.to_lowercase()))
     }
 }
 
-impl Display for ClaimIs {
+impl Display for ClaimCondition {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "claim {} is {}", self.name, format!("{:?}", self.is).to_lowercase())
     }
@@ -332,7 +340,7 @@ mod tests {
 
     use serde_json::{Value, json};
     use squall_api::Object;
-    use squall_referee::history::{Change, Fate, Subject, World};
+    use squall_referee::history::{Change, ChangeType, Subject, World};
 
     use super::super::Condition;
     use super::*;
@@ -340,33 +348,33 @@ mod tests {
     fn world(objects: &[Value]) -> World {
         let mut world = World::default();
         for (revision, object) in (1..).zip(objects) {
-            let word = |field: &str| object[field].as_str().unwrap();
-            let kind = Kind::of_manifest(word("apiVersion"), word("kind")).unwrap();
+            let string_field = |field: &str| object[field].as_str().unwrap();
+            let kind = Kind::of_manifest(string_field("apiVersion"), string_field("kind")).unwrap();
             let mut object = object.clone();
             object["metadata"]["namespace"] = "arm".into();
             object["metadata"]["uid"] = object["metadata"]["name"].clone();
-            let subject = Subject::of(Object::from_json(kind, object).unwrap()).unwrap();
-            world.apply(&Change { revision, subject, fate: Fate::Stored, at: Duration::ZERO });
+            let object = Subject::of(Object::from_json(kind, object).unwrap()).unwrap();
+            world.apply(&Change { revision, object, change_type: ChangeType::Stored, at: Duration::ZERO });
         }
         world
     }
 
     fn check(world: &World, condition: &Value) -> Result<(), String> {
-        let seen = Seen {
+        let observation = Observation {
             objects: None,
             world,
             namespace: "arm",
             commands: BTreeMap::new(),
-            answers: BTreeMap::new(),
+            responses: BTreeMap::new(),
             failed: 0,
             acknowledged: 0,
-            gone: BTreeMap::new(),
+            exited: BTreeMap::new(),
         };
-        serde_json::from_value::<Condition>(condition.clone()).unwrap().holds(&seen)
+        serde_json::from_value::<Condition>(condition.clone()).unwrap().holds(&observation)
     }
 
     #[test]
-    fn each_kind_with_rollouts_is_rolled_out_by_its_own_counts() {
+    fn rolled_out_uses_status_counts_of_each_kind() {
         let template = json!({"spec": {"containers": [{"name": "db", "image": "db:v2"}]}});
         let stateful = |updated: i32, partition: i32| {
             json!({"apiVersion": "apps/v1", "kind": "StatefulSet", "metadata": {"name": "db", "generation": 2},
@@ -382,14 +390,14 @@ mod tests {
         let daemon = json!({"apiVersion": "apps/v1", "kind": "DaemonSet", "metadata": {"name": "agent"},
             "status": {"desiredNumberScheduled": 3, "currentNumberScheduled": 3, "updatedNumberScheduled": 3,
                 "numberAvailable": 2}});
-        let told = check(&world(&[daemon]), &json!({"rolledOut": {"daemonSet": "agent"}})).unwrap_err();
-        assert_eq!(told, "agent has 3 of 3 pods, 3 of the newest version, 2 available");
+        let message = check(&world(&[daemon]), &json!({"rolledOut": {"daemonSet": "agent"}})).unwrap_err();
+        assert_eq!(message, "agent has 3 of 3 pods, 3 of the newest version, 2 available");
         let both = json!({"rolledOut": {"daemonSet": "a", "deployment": "b"}});
         assert!(serde_json::from_value::<Condition>(both).is_err());
     }
 
     #[test]
-    fn jobs_and_claims_are_told_by_their_status() {
+    fn job_and_claim_conditions_report_status() {
         let job = |name: &str, condition: &str| {
             json!({"apiVersion": "batch/v1", "kind": "Job", "metadata": {"name": name, "ownerReferences": [
                 {"apiVersion": "batch/v1", "kind": "CronJob", "name": "nightly", "uid": "nightly", "controller": true}]},
@@ -399,7 +407,7 @@ mod tests {
         let claim = json!({"apiVersion": "v1", "kind": "PersistentVolumeClaim", "metadata": {"name": "data"},
             "status": {"phase": "Bound"}});
         let world = world(&[cron_job, job("one", "Complete"), job("two", "Failed"), claim]);
-        for (condition, told) in [
+        for (condition, message) in [
             (json!({"job": {"name": "one", "is": "complete", "succeeded": 2}}), ""),
             (
                 json!({"job": {"name": "one", "is": "complete", "failed": 0}}),
@@ -410,7 +418,7 @@ mod tests {
             (json!({"claim": {"name": "data", "is": "bound"}}), ""),
             (json!({"claim": {"name": "data", "is": "pending"}}), "the claim data is bound"),
         ] {
-            assert_eq!(check(&world, &condition).err().unwrap_or_default(), told, "{condition}");
+            assert_eq!(check(&world, &condition).err().unwrap_or_default(), message, "{condition}");
         }
     }
 }

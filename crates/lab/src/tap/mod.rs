@@ -6,11 +6,11 @@
 //! - `rule` decides the verdict for each step.
 //! - `connection` exchanges steps and verdicts with the apiservers.
 
-mod aim;
-mod line;
+mod connection;
 mod position;
+mod rule;
 
-pub(crate) use aim::may_conflict;
-pub use aim::{Aim, Deed, Side, Target};
-pub use line::{Note, Question, Tap};
-pub use position::{EVENT, LEADER, Position, is_bookkeeping, is_election, is_write, stem};
+pub use connection::{PendingStep, Tap, TapEntry};
+pub use position::{EVENT, LEADER_ANNOTATION, Position, is_bookkeeping, is_election, is_write, name_pattern};
+pub(crate) use rule::may_conflict;
+pub use rule::{Action, CrashSide, FaultRule, Target};

@@ -9,7 +9,7 @@ use serde_json::Value;
 use squall_process::faults::taps::{Call, Stage, Step};
 
 /// The annotation that marks a ConfigMap as a leader election record.
-pub const LEADER: &str = "control-plane.alpha.kubernetes.io/leader";
+pub const LEADER_ANNOTATION: &str = "control-plane.alpha.kubernetes.io/leader";
 /// The pseudo-method of a watch event.
 pub const EVENT: &str = "EVENT";
 /// Each method with its RBAC verb.
@@ -44,8 +44,13 @@ impl Position {
     pub fn of(step: &Step) -> Option<Self> {
         let call = step.call.as_ref()?;
         let (method, name) = match (step.stage(), step.objects.first()) {
-            (Stage::Event | Stage::Initial, Some(object)) => (EVENT, stem(&object.name, &beginning(&object.json))),
-            _ => (METHODS.iter().find(|(_, verb)| *verb == call.verb)?.0, stem(&call.name, &beginning(&call.body))),
+            (Stage::Event | Stage::Initial, Some(object)) => {
+                (EVENT, name_pattern(&object.name, &generate_name(&object.json)))
+            }
+            _ => (
+                METHODS.iter().find(|(_, verb)| *verb == call.verb)?.0,
+                name_pattern(&call.name, &generate_name(&call.body)),
+            ),
         };
         let resource = match call.subresource.as_str() {
             "" => call.plural.clone(),
@@ -56,32 +61,32 @@ impl Position {
 
     /// Returns whether `other` matches this position, ignoring the occurrence number.
     #[must_use]
-    pub fn counts(&self, other: &Self) -> bool {
-        (&self.method, &self.resource) == (&other.method, &other.resource) && is_named(&self.name, &other.name)
+    pub fn matches(&self, other: &Self) -> bool {
+        (&self.method, &self.resource) == (&other.method, &other.resource) && name_matches(&self.name, &other.name)
     }
 }
 
 /// Returns whether `name` equals `pattern` or matches a prefix pattern like `web-*`. An empty pattern matches any name.
-pub(super) fn is_named(wanted: &str, name: &str) -> bool {
-    match wanted.strip_suffix('*') {
-        Some(beginning) => name.starts_with(beginning),
-        None => wanted.is_empty() || wanted == name,
+pub(super) fn name_matches(pattern: &str, name: &str) -> bool {
+    match pattern.strip_suffix('*') {
+        Some(prefix) => name.starts_with(prefix),
+        None => pattern.is_empty() || pattern == name,
     }
 }
 
 /// Returns the `generateName` of an object in JSON.
-fn beginning(json: &[u8]) -> String {
+fn generate_name(json: &[u8]) -> String {
     let object: Value = serde_json::from_slice(json).unwrap_or_default();
     squall_api::manifest::meta(&object, "generateName").to_owned()
 }
 
 /// Returns `name` with its server-generated suffix replaced by `*`. `prefix` is the object's `generateName`.
 #[must_use]
-pub fn stem(name: &str, beginning: &str) -> String {
+pub fn name_pattern(name: &str, prefix: &str) -> String {
     // StatefulSet pods also have a `generateName`, but their suffix is an ordinal.
     let is_generated = |end: &str| end.len() == 5;
-    match !beginning.is_empty() && (name.is_empty() || name.strip_prefix(beginning).is_some_and(is_generated)) {
-        true => format!("{beginning}*"),
+    match !prefix.is_empty() && (name.is_empty() || name.strip_prefix(prefix).is_some_and(is_generated)) {
+        true => format!("{prefix}*"),
         false => name.to_owned(),
     }
 }
@@ -104,7 +109,7 @@ pub fn is_bookkeeping(call: &Call) -> bool {
 pub fn is_election(call: &Call) -> bool {
     match (call.group.as_str(), call.kind.as_str()) {
         ("coordination.k8s.io", "Lease") => true,
-        ("", "ConfigMap") => String::from_utf8_lossy(&call.body).contains(LEADER),
+        ("", "ConfigMap") => String::from_utf8_lossy(&call.body).contains(LEADER_ANNOTATION),
         _ => false,
     }
 }
@@ -123,26 +128,28 @@ impl FromStr for Position {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Self, String> {
-        let wrong = || {
+        let syntax_error = || {
             let methods = "GET, LIST, WATCH, POST, PUT, PATCH, DELETE or EVENT";
             format!(
                 "{text:?} is not a valid request: expected a form like \"POST pods #2\" or \"PATCH boxes/status one\", with the method {methods}"
             )
         };
         let (rest, number) = match text.rsplit_once('#') {
-            Some((rest, number)) => (rest, Some(number.trim().parse().ok().filter(|n| *n > 0).ok_or_else(wrong)?)),
+            Some((rest, number)) => {
+                (rest, Some(number.trim().parse().ok().filter(|n| *n > 0).ok_or_else(syntax_error)?))
+            }
             None => (text, None),
         };
         let (method, resource, name) = match rest.split_whitespace().collect::<Vec<_>>()[..] {
             [method, resource] => (method, resource, ""),
             [method, resource, name] => (method, resource, name),
-            _ => return Err(wrong()),
+            _ => return Err(syntax_error()),
         };
         let method = method.to_ascii_uppercase();
         let is_known = method == EVENT || METHODS.iter().any(|(known, _)| *known == method);
         is_known
             .then(|| Self { method, resource: resource.to_owned(), name: name.to_owned(), number })
-            .ok_or_else(wrong)
+            .ok_or_else(syntax_error)
     }
 }
 
@@ -165,7 +172,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn positions_are_read_as_they_are_written() {
+    fn position_round_trips_through_string() {
         for text in ["POST pods #2", "PATCH boxes/status one", "EVENT pods web-* #10", "LIST pods"] {
             assert_eq!(text.parse::<Position>().unwrap().to_string(), text);
         }
@@ -175,10 +182,10 @@ mod tests {
     }
 
     #[test]
-    fn only_what_the_server_generates_is_left_out_of_a_name() {
+    fn name_pattern_replaces_only_generated_suffix() {
         for (name, expected) in [("", "db-*"), ("db-x7k2p", "db-*"), ("db-0", "db-0"), ("other", "other")] {
-            assert_eq!(stem(name, "db-"), expected);
+            assert_eq!(name_pattern(name, "db-"), expected);
         }
-        assert_eq!(stem("db-x7k2p", &beginning(b"[]")), "db-x7k2p");
+        assert_eq!(name_pattern("db-x7k2p", &generate_name(b"[]")), "db-x7k2p");
     }
 }

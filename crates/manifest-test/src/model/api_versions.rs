@@ -48,7 +48,7 @@ pub fn classify(api_version: &str, kind: &str, kubernetes_minor: Option<u32>) ->
     let mut same_name: Vec<_> = served.clone().filter(|info| info.kind == kind).collect();
     same_name.sort_by_key(|info| (info.group != group, std::cmp::Reverse(info.version)));
     if let Some(minor) = removed_in(api_version, kind) {
-        if kubernetes_minor.is_some_and(|own| own < minor) {
+        if kubernetes_minor.is_some_and(|cluster_minor| cluster_minor < minor) {
             return Unserved::Unknown;
         }
         let replacement = match (same_name.first(), kind) {
@@ -68,16 +68,16 @@ pub fn classify(api_version: &str, kind: &str, kubernetes_minor: Option<u32>) ->
     if let Some(info) = same_name.first() {
         let is_typo = !is_built_in && strsim::damerau_levenshtein(group, info.group) <= 1;
         if is_typo || (is_reserved && !is_preview) {
-            let right = info.api_version();
-            return Unserved::Invalid(format!("{api_version} has no kind {kind}; use apiVersion {right}"));
+            let correct = info.api_version();
+            return Unserved::Invalid(format!("{api_version} has no kind {kind}; use apiVersion {correct}"));
         }
     } else if is_built_in {
         let lower = kind.to_ascii_lowercase();
         let by_alias = served.clone().find(|info| [info.singular, info.plural].contains(&lower.as_str()));
         let nearest = spelling::nearest(kind, served.clone().map(|info| info.kind));
         if let Some(info) = by_alias.or_else(|| served.clone().find(|info| Some(info.kind) == nearest)) {
-            let right = format!("kind {} with apiVersion {}", info.kind, info.api_version());
-            return Unserved::Invalid(format!("{api_version} has no kind {kind}; use {right}"));
+            let correct = format!("kind {} with apiVersion {}", info.kind, info.api_version());
+            return Unserved::Invalid(format!("{api_version} has no kind {kind}; use {correct}"));
         }
         if ["apps", "autoscaling", "batch", "policy"].contains(&group) {
             return Unserved::Invalid(format!("{api_version} has no kind {kind}"));

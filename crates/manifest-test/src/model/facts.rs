@@ -78,7 +78,7 @@ impl Program {
 
     /// Returns the program that an image `process:PATH[:TAG]` names; `None` for any other image.
     #[must_use]
-    pub fn of_image(image: &str) -> Option<Self> {
+    pub fn from_image(image: &str) -> Option<Self> {
         let rest = image.strip_prefix(PROCESS_IMAGE)?;
         Some(Self::at(rest.rsplit_once(':').filter(|(_, tag)| !tag.contains('/')).map_or(rest, |(path, _)| path)))
     }
@@ -95,7 +95,7 @@ impl Facts {
     ///
     /// # Errors
     /// If a value is invalid. The message names the annotation.
-    pub fn of_annotations(annotations: &BTreeMap<String, String>) -> Result<Self, String> {
+    pub fn from_annotations(annotations: &BTreeMap<String, String>) -> Result<Self, String> {
         let mut facts = Self::default();
         for (key, value) in annotations {
             let Some(name) = key.strip_prefix("squall.dev/") else { continue };
@@ -164,7 +164,7 @@ mod tests {
     use super::*;
 
     fn annotated(annotations: &[(&str, &str)]) -> Result<Facts, String> {
-        Facts::of_annotations(
+        Facts::from_annotations(
             &annotations.iter().map(|(key, value)| (format!("squall.dev/{key}"), (*value).into())).collect(),
         )
     }
@@ -187,7 +187,7 @@ mod tests {
     }
 
     #[test]
-    fn an_invalid_annotation_is_named() {
+    fn error_names_the_invalid_annotation() {
         for (key, value) in [("on-sigterm", "die"), ("starts-in", "soon"), ("starts-in", "9h"), ("process", "{x: 1}")] {
             assert!(annotated(&[(key, value)]).unwrap_err().starts_with(&format!("squall.dev/{key}: ")), "{value}");
         }

@@ -126,7 +126,7 @@ mod tests {
     }
 
     #[test]
-    fn only_a_hook_that_does_nothing_else_counts_as_a_sleep() {
+    fn hook_counts_as_sleep_only_if_it_does_nothing_else() {
         let seconds = Duration::from_secs;
         for (hook, expected) in [
             ("sleep: {seconds: 7}", PreStop::Sleep { time: seconds(7), argument: None }),
@@ -150,7 +150,7 @@ mod tests {
     }
 
     #[test]
-    fn a_container_exits_at_once_only_if_every_command_is_trivial() {
+    fn container_exits_at_once_only_if_every_command_is_trivial() {
         for (fields, expected) in [
             ("image: 'busybox:1'", true),
             ("image: web, command: [sh, -c, 'echo no; exit 1']", true),

@@ -7,7 +7,7 @@ use squall_api::core::v1::ServiceSpec;
 use squall_api::labels::{Labels, Selector};
 use squall_api::limits::rounded_up;
 use squall_api::policy::v1::PodDisruptionBudgetSpec;
-use squall_lab::scenario::Rolled;
+use squall_lab::scenario::WorkloadKind;
 
 use super::{Model, Object, Workload, items, text};
 use crate::target::Document;
@@ -119,7 +119,7 @@ impl Model {
     #[must_use]
     pub fn blocking_budget(&self, workload: &Workload) -> Option<&Budget> {
         let mut budgets = workload.budgets.iter().map(|index| &self.budgets[*index]);
-        budgets.find(|budget| budget.allowed_evictions() == 0).filter(|_| workload.kind != Rolled::DaemonSet)
+        budgets.find(|budget| budget.allowed_evictions() == 0).filter(|_| workload.kind != WorkloadKind::DaemonSet)
     }
 }
 

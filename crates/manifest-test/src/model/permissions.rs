@@ -18,7 +18,7 @@ pub struct Permissions {
 }
 
 impl Permissions {
-    fn of_rule(rule: &Value) -> Self {
+    fn from_rule(rule: &Value) -> Self {
         let allows = |verbs: &[&str]| items(rule, "/verbs").any(|verb| verbs.iter().any(|known| verb == known));
         let writes = allows(&["*", "update", "patch", "delete"]);
         let mut resources = items(rule, "/resources");
@@ -39,10 +39,10 @@ impl Permissions {
 }
 
 /// Returns the permissions of each service account, by namespace and name.
-pub fn of_accounts(model: &Model) -> HashMap<[String; 2], Permissions> {
+pub fn by_account(model: &Model) -> HashMap<[String; 2], Permissions> {
     let roles: HashMap<[&str; 2], Permissions> = (model.objects_of("Role").chain(model.objects_of("ClusterRole")))
         .map(|role| {
-            let rules = items(&role.json, "/rules").map(Permissions::of_rule);
+            let rules = items(&role.json, "/rules").map(Permissions::from_rule);
             ([&*role.namespace, &role.name], rules.fold(Permissions::default(), Permissions::union))
         })
         .collect();

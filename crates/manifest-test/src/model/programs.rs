@@ -34,10 +34,9 @@ pub fn check(model: &mut Model, policy: &ProgramPolicy) {
     }
     let stated =
         model.workloads.iter().filter_map(|workload| Some((workload.object.document, workload.facts.process.clone()?)));
-    let images = model
-        .objects
-        .iter()
-        .flat_map(|object| images(&object.json).filter_map(|image| Some((object.document, Program::of_image(image)?))));
+    let images = model.objects.iter().flat_map(|object| {
+        images(&object.json).filter_map(|image| Some((object.document, Program::from_image(image)?)))
+    });
     let mut rejected = BTreeSet::new();
     for (index, program) in stated.chain(images).collect::<Vec<_>>() {
         if let Some(path) = policy.forbidden_path(&program) {
@@ -65,7 +64,7 @@ fn simulate_all(model: &mut Model) {
         let mut is_replaced = workload.facts.process.take().is_some();
         let pod = &mut workload.template.spec;
         for container in pod.containers.iter_mut().chain(&mut pod.init_containers) {
-            if Program::of_image(&container.image).is_some() {
+            if Program::from_image(&container.image).is_some() {
                 "simulated".clone_into(&mut container.image);
                 is_replaced = true;
             }
@@ -122,7 +121,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_manifest_reaches_only_the_project_the_system_and_what_the_user_allows() {
+    fn manifest_may_use_only_project_system_and_allowed_paths() {
         let home = tempfile::tempdir().unwrap();
         let (project, secret) = (home.path().join("project"), home.path().join("secret"));
         std::fs::create_dir(&project).unwrap();

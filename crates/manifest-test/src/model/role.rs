@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use squall_lab::scenario::Rolled;
+use squall_lab::scenario::WorkloadKind;
 
 use super::{Model, Strategy, Workload, permissions, repository_name, traffic};
 
@@ -76,7 +76,7 @@ pub enum Singleton {
 /// Fills in the entry, the main container and the role of each workload.
 pub fn assign(model: &mut Model) {
     let routes = traffic::routes(model);
-    let accounts = permissions::of_accounts(model);
+    let accounts = permissions::by_account(model);
     let needed: BTreeSet<usize> = model.workloads.iter().flat_map(|workload| workload.dependencies.clone()).collect();
     for index in 0..model.workloads.len() {
         let entry = traffic::entry(model, &model.workloads[index], &routes);
@@ -95,7 +95,7 @@ pub fn assign(model: &mut Model) {
         workload.main = main_container(workload);
         workload.role = role(workload);
         workload.is_back_end =
-            is_data_store(workload) || (workload.kind == Rolled::StatefulSet && needed.contains(&index));
+            is_data_store(workload) || (workload.kind == WorkloadKind::StatefulSet && needed.contains(&index));
     }
 }
 
@@ -110,8 +110,11 @@ fn role(workload: &Workload) -> Role {
     let elects_leader = workload.elects_leader();
     match singleton(workload, elects_leader) {
         Some(reason) => Role::Singleton(reason),
-        None if workload.kind == Rolled::StatefulSet && is_data_store(workload) => Role::ReplicatedStore,
-        None if workload.entry.is_none() && workload.permissions.watches && workload.kind != Rolled::DaemonSet => {
+        None if workload.kind == WorkloadKind::StatefulSet && is_data_store(workload) => Role::ReplicatedStore,
+        None if workload.entry.is_none()
+            && workload.permissions.watches
+            && workload.kind != WorkloadKind::DaemonSet =>
+        {
             Role::Controller { elects_leader }
         }
         None if workload.entry.is_none() => Role::Worker,
@@ -124,14 +127,17 @@ fn singleton(workload: &Workload, elects_leader: bool) -> Option<Singleton> {
         return is_singleton.then_some(Singleton::Stated);
     }
     let may_grow = workload.autoscaler.as_ref().is_some_and(|autoscaler| autoscaler.max > 1);
-    if workload.replicas > 1 || may_grow || workload.kind == Rolled::DaemonSet {
+    if workload.replicas > 1 || may_grow || workload.kind == WorkloadKind::DaemonSet {
         return None;
     }
     let never_overlaps = workload.limits().is_none_or(|limits| limits.max_surge == 0);
     let is_controller = workload.entry.is_none() && workload.permissions.watches;
     [
         (is_controller && workload.permissions.writes && !elects_leader, Singleton::Unelected),
-        (is_data_store(workload) || (workload.kind == Rolled::StatefulSet && !is_controller), Singleton::DataStore),
+        (
+            is_data_store(workload) || (workload.kind == WorkloadKind::StatefulSet && !is_controller),
+            Singleton::DataStore,
+        ),
         (workload.claims().next().is_some() || workload.has_inline_disk(), Singleton::Disk),
         (never_overlaps, Singleton::NoOverlap),
         (workload.entry.is_some() && has_local_state(workload), Singleton::LocalState),
@@ -142,7 +148,7 @@ fn singleton(workload: &Workload, elects_leader: bool) -> Option<Singleton> {
 
 fn is_data_store(workload: &Workload) -> bool {
     let image = repository_name(&workload.container().image);
-    let is_tool = DATA_TOOLS.iter().any(|ending| image.ends_with(ending));
+    let is_tool = DATA_TOOLS.iter().any(|suffix| image.ends_with(suffix));
     // `postgres`, `postgresql`, `mongodb` and `mysql57`, but not `consulting`.
     let names_a_store = |word: &str| {
         let word = word.trim_end_matches(|c: char| c.is_ascii_digit());

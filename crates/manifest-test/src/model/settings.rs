@@ -5,7 +5,7 @@ use std::collections::{BTreeSet, HashMap};
 
 use serde_json::Value;
 use squall_api::core::v1::Probe;
-use squall_lab::scenario::Rolled;
+use squall_lab::scenario::WorkloadKind;
 
 use super::{Model, Object, Workload};
 
@@ -82,10 +82,10 @@ pub fn read(model: &mut Model) {
     let hosts = Hosts::new(model);
     let configurations: HashMap<[&str; 2], Settings> =
         (model.objects_of("Secret").chain(model.objects_of("ConfigMap")))
-            .map(|object| ([&*object.namespace, &object.name], of_configuration(object, &hosts)))
+            .map(|object| ([&*object.namespace, &object.name], configuration_settings(object, &hosts)))
             .collect();
     let all: Vec<Settings> =
-        model.workloads.iter().map(|workload| of_workload(workload, &hosts, &configurations)).collect();
+        model.workloads.iter().map(|workload| workload_settings(workload, &hosts, &configurations)).collect();
     let direct: Vec<BTreeSet<usize>> = (all.iter().enumerate())
         .map(|(own, settings)| {
             let others = settings.services.iter().flat_map(|service| &model.services[*service].workloads);
@@ -93,7 +93,7 @@ pub fn read(model: &mut Model) {
         })
         .collect();
     let is_leaf: Vec<bool> = (model.workloads.iter().zip(&direct))
-        .map(|(workload, others)| others.is_empty() && workload.kind != Rolled::DaemonSet)
+        .map(|(workload, others)| others.is_empty() && workload.kind != WorkloadKind::DaemonSet)
         .collect();
     for ((workload, settings), others) in model.workloads.iter_mut().zip(all).zip(direct) {
         workload.settings = settings;
@@ -106,7 +106,7 @@ fn assignment(name: &str, value: &str) -> String {
     format!("-{}={value}", name.replace(['_', '.'], "-"))
 }
 
-fn of_configuration(object: &Object, hosts: &Hosts<'_>) -> Settings {
+fn configuration_settings(object: &Object, hosts: &Hosts<'_>) -> Settings {
     let mut settings = Settings::default();
     let fields = ["data", "stringData"].into_iter().filter_map(|field| object.json.get(field)?.as_object());
     for (key, value) in fields.flatten() {
@@ -115,7 +115,11 @@ fn of_configuration(object: &Object, hosts: &Hosts<'_>) -> Settings {
     settings
 }
 
-fn of_workload(workload: &Workload, hosts: &Hosts<'_>, configurations: &HashMap<[&str; 2], Settings>) -> Settings {
+fn workload_settings(
+    workload: &Workload,
+    hosts: &Hosts<'_>,
+    configurations: &HashMap<[&str; 2], Settings>,
+) -> Settings {
     let namespace = workload.object.namespace.as_str();
     let mut settings = Settings::default();
     for container in workload.pod().containers.iter().chain(&workload.pod().init_containers) {

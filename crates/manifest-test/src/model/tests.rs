@@ -21,7 +21,7 @@ fn problems(text: &str) -> Vec<String> {
 }
 
 #[test]
-fn the_role_says_who_has_users_and_who_may_have_a_second_pod() {
+fn role_and_users_are_inferred() {
     let (writes, elects, reads) =
         (rbac("pods", "watch, update"), rbac("pods, leases", "watch, update"), rbac("pods", "watch"));
     let recreate = ["replicas: 3", "replicas: 1\n  strategy: {type: Recreate}"];
@@ -79,7 +79,7 @@ fn the_role_says_who_has_users_and_who_may_have_a_second_pod() {
 }
 
 #[test]
-fn users_come_through_the_port_that_an_ingress_names() {
+fn entry_is_the_port_that_an_ingress_names() {
     let ingress = "{apiVersion: networking.k8s.io/v1, kind: Ingress, metadata: {name: a}, spec: {rules: [{host: '*.example.com', \
                    http: {paths: [{path: /cart, pathType: Prefix, backend: {service: {name: web, port: {name: shop}}}}]}}]}}";
     let ports = ["{port: 80, targetPort: 8080}", "{name: admin, port: 81}, {name: shop, port: 80, targetPort: 8080}"];
@@ -91,7 +91,7 @@ fn users_come_through_the_port_that_an_ingress_names() {
 }
 
 #[test]
-fn a_workload_depends_on_the_services_that_its_settings_name() {
+fn workload_depends_on_services_named_in_its_settings() {
     let settings =
         "{apiVersion: v1, kind: ConfigMap, metadata: {name: settings}, data: {url: 'db-0.db.default.svc:5432'}}";
     for (container, expected) in [
@@ -110,7 +110,7 @@ fn a_workload_depends_on_the_services_that_its_settings_name() {
 }
 
 #[test]
-fn a_problem_has_its_line_and_the_other_objects_are_kept() {
+fn problem_has_a_line_and_other_objects_are_kept() {
     assert_eq!(problems(&edited(&[["replicas: 3", "replica: 3"]])), ["Rejected k8s.yaml:5"]);
     assert_eq!(problems(&edited(&[["containerPort: 8080", "containerPort: http"]])), ["Rejected k8s.yaml:15"]);
     assert_eq!(problems(&edited(&[["policy/v1", "policy/v1beta1"]])), ["Rejected k8s.yaml:26"]);
@@ -127,7 +127,7 @@ fn a_problem_has_its_line_and_the_other_objects_are_kept() {
 }
 
 #[test]
-fn a_dump_of_a_cluster_is_tested_without_what_controllers_made() {
+fn cluster_dump_is_tested_without_generated_objects() {
     let metadata =
         ["metadata: {name: web}", "status: {replicas: 2}\nmetadata: {name: web, uid: a, resourceVersion: '7'}"];
     let pod = "{apiVersion: v1, kind: Pod, metadata: {name: web-1, labels: {app: web}, \

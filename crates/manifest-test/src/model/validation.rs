@@ -127,7 +127,7 @@ fn report_duplicates(model: &mut Model) {
         if is_helm_hook(earlier) || is_helm_hook(document) {
             continue;
         }
-        let (kind, how) = match earlier.json == document.json {
+        let (kind, comparison) = match earlier.json == document.json {
             true => (ProblemKind::Repetition, "identically"),
             false => (ProblemKind::Conflict, "differently, and only this later definition is tested"),
         };
@@ -135,7 +135,7 @@ fn report_duplicates(model: &mut Model) {
             kind,
             object: document.title(),
             location: document.location(""),
-            message: format!("duplicate definition: {} defines it {how}", earlier.location("")),
+            message: format!("duplicate definition: {} defines it {comparison}", earlier.location("")),
         });
     }
 }
@@ -221,8 +221,8 @@ fn undecodable_field(kind: Kind, json: &Value) -> String {
         let fails = |(name, child): &(String, &Value)| {
             let wrap = |inner, name: &str, is_item| if is_item { json!([inner]) } else { json!({name: inner}) };
             let start = wrap((*child).clone(), name, is_item);
-            let alone = path.iter().rev().fold(start, |inner, (name, is_item)| wrap(inner, name, *is_item));
-            decode::from_json(kind, alone, FieldValidation::Ignore).is_err()
+            let isolated = path.iter().rev().fold(start, |inner, (name, is_item)| wrap(inner, name, *is_item));
+            decode::from_json(kind, isolated, FieldValidation::Ignore).is_err()
         };
         let Some((name, child)) = children.find(fails) else { break };
         path.push((name, is_item));

@@ -9,7 +9,7 @@ use squall_api::intstr::IntOrString;
 use squall_api::labels::Selector;
 use squall_api::limits::Limits;
 use squall_api::metav1::v1::LabelSelector;
-use squall_lab::scenario::Rolled;
+use squall_lab::scenario::WorkloadKind;
 
 use super::permissions::Permissions;
 use super::settings::Settings;
@@ -27,7 +27,7 @@ const UNREACHABLE_TAINT: &str = "node.kubernetes.io/unreachable";
 /// The host directories that pods mount for sockets, devices and logs rather than for data.
 const NODE_SYSTEM_PATHS: [&str; 8] = ["/dev", "/etc", "/proc", "/run", "/sys", "/usr", "/var/log", "/var/run"];
 /// The maximum length of a title. Titles become parts of file names.
-const MAX_TITLE: usize = 100;
+const MAX_TITLE_LEN: usize = 100;
 
 /// A workload that is tested.
 #[derive(Debug, Clone)]
@@ -35,7 +35,7 @@ pub struct Workload {
     /// The name in reports, unique within the target: `web`, or `web-shop-3` if several workloads share the name.
     pub title: String,
     /// The kind of workload.
-    pub kind: Rolled,
+    pub kind: WorkloadKind,
     /// The object, with Kubernetes' defaults.
     pub object: Object,
     /// The minimum number of pods: `spec.replicas`, or the minimum of the autoscaler.
@@ -123,9 +123,9 @@ pub fn collect(model: &mut Model, context: &Context) {
         let object = &model.objects[index];
         let document = object.document;
         let kind = match object.kind_name() {
-            "Deployment" => Rolled::Deployment,
-            "StatefulSet" => Rolled::StatefulSet,
-            "DaemonSet" => Rolled::DaemonSet,
+            "Deployment" => WorkloadKind::Deployment,
+            "StatefulSet" => WorkloadKind::StatefulSet,
+            "DaemonSet" => WorkloadKind::DaemonSet,
             "CronJob" | "Job" | "Pod" | "ReplicaSet" | "ReplicationController" => {
                 model.skip(document, "it has no rollouts, so it is only validated");
                 continue;
@@ -173,15 +173,15 @@ impl Model {
 }
 
 impl Workload {
-    fn new(model: &Model, object: &Object, kind: Rolled, context: &Context) -> Result<Self, String> {
+    fn new(model: &Model, object: &Object, kind: WorkloadKind, context: &Context) -> Result<Self, String> {
         let template: PodTemplateSpec = object.field("/spec/template");
         let qualified = format!("{}/{}", object.namespace, object.name);
         let stated = context.facts.get(&qualified).or_else(|| context.facts.get(&object.name));
-        let facts = stated.cloned().unwrap_or_default().or(Facts::of_annotations(&template.metadata.annotations)?);
+        let facts = stated.cloned().unwrap_or_default().or(Facts::from_annotations(&template.metadata.annotations)?);
         let declared = model.document(object.document).json.pointer("/spec/replicas").filter(|value| !value.is_null());
         let replicas = object.field::<Option<i32>>("/spec/replicas").unwrap_or(1);
         Ok(Self {
-            title: object.name.chars().take(MAX_TITLE).collect::<String>().trim_end_matches(['-', '.']).to_owned(),
+            title: object.name.chars().take(MAX_TITLE_LEN).collect::<String>().trim_end_matches(['-', '.']).to_owned(),
             kind,
             object: object.clone(),
             replicas,
@@ -243,7 +243,7 @@ impl Workload {
     /// Returns the real program of the main container.
     #[must_use]
     pub fn program(&self) -> Option<Program> {
-        self.facts.process.clone().or_else(|| Program::of_image(&self.container().image))
+        self.facts.process.clone().or_else(|| Program::from_image(&self.container().image))
     }
 
     /// Whether the pods elect a leader, according to the settings or, failing that, the permissions.
@@ -330,12 +330,12 @@ impl Workload {
         let anti_affinity = pod.affinity.as_ref().and_then(|affinity| affinity.pod_anti_affinity.as_ref());
         let required =
             anti_affinity.into_iter().flat_map(|anti| &anti.required_during_scheduling_ignored_during_execution);
-        let own: Vec<_> = required.filter(|term| self.is_selected_by(term.label_selector.as_ref())).collect();
-        if own.iter().any(|term| is_zone_label(&term.topology_key)) {
+        let self_terms: Vec<_> = required.filter(|term| self.is_selected_by(term.label_selector.as_ref())).collect();
+        if self_terms.iter().any(|term| is_zone_label(&term.topology_key)) {
             return Some(Exclusion::Zone);
         }
         let mut ports = self.running_containers().flat_map(|container| &container.ports);
-        (!own.is_empty() || ports.any(|port| port.host_port != 0 || pod.host_network)).then_some(Exclusion::Node)
+        (!self_terms.is_empty() || ports.any(|port| port.host_port != 0 || pod.host_network)).then_some(Exclusion::Node)
     }
 
     /// Returns the index of the toleration that keeps the pods on a dead node, and its duration in seconds (`None`
@@ -359,16 +359,16 @@ pub fn is_zone_label(key: &str) -> bool {
 }
 
 impl Strategy {
-    fn of(object: &Object, kind: Rolled) -> Self {
+    fn of(object: &Object, kind: WorkloadKind) -> Self {
         let partition: i32 = object.field("/spec/updateStrategy/rollingUpdate/partition");
         match kind {
-            Rolled::Deployment if text(&object.json, "/spec/strategy/type") == "Recreate" => Self::Recreate,
-            Rolled::Deployment => Self::Rolling {
+            WorkloadKind::Deployment if text(&object.json, "/spec/strategy/type") == "Recreate" => Self::Recreate,
+            WorkloadKind::Deployment => Self::Rolling {
                 max_surge: object.field("/spec/strategy/rollingUpdate/maxSurge"),
                 max_unavailable: object.field("/spec/strategy/rollingUpdate/maxUnavailable"),
             },
             _ if partition > 0 || text(&object.json, "/spec/updateStrategy/type") == "OnDelete" => Self::Manual,
-            Rolled::StatefulSet | Rolled::DaemonSet => Self::InPlace,
+            WorkloadKind::StatefulSet | WorkloadKind::DaemonSet => Self::InPlace,
         }
     }
 }

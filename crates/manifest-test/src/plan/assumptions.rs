@@ -16,10 +16,10 @@ pub fn assumptions(model: &Model) -> Vec<String> {
         let with = if keys.is_empty() { String::new() } else { format!(", with {}", keys.join(", ")) };
         format!("{} {} exists{with}", reference.kind, reference.name)
     });
-    let of_workloads = model.workloads.iter().flat_map(|workload| {
+    let per_workload = model.workloads.iter().flat_map(|workload| {
         workload_assumptions(workload).into_iter().map(|assumption| format!("{}: {assumption}", workload.title))
     });
-    model.target.assumptions.iter().cloned().chain(missing).chain(of_workloads).collect()
+    model.target.assumptions.iter().cloned().chain(missing).chain(per_workload).collect()
 }
 
 fn workload_assumptions(workload: &Workload) -> Vec<String> {
@@ -43,7 +43,8 @@ fn workload_assumptions(workload: &Workload) -> Vec<String> {
         (limits.any(|resource| resource.contains('/')), "its extended resources"),
         (!pod.readiness_gates.is_empty() || !pod.scheduling_gates.is_empty(), "controllers for its gates"),
     ];
-    let needs: Vec<&str> = needs.into_iter().filter_map(|(applies, what)| applies.then_some(what)).collect();
+    let needs: Vec<&str> =
+        needs.into_iter().filter_map(|(applies, description)| applies.then_some(description)).collect();
     if !needs.is_empty() {
         assumptions.push(format!("the cluster provides {}", needs.join(" and ")));
     }

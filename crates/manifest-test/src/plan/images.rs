@@ -35,18 +35,18 @@ pub fn name(workload: &Workload, tag: &str) -> String {
 }
 
 /// Returns the image that a check rolls out. The tag `not-found` is never in the catalog.
-pub fn of_check(workload: &Workload, check: Check) -> String {
+pub fn for_check(workload: &Workload, check: Check) -> String {
     name(workload, if check == Check::NoImage { "not-found" } else { check.name() })
 }
 
 /// Returns the entries of the image catalog.
-pub fn catalogue(model: &Model, batch: &Batch, checks: &[Check]) -> Vec<Map<String, Value>> {
+pub fn catalog(model: &Model, batch: &Batch, checks: &[Check]) -> Vec<Map<String, Value>> {
     let mut entries = vec![json!({"name": SIDECAR}), json!({"name": TASK, "nature": "shell"})];
     // These programs have passed the policy, which may allow more than the runtime would for an image without an entry.
     let named: BTreeSet<&str> =
         model.objects.iter().filter(|_| !model.programs.is_empty()).flat_map(|object| images(&object.json)).collect();
     entries.extend(
-        named.into_iter().filter_map(|image| Some(json!({"name": image, "process": Program::of_image(image)?}))),
+        named.into_iter().filter_map(|image| Some(json!({"name": image, "process": Program::from_image(image)?}))),
     );
     for workload in batch.workloads(model) {
         entries.push(entry(workload, None));

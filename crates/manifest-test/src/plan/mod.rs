@@ -21,7 +21,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 use std::time::Duration;
 
-use squall_lab::scenario::{Arm, Images, Scenario, Shape};
+use squall_lab::scenario::{Arm, ClusterConfig, Images, Scenario};
 
 pub use assumptions::assumptions;
 pub use pods::{WORKLOAD_ANNOTATION, has_impossible_request};
@@ -36,7 +36,7 @@ pub const ZONES: [&str; 4] = ["zone-a", "zone-a", "zone-b", "zone-c"];
 /// The number of workloads on one cluster, apart from their dependencies.
 const BATCH_SIZE: usize = 12;
 /// The timeout of a whole scenario. Each step has its own timeout, so this is only a safety net.
-const SCENARIO_LIMIT: Duration = Duration::from_secs(60 * 60);
+const SCENARIO_TIMEOUT: Duration = Duration::from_secs(60 * 60);
 /// How long the cluster may take to recover after the last check.
 const SETTLE_TIME: Duration = Duration::from_secs(20);
 
@@ -145,8 +145,8 @@ impl Plan {
         let namespace_arms = arms.len();
         let mut workloads = Vec::new();
         for index in &batch.deployed {
-            let (arm, marks) = script.workload_arm(*index, arms.len());
-            workloads.extend(batch.observed.contains(index).then_some(marks));
+            let (arm, workload_arm) = script.workload_arm(*index, arms.len());
+            workloads.extend(batch.observed.contains(index).then_some(workload_arm));
             arms.push(arm);
         }
         let describe = |text: fn(Check) -> &'static str| checks.iter().copied().map(text).collect::<Vec<_>>();
@@ -154,20 +154,20 @@ impl Plan {
             name: describe(Check::name).join("-"),
             title: describe(Check::title).join("; "),
             explain: describe(Check::description).join(" "),
-            cluster: Shape {
+            cluster: ClusterConfig {
                 links: false,
                 nodes: ZONES.len() + usize::from(variant == Variant::TaintedNode),
                 late_services: true,
                 retry_backends: variant == Variant::Retries,
-                ..Shape::default()
+                ..ClusterConfig::default()
             },
-            limit: SCENARIO_LIMIT,
+            limit: SCENARIO_TIMEOUT,
             settle: SETTLE_TIME,
             mutant: None,
             arms,
             faults_may_miss: false,
-            images: Some(Images::Inline(images::catalogue(model, batch, checks))),
-            folder: PathBuf::new(),
+            images: Some(Images::Inline(images::catalog(model, batch, checks))),
+            dir: PathBuf::new(),
         };
         Self { scenario, files: deployment.files, workloads, namespace_arms }
     }

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde_json::{Value, json};
 use squall_api::core::v1::Volume;
 use squall_api::manifest;
-use squall_lab::scenario::Rolled;
+use squall_lab::scenario::WorkloadKind;
 
 use super::references::{AUTOMATIC, Reference, References, claim_spec, collect_references, with_keys_if_empty};
 use super::size::{self, tested_replicas};
@@ -47,8 +47,8 @@ impl Deployment {
     pub fn new(model: &Model, batch: &Batch) -> Self {
         let workloads: Vec<Value> = batch.workloads(model).map(|workload| lab_workload(model, workload)).collect();
         let mut objects = supporting_objects(model, batch, &workloads);
-        let is_whole = !model.programs.is_empty();
-        let services: BTreeSet<usize> = match is_whole {
+        let deploys_all = !model.programs.is_empty();
+        let services: BTreeSet<usize> = match deploys_all {
             true => (0..model.services.len()).collect(),
             false => batch.workloads(model).flat_map(|workload| workload.services.iter().copied()).collect(),
         };
@@ -116,13 +116,13 @@ fn supporting_objects(model: &Model, batch: &Batch, workloads: &[Value]) -> Vec<
     let mut objects = Vec::new();
     for object in &model.objects {
         let kind = object.kind_name();
-        let is_near = object.namespace.is_empty() || namespaces.contains(object.namespace.as_str());
+        let is_in_scope = object.namespace.is_empty() || namespaces.contains(object.namespace.as_str());
         if CONFIGURATION_KINDS.contains(&kind) {
             let keys = references.remove(&Reference::to(object));
-            if keys.is_some() || (is_near && is_only_batch) {
+            if keys.is_some() || (is_in_scope && is_only_batch) {
                 objects.push(with_keys_if_empty(&object.json, &keys.unwrap_or_default()));
             }
-        } else if (ADMISSION_KINDS.contains(&kind) && is_near)
+        } else if (ADMISSION_KINDS.contains(&kind) && is_in_scope)
             || (has_programs && (PROGRAM_KINDS.contains(&kind) || is_without_selector(object)))
         {
             objects.push(object.json.clone());
@@ -178,7 +178,7 @@ fn lab_workload(model: &Model, workload: &Workload) -> Value {
     spec["template"] = json!(template);
     spec["minReadySeconds"] = timing::shortened(workload, workload.min_ready_seconds).into();
     let tested = tested_replicas(workload);
-    if workload.kind != Rolled::DaemonSet {
+    if workload.kind != WorkloadKind::DaemonSet {
         spec["replicas"] = tested.into();
     }
     if let Some(limits) = workload.limits().filter(|_| tested != workload.replicas) {

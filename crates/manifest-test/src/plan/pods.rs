@@ -33,7 +33,7 @@ pub fn template(model: &Model, workload: &Workload) -> PodTemplateSpec {
     template.metadata.annotations.insert(WORKLOAD_ANNOTATION.to_owned(), workload.title.clone());
     let pod = &mut template.spec;
     pod.containers.swap(0, workload.main);
-    place(pod, workload);
+    relax_scheduling(pod, workload);
     provide_volumes(pod, workload);
     let keeps_resources = model.quota_namespaces.contains(&workload.object.namespace)
         || model.objects_of("LimitRange").any(|range| range.namespace == workload.object.namespace)
@@ -48,13 +48,13 @@ pub fn template(model: &Model, workload: &Workload) -> PodTemplateSpec {
         if is_main && workload.program().is_some() {
             container.image = images::name(workload, images::CURRENT);
             add_ports(container, &service_ports(model, workload));
-        } else if Program::of_image(&container.image).is_none() {
+        } else if Program::from_image(&container.image).is_none() {
             let runs_once = index >= ordinary && container.restart_policy.is_none();
             if !runs_once {
                 if is_main {
                     add_ports(container, &service_ports(model, workload));
                 }
-                listen(container, workload, index);
+                declare_probed_ports(container, workload, index);
                 simulate_probes(container, model, workload);
             }
             let image = if is_main { images::name(workload, images::CURRENT) } else { images::SIDECAR.to_owned() };
@@ -82,7 +82,7 @@ pub fn has_impossible_request(workload: &Workload) -> bool {
 
 /// Makes the pod schedulable on the test nodes. The test nodes stand in for whichever nodes the pod requires; only a
 /// restriction to one node or one zone is kept.
-fn place(pod: &mut PodSpec, workload: &Workload) {
+fn relax_scheduling(pod: &mut PodSpec, workload: &Workload) {
     pod.node_selector = match workload.pin() {
         Some(Pin::Node) => [(HOSTNAME_LABEL.to_owned(), node_name(0))].into(),
         Some(Pin::Zone) => [(ZONE_LABEL.to_owned(), ZONES[0].to_owned())].into(),
@@ -171,7 +171,7 @@ fn add_ports(container: &mut Container, numbers: &BTreeSet<i32>) {
 }
 
 /// Declares the ports that a container is probed on, since a simulated server listens on its declared ports.
-fn listen(container: &mut Container, workload: &Workload, index: usize) {
+fn declare_probed_ports(container: &mut Container, workload: &Workload, index: usize) {
     let is_tcp = |port: &&ContainerPort| port.protocol == "TCP";
     let declared: BTreeSet<i32> = container.ports.iter().filter(is_tcp).map(|port| port.container_port).collect();
     let is_own = |number: &i32| workload.owner_of_port(*number).is_some_and(|owner| owner.name == container.name);

@@ -1,6 +1,6 @@
 //! Shrinks workloads to what the test cluster can run, and keeps the meaning of the numbers that depend on their size.
 
-use squall_lab::scenario::Rolled;
+use squall_lab::scenario::WorkloadKind;
 
 use super::ZONES;
 use crate::model::{Exclusion, Workload};
@@ -14,8 +14,8 @@ pub const ADDED_REPLICAS: i32 = 2;
 #[must_use]
 pub fn tested_replicas(workload: &Workload) -> i32 {
     match workload.kind {
-        Rolled::DaemonSet => i32::try_from(ZONES.len()).unwrap_or(MAX_REPLICAS),
-        Rolled::Deployment | Rolled::StatefulSet => workload.replicas.min(capacity(workload)),
+        WorkloadKind::DaemonSet => i32::try_from(ZONES.len()).unwrap_or(MAX_REPLICAS),
+        WorkloadKind::Deployment | WorkloadKind::StatefulSet => workload.replicas.min(capacity(workload)),
     }
 }
 
@@ -43,7 +43,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn scaling_keeps_none_some_and_all_apart() {
+    fn scale_preserves_none_some_and_all() {
         let scaled = [0, 1, 250, 499, 500, i32::MAX].map(|count| scale(count, 500, 8));
         assert_eq!(scaled, [0, 1, 4, 7, 8, 8]);
     }

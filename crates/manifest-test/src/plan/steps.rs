@@ -9,8 +9,8 @@ use std::time::Duration;
 use serde_json::json;
 use squall_lab::faults::{Fault, Kill, Victim};
 use squall_lab::scenario::{
-    ALL_NODES, Apply, Arm, Await, Condition, Count, Ctl, Drain, Exit, FaultStep, Healing, Load, Meet, Moment, Objects,
-    Port, Rolled, Rollout, StartLoad, Step,
+    ALL_NODES, Apply, Arm, Await, Barrier, Condition, Count, Ctl, Drain, Exit, FaultStep, Healing, Load, Objects, Port,
+    Rollout, StartLoad, Step, Trigger, WorkloadKind,
 };
 
 use super::objects::{CLUSTER_FILE, Deployment, WEBHOOKS_FILE, namespace_file, workload_file};
@@ -48,12 +48,16 @@ impl Script<'_> {
         let arms = namespaces.map(|(index, namespace)| {
             let is_first = index == 0;
             let mut steps = if is_first { self.prepare_cluster() } else { Vec::new() };
-            steps.extend([meet("the cluster is prepared"), apply(&namespace_file(namespace)), meet("all is deployed")]);
+            steps.extend([
+                barrier("the cluster is prepared"),
+                apply(&namespace_file(namespace)),
+                barrier("all is deployed"),
+            ]);
             for check in self.checks {
-                steps.push(meet(check.name()));
+                steps.push(barrier(check.name()));
                 steps.extend(self.in_namespace(*check, namespace));
                 steps.extend(self.in_cluster(*check).into_iter().filter(|_| is_first));
-                steps.push(meet_after(*check));
+                steps.push(barrier_after(*check));
                 match check {
                     Check::Webhook if is_first => {
                         steps.push(ctl(&["delete", "--ignore-not-found", "-f", WEBHOOKS_FILE]));
@@ -113,7 +117,7 @@ impl Script<'_> {
                     "spec": {"hard": {"pods": pods.to_string()}},
                 });
                 let objects = Objects::One(quota.as_object().cloned().unwrap_or_default());
-                vec![Step::Apply(Apply { objects }), meet_ready(check)]
+                vec![Step::Apply(Apply { objects }), barrier_in_effect(check)]
             }
             _ => Vec::new(),
         }
@@ -134,7 +138,7 @@ impl Script<'_> {
                 kill("zone-node-1", Victim::Node(1), 0, 65),
                 pause(75),
             ],
-            Check::Webhook => vec![apply(WEBHOOKS_FILE), meet_ready(check)],
+            Check::Webhook => vec![apply(WEBHOOKS_FILE), barrier_in_effect(check)],
             _ => Vec::new(),
         }
     }
@@ -145,33 +149,34 @@ impl Script<'_> {
         let timeout = timing::rollout_timeout(workload);
         let started =
             Await { condition: rolled_out(workload, None), within: timeout, optional: false, fail_fast: true };
-        let mut steps = vec![meet("all is deployed"), Step::Await(started)];
+        let mut steps = vec![barrier("all is deployed"), Step::Await(started)];
         steps.extend(self.load(workload));
-        let mut marks = WorkloadArm { workload: index, arm: position, windows: Vec::new(), setup_steps: steps.len() };
+        let mut workload_arm =
+            WorkloadArm { workload: index, arm: position, windows: Vec::new(), setup_steps: steps.len() };
         let is_dependency = self.batch.workloads(self.model).any(|other| other.dependencies.contains(&index));
         for check in self.checks.iter().copied() {
             let applies = check.applies(self.model, workload);
             let start = steps.len();
-            steps.push(meet(check.name()));
+            steps.push(barrier(check.name()));
             if applies {
-                steps.extend(of_workload(check, workload));
+                steps.extend(workload_steps(check, workload));
             } else if check == Check::BackEnd && is_dependency {
                 steps.extend([
                     scale(workload, 0),
-                    meet_ready(check),
+                    barrier_in_effect(check),
                     pause(60),
                     scale(workload, tested_replicas(workload)),
                 ]);
             }
-            steps.push(meet_after(check));
+            steps.push(barrier_after(check));
             steps.push(wait(rolled_out(workload, None), timeout));
             // Let the last old pods terminate before the next check starts.
-            steps.push(Step::rest(
+            steps.push(Step::sleep(
                 timing::hook_time(workload.container()).map_or(Duration::ZERO, timing::lab_time) + lab_seconds(3),
             ));
-            marks.windows.extend(applies.then_some(Window { check, start, end: steps.len() - 1 }));
+            workload_arm.windows.extend(applies.then_some(Window { check, start, end: steps.len() - 1 }));
         }
-        (arm(workload.title.clone(), &workload.object.namespace, steps), marks)
+        (arm(workload.title.clone(), &workload.object.namespace, steps), workload_arm)
     }
 
     fn load(&self, workload: &Workload) -> Option<Step> {
@@ -190,10 +195,10 @@ impl Script<'_> {
 }
 
 /// Returns the steps of a check for a workload that it applies to.
-fn of_workload(check: Check, workload: &Workload) -> Vec<Step> {
+fn workload_steps(check: Check, workload: &Workload) -> Vec<Step> {
     let kind = workload.object.kind.info().singular;
     let name = workload.object.name.as_str();
-    let image = images::of_check(workload, check);
+    let image = images::for_check(workload, check);
     let replicas = tested_replicas(workload);
     let timeout = timing::rollout_timeout(workload);
     let roll = ctl(&["set", "image", kind, name, &format!("{}={image}", workload.container().name)]);
@@ -232,8 +237,10 @@ fn of_workload(check: Check, workload: &Workload) -> Vec<Step> {
             ]
         }
         Check::NodeLost => vec![pause(70), wait(rolled_out(workload, None), lab_seconds(60))],
-        Check::BackEnd => vec![meet_ready(check), pause(60)],
-        Check::Webhook | Check::Quota => vec![meet_ready(check), tolerant(roll), wait(first_pod, first_pod_timeout)],
+        Check::BackEnd => vec![barrier_in_effect(check), pause(60)],
+        Check::Webhook | Check::Quota => {
+            vec![barrier_in_effect(check), allow_failure(roll), wait(first_pod, first_pod_timeout)]
+        }
         Check::Autoscaler => {
             let declared = workload.declared_replicas.unwrap_or(0).min(size::capacity(workload));
             let added = if workload.exclusion().is_some() { 1 } else { ADDED_REPLICAS };
@@ -248,7 +255,7 @@ fn of_workload(check: Check, workload: &Workload) -> Vec<Step> {
         }
         Check::Drain | Check::Zone => Vec::new(),
     };
-    if workload.kind == Rolled::StatefulSet && matches!(check, Check::NeverReady | Check::SlowStart) {
+    if workload.kind == WorkloadKind::StatefulSet && matches!(check, Check::NeverReady | Check::SlowStart) {
         // A StatefulSet waits for its broken pod even after an undo, until an operator deletes the pod.
         let first: i32 = workload.object.json["spec"]["ordinals"]["start"]
             .as_i64()
@@ -270,7 +277,12 @@ fn drains(within: Duration) -> Vec<Step> {
         Step::Drain(Drain { node: node.to_owned(), within, name: node.to_owned(), optional: true })
     };
     let each = (0..ZONES.len()).map(node_name).flat_map(|node| {
-        [drain(&node, within), meet(&format!("{node} is drained")), Step::heal(&node), meet(&format!("{node} is back"))]
+        [
+            drain(&node, within),
+            barrier(&format!("{node} is drained")),
+            Step::heal(&node),
+            barrier(&format!("{node} is back")),
+        ]
     });
     each.chain([drain(ALL_NODES, lab_seconds(20))]).collect()
 }
@@ -294,16 +306,12 @@ fn arm(name: String, namespace: &str, steps: Vec<Step>) -> Arm {
     }
 }
 
-fn ctl(words: &[&str]) -> Step {
-    Step::Ctl(Ctl {
-        words: words.iter().map(|word| (*word).to_owned()).collect(),
-        background: None,
-        exit: Exit::Success,
-    })
+fn ctl(args: &[&str]) -> Step {
+    Step::Ctl(Ctl { args: args.iter().map(|word| (*word).to_owned()).collect(), background: None, exit: Exit::Success })
 }
 
 /// Lets the arm continue if a command fails.
-fn tolerant(step: Step) -> Step {
+fn allow_failure(step: Step) -> Step {
     match step {
         Step::Ctl(command) => Step::Ctl(Ctl { exit: Exit::Any, ..command }),
         other => other,
@@ -312,28 +320,28 @@ fn tolerant(step: Step) -> Step {
 
 /// Applies a file server-side, because the annotation of client-side apply limits the size of an object.
 fn apply(file: &str) -> Step {
-    tolerant(ctl(&["apply", "--server-side", "--force-conflicts", "-f", file]))
+    allow_failure(ctl(&["apply", "--server-side", "--force-conflicts", "-f", file]))
 }
 
 fn scale(workload: &Workload, replicas: i32) -> Step {
     ctl(&["scale", workload.object.kind.info().singular, &workload.object.name, &format!("--replicas={replicas}")])
 }
 
-fn meet(name: &str) -> Step {
-    Step::Meet(Meet { name: name.to_owned() })
+fn barrier(name: &str) -> Step {
+    Step::Barrier(Barrier { name: name.to_owned() })
 }
 
-fn meet_ready(check: Check) -> Step {
-    meet(&format!("{check} is in effect"))
+fn barrier_in_effect(check: Check) -> Step {
+    barrier(&format!("{check} is in effect"))
 }
 
-fn meet_after(check: Check) -> Step {
-    meet(&format!("{check} is over"))
+fn barrier_after(check: Check) -> Step {
+    barrier(&format!("{check} is over"))
 }
 
 /// Sleeps for the equivalent of `seconds` on a real cluster.
 fn pause(seconds: u64) -> Step {
-    Step::rest(lab_seconds(seconds))
+    Step::sleep(lab_seconds(seconds))
 }
 
 fn wait(condition: Condition, within: Duration) -> Step {
@@ -349,7 +357,7 @@ fn kill(name: &str, victim: Victim, delay_seconds: u64, outage_seconds: u64) -> 
     Step::Fault(Box::new(FaultStep {
         name: name.to_owned(),
         fault: Fault::Kill(Kill::of(victim)),
-        moment: if delay_seconds == 0 { Moment::Now } else { Moment::After(lab_seconds(delay_seconds)) },
+        trigger: if delay_seconds == 0 { Trigger::Now } else { Trigger::After(lab_seconds(delay_seconds)) },
         healing: Healing::After(lab_seconds(outage_seconds)),
     }))
 }

@@ -21,7 +21,7 @@ fn pod(edits: &[[&str; 2]]) -> Value {
 }
 
 #[test]
-fn every_check_makes_a_scenario_that_reads_back() {
+fn scenario_of_every_check_round_trips() {
     let model =
         model(&edited(&[["+", DATABASE], ["image: shop/web:1", "image: '${IMAGE}'\n        args: ['db:5432']"]]));
     let singles = Check::ALL.iter().map(std::slice::from_ref);
@@ -35,7 +35,7 @@ fn every_check_makes_a_scenario_that_reads_back() {
 }
 
 #[test]
-fn a_container_listens_wherever_services_and_probes_point() {
+fn container_listens_wherever_services_and_probes_point() {
     let pod = pod(&[
         ["ports: [{containerPort: 8080}]", "command: [/shared/server]"],
         ["targetPort: 8080", "targetPort: 3000"],
@@ -49,7 +49,7 @@ fn a_container_listens_wherever_services_and_probes_point() {
 }
 
 #[test]
-fn what_only_the_users_cluster_has_is_not_required() {
+fn cluster_specific_requirements_are_removed() {
     let needs = "nodeSelector: {kubernetes.io/arch: arm64}\n      readinessGates: [{conditionType: example.com/lb}]\n      \
                  runtimeClassName: gvisor\n      volumes: [{name: a, persistentVolumeClaim: {claimName: shared}}]\n      containers:";
     let gpu = "image: a\n        resources: {limits: {nvidia.com/gpu: 1, cpu: 64}}";
@@ -60,7 +60,7 @@ fn what_only_the_users_cluster_has_is_not_required() {
 }
 
 #[test]
-fn the_labs_own_numbers_break_no_limit_and_trip_no_probe() {
+fn assumed_values_violate_no_limit_range_and_trip_no_probe() {
     let range = "{apiVersion: v1, kind: LimitRange, metadata: {name: a}, spec: {limits: [{type: Container, min: {memory: 64Mi}}]}}";
     let memory =
         ["image: shop/web:1", "image: a\n        resources: {requests: {memory: 128Mi}, limits: {memory: 256Mi}}"];
@@ -70,7 +70,7 @@ fn the_labs_own_numbers_break_no_limit_and_trip_no_probe() {
 }
 
 #[test]
-fn objects_that_pods_refer_to_are_made_up_and_listed() {
+fn missing_references_are_stubbed_and_listed() {
     let edits = [[
         "image: shop/web:1",
         "image: a\n        env: [{name: A, valueFrom: {secretKeyRef: {name: login, key: password}}}]",
@@ -80,7 +80,7 @@ fn objects_that_pods_refer_to_are_made_up_and_listed() {
 }
 
 #[test]
-fn a_large_workload_shrinks_with_its_budget_and_its_strategy() {
+fn large_workload_shrinks_with_its_budget_and_strategy() {
     let large = ["replicas: 3", "replicas: 100000\n  strategy: {rollingUpdate: {maxSurge: 0, maxUnavailable: 100}}"];
     for (budget, allowed) in [("{minAvailable: 99999", 1), ("{minAvailable: 100000", 0)] {
         let objects = deployed(&[large, ["{maxUnavailable: 1, selector", &format!("{budget}, selector")]]);

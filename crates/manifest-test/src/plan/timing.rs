@@ -61,17 +61,17 @@ pub fn hook_time(container: &Container) -> Option<Duration> {
 
 /// Returns how long one pod takes from its creation until it is ready, on the test cluster.
 pub fn start_time(workload: &Workload) -> Duration {
-    let of_probe = |probe: &Probe, shorten: &dyn Fn(i32) -> i32| {
+    let probe_time = |probe: &Probe, shorten: &dyn Fn(i32) -> i32| {
         let periods = i64::from(shorten(probe.period_seconds)) * i64::from(probe.success_threshold.max(1));
         seconds(i64::from(shorten(probe.initial_delay_seconds)) + periods)
     };
-    let of_container = |container: &Container| {
-        let startup = container.startup_probe.as_deref().map(|probe| of_probe(probe, &|seconds| seconds));
+    let container_time = |container: &Container| {
+        let startup = container.startup_probe.as_deref().map(|probe| probe_time(probe, &|seconds| seconds));
         let readiness =
-            container.readiness_probe.as_deref().map(|probe| of_probe(probe, &|time| shortened(workload, time)));
+            container.readiness_probe.as_deref().map(|probe| probe_time(probe, &|time| shortened(workload, time)));
         startup.unwrap_or_default().saturating_add(readiness.unwrap_or_default())
     };
-    let probes = workload.running_containers().map(of_container).max().unwrap_or_default();
+    let probes = workload.running_containers().map(container_time).max().unwrap_or_default();
     lab_time(probes.saturating_add(workload.facts.starts_in.unwrap_or_default()).saturating_add(POD_OVERHEAD))
 }
 

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use squall_lab::scenario::Rolled;
+use squall_lab::scenario::WorkloadKind;
 
 use super::expressions::Expressions;
 use super::{
@@ -22,14 +22,17 @@ use crate::rule::Rule;
 use crate::target::{Document, Skipped, TargetKind};
 
 /// The kinds that change what users see on a real cluster, and have no effect on the test cluster.
-const WITHOUT_EFFECT: [&str; 3] = ["MutatingAdmissionPolicy", "NetworkPolicy", "ValidatingAdmissionPolicy"];
+const UNENFORCED_KINDS: [&str; 3] = ["MutatingAdmissionPolicy", "NetworkPolicy", "ValidatingAdmissionPolicy"];
 
 impl Report {
     /// Builds the report of a test. `skipped` lists the inputs that could not be loaded.
     #[must_use]
     pub fn new(outcome: &Outcome, skipped: &[Skipped], repository: &Repository) -> Self {
-        let mut report =
-            Self { seconds: outcome.took.as_secs_f64(), warnings: all_visible(&outcome.warnings), ..Self::default() };
+        let mut report = Self {
+            seconds: outcome.duration.as_secs_f64(),
+            warnings: all_visible(&outcome.warnings),
+            ..Self::default()
+        };
         let mut skipped: BTreeSet<SkippedReport> = skipped.iter().map(skipped_report).collect();
         let mut seen = BTreeSet::new();
         for target in &outcome.targets {
@@ -43,7 +46,7 @@ impl Report {
             skipped.extend(
                 model.skipped.iter().cloned().chain(unfinished(target)).map(|skipped| skipped_report(&skipped)),
             );
-            report.untested.extend(prefixed(without_effect(target)));
+            report.untested.extend(prefixed(untested_objects(target)));
             report.assumed.extend(prefixed(plan::assumptions(model)));
             report.programs.extend(all_visible(&model.programs));
             // A shared directory may be part of several targets.
@@ -67,7 +70,7 @@ impl Report {
         let app = entry.workload.clone().unwrap_or_default();
         if let Some(fix) = finding.fix() {
             let comparisons = &fix.verification.comparisons;
-            let expressions = Expressions::of_finding(&target.model, finding);
+            let expressions = Expressions::for_finding(&target.model, finding);
             self.fixes.push(FixSummary {
                 rule: finding.rule,
                 app,
@@ -103,7 +106,7 @@ impl Report {
         } else if finding.workload.is_none() && finding.severity == Severity::Error {
             let object = Some(&entry.object).filter(|object| !object.is_empty()).map(|object| format!("{object}: "));
             let lines = [object.unwrap_or_default() + &entry.message].into_iter().chain(entry.details.clone());
-            self.refused.push([format!("{}:{}", entry.file, entry.line), lines.collect::<Vec<_>>().join("\n")]);
+            self.rejected.push([format!("{}:{}", entry.file, entry.line), lines.collect::<Vec<_>>().join("\n")]);
         }
         self.findings.push(entry);
     }
@@ -168,7 +171,7 @@ fn unfinished(target: &TargetOutcome) -> Vec<Skipped> {
 }
 
 /// Describes the objects other than workloads that were not tested.
-fn without_effect(target: &TargetOutcome) -> Vec<String> {
+fn untested_objects(target: &TargetOutcome) -> Vec<String> {
     let model = &target.model;
     let reported: BTreeSet<&str> = target
         .findings
@@ -190,7 +193,7 @@ fn without_effect(target: &TargetOutcome) -> Vec<String> {
     let skipped: BTreeSet<&str> = model.skipped.iter().map(|skipped| skipped.what.as_str()).collect();
     let custom = model.custom.iter().map(|index| model.document(*index));
     let custom = custom.filter(|document| !skipped.contains(document.title().as_str())).map(Document::kind);
-    let policies = model.objects.iter().map(|object| object.kind_name()).filter(|kind| WITHOUT_EFFECT.contains(kind));
+    let policies = model.objects.iter().map(|object| object.kind_name()).filter(|kind| UNENFORCED_KINDS.contains(kind));
     let mut counts: BTreeMap<&str, usize> = BTreeMap::new();
     custom.chain(policies).for_each(|kind| *counts.entry(kind).or_default() += 1);
     let kinds: Vec<String> = counts.iter().map(|(kind, count)| format!("{count} {kind}")).collect();
@@ -226,8 +229,10 @@ fn workload_report(target: &TargetOutcome, index: usize) -> Option<WorkloadRepor
 
 fn describe_workload(model: &Model, workload: &Workload) -> String {
     let pods = match workload.kind {
-        Rolled::DaemonSet => "a pod on each node".to_owned(),
-        Rolled::Deployment | Rolled::StatefulSet => summary::count(workload.replicas.unsigned_abs() as usize, "pod"),
+        WorkloadKind::DaemonSet => "a pod on each node".to_owned(),
+        WorkloadKind::Deployment | WorkloadKind::StatefulSet => {
+            summary::count(workload.replicas.unsigned_abs() as usize, "pod")
+        }
     };
     match &workload.entry {
         Some(entry) => {
@@ -244,7 +249,7 @@ fn row(check: Check, observation: &Observation, is_bad: bool) -> Row {
         _ if check == Check::Autoscaler && observation.shrunk > 0 => {
             format!("{} were removed", summary::count(observation.shrunk, "pod"))
         }
-        _ if observation.eviction_refused => "a budget blocks the drain".to_owned(),
+        _ if observation.eviction_rejected => "a budget blocks the drain".to_owned(),
         (Some(obstacle), _) => format!("it does not finish: {}", obstacle.state),
         (None, Some(cause)) => describe_breaker(cause.breaker).to_owned(),
         (None, None) if observation.deadline_exceeded => "the rollout exceeds its progress deadline".to_owned(),
@@ -270,7 +275,7 @@ fn row(check: Check, observation: &Observation, is_bad: bool) -> Row {
 
 fn finding_report(model: &Model, finding: &Finding, repository: &Repository) -> FindingReport {
     let workload = finding.workload.map(|index| &model.workloads[index]);
-    let expressions = Expressions::of_finding(model, finding);
+    let expressions = Expressions::for_finding(model, finding);
     let yaml = |changes: &[Change]| {
         patch::yaml(&model.target, &changes.iter().map(|change| expressions.restore(change)).collect::<Vec<_>>())
     };
@@ -327,7 +332,7 @@ fn describe_verification(fix: &Fix) -> String {
     let comparisons = fix.verification.comparisons.iter().map(|comparison| {
         let (before, gone) = match fix.symptom {
             Symptom::Lost(_) | Symptom::AnyLost | Symptom::Shrunk => (comparison.before.to_string(), "0"),
-            Symptom::Stall | Symptom::EvictionRefused => ("stuck".to_owned(), "done"),
+            Symptom::Stall | Symptom::EvictionRejected => ("stuck".to_owned(), "done"),
             Symptom::DeadlineExceeded => ("failed".to_owned(), "done"),
             Symptom::Concentrated => ("together".to_owned(), "apart"),
             Symptom::Restarts => (summary::count(comparison.before, "restart"), "0"),

@@ -16,7 +16,7 @@ pub struct Expressions(BTreeMap<[String; 2], Value>);
 
 impl Expressions {
     /// Returns the expressions of the finding's workload, which is where the finding's changes copy their values from.
-    pub fn of_finding(model: &Model, finding: &Finding) -> Self {
+    pub fn for_finding(model: &Model, finding: &Finding) -> Self {
         finding
             .workload
             .map(|index| Self::of(model.document(model.workloads[index].object.document)))

@@ -25,7 +25,7 @@ fn fixed_documents(outcome: &TargetOutcome) -> Vec<Document> {
     }
     for finding in &outcome.findings {
         let Some(fix) = finding.fix().filter(|fix| fix.verification.is_verified()) else { continue };
-        let expressions = if is_chart { Expressions::default() } else { Expressions::of_finding(model, finding) };
+        let expressions = if is_chart { Expressions::default() } else { Expressions::for_finding(model, finding) };
         fix.changes.iter().for_each(|change| expressions.restore(change).apply(&mut documents));
     }
     documents

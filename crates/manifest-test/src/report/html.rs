@@ -13,16 +13,16 @@ pub fn html(report: &Report, timelines: &[(usize, String)]) -> String {
     let body = html! {
         h1 { (report.verdict.label()) ": " (report.sentence) }
         @for target in &report.targets {
-            @let own: Vec<&FindingReport> = report.findings.iter().filter(|finding| finding.target == target.name).collect();
+            @let findings: Vec<&FindingReport> = report.findings.iter().filter(|finding| finding.target == target.name).collect();
             h2 { (target.name) " (" (target.about) ")" }
-            @for finding in own.iter().filter(|finding| finding.severity != Severity::Note) {
+            @for finding in findings.iter().filter(|finding| finding.severity != Severity::Note) {
                 p.no[finding.fails()] { b { (finding.label()) } " " (finding.headline()) " " code { (finding.rule) } }
                 @if let Some(reason) = &finding.reason { p.meta { (reason) } }
                 @let lines = explanation(finding);
                 @if !lines.is_empty() { pre { (lines.join("\n")) } }
             }
-            @for workload in report.workloads.iter().filter(|workload| workload.target == target.name) { (of_workload(workload)) }
-            ul { @for note in notes(&own) { li { (note) } } }
+            @for workload in report.workloads.iter().filter(|workload| workload.target == target.name) { (workload_section(workload)) }
+            ul { @for note in notes(&findings) { li { (note) } } }
         }
         ul { @for (label, text) in footnotes(report) { li { b { (label) } " " (text) } } }
         @if !timelines.is_empty() { h1 { "The runs" } }
@@ -31,7 +31,7 @@ pub fn html(report: &Report, timelines: &[(usize, String)]) -> String {
     document(&format!("squall test: {}", report.sentence), &body)
 }
 
-fn of_workload(workload: &WorkloadReport) -> Markup {
+fn workload_section(workload: &WorkloadReport) -> Markup {
     html! {
         h3 { (workload.title) }
         p.meta { (workload.about) ", " code { (workload.at) } }

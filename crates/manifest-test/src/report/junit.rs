@@ -20,21 +20,21 @@ pub fn junit(report: &Report) -> String {
         let is_own = |finding: &&FindingReport| {
             finding.target == workload.target && finding.workload.as_ref() == Some(&workload.title)
         };
-        let own: Vec<&FindingReport> =
+        let workload_findings: Vec<&FindingReport> =
             report.findings.iter().filter(is_own).filter(|finding| finding.is_open()).collect();
         let class = class(&workload.target, &workload.title);
         for row in &workload.rows {
             let findings: Vec<&FindingReport> =
-                own.iter().copied().filter(|finding| finding.checks.contains(&row.check)).collect();
-            suite.add_test_case(of_findings(&class, row.title, &findings));
+                workload_findings.iter().copied().filter(|finding| finding.checks.contains(&row.check)).collect();
+            suite.add_test_case(findings_case(&class, row.title, &findings));
         }
         // Findings from static analysis belong to no check.
-        let others: Vec<&FindingReport> = own
+        let others: Vec<&FindingReport> = workload_findings
             .iter()
             .copied()
             .filter(|finding| workload.rows.iter().all(|row| !finding.checks.contains(&row.check)))
             .collect();
-        suite.add_test_cases((!others.is_empty()).then(|| of_findings(&class, "works", &others)));
+        suite.add_test_cases((!others.is_empty()).then(|| findings_case(&class, "works", &others)));
     }
     let is_listed = |finding: &FindingReport| {
         report
@@ -43,7 +43,7 @@ pub fn junit(report: &Report) -> String {
             .any(|workload| finding.target == workload.target && finding.workload.as_ref() == Some(&workload.title))
     };
     for finding in report.findings.iter().filter(|finding| finding.is_open() && !is_listed(finding)) {
-        suite.add_test_case(of_findings("manifests", &format!("{}:{}", finding.file, finding.line), &[finding]));
+        suite.add_test_case(findings_case("manifests", &format!("{}:{}", finding.file, finding.line), &[finding]));
     }
     for skipped in &report.skipped {
         let mut status = TestCaseStatus::skipped();
@@ -60,7 +60,7 @@ pub fn junit(report: &Report) -> String {
 }
 
 /// Returns a test case that fails if any of the findings fails the test. Advice goes to `system-out`.
-fn of_findings(class: &str, name: &str, findings: &[&FindingReport]) -> TestCase {
+fn findings_case(class: &str, name: &str, findings: &[&FindingReport]) -> TestCase {
     let describe = |finding: &&FindingReport| {
         format!("{}  {} [{}]\n{}\n", finding.label(), finding.headline(), finding.rule, explanation(finding).join("\n"))
     };

@@ -14,12 +14,15 @@ pub fn markdown(report: &Report) -> String {
     let mut blocks = vec![format!("### {mark} {}", escaped(&report.sentence))];
     for target in &report.targets {
         blocks.push(format!("#### {} ({})", escaped(&target.name), escaped(&target.about)));
-        let own: Vec<&FindingReport> = report.findings.iter().filter(|finding| finding.target == target.name).collect();
-        blocks.extend(own.iter().filter(|finding| finding.is_open()).flat_map(|finding| of_finding(finding)));
-        blocks.extend(report.workloads.iter().filter(|workload| workload.target == target.name).flat_map(of_workload));
-        let accepted = own.iter().filter(|finding| finding.status != FindingStatus::New);
+        let findings: Vec<&FindingReport> =
+            report.findings.iter().filter(|finding| finding.target == target.name).collect();
+        blocks.extend(findings.iter().filter(|finding| finding.is_open()).flat_map(|finding| finding_blocks(finding)));
+        blocks.extend(
+            report.workloads.iter().filter(|workload| workload.target == target.name).flat_map(workload_blocks),
+        );
+        let accepted = findings.iter().filter(|finding| finding.status != FindingStatus::New);
         let accepted = accepted.map(|finding| item(finding.label(), &finding.headline()));
-        blocks.push(accepted.chain(notes(&own).iter().map(|note| item("note", note))).collect());
+        blocks.push(accepted.chain(notes(&findings).iter().map(|note| item("note", note))).collect());
     }
     blocks.push(footnotes(report).map(|(label, text)| item(label, text)).collect());
     blocks.retain(|block| !block.is_empty());
@@ -30,7 +33,7 @@ fn item(label: &str, text: &str) -> String {
     format!("- {}: {}\n", label.to_lowercase(), escaped(text))
 }
 
-fn of_finding(finding: &FindingReport) -> Vec<String> {
+fn finding_blocks(finding: &FindingReport) -> Vec<String> {
     let mut blocks = vec![format!("**{}** `{}` {}", finding.label(), finding.rule, escaped(&finding.headline()))];
     blocks.push(code("text", &finding.details.join("\n")));
     blocks.extend(evidence(finding).map(|text| format!("_{}_", escaped(&text))));
@@ -44,7 +47,7 @@ fn of_finding(finding: &FindingReport) -> Vec<String> {
     blocks
 }
 
-fn of_workload(workload: &WorkloadReport) -> [String; 2] {
+fn workload_blocks(workload: &WorkloadReport) -> [String; 2] {
     let rows = workload
         .rows
         .iter()
@@ -84,7 +87,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn text_from_manifests_stays_text() {
+    fn text_from_manifests_is_escaped() {
         assert_eq!(escaped("a|b *c* <img> @team # x"), "a\\|b \\*c\\* &lt;img&gt; &#64;team \\# x");
         assert_eq!(code("yaml", "a: ```\n"), "````yaml\na: ```\n````");
     }

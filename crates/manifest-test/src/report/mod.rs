@@ -63,7 +63,8 @@ pub struct Report {
     #[serde(rename = "keeps")]
     pub notes: Vec<NoteSummary>,
     /// The location and message of each rejected file or object, in the format of earlier releases.
-    pub refused: Vec<[String; 2]>,
+    #[serde(rename = "refused")]
+    pub rejected: Vec<[String; 2]>,
     /// How long the test took.
     pub seconds: f64,
 }

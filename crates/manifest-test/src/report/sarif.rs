@@ -19,7 +19,7 @@ pub fn sarif(report: &Report, repository: &Repository) -> Value {
             json!({"artifactLocation": {"uri": uri(&repository.relative(file))}, "region": {"startLine": line.max(1)}});
         json!({"ruleId": rule, "level": level, "message": message(text), "locations": [{"physicalLocation": location}]})
     };
-    let of_finding = |finding: &FindingReport| {
+    let finding_result = |finding: &FindingReport| {
         let subject = finding.workload.as_ref().unwrap_or(&finding.object);
         let headline =
             if subject.is_empty() { finding.message.clone() } else { format!("{subject}: {}", finding.message) };
@@ -33,7 +33,7 @@ pub fn sarif(report: &Report, repository: &Repository) -> Value {
         }
         result
     };
-    let findings = report.findings.iter().filter(|finding| finding.severity != Severity::Note).map(of_finding);
+    let findings = report.findings.iter().filter(|finding| finding.severity != Severity::Note).map(finding_result);
     let skipped = report.skipped.iter().map(|skipped| {
         result(
             NOT_TESTED,

@@ -1,6 +1,6 @@
 //! Tests of the output formats and the baseline.
 
-use squall_referee::evidence::Breaker;
+use squall_referee::evidence::CauseKind;
 
 use super::*;
 use crate::baseline::Baseline;
@@ -18,7 +18,7 @@ const HOSTILE: &str = r#"{apiVersion: argoproj.io/v1alpha1, kind: Rollout, metad
 
 /// Returns the outcome of a rollout in which each workload lost requests for one cause, and still lost `after` requests
 /// with the fixes.
-fn outcome(text: &str, breaker: Breaker, after: usize) -> Outcome {
+fn outcome(text: &str, breaker: CauseKind, after: usize) -> Outcome {
     let model = Model::new(target(text), &Context::default());
     let behaviors: Vec<Behavior> =
         model.workloads.iter().map(|_| behavior([(Check::Rollout, losing(breaker, 22))])).collect();
@@ -42,7 +42,7 @@ fn formats(report: &Report) -> [String; 6] {
 
 #[test]
 fn every_format_has_the_fix_and_the_skipped_workload_and_no_control_character() {
-    let report = report(&outcome(&edited(&[NO_HOOK, ["+", HOSTILE]]), Breaker::EarlyEnd, 0));
+    let report = report(&outcome(&edited(&[NO_HOOK, ["+", HOSTILE]]), CauseKind::EarlyEnd, 0));
     for format in formats(&report) {
         assert!(format.contains("seconds: 5") && format.contains("only Deployments"), "{format}");
         assert!(
@@ -57,8 +57,8 @@ fn every_format_has_the_fix_and_the_skipped_workload_and_no_control_character() 
 }
 
 #[test]
-fn a_fix_that_only_lessens_the_symptom_is_not_offered() {
-    let outcome = outcome(&edited(&[NO_HOOK]), Breaker::EarlyEnd, 19);
+fn fix_that_only_reduces_the_symptom_is_not_offered() {
+    let outcome = outcome(&edited(&[NO_HOOK]), CauseKind::EarlyEnd, 19);
     let text = text(&report(&outcome));
     assert!(text.contains("could not verify it (rollout 22 → 19)") && !text.contains("FIX"), "{text}");
     assert!(!fixed_manifests(&outcome).contains("preStop"));
@@ -67,34 +67,34 @@ fn a_fix_that_only_lessens_the_symptom_is_not_offered() {
 #[test]
 fn each_workload_gets_its_own_patch() {
     let web = edited(&[NO_HOOK]);
-    let text = text(&report(&outcome(&format!("{web}---\n{}", web.replace("web", "cart")), Breaker::EarlyEnd, 0)));
+    let text = text(&report(&outcome(&format!("{web}---\n{}", web.replace("web", "cart")), CauseKind::EarlyEnd, 0)));
     assert!(text.contains("- name: web\n") && text.contains("- name: cart\n"), "{text}");
 }
 
 #[test]
-fn a_run_without_a_tested_workload_or_with_a_warning_has_no_verdict() {
-    let untested = report(&outcome(HOSTILE, Breaker::Fault, 0));
+fn run_without_tested_workload_or_with_warning_is_inconclusive() {
+    let untested = report(&outcome(HOSTILE, CauseKind::Fault, 0));
     assert_eq!(untested.verdict, Verdict::Inconclusive);
     assert_eq!(sarif(&untested, &Repository::default())["runs"][0]["invocations"][0]["executionSuccessful"], false);
     assert!(junit(&untested).contains("<error "));
-    let good = || outcome(GOOD, Breaker::Fault, 0);
+    let good = || outcome(GOOD, CauseKind::Fault, 0);
     assert_eq!(report(&good()).verdict, Verdict::Pass);
     assert_eq!(report(&Outcome { warnings: vec!["busy".to_owned()], ..good() }).verdict, Verdict::Inconclusive);
 }
 
 #[test]
-fn an_accepted_finding_hides_no_other() {
+fn accepted_finding_hides_no_other() {
     let repository = Repository::default();
     let verdict = |baseline: &str, mut outcome: Outcome| {
         Baseline::parse(baseline).unwrap().apply(&mut outcome, &repository);
         report(&outcome).verdict
     };
-    let known = || outcome(&edited(&[NO_HOOK]), Breaker::EarlyEnd, 0);
+    let known = || outcome(&edited(&[NO_HOOK]), CauseKind::EarlyEnd, 0);
     let baseline = Baseline::of(&known(), &repository).to_text();
     assert_eq!(baseline, "# squall test baseline, format 2\npre-stop\tk8s.yaml: Deployment default/web\tno-hook\n");
     assert_eq!(verdict(&baseline.replace('\n', "\r\n"), known()), Verdict::Pass);
     let recreate = edited(&[NO_HOOK, ["replicas: 3", "replicas: 3\n  strategy: {type: Recreate}"]]);
-    assert_eq!(verdict(&baseline, outcome(&recreate, Breaker::Gap, 0)), Verdict::Fail);
+    assert_eq!(verdict(&baseline, outcome(&recreate, CauseKind::Gap, 0)), Verdict::Fail);
     assert_eq!(verdict("web: rollout\n", known()), Verdict::Pass, "format 1");
     assert_eq!(verdict("web: drain\n", known()), Verdict::Fail, "format 1");
     assert!(Baseline::parse("# squall test baseline, format 3\n").is_err());

@@ -18,19 +18,20 @@ pub fn text(report: &Report) -> String {
         for workload in report.workloads.iter().filter(|workload| workload.target == target.name) {
             lines.extend(if has_tables { table(workload) } else { vec![one_line(workload)] });
         }
-        let own: Vec<&FindingReport> = report.findings.iter().filter(|finding| finding.target == target.name).collect();
-        let mut open: Vec<&FindingReport> = own.iter().copied().filter(|finding| finding.is_open()).collect();
+        let findings: Vec<&FindingReport> =
+            report.findings.iter().filter(|finding| finding.target == target.name).collect();
+        let mut open: Vec<&FindingReport> = findings.iter().copied().filter(|finding| finding.is_open()).collect();
         open.sort_by_key(|finding| finding.severity);
         for finding in &open {
             lines.extend([String::new(), format!("{}  {} [{}]", finding.label(), finding.headline(), finding.rule)]);
             lines.extend(explanation(finding).into_iter().map(|line| format!("  {line}")));
         }
         lines.extend((!open.is_empty()).then(String::new));
-        for finding in own.iter().filter(|finding| finding.status != FindingStatus::New) {
+        for finding in findings.iter().filter(|finding| finding.status != FindingStatus::New) {
             let reason = finding.reason.as_ref().map(|reason| format!(": {reason}")).unwrap_or_default();
             lines.push(format!("{}  {} [{}]{reason}", finding.label(), finding.headline(), finding.rule));
         }
-        lines.extend(notes(&own).into_iter().map(|note| format!("NOTE  {note}")));
+        lines.extend(notes(&findings).into_iter().map(|note| format!("NOTE  {note}")));
     }
     lines.extend(footnotes(report).map(|(label, text)| format!("{label}  {text}")));
     lines.push(format!("{}: {} ({:.0} s)", report.verdict.label(), report.sentence, report.seconds));

@@ -1,8 +1,8 @@
 //! How many pods there are, and where they run when a node or a zone fails.
 
 use serde_json::{Value, json};
-use squall_lab::scenario::Rolled;
-use squall_referee::evidence::Breaker;
+use squall_lab::scenario::WorkloadKind;
+use squall_referee::evidence::CauseKind;
 
 use super::{Case, POD};
 use crate::change::Change;
@@ -11,7 +11,7 @@ use crate::finding::{Finding, Symptom};
 use crate::model::{HOSTNAME_LABEL, Pin, ZONE_LABEL};
 use crate::rule::Rule;
 
-const GAP: Symptom = Symptom::Lost(Breaker::Gap);
+const GAP: Symptom = Symptom::Lost(CauseKind::Gap);
 /// How long Kubernetes leaves a pod on a dead node by default, in seconds.
 const DEFAULT_TOLERATION_SECONDS: i64 = 300;
 /// The minor version of Kubernetes from which `nodeTaintsPolicy` and `matchLabelKeys` are on by default.
@@ -21,7 +21,7 @@ const SPREAD_POLICIES_SINCE: u32 = 27;
 pub fn replicas(case: &Case<'_>) -> Option<Finding> {
     let workload = case.workload;
     if !case.is_server()
-        || workload.kind == Rolled::DaemonSet
+        || workload.kind == WorkloadKind::DaemonSet
         || workload.replicas != 1
         || workload.has_peers
         || workload.pin() == Some(Pin::Node)
@@ -82,7 +82,11 @@ pub fn second_pod(case: &Case<'_>) -> Result<Vec<Change>, &'static str> {
 pub fn spread(case: &Case<'_>) -> Option<Finding> {
     let workload = case.workload;
     let pod = workload.pod();
-    if !case.is_server() || workload.kind == Rolled::DaemonSet || workload.replicas < 2 || workload.pin().is_some() {
+    if !case.is_server()
+        || workload.kind == WorkloadKind::DaemonSet
+        || workload.replicas < 2
+        || workload.pin().is_some()
+    {
         return None;
     }
     let anti_affinity =
@@ -94,7 +98,7 @@ pub fn spread(case: &Case<'_>) -> Option<Finding> {
         !anti_affinity.contains(key_of(*check))
             && constraints.all(|constraint| constraint.topology_key != key_of(*check))
     });
-    let place = if *checks.first()? == Check::Zone { "in one zone" } else { "on one node" };
+    let domain = if *checks.first()? == Check::Zone { "in one zone" } else { "on one node" };
     // The scheduler spreads pods by default. Unless an affinity outweighs that, the pods were co-located by chance.
     let is_attracted = pod.affinity.as_ref().is_some_and(|affinity| {
         let prefers_nodes = affinity
@@ -105,11 +109,11 @@ pub fn spread(case: &Case<'_>) -> Option<Finding> {
     });
     let pointer = format!("{POD}/topologySpreadConstraints");
     let finding =
-        case.finding(Rule::Spread, &pointer, format!("all pods ran {place}, and went down with it"), checks.clone());
+        case.finding(Rule::Spread, &pointer, format!("all pods ran {domain}, and went down with it"), checks.clone());
     let finding = finding.advice_if(!is_attracted);
-    let requires_company =
+    let requires_pod_affinity =
         case.written(&format!("{POD}/affinity/podAffinity/requiredDuringSchedulingIgnoredDuringExecution")).is_some();
-    if requires_company || case.has_exclusive_volume() || !case.has_kubernetes(SPREAD_POLICIES_SINCE) {
+    if requires_pod_affinity || case.has_exclusive_volume() || !case.has_kubernetes(SPREAD_POLICIES_SINCE) {
         let text = "A topology spread constraint separates them, unless a required pod affinity or a shared volume ties them together.";
         return Some(finding.with_decision(text, Vec::new()));
     }
@@ -124,7 +128,7 @@ pub fn spread(case: &Case<'_>) -> Option<Finding> {
             "nodeTaintsPolicy": "Honor",
             "labelSelector": selector,
         });
-        if workload.kind == Rolled::Deployment {
+        if workload.kind == WorkloadKind::Deployment {
             constraint["matchLabelKeys"] = json!(["pod-template-hash"]);
         }
         case.set(&format!("{pointer}/-"), constraint)

@@ -2,8 +2,8 @@
 
 use serde_json::{Value, json};
 use squall_api::manifest;
-use squall_lab::scenario::Rolled;
-use squall_referee::evidence::Breaker;
+use squall_lab::scenario::WorkloadKind;
+use squall_referee::evidence::CauseKind;
 
 use super::Case;
 use super::availability::second_pod;
@@ -27,7 +27,7 @@ pub fn missing(case: &Case<'_>) -> Option<Finding> {
     };
     if !is_replicated
         || !workload.budgets.is_empty()
-        || workload.kind == Rolled::DaemonSet
+        || workload.kind == WorkloadKind::DaemonSet
         || workload.pin() == Some(Pin::Node)
     {
         return None;
@@ -37,7 +37,7 @@ pub fn missing(case: &Case<'_>) -> Option<Finding> {
     if documents.count() > case.model.objects_of("PodDisruptionBudget").count() {
         return None;
     }
-    let symptom = Symptom::Lost(Breaker::Gap);
+    let symptom = Symptom::Lost(CauseKind::Gap);
     let checks = case.showing(symptom, &[Check::Drain])?;
     let message = match workload.replicas {
         1 => "it has no PodDisruptionBudget, so drains could evict a second pod together with the first",
@@ -82,7 +82,7 @@ fn metadata(case: &Case<'_>) -> Value {
 /// A budget that allows no eviction blocks every drain.
 pub fn blocking(case: &Case<'_>) -> Option<Finding> {
     let budget = case.model.blocking_budget(case.workload)?;
-    let checks = case.showing(Symptom::EvictionRefused, &[Check::Drain])?;
+    let checks = case.showing(Symptom::EvictionRejected, &[Check::Drain])?;
     let (field, amount) = match (&budget.spec.max_unavailable, &budget.spec.min_available) {
         (Some(amount), _) => ("maxUnavailable", amount),
         (None, amount) => ("minAvailable", amount.as_ref()?),
@@ -94,7 +94,7 @@ pub fn blocking(case: &Case<'_>) -> Option<Finding> {
         .finding_in(budget.object.document, Rule::BlockingBudget, &pointer, message, checks)
         .caused_by("no-eviction");
     // A single pod may be protected because it cannot have a second one, and a store of two members needs both for a quorum.
-    let smallest = if case.workload.kind == Rolled::StatefulSet || case.workload.is_back_end { 3 } else { 2 };
+    let smallest = if case.workload.kind == WorkloadKind::StatefulSet || case.workload.is_back_end { 3 } else { 2 };
     let expects_more = amount.as_int().is_some_and(|count| count > budget.pods);
     if budget.pods < smallest || budget.workloads.len() > 1 || budget.covers_untested || expects_more {
         let text = "Add a pod if the app supports that. Otherwise allow one eviction (maxUnavailable: 1), which may cost a \
@@ -109,7 +109,7 @@ pub fn blocking(case: &Case<'_>) -> Option<Finding> {
     let change = Change::Set { document: budget.object.document, pointer, value };
     Some(finding.with_fix(
         vec![change],
-        Symptom::EvictionRefused,
+        Symptom::EvictionRejected,
         Some("the workload runs with one pod fewer during a drain"),
     ))
 }
@@ -126,5 +126,5 @@ pub fn overlapping(case: &Case<'_>) -> Option<Finding> {
     let finding = finding
         .caused_by("two-budgets")
         .with_decision("Remove one of the budgets, or narrow its selector.", Vec::new());
-    (case.workload.kind != Rolled::DaemonSet).then_some(finding)
+    (case.workload.kind != WorkloadKind::DaemonSet).then_some(finding)
 }

@@ -61,7 +61,7 @@ const RULES: &[fn(&Case<'_>) -> Option<Finding>] = &[
 /// Returns the findings of a target. `behaviors` has one entry for each workload.
 #[must_use]
 pub fn find(model: &Model, behaviors: &[Behavior]) -> Vec<Finding> {
-    let mut findings: Vec<Finding> = model.problems.iter().map(of_problem).collect();
+    let mut findings: Vec<Finding> = model.problems.iter().map(problem_finding).collect();
     for (index, (workload, behavior)) in model.workloads.iter().zip(behaviors).enumerate() {
         let case = Case { model, index, workload, behavior };
         let explained: Vec<Finding> = RULES.iter().filter_map(|rule| rule(&case)).collect();
@@ -71,15 +71,15 @@ pub fn find(model: &Model, behaviors: &[Behavior]) -> Vec<Finding> {
     findings
 }
 
-fn of_problem(problem: &Problem) -> Finding {
+fn problem_finding(problem: &Problem) -> Finding {
     let rule = match problem.kind {
-        ProblemKind::Rejected | ProblemKind::IgnoredField => Rule::Refused,
+        ProblemKind::Rejected | ProblemKind::IgnoredField => Rule::Rejected,
         ProblemKind::Conflict | ProblemKind::Repetition => Rule::Duplicate,
     };
     let mut lines = problem.message.lines().map(str::to_owned);
     let finding =
         Finding::new(rule, problem.object.clone(), problem.location.clone(), lines.next().unwrap_or_default());
-    let cause = if rule == Rule::Refused { finding.message.clone() } else { String::new() };
+    let cause = if rule == Rule::Rejected { finding.message.clone() } else { String::new() };
     Finding { details: lines.collect(), cause, ..finding }
         .advice_if(matches!(problem.kind, ProblemKind::IgnoredField | ProblemKind::Repetition))
 }
@@ -95,7 +95,9 @@ struct Case<'a> {
 impl Case<'_> {
     /// Returns the subset of `checks` that show a symptom; `None` if it is empty.
     fn showing(&self, symptom: Symptom, checks: &[Check]) -> Option<Vec<Check>> {
-        let shows = |check: &Check| self.behavior.observations.get(check).is_some_and(|seen| symptom.measure(seen) > 0);
+        let shows = |check: &Check| {
+            self.behavior.observations.get(check).is_some_and(|observation| symptom.measure(observation) > 0)
+        };
         Some(checks.iter().copied().filter(shows).collect::<Vec<_>>()).filter(|checks| !checks.is_empty())
     }
 
@@ -156,7 +158,7 @@ impl Case<'_> {
 
     /// Whether the user's Kubernetes version is at least 1.`minor`.
     fn has_kubernetes(&self, minor: u32) -> bool {
-        self.model.kubernetes_minor.is_none_or(|own| own >= minor)
+        self.model.kubernetes_minor.is_none_or(|cluster_minor| cluster_minor >= minor)
     }
 
     /// Whether one of the workload's volumes may be mountable on only one node, as far as the manifests show.

@@ -2,7 +2,7 @@
 
 use serde_json::json;
 use squall_api::core::v1::Probe;
-use squall_referee::evidence::Breaker;
+use squall_referee::evidence::CauseKind;
 
 use super::Case;
 use crate::check::Check;
@@ -19,7 +19,7 @@ pub fn readiness(case: &Case<'_>) -> Option<Finding> {
         || workload.container().startup_probe.is_some()
         || !workload.pod().readiness_gates.is_empty();
     let port = workload.entry.as_ref()?.container_port.filter(|_| case.hands_over() && !is_gated)?;
-    let symptom = Symptom::Lost(Breaker::EarlyStart);
+    let symptom = Symptom::Lost(CauseKind::EarlyStart);
     let candidates =
         [Check::Rollout, Check::NeverReady, Check::SlowStart, Check::Failover, Check::Scale, Check::Undo, Check::Drain];
     let checks = case.showing(symptom, &candidates)?;

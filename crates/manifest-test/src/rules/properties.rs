@@ -180,7 +180,7 @@ fn check_fixes(text: &str) -> Vec<Rule> {
             differences(&old.json, &new.json, "", &mut changed);
         }
         let (_, allowed) = EDITS.iter().find(|(rule, _)| *rule == finding.rule).unwrap();
-        changed.retain(|pointer| !allowed.iter().any(|ending| pointer.ends_with(ending)));
+        changed.retain(|pointer| !allowed.iter().any(|suffix| pointer.ends_with(suffix)));
         assert_eq!(changed, [""; 0], "{}: nothing that the user wrote is lost", finding.rule);
         let again = find(&fixed, &worst_behaviors(&fixed));
         let is_same = |other: &Finding| other.rule == finding.rule && other.cause == finding.cause;

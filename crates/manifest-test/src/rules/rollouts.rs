@@ -2,8 +2,8 @@
 
 use squall_api::intstr::IntOrString;
 use squall_api::limits::rounded_up;
-use squall_lab::scenario::Rolled;
-use squall_referee::evidence::Breaker;
+use squall_lab::scenario::WorkloadKind;
+use squall_referee::evidence::CauseKind;
 
 use super::Case;
 use crate::check::Check;
@@ -12,7 +12,7 @@ use crate::model::Strategy;
 use crate::plan::tested_replicas;
 use crate::rule::Rule;
 
-const GAP: Symptom = Symptom::Lost(Breaker::Gap);
+const GAP: Symptom = Symptom::Lost(CauseKind::Gap);
 /// The proposed `minReadySeconds`.
 const MIN_READY_SECONDS: i32 = 10;
 /// A readiness probe that succeeds within this many seconds lets almost any crashing version through.
@@ -20,7 +20,7 @@ const QUICK_PROBE_SECONDS: i32 = 5;
 /// Kubernetes' default progress deadline, in seconds.
 const DEFAULT_DEADLINE_SECONDS: i32 = 600;
 /// The shortest progress deadline, in seconds, that leaves room for [`MIN_READY_SECONDS`].
-const ROOMY_DEADLINE_SECONDS: i32 = 120;
+const SUFFICIENT_DEADLINE_SECONDS: i32 = 120;
 
 /// A strategy that removes all pods before new ones are ready.
 pub fn strategy(case: &Case<'_>) -> Option<Finding> {
@@ -101,12 +101,12 @@ pub fn min_ready(case: &Case<'_>) -> Option<Finding> {
     let workload = case.workload;
     let tested = tested_replicas(workload);
     let unavailable = match workload.kind {
-        Rolled::Deployment => workload.limits()?.max_unavailable,
-        Rolled::DaemonSet => {
+        WorkloadKind::Deployment => workload.limits()?.max_unavailable,
+        WorkloadKind::DaemonSet => {
             let amount = &workload.object.json["spec"]["updateStrategy"]["rollingUpdate"]["maxUnavailable"];
             rounded_up(&serde_json::from_value::<IntOrString>(amount.clone()).ok()?, tested)
         }
-        Rolled::StatefulSet => return None,
+        WorkloadKind::StatefulSet => return None,
     };
     let symptom = Symptom::Replaced { tolerated: usize::try_from(unavailable).ok()? };
     let is_short = case.is_server() && workload.min_ready_seconds < MIN_READY_SECONDS;
@@ -120,7 +120,7 @@ pub fn min_ready(case: &Case<'_>) -> Option<Finding> {
     let has_some_delay = workload.min_ready_seconds > 0 || delay > QUICK_PROBE_SECONDS;
     let finding = case.finding(Rule::MinReady, pointer, message, checks).advice_if(has_some_delay);
     let finding = Finding { assumption: has_some_delay.then_some("a broken version crashes after 8 s"), ..finding };
-    Some(match workload.progress_deadline_seconds.is_some_and(|deadline| deadline < ROOMY_DEADLINE_SECONDS) {
+    Some(match workload.progress_deadline_seconds.is_some_and(|deadline| deadline < SUFFICIENT_DEADLINE_SECONDS) {
         true => {
             finding.with_decision("Raise minReadySeconds to 10, and progressDeadlineSeconds by as much.", Vec::new())
         }

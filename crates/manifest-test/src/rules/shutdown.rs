@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use serde_json::json;
-use squall_referee::evidence::Breaker;
+use squall_referee::evidence::CauseKind;
 
 use super::{Case, POD};
 use crate::change::Change;
@@ -12,7 +12,7 @@ use crate::finding::{Finding, Symptom};
 use crate::model::{PreStop, Shutdown};
 use crate::rule::Rule;
 
-const EARLY_END: Symptom = Symptom::Lost(Breaker::EarlyEnd);
+const EARLY_END: Symptom = Symptom::Lost(CauseKind::EarlyEnd);
 /// The checks in which healthy pods are deleted.
 const CHECKS: [Check; 7] =
     [Check::Rollout, Check::Drain, Check::Failover, Check::Scale, Check::Undo, Check::Errors, Check::NodeDies];

@@ -180,7 +180,7 @@ fn working_manifests_have_no_finding() {
 }
 
 #[test]
-fn a_new_budget_uses_the_selector_a_free_name_and_no_namespace() {
+fn new_budget_has_the_selector_an_unused_name_and_no_namespace() {
     let expected = "{apiVersion: policy/v1, kind: PodDisruptionBudget, metadata: {name: web-2}, \
                     spec: {maxUnavailable: 1, selector: {matchLabels: {app: web}}, unhealthyPodEvictionPolicy: AlwaysAllow}}";
     assert_eq!(fixed(&[NO_BUDGET], 3, ""), yaml(expected));
@@ -196,7 +196,7 @@ fn no_budget_is_added_beside_one_that_cannot_be_read() {
 }
 
 #[test]
-fn one_deployment_for_each_zone_is_neither_alone_nor_in_one_zone() {
+fn per_zone_deployments_have_no_replicas_or_one_zone_finding() {
     let pinned = edited(&[ONE_POD, [POD_FIELD, "nodeSelector: {topology.kubernetes.io/zone: a}\n      containers:"]]);
     let other = pinned.split("---").next().unwrap().replace("{name: web}", "{name: b}").replace("zone: a", "zone: b");
     assert!(findings(&model(&format!("{pinned}---\n{other}"))).is_empty());

@@ -1,7 +1,7 @@
 //! Notes on problems that no manifest change prevents, and on workloads that have no users.
 
-use squall_lab::scenario::Rolled;
-use squall_referee::evidence::Breaker;
+use squall_lab::scenario::WorkloadKind;
+use squall_referee::evidence::CauseKind;
 
 use super::Case;
 use crate::check::Check;
@@ -16,9 +16,9 @@ pub fn notes(case: &Case<'_>) -> Vec<Finding> {
     }
     let shows = |symptom, check| case.showing(symptom, &[check]).is_some();
     let is_replicated = matches!(case.workload.role, Role::Server | Role::ReplicatedStore);
-    let bad_version =
-        shows(Symptom::Lost(Breaker::BadAnswer), Check::Errors) || shows(Symptom::Lost(Breaker::Crash), Check::Crash);
-    let node_failure = case.showing(Symptom::Lost(Breaker::Fault), Check::ALL).is_some();
+    let bad_version = shows(Symptom::Lost(CauseKind::ErrorResponse), Check::Errors)
+        || shows(Symptom::Lost(CauseKind::Crash), Check::Crash);
+    let node_failure = case.showing(Symptom::Lost(CauseKind::Fault), Check::ALL).is_some();
     let notes = [
         role(case),
         (is_replicated && bad_version).then(|| {
@@ -33,7 +33,7 @@ pub fn notes(case: &Case<'_>) -> Vec<Finding> {
                 "a dead node's pods receive requests until it is marked as not ready; let the ingress retry".to_owned(),
             )
         }),
-        (case.workload.kind == Rolled::StatefulSet && shows(Symptom::Stall, Check::NeverReady)).then(|| {
+        (case.workload.kind == WorkloadKind::StatefulSet && shows(Symptom::Stall, Check::NeverReady)).then(|| {
             (
                 Rule::StatefulSetUndo,
                 "a StatefulSet waits for a broken pod even after an undo; delete that pod".to_owned(),
@@ -71,7 +71,7 @@ fn role(case: &Case<'_>) -> Option<(Rule, String)> {
             no_users("it elects a leader, so a standby pod is safe, and would take over sooner after a node failure")
         }
         Role::Controller { .. } => no_users("as a controller, it catches up on its work after a restart"),
-        Role::Worker if workload.kind == Rolled::DaemonSet => {
+        Role::Worker if workload.kind == WorkloadKind::DaemonSet => {
             no_users("each node is without it while its pod is replaced")
         }
         Role::Worker => no_users(&format!(

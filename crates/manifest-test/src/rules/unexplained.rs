@@ -1,6 +1,6 @@
 //! Failures that no rule has a fix for. They are reported with what was observed.
 
-use squall_referee::evidence::{Blocker, Breaker, Obstacle};
+use squall_referee::evidence::{Blocker, CauseKind, Obstacle};
 
 use super::Case;
 use crate::check::Check;
@@ -9,7 +9,7 @@ use crate::observation::{StartFailure, describe_breaker};
 use crate::rule::Rule;
 
 /// The maximum number of diagnosis lines in a finding.
-const MAX_DIAGNOSIS: usize = 3;
+const MAX_DIAGNOSIS_LINES: usize = 3;
 
 /// The pods of a workload never become ready, or its real program never responds.
 pub fn never_works(case: &Case<'_>) -> Option<Finding> {
@@ -51,7 +51,7 @@ fn with_diagnosis(finding: Finding, obstacle: &Obstacle) -> Finding {
         Some(Blocker::ContainerFails) => "container-fails",
         None => "not-ready",
     };
-    Finding { details: lines.take(MAX_DIAGNOSIS).map(str::to_owned).collect(), ..finding }.caused_by(cause)
+    Finding { details: lines.take(MAX_DIAGNOSIS_LINES).map(str::to_owned).collect(), ..finding }.caused_by(cause)
 }
 
 /// Requests fail in a routine check, and none of the workload's `findings` is about that check.
@@ -61,7 +61,7 @@ pub fn lost_requests(case: &Case<'_>, findings: &[Finding]) -> Vec<Finding> {
     let open = observations.filter(|(check, _)| case.is_server() && check.is_routine() && !is_explained(check));
     let found = open.filter_map(|(check, observation)| {
         // A simulated app with the right hooks and probes loses isolated requests only when this machine is overloaded.
-        let counts = |breaker| breaker == Breaker::Gap || (case.is_real() && breaker != Breaker::Fault);
+        let counts = |breaker| breaker == CauseKind::Gap || (case.is_real() && breaker != CauseKind::Fault);
         let cause = observation
             .causes
             .iter()

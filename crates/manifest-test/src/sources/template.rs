@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 
 use serde_json::Value;
+use squall_api::location::SourceLocation;
 use squall_api::manifest;
-use squall_api::place::Place;
 
 /// A placeholder for the output of a directive during conversion.
 const OUTPUT: char = '\u{1}';
@@ -21,7 +21,7 @@ pub struct Outline {
     /// The object's name, with `x` for each computed part.
     pub name: String,
     /// The object's position. Field lines are known only if the template is close enough to YAML.
-    pub place: Place,
+    pub position: SourceLocation,
 }
 
 /// Returns the objects in a template, in order.
@@ -31,24 +31,24 @@ pub fn outlines(template: &str) -> Vec<Outline> {
     let mut outlines = BTreeMap::new();
     for (line, text) in (1_u64..).zip(text.lines()) {
         if let Some(kind) = top_level_value(text, "kind") {
-            outlines.insert(line, Outline { kind: kind.to_owned(), name: String::new(), place: place_at(line) });
+            outlines.insert(line, Outline { kind: kind.to_owned(), name: String::new(), position: position_at(line) });
         }
     }
-    for (json, place) in documents {
+    for (json, position) in documents {
         if let Some(kind) = json["kind"].as_str() {
             let name = manifest::meta(&json, "name").to_owned();
-            outlines.insert(place.line("/kind"), Outline { kind: kind.to_owned(), name, place });
+            outlines.insert(position.line("/kind"), Outline { kind: kind.to_owned(), name, position });
         }
     }
     outlines.into_values().collect()
 }
 
 /// Parses a converted template. Lines that the parser rejects, such as the second branch of a condition, are left out.
-fn parse_approximately(text: &str) -> Vec<(Value, Place)> {
+fn parse_approximately(text: &str) -> Vec<(Value, SourceLocation)> {
     let mut lines: Vec<&str> = text.lines().collect();
     let mut parsed = Vec::new();
     for _ in 0..MAX_ATTEMPTS {
-        let (documents, errors) = manifest::placed_leniently(&lines.join("\n"));
+        let (documents, errors) = manifest::located_documents_lenient(&lines.join("\n"));
         parsed = documents;
         let mut has_changed = false;
         for error in errors {
@@ -71,9 +71,9 @@ pub fn top_level_value<'a>(line: &'a str, key: &str) -> Option<&'a str> {
 }
 
 /// Returns a position that maps every field to `line`.
-pub fn place_at(line: u64) -> Place {
+pub fn position_at(line: u64) -> SourceLocation {
     let text = "\n".repeat(usize::try_from(line.saturating_sub(1)).unwrap_or(0)) + "kind: Any";
-    manifest::placed(&text).unwrap_or_default().pop().map(|(_, place)| place).unwrap_or_default()
+    manifest::located_documents(&text).unwrap_or_default().pop().map(|(_, position)| position).unwrap_or_default()
 }
 
 /// Converts a template to something close to YAML that has the same lines. The output of a directive becomes `x`.
@@ -119,7 +119,7 @@ mod tests {
             (&format!("apiVersion: v1\nkind: A\n{}spec: {{}}\n", "a: b: c\n".repeat(MAX_ATTEMPTS)), vec![2]),
             ("{{ include \"all\" . }} {{ unclosed", vec![]),
         ] {
-            let lines: Vec<u64> = outlines(template).iter().map(|outline| outline.place.line("/spec")).collect();
+            let lines: Vec<u64> = outlines(template).iter().map(|outline| outline.position.line("/spec")).collect();
             assert_eq!(lines, expected, "{template}");
         }
     }

@@ -158,7 +158,7 @@ async fn symlink_loops_and_pipes_do_not_stop_the_walk() {
 }
 
 #[tokio::test]
-async fn a_bad_document_does_not_lose_the_others() {
+async fn invalid_document_does_not_hide_the_others() {
     let tree = Tree::new(&[
         ("w.yaml", &format!("{}---\na: b: c\n", object("ConfigMap", "a"))),
         ("package.json", "{}"),
@@ -188,7 +188,7 @@ fn only_a_chart_at_the_root_of_a_repository_is_walked() {
 }
 
 #[tokio::test]
-async fn a_url_on_this_machine_is_read() {
+async fn loopback_url_is_read() {
     let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
     let url = format!("http://{}/web.yaml", listener.local_addr().unwrap());
     std::thread::spawn(move || {

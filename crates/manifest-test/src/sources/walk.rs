@@ -183,7 +183,7 @@ impl Walker {
             let name = child.file_name();
             let path = paths::normalize(&child.path());
             let is_directory = path.is_dir();
-            let is_wanted = if is_directory {
+            let is_candidate = if is_directory {
                 let is_one_of = |names: &[&str]| names.iter().any(|other| name == *other);
                 !(is_one_of(&NEVER_WALKED) || is_chart && is_one_of(&CHART_DIRECTORIES))
             } else {
@@ -191,7 +191,7 @@ impl Walker {
                 !is_chart && has_manifest_extension(&path) && path.is_file() && kustomization.as_ref() != Some(&path)
             };
             let absolute = pending.absolute.join(&name);
-            if !is_wanted
+            if !is_candidate
                 || ignores.as_ref().is_some_and(|ignores| is_ignored(ignores, &absolute))
                 || exclusions.matches(&absolute)
             {

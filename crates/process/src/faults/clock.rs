@@ -3,7 +3,7 @@
 use jiff::{SignedDuration, Timestamp};
 
 use crate::faults::What;
-use crate::faults::board::process;
+use crate::faults::registry::process;
 
 /// Returns the current time, as this process sees it.
 #[must_use]
@@ -18,9 +18,9 @@ pub fn now() -> Timestamp {
     );
     match skewed {
         None => true_now,
-        Some(bite) => {
-            bite.count();
-            true_now.checked_add(SignedDuration::from_millis(bite.what)).unwrap_or(true_now)
+        Some(matched) => {
+            matched.count();
+            true_now.checked_add(SignedDuration::from_millis(matched.value)).unwrap_or(true_now)
         }
     }
 }

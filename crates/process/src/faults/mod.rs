@@ -8,22 +8,22 @@
 //! - `taps` let an external process intercept individual requests.
 //! - `mutants` disable safety mechanisms, to check that their absence is detected.
 
-mod begin;
-mod board;
+mod client;
 mod clock;
+mod init;
 pub mod mutants;
+mod registry;
 mod service;
-mod switch;
 pub mod taps;
 mod watches;
 
-pub use begin::{begin, begin_with};
-pub use board::{Bite, Board, process};
+pub use client::{FaultClient, FaultClientError};
 pub use clock::now;
+pub use init::{init, init_with};
+pub use registry::{FaultMatch, FaultRegistry, process};
 pub use service::{Target, serve};
 pub use squall_proto::squall::faults::v1::fault::What;
 pub use squall_proto::squall::faults::v1::{
     ClockFault, DiskFault, Fault, InForce, LinkFault, NodeFault, NodePart, Passage, Receipt, WatchFault,
 };
-pub use switch::{Switch, SwitchError};
-pub use watches::may_see;
+pub use watches::wait_for_delivery;

@@ -113,12 +113,12 @@ impl Mutant {
     /// Returns whether this process runs as this mutant. Always `false` in a release build.
     #[must_use]
     pub fn is_on(self) -> bool {
-        cfg!(debug_assertions) && CHOSEN.get() == Some(&self)
+        cfg!(debug_assertions) && ACTIVE.get() == Some(&self)
     }
 }
 
 /// The mutant that this process runs, if any.
-static CHOSEN: OnceLock<Mutant> = OnceLock::new();
+static ACTIVE: OnceLock<Mutant> = OnceLock::new();
 
 /// Returns the mutant with this name. Fails for an unknown name, and in a release build.
 pub fn find(name: &str) -> Result<Mutant, String> {
@@ -134,7 +134,7 @@ pub fn find(name: &str) -> Result<Mutant, String> {
 pub fn choose(name: &str) -> Result<(), String> {
     let mutant = find(name)?;
     tracing::warn!(mutant = name, "running with a protection disabled");
-    CHOSEN.set(mutant).map_err(|_| "this process is already a mutant".to_owned())
+    ACTIVE.set(mutant).map_err(|_| "this process is already a mutant".to_owned())
 }
 
 #[cfg(test)]
@@ -142,7 +142,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn names_are_those_of_mutants_and_no_others() {
+    fn names_round_trip_and_unknown_name_is_rejected() {
         for mutant in Mutant::ALL {
             assert_eq!(Mutant::of(mutant.as_str()), Some(mutant));
             assert!(!mutant.is_on());

@@ -22,20 +22,20 @@ pub use squall_proto::squall::faults::v1::{Askers, Call, Sighting, Stage, Step};
 use crate::identity::Caller;
 
 /// The maximum number of queued messages in each direction.
-const QUEUE: usize = 64;
+const QUEUE_CAPACITY: usize = 64;
 
 /// The steps of the tapped requests. The stream ends when the apiserver exits.
 pub type Steps = BoxStream<'static, Step>;
 
 /// The tapping process's handle for sending rulings to an apiserver. The tap ends when the last clone is dropped.
 #[derive(Debug, Clone)]
-pub struct Orders(mpsc::Sender<TapOrder>);
+pub struct TapHandle(mpsc::Sender<TapOrder>);
 
-impl Orders {
+impl TapHandle {
     /// Returns the handle, and the stream of messages that it sends, starting with `filter`.
-    pub(super) fn beginning_with(askers: Askers) -> (Self, impl Stream<Item = TapOrder>) {
-        let (sender, receiver) = mpsc::channel(QUEUE);
-        let first = tokio_stream::once(TapOrder { order: Some(Order::Askers(askers)) });
+    pub(super) fn with_filter(filter: Askers) -> (Self, impl Stream<Item = TapOrder>) {
+        let (sender, receiver) = mpsc::channel(QUEUE_CAPACITY);
+        let first = tokio_stream::once(TapOrder { order: Some(Order::Askers(filter)) });
         (Self(sender), first.chain(ReceiverStream::new(receiver)))
     }
 
@@ -49,15 +49,15 @@ impl Orders {
         self.send(Order::Prod(true)).await;
     }
 
-    async fn send(&self, order: Order) {
+    async fn send(&self, message: Order) {
         // If the apiserver has exited, no step is waiting for the message.
-        drop(self.0.send(TapOrder { order: Some(order) }).await);
+        drop(self.0.send(TapOrder { order: Some(message) }).await);
     }
 }
 
 /// One tap in this process.
 struct Tap {
-    askers: Askers,
+    filter: Askers,
     steps: mpsc::Sender<Result<Step, Status>>,
     /// The steps that are waiting for a ruling, or `None` after the tap has ended.
     waiting: Mutex<Option<HashMap<u64, oneshot::Sender<Option<Verdict>>>>>,
@@ -69,20 +69,20 @@ struct Taps {
     /// Whether any tap is open, so that requests take no lock otherwise.
     any: AtomicBool,
     prods: watch::Sender<()>,
-    numbers: AtomicU64,
+    next_id: AtomicU64,
 }
 
 static TAPS: LazyLock<Taps> = LazyLock::new(|| Taps {
     open: Mutex::default(),
     any: AtomicBool::new(false),
     prods: watch::Sender::new(()),
-    numbers: AtomicU64::new(0),
+    next_id: AtomicU64::new(0),
 });
 
 /// Returns an ID that is unique among the requests and steps of this process.
 #[must_use]
-pub fn number() -> u64 {
-    TAPS.numbers.fetch_add(1, Ordering::Relaxed)
+pub fn next_id() -> u64 {
+    TAPS.next_id.fetch_add(1, Ordering::Relaxed)
 }
 
 /// Returns a channel that signals when open watches must request a ruling.
@@ -94,17 +94,17 @@ pub fn prods() -> watch::Receiver<()> {
 /// Returns whether any tap matches this client.
 #[must_use]
 pub fn is_tapped(caller: &Caller, agent: &str) -> bool {
-    let fits = |tap: &Arc<Tap>| tap.fits(caller.user(), caller.groups(), agent);
-    TAPS.any.load(Ordering::Acquire) && TAPS.open.lock().iter().any(fits)
+    let matches = |tap: &Arc<Tap>| tap.matches(caller.user(), caller.groups(), agent);
+    TAPS.any.load(Ordering::Acquire) && TAPS.open.lock().iter().any(matches)
 }
 
 /// Submits a step to each matching tap in turn, and returns the first verdict.
-pub async fn ask(step: Step) -> Option<Verdict> {
+pub async fn request_ruling(step: Step) -> Option<Verdict> {
     let call = step.call.as_ref()?;
-    let fitting = |tap: &&Arc<Tap>| tap.fits(&call.user, &call.groups, &call.agent);
-    let taps: Vec<Arc<Tap>> = TAPS.open.lock().iter().filter(fitting).cloned().collect();
+    let matches = |tap: &&Arc<Tap>| tap.matches(&call.user, &call.groups, &call.agent);
+    let taps: Vec<Arc<Tap>> = TAPS.open.lock().iter().filter(matches).cloned().collect();
     for tap in taps {
-        if let Some(verdict) = tap.ask(Step { id: number(), ..step.clone() }).await {
+        if let Some(verdict) = tap.request_ruling(Step { id: next_id(), ..step.clone() }).await {
             return Some(verdict);
         }
     }
@@ -112,42 +112,44 @@ pub async fn ask(step: Step) -> Option<Verdict> {
 }
 
 /// Opens a tap.
-pub(super) async fn open(mut orders: Streaming<TapOrder>) -> Result<BoxStream<'static, Result<Step, Status>>, Status> {
-    let Some(TapOrder { order: Some(Order::Askers(askers)) }) = orders.message().await? else {
+pub(super) async fn open(
+    mut messages: Streaming<TapOrder>,
+) -> Result<BoxStream<'static, Result<Step, Status>>, Status> {
+    let Some(TapOrder { order: Some(Order::Askers(filter)) }) = messages.message().await? else {
         return Err(Status::invalid_argument("the first message of a tap must select the clients to tap"));
     };
-    let (steps, asked) = mpsc::channel(QUEUE);
-    let tap = Arc::new(Tap { askers, steps, waiting: Mutex::new(Some(HashMap::new())) });
-    change(|open| open.push(tap.clone()));
+    let (steps, receiver) = mpsc::channel(QUEUE_CAPACITY);
+    let tap = Arc::new(Tap { filter, steps, waiting: Mutex::new(Some(HashMap::new())) });
+    update_open_taps(|open| open.push(tap.clone()));
     tokio::spawn(async move {
-        while let Ok(Some(TapOrder { order })) = orders.message().await {
-            match order {
-                Some(Order::Ruling(ruling)) => tap.obey(ruling),
+        while let Ok(Some(TapOrder { order: message })) = messages.message().await {
+            match message {
+                Some(Order::Ruling(ruling)) => tap.apply_ruling(ruling),
                 Some(Order::Prod(_)) => TAPS.prods.send_replace(()),
                 Some(Order::Askers(_)) | None => {}
             }
         }
-        change(|open| open.retain(|other| !Arc::ptr_eq(other, &tap)));
+        update_open_taps(|open| open.retain(|other| !Arc::ptr_eq(other, &tap)));
         tap.waiting.lock().take();
     });
-    Ok(ReceiverStream::new(asked).boxed())
+    Ok(ReceiverStream::new(receiver).boxed())
 }
 
-fn change(how: impl FnOnce(&mut Vec<Arc<Tap>>)) {
+fn update_open_taps(update: impl FnOnce(&mut Vec<Arc<Tap>>)) {
     let mut open = TAPS.open.lock();
-    how(&mut open);
+    update(&mut open);
     TAPS.any.store(!open.is_empty(), Ordering::Release);
 }
 
 impl Tap {
-    fn fits(&self, user: &str, groups: &[String], agent: &str) -> bool {
-        let wanted = &self.askers;
-        (wanted.user.is_empty() || wanted.user == user)
-            && (wanted.group.is_empty() || groups.contains(&wanted.group))
-            && agent.contains(&wanted.agent)
+    fn matches(&self, user: &str, groups: &[String], agent: &str) -> bool {
+        let filter = &self.filter;
+        (filter.user.is_empty() || filter.user == user)
+            && (filter.group.is_empty() || groups.contains(&filter.group))
+            && agent.contains(&filter.agent)
     }
 
-    async fn ask(&self, step: Step) -> Option<Verdict> {
+    async fn request_ruling(&self, step: Step) -> Option<Verdict> {
         let (sender, ruling) = oneshot::channel();
         {
             let mut waiting = self.waiting.lock();
@@ -160,7 +162,7 @@ impl Tap {
         ruling.await.ok().flatten()
     }
 
-    fn obey(&self, ruling: Ruling) {
+    fn apply_ruling(&self, ruling: Ruling) {
         if let Some(sender) = self.waiting.lock().as_mut().and_then(|waiting| waiting.remove(&ruling.step)) {
             // The request may have been cancelled.
             sender.send(ruling.verdict).ok();

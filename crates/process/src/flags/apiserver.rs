@@ -5,11 +5,11 @@ use std::path::PathBuf;
 
 use clap::Args;
 
+use crate::flags::arg_list::ArgList;
 use crate::flags::cidr::Cidr;
 use crate::flags::fault::FaultFlags;
 use crate::flags::founder::{self, Founder};
 use crate::flags::tls::TlsFlags;
-use crate::flags::words::Words;
 
 /// The flags of `apiserver serve`.
 #[derive(Debug, Clone, PartialEq, Eq, Args)]
@@ -106,7 +106,7 @@ pub struct ApiserverFlags {
 impl ApiserverFlags {
     /// Converts the flags to command-line arguments.
     #[must_use]
-    pub fn to_args(&self) -> Words {
+    pub fn to_args(&self) -> ArgList {
         let Self {
             name,
             id,
@@ -130,14 +130,14 @@ impl ApiserverFlags {
             bare,
             tls,
         } = self;
-        Words::default()
+        ArgList::default()
             .flag(crate::flags::NAME, name)
             .flag("id", id.to_string())
             .flag("listen", listen.to_string())
             .option("shared-listen", shared_listen.map(|address| address.to_string()))
             .option("handover", handover.as_ref())
             .flag("data-dir", data_dir)
-            .repeated("founder", founder::words(founder))
+            .repeated("founder", founder::flag_values(founder))
             .switch("join", *join)
             .option("link-port", link_port.map(|port| port.to_string()))
             .option("gateway", gateway.map(|address| address.to_string()))
@@ -158,12 +158,12 @@ impl ApiserverFlags {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::flags::words::read_back;
+    use crate::flags::arg_list::parse_args;
     use crate::flags::{fault, tls};
 
     #[test]
-    fn the_command_line_reads_back() {
-        let least = ApiserverFlags {
+    fn flags_round_trip() {
+        let minimal = ApiserverFlags {
             name: "apiserver-0".to_owned(),
             id: 1,
             listen: "127.64.48.1:6443".parse().unwrap(),
@@ -203,10 +203,10 @@ mod tests {
             suite_listen: Some("127.0.0.1:40001".parse().unwrap()),
             suite_certs: Some("pki/suite".into()),
             bare: true,
-            ..least.clone()
+            ..minimal.clone()
         };
-        for flags in [least, full] {
-            assert_eq!(read_back::<ApiserverFlags>(flags.to_args()), flags);
+        for flags in [minimal, full] {
+            assert_eq!(parse_args::<ApiserverFlags>(flags.to_args()), flags);
         }
     }
 }

@@ -49,7 +49,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_range_is_read_and_written() {
+    fn range_round_trips_and_rejects_invalid_input() {
         let range: Cidr = "127.64.3.9/20".parse().unwrap();
         assert_eq!((range.to_string().as_str(), range.bits()), ("127.64.0.0/20", 12));
         assert_eq!("1.2.3.4/32".parse::<Cidr>().unwrap().bits(), 0);

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use clap::{Args, ValueEnum};
 use serde::{Deserialize, Serialize};
 
-use crate::flags::words::Words;
+use crate::flags::arg_list::ArgList;
 
 /// How a node runs its containers.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Args)]
@@ -32,7 +32,7 @@ pub struct ContainerFlags {
 
     /// Base directory for the relative paths of process images
     #[arg(long = "program-folder", value_name = "DIR")]
-    pub program_folder: Option<PathBuf>,
+    pub program_dir: Option<PathBuf>,
 }
 
 /// How process images are isolated from the host.
@@ -51,7 +51,7 @@ pub enum ProcessImages {
 }
 
 impl ProcessImages {
-    const fn word(self) -> &'static str {
+    const fn as_str(self) -> &'static str {
         match self {
             Self::Auto => "auto",
             Self::Isolated => "isolated",
@@ -64,15 +64,15 @@ impl ProcessImages {
 impl ContainerFlags {
     /// Converts the flags to command-line arguments.
     #[must_use]
-    pub fn to_args(&self) -> Words {
-        let Self { images, strict_images, retry_backends, losses, process_images, program_folder } = self;
-        Words::default()
+    pub fn to_args(&self) -> ArgList {
+        let Self { images, strict_images, retry_backends, losses, process_images, program_dir } = self;
+        ArgList::default()
             .option("images", images.as_ref())
             .switch("strict-images", *strict_images)
             .switch("retry-backends", *retry_backends)
             .option("losses", losses.as_ref())
-            .flag("process-images", process_images.word())
-            .option("program-folder", program_folder.as_ref())
+            .flag("process-images", process_images.as_str())
+            .option("program-folder", program_dir.as_ref())
     }
 }
 
@@ -85,6 +85,6 @@ pub fn example() -> ContainerFlags {
         retry_backends: true,
         losses: Some("my losses".into()),
         process_images: ProcessImages::Plain,
-        program_folder: Some("my programs".into()),
+        program_dir: Some("my programs".into()),
     }
 }

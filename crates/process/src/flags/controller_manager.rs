@@ -2,10 +2,10 @@
 
 use clap::Args;
 
+use crate::flags::arg_list::ArgList;
 use crate::flags::fault::FaultFlags;
 use crate::flags::timing::TimingProfile;
 use crate::flags::tls::TlsFlags;
-use crate::flags::words::Words;
 
 /// The default name of the Lease for controller-manager leader election.
 pub const LEASE: &str = "kube-controller-manager";
@@ -49,9 +49,9 @@ pub struct ControllerManagerFlags {
 impl ControllerManagerFlags {
     /// Converts the flags to command-line arguments.
     #[must_use]
-    pub fn to_args(&self) -> Words {
+    pub fn to_args(&self) -> ArgList {
         let Self { name, apiserver, timing, controllers, leader_elect_resource_name, link_port, faults, tls } = self;
-        Words::default()
+        ArgList::default()
             .flag(crate::flags::NAME, name)
             .repeated("apiserver", apiserver)
             .flag("timing", timing.as_str())
@@ -66,12 +66,12 @@ impl ControllerManagerFlags {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::flags::words::read_back;
+    use crate::flags::arg_list::parse_args;
     use crate::flags::{fault, tls};
 
     #[test]
-    fn the_command_line_reads_back() {
-        let least = ControllerManagerFlags {
+    fn flags_round_trip() {
+        let minimal = ControllerManagerFlags {
             name: "controller-manager-1".to_owned(),
             apiserver: vec!["https://127.0.0.1:6443".to_owned()],
             timing: TimingProfile::Fast,
@@ -88,10 +88,10 @@ mod tests {
             leader_elect_resource_name: "other".to_owned(),
             link_port: Some(10_401),
             faults: fault::example(),
-            ..least.clone()
+            ..minimal.clone()
         };
-        for flags in [least, full] {
-            assert_eq!(read_back::<ControllerManagerFlags>(flags.to_args()), flags);
+        for flags in [minimal, full] {
+            assert_eq!(parse_args::<ControllerManagerFlags>(flags.to_args()), flags);
         }
     }
 }

@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use clap::Args;
 
-use crate::flags::words::Words;
+use crate::flags::arg_list::ArgList;
 
 /// The flags for fault injection and mutants.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Args)]
@@ -21,9 +21,9 @@ pub struct FaultFlags {
 impl FaultFlags {
     /// Converts the flags to command-line arguments.
     #[must_use]
-    pub fn to_args(&self) -> Words {
+    pub fn to_args(&self) -> ArgList {
         let Self { faults, mutant } = self;
-        Words::default().option("faults", faults.as_ref()).option("mutant", mutant.as_ref())
+        ArgList::default().option("faults", faults.as_ref()).option("mutant", mutant.as_ref())
     }
 }
 

@@ -28,6 +28,6 @@ impl Display for Founder {
 }
 
 /// Returns the values for `--founder`.
-pub(crate) fn words(founders: &[Founder]) -> Vec<String> {
+pub(crate) fn flag_values(founders: &[Founder]) -> Vec<String> {
     founders.iter().map(ToString::to_string).collect()
 }

@@ -4,13 +4,13 @@ use std::path::PathBuf;
 
 use clap::Args;
 
+use crate::flags::arg_list::ArgList;
 use crate::flags::cidr::Cidr;
 use crate::flags::containers::ContainerFlags;
 use crate::flags::fault::FaultFlags;
 use crate::flags::node_range::NodeRange;
 use crate::flags::timing::TimingProfile;
 use crate::flags::tls::TlsFlags;
-use crate::flags::words::Words;
 
 /// The flag that carries the name of a kubelet's node.
 pub const NODE: &str = "node";
@@ -70,7 +70,7 @@ pub struct KubeletFlags {
 impl KubeletFlags {
     /// Converts the flags to command-line arguments.
     #[must_use]
-    pub fn to_args(&self) -> Words {
+    pub fn to_args(&self) -> ArgList {
         let Self {
             node,
             nodes,
@@ -84,7 +84,7 @@ impl KubeletFlags {
             faults,
             tls,
         } = self;
-        Words::default()
+        ArgList::default()
             .option(NODE, node.as_ref())
             .option(NODES, nodes.as_ref().map(NodeRange::to_string))
             .flag("pod-cidr", pod_cidr.to_string())
@@ -102,12 +102,12 @@ impl KubeletFlags {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::flags::words::read_back;
+    use crate::flags::arg_list::parse_args;
     use crate::flags::{containers, fault, tls};
 
     #[test]
-    fn the_command_line_reads_back() {
-        let least = KubeletFlags {
+    fn flags_round_trip() {
+        let minimal = KubeletFlags {
             node: Some("node-2".to_owned()),
             nodes: None,
             pod_cidr: "127.64.66.0/24".parse().unwrap(),
@@ -121,16 +121,16 @@ mod tests {
             tls: tls::example(),
         };
         let full =
-            KubeletFlags { late_services: true, link_port: Some(10_502), faults: fault::example(), ..least.clone() };
-        let many = KubeletFlags {
+            KubeletFlags { late_services: true, link_port: Some(10_502), faults: fault::example(), ..minimal.clone() };
+        let multi_node = KubeletFlags {
             node: None,
             nodes: Some(NodeRange(0..5000)),
             runtime: None,
             containers: containers::example(),
-            ..least.clone()
+            ..minimal.clone()
         };
-        for flags in [least, full, many] {
-            assert_eq!(read_back::<KubeletFlags>(flags.to_args()), flags);
+        for flags in [minimal, full, multi_node] {
+            assert_eq!(parse_args::<KubeletFlags>(flags.to_args()), flags);
         }
     }
 }

@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use clap::Args;
 
-use crate::flags::words::Words;
+use crate::flags::arg_list::ArgList;
 
 /// The flags of `link-proxy`.
 #[derive(Debug, Clone, PartialEq, Eq, Args)]
@@ -21,20 +21,20 @@ pub struct LinkProxyFlags {
 impl LinkProxyFlags {
     /// Converts the flags to command-line arguments.
     #[must_use]
-    pub fn to_args(&self) -> Words {
+    pub fn to_args(&self) -> ArgList {
         let Self { name, faults } = self;
-        Words::default().flag(crate::flags::NAME, name).flag("faults", faults)
+        ArgList::default().flag(crate::flags::NAME, name).flag("faults", faults)
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::flags::words::read_back;
+    use crate::flags::arg_list::parse_args;
 
     #[test]
-    fn the_command_line_reads_back() {
+    fn flags_round_trip() {
         let flags = LinkProxyFlags { name: "links-0".to_owned(), faults: "run/links-0.faults".into() };
-        assert_eq!(read_back::<LinkProxyFlags>(flags.to_args()), flags);
+        assert_eq!(parse_args::<LinkProxyFlags>(flags.to_args()), flags);
     }
 }

@@ -6,6 +6,7 @@
 //! Each `to_args` destructures its struct, so a new flag cannot be forgotten. A round-trip test covers each struct.
 
 mod apiserver;
+mod arg_list;
 mod cidr;
 mod containers;
 mod controller_manager;
@@ -21,9 +22,9 @@ mod runtime;
 mod summary;
 mod timing;
 mod tls;
-mod words;
 
 pub use apiserver::ApiserverFlags;
+pub use arg_list::{ArgList, long};
 pub use cidr::Cidr;
 pub use containers::{ContainerFlags, ProcessImages};
 pub use controller_manager::{ControllerManagerFlags, LEASE};
@@ -39,7 +40,6 @@ pub use runtime::{RuntimeFlags, SOCKET};
 pub use summary::SnapshotSummary;
 pub use timing::TimingProfile;
 pub use tls::TlsFlags;
-pub use words::{Words, long};
 
 /// The flag that carries a member's name.
 pub const NAME: &str = "name";

@@ -29,7 +29,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_range_is_read_and_written() {
+    fn range_round_trips_and_rejects_invalid_input() {
         assert_eq!("3..5000".parse::<NodeRange>().unwrap().to_string(), "3..5000");
         for bad in ["", "5", "5..5", "5..3", "-1..3", "a..b", "0..=3"] {
             assert!(bad.parse::<NodeRange>().is_err(), "{bad}");

@@ -2,7 +2,7 @@
 
 use clap::Args;
 
-use crate::flags::words::Words;
+use crate::flags::arg_list::ArgList;
 
 /// The logging, shutdown and threading flags of a process.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Args)]
@@ -23,10 +23,10 @@ pub struct ProcessFlags {
 impl ProcessFlags {
     /// Converts the flags to command-line arguments.
     #[must_use]
-    pub fn to_args(&self) -> Words {
+    pub fn to_args(&self) -> ArgList {
         let Self { log, end_with_stdin, worker_threads } = self;
         let threads = worker_threads.map(|count| count.to_string());
-        Words::default()
+        ArgList::default()
             .option("log", log.as_ref())
             .switch("end-with-stdin", *end_with_stdin)
             .option("worker-threads", threads)
@@ -36,13 +36,13 @@ impl ProcessFlags {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::flags::words::read_back;
+    use crate::flags::arg_list::parse_args;
 
     #[test]
-    fn the_command_line_reads_back() {
+    fn flags_round_trip() {
         let full = ProcessFlags { log: Some("debug".to_owned()), end_with_stdin: true, worker_threads: Some(4) };
         for flags in [full, ProcessFlags { log: Some("info".to_owned()), ..ProcessFlags::default() }] {
-            assert_eq!(read_back::<ProcessFlags>(flags.to_args()), flags);
+            assert_eq!(parse_args::<ProcessFlags>(flags.to_args()), flags);
         }
     }
 }

@@ -4,8 +4,8 @@ use std::path::PathBuf;
 
 use clap::Args;
 
+use crate::flags::arg_list::ArgList;
 use crate::flags::founder::{self, Founder};
-use crate::flags::words::Words;
 
 /// The flags of `apiserver restore`.
 #[derive(Debug, Clone, PartialEq, Eq, Args)]
@@ -29,31 +29,31 @@ pub struct RestoreFlags {
 impl RestoreFlags {
     /// Converts the flags to command-line arguments.
     #[must_use]
-    pub fn to_args(&self) -> Words {
+    pub fn to_args(&self) -> ArgList {
         let Self { file, id, data_dir, founder } = self;
-        Words::default()
+        ArgList::default()
             .flag("id", id.to_string())
             .flag("data-dir", data_dir)
-            .repeated("founder", founder::words(founder))
+            .repeated("founder", founder::flag_values(founder))
             // The file name may start with a dash.
-            .word("--")
-            .word(file)
+            .arg("--")
+            .arg(file)
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::flags::words::read_back;
+    use crate::flags::arg_list::parse_args;
 
     #[test]
-    fn the_command_line_reads_back() {
+    fn flags_round_trip() {
         let flags = RestoreFlags {
             file: "-kept".into(),
             id: 2,
             data_dir: "data/apiserver-1".into(),
             founder: vec!["1=https://127.0.0.1:6443".parse().unwrap()],
         };
-        assert_eq!(read_back::<RestoreFlags>(flags.to_args()), flags);
+        assert_eq!(parse_args::<RestoreFlags>(flags.to_args()), flags);
     }
 }

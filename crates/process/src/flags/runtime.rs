@@ -5,9 +5,9 @@ use std::path::PathBuf;
 
 use clap::Args;
 
+use crate::flags::arg_list::ArgList;
 use crate::flags::containers::ContainerFlags;
 use crate::flags::fault::FaultFlags;
-use crate::flags::words::Words;
 
 /// The flag that carries a runtime's socket path.
 pub const SOCKET: &str = "socket";
@@ -35,9 +35,9 @@ pub struct RuntimeFlags {
 impl RuntimeFlags {
     /// Converts the flags to command-line arguments.
     #[must_use]
-    pub fn to_args(&self) -> Words {
+    pub fn to_args(&self) -> ArgList {
         let Self { socket, gateway, containers, faults } = self;
-        Words::default()
+        ArgList::default()
             .flag(SOCKET, socket)
             .option("gateway", gateway.map(|address| address.to_string()))
             .and(containers.to_args())
@@ -48,12 +48,12 @@ impl RuntimeFlags {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::flags::words::read_back;
+    use crate::flags::arg_list::parse_args;
     use crate::flags::{containers, fault};
 
     #[test]
-    fn the_command_line_reads_back() {
-        let least = RuntimeFlags {
+    fn flags_round_trip() {
+        let minimal = RuntimeFlags {
             socket: "run/node-0.sock".into(),
             gateway: None,
             containers: ContainerFlags::default(),
@@ -63,10 +63,10 @@ mod tests {
             gateway: Some("127.64.47.1:10500".parse().unwrap()),
             containers: containers::example(),
             faults: fault::example(),
-            ..least.clone()
+            ..minimal.clone()
         };
-        for flags in [least, full] {
-            assert_eq!(read_back::<RuntimeFlags>(flags.to_args()), flags);
+        for flags in [minimal, full] {
+            assert_eq!(parse_args::<RuntimeFlags>(flags.to_args()), flags);
         }
     }
 }

@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use clap::Args;
 
-use crate::flags::words::Words;
+use crate::flags::arg_list::ArgList;
 
 /// The certificate files of a process.
 #[derive(Debug, Clone, PartialEq, Eq, Args)]
@@ -25,9 +25,9 @@ pub struct TlsFlags {
 impl TlsFlags {
     /// Converts the flags to command-line arguments.
     #[must_use]
-    pub fn to_args(&self) -> Words {
+    pub fn to_args(&self) -> ArgList {
         let Self { ca, cert, key } = self;
-        Words::default().flag("ca", ca).flag("cert", cert).flag("key", key)
+        ArgList::default().flag("ca", ca).flag("cert", cert).flag("key", key)
     }
 }
 

@@ -16,16 +16,16 @@ pub const MEMBER: &str = "kube-apiserver";
 pub const NODES: &str = "system:nodes";
 const NODE_PREFIX: &str = "system:node:";
 /// The group of multi-node kubelets.
-const CROWDS: &str = "system:node-crowds";
+const MULTI_NODE_GROUP: &str = "system:node-crowds";
 /// The prefix of a multi-node kubelet's user name. It is followed by the half-open range of its nodes, like `0..5000`.
-const CROWD_PREFIX: &str = "system:node-crowd:";
+const MULTI_NODE_PREFIX: &str = "system:node-crowd:";
 
 /// The caller of a request. Clones share the names.
 #[derive(Debug, Clone)]
 pub struct Caller {
     inner: Arc<Names>,
     /// Set when an anonymous connection authenticates with a token, which exempts it from the anonymous limits.
-    shown: Arc<AtomicBool>,
+    token_authenticated: Arc<AtomicBool>,
 }
 
 /// Two callers are equal if their user, UID and groups are equal.
@@ -54,25 +54,25 @@ impl Default for Caller {
 impl Caller {
     fn of(user: &str, groups: Vec<String>) -> Self {
         let names = Names { user: user.to_owned(), uid: String::new(), groups };
-        Self { inner: Arc::new(names), shown: Arc::default() }
+        Self { inner: Arc::new(names), token_authenticated: Arc::default() }
     }
 
     /// Returns the same caller with a UID, which distinguishes it from an earlier account with the same name.
     #[must_use]
     pub fn with_uid(&self, uid: &str) -> Self {
         let names = Names { uid: uid.to_owned(), ..Names::clone(&self.inner) };
-        Self { inner: Arc::new(names), shown: self.shown.clone() }
+        Self { inner: Arc::new(names), token_authenticated: self.token_authenticated.clone() }
     }
 
     /// Records that the anonymous caller of a connection has authenticated with a token.
-    pub fn has_shown_itself(&self) {
-        self.shown.store(true, Ordering::Relaxed);
+    pub fn mark_token_authenticated(&self) {
+        self.token_authenticated.store(true, Ordering::Relaxed);
     }
 
     /// Returns whether the connection has authenticated with a token.
     #[must_use]
-    pub fn is_shown(&self) -> bool {
-        self.shown.load(Ordering::Relaxed)
+    pub fn is_token_authenticated(&self) -> bool {
+        self.token_authenticated.load(Ordering::Relaxed)
     }
 
     /// Creates an authenticated caller, who also belongs to `system:authenticated`.
@@ -151,7 +151,7 @@ impl Caller {
 
     /// Whether the user is authenticated.
     #[must_use]
-    pub fn is_known(&self) -> bool {
+    pub fn is_authenticated(&self) -> bool {
         self.is_in(AUTHENTICATED)
     }
 
@@ -169,21 +169,21 @@ impl Caller {
 
     /// Returns whether the caller is a multi-node kubelet, which acts for each of its nodes.
     #[must_use]
-    pub fn is_crowd(&self) -> bool {
-        self.is_in(CROWDS)
+    pub fn is_multi_node(&self) -> bool {
+        self.is_in(MULTI_NODE_GROUP)
     }
 
     /// Returns whether `user` is the kubelet of one of the caller's nodes, like `system:node:node-17`.
     #[must_use]
-    pub fn stands_in_for(&self, user: &str) -> bool {
+    pub fn can_act_as(&self, user: &str) -> bool {
         let has_node = || {
-            let (from, to) = self.user().strip_prefix(CROWD_PREFIX)?.split_once("..")?;
+            let (from, to) = self.user().strip_prefix(MULTI_NODE_PREFIX)?.split_once("..")?;
             let number = user.strip_prefix(NODE_PREFIX)?.strip_prefix("node-")?;
             // "node-007" is a different node from "node-7".
             let index: usize = number.parse().ok().filter(|index: &usize| index.to_string() == number)?;
             Some((from.parse::<usize>().ok()?..to.parse().ok()?).contains(&index))
         };
-        self.is_crowd() && has_node().unwrap_or(false)
+        self.is_multi_node() && has_node().unwrap_or(false)
     }
 
     /// Returns the name of the node if the caller is a kubelet.
@@ -198,14 +198,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_kubelet_is_known_by_its_group_and_its_name() {
+    fn kubelet_needs_node_group_and_user_name() {
         assert_eq!(Caller::new("system:node:node-1", &["system:nodes"]).node(), Some("node-1"));
         assert_eq!(Caller::new("system:node:node-1", &["others"]).node(), None);
         assert_eq!(Caller::new("node-1", &["system:nodes"]).node(), None);
     }
 
     #[test]
-    fn a_member_is_an_apiserver_and_not_whoever_may_do_everything() {
+    fn only_apiserver_user_in_masters_is_member() {
         assert!(Caller::member().is_member());
         for (user, groups) in
             [("admin", &["system:masters"][..]), (MEMBER, &[]), ("system:apiserver", &["system:masters"])]
@@ -215,8 +215,8 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_certificate_is_nobody() {
+    fn invalid_certificate_gives_no_caller() {
         assert_eq!(Caller::of_certificate(b"nonsense"), None);
-        assert!(!Caller::anonymous().is_known() && Caller::new("a", &[]).is_known());
+        assert!(!Caller::anonymous().is_authenticated() && Caller::new("a", &[]).is_authenticated());
     }
 }

@@ -8,10 +8,10 @@ use yasna::{ASN1Result, BERReader, BERReaderSeq, Tag};
 const COMMON_NAME: [u64; 4] = [2, 5, 4, 3];
 const ORGANIZATION: [u64; 4] = [2, 5, 4, 10];
 /// The tags of UTF8String, NumericString, PrintableString, IA5String and VisibleString.
-const TEXTS: [u64; 5] = [12, 18, 19, 22, 26];
+const STRING_TAGS: [u64; 5] = [12, 18, 19, 22, 26];
 
 /// The tag of UTCTime, whose two-digit year covers 1950 to 2049.
-const SHORT_TIME: u64 = 23;
+const UTC_TIME_TAG: u64 = 23;
 
 /// The subject of a certificate, with its attributes in order.
 #[derive(Debug, Default, PartialEq, Eq)]
@@ -26,7 +26,7 @@ pub struct Subject {
 pub fn subject(der: &[u8]) -> Option<Subject> {
     let certificate = |reader: BERReader<'_, '_>| {
         reader.read_sequence(|parts| {
-            let subject = parts.next().read_sequence(signed)?;
+            let subject = parts.next().read_sequence(read_tbs_subject)?;
             skip_rest(parts)?;
             Ok(subject)
         })
@@ -59,20 +59,22 @@ pub fn is_valid_at(der: &[u8], second: u64) -> bool {
         return false;
     };
     let now = now.strftime("%Y%m%d%H%M%SZ").to_string();
-    digits(&from) <= now && now <= digits(&until)
+    sortable_time(&from) <= now && now <= sortable_time(&until)
 }
 
 /// Formats a time with a four-digit year so that it sorts as text, like `20261221203000Z`.
-fn digits(time: &TaggedDerValue) -> String {
+fn sortable_time(time: &TaggedDerValue) -> String {
     let text = String::from_utf8_lossy(time.value());
     match text.get(..2) {
-        Some(year) if time.tag().tag_number == SHORT_TIME => format!("{}{text}", if year < "50" { "20" } else { "19" }),
+        Some(year) if time.tag().tag_number == UTC_TIME_TAG => {
+            format!("{}{text}", if year < "50" { "20" } else { "19" })
+        }
         _ => text.into_owned(),
     }
 }
 
 /// Reads the subject from the TBSCertificate. It follows the version, serial number, algorithm, issuer and validity.
-fn signed(parts: &mut BERReaderSeq<'_, '_>) -> ASN1Result<Subject> {
+fn read_tbs_subject(parts: &mut BERReaderSeq<'_, '_>) -> ASN1Result<Subject> {
     parts.read_optional(|version| version.read_tagged(Tag::context(0), |number| number.read_der()))?;
     for _ in 0..4 {
         parts.next().read_der()?;
@@ -100,6 +102,6 @@ fn skip_rest(parts: &mut BERReaderSeq<'_, '_>) -> ASN1Result<()> {
 }
 
 fn text(value: &TaggedDerValue) -> Option<String> {
-    let is_text = TEXTS.contains(&value.tag().tag_number);
+    let is_text = STRING_TAGS.contains(&value.tag().tag_number);
     std::str::from_utf8(value.value()).ok().filter(|_| is_text).map(str::to_owned)
 }

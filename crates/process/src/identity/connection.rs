@@ -17,28 +17,28 @@ use tokio_rustls::server::TlsStream;
 use tonic::transport::server::Connected;
 
 use super::Caller;
-use super::places::{Closed, Limits, Place, Places};
+use super::slots::{Closed, Limits, Slot, Slots};
 
 /// The timeout of a TLS handshake.
-const HANDSHAKE_PATIENCE: Duration = Duration::from_secs(10);
+const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(10);
 /// The pause after a failed accept.
-const ACCEPT_PAUSE: Duration = Duration::from_millis(20);
+const ACCEPT_RETRY_DELAY: Duration = Duration::from_millis(20);
 /// The timeout for the start of a client's first request.
-const FIRST_REQUEST_PATIENCE: Duration = Duration::from_secs(10);
+const FIRST_REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
 /// How long an anonymous caller may keep a connection open. Long-lived callers authenticate, at least with a token.
-const ANONYMOUS_PATIENCE: Duration = Duration::from_secs(120);
+const ANONYMOUS_TIMEOUT: Duration = Duration::from_secs(120);
 /// The number of bytes that reveal the client's protocol: the preface of HTTP/2, or a request of HTTP/1.
 const PREFACE_BYTES: usize = 24;
 /// The extra capacity for handshakes that were evicted but have not finished yet.
-const ENDING: usize = 64;
+const EVICTED_HANDSHAKES: usize = 64;
 
 /// An encrypted connection and its caller.
 pub struct Connection {
-    stream: Awaited<TlsStream<TcpStream>>,
+    stream: FirstRequestTimeout<TlsStream<TcpStream>>,
     caller: Caller,
     /// Completes when the connection must be closed.
-    end: Option<Pin<Box<dyn Future<Output = ()> + Send>>>,
-    _place: Place,
+    close: Option<Pin<Box<dyn Future<Output = ()> + Send>>>,
+    _slot: Slot,
 }
 
 impl Connected for Connection {
@@ -55,7 +55,7 @@ pub fn accepted(listener: TcpListener) -> impl Stream<Item = io::Result<TcpStrea
         let accepted = listener.accept().await;
         if accepted.is_err() {
             // The likely cause is running out of file descriptors, and an immediate retry would only spin the CPU.
-            tokio::time::sleep(ACCEPT_PAUSE).await;
+            tokio::time::sleep(ACCEPT_RETRY_DELAY).await;
         }
         Some((accepted.map(|(stream, _)| stream), listener))
     })
@@ -68,31 +68,31 @@ pub fn incoming(
     tls: impl Into<Arc<ServerConfig>>,
 ) -> impl Stream<Item = io::Result<Connection>> {
     let acceptor = TlsAcceptor::from(tls.into());
-    let places = Places::new(Limits::of_process());
-    let max_handshakes = places.limits().greeting;
+    let slots = Slots::new(Limits::of_process());
+    let max_handshakes = slots.limits().handshaking;
     accepted
         .map(move |accepted| {
-            let (acceptor, places) = (acceptor.clone(), places.clone());
-            let place = accepted.is_ok().then(|| places.greet());
+            let (acceptor, slots) = (acceptor.clone(), slots.clone());
+            let slot = accepted.is_ok().then(|| slots.acquire_for_handshake());
             async move {
                 let stream = accepted?;
-                let Some((place, closed)) = place else { return Err(io::ErrorKind::ConnectionAborted.into()) };
+                let Some((slot, closed)) = slot else { return Err(io::ErrorKind::ConnectionAborted.into()) };
                 // Use a separate task, because signing is slow.
-                let greeting = tokio::spawn(async move {
-                    let _place = place;
+                let handshake = tokio::spawn(async move {
+                    let _slot = slot;
                     tokio::select! {
-                        connection = greet(acceptor, stream, places) => connection,
-                        () = ended(closed) => Err(io::Error::other("too many pending handshakes")),
+                        connection = perform_handshake(acceptor, stream, slots) => connection,
+                        () = evicted(closed) => Err(io::Error::other("too many pending handshakes")),
                     }
                 });
-                greeting.await.map_err(io::Error::other)?
+                handshake.await.map_err(io::Error::other)?
             }
         })
-        .buffer_unordered(max_handshakes.saturating_add(ENDING))
+        .buffer_unordered(max_handshakes.saturating_add(EVICTED_HANDSHAKES))
 }
 
 /// Completes when the connection is evicted.
-async fn ended(closed: Closed) {
+async fn evicted(closed: Closed) {
     match closed {
         // Eviction drops the sender; nothing is ever sent.
         Some(closed) => drop(closed.await),
@@ -100,10 +100,10 @@ async fn ended(closed: Closed) {
     }
 }
 
-async fn greet(acceptor: TlsAcceptor, stream: TcpStream, places: Places) -> io::Result<Connection> {
+async fn perform_handshake(acceptor: TlsAcceptor, stream: TcpStream, slots: Slots) -> io::Result<Connection> {
     stream.set_nodelay(true)?;
-    let greeting = tokio::time::timeout(HANDSHAKE_PATIENCE, acceptor.accept(stream)).await;
-    let stream = greeting.map_err(|_| io::Error::from(io::ErrorKind::TimedOut))??;
+    let handshake = tokio::time::timeout(HANDSHAKE_TIMEOUT, acceptor.accept(stream)).await;
+    let stream = handshake.map_err(|_| io::Error::from(io::ErrorKind::TimedOut))??;
     let (_, session) = stream.get_ref();
     let certificate = session.peer_certificates().and_then(<[_]>::first);
     let caller = match certificate {
@@ -111,47 +111,48 @@ async fn greet(acceptor: TlsAcceptor, stream: TcpStream, places: Places) -> io::
         Some(certificate) => Caller::of_certificate(certificate)
             .ok_or_else(|| io::Error::new(io::ErrorKind::InvalidData, "the certificate names no user"))?,
     };
-    let (place, closed) = places.of(&caller).ok_or_else(|| io::Error::other("too many connections"))?;
-    let end = closed.map(|closed| {
-        let end = async {
+    let (slot, closed) = slots.acquire(&caller).ok_or_else(|| io::Error::other("too many connections"))?;
+    let close = closed.map(|closed| {
+        let close = async {
             tokio::select! {
-                () = ended(Some(closed)) => {}
-                () = tokio::time::sleep(ANONYMOUS_PATIENCE) => {}
+                () = evicted(Some(closed)) => {}
+                () = tokio::time::sleep(ANONYMOUS_TIMEOUT) => {}
             }
         };
-        Box::pin(end) as Pin<Box<dyn Future<Output = ()> + Send>>
+        Box::pin(close) as Pin<Box<dyn Future<Output = ()> + Send>>
     });
-    Ok(Connection { stream: Awaited::new(stream), caller, end, _place: place })
+    Ok(Connection { stream: FirstRequestTimeout::new(stream), caller, close, _slot: slot })
 }
 
 impl Connection {
     /// Returns whether the connection must be closed now.
-    fn has_ended(&mut self, cx: &mut Context<'_>) -> bool {
-        !self.caller.is_shown() && self.end.as_mut().is_some_and(|end| end.as_mut().poll(cx).is_ready())
+    fn must_close(&mut self, cx: &mut Context<'_>) -> bool {
+        !self.caller.is_token_authenticated()
+            && self.close.as_mut().is_some_and(|close| close.as_mut().poll(cx).is_ready())
     }
 }
 
 /// A stream that times out if the client does not start its first request. The HTTP server would wait forever.
-struct Awaited<S> {
+struct FirstRequestTimeout<S> {
     stream: S,
     /// The number of missing bytes and their deadline; `None` once they have arrived.
-    beginning: Option<(usize, Pin<Box<Sleep>>)>,
+    pending: Option<(usize, Pin<Box<Sleep>>)>,
 }
 
-impl<S> Awaited<S> {
+impl<S> FirstRequestTimeout<S> {
     fn new(stream: S) -> Self {
-        Self { stream, beginning: Some((PREFACE_BYTES, Box::pin(tokio::time::sleep(FIRST_REQUEST_PATIENCE)))) }
+        Self { stream, pending: Some((PREFACE_BYTES, Box::pin(tokio::time::sleep(FIRST_REQUEST_TIMEOUT)))) }
     }
 }
 
-impl<S: AsyncRead + Unpin> AsyncRead for Awaited<S> {
+impl<S: AsyncRead + Unpin> AsyncRead for FirstRequestTimeout<S> {
     fn poll_read(mut self: Pin<&mut Self>, cx: &mut Context<'_>, buf: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
         let before = buf.filled().len();
         let read = Pin::new(&mut self.stream).poll_read(cx, buf);
-        let Some((left, until)) = &mut self.beginning else { return read };
+        let Some((left, until)) = &mut self.pending else { return read };
         *left = left.saturating_sub(buf.filled().len().saturating_sub(before));
         if *left == 0 {
-            self.beginning = None;
+            self.pending = None;
         } else if read.is_pending() && until.as_mut().poll(cx).is_ready() {
             return Poll::Ready(Err(io::ErrorKind::TimedOut.into()));
         }
@@ -161,8 +162,8 @@ impl<S: AsyncRead + Unpin> AsyncRead for Awaited<S> {
 
 impl AsyncRead for Connection {
     fn poll_read(mut self: Pin<&mut Self>, cx: &mut Context<'_>, buf: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
-        if self.has_ended(cx) {
-            self.end = Some(Box::pin(std::future::ready(())));
+        if self.must_close(cx) {
+            self.close = Some(Box::pin(std::future::ready(())));
             return Poll::Ready(Err(io::ErrorKind::ConnectionAborted.into()));
         }
         Pin::new(&mut self.stream).poll_read(cx, buf)
@@ -203,25 +204,25 @@ mod tests {
     use super::*;
 
     #[tokio::test(start_paused = true)]
-    async fn who_says_too_little_is_not_waited_for() {
+    async fn incomplete_first_request_times_out() {
         let (mut client, server) = duplex(64);
-        let mut server = Awaited::new(server);
-        let began = Instant::now();
+        let mut server = FirstRequestTimeout::new(server);
+        let start = Instant::now();
         client.write_all(b"PRI *").await.unwrap();
         let mut buffer = [0; 5];
         server.read_exact(&mut buffer).await.unwrap();
         let error = server.read_u8().await.unwrap_err();
-        assert_eq!((error.kind(), began.elapsed()), (io::ErrorKind::TimedOut, FIRST_REQUEST_PATIENCE));
+        assert_eq!((error.kind(), start.elapsed()), (io::ErrorKind::TimedOut, FIRST_REQUEST_TIMEOUT));
     }
 
     #[tokio::test(start_paused = true)]
-    async fn who_has_begun_may_be_silent() {
+    async fn idle_connection_after_first_request_stays_open() {
         let (mut client, server) = duplex(64);
-        let mut server = Awaited::new(server);
+        let mut server = FirstRequestTimeout::new(server);
         client.write_all(b"GET /livez HTTP/1.1\r\nHost: x\r\n\r\n").await.unwrap();
         let mut buffer = [0; 32];
         server.read_exact(&mut buffer).await.unwrap();
-        let silent = tokio::time::timeout(FIRST_REQUEST_PATIENCE * 100, server.read_exact(&mut buffer)).await;
+        let silent = tokio::time::timeout(FIRST_REQUEST_TIMEOUT * 100, server.read_exact(&mut buffer)).await;
         assert!(silent.is_err(), "still waiting");
     }
 }

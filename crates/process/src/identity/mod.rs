@@ -5,7 +5,7 @@
 mod caller;
 mod certificate;
 mod connection;
-mod places;
+mod slots;
 
 pub use caller::{Caller, MEMBER, NODES};
 pub use certificate::is_valid_at;

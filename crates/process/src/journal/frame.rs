@@ -4,9 +4,9 @@ use bytes::{Buf, Bytes, BytesMut};
 use prost::Message;
 
 /// The length of the header, which holds the record's length and checksum.
-const HEAD: usize = 8;
+const HEADER_LEN: usize = 8;
 /// The maximum length of a record. The store accepts no larger transaction.
-const MOST: usize = 64 << 20;
+const MAX_RECORD_LEN: usize = 64 << 20;
 
 /// Why a journal cannot be read any further.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -24,11 +24,11 @@ pub fn append(out: &mut Vec<u8>, record: &impl Message) {
 
 /// Removes the next record from the buffer. Returns `None` if the record is not complete yet.
 pub fn take(buffer: &mut BytesMut) -> Result<Option<Bytes>, Damage> {
-    let Some((len, checksum)) = head(buffer)? else { return Ok(None) };
-    if buffer.len().saturating_sub(HEAD) < len {
+    let Some((len, checksum)) = read_header(buffer)? else { return Ok(None) };
+    if buffer.len().saturating_sub(HEADER_LEN) < len {
         return Ok(None);
     }
-    buffer.advance(HEAD);
+    buffer.advance(HEADER_LEN);
     let record = buffer.split_to(len).freeze();
     match crc32fast::hash(&record) == checksum {
         true => Ok(Some(record)),
@@ -36,11 +36,13 @@ pub fn take(buffer: &mut BytesMut) -> Result<Option<Bytes>, Damage> {
     }
 }
 
-fn head(buffer: &[u8]) -> Result<Option<(usize, u32)>, Damage> {
-    let (Some((len, rest)), true) = (buffer.split_first_chunk::<4>(), buffer.len() >= HEAD) else { return Ok(None) };
+fn read_header(buffer: &[u8]) -> Result<Option<(usize, u32)>, Damage> {
+    let (Some((len, rest)), true) = (buffer.split_first_chunk::<4>(), buffer.len() >= HEADER_LEN) else {
+        return Ok(None);
+    };
     let (len, checksum) = (u32::from_le_bytes(*len), rest.first_chunk::<4>().copied().unwrap_or_default());
     // A zero length is what a power failure leaves in a part of the file that was never written.
-    match usize::try_from(len).ok().filter(|len| (1..=MOST).contains(len)) {
+    match usize::try_from(len).ok().filter(|len| (1..=MAX_RECORD_LEN).contains(len)) {
         Some(len) => Ok(Some((len, u32::from_le_bytes(checksum)))),
         None => Err(Damage(format!("invalid record length {len}"))),
     }

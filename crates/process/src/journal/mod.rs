@@ -10,7 +10,7 @@ mod packing;
 mod player;
 mod record;
 
-pub use files::{Files, Position, Written, list};
+pub use files::{Files, NewChange, Position, list};
 pub use frame::Damage;
 pub use player::{Change, Player, Step, Value};
 pub use squall_proto::squall::journal::v1::{Author, Election};

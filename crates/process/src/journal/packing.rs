@@ -13,9 +13,9 @@ use prost::Message;
 use crate::journal::frame::Damage;
 
 /// The minimum length that is worth compressing.
-const LEAST: usize = 128;
+const MIN_COMPRESS_LEN: usize = 128;
 /// The maximum length of a value. The store accepts no longer value.
-const MOST: usize = 16 << 20;
+const MAX_VALUE_LEN: usize = 16 << 20;
 
 /// A delta-encoded value, which may be compressed.
 #[derive(Clone, PartialEq, Message)]
@@ -54,11 +54,11 @@ impl Packed {
             let (dictionary, suffix) = rest.split_at_checked(rest.len().checked_sub(suffix)?)?;
             Some((prefix, dictionary, suffix))
         });
-        let (prefix, dictionary, suffix) =
-            parts.ok_or_else(|| Damage("the shared prefix and suffix are longer than the previous value".to_owned()))?;
+        let (prefix, dictionary, suffix) = parts
+            .ok_or_else(|| Damage("the shared prefix and suffix are longer than the previous value".to_owned()))?;
         match len {
             0 => Ok([prefix, &self.middle, suffix].concat().into()),
-            1..=MOST => match decompress_with_dict(&self.middle, len, dictionary) {
+            1..=MAX_VALUE_LEN => match decompress_with_dict(&self.middle, len, dictionary) {
                 Ok(middle) => Ok([prefix, &middle, suffix].concat().into()),
                 Err(error) => Err(Damage(format!("failed to decompress a value: {error}"))),
             },
@@ -69,7 +69,7 @@ impl Packed {
 
 /// Compresses bytes. Returns `None` if that does not make them shorter.
 fn packed(bytes: &[u8], dictionary: &[u8]) -> Option<(Bytes, u32)> {
-    let len = u32::try_from(bytes.len()).ok().filter(|_| bytes.len() >= LEAST)?;
+    let len = u32::try_from(bytes.len()).ok().filter(|_| bytes.len() >= MIN_COMPRESS_LEN)?;
     let packed = compress_with_dict(bytes, dictionary);
     (packed.len() < bytes.len()).then(|| (packed.into(), len))
 }
@@ -113,7 +113,7 @@ mod tests {
     }
 
     #[test]
-    fn the_ends_may_not_overlap() {
+    fn prefix_and_suffix_do_not_overlap() {
         let packed = Packed::of(b"aaa", b"aa");
         assert_eq!((packed.prefix, packed.suffix, &*packed.middle), (2, 0, &b"a"[..]));
         assert_eq!(packed.unpacked(b"aa").unwrap(), &b"aaa"[..]);
@@ -121,7 +121,7 @@ mod tests {
     }
 
     #[test]
-    fn a_small_change_of_a_large_value_is_small() {
+    fn small_change_to_large_value_encodes_small() {
         let before: Vec<u8> = (0..2_000u32).flat_map(|number| (number * 7_919).to_le_bytes()).collect();
         let mut after = before.clone();
         after[4_000] ^= 1;

@@ -9,7 +9,7 @@ use prost::Message;
 use squall_proto::squall::journal::v1::Author;
 
 use crate::journal::frame::{self, Damage};
-use crate::journal::record::{self, Record, Sort};
+use crate::journal::record::{self, Record, RecordKind};
 
 /// A value of the store.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -55,13 +55,13 @@ pub struct Player {
     values: BTreeMap<Arc<str>, Value>,
     revision: Option<u64>,
     /// A full state whose entries are still being read.
-    state: Option<Coming>,
+    state: Option<PartialState>,
 }
 
 #[derive(Debug)]
-struct Coming {
+struct PartialState {
     revision: u64,
-    left: u64,
+    remaining: u64,
     /// Whether the player has already reached this state's revision.
     is_known: bool,
     values: BTreeMap<Arc<str>, Value>,
@@ -87,19 +87,19 @@ impl Player {
 
     /// Returns whether the input so far ends with a complete record.
     #[must_use]
-    pub fn is_whole(&self) -> bool {
+    pub fn is_complete(&self) -> bool {
         self.buffer.is_empty() && self.state.is_none()
     }
 
     /// Prepares to continue with another copy of the journal, from the start of any of its files.
-    pub fn change_over(&mut self) {
+    pub fn switch_source(&mut self) {
         (self.buffer, self.state) = (BytesMut::new(), None);
     }
 
     /// Returns the next step, or `None` if more input is needed.
     pub fn next_step(&mut self) -> Result<Option<Step>, Damage> {
         loop {
-            if let Some(state) = self.state.take_if(|state| state.left == 0)
+            if let Some(state) = self.state.take_if(|state| state.remaining == 0)
                 && !state.is_known
             {
                 (self.revision, self.values) = (Some(state.revision), state.values);
@@ -107,10 +107,10 @@ impl Player {
             }
             let Some(bytes) = frame::take(&mut self.buffer)? else { return Ok(None) };
             let record = Record::decode(bytes).map_err(|error| Damage(error.to_string()))?;
-            let step = match record.sort {
-                Some(Sort::State(state)) => self.begin(&state)?,
-                Some(Sort::Entry(entry)) => self.restore(entry)?,
-                Some(Sort::Change(change)) => self.change(change)?,
+            let step = match record.kind {
+                Some(RecordKind::State(state)) => self.start_state(&state)?,
+                Some(RecordKind::Entry(entry)) => self.restore(entry)?,
+                Some(RecordKind::Change(change)) => self.change(change)?,
                 None => return Err(Damage("unknown record type".to_owned())),
             };
             if step.is_some() {
@@ -119,19 +119,24 @@ impl Player {
         }
     }
 
-    fn begin(&mut self, state: &record::State) -> Result<Option<Step>, Damage> {
+    fn start_state(&mut self, state: &record::State) -> Result<Option<Step>, Damage> {
         if self.state.is_some() {
             return Err(Damage("a state is truncated".to_owned()));
         }
         let is_known = self.revision.is_some_and(|revision| state.revision <= revision);
-        self.state = Some(Coming { revision: state.revision, left: state.entries, is_known, values: BTreeMap::new() });
+        self.state = Some(PartialState {
+            revision: state.revision,
+            remaining: state.entries,
+            is_known,
+            values: BTreeMap::new(),
+        });
         let missing = self.revision.filter(|_| !is_known).map(|revision| revision.saturating_add(1)..=state.revision);
         Ok(missing.map(Step::Missing))
     }
 
     fn restore(&mut self, entry: record::Entry) -> Result<Option<Step>, Damage> {
         let state = self.state.as_mut().ok_or_else(|| Damage("an entry is outside of a state".to_owned()))?;
-        state.left = state.left.saturating_sub(1);
+        state.remaining = state.remaining.saturating_sub(1);
         if !state.is_known {
             let record::Entry { key, value, create_revision, mod_revision } = entry;
             state.values.insert(key.into(), Value { bytes: value.unpacked(b"")?, create_revision, mod_revision });

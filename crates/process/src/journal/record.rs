@@ -9,11 +9,11 @@ use crate::journal::packing::Packed;
 #[derive(Clone, PartialEq, Message)]
 pub struct Record {
     #[prost(oneof = "RecordKind", tags = "1, 2, 3")]
-    pub sort: Option<Sort>,
+    pub kind: Option<RecordKind>,
 }
 
 #[derive(Clone, PartialEq, Oneof)]
-pub enum Sort {
+pub enum RecordKind {
     #[prost(message, tag = "1")]
     State(State),
     #[prost(message, tag = "2")]
@@ -61,7 +61,7 @@ pub struct Change {
 
 impl Record {
     /// Wraps a record of a specific kind.
-    pub fn of(sort: Sort) -> Self {
-        Self { sort: Some(sort) }
+    pub fn of(kind: RecordKind) -> Self {
+        Self { kind: Some(kind) }
     }
 }

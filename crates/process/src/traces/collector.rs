@@ -27,21 +27,21 @@ use crate::tls;
 use crate::traces::environment::Settings;
 
 /// The variable that overrides the system's CA bundle, and the usual locations of that bundle.
-const SYSTEM_VARIABLE: &str = "SSL_CERT_FILE";
-const SYSTEM: [&str; 4] = [
+const CA_BUNDLE_ENV: &str = "SSL_CERT_FILE";
+const CA_BUNDLE_PATHS: [&str; 4] = [
     "/etc/ssl/certs/ca-certificates.crt",
     "/etc/pki/tls/certs/ca-bundle.crt",
     "/etc/ssl/ca-bundle.pem",
     "/etc/ssl/cert.pem",
 ];
 /// The initial delay before a batch is retried. It doubles with each attempt.
-const PAUSE: Duration = Duration::from_millis(250);
+const INITIAL_BACKOFF: Duration = Duration::from_millis(250);
 
 /// Returns OpenTelemetry's gRPC exporter. Must be called inside a Tokio runtime.
-pub fn over_grpc(settings: &Settings) -> anyhow::Result<opentelemetry_otlp::SpanExporter> {
+pub fn grpc_exporter(settings: &Settings) -> anyhow::Result<opentelemetry_otlp::SpanExporter> {
     let mut endpoint = Endpoint::from(settings.endpoint.clone()).timeout(settings.timeout);
     if settings.endpoint.scheme_str() == Some("https") {
-        let mut tls = ClientTlsConfig::new().ca_certificate(Certificate::from_pem(authorities(settings)?));
+        let mut tls = ClientTlsConfig::new().ca_certificate(Certificate::from_pem(ca_certificates(settings)?));
         if let Some((certificate, key)) = &settings.client {
             tls = tls.identity(Identity::from_pem(read(certificate)?, read(key)?));
         }
@@ -51,9 +51,9 @@ pub fn over_grpc(settings: &Settings) -> anyhow::Result<opentelemetry_otlp::Span
     Ok(exporter.with_timeout(settings.timeout).build()?)
 }
 
-fn authorities(settings: &Settings) -> anyhow::Result<Vec<u8>> {
-    let named = settings.certificate.clone().or_else(|| std::env::var_os(SYSTEM_VARIABLE).map(PathBuf::from));
-    match named.or_else(|| SYSTEM.map(PathBuf::from).into_iter().find(|path| path.is_file())) {
+fn ca_certificates(settings: &Settings) -> anyhow::Result<Vec<u8>> {
+    let named = settings.certificate.clone().or_else(|| std::env::var_os(CA_BUNDLE_ENV).map(PathBuf::from));
+    match named.or_else(|| CA_BUNDLE_PATHS.map(PathBuf::from).into_iter().find(|path| path.is_file())) {
         Some(path) => read(&path),
         None => bail!("no system CA bundle found; set the collector's CA in OTEL_EXPORTER_OTLP_CERTIFICATE"),
     }
@@ -91,8 +91,8 @@ impl std::fmt::Debug for Target {
 /// Why a batch was not accepted.
 enum Failure {
     /// A retry may succeed.
-    Passing(String),
-    Final(String),
+    Transient(String),
+    Permanent(String),
 }
 
 impl HttpExporter {
@@ -112,7 +112,7 @@ impl HttpExporter {
             None => None,
         };
         let tls = match is_secure {
-            true => Some(tls::Client::new(&authorities(settings)?, identity)?),
+            true => Some(tls::Client::new(&ca_certificates(settings)?, identity)?),
             false => None,
         };
         let target = Target {
@@ -149,23 +149,23 @@ impl SpanExporter for HttpExporter {
 impl Target {
     /// Sends a batch, and retries as long as the failure is transient.
     async fn deliver(&self, body: Bytes) -> Result<(), String> {
-        let mut pause = PAUSE;
+        let mut backoff = INITIAL_BACKOFF;
         loop {
             match self.post(body.clone()).await {
                 Ok(()) => return Ok(()),
-                Err(Failure::Final(error)) => return Err(error),
-                Err(Failure::Passing(error)) => tracing::debug!(error, "failed to export spans; retrying"),
+                Err(Failure::Permanent(error)) => return Err(error),
+                Err(Failure::Transient(error)) => tracing::debug!(error, "failed to export spans; retrying"),
             }
-            tokio::time::sleep(pause.mul_f64(0.5 + fastrand::f64())).await;
-            pause = pause.saturating_mul(2);
+            tokio::time::sleep(backoff.mul_f64(0.5 + fastrand::f64())).await;
+            backoff = backoff.saturating_mul(2);
         }
     }
 
     async fn post(&self, body: Bytes) -> Result<(), Failure> {
-        let passing = |error: std::io::Error| Failure::Passing(error.to_string());
-        let stream = TcpStream::connect((self.host.as_str(), self.port)).await.map_err(passing)?;
+        let transient = |error: std::io::Error| Failure::Transient(error.to_string());
+        let stream = TcpStream::connect((self.host.as_str(), self.port)).await.map_err(transient)?;
         match &self.tls {
-            Some(tls) => self.send(tls.secured(stream, &self.host).await.map_err(passing)?, body).await,
+            Some(tls) => self.send(tls.handshake(stream, &self.host).await.map_err(transient)?, body).await,
             None => self.send(stream, body).await,
         }
     }
@@ -175,22 +175,23 @@ impl Target {
         stream: impl AsyncRead + AsyncWrite + Unpin + Send + 'static,
         body: Bytes,
     ) -> Result<(), Failure> {
-        let passing = |error: hyper::Error| Failure::Passing(error.to_string());
-        let mut request = Request::post(&self.path).body(Full::new(body)).map_err(|e| Failure::Final(e.to_string()))?;
+        let transient = |error: hyper::Error| Failure::Transient(error.to_string());
+        let mut request =
+            Request::post(&self.path).body(Full::new(body)).map_err(|e| Failure::Permanent(e.to_string()))?;
         request.headers_mut().clone_from(&self.headers);
         let (mut sender, connection) =
-            hyper::client::conn::http1::handshake(TokioIo::new(stream)).await.map_err(passing)?;
+            hyper::client::conn::http1::handshake(TokioIo::new(stream)).await.map_err(transient)?;
         // The connection task ends with the response. Connection errors surface through the response.
         drop(tokio::spawn(connection));
-        let status = sender.send_request(request).await.map_err(passing)?.status();
+        let status = sender.send_request(request).await.map_err(transient)?.status();
         let error = || format!("the collector responded with {status}");
         match status {
             status if status.is_success() => Ok(()),
             StatusCode::TOO_MANY_REQUESTS
             | StatusCode::BAD_GATEWAY
             | StatusCode::SERVICE_UNAVAILABLE
-            | StatusCode::GATEWAY_TIMEOUT => Err(Failure::Passing(error())),
-            _ => Err(Failure::Final(error())),
+            | StatusCode::GATEWAY_TIMEOUT => Err(Failure::Transient(error())),
+            _ => Err(Failure::Permanent(error())),
         }
     }
 }
@@ -226,7 +227,7 @@ mod tests {
     }
 
     /// Accepts one request and responds with `status`. Returns the request's head and body.
-    async fn answer(listener: &TcpListener, status: &str) -> (String, Vec<u8>) {
+    async fn respond(listener: &TcpListener, status: &str) -> (String, Vec<u8>) {
         let (mut stream, _) = listener.accept().await.unwrap();
         let mut read = Vec::new();
         loop {
@@ -242,7 +243,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_batch_is_posted_until_the_collector_takes_it_or_refuses_it_for_good() {
+    async fn export_retries_transient_failures_only() {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let variables = [
             ("OTEL_EXPORTER_OTLP_ENDPOINT", format!("http://{}", listener.local_addr().unwrap())),
@@ -252,8 +253,8 @@ mod tests {
         let variable = |name: &str| variables.iter().find(|(known, _)| *known == name).map(|(_, value)| value.clone());
         let exporter = HttpExporter::new(&Settings::read(variable).0.unwrap()).unwrap();
         let collector = async {
-            answer(&listener, "503 Service Unavailable").await;
-            answer(&listener, "200 OK").await
+            respond(&listener, "503 Service Unavailable").await;
+            respond(&listener, "200 OK").await
         };
         let (exported, (head, body)) = tokio::join!(exporter.export(vec![span()]), collector);
         exported.unwrap();
@@ -261,7 +262,7 @@ mod tests {
         assert!(head.contains("api-key: a b") && head.contains("content-type: application/x-protobuf"), "{head}");
         let sent = ExportTraceServiceRequest::decode(body.as_slice()).unwrap();
         assert_eq!(sent.resource_spans[0].scope_spans[0].spans[0].name, "write");
-        let (exported, _) = tokio::join!(exporter.export(vec![span()]), answer(&listener, "400 Bad Request"));
+        let (exported, _) = tokio::join!(exporter.export(vec![span()]), respond(&listener, "400 Bad Request"));
         assert!(exported.is_err());
     }
 }

@@ -10,9 +10,9 @@ use std::time::Duration;
 use tonic::transport::Uri;
 
 /// The default timeout for exporting a batch.
-const TIMEOUT: Duration = Duration::from_secs(10);
+const DEFAULT_TIMEOUT: Duration = Duration::from_secs(10);
 /// The maximum timeout, which is also used for "no limit".
-const LONGEST: Duration = Duration::from_secs(60 * 60);
+const MAX_TIMEOUT: Duration = Duration::from_secs(60 * 60);
 
 /// The OTLP transport.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -28,7 +28,7 @@ pub struct Settings {
     /// The collector's URL. For HTTP, it includes the traces path.
     pub endpoint: Uri,
     /// The fraction of traces that are sampled, from 0 to 1.
-    pub share: f64,
+    pub sample_ratio: f64,
     pub timeout: Duration,
     pub headers: Vec<(String, String)>,
     /// The collector's CA, or `None` to use the system's CAs.
@@ -53,25 +53,25 @@ struct Variables<F> {
 
 impl<F: Fn(&str) -> Option<String>> Variables<F> {
     fn settings(&mut self) -> Option<Settings> {
-        let (named, endpoint) = self.of_exporter("ENDPOINT")?;
+        let (named, endpoint) = self.exporter_option("ENDPOINT")?;
         if self.is_true("OTEL_SDK_DISABLED") || !self.exports() {
             return None;
         }
-        let share = self.share().filter(|share| *share > 0.0)?;
+        let sample_ratio = self.sample_ratio().filter(|sample_ratio| *sample_ratio > 0.0)?;
         let protocol = self.protocol();
         let endpoint = self.endpoint(&named, &endpoint, protocol)?;
-        if let Some((name, value)) = self.of_exporter("COMPRESSION").filter(|(_, value)| value != "none") {
+        if let Some((name, value)) = self.exporter_option("COMPRESSION").filter(|(_, value)| value != "none") {
             self.warn(&name, &value, "spans are sent without compression");
         }
         let path = |found: Option<(String, String)>| found.map(|(_, path)| PathBuf::from(path));
         Some(Settings {
             protocol,
             endpoint,
-            share,
+            sample_ratio,
             timeout: self.timeout(),
-            headers: self.of_exporter("HEADERS").map(|(_, text)| headers(&text)).unwrap_or_default(),
-            certificate: path(self.of_exporter("CERTIFICATE")),
-            client: path(self.of_exporter("CLIENT_CERTIFICATE")).zip(path(self.of_exporter("CLIENT_KEY"))),
+            headers: self.exporter_option("HEADERS").map(|(_, text)| headers(&text)).unwrap_or_default(),
+            certificate: path(self.exporter_option("CERTIFICATE")),
+            client: path(self.exporter_option("CLIENT_CERTIFICATE")).zip(path(self.exporter_option("CLIENT_KEY"))),
         })
     }
 
@@ -80,7 +80,7 @@ impl<F: Fn(&str) -> Option<String>> Variables<F> {
     }
 
     /// Returns the name and value of an exporter option, preferring the traces-specific variable to the general one.
-    fn of_exporter(&self, option: &str) -> Option<(String, String)> {
+    fn exporter_option(&self, option: &str) -> Option<(String, String)> {
         let names = [format!("OTEL_EXPORTER_OTLP_TRACES_{option}"), format!("OTEL_EXPORTER_OTLP_{option}")];
         names.into_iter().find_map(|name| self.of(&name).map(|value| (name, value)))
     }
@@ -113,7 +113,7 @@ impl<F: Fn(&str) -> Option<String>> Variables<F> {
     }
 
     /// Returns the sampling ratio. All traces start in Squall, so parent-based samplers behave like their root sampler.
-    fn share(&mut self) -> Option<f64> {
+    fn sample_ratio(&mut self) -> Option<f64> {
         const NAME: &str = "OTEL_TRACES_SAMPLER";
         let sampler = self.of(NAME).unwrap_or_default().to_ascii_lowercase();
         match sampler.strip_prefix("parentbased_").unwrap_or(&sampler) {
@@ -138,7 +138,7 @@ impl<F: Fn(&str) -> Option<String>> Variables<F> {
     }
 
     fn protocol(&mut self) -> Protocol {
-        let Some((name, value)) = self.of_exporter("PROTOCOL") else { return Protocol::Grpc };
+        let Some((name, value)) = self.exporter_option("PROTOCOL") else { return Protocol::Grpc };
         match value.to_ascii_lowercase().as_str() {
             "grpc" => Protocol::Grpc,
             "http/protobuf" => Protocol::Http,
@@ -156,7 +156,7 @@ impl<F: Fn(&str) -> Option<String>> Variables<F> {
     fn endpoint(&mut self, name: &str, text: &str, protocol: Protocol) -> Option<Uri> {
         let mut url = match (protocol, text.contains("://")) {
             (Protocol::Grpc, false) => {
-                let insecure = self.of_exporter("INSECURE").map(|(name, _)| name);
+                let insecure = self.exporter_option("INSECURE").map(|(name, _)| name);
                 let scheme = if insecure.is_some_and(|name| self.is_true(&name)) { "http" } else { "https" };
                 format!("{scheme}://{text}")
             }
@@ -175,13 +175,13 @@ impl<F: Fn(&str) -> Option<String>> Variables<F> {
     }
 
     fn timeout(&mut self) -> Duration {
-        let Some((name, value)) = self.of_exporter("TIMEOUT") else { return TIMEOUT };
+        let Some((name, value)) = self.exporter_option("TIMEOUT") else { return DEFAULT_TIMEOUT };
         match value.parse::<u64>() {
-            Ok(0) => LONGEST,
-            Ok(milliseconds) => Duration::from_millis(milliseconds).min(LONGEST),
+            Ok(0) => MAX_TIMEOUT,
+            Ok(milliseconds) => Duration::from_millis(milliseconds).min(MAX_TIMEOUT),
             Err(_) => {
                 self.warn(&name, &value, "it must be a number of milliseconds; 10000 is used");
-                TIMEOUT
+                DEFAULT_TIMEOUT
             }
         }
     }
@@ -190,12 +190,12 @@ impl<F: Fn(&str) -> Option<String>> Variables<F> {
 /// Parses headers in W3C Baggage format: `key=value,key=value`, with percent-encoded values.
 fn headers(text: &str) -> Vec<(String, String)> {
     let pairs = text.split(',').filter_map(|pair| pair.split_once('='));
-    let pairs = pairs.map(|(key, value)| (key.trim().to_owned(), decoded(value.trim())));
+    let pairs = pairs.map(|(key, value)| (key.trim().to_owned(), percent_decode(value.trim())));
     pairs.filter(|(key, _)| !key.is_empty()).collect()
 }
 
 /// Decodes percent-encoding. A `%` that is not followed by two hex digits is left as it is.
-fn decoded(text: &str) -> String {
+fn percent_decode(text: &str) -> String {
     let mut bytes = Vec::with_capacity(text.len());
     let mut rest = text.as_bytes();
     while let Some((first, after)) = rest.split_first() {
@@ -223,16 +223,16 @@ mod tests {
     }
 
     #[test]
-    fn without_a_collector_nothing_is_read() {
+    fn tracing_is_off_without_endpoint() {
         for text in ["", "OTEL_TRACES_SAMPLER_ARG=x\nOTEL_SDK_DISABLED=yes", "OTEL_EXPORTER_OTLP_ENDPOINT= "] {
             assert_eq!(read(text), (None, 0), "{text:?}");
         }
     }
 
     #[test]
-    fn what_cannot_be_used_is_ignored_with_a_warning() {
+    fn invalid_values_are_ignored_with_warning() {
         // Each case has the additional variables, the sampling ratio and the number of warnings.
-        for (text, share, warnings) in [
+        for (text, sample_ratio, warnings) in [
             ("", Some(1.0), 0),
             ("OTEL_TRACES_SAMPLER_ARG=", Some(1.0), 0),
             ("OTEL_TRACES_SAMPLER_ARG=0.25", Some(0.25), 0),
@@ -258,15 +258,15 @@ mod tests {
             ("OTEL_EXPORTER_OTLP_TIMEOUT=-1", Some(1.0), 1),
         ] {
             let (settings, found) = read(&format!("{ENDPOINT}=http://127.0.0.1:4317\n{text}"));
-            assert_eq!((settings.map(|settings| settings.share), found), (share, warnings), "{text}");
+            assert_eq!((settings.map(|settings| settings.sample_ratio), found), (sample_ratio, warnings), "{text}");
         }
     }
 
     #[test]
-    fn an_endpoint_has_the_form_of_its_protocol() {
+    fn endpoint_url_depends_on_protocol() {
         use Protocol::{Grpc, Http};
         const HTTP: &str = "OTEL_EXPORTER_OTLP_PROTOCOL=http/protobuf";
-        for (text, wanted) in [
+        for (text, expected) in [
             ("OTEL_EXPORTER_OTLP_ENDPOINT=https://c:4317", Some((Grpc, "https://c:4317/"))),
             ("OTEL_EXPORTER_OTLP_ENDPOINT=c:4317", Some((Grpc, "https://c:4317/"))),
             ("OTEL_EXPORTER_OTLP_ENDPOINT=c:4317\nOTEL_EXPORTER_OTLP_INSECURE=true", Some((Grpc, "http://c:4317/"))),
@@ -281,17 +281,17 @@ mod tests {
             ("OTEL_EXPORTER_OTLP_ENDPOINT=ftp://c", None),
             ("OTEL_EXPORTER_OTLP_ENDPOINT=http://[c", None),
         ] {
-            let is_grpc = matches!(wanted, Some((Grpc, _)));
+            let is_grpc = matches!(expected, Some((Grpc, _)));
             let (settings, warnings) = read(&format!("{}\n{text}", if is_grpc { "" } else { HTTP }));
             let found = settings.map(|settings| (settings.protocol, settings.endpoint.to_string()));
-            assert_eq!(found, wanted.map(|(protocol, url)| (protocol, url.to_owned())), "{text}");
-            assert_eq!(warnings, usize::from(wanted.is_none()), "{text}");
+            assert_eq!(found, expected.map(|(protocol, url)| (protocol, url.to_owned())), "{text}");
+            assert_eq!(warnings, usize::from(expected.is_none()), "{text}");
         }
-        for (protocol, wanted, warnings) in
+        for (protocol, expected, warnings) in
             [("grpc", Grpc, 0), ("HTTP/protobuf", Http, 0), ("http/json", Http, 1), ("x", Grpc, 1)]
         {
             let (settings, found) = read(&format!("{ENDPOINT}=http://c\nOTEL_EXPORTER_OTLP_PROTOCOL={protocol}"));
-            assert_eq!((settings.unwrap().protocol, found), (wanted, warnings), "{protocol}");
+            assert_eq!((settings.unwrap().protocol, found), (expected, warnings), "{protocol}");
         }
     }
 

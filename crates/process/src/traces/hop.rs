@@ -8,7 +8,7 @@ use opentelemetry::trace::{SpanId, SpanKind, TraceId};
 pub type Request = [u8; 16];
 
 /// The number of leading bytes of a request ID that differ between its transactions.
-const ATTEMPT: usize = 4;
+const ATTEMPT_BYTES: usize = 4;
 
 /// A hop of a write.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
@@ -50,7 +50,7 @@ impl Hop {
     }
 
     /// Returns the parent hop.
-    pub(crate) const fn cause(self) -> Option<Self> {
+    pub(crate) const fn parent(self) -> Option<Self> {
         match self {
             Self::Client => None,
             Self::Serve => Some(Self::Client),
@@ -75,7 +75,7 @@ impl Hop {
 /// Returns the trace ID of a request, which is the same for all of its transactions.
 pub(crate) fn trace_of(request: &Request) -> TraceId {
     let mut id = *request;
-    id.iter_mut().take(ATTEMPT).for_each(|byte| *byte = 0);
+    id.iter_mut().take(ATTEMPT_BYTES).for_each(|byte| *byte = 0);
     TraceId::from(u128::from_be_bytes(id).max(1))
 }
 
@@ -84,7 +84,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn all_transactions_of_a_request_are_in_one_trace() {
+    fn transactions_of_request_share_trace() {
         let (one, other) = ([7; 16], [8; 16]);
         let mut second = one;
         second[0] = 9;
@@ -94,11 +94,11 @@ mod tests {
     }
 
     #[test]
-    fn every_hop_leads_back_to_the_client_and_has_a_span_of_its_own() {
+    fn every_hop_has_unique_span_and_descends_from_client() {
         let trace = trace_of(&[7; 16]);
         let hops = [Hop::Client, Hop::Serve, Hop::Commit, Hop::Fsync, Hop::Apply, Hop::Watch];
         for hop in hops {
-            assert!(std::iter::successors(Some(hop), |hop| hop.cause()).any(|hop| hop == Hop::Client), "{hop:?}");
+            assert!(std::iter::successors(Some(hop), |hop| hop.parent()).any(|hop| hop == Hop::Client), "{hop:?}");
             let same = hops.iter().filter(|other| other.span(trace, 1) == hop.span(trace, 1));
             assert_eq!(same.count(), 1, "{hop:?}");
         }

@@ -16,4 +16,4 @@ mod tracer;
 
 pub use hop::{Hop, Request};
 pub use span::Span;
-pub use tracer::{Attributes, Running, Tracer, begin, tracer};
+pub use tracer::{Attributes, TraceGuard, Tracer, init, tracer};

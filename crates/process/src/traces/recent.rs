@@ -8,11 +8,11 @@ use parking_lot::Mutex;
 use crate::traces::hop::Request;
 
 /// The number of changes that are retained. A watch that lags further behind records no span.
-const MOST: usize = 8_192;
+const MAX_CHANGES: usize = 8_192;
 
 /// A change that has become visible to readers.
 #[derive(Debug, Clone, Copy)]
-struct Shown {
+struct VisibleChange {
     revision: u64,
     request: Request,
     at: SystemTime,
@@ -20,23 +20,23 @@ struct Shown {
 
 /// The latest changes, by revision.
 #[derive(Debug, Default)]
-pub struct Recent(Mutex<VecDeque<Shown>>);
+pub struct Recent(Mutex<VecDeque<VisibleChange>>);
 
 impl Recent {
     /// Remembers a change.
-    pub fn note(&self, revision: u64, request: Request, at: SystemTime) {
+    pub fn record(&self, revision: u64, request: Request, at: SystemTime) {
         let mut changes = self.0.lock();
-        if changes.len() == MOST {
+        if changes.len() == MAX_CHANGES {
             changes.pop_front();
         }
-        changes.push_back(Shown { revision, request, at });
+        changes.push_back(VisibleChange { revision, request, at });
     }
 
     /// Returns the request that wrote `revision`, and when the revision became visible.
     pub fn find(&self, revision: u64) -> Option<(Request, SystemTime)> {
         let changes = self.0.lock();
-        let place = changes.partition_point(|change| change.revision < revision);
-        let found = changes.get(place).filter(|change| change.revision == revision)?;
+        let index = changes.partition_point(|change| change.revision < revision);
+        let found = changes.get(index).filter(|change| change.revision == revision)?;
         Some((found.request, found.at))
     }
 }
@@ -46,14 +46,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_latest_changes_are_known_by_their_revision() {
+    fn recent_changes_are_found_by_revision() {
         let recent = Recent::default();
         let now = SystemTime::now();
-        for revision in 1..=MOST as u64 + 1 {
-            recent.note(revision, [revision.to_le_bytes()[0]; 16], now);
+        for revision in 1..=MAX_CHANGES as u64 + 1 {
+            recent.record(revision, [revision.to_le_bytes()[0]; 16], now);
         }
         assert_eq!(recent.find(1), None, "the oldest change is evicted");
         assert_eq!(recent.find(3), Some(([3; 16], now)));
-        assert_eq!(recent.find(MOST as u64 + 2), None);
+        assert_eq!(recent.find(MAX_CHANGES as u64 + 2), None);
     }
 }

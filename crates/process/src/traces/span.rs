@@ -18,7 +18,7 @@ pub struct Span {
 impl Span {
     /// Starts a hop. Returns `None` if tracing is off.
     #[must_use]
-    pub fn begin(hop: Hop, request: Request) -> Option<Self> {
+    pub fn start(hop: Hop, request: Request) -> Option<Self> {
         tracer().map(|_| Self { hop, request, start: SystemTime::now(), is_first: false, attributes: Vec::new() })
     }
 

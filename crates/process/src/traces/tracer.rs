@@ -9,13 +9,13 @@ use opentelemetry::{InstrumentationScope, KeyValue};
 use opentelemetry_sdk::Resource;
 use opentelemetry_sdk::trace::{BatchSpanProcessor, SpanData, SpanEvents, SpanLinks, SpanProcessor};
 
-use crate::traces::collector::{HttpExporter, over_grpc};
+use crate::traces::collector::{HttpExporter, grpc_exporter};
 use crate::traces::environment::{Protocol, Settings};
 use crate::traces::hop::{Hop, Request, trace_of};
 use crate::traces::recent::Recent;
 
 /// How long to wait for the collector at shutdown.
-const PATIENCE: Duration = Duration::from_millis(500);
+const SHUTDOWN_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// The attributes of a span, by name.
 pub type Attributes = Vec<(&'static str, String)>;
@@ -30,7 +30,7 @@ pub struct Tracer {
     /// Distinguishes this process from others that record the same hop.
     process: u64,
     /// A trace is sampled if its [`sampling_value`] is at most this.
-    sampled: u64,
+    sampling_threshold: u64,
     recent: Recent,
 }
 
@@ -42,7 +42,7 @@ pub fn tracer() -> Option<&'static Tracer> {
 
 /// A handle for flushing the remaining spans at shutdown.
 #[derive(Debug)]
-pub struct Running {
+pub struct TraceGuard {
     /// Warnings about invalid OpenTelemetry variables.
     pub warnings: Vec<String>,
 }
@@ -50,25 +50,25 @@ pub struct Running {
 /// Starts the tracer if a collector is configured. `service` is the default service name. Must be called inside a Tokio
 /// runtime. If the tracer fails to start, the process continues without it and gets a warning.
 #[must_use]
-pub fn begin(service: &'static str) -> Running {
+pub fn init(service: &'static str) -> TraceGuard {
     let variable = |name: &str| env::var_os(name).map(|value| value.to_string_lossy().into_owned());
     let (settings, mut warnings) = Settings::read(variable);
-    match settings.map(|settings| processor(&settings, service).map(|processor| (processor, settings.share))) {
-        Some(Ok((processor, share))) => {
+    match settings.map(|settings| processor(&settings, service).map(|processor| (processor, settings.sample_ratio))) {
+        Some(Ok((processor, ratio))) => {
             let scope = InstrumentationScope::builder("squall").with_version(env!("CARGO_PKG_VERSION")).build();
-            let (process, sampled, recent) = (fastrand::u64(..), threshold(share), Recent::default());
+            let (process, sampling_threshold, recent) = (fastrand::u64(..), threshold(ratio), Recent::default());
             // If a tracer already exists, it has the same settings.
-            drop(TRACER.set(Tracer { processor, scope, process, sampled, recent }));
+            drop(TRACER.set(Tracer { processor, scope, process, sampling_threshold, recent }));
         }
         Some(Err(error)) => warnings.push(format!("no traces are sent: {error:#}")),
         None => {}
     }
-    Running { warnings }
+    TraceGuard { warnings }
 }
 
 fn processor(settings: &Settings, service: &'static str) -> anyhow::Result<BatchSpanProcessor> {
     let mut processor = match settings.protocol {
-        Protocol::Grpc => BatchSpanProcessor::builder(over_grpc(settings)?).build(),
+        Protocol::Grpc => BatchSpanProcessor::builder(grpc_exporter(settings)?).build(),
         Protocol::Http => BatchSpanProcessor::builder(HttpExporter::new(settings)?).build(),
     };
     let is_named = env::var_os("OTEL_SERVICE_NAME").is_some_and(|name| !name.is_empty())
@@ -79,12 +79,12 @@ fn processor(settings: &Settings, service: &'static str) -> anyhow::Result<Batch
     Ok(processor)
 }
 
-impl Running {
+impl TraceGuard {
     /// Flushes the remaining spans.
     pub async fn finish(self) {
         let Some(tracer) = tracer() else { return };
         // Block on another thread, because this thread may need to drive the connection.
-        let sent = tokio::task::spawn_blocking(|| tracer.processor.shutdown_with_timeout(PATIENCE));
+        let sent = tokio::task::spawn_blocking(|| tracer.processor.shutdown_with_timeout(SHUTDOWN_TIMEOUT));
         // An unreachable collector is not a failure of the process.
         drop(sent.await);
     }
@@ -97,13 +97,13 @@ impl Running {
     clippy::cast_precision_loss,
     reason = "the product is within 0..=u64::MAX, and sampling need not be exact"
 )]
-fn threshold(share: f64) -> u64 {
-    (share * u64::MAX as f64) as u64
+fn threshold(ratio: f64) -> u64 {
+    (ratio * u64::MAX as f64) as u64
 }
 
 /// Returns the value that decides whether a trace is sampled, which is the same in every process. As in W3C Trace
 /// Context, only the last seven bytes are used; the byte before them holds the UUID variant and is not random.
-fn place(trace: TraceId) -> u64 {
+fn sampling_value(trace: TraceId) -> u64 {
     let [.., a, b, c, d, e, f, g] = trace.to_bytes();
     u64::from_be_bytes([a, b, c, d, e, f, g, 0])
 }
@@ -111,7 +111,7 @@ fn place(trace: TraceId) -> u64 {
 impl Tracer {
     /// Records a hop of a write that started at `start` and ends now.
     pub fn record(&self, hop: Hop, request: &Request, start: SystemTime, attributes: Attributes) {
-        self.record_as(hop, hop.cause(), request, start, attributes);
+        self.record_as(hop, hop.parent(), request, start, attributes);
     }
 
     /// Records the root hop of a write whose client does not trace.
@@ -119,9 +119,9 @@ impl Tracer {
         self.record_as(hop, None, request, start, attributes);
     }
 
-    fn record_as(&self, hop: Hop, cause: Option<Hop>, request: &Request, start: SystemTime, attributes: Attributes) {
+    fn record_as(&self, hop: Hop, parent: Option<Hop>, request: &Request, start: SystemTime, attributes: Attributes) {
         let trace = trace_of(request);
-        if place(trace) > self.sampled {
+        if sampling_value(trace) > self.sampling_threshold {
             return;
         }
         let span = match hop {
@@ -131,7 +131,7 @@ impl Tracer {
         };
         self.processor.on_end(SpanData {
             span_context: SpanContext::new(trace, span, TraceFlags::SAMPLED, false, TraceState::NONE),
-            parent_span_id: cause.map_or(SpanId::INVALID, |cause| cause.span(trace, self.process)),
+            parent_span_id: parent.map_or(SpanId::INVALID, |parent| parent.span(trace, self.process)),
             parent_span_is_remote: matches!(hop, Hop::Serve | Hop::Fsync | Hop::Apply),
             span_kind: hop.kind(),
             name: hop.name().into(),
@@ -147,12 +147,12 @@ impl Tracer {
     }
 
     /// Records which request wrote a revision that is about to become visible.
-    pub fn shown(&self, revision: u64, request: Request) {
-        self.recent.note(revision, request, SystemTime::now());
+    pub fn record_visible(&self, revision: u64, request: Request) {
+        self.recent.record(revision, request, SystemTime::now());
     }
 
     /// Records that a watch has delivered a revision.
-    pub fn watched(&self, revision: u64, attributes: Attributes) {
+    pub fn record_delivery(&self, revision: u64, attributes: Attributes) {
         if let Some((request, at)) = self.recent.find(revision) {
             self.record(Hop::Watch, &request, at, attributes);
         }
@@ -165,7 +165,7 @@ mod tests {
 
     /// Request IDs are random UUIDs.
     #[test]
-    fn a_share_of_all_requests_is_traced() {
+    fn sampling_matches_ratio() {
         let mut random = fastrand::Rng::with_seed(7);
         let mut request = || {
             let mut id: [u8; 16] = random.u128(..).to_be_bytes();
@@ -173,11 +173,11 @@ mod tests {
             id[8] = id[8] & 0x3f | 0x80;
             id
         };
-        for share in [0.01, 0.5, 1.0] {
-            let most = threshold(share);
-            let traced = (0..10_000).filter(|_| place(trace_of(&request())) <= most).count();
-            let expected = share * 10_000.0;
-            assert!((traced as f64 - expected).abs() < 200.0 && traced > 0, "{share}: {traced}");
+        for ratio in [0.01, 0.5, 1.0] {
+            let limit = threshold(ratio);
+            let traced = (0..10_000).filter(|_| sampling_value(trace_of(&request())) <= limit).count();
+            let expected = ratio * 10_000.0;
+            assert!((traced as f64 - expected).abs() < 200.0 && traced > 0, "{ratio}: {traced}");
         }
     }
 }

@@ -65,7 +65,7 @@ subjects! {
 
 /// Whether an object exists after a change.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Fate {
+pub enum ChangeType {
     /// The object was created or changed.
     Stored,
     /// The object was removed.
@@ -78,9 +78,9 @@ pub struct Change {
     /// The revision of the change.
     pub revision: u64,
     /// The object after the change, or its last state if it was removed.
-    pub subject: Subject,
+    pub object: Subject,
     /// Whether the object still exists.
-    pub fate: Fate,
+    pub change_type: ChangeType,
     /// When the recorder received the change, relative to the start of the recording.
     pub at: Duration,
 }
@@ -103,20 +103,20 @@ pub struct History {
     /// The changes, by ascending revision.
     pub changes: Vec<Change>,
     /// The factor by which durations in objects are shortened: 10 for `fast` timing.
-    pub seconds_divided_by: u32,
+    pub time_divisor: u32,
     /// Timed samples of the leading apiserver's revision, in order.
-    pub seen_at: Vec<Sighting>,
+    pub revision_samples: Vec<RevisionSample>,
     /// The author of each recorded change and of every write by an elected leader, by revision.
     pub authors: BTreeMap<u64, Author>,
 }
 
 /// A revision that the leading apiserver reported, with the times of the query.
 #[derive(Debug, Clone, Copy)]
-pub struct Sighting {
+pub struct RevisionSample {
     /// When the query was sent.
-    pub asked: Duration,
+    pub requested_at: Duration,
     /// When the response arrived.
-    pub answered: Duration,
+    pub responded_at: Duration,
     /// The reported revision.
     pub revision: u64,
 }
@@ -125,22 +125,22 @@ impl History {
     /// Returns when the recorder received `revision`. For an unrecorded revision, uses the previous recorded one.
     #[must_use]
     pub fn time_of(&self, revision: u64) -> Duration {
-        let place = self.changes.partition_point(|change| change.revision <= revision);
-        place.checked_sub(1).map_or(Duration::ZERO, |place| self.changes[place].at)
+        let index = self.changes.partition_point(|change| change.revision <= revision);
+        index.checked_sub(1).map_or(Duration::ZERO, |index| self.changes[index].at)
     }
 
     /// Returns a time at which `revision` did not exist yet.
     #[must_use]
     pub fn not_before(&self, revision: u64) -> Duration {
-        let earlier = self.seen_at.iter().filter(|sighting| sighting.revision < revision);
-        earlier.map(|sighting| sighting.asked).max().unwrap_or(Duration::ZERO)
+        let earlier = self.revision_samples.iter().filter(|sample| sample.revision < revision);
+        earlier.map(|sample| sample.requested_at).max().unwrap_or(Duration::ZERO)
     }
 
     /// Returns a time at which `revision` already existed.
     #[must_use]
     pub fn not_after(&self, revision: u64) -> Duration {
-        let later = self.seen_at.iter().filter(|sighting| sighting.revision >= revision);
-        later.map(|sighting| sighting.answered).chain([self.time_of(revision)]).min().unwrap_or(Duration::MAX)
+        let later = self.revision_samples.iter().filter(|sample| sample.revision >= revision);
+        later.map(|sample| sample.responded_at).chain([self.time_of(revision)]).min().unwrap_or(Duration::MAX)
     }
 
     /// Visits all changes in order.

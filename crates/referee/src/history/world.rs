@@ -10,10 +10,10 @@ use squall_api::discovery::v1::{Endpoint, EndpointSlice};
 use squall_api::kinds::{is_pod_active, is_pod_ready};
 use squall_api::meta;
 
-use super::{Change, Fate, Subject};
+use super::{Change, ChangeType, Subject};
 
 /// The EndpointSlice label that holds the name of the Service.
-const SERVICE_NAME: &str = "kubernetes.io/service-name";
+const SERVICE_NAME_LABEL: &str = "kubernetes.io/service-name";
 
 /// Generates [`World`] from the recorded kinds and the field name for each kind.
 macro_rules! world {
@@ -27,9 +27,9 @@ macro_rules! world {
         impl World {
             /// Applies a change and returns the previous state of the object.
             pub fn apply(&mut self, change: &Change) -> Option<Subject> {
-                match &change.subject {
+                match &change.object {
                     $(Subject::$kind(new) => {
-                        put(&mut self.$field, &new.metadata.uid, new, change.fate).map(Subject::$kind)
+                        put(&mut self.$field, &new.metadata.uid, new, change.change_type).map(Subject::$kind)
                     })*
                 }
             }
@@ -109,7 +109,7 @@ impl World {
 
     /// Returns whether `namespace` is being deleted.
     #[must_use]
-    pub fn is_leaving(&self, namespace: &str) -> bool {
+    pub fn is_namespace_terminating(&self, namespace: &str) -> bool {
         let mut namespaces = self.namespaces.values();
         namespaces.any(|one| one.metadata.name == namespace && one.metadata.deletion_timestamp.is_some())
     }
@@ -124,7 +124,7 @@ impl World {
     /// Returns the EndpointSlices of a Service.
     pub fn slices_of<'a>(&'a self, namespace: &'a str, service: &'a str) -> impl Iterator<Item = &'a EndpointSlice> {
         self.slices().filter(move |slice| {
-            let name = slice.metadata.labels.get(SERVICE_NAME).map(String::as_str);
+            let name = slice.metadata.labels.get(SERVICE_NAME_LABEL).map(String::as_str);
             slice.metadata.namespace == namespace && name == Some(service)
         })
     }
@@ -202,9 +202,14 @@ impl World {
     }
 }
 
-fn put<T: Clone>(objects: &mut BTreeMap<String, Box<T>>, uid: &str, new: &T, fate: Fate) -> Option<Box<T>> {
-    match fate {
-        Fate::Stored => objects.insert(uid.to_owned(), Box::new(new.clone())),
-        Fate::Removed => objects.remove(uid),
+fn put<T: Clone>(
+    objects: &mut BTreeMap<String, Box<T>>,
+    uid: &str,
+    new: &T,
+    change_type: ChangeType,
+) -> Option<Box<T>> {
+    match change_type {
+        ChangeType::Stored => objects.insert(uid.to_owned(), Box::new(new.clone())),
+        ChangeType::Removed => objects.remove(uid),
     }
 }

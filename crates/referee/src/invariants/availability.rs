@@ -29,17 +29,19 @@ pub struct Violation {
     to: i32,
     deployment: String,
     /// The number of available pods that remain after the scale-down.
-    kept: i32,
+    #[serde(rename = "kept")]
+    remaining: i32,
     /// The minimum number of available pods that the Deployment requires.
-    least: i32,
+    #[serde(rename = "least")]
+    min_available: i32,
 }
 
 impl Display for Violation {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Self { set, from, to, deployment, kept, least } = self;
+        let Self { set, from, to, deployment, remaining, min_available } = self;
         write!(
             f,
-            "{set} was scaled from {from} to {to}, which leaves {deployment} with {kept} available pods (minimum {least})"
+            "{set} was scaled from {from} to {to}, which leaves {deployment} with {remaining} available pods (minimum {min_available})"
         )
     }
 }
@@ -47,14 +49,14 @@ impl Display for Violation {
 /// The states that the controller of one Deployment may have observed since its last write.
 struct Window {
     /// The lowest number of available pods that any version of the Deployment required.
-    least: i32,
+    min_available: i32,
     /// For each state, the number of available pods of each ReplicaSet, by UID.
     available: Vec<BTreeMap<String, i32>>,
 }
 
 impl Window {
-    fn beginning_at(world: &World, uid: &str, least: i32) -> Self {
-        Self { least, available: vec![available(world, uid)] }
+    fn starting_at(world: &World, uid: &str, min_available: i32) -> Self {
+        Self { min_available, available: vec![available(world, uid)] }
     }
 }
 
@@ -70,15 +72,16 @@ pub fn check(history: &History) -> Vec<Finding<Violation>> {
     let mut windows: BTreeMap<String, Window> = BTreeMap::new();
     for deployment in history.start.deployments() {
         let uid = deployment.metadata.uid.clone();
-        let window = Window::beginning_at(&history.start, &uid, Limits::of(deployment).least);
+        let window = Window::starting_at(&history.start, &uid, Limits::of(deployment).min_available);
         windows.insert(uid, window);
     }
     let mut findings = Vec::new();
-    history.walk(|step| match &step.change.subject {
+    history.walk(|step| match &step.change.object {
         Subject::Deployment(deployment) => {
-            let (uid, least) = (deployment.metadata.uid.clone(), Limits::of(deployment).least);
-            let window = windows.entry(uid.clone()).or_insert_with(|| Window::beginning_at(step.world, &uid, least));
-            window.least = window.least.min(least);
+            let (uid, min_available) = (deployment.metadata.uid.clone(), Limits::of(deployment).min_available);
+            let window =
+                windows.entry(uid.clone()).or_insert_with(|| Window::starting_at(step.world, &uid, min_available));
+            window.min_available = window.min_available.min(min_available);
         }
         Subject::ReplicaSet(set) => {
             let Some(owner) = step.world.owner_of(set) else { return };
@@ -93,14 +96,20 @@ pub fn check(history: &History) -> Vec<Finding<Violation>> {
                 return;
             }
             if size(set) < before
-                && let Some(kept) = too_few(window, step.world, &uid, set, before)
+                && let Some(remaining) = remaining_if_too_few(window, step.world, &uid, set, before)
             {
                 let (name, deployment) = (set.metadata.name.clone(), owner.metadata.name.clone());
-                let violation =
-                    Violation { set: name, from: before, to: size(set), deployment, kept, least: window.least };
+                let violation = Violation {
+                    set: name,
+                    from: before,
+                    to: size(set),
+                    deployment,
+                    remaining,
+                    min_available: window.min_available,
+                };
                 findings.push(Finding { revision: step.change.revision, violation });
             }
-            windows.insert(uid.clone(), Window::beginning_at(step.world, &uid, Limits::of(owner).least));
+            windows.insert(uid.clone(), Window::starting_at(step.world, &uid, Limits::of(owner).min_available));
         }
         _ => {}
     });
@@ -109,17 +118,23 @@ pub fn check(history: &History) -> Vec<Finding<Violation>> {
 
 /// Returns the highest number of remaining pods over all states in `window`, if the scale-down leaves too few in every
 /// state.
-fn too_few(window: &Window, world: &World, uid: &str, scaled: &ReplicaSet, size_before: i32) -> Option<i32> {
+fn remaining_if_too_few(
+    window: &Window,
+    world: &World,
+    uid: &str,
+    scaled: &ReplicaSet,
+    size_before: i32,
+) -> Option<i32> {
     let mut best = None;
     for available in &window.available {
         let contribution =
             |set: &ReplicaSet, size: i32| size.min(available.get(&set.metadata.uid).copied().unwrap_or(0));
-        let kept: i32 = world.sets_of(uid).map(|set| contribution(set, size(set))).sum();
-        let given_up = contribution(scaled, size_before) - contribution(scaled, size(scaled));
-        if kept >= window.least || given_up == 0 {
+        let remaining: i32 = world.sets_of(uid).map(|set| contribution(set, size(set))).sum();
+        let removed = contribution(scaled, size_before) - contribution(scaled, size(scaled));
+        if remaining >= window.min_available || removed == 0 {
             return None;
         }
-        best = best.max(Some(kept));
+        best = best.max(Some(remaining));
     }
     best
 }
@@ -127,14 +142,14 @@ fn too_few(window: &Window, world: &World, uid: &str, scaled: &ReplicaSet, size_
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::invariants::fixtures::{deployment, history, set, told};
+    use crate::invariants::fixtures::{deployment, history, messages, set};
 
     fn found(subjects: Vec<Subject>) -> Vec<(u64, String)> {
-        told(check(&history(subjects)))
+        messages(check(&history(subjects)))
     }
 
     #[test]
-    fn giving_up_a_pod_that_is_needed_is_found() {
+    fn scale_down_below_minimum_is_violation() {
         let start = || vec![deployment(3, "1", "0"), set("old", 3, 3), set("new", 1, 0)];
         let with = |more: Vec<Subject>| found(start().into_iter().chain(more).collect());
         let too_early = with(vec![set("old", 2, 3)]);
@@ -146,13 +161,13 @@ mod tests {
     }
 
     #[test]
-    fn giving_up_what_does_not_work_costs_nothing() {
+    fn removing_unavailable_pods_is_allowed() {
         let broken = vec![deployment(3, "1", "0"), set("old", 3, 1), set("new", 1, 0), set("old", 1, 1)];
         assert_eq!(found(broken), []);
     }
 
     #[test]
-    fn a_state_that_has_passed_may_have_been_the_one_that_was_seen() {
+    fn scale_down_based_on_stale_state_is_allowed() {
         // The controller may have acted on the state in which the new pod was briefly available.
         let flapping = vec![
             deployment(3, "1", "0"),

@@ -5,7 +5,7 @@ use std::fmt::{self, Display};
 use serde::Serialize;
 use squall_api::apps::v1::DaemonSet;
 
-use super::placement::{belongs_on, node_of};
+use super::placement::{node_of, should_run_on};
 use super::{Finding, Rule, Scope};
 use crate::history::{History, World};
 
@@ -13,7 +13,7 @@ use crate::history::{History, World};
 pub const RULE: Rule = Rule {
     name: "in the end a DaemonSet has a pod on each node that it fits",
     writer: "the DaemonSet controller",
-    scope: Scope::TheEnd,
+    scope: Scope::FinalState,
 };
 
 /// An eligible node without a pod of the DaemonSet.
@@ -41,22 +41,23 @@ pub fn check(history: &History) -> Vec<Finding<Violation>> {
 /// Returns each eligible node that lacks a pod, with its DaemonSet.
 #[must_use]
 pub fn missing(world: &World) -> Vec<Violation> {
-    let is_kept =
-        |set: &&DaemonSet| set.metadata.deletion_timestamp.is_none() && !world.is_leaving(&set.metadata.namespace);
-    let lacking = |set: &DaemonSet| {
-        let has = |node: &str| world.pods_of(&set.metadata.uid).any(|pod| node_of(pod) == node);
-        let nodes = world.nodes().filter(|node| belongs_on(set, node) && !has(&node.metadata.name));
-        let named = |node: &str| Violation { set: set.metadata.name.clone(), node: node.to_owned() };
-        nodes.map(|node| named(&node.metadata.name)).collect::<Vec<Violation>>()
+    let is_live = |set: &&DaemonSet| {
+        set.metadata.deletion_timestamp.is_none() && !world.is_namespace_terminating(&set.metadata.namespace)
     };
-    world.daemon_sets().filter(is_kept).flat_map(lacking).collect()
+    let lacking = |set: &DaemonSet| {
+        let has_pod = |node: &str| world.pods_of(&set.metadata.uid).any(|pod| node_of(pod) == node);
+        let nodes = world.nodes().filter(|node| should_run_on(set, node) && !has_pod(&node.metadata.name));
+        let violation_for = |node: &str| Violation { set: set.metadata.name.clone(), node: node.to_owned() };
+        nodes.map(|node| violation_for(&node.metadata.name)).collect::<Vec<Violation>>()
+    };
+    world.daemon_sets().filter(is_live).flat_map(lacking).collect()
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
     use crate::history::Subject;
-    use crate::invariants::fixtures::{daemon, daemon_set, history, node, told};
+    use crate::invariants::fixtures::{daemon_pod, daemon_set, history, messages, node};
 
     fn with_disk(name: &str, disk: &str) -> Subject {
         let Subject::Node(mut node) = node(name) else { unreachable!("it is a node") };
@@ -65,14 +66,14 @@ mod tests {
     }
 
     #[test]
-    fn a_node_that_it_fits_and_that_has_no_pod_is_found() {
+    fn eligible_node_without_pod_is_violation() {
         let set = daemon_set(|set| {
             set.spec.template.spec.node_selector.insert("disk".to_owned(), "ssd".to_owned());
         });
         let start = vec![set, with_disk("node-0", "ssd"), with_disk("node-1", "ssd"), with_disk("node-2", "hdd")];
         let with = |names: &[&str]| {
-            let pods = names.iter().map(|name| daemon(name, name, |_| {}));
-            told(check(&history(start.clone().into_iter().chain(pods).collect())))
+            let pods = names.iter().map(|name| daemon_pod(name, name, |_| {}));
+            messages(check(&history(start.clone().into_iter().chain(pods).collect())))
         };
         assert_eq!(with(&["node-0", "node-1"]), []);
         assert_eq!(with(&["node-1"]), [(5, "agent has no pod on node-0".to_owned())]);

@@ -6,8 +6,8 @@ use std::fmt::{self, Display};
 use serde::Serialize;
 use squall_api::apps::v1::DaemonSet;
 
-use super::placement::{belongs_on, share};
-use super::sight::{Act, Deed, Glimpse, Pods, acts};
+use super::placement::{resolve_amount, should_run_on};
+use super::views::{PodAction, PodState, PodWrite, Pods, for_each_pod_write};
 use super::{Finding, Rule, Scope};
 use crate::history::{History, World};
 
@@ -24,15 +24,21 @@ pub enum Violation {
     /// The node already has a pod.
     Second { pod: String, node: String, other: String },
     /// Too many nodes have two pods.
-    Surge { pod: String, set: String, nodes: usize, most: usize },
+    Surge {
+        pod: String,
+        set: String,
+        nodes: usize,
+        #[serde(rename = "most")]
+        max_surge: usize,
+    },
 }
 
 impl Display for Violation {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Second { pod, node, other } => write!(f, "{pod} was created on {node}, which had {other}"),
-            Self::Surge { pod, set, nodes, most } => {
-                write!(f, "{pod} was created, so {nodes} nodes have two pods of {set} (maximum {most})")
+            Self::Surge { pod, set, nodes, max_surge } => {
+                write!(f, "{pod} was created, so {nodes} nodes have two pods of {set} (maximum {max_surge})")
             }
         }
     }
@@ -40,37 +46,38 @@ impl Display for Violation {
 
 pub fn check(history: &History) -> Vec<Finding<Violation>> {
     let mut findings = Vec::new();
-    acts::<DaemonSet>(history, |act| {
-        if act.deed == Deed::Created
-            && let Some(violation) = act.forbidden(|set, pods| too_many(act, set, pods))
+    for_each_pod_write::<DaemonSet>(history, |write| {
+        if write.action == PodAction::Created
+            && let Some(violation) = write.violation_in_all_views(|set, pods| check_creation(write, set, pods))
         {
-            findings.push(Finding { revision: act.revision, violation });
+            findings.push(Finding { revision: write.revision, violation });
         }
     });
     findings
 }
 
 /// Checks a pod creation against one version of the DaemonSet and one view of its pods.
-fn too_many(act: &Act<'_, DaemonSet>, set: &DaemonSet, pods: &Pods) -> Option<Violation> {
-    let (pod, node) = (&act.pod.name, &act.pod.node);
-    let most = surge(set, act.world);
+fn check_creation(write: &PodWrite<'_, DaemonSet>, set: &DaemonSet, pods: &Pods) -> Option<Violation> {
+    let (pod, node) = (&write.pod.name, &write.pod.node);
+    let max_surge = surge(set, write.world);
     // Without a surge, the old pod must be gone. With a surge, it may still be terminating.
-    let others = move || pods.values().filter(move |other| !other.is_over && (most == 0 || !other.is_leaving));
-    let mut there = others().filter(|other| other.node == *node);
-    let other = there.next()?;
-    if most == 0 || there.next().is_some() || other.template == act.pod.template {
+    let others =
+        move || pods.values().filter(move |other| !other.is_terminal && (max_surge == 0 || !other.is_terminating));
+    let mut on_node = others().filter(|other| other.node == *node);
+    let other = on_node.next()?;
+    if max_surge == 0 || on_node.next().is_some() || other.template == write.pod.template {
         return Some(Violation::Second { pod: pod.clone(), node: node.clone(), other: other.name.clone() });
     }
     // An unready old pod may be replaced at any time.
-    let mut nodes: BTreeMap<&str, Vec<&Glimpse>> = BTreeMap::new();
+    let mut nodes: BTreeMap<&str, Vec<&PodState>> = BTreeMap::new();
     others().for_each(|other| nodes.entry(&other.node).or_default().push(other));
-    let is_surging = |pods: &&Vec<&Glimpse>| pods.len() > 1 && pods.iter().filter(|pod| pod.is_ready).count() == 1;
+    let is_surging = |pods: &&Vec<&PodState>| pods.len() > 1 && pods.iter().filter(|pod| pod.is_ready).count() == 1;
     let surging = nodes.values().filter(is_surging).count() + 1;
-    (other.is_ready && surging > most).then(|| Violation::Surge {
+    (other.is_ready && surging > max_surge).then(|| Violation::Surge {
         pod: pod.clone(),
         set: set.metadata.name.clone(),
         nodes: surging,
-        most,
+        max_surge,
     })
 }
 
@@ -79,7 +86,7 @@ fn surge(set: &DaemonSet, world: &World) -> usize {
     let update = &set.spec.update_strategy;
     let rolling = update.rolling_update.as_ref().filter(|_| update.r#type != "OnDelete");
     let amount = rolling.and_then(|rolling| rolling.max_surge.as_ref());
-    amount.map_or(0, |amount| share(amount, world.nodes().filter(|node| belongs_on(set, node)).count()))
+    amount.map_or(0, |amount| resolve_amount(amount, world.nodes().filter(|node| should_run_on(set, node)).count()))
 }
 
 #[cfg(test)]
@@ -90,11 +97,11 @@ mod tests {
 
     use super::*;
     use crate::history::Subject;
-    use crate::invariants::fixtures::{daemon, daemon_set, history, leaving, told};
+    use crate::invariants::fixtures::{daemon_pod, daemon_set, history, messages, terminating};
 
-    fn surging(most: i32) -> Subject {
+    fn surging(amount: i32) -> Subject {
         daemon_set(|set| {
-            let max_surge = Some(IntOrString::int(most));
+            let max_surge = Some(IntOrString::int(amount));
             set.spec.update_strategy.rolling_update = Some(RollingUpdateDaemonSet { max_surge, ..Default::default() });
         })
     }
@@ -105,28 +112,32 @@ mod tests {
     }
 
     fn found(subjects: Vec<Subject>) -> Vec<(u64, String)> {
-        told(check(&history(subjects)))
+        messages(check(&history(subjects)))
     }
 
     #[test]
-    fn a_second_pod_on_a_node_is_found() {
-        assert_eq!(found(vec![surging(0), daemon("a", "node-0", |_| {}), daemon("b", "node-1", |_| {})]), []);
-        let told = "b was created on node-0, which had a";
-        for before in [daemon("a", "node-0", |_| {}), daemon("a", "node-0", leaving)] {
-            assert_eq!(found(vec![surging(0), before, daemon("b", "node-0", new)]), [(3, told.to_owned())]);
+    fn second_pod_on_node_is_violation() {
+        assert_eq!(found(vec![surging(0), daemon_pod("a", "node-0", |_| {}), daemon_pod("b", "node-1", |_| {})]), []);
+        let expected = "b was created on node-0, which had a";
+        for before in [daemon_pod("a", "node-0", |_| {}), daemon_pod("a", "node-0", terminating)] {
+            assert_eq!(found(vec![surging(0), before, daemon_pod("b", "node-0", new)]), [(3, expected.to_owned())]);
         }
-        let ended = daemon("a", "node-0", |pod| "Failed".clone_into(&mut pod.status.phase));
-        assert_eq!(found(vec![surging(0), ended, daemon("b", "node-0", new)]), []);
+        let ended = daemon_pod("a", "node-0", |pod| "Failed".clone_into(&mut pod.status.phase));
+        assert_eq!(found(vec![surging(0), ended, daemon_pod("b", "node-0", new)]), []);
     }
 
     #[test]
-    fn a_surge_has_one_new_pod_on_so_many_nodes() {
-        let start = || vec![surging(1), daemon("a", "node-0", |_| {}), daemon("b", "node-1", |_| {})];
+    fn surge_is_limited_to_max_surge_nodes() {
+        let start = || vec![surging(1), daemon_pod("a", "node-0", |_| {}), daemon_pod("b", "node-1", |_| {})];
         let with = |more: Vec<Subject>| found(start().into_iter().chain(more).collect());
-        assert_eq!(with(vec![daemon("c", "node-0", new)]), []);
-        let both = with(vec![daemon("c", "node-0", new), daemon("d", "node-1", new)]);
-        let told = "d was created, so 2 nodes have two pods of agent (maximum 1)";
-        assert_eq!(both, [(5, told.to_owned())]);
-        assert_eq!(with(vec![daemon("c", "node-0", |_| {})]).len(), 1, "a second pod of the same version is not a surge");
+        assert_eq!(with(vec![daemon_pod("c", "node-0", new)]), []);
+        let both = with(vec![daemon_pod("c", "node-0", new), daemon_pod("d", "node-1", new)]);
+        let expected = "d was created, so 2 nodes have two pods of agent (maximum 1)";
+        assert_eq!(both, [(5, expected.to_owned())]);
+        assert_eq!(
+            with(vec![daemon_pod("c", "node-0", |_| {})]).len(),
+            1,
+            "a second pod of the same version is not a surge"
+        );
     }
 }

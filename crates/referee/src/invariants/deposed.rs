@@ -10,7 +10,7 @@ use squall_api::coordination::v1::Lease;
 use squall_api::meta::parse_resource_version;
 
 use super::{Finding, Rule, Scope};
-use crate::history::{Fate, History, Subject};
+use crate::history::{ChangeType, History, Subject};
 
 pub const RULE: Rule =
     Rule { name: "no leader writes after another has been elected", writer: "a controller", scope: Scope::EveryWrite };
@@ -53,8 +53,8 @@ pub fn check(history: &History) -> Vec<Finding<Violation>> {
 fn elections(history: &History) -> Vec<(u64, Election)> {
     let renewed = |lease: &Lease| parse_resource_version(&lease.metadata.resource_version).unwrap_or(u64::MAX);
     let before = history.start.leases().map(|lease| (renewed(lease), election(lease)));
-    let stored = history.changes.iter().filter(|change| change.fate == Fate::Stored);
-    let later = stored.filter_map(|change| match &change.subject {
+    let stored = history.changes.iter().filter(|change| change.change_type == ChangeType::Stored);
+    let later = stored.filter_map(|change| match &change.object {
         Subject::Lease(lease) => Some((change.revision, election(lease))),
         _ => None,
     });
@@ -80,10 +80,10 @@ mod tests {
     use std::time::Duration;
 
     use crate::history::{Author, Change};
-    use crate::invariants::fixtures::told;
+    use crate::invariants::fixtures::messages;
 
     #[test]
-    fn a_leader_that_another_has_followed_writes_no_more() {
+    fn write_by_deposed_leader_is_violation() {
         let lease = |holder: &str, transitions| {
             let mut lease = Lease::default();
             lease.metadata.name = "managers".to_owned();
@@ -99,19 +99,19 @@ mod tests {
         };
         let elected = |revision, holder, transitions| Change {
             revision,
-            subject: Subject::Lease(Box::new(lease(holder, transitions))),
-            fate: Fate::Stored,
+            object: Subject::Lease(Box::new(lease(holder, transitions))),
+            change_type: ChangeType::Stored,
             at: Duration::ZERO,
         };
         let mut history = History { changes: vec![elected(5, "b", 2)], ..History::default() };
         let mut known = lease("a", 1);
         known.metadata.resource_version = "2".to_owned();
-        let known = Change { subject: Subject::Lease(Box::new(known)), ..elected(2, "a", 1) };
+        let known = Change { object: Subject::Lease(Box::new(known)), ..elected(2, "a", 1) };
         history.start.apply(&known);
         history.authors.extend([(1, by("b", 0)), (3, by("a", 1)), (4, by("a", 1)), (6, by("b", 2))]);
-        assert_eq!(told(check(&history)), [], "every leader wrote in time");
+        assert_eq!(messages(check(&history)), [], "every leader wrote in time");
         history.authors.insert(7, by("a", 1));
         let message = "a wrote as the winner of election 1, but b had won election 2 at revision 5";
-        assert_eq!(told(check(&history)), [(7, message.to_owned())]);
+        assert_eq!(messages(check(&history)), [(7, message.to_owned())]);
     }
 }

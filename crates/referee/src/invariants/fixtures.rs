@@ -10,7 +10,7 @@ use squall_api::intstr::IntOrString;
 use squall_api::metav1::v1::{OwnerReference, Time};
 
 use super::Finding;
-use crate::history::{Change, Fate, History, Subject};
+use crate::history::{Change, ChangeType, History, Subject};
 
 fn owner(uid: &str) -> Vec<OwnerReference> {
     vec![OwnerReference {
@@ -22,7 +22,7 @@ fn owner(uid: &str) -> Vec<OwnerReference> {
 }
 
 /// Returns owner references to a controller of `kind`.
-pub fn owned(kind: &str, uid: &str) -> Vec<OwnerReference> {
+pub fn owned_by(kind: &str, uid: &str) -> Vec<OwnerReference> {
     owner(uid).into_iter().map(|owner| OwnerReference { kind: kind.to_owned(), ..owner }).collect()
 }
 
@@ -74,8 +74,8 @@ pub fn stateful_set(replicas: i32, change: impl Fn(&mut StatefulSet)) -> Subject
 }
 
 /// Returns a ready pod of the StatefulSet `db`, modified by `change`.
-pub fn numbered(ordinal: i64, change: impl Fn(&mut Pod)) -> Subject {
-    placed(&format!("db-{ordinal}"), &format!("node-{ordinal}"), owned("StatefulSet", "db"), change)
+pub fn stateful_pod(ordinal: i64, change: impl Fn(&mut Pod)) -> Subject {
+    ready_pod(&format!("db-{ordinal}"), &format!("node-{ordinal}"), owned_by("StatefulSet", "db"), change)
 }
 
 pub fn node(name: &str) -> Subject {
@@ -96,11 +96,11 @@ pub fn daemon_set(change: impl Fn(&mut DaemonSet)) -> Subject {
 }
 
 /// Returns a ready pod of the DaemonSet `agent`, modified by `change`.
-pub fn daemon(name: &str, node: &str, change: impl Fn(&mut Pod)) -> Subject {
-    placed(name, node, owned("DaemonSet", "agent"), change)
+pub fn daemon_pod(name: &str, node: &str, change: impl Fn(&mut Pod)) -> Subject {
+    ready_pod(name, node, owned_by("DaemonSet", "agent"), change)
 }
 
-fn placed(name: &str, node: &str, owner: Vec<OwnerReference>, change: impl Fn(&mut Pod)) -> Subject {
+fn ready_pod(name: &str, node: &str, owner: Vec<OwnerReference>, change: impl Fn(&mut Pod)) -> Subject {
     let mut pod = Pod::default();
     name.clone_into(&mut pod.metadata.uid);
     name.clone_into(&mut pod.metadata.name);
@@ -122,8 +122,8 @@ pub fn job(change: impl Fn(&mut Job)) -> Subject {
 }
 
 /// Returns a pod of the Job `sums` with an optional completion index, modified by `change`.
-pub fn worker(uid: &str, index: Option<i64>, change: impl Fn(&mut Pod)) -> Subject {
-    placed(uid, "node-0", owned("Job", "sums"), |pod| {
+pub fn job_pod(uid: &str, index: Option<i64>, change: impl Fn(&mut Pod)) -> Subject {
+    ready_pod(uid, "node-0", owned_by("Job", "sums"), |pod| {
         let index = index.map(|index| ("batch.kubernetes.io/job-completion-index".to_owned(), index.to_string()));
         pod.metadata.annotations.extend(index);
         change(pod);
@@ -140,27 +140,31 @@ pub fn unready(pod: &mut Pod) {
 }
 
 /// Marks a pod as terminating.
-pub fn leaving(pod: &mut Pod) {
+pub fn terminating(pod: &mut Pod) {
     pod.metadata.deletion_timestamp = Some(Time::default());
 }
 
 /// Returns an elected leader whose pod cache had reached `pod_revision`.
-pub fn by(holder: &str, shown: u64) -> Author {
+pub fn leader(holder: &str, pod_revision: u64) -> Author {
     let elected = Election { holder: holder.to_owned(), transitions: 1, ..Election::default() };
-    Author { elected: Some(elected), shown: Some(Shown { pods: shown, ..Shown::default() }), ..Author::default() }
+    Author {
+        elected: Some(elected),
+        shown: Some(Shown { pods: pod_revision, ..Shown::default() }),
+        ..Author::default()
+    }
 }
 
 /// Returns the revision and message of each finding.
-pub fn told<V: ToString>(findings: Vec<Finding<V>>) -> Vec<(u64, String)> {
+pub fn messages<V: ToString>(findings: Vec<Finding<V>>) -> Vec<(u64, String)> {
     findings.into_iter().map(|finding| (finding.revision, finding.violation.to_string())).collect()
 }
 
 /// Returns a history that stores these objects, one per revision.
-pub fn history(subjects: Vec<Subject>) -> History {
-    let changes = (1..).zip(subjects).map(|(revision, subject)| Change {
+pub fn history(objects: Vec<Subject>) -> History {
+    let changes = (1..).zip(objects).map(|(revision, object)| Change {
         revision,
-        subject,
-        fate: Fate::Stored,
+        object,
+        change_type: ChangeType::Stored,
         at: Duration::ZERO,
     });
     History { changes: changes.collect(), ..History::default() }

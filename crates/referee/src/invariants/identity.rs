@@ -13,7 +13,7 @@ use squall_api::kinds::is_pod_terminal;
 use squall_api::meta;
 
 use super::{Finding, Rule, Scope};
-use crate::history::{Fate, History, Subject};
+use crate::history::{ChangeType, History, Subject};
 
 pub const RULE: Rule = Rule {
     name: "a StatefulSet never has two pods of one ordinal, not even on a node that is cut off",
@@ -46,22 +46,22 @@ impl Display for Violation {
 pub fn check(history: &History) -> Vec<Finding<Violation>> {
     let mut known: BTreeSet<&str> = history.start.pods().map(|pod| pod.metadata.uid.as_str()).collect();
     // The pods that a controller removed too early, by namespace and name.
-    let mut lost: BTreeMap<(&str, &str), Violation> = BTreeMap::new();
+    let mut removed_early: BTreeMap<(&str, &str), Violation> = BTreeMap::new();
     let mut findings = Vec::new();
     for change in &history.changes {
-        let Subject::Pod(pod) = &change.subject else { continue };
+        let Subject::Pod(pod) = &change.object else { continue };
         if meta::controller_of(&pod.metadata).is_none_or(|owner| owner.kind != "StatefulSet") {
             continue;
         }
         let name = (pod.metadata.namespace.as_str(), pod.metadata.name.as_str());
-        if change.fate == Fate::Removed {
+        if change.change_type == ChangeType::Removed {
             let author = history.authors.get(&change.revision).and_then(|author| author.elected.as_ref());
             if let Some(leader) = author.filter(|_| may_run(pod)) {
                 let (pod, node) = (pod.metadata.name.clone(), pod.spec.node_name.clone());
-                lost.insert(name, Violation { pod, node, remover: leader.holder.clone() });
+                removed_early.insert(name, Violation { pod, node, remover: leader.holder.clone() });
             }
         } else if known.insert(&pod.metadata.uid)
-            && let Some(violation) = lost.remove(&name)
+            && let Some(violation) = removed_early.remove(&name)
         {
             findings.push(Finding { revision: change.revision, violation });
         }
@@ -80,27 +80,28 @@ mod tests {
     use squall_api::author::Author;
 
     use super::*;
-    use crate::invariants::fixtures::{by, history, leaving, numbered, stateful_set, told};
+    use crate::invariants::fixtures::{history, leader, messages, stateful_pod, stateful_set, terminating};
 
     /// Returns the findings for replacing a pod that `author` removed.
     fn found(author: Author, change: fn(&mut Pod)) -> Vec<(u64, String)> {
         let next = |pod: &mut Pod| "db-1-again".clone_into(&mut pod.metadata.uid);
-        let subjects = vec![stateful_set(2, |_| {}), numbered(1, leaving), numbered(1, change), numbered(1, next)];
+        let subjects =
+            vec![stateful_set(2, |_| {}), stateful_pod(1, terminating), stateful_pod(1, change), stateful_pod(1, next)];
         let mut history = history(subjects);
-        history.changes[2].fate = Fate::Removed;
+        history.changes[2].change_type = ChangeType::Removed;
         history.authors.insert(3, author);
-        told(check(&history))
+        messages(check(&history))
     }
 
     #[test]
-    fn a_pod_that_a_controller_replaces_without_an_answer_of_its_node_is_found() {
-        let told = "db-1 was created while its predecessor may still run on node-1: managers removed the \
+    fn replacing_pod_without_node_confirmation_is_violation() {
+        let expected = "db-1 was created while its predecessor may still run on node-1: managers removed the \
                     predecessor without confirmation from the node";
-        assert_eq!(found(by("managers", 2), leaving), [(4, told.to_owned())]);
-        assert_eq!(found(by("managers", 2), |pod| "Failed".clone_into(&mut pod.status.phase)), []);
+        assert_eq!(found(leader("managers", 2), terminating), [(4, expected.to_owned())]);
+        assert_eq!(found(leader("managers", 2), |pod| "Failed".clone_into(&mut pod.status.phase)), []);
         let node = Author { user: "system:node:node-1".to_owned(), ..Author::default() };
-        assert_eq!(found(node, leaving), []);
+        assert_eq!(found(node, terminating), []);
         let user = Author { user: "admin".to_owned(), ..Author::default() };
-        assert_eq!(found(user, leaving), [], "a user may force-delete a pod");
+        assert_eq!(found(user, terminating), [], "a user may force-delete a pod");
     }
 }

@@ -8,9 +8,9 @@ use squall_api::intstr::IntOrString;
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Limits {
     /// The maximum number of replicas.
-    pub most: i32,
+    pub max_replicas: i32,
     /// The minimum number of available replicas.
-    pub least: i32,
+    pub min_available: i32,
 }
 
 impl Limits {
@@ -19,10 +19,10 @@ impl Limits {
     pub fn of(deployment: &Deployment) -> Self {
         let desired = deployment.spec.replicas.unwrap_or(1);
         if deployment.spec.strategy.r#type == "Recreate" {
-            return Self { most: desired, least: 0 };
+            return Self { max_replicas: desired, min_available: 0 };
         }
         let rolling = deployment.spec.strategy.rolling_update.clone().unwrap_or_default();
-        let share = |amount: Option<IntOrString>| {
+        let resolve = |amount: Option<IntOrString>| {
             let amount = amount.unwrap_or_else(|| IntOrString::string("25%"));
             match amount.as_str().and_then(|text| text.trim_end_matches('%').parse::<f64>().ok()) {
                 Some(percent) => f64::from(desired) * percent / 100.0,
@@ -34,9 +34,9 @@ impl Limits {
             reason = "replicas are far below 2^31, and so are percentages of them"
         )]
         let (surge, unavailable) =
-            (share(rolling.max_surge).ceil() as i32, share(rolling.max_unavailable).floor() as i32);
+            (resolve(rolling.max_surge).ceil() as i32, resolve(rolling.max_unavailable).floor() as i32);
         let unavailable = if surge == 0 { unavailable.max(1) } else { unavailable };
-        Self { most: desired.saturating_add(surge), least: desired.saturating_sub(unavailable).max(0) }
+        Self { max_replicas: desired.saturating_add(surge), min_available: desired.saturating_sub(unavailable).max(0) }
     }
 }
 
@@ -49,7 +49,9 @@ mod tests {
     #[test]
     fn limits_round_as_kubernetes_does() {
         let limits = |replicas, surge, unavailable| match deployment(replicas, surge, unavailable) {
-            Subject::Deployment(deployment) => (Limits::of(&deployment).most, Limits::of(&deployment).least),
+            Subject::Deployment(deployment) => {
+                (Limits::of(&deployment).max_replicas, Limits::of(&deployment).min_available)
+            }
             _ => unreachable!("it is a Deployment"),
         };
         assert_eq!(limits(3, "25%", "25%"), (4, 3));

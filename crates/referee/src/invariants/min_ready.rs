@@ -13,7 +13,7 @@ use squall_api::kinds::is_pod_ready;
 use squall_api::meta;
 
 use super::{Finding, Rule, Scope};
-use crate::history::{Fate, History, Subject, World};
+use crate::history::{ChangeType, History, Subject, World};
 
 pub const RULE: Rule = Rule {
     name: "a pod is available only after it has been ready for minReadySeconds",
@@ -32,35 +32,39 @@ pub struct Violation {
     long_ready: usize,
     /// The required time.
     #[serde(with = "squall_api::duration")]
-    wanted: Duration,
+    #[serde(rename = "wanted")]
+    min_ready: Duration,
 }
 
 impl Display for Violation {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Self { set, counted, long_ready, wanted } = self;
-        write!(f, "{set} counts {counted} pods as available, but only {long_ready} can have been ready for {wanted:?}")
+        let Self { set, counted, long_ready, min_ready } = self;
+        write!(
+            f,
+            "{set} counts {counted} pods as available, but only {long_ready} can have been ready for {min_ready:?}"
+        )
     }
 }
 
 pub fn check(history: &History) -> Vec<Finding<Violation>> {
-    let second = Duration::from_secs(1) / history.seconds_divided_by.max(1);
+    let second = Duration::from_secs(1) / history.time_divisor.max(1);
     let mut ready_since: BTreeMap<String, Option<Duration>> = BTreeMap::new();
     for pod in history.start.pods().filter(|pod| is_pod_ready(pod)) {
         ready_since.insert(pod.metadata.uid.clone(), None);
     }
     let mut findings = Vec::new();
-    history.walk(|step| match &step.change.subject {
+    history.walk(|step| match &step.change.object {
         Subject::Pod(pod) => {
             let uid = &pod.metadata.uid;
-            if step.change.fate == Fate::Removed || !is_pod_ready(pod) {
+            if step.change.change_type == ChangeType::Removed || !is_pod_ready(pod) {
                 ready_since.remove(uid);
             } else {
                 ready_since.entry(uid.clone()).or_insert(Some(history.not_before(step.change.revision)));
             }
         }
         Subject::ReplicaSet(set) if set.spec.min_ready_seconds > 0 => {
-            let wanted = second * u32::try_from(set.spec.min_ready_seconds).unwrap_or(0);
-            let now_is = history.not_after(step.change.revision);
+            let min_ready = second * u32::try_from(set.spec.min_ready_seconds).unwrap_or(0);
+            let latest_time = history.not_after(step.change.revision);
             let before = match &step.previous {
                 Some(Subject::ReplicaSet(previous)) => previous.status.available_replicas,
                 _ => 0,
@@ -70,11 +74,11 @@ pub fn check(history: &History) -> Vec<Finding<Violation>> {
                 .filter(|uid| match ready_since.get(uid) {
                     None => false,
                     Some(None) => true,
-                    Some(Some(since)) => now_is.saturating_sub(*since) >= wanted,
+                    Some(Some(since)) => latest_time.saturating_sub(*since) >= min_ready,
                 })
                 .count();
             if now > before && now > i32::try_from(long_ready).unwrap_or(i32::MAX) {
-                let violation = Violation { set: set.metadata.name.clone(), counted: now, long_ready, wanted };
+                let violation = Violation { set: set.metadata.name.clone(), counted: now, long_ready, min_ready };
                 findings.push(Finding { revision: step.change.revision, violation });
             }
         }
@@ -94,7 +98,7 @@ mod tests {
     use super::*;
     use squall_api::core::v1::PodCondition;
 
-    use crate::history::{Change, Sighting};
+    use crate::history::{Change, RevisionSample};
     use crate::invariants::fixtures::{pod, set};
 
     /// Returns the findings for a pod that became ready and was counted as available at these times, in milliseconds.
@@ -112,10 +116,10 @@ mod tests {
             (ready_at, Subject::Pod(ready)),
             (counted_at, Subject::ReplicaSet(after)),
         ];
-        let changes = (1..).zip(subjects).map(|(revision, (at, subject))| Change {
+        let changes = (1..).zip(subjects).map(|(revision, (at, object))| Change {
             revision,
-            subject,
-            fate: Fate::Stored,
+            object,
+            change_type: ChangeType::Stored,
             at: Duration::from_millis(at),
         });
         // The apiserver was polled every 50 ms.
@@ -128,17 +132,18 @@ mod tests {
                 1
             }
         };
-        let seen = |look: u64| {
-            let at = Duration::from_millis(look * 50);
-            Sighting { asked: at, answered: at, revision: revision(look * 50) }
+        let sample = |poll: u64| {
+            let at = Duration::from_millis(poll * 50);
+            RevisionSample { requested_at: at, responded_at: at, revision: revision(poll * 50) }
         };
-        let seen_at = (0..40).map(seen).collect();
-        let history = History { changes: changes.collect(), seconds_divided_by: 10, seen_at, ..History::default() };
+        let samples = (0..40).map(sample).collect();
+        let history =
+            History { changes: changes.collect(), time_divisor: 10, revision_samples: samples, ..History::default() };
         check(&history)
     }
 
     #[test]
-    fn a_pod_that_counts_too_early_is_found() {
+    fn pod_available_before_min_ready_seconds_is_violation() {
         // Ten seconds are one second in `fast` timing, and each time is known to within 50 ms.
         assert_eq!(counted(100, 1_150), []);
         assert_eq!(counted(100, 1_060), []);

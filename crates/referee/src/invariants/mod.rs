@@ -15,7 +15,6 @@ mod deposed;
 mod identity;
 pub mod limits;
 mod min_ready;
-pub mod numbers;
 mod order;
 pub mod owners;
 mod placement;
@@ -23,11 +22,12 @@ mod replicas;
 mod revisions;
 mod runs;
 mod schedule;
-mod sight;
+pub mod stateful_set_limits;
 mod successes;
 mod surge;
 mod tally;
 mod unavailable;
+mod views;
 mod volumes;
 
 #[cfg(test)]
@@ -56,7 +56,7 @@ pub enum Scope {
     /// Each individual write.
     EveryWrite,
     /// The state after the last write.
-    TheEnd,
+    FinalState,
 }
 
 /// A write that violates a rule.

@@ -7,8 +7,8 @@ use std::ops::Range;
 use serde::Serialize;
 use squall_api::apps::v1::StatefulSet;
 
-use super::numbers::{Numbers, ordinal};
-use super::sight::{Act, Deed, Glimpse, Pods, acts};
+use super::stateful_set_limits::{StatefulSetLimits, ordinal};
+use super::views::{PodAction, PodState, PodWrite, Pods, for_each_pod_write};
 use super::{Finding, Rule, Scope};
 use crate::history::History;
 
@@ -42,87 +42,101 @@ impl Display for Violation {
 
 pub fn check(history: &History) -> Vec<Finding<Violation>> {
     let mut findings = Vec::new();
-    acts::<StatefulSet>(history, |act| {
-        let found = act.forbidden(|set, pods| {
-            let numbers = Numbers::of(set);
-            let own = ordinal(&set.metadata.name, &act.pod.name).filter(|_| numbers.is_ordered)?;
-            match act.deed {
-                Deed::Created => created(act, (set, &numbers), own, pods),
-                Deed::Deleted => deleted(act, (set, &numbers), own, pods),
+    for_each_pod_write::<StatefulSet>(history, |write| {
+        let found = write.violation_in_all_views(|set, pods| {
+            let limits = StatefulSetLimits::of(set);
+            let pod_ordinal = ordinal(&set.metadata.name, &write.pod.name).filter(|_| limits.is_ordered)?;
+            match write.action {
+                PodAction::Created => check_creation(write, (set, &limits), pod_ordinal, pods),
+                PodAction::Deleted => check_deletion(write, (set, &limits), pod_ordinal, pods),
             }
         });
-        findings.extend(found.map(|violation| Finding { revision: act.revision, violation }));
+        findings.extend(found.map(|violation| Finding { revision: write.revision, violation }));
     });
     findings
 }
 
 /// A version of the StatefulSet and its limits.
-type Version<'a> = (&'a StatefulSet, &'a Numbers);
+type Version<'a> = (&'a StatefulSet, &'a StatefulSetLimits);
 
-fn created(act: &Act<'_, StatefulSet>, (set, numbers): Version<'_>, own: i64, pods: &Pods) -> Option<Violation> {
-    let pod = act.pod.name.clone();
-    if numbers.place(own).is_none() {
-        return Some(Violation::Unwanted { pod, set: set.metadata.name.clone(), replicas: numbers.replicas });
+fn check_creation(
+    write: &PodWrite<'_, StatefulSet>,
+    (set, limits): Version<'_>,
+    pod_ordinal: i64,
+    pods: &Pods,
+) -> Option<Violation> {
+    let pod = write.pod.name.clone();
+    if limits.index(pod_ordinal).is_none() {
+        return Some(Violation::Unwanted { pod, set: set.metadata.name.clone(), replicas: limits.replicas });
     }
-    let lower = first_unready(set, numbers.first..own, pods)?;
+    let lower = first_unready(set, limits.first..pod_ordinal, pods)?;
     Some(Violation::BeforeReady { pod, was: "created", lower })
 }
 
-fn deleted(act: &Act<'_, StatefulSet>, (set, numbers): Version<'_>, own: i64, pods: &Pods) -> Option<Violation> {
-    let pod = act.pod.name.clone();
-    let numbered = |other: &Glimpse| ordinal(&set.metadata.name, &other.name);
-    let mut higher = pods.values().filter(|other| numbered(other).is_some_and(|ordinal| ordinal > own));
-    let is_wanted = |other: &Glimpse| numbered(other).and_then(|ordinal| numbers.place(ordinal)).is_some();
-    if numbers.place(own).is_none() {
+fn check_deletion(
+    write: &PodWrite<'_, StatefulSet>,
+    (set, limits): Version<'_>,
+    pod_ordinal: i64,
+    pods: &Pods,
+) -> Option<Violation> {
+    let pod = write.pod.name.clone();
+    let ordinal_of = |other: &PodState| ordinal(&set.metadata.name, &other.name);
+    let mut higher = pods.values().filter(|other| ordinal_of(other).is_some_and(|ordinal| ordinal > pod_ordinal));
+    let is_desired = |other: &PodState| ordinal_of(other).and_then(|ordinal| limits.index(ordinal)).is_some();
+    if limits.index(pod_ordinal).is_none() {
         // This is a scale-down: higher ordinals must be deleted first, and the desired pods must be ready.
-        return match higher.find(|other| !is_wanted(other)) {
+        return match higher.find(|other| !is_desired(other)) {
             Some(higher) => Some(Violation::BeforeHigher { pod, higher: higher.name.clone() }),
             None => {
-                let lower = first_unready(set, numbers.first..numbers.first + numbers.replicas, pods)?;
+                let lower = first_unready(set, limits.first..limits.first + limits.replicas, pods)?;
                 Some(Violation::BeforeReady { pod, was: "deleted", lower })
             }
         };
     }
     // An unready pod may be replaced out of order.
-    let own_pod = pods.get(act.uid).filter(|pod| pod.works() && !pod.template.is_empty())?;
+    let deleted_pod = pods.get(write.uid).filter(|pod| pod.is_serving() && !pod.template.is_empty())?;
     // A higher pod with the same template is outdated too.
-    let higher = higher.find(|other| is_wanted(other) && other.works() && other.template == own_pod.template)?;
+    let higher =
+        higher.find(|other| is_desired(other) && other.is_serving() && other.template == deleted_pod.template)?;
     Some(Violation::BeforeHigher { pod, higher: higher.name.clone() })
 }
 
 /// Returns the name of the first pod among these ordinals that is missing or not ready.
 fn first_unready(set: &StatefulSet, mut ordinals: Range<i64>, pods: &Pods) -> Option<String> {
     let name = |ordinal: i64| format!("{}-{ordinal}", set.metadata.name);
-    let works = |name: &str| pods.values().any(|pod| pod.name == name && pod.works());
-    ordinals.find(|ordinal| !works(&name(*ordinal))).map(name)
+    let is_ready = |name: &str| pods.values().any(|pod| pod.name == name && pod.is_serving());
+    ordinals.find(|ordinal| !is_ready(&name(*ordinal))).map(name)
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
     use crate::history::Subject;
-    use crate::invariants::fixtures::{history, leaving, numbered, stateful_set, told, unready};
+    use crate::invariants::fixtures::{history, messages, stateful_pod, stateful_set, terminating, unready};
 
     fn found(subjects: Vec<Subject>) -> Vec<String> {
-        told(check(&history(subjects))).into_iter().map(|(_, text)| text).collect()
+        messages(check(&history(subjects))).into_iter().map(|(_, text)| text).collect()
     }
 
     fn ready(ordinal: i64) -> Subject {
-        numbered(ordinal, |_| {})
+        stateful_pod(ordinal, |_| {})
     }
 
     #[test]
-    fn a_pod_that_does_not_wait_for_those_before_it_is_found() {
+    fn creating_pod_before_predecessor_is_ready_is_violation() {
         assert_eq!(found(vec![stateful_set(3, |_| {}), ready(0), ready(1), ready(2)]), [""; 0]);
-        let early = vec![stateful_set(3, |_| {}), numbered(0, unready), ready(1)];
+        let early = vec![stateful_set(3, |_| {}), stateful_pod(0, unready), ready(1)];
         assert_eq!(found(early), ["db-1 was created while db-0 was not ready"]);
-        assert_eq!(found(vec![stateful_set(1, |_| {}), ready(0), ready(1)]), ["db-1 was created, but db has 1 replicas"]);
+        assert_eq!(
+            found(vec![stateful_set(1, |_| {}), ready(0), ready(1)]),
+            ["db-1 was created, but db has 1 replicas"]
+        );
         let parallel = |set: &mut StatefulSet| "Parallel".clone_into(&mut set.spec.pod_management_policy);
-        assert_eq!(found(vec![stateful_set(3, parallel), numbered(0, unready), ready(1)]), [""; 0]);
+        assert_eq!(found(vec![stateful_set(3, parallel), stateful_pod(0, unready), ready(1)]), [""; 0]);
     }
 
     #[test]
-    fn a_pod_that_goes_before_a_higher_one_is_found() {
+    fn deleting_pod_before_higher_ordinal_is_violation() {
         let with = |replicas, last: Vec<Subject>| {
             let smaller = stateful_set(replicas, |set| {
                 set.metadata.generation = 2;
@@ -130,13 +144,17 @@ mod tests {
             });
             found([vec![stateful_set(3, |_| {}), ready(0), ready(1), ready(2), smaller], last].concat())
         };
-        assert_eq!(with(1, vec![numbered(2, leaving)]), [""; 0]);
-        assert_eq!(with(1, vec![numbered(1, leaving)]), ["db-1 was deleted while db-2 still existed"]);
+        assert_eq!(with(1, vec![stateful_pod(2, terminating)]), [""; 0]);
+        assert_eq!(with(1, vec![stateful_pod(1, terminating)]), ["db-1 was deleted while db-2 still existed"]);
         // The controller knows of its own deletion, and waits until the pod is gone.
-        let both = with(1, vec![numbered(2, leaving), numbered(1, leaving)]);
+        let both = with(1, vec![stateful_pod(2, terminating), stateful_pod(1, terminating)]);
         assert_eq!(both, ["db-1 was deleted while db-2 still existed"]);
-        assert_eq!(with(3, vec![numbered(2, leaving)]), [""; 0], "an update");
-        assert_eq!(with(3, vec![numbered(0, leaving)]), ["db-0 was deleted while db-1 still existed"]);
-        assert_eq!(with(3, vec![numbered(0, unready), ready(1), numbered(0, leaving)]), [""; 0], "a failed pod");
+        assert_eq!(with(3, vec![stateful_pod(2, terminating)]), [""; 0], "an update");
+        assert_eq!(with(3, vec![stateful_pod(0, terminating)]), ["db-0 was deleted while db-1 still existed"]);
+        assert_eq!(
+            with(3, vec![stateful_pod(0, unready), ready(1), stateful_pod(0, terminating)]),
+            [""; 0],
+            "a failed pod"
+        );
     }
 }

@@ -14,7 +14,7 @@ use crate::history::{History, World};
 pub const RULE: Rule = Rule {
     name: "in the end no object is left without its owner",
     writer: "the garbage collector",
-    scope: Scope::TheEnd,
+    scope: Scope::FinalState,
 };
 
 /// An object whose owner no longer exists.
@@ -54,7 +54,7 @@ pub fn orphans(world: &World) -> Vec<Violation> {
 
 fn orphan(world: &World, kind: &'static str, meta: &ObjectMeta) -> Option<Violation> {
     let owner = meta::controller_of(meta)?;
-    let there = match owner.kind.as_str() {
+    let owner_exists = match owner.kind.as_str() {
         "ReplicaSet" => world.replica_sets().any(|set| set.metadata.uid == owner.uid),
         "ReplicationController" => world.controllers().any(|controller| controller.metadata.uid == owner.uid),
         "Deployment" => world.deployments().any(|deployment| deployment.metadata.uid == owner.uid),
@@ -65,7 +65,7 @@ fn orphan(world: &World, kind: &'static str, meta: &ObjectMeta) -> Option<Violat
         // Other kinds are not recorded.
         _ => true,
     };
-    let is_orphan = !there && meta.deletion_timestamp.is_none();
+    let is_orphan = !owner_exists && meta.deletion_timestamp.is_none();
     is_orphan.then(|| Violation {
         kind,
         name: meta.name.clone(),
@@ -79,13 +79,14 @@ mod tests {
     use super::*;
     use std::time::Duration;
 
-    use crate::history::{Change, Fate, Subject};
+    use crate::history::{Change, ChangeType, Subject};
     use crate::invariants::fixtures::{deployment, pod, set};
 
     #[test]
-    fn what_is_left_without_its_owner_is_found() {
-        let removed = |subject, revision| Change { revision, subject, fate: Fate::Removed, at: Duration::ZERO };
-        let stored = |subject, revision| Change { fate: Fate::Stored, ..removed(subject, revision) };
+    fn orphaned_object_is_violation() {
+        let removed =
+            |object, revision| Change { revision, object, change_type: ChangeType::Removed, at: Duration::ZERO };
+        let stored = |object, revision| Change { change_type: ChangeType::Stored, ..removed(object, revision) };
         let mut changes =
             vec![stored(deployment(1, "1", "0"), 1), stored(set("set", 1, 0), 2), stored(pod("a", "set"), 3)];
         let check = |changes: &[Change]| check(&History { changes: changes.to_vec(), ..History::default() }).len();

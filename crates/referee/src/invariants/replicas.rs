@@ -7,7 +7,7 @@ use serde::Serialize;
 use squall_api::meta;
 
 use super::{Finding, Rule, Scope};
-use crate::history::{Fate, History, Subject};
+use crate::history::{ChangeType, History, Subject};
 
 pub const RULE: Rule = Rule {
     name: "a ReplicaSet never creates more pods than desired",
@@ -24,13 +24,14 @@ pub struct Violation {
     /// The number of active pods of the ReplicaSet, including this pod.
     active: i32,
     /// The desired number of pods.
-    most: i32,
+    #[serde(rename = "most")]
+    desired: i32,
 }
 
 impl Display for Violation {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Self { pod, set, active, most } = self;
-        write!(f, "{pod} was created, so {set} has {active} pods (maximum {most})")
+        let Self { pod, set, active, desired } = self;
+        write!(f, "{pod} was created, so {set} has {active} pods (maximum {desired})")
     }
 }
 
@@ -42,20 +43,20 @@ pub fn check(history: &History) -> Vec<Finding<Violation>> {
         sizes.entry(set.metadata.uid.clone()).or_default().insert(set.metadata.generation, size);
     }
     let mut findings = Vec::new();
-    history.walk(|step| match &step.change.subject {
+    history.walk(|step| match &step.change.object {
         Subject::ReplicaSet(set) => {
             let by_generation = sizes.entry(set.metadata.uid.clone()).or_default();
             by_generation.insert(set.metadata.generation, set.spec.replicas.unwrap_or(1));
             // A controller that reports a generation has observed it and never acts on an older one.
             by_generation.retain(|generation, _| *generation >= set.status.observed_generation);
         }
-        Subject::Pod(pod) if step.previous.is_none() && step.change.fate == Fate::Stored => {
+        Subject::Pod(pod) if step.previous.is_none() && step.change.change_type == ChangeType::Stored => {
             let Some(owner) = meta::controller_of(&pod.metadata) else { return };
-            let Some(most) = sizes.get(&owner.uid).and_then(|sizes| sizes.values().max()) else { return };
+            let Some(desired) = sizes.get(&owner.uid).and_then(|sizes| sizes.values().max()) else { return };
             let active = i32::try_from(step.world.active_pods_of(&owner.uid).count()).unwrap_or(i32::MAX);
-            if active > *most {
+            if active > *desired {
                 let (pod, set) = (pod.metadata.name.clone(), owner.name.clone());
-                let violation = Violation { pod, set, active, most: *most };
+                let violation = Violation { pod, set, active, desired: *desired };
                 findings.push(Finding { revision: step.change.revision, violation });
             }
         }
@@ -67,14 +68,14 @@ pub fn check(history: &History) -> Vec<Finding<Violation>> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::invariants::fixtures::{deployment, generation, history, pod, told};
+    use crate::invariants::fixtures::{deployment, generation, history, messages, pod};
 
     fn found(subjects: Vec<Subject>) -> Vec<(u64, String)> {
-        told(check(&history(subjects)))
+        messages(check(&history(subjects)))
     }
 
     #[test]
-    fn a_pod_too_many_is_found() {
+    fn excess_pod_is_violation() {
         let start = || vec![deployment(3, "1", "0"), generation("old", 2, 0, 1, 0), pod("a", "old"), pod("b", "old")];
         let with = |more: Vec<Subject>| found(start().into_iter().chain(more).collect());
         assert_eq!(with(vec![]), []);

@@ -8,7 +8,7 @@ use squall_api::apps::v1::ReplicaSet;
 use squall_api::revision::{revision, same_template};
 
 use super::{Finding, Rule, Scope};
-use crate::history::{Fate, History, Subject};
+use crate::history::{ChangeType, History, Subject};
 
 pub const RULE: Rule = Rule {
     name: "a Deployment has one ReplicaSet for each template, and its revisions increase",
@@ -21,18 +21,20 @@ pub const RULE: Rule = Rule {
 #[serde(rename_all = "camelCase")]
 pub enum Violation {
     /// A second ReplicaSet with the same template.
-    SecondOfTemplate { set: String, deployment: String, other: String },
+    #[serde(rename = "secondOfTemplate")]
+    DuplicateTemplate { set: String, deployment: String, other: String },
     /// A revision number that is not higher than all earlier ones.
-    Falls { set: String, revision: i64, known: i64 },
+    #[serde(rename = "falls")]
+    NotIncreasing { set: String, revision: i64, known: i64 },
 }
 
 impl Display for Violation {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::SecondOfTemplate { set, deployment, other } => {
+            Self::DuplicateTemplate { set, deployment, other } => {
                 write!(f, "{set} was created, but {deployment} had {other} with the same template")
             }
-            Self::Falls { set, revision, known } => {
+            Self::NotIncreasing { set, revision, known } => {
                 write!(f, "{set} became revision {revision}, but revision {known} existed before")
             }
         }
@@ -50,10 +52,10 @@ pub fn check(history: &History) -> Vec<Finding<Violation>> {
     }
     let mut findings = Vec::new();
     history.walk(|step| {
-        let Subject::ReplicaSet(set) = &step.change.subject else { return };
+        let Subject::ReplicaSet(set) = &step.change.object else { return };
         let Some(owner) = step.world.owner_of(set) else { return };
         let uid = &owner.metadata.uid;
-        if step.change.fate == Fate::Removed {
+        if step.change.change_type == ChangeType::Removed {
             // As in Kubernetes, the next revision is one more than the highest existing one.
             highest.insert(uid.clone(), step.world.sets_of(uid).map(revision).max().unwrap_or(0));
             return;
@@ -67,7 +69,7 @@ pub fn check(history: &History) -> Vec<Finding<Violation>> {
         };
         if is_new && let Some(other) = step.world.sets_of(uid).find(same) {
             let (set, deployment) = (set.metadata.name.clone(), owner.metadata.name.clone());
-            let violation = Violation::SecondOfTemplate { set, deployment, other: other.metadata.name.clone() };
+            let violation = Violation::DuplicateTemplate { set, deployment, other: other.metadata.name.clone() };
             findings.push(Finding { revision: number, violation });
         }
         let before = match &step.previous {
@@ -76,7 +78,7 @@ pub fn check(history: &History) -> Vec<Finding<Violation>> {
         };
         let (now, known) = (revision(set), highest.entry(uid.clone()).or_default());
         if now != before && now != 0 && now <= *known {
-            let violation = Violation::Falls { set: set.metadata.name.clone(), revision: now, known: *known };
+            let violation = Violation::NotIncreasing { set: set.metadata.name.clone(), revision: now, known: *known };
             findings.push(Finding { revision: number, violation });
         }
         *known = now.max(*known);
@@ -90,10 +92,10 @@ mod tests {
     use squall_api::core::v1::Container;
     use squall_api::revision::REVISION;
 
-    use crate::invariants::fixtures::{deployment, history, set, told};
+    use crate::invariants::fixtures::{deployment, history, messages, set};
 
     fn found(subjects: Vec<Subject>) -> Vec<(u64, String)> {
-        told(check(&history(subjects)))
+        messages(check(&history(subjects)))
     }
 
     /// Returns a ReplicaSet of the Deployment with this image and revision.
@@ -106,7 +108,7 @@ mod tests {
     }
 
     #[test]
-    fn a_second_replica_set_of_a_template_and_a_revision_that_falls_are_found() {
+    fn duplicate_template_and_decreasing_revision_are_violations() {
         let start = || vec![deployment(3, "1", "0"), versioned("one", "v1", 1)];
         let with = |more: Vec<Subject>| found(start().into_iter().chain(more).collect());
         assert_eq!(with(vec![versioned("two", "v2", 2)]), []);

@@ -13,7 +13,7 @@ use squall_api::meta;
 
 use super::tally::{Tally, index};
 use super::{Finding, Rule, Scope};
-use crate::history::{Fate, History, Subject};
+use crate::history::{ChangeType, History, Subject};
 
 pub const RULE: Rule = Rule {
     name: "a Job counts each success once, and runs no index again after it",
@@ -26,16 +26,25 @@ pub const RULE: Rule = Rule {
 #[serde(rename_all = "camelCase")]
 pub enum Violation {
     /// The status counts more successes than there were.
-    Twice { job: String, counted: usize, were: usize },
+    #[serde(rename = "twice")]
+    Overcounted {
+        job: String,
+        counted: usize,
+        #[serde(rename = "were")]
+        actual: usize,
+    },
     /// A pod was created for an index that had succeeded.
-    Again { job: String, pod: String, index: i64 },
+    #[serde(rename = "again")]
+    Rerun { job: String, pod: String, index: i64 },
 }
 
 impl Display for Violation {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Twice { job, counted, were } => write!(f, "{job} counts {counted} successes, but only {were} occurred"),
-            Self::Again { job, pod, index } => write!(f, "{pod} was created, but index {index} of {job} had succeeded"),
+            Self::Overcounted { job, counted, actual } => {
+                write!(f, "{job} counts {counted} successes, but only {actual} occurred")
+            }
+            Self::Rerun { job, pod, index } => write!(f, "{pod} was created, but index {index} of {job} had succeeded"),
         }
     }
 }
@@ -44,7 +53,7 @@ impl Display for Violation {
 #[derive(Default)]
 struct Successes {
     /// The number of successes in the Job's status at the start of the history.
-    earlier: usize,
+    initial: usize,
     /// The pods that have succeeded since then. Pods with the same index count once.
     pods: BTreeSet<String>,
     /// The successes that the Job's status has counted.
@@ -52,7 +61,7 @@ struct Successes {
 }
 
 impl Successes {
-    fn note(&mut self, pod: &Pod) {
+    fn record(&mut self, pod: &Pod) {
         if pod.status.phase == "Succeeded" {
             self.pods.insert(index(pod).map_or_else(|| pod.metadata.uid.clone(), |index| format!("index {index}")));
         }
@@ -63,22 +72,22 @@ pub fn check(history: &History) -> Vec<Finding<Violation>> {
     let mut jobs: BTreeMap<&str, Successes> = BTreeMap::new();
     for job in history.start.jobs() {
         let tally = Tally::of(job);
-        let mut known = Successes { earlier: tally.count(), tally, pods: BTreeSet::new() };
-        history.start.pods_of(&job.metadata.uid).for_each(|pod| known.note(pod));
+        let mut known = Successes { initial: tally.count(), tally, pods: BTreeSet::new() };
+        history.start.pods_of(&job.metadata.uid).for_each(|pod| known.record(pod));
         jobs.insert(&job.metadata.uid, known);
     }
     let mut pods: BTreeSet<&str> = history.start.pods().map(|pod| pod.metadata.uid.as_str()).collect();
     let mut findings = Vec::new();
-    for change in history.changes.iter().filter(|change| change.fate == Fate::Stored) {
-        let found = match &change.subject {
-            Subject::Job(job) => counted_twice(job, jobs.entry(&job.metadata.uid).or_default()),
+    for change in history.changes.iter().filter(|change| change.change_type == ChangeType::Stored) {
+        let found = match &change.object {
+            Subject::Job(job) => check_count(job, jobs.entry(&job.metadata.uid).or_default()),
             Subject::Pod(pod) => {
                 let is_new = pods.insert(&pod.metadata.uid);
                 let Some(owner) = meta::controller_of(&pod.metadata) else { continue };
                 let Some(known) = jobs.get_mut(owner.uid.as_str()) else { continue };
-                known.note(pod);
-                let again = index(pod).filter(|index| is_new && known.tally.has(*index));
-                again.map(|index| Violation::Again { job: owner.name.clone(), pod: pod.metadata.name.clone(), index })
+                known.record(pod);
+                let rerun = index(pod).filter(|index| is_new && known.tally.has_index(*index));
+                rerun.map(|index| Violation::Rerun { job: owner.name.clone(), pod: pod.metadata.name.clone(), index })
             }
             _ => None,
         };
@@ -87,27 +96,31 @@ pub fn check(history: &History) -> Vec<Finding<Violation>> {
     findings
 }
 
-fn counted_twice(job: &Job, known: &mut Successes) -> Option<Violation> {
+fn check_count(job: &Job, known: &mut Successes) -> Option<Violation> {
     let before = std::mem::replace(&mut known.tally, Tally::of(job)).count();
-    let (counted, were) = (known.tally.count(), known.earlier + known.pods.len());
-    (counted > were && counted > before).then(|| Violation::Twice { job: job.metadata.name.clone(), counted, were })
+    let (counted, actual) = (known.tally.count(), known.initial + known.pods.len());
+    (counted > actual && counted > before).then(|| Violation::Overcounted {
+        job: job.metadata.name.clone(),
+        counted,
+        actual,
+    })
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::invariants::fixtures::{history, job, told, worker};
+    use crate::invariants::fixtures::{history, job, job_pod, messages};
 
     fn succeeded(pod: &mut Pod) {
         "Succeeded".clone_into(&mut pod.status.phase);
     }
 
     fn found(subjects: Vec<Subject>) -> Vec<(u64, String)> {
-        told(check(&history(subjects)))
+        messages(check(&history(subjects)))
     }
 
     #[test]
-    fn a_success_that_counts_twice_is_found() {
+    fn success_counted_twice_is_violation() {
         let counts = |uncounted: &[&str], number: i32| {
             job(|job| {
                 job.status.succeeded = number;
@@ -115,7 +128,7 @@ mod tests {
                 job.status.uncounted_terminated_pods.get_or_insert_default().succeeded = uids;
             })
         };
-        let start = || vec![job(|_| {}), worker("a", None, |_| {}), worker("a", None, succeeded)];
+        let start = || vec![job(|_| {}), job_pod("a", None, |_| {}), job_pod("a", None, succeeded)];
         let with = |more: Vec<Subject>| found(start().into_iter().chain(more).collect());
         assert_eq!(with(vec![counts(&["a"], 0), counts(&[], 1)]), []);
         let twice = with(vec![counts(&["a"], 0), counts(&["a"], 1), counts(&[], 2)]);
@@ -123,14 +136,14 @@ mod tests {
     }
 
     #[test]
-    fn an_index_that_runs_again_after_its_success_is_found() {
+    fn rerunning_succeeded_index_is_violation() {
         let indexes = |text: &str| job(|job| text.clone_into(&mut job.status.completed_indexes));
         let start =
-            || vec![indexes(""), worker("a", Some(0), succeeded), worker("b", Some(1), succeeded), indexes("0-1")];
+            || vec![indexes(""), job_pod("a", Some(0), succeeded), job_pod("b", Some(1), succeeded), indexes("0-1")];
         let with = |more: Vec<Subject>| found(start().into_iter().chain(more).collect());
-        assert_eq!(with(vec![worker("c", Some(2), |_| {}), worker("a", Some(0), succeeded)]), []);
-        let again = with(vec![worker("c", Some(1), |_| {})]);
-        assert_eq!(again, [(5, "c was created, but index 1 of sums had succeeded".to_owned())]);
+        assert_eq!(with(vec![job_pod("c", Some(2), |_| {}), job_pod("a", Some(0), succeeded)]), []);
+        let rerun = with(vec![job_pod("c", Some(1), |_| {})]);
+        assert_eq!(rerun, [(5, "c was created, but index 1 of sums had succeeded".to_owned())]);
         assert_eq!(with(vec![indexes("0-2")]), [(5, "sums counts 3 successes, but only 2 occurred".to_owned())]);
     }
 }

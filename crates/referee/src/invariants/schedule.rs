@@ -8,10 +8,10 @@ use squall_api::batch::v1::Job;
 use squall_api::meta;
 
 use super::{Finding, Rule, Scope};
-use crate::history::{Fate, History, Subject};
+use crate::history::{ChangeType, History, Subject};
 
 /// The Job annotation that holds the scheduled time.
-const TIME: &str = "batch.kubernetes.io/cronjob-scheduled-timestamp";
+const SCHEDULED_TIME_ANNOTATION: &str = "batch.kubernetes.io/cronjob-scheduled-timestamp";
 
 pub const RULE: Rule =
     Rule { name: "a CronJob has one Job for each time", writer: "the CronJob controller", scope: Scope::EveryWrite };
@@ -36,16 +36,16 @@ impl Display for Violation {
 
 pub fn check(history: &History) -> Vec<Finding<Violation>> {
     // The first Job for each CronJob and scheduled time.
-    let mut made: BTreeMap<(&str, &str), &Job> = BTreeMap::new();
+    let mut first_jobs: BTreeMap<(&str, &str), &Job> = BTreeMap::new();
     for job in history.start.jobs() {
-        made.extend(time_of(job).map(|time| (time, job)));
+        first_jobs.extend(scheduled_time(job).map(|time| (time, job)));
     }
     let mut known: BTreeSet<&str> = history.start.jobs().map(|job| job.metadata.uid.as_str()).collect();
     let mut findings = Vec::new();
-    for change in history.changes.iter().filter(|change| change.fate == Fate::Stored) {
-        let Subject::Job(job) = &change.subject else { continue };
-        let Some(time) = time_of(job).filter(|_| known.insert(&job.metadata.uid)) else { continue };
-        let first = *made.entry(time).or_insert(job);
+    for change in history.changes.iter().filter(|change| change.change_type == ChangeType::Stored) {
+        let Subject::Job(job) = &change.object else { continue };
+        let Some(time) = scheduled_time(job).filter(|_| known.insert(&job.metadata.uid)) else { continue };
+        let first = *first_jobs.entry(time).or_insert(job);
         if first.metadata.uid != job.metadata.uid {
             let violation = Violation {
                 job: job.metadata.name.clone(),
@@ -61,32 +61,32 @@ pub fn check(history: &History) -> Vec<Finding<Violation>> {
 
 /// Returns the UID of a Job's CronJob and the Job's scheduled time. A Job that a user created from a CronJob has no
 /// scheduled time.
-fn time_of(job: &Job) -> Option<(&str, &str)> {
+fn scheduled_time(job: &Job) -> Option<(&str, &str)> {
     let owner = meta::controller_of(&job.metadata).filter(|owner| owner.kind == "CronJob")?;
-    Some((owner.uid.as_str(), job.metadata.annotations.get(TIME)?.as_str()))
+    Some((owner.uid.as_str(), job.metadata.annotations.get(SCHEDULED_TIME_ANNOTATION)?.as_str()))
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::invariants::fixtures::{history, job, owned, told};
+    use crate::invariants::fixtures::{history, job, messages, owned_by};
 
     fn at(uid: &str, time: &str) -> Subject {
         job(|job| {
             uid.clone_into(&mut job.metadata.uid);
             uid.clone_into(&mut job.metadata.name);
-            job.metadata.owner_references = owned("CronJob", "nightly");
+            job.metadata.owner_references = owned_by("CronJob", "nightly");
             if !time.is_empty() {
-                job.metadata.annotations.insert(TIME.to_owned(), time.to_owned());
+                job.metadata.annotations.insert(SCHEDULED_TIME_ANNOTATION.to_owned(), time.to_owned());
             }
         })
     }
 
     #[test]
-    fn a_second_job_for_the_same_time_is_found() {
-        let found = |subjects| told(check(&history(subjects)));
+    fn second_job_for_same_time_is_violation() {
+        let found = |subjects| messages(check(&history(subjects)));
         assert_eq!(found(vec![at("a", "2:00"), at("b", "3:00"), at("c", ""), at("d", "")]), []);
-        let told = "b was created for 2:00, but nightly had already created a for that time";
-        assert_eq!(found(vec![at("a", "2:00"), at("a", "2:00"), at("b", "2:00")]), [(3, told.to_owned())]);
+        let expected = "b was created for 2:00, but nightly had already created a for that time";
+        assert_eq!(found(vec![at("a", "2:00"), at("a", "2:00"), at("b", "2:00")]), [(3, expected.to_owned())]);
     }
 }

@@ -6,7 +6,7 @@ use squall_api::batch::v1::Job;
 use squall_api::core::v1::Pod;
 
 /// The pod annotation that holds the completion index.
-const INDEX: &str = "batch.kubernetes.io/job-completion-index";
+const INDEX_ANNOTATION: &str = "batch.kubernetes.io/job-completion-index";
 
 /// The successes that a Job's status counts.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -29,24 +29,24 @@ impl Tally {
 
     /// Returns the total number of successes.
     pub fn count(&self) -> usize {
-        let of = |range: &RangeInclusive<i64>| usize::try_from(range.end() - range.start() + 1).unwrap_or(0);
-        self.number + self.uncounted.len() + self.indexes.iter().map(of).sum::<usize>()
+        let range_len = |range: &RangeInclusive<i64>| usize::try_from(range.end() - range.start() + 1).unwrap_or(0);
+        self.number + self.uncounted.len() + self.indexes.iter().map(range_len).sum::<usize>()
     }
 
     /// Returns whether `index` is recorded as completed.
-    pub fn has(&self, index: i64) -> bool {
+    pub fn has_index(&self, index: i64) -> bool {
         self.indexes.iter().any(|range| range.contains(&index))
     }
 
     /// Returns whether the status has recorded this succeeded pod.
-    pub fn knows(&self, pod: &Pod) -> bool {
-        self.uncounted.contains(&pod.metadata.uid) || index(pod).is_some_and(|index| self.has(index))
+    pub fn has_pod(&self, pod: &Pod) -> bool {
+        self.uncounted.contains(&pod.metadata.uid) || index(pod).is_some_and(|index| self.has_index(index))
     }
 }
 
 /// Returns the completion index of a pod, if its Job is indexed.
 pub fn index(pod: &Pod) -> Option<i64> {
-    pod.metadata.annotations.get(INDEX)?.parse().ok()
+    pod.metadata.annotations.get(INDEX_ANNOTATION)?.parse().ok()
 }
 
 /// Parses indexes in the Kubernetes format, such as `1,3-5`.
@@ -63,13 +63,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn indexes_are_read_and_counted() {
+    fn completed_indexes_are_parsed_and_counted() {
         let mut job = Job::default();
         job.status.succeeded = 4;
         assert_eq!(Tally::of(&job).count(), 4);
         "1,3-5".clone_into(&mut job.status.completed_indexes);
         let tally = Tally::of(&job);
         assert_eq!(tally.count(), 4);
-        assert_eq!([0, 1, 2, 3, 5, 6].map(|index| tally.has(index)), [false, true, false, true, true, false]);
+        assert_eq!([0, 1, 2, 3, 5, 6].map(|index| tally.has_index(index)), [false, true, false, true, true, false]);
     }
 }

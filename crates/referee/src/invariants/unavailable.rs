@@ -5,8 +5,8 @@ use std::fmt::{self, Display};
 use serde::Serialize;
 use squall_api::apps::v1::StatefulSet;
 
-use super::numbers::{Numbers, ordinal};
-use super::sight::{Act, Deed, Pods, acts};
+use super::stateful_set_limits::{StatefulSetLimits, ordinal};
+use super::views::{PodAction, PodWrite, Pods, for_each_pod_write};
 use super::{Finding, Rule, Scope};
 use crate::history::History;
 
@@ -25,71 +25,93 @@ pub struct Violation {
     /// The number of desired pods that are not ready, including this pod.
     missing: i64,
     /// The maximum that the update strategy allows.
-    most: i64,
+    #[serde(rename = "most")]
+    max_unavailable: i64,
 }
 
 impl Display for Violation {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Self { pod, set, missing, most } = self;
-        write!(f, "{pod} was deleted while it was ready, so {set} has {missing} unavailable pods (maximum {most})")
+        let Self { pod, set, missing, max_unavailable } = self;
+        write!(
+            f,
+            "{pod} was deleted while it was ready, so {set} has {missing} unavailable pods (maximum {max_unavailable})"
+        )
     }
 }
 
 pub fn check(history: &History) -> Vec<Finding<Violation>> {
     let mut findings = Vec::new();
-    acts::<StatefulSet>(history, |act| {
-        if act.deed == Deed::Deleted
-            && let Some(violation) = act.forbidden(|set, pods| too_many(act, set, pods))
+    for_each_pod_write::<StatefulSet>(history, |write| {
+        if write.action == PodAction::Deleted
+            && let Some(violation) = write.violation_in_all_views(|set, pods| check_deletion(write, set, pods))
         {
-            findings.push(Finding { revision: act.revision, violation });
+            findings.push(Finding { revision: write.revision, violation });
         }
     });
     findings
 }
 
 /// Checks a pod deletion against one version of the StatefulSet and one view of its pods.
-fn too_many(act: &Act<'_, StatefulSet>, set: &StatefulSet, pods: &Pods) -> Option<Violation> {
-    let (numbers, name) = (Numbers::of(set), &set.metadata.name);
-    let place = |pod: &str| numbers.place(ordinal(name, pod)?);
+fn check_deletion(write: &PodWrite<'_, StatefulSet>, set: &StatefulSet, pods: &Pods) -> Option<Violation> {
+    let (limits, name) = (StatefulSetLimits::of(set), &set.metadata.name);
+    let index_of = |pod: &str| limits.index(ordinal(name, pod)?);
     // Deleting a surplus pod or an unready pod does not reduce availability.
-    let own = place(&act.pod.name).filter(|_| pods.get(act.uid).is_some_and(|pod| pod.works()))?;
-    let first = numbers.counts_from(own);
-    let counts = |name: &str| place(name).is_some_and(|place| place >= first);
-    let others = pods.iter().filter(|(uid, pod)| *uid != act.uid && pod.works() && counts(&pod.name)).count();
-    let missing = numbers.replicas - first - i64::try_from(others).unwrap_or(i64::MAX);
-    let most = numbers.may_miss(own);
-    (missing > most).then(|| Violation { pod: act.pod.name.clone(), set: name.clone(), missing, most })
+    let deleted_index =
+        index_of(&write.pod.name).filter(|_| pods.get(write.uid).is_some_and(|pod| pod.is_serving()))?;
+    let first = limits.first_required_index(deleted_index);
+    let counts = |name: &str| index_of(name).is_some_and(|index_of| index_of >= first);
+    let others = pods.iter().filter(|(uid, pod)| *uid != write.uid && pod.is_serving() && counts(&pod.name)).count();
+    let missing = limits.replicas - first - i64::try_from(others).unwrap_or(i64::MAX);
+    let max_unavailable = limits.max_unavailable(deleted_index);
+    (missing > max_unavailable).then(|| Violation {
+        pod: write.pod.name.clone(),
+        set: name.clone(),
+        missing,
+        max_unavailable,
+    })
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
     use crate::history::Subject;
-    use crate::invariants::fixtures::{history, leaving, numbered, stateful_set, told, unready};
+    use crate::invariants::fixtures::{history, messages, stateful_pod, stateful_set, terminating, unready};
 
     fn found(more: Vec<Subject>) -> Vec<(u64, String)> {
-        let start = [stateful_set(3, |_| {}), numbered(0, |_| {}), numbered(1, |_| {}), numbered(2, |_| {})];
-        told(check(&history(start.into_iter().chain(more).collect())))
+        let start =
+            [stateful_set(3, |_| {}), stateful_pod(0, |_| {}), stateful_pod(1, |_| {}), stateful_pod(2, |_| {})];
+        messages(check(&history(start.into_iter().chain(more).collect())))
     }
 
     #[test]
-    fn a_second_pod_that_is_taken_before_the_first_is_back_is_found() {
-        assert_eq!(found(vec![numbered(2, leaving)]), []);
-        let twice = found(vec![numbered(2, leaving), numbered(1, leaving)]);
-        let told = "db-1 was deleted while it was ready, so db has 2 unavailable pods (maximum 1)";
-        assert_eq!(twice, [(6, told.to_owned())]);
-        assert_eq!(found(vec![numbered(0, unready), numbered(2, leaving)]), [], "the controller's cache may be stale");
-        assert_eq!(found(vec![numbered(0, unready), numbered(2, leaving), numbered(1, leaving)]).len(), 1);
+    fn deleting_second_pod_before_first_is_ready_is_violation() {
+        assert_eq!(found(vec![stateful_pod(2, terminating)]), []);
+        let twice = found(vec![stateful_pod(2, terminating), stateful_pod(1, terminating)]);
+        let expected = "db-1 was deleted while it was ready, so db has 2 unavailable pods (maximum 1)";
+        assert_eq!(twice, [(6, expected.to_owned())]);
+        assert_eq!(
+            found(vec![stateful_pod(0, unready), stateful_pod(2, terminating)]),
+            [],
+            "the controller's cache may be stale"
+        );
+        assert_eq!(
+            found(vec![stateful_pod(0, unready), stateful_pod(2, terminating), stateful_pod(1, terminating)]).len(),
+            1
+        );
     }
 
     #[test]
-    fn a_pod_that_does_not_work_or_is_not_wanted_may_go() {
+    fn unready_or_surplus_pod_may_be_deleted() {
         let parallel = stateful_set(3, |set| "Parallel".clone_into(&mut set.spec.pod_management_policy));
-        let pods = [numbered(0, unready), numbered(1, |_| {}), numbered(2, |_| {}), numbered(2, leaving)];
-        let found_in_parallel = told(check(&history([parallel].into_iter().chain(pods).collect())));
+        let pods =
+            [stateful_pod(0, unready), stateful_pod(1, |_| {}), stateful_pod(2, |_| {}), stateful_pod(2, terminating)];
+        let found_in_parallel = messages(check(&history([parallel].into_iter().chain(pods).collect())));
         assert_eq!(found_in_parallel, [], "a parallel update only waits for replaced pods");
-        assert_eq!(found(vec![numbered(2, leaving), numbered(1, unready), numbered(1, leaving)]), []);
+        assert_eq!(
+            found(vec![stateful_pod(2, terminating), stateful_pod(1, unready), stateful_pod(1, terminating)]),
+            []
+        );
         let smaller = stateful_set(1, |set| set.metadata.generation = 2);
-        assert_eq!(found(vec![smaller, numbered(2, leaving), numbered(1, leaving)]), []);
+        assert_eq!(found(vec![smaller, stateful_pod(2, terminating), stateful_pod(1, terminating)]), []);
     }
 }

@@ -12,16 +12,16 @@ use squall_api::core::v1::{PersistentVolumeClaim, Pod, Volume};
 use squall_api::kinds::is_pod_terminal;
 
 use super::{Finding, Rule, Scope};
-use crate::history::{Fate, History, Subject, World};
+use crate::history::{ChangeType, History, Subject, World};
 
 /// The access modes that allow a volume on several nodes.
-const SHARED: [&str; 2] = ["ReadWriteMany", "ReadOnlyMany"];
-const ONE_POD: &str = "ReadWriteOncePod";
+const SHARED_MODES: [&str; 2] = ["ReadWriteMany", "ReadOnlyMany"];
+const READ_WRITE_ONCE_POD: &str = "ReadWriteOncePod";
 /// The claim annotations that name the provisioner of the volume.
-const MADE_BY: [&str; 2] =
+const PROVISIONER_ANNOTATIONS: [&str; 2] =
     ["volume.kubernetes.io/storage-provisioner", "volume.beta.kubernetes.io/storage-provisioner"];
 /// The provisioner that stores volumes in directories on a node.
-const LOCAL: &str = "rancher.io/local-path";
+const LOCAL_PATH_PROVISIONER: &str = "rancher.io/local-path";
 
 pub const RULE: Rule = Rule {
     name: "no two nodes hold a volume with ReadWriteOnce, and no two pods one with ReadWriteOncePod",
@@ -52,23 +52,23 @@ impl Display for Violation {
 pub fn check(history: &History) -> Vec<Finding<Violation>> {
     let mut findings = Vec::new();
     history.walk(|step| {
-        let Subject::Pod(pod) = &step.change.subject else { return };
-        let held_before = matches!(&step.previous, Some(Subject::Pod(before)) if holds(before));
-        if step.change.fate == Fate::Removed || held_before || !holds(pod) {
+        let Subject::Pod(pod) = &step.change.object else { return };
+        let held_before = matches!(&step.previous, Some(Subject::Pod(before)) if holds_volumes(before));
+        if step.change.change_type == ChangeType::Removed || held_before || !holds_volumes(pod) {
             return;
         }
         let revision = step.change.revision;
-        let found = claims(pod).filter_map(|claim| taken(step.world, pod, &claim));
+        let found = claims(pod).filter_map(|claim| find_conflict(step.world, pod, &claim));
         findings.extend(found.map(|violation| Finding { revision, violation }));
     });
     findings
 }
 
 /// Returns whether a pod has started and has not terminated.
-fn holds(pod: &Pod) -> bool {
+fn holds_volumes(pod: &Pod) -> bool {
     let mut statuses = pod.status.init_container_statuses.iter().chain(&pod.status.container_statuses);
-    let has_begun = statuses.any(|status| status.state.running.is_some() || status.state.terminated.is_some());
-    has_begun && !is_pod_terminal(pod)
+    let has_started = statuses.any(|status| status.state.running.is_some() || status.state.terminated.is_some());
+    has_started && !is_pod_terminal(pod)
 }
 
 /// Returns the names of the claims that a pod uses.
@@ -83,34 +83,35 @@ fn claims(pod: &Pod) -> impl Iterator<Item = String> {
 }
 
 /// Returns the violation if another pod holds the claim `name` in conflict with `pod`.
-fn taken(world: &World, pod: &Pod, name: &str) -> Option<Violation> {
+fn find_conflict(world: &World, pod: &Pod, name: &str) -> Option<Violation> {
     let namespace = &pod.metadata.namespace;
-    let is_meant =
+    let is_claim =
         |claim: &&PersistentVolumeClaim| claim.metadata.name == name && claim.metadata.namespace == *namespace;
-    let claim = world.claims().find(is_meant)?;
+    let claim = world.claims().find(is_claim)?;
     let modes = &claim.status.access_modes;
-    if modes.is_empty() || modes.iter().any(|mode| SHARED.contains(&mode.as_str())) {
+    if modes.is_empty() || modes.iter().any(|mode| SHARED_MODES.contains(&mode.as_str())) {
         return None;
     }
-    let is_for_one = modes.iter().all(|mode| mode == ONE_POD);
-    let made_by = MADE_BY.iter().find_map(|key| claim.metadata.annotations.get(*key));
-    let is_for_one_node = made_by.is_some_and(|provisioner| provisioner == LOCAL || attaches(provisioner));
-    if !is_for_one && !is_for_one_node {
+    let is_single_pod = modes.iter().all(|mode| mode == READ_WRITE_ONCE_POD);
+    let provisioned_by = PROVISIONER_ANNOTATIONS.iter().find_map(|key| claim.metadata.annotations.get(*key));
+    let is_single_node =
+        provisioned_by.is_some_and(|provisioner| provisioner == LOCAL_PATH_PROVISIONER || attaches(provisioner));
+    if !is_single_pod && !is_single_node {
         return None;
     }
-    let is_wrong = |other: &&Pod| {
+    let conflicts = |other: &&Pod| {
         let is_other = other.metadata.uid != pod.metadata.uid && other.metadata.namespace == *namespace;
-        let is_apart = is_for_one || other.spec.node_name != pod.spec.node_name;
-        is_other && is_apart && holds(other) && claims(other).any(|claim| claim == name)
+        let is_apart = is_single_pod || other.spec.node_name != pod.spec.node_name;
+        is_other && is_apart && holds_volumes(other) && claims(other).any(|claim| claim == name)
     };
-    let other = world.pods().find(is_wrong)?;
+    let other = world.pods().find(conflicts)?;
     Some(Violation {
         pod: pod.metadata.name.clone(),
         node: pod.spec.node_name.clone(),
         claim: name.to_owned(),
         other: other.metadata.name.clone(),
         other_node: other.spec.node_name.clone(),
-        mode: if is_for_one { ONE_POD } else { "ReadWriteOnce" },
+        mode: if is_single_pod { READ_WRITE_ONCE_POD } else { "ReadWriteOnce" },
     })
 }
 
@@ -119,16 +120,16 @@ mod tests {
     use serde_json::json;
 
     use super::*;
-    use crate::invariants::fixtures::{history, told};
+    use crate::invariants::fixtures::{history, messages};
 
-    fn made_by(provisioner: &str, mode: &str) -> Subject {
-        let claim = json!({"metadata": {"name": "data", "uid": "data", "annotations": {MADE_BY[0]: provisioner}},
+    fn provisioned_by(provisioner: &str, mode: &str) -> Subject {
+        let claim = json!({"metadata": {"name": "data", "uid": "data", "annotations": {PROVISIONER_ANNOTATIONS[0]: provisioner}},
             "status": {"accessModes": [mode]}});
         Subject::PersistentVolumeClaim(Box::new(serde_json::from_value(claim).unwrap()))
     }
 
     fn claim(mode: &str) -> Subject {
-        made_by("ebs.csi.aws.com", mode)
+        provisioned_by("ebs.csi.aws.com", mode)
     }
 
     fn pod(name: &str, node: &str, phase: &str) -> Subject {
@@ -141,23 +142,23 @@ mod tests {
     }
 
     #[test]
-    fn a_volume_that_two_hold_is_found() {
+    fn volume_held_by_two_nodes_or_pods_is_violation() {
         let count = |mode: &str, node: &str, phase: &str| {
             let subjects = vec![claim(mode), pod("a", "node-0", phase), pod("b", node, "Running")];
-            told(check(&history(subjects))).len()
+            messages(check(&history(subjects))).len()
         };
         assert_eq!(count("ReadWriteOnce", "node-1", "Running"), 1);
         assert_eq!(count("ReadWriteOnce", "node-0", "Running"), 0);
         assert_eq!(count("ReadWriteOnce", "node-1", "Succeeded"), 0);
         assert_eq!(count("ReadWriteMany", "node-1", "Running"), 0);
         assert_eq!(count("ReadWriteOncePod", "node-0", "Running"), 1);
-        for (provisioner, expected) in [(LOCAL, 1), ("efs.csi.aws.com", 0), ("example.com/nfs", 0)] {
-            let claim = made_by(provisioner, "ReadWriteOnce");
+        for (provisioner, expected) in [(LOCAL_PATH_PROVISIONER, 1), ("efs.csi.aws.com", 0), ("example.com/nfs", 0)] {
+            let claim = provisioned_by(provisioner, "ReadWriteOnce");
             let both = vec![claim, pod("a", "node-0", "Running"), pod("b", "node-1", "Running")];
-            assert_eq!(told(check(&history(both))).len(), expected, "{provisioner}");
+            assert_eq!(messages(check(&history(both))).len(), expected, "{provisioner}");
         }
         let both = vec![claim("ReadWriteOnce"), pod("a", "node-0", "Running"), pod("b", "node-1", "Running")];
-        let told = told(check(&history(both)));
-        assert_eq!(told[0].1, "b runs on node-1 with data (ReadWriteOnce), which a holds on node-0");
+        let found = messages(check(&history(both)));
+        assert_eq!(found[0].1, "b runs on node-1 with data (ReadWriteOnce), which a holds on node-0");
     }
 }

@@ -15,7 +15,7 @@ use super::cause;
 use crate::evidence::{ArmRecord, FaultRecord};
 use crate::history::History;
 use crate::invariants::limits::Limits;
-use crate::invariants::numbers::Numbers;
+use crate::invariants::stateful_set_limits::StatefulSetLimits;
 
 /// A period with too few ready pods.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
@@ -32,79 +32,87 @@ pub struct Dip {
     /// The lowest number of ready pods.
     pub fewest: i32,
     /// The number of pods that should be available.
-    pub wanted: i32,
+    #[serde(rename = "wanted")]
+    pub required: i32,
     /// The likely cause.
-    pub charged_to: String,
+    #[serde(rename = "chargedTo")]
+    pub attributed_to: String,
 }
 
 /// A dip and the nodes of the pods whose loss started it.
-type Lost = (Dip, BTreeSet<String>);
+type DipWithNodes = (Dip, BTreeSet<String>);
 
 /// The ready pods of a workload, mapped to their nodes.
-type Ready = BTreeMap<String, String>;
+type ReadyPods = BTreeMap<String, String>;
 
 /// The state of one workload while the history is replayed.
 #[derive(Default)]
-struct Watched {
+struct DipTracker {
     /// Whether the workload has reached the required ready pods for its current size. Until then, it is still scaling
     /// up.
-    was_whole: bool,
+    was_available: bool,
     /// The number of pods that should be available.
-    wanted: i32,
-    ready: Ready,
-    dip: Option<Lost>,
+    required: i32,
+    ready: ReadyPods,
+    dip: Option<DipWithNodes>,
 }
 
 /// Returns all dips, ordered by start time.
 pub fn dips(history: &History, arms: &[ArmRecord], faults: &[FaultRecord]) -> Vec<Dip> {
-    let mut watched: BTreeMap<String, Watched> = BTreeMap::new();
+    let mut tracker: BTreeMap<String, DipTracker> = BTreeMap::new();
     let mut found = Vec::new();
     history.walk(|step| {
-        let mut look = |meta: &ObjectMeta, ready: Ready, wanted: i32| {
-            let (name, watched) = (format!("{}/{}", meta.namespace, meta.name), watched.entry(meta.uid.clone()));
-            watched.or_default().look(name, (ready, wanted), step.change.at, &mut found);
+        let mut observe = |meta: &ObjectMeta, ready: ReadyPods, required: i32| {
+            let (name, tracker) = (format!("{}/{}", meta.namespace, meta.name), tracker.entry(meta.uid.clone()));
+            tracker.or_default().observe(name, (ready, required), step.change.at, &mut found);
         };
         for deployment in step.world.deployments() {
             let sets = step.world.sets_of(&deployment.metadata.uid);
             let pods = sets.flat_map(|set| step.world.active_pods_of(&set.metadata.uid));
-            look(&deployment.metadata, ready(pods), Limits::of(deployment).least);
+            observe(&deployment.metadata, ready(pods), Limits::of(deployment).min_available);
         }
         for set in step.world.stateful_sets() {
             let pods = step.world.active_pods_of(&set.metadata.uid);
-            look(&set.metadata, ready(pods), Numbers::of(set).least());
+            observe(&set.metadata, ready(pods), StatefulSetLimits::of(set).min_available());
         }
     });
-    found.extend(watched.into_values().filter_map(|watched| watched.dip));
-    let charged = found.into_iter().map(|(dip, nodes)| {
+    found.extend(tracker.into_values().filter_map(|tracker| tracker.dip));
+    let attributed = found.into_iter().map(|(dip, nodes)| {
         let (namespace, name) = dip.workload.split_once('/').unwrap_or_default();
-        let here = arms.iter().filter(|arm| arm.namespace() == namespace);
+        let in_namespace = arms.iter().filter(|arm| arm.namespace() == namespace);
         // If several arms share the namespace, prefer the arm that is named after the workload.
-        let arm = here.min_by_key(|arm| arm.name != name);
-        Dip { charged_to: cause::of(arm, faults, (dip.from, dip.from), &nodes), ..dip }
+        let arm = in_namespace.min_by_key(|arm| arm.name != name);
+        Dip { attributed_to: cause::of_pod_loss(arm, faults, (dip.from, dip.from), &nodes), ..dip }
     });
-    let mut dips: Vec<Dip> = charged.collect();
+    let mut dips: Vec<Dip> = attributed.collect();
     dips.sort_by_key(|dip| dip.from);
     dips
 }
 
-impl Watched {
-    fn look(&mut self, workload: String, (ready, wanted): (Ready, i32), at: Duration, found: &mut Vec<Lost>) {
+impl DipTracker {
+    fn observe(
+        &mut self,
+        workload: String,
+        (ready, required): (ReadyPods, i32),
+        at: Duration,
+        found: &mut Vec<DipWithNodes>,
+    ) {
         let count = i32::try_from(ready.len()).unwrap_or(i32::MAX);
-        self.was_whole = count >= wanted || self.was_whole && wanted <= self.wanted;
-        self.wanted = wanted;
+        self.was_available = count >= required || self.was_available && required <= self.required;
+        self.required = required;
         let before = std::mem::replace(&mut self.ready, ready);
         match &mut self.dip {
             // A dip keeps the requirement that applied when it started.
             Some((dip, _)) => {
                 dip.to = at;
                 dip.fewest = dip.fewest.min(count);
-                if count >= dip.wanted.min(wanted) {
+                if count >= dip.required.min(required) {
                     found.extend(self.dip.take());
                 }
             }
-            None if count < wanted && self.was_whole => {
+            None if count < required && self.was_available => {
                 let lost = before.into_iter().filter(|(pod, _)| !self.ready.contains_key(pod));
-                let dip = Dip { workload, from: at, to: at, fewest: count, wanted, charged_to: String::new() };
+                let dip = Dip { workload, from: at, to: at, fewest: count, required, attributed_to: String::new() };
                 self.dip = Some((dip, lost.map(|(_, node)| node).collect()));
             }
             None => {}
@@ -112,7 +120,7 @@ impl Watched {
     }
 }
 
-fn ready<'a>(pods: impl Iterator<Item = &'a Pod>) -> Ready {
+fn ready<'a>(pods: impl Iterator<Item = &'a Pod>) -> ReadyPods {
     let ready = pods.filter(|pod| is_pod_ready(pod));
     ready.map(|pod| (pod.metadata.name.clone(), pod.spec.node_name.clone())).collect()
 }
@@ -122,31 +130,32 @@ mod tests {
     use super::*;
 
     /// Returns `count` ready pods, each on its own node.
-    fn pods(count: i32) -> Ready {
+    fn pods(count: i32) -> ReadyPods {
         (0..count).map(|number| (format!("pod-{number}"), format!("node-{number}"))).collect()
     }
 
     #[test]
-    fn a_dip_begins_after_it_was_whole_and_ends_when_it_is_whole_again() {
-        let (mut watched, mut found) = (Watched::default(), Vec::new());
+    fn dip_starts_after_availability_and_ends_on_recovery() {
+        let (mut tracker, mut found) = (DipTracker::default(), Vec::new());
         for (second, ready) in [(0, 0), (1, 2), (2, 3), (3, 2), (4, 1), (5, 3), (6, 3)] {
-            watched.look("a/b".to_owned(), (pods(ready), 3), Duration::from_secs(second), &mut found);
+            tracker.observe("a/b".to_owned(), (pods(ready), 3), Duration::from_secs(second), &mut found);
         }
         let (dip, nodes) = found.remove(0);
         assert_eq!((dip.from.as_secs(), dip.to.as_secs(), dip.fewest), (3, 5, 1));
         assert_eq!(nodes, BTreeSet::from(["node-2".to_owned()]), "where the first pod was lost");
-        assert!(found.is_empty() && watched.dip.is_none());
+        assert!(found.is_empty() && tracker.dip.is_none());
     }
 
     #[test]
-    fn scaling_up_is_no_dip_and_does_not_prolong_one() {
-        let (mut watched, mut found) = (Watched::default(), Vec::new());
-        let looks = [(1, 3, 3), (2, 3, 6), (3, 4, 6), (4, 6, 6), (5, 5, 6), (6, 5, 9), (7, 6, 9), (8, 9, 9), (9, 2, 2)];
-        for (second, ready, wanted) in looks {
-            watched.look("a/b".to_owned(), (pods(ready), wanted), Duration::from_secs(second), &mut found);
+    fn scale_up_neither_starts_nor_prolongs_dip() {
+        let (mut tracker, mut found) = (DipTracker::default(), Vec::new());
+        let observations =
+            [(1, 3, 3), (2, 3, 6), (3, 4, 6), (4, 6, 6), (5, 5, 6), (6, 5, 9), (7, 6, 9), (8, 9, 9), (9, 2, 2)];
+        for (second, ready, required) in observations {
+            tracker.observe("a/b".to_owned(), (pods(ready), required), Duration::from_secs(second), &mut found);
         }
-        let found: Vec<_> = found.iter().map(|(dip, _)| (dip.from.as_secs(), dip.to.as_secs(), dip.wanted)).collect();
+        let found: Vec<_> = found.iter().map(|(dip, _)| (dip.from.as_secs(), dip.to.as_secs(), dip.required)).collect();
         assert_eq!(found, [(5, 7, 6)], "only the pod that was lost at the size of 6");
-        assert!(watched.dip.is_none());
+        assert!(tracker.dip.is_none());
     }
 }

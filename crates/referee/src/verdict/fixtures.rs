@@ -8,8 +8,8 @@ use squall_api::core::v1::{ContainerState, ContainerStateRunning, ContainerStatu
 use squall_api::discovery::v1::{Endpoint, EndpointConditions, EndpointSlice};
 use squall_api::metav1::v1::Time;
 
-use crate::evidence::{ArmRecord, FaultRecord, Harm, Loaded, Receipt, StepRecord};
-use crate::history::{Change, Fate, History, Subject};
+use crate::evidence::{ArmRecord, FaultRecord, Harm, LoadRecord, Receipt, StepRecord};
+use crate::history::{Change, ChangeType, History, Subject};
 
 pub fn seconds(number: u64) -> Duration {
     Duration::from_secs(number)
@@ -28,8 +28,8 @@ pub fn arm(steps: &[(&str, u64, u64)]) -> ArmRecord {
         from: seconds(*from),
         to: seconds(*to),
     });
-    let loaded = Some(Loaded { service: "web".to_owned(), from: seconds(1), to: seconds(100) });
-    ArmRecord { name: "arm".to_owned(), steps: steps.collect(), loaded, ..ArmRecord::default() }
+    let load = Some(LoadRecord { service: "web".to_owned(), from: seconds(1), to: seconds(100) });
+    ArmRecord { name: "arm".to_owned(), steps: steps.collect(), load, ..ArmRecord::default() }
 }
 
 pub fn fault(name: &str, (from, to): (u64, u64), harm: Harm) -> FaultRecord {
@@ -40,27 +40,27 @@ pub fn fault(name: &str, (from, to): (u64, u64), harm: Harm) -> FaultRecord {
         victims: vec!["node-0".to_owned()],
         from: seconds(from),
         to: seconds(to),
-        receipt: Receipt { bit: true, failed: false, text: String::new() },
+        receipt: Receipt { took_effect: true, failed: false, text: String::new() },
         harm,
     }
 }
 
 /// The state of a test pod.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub enum Is {
+pub enum PodState {
     Running,
-    Leaving,
-    Ended,
+    Terminating,
+    Exited,
 }
 
-pub fn pod(name: &str, node: &str, is: Is) -> Subject {
+pub fn pod(name: &str, node: &str, state: PodState) -> Subject {
     let mut pod = Pod::default();
     name.clone_into(&mut pod.metadata.uid);
     name.clone_into(&mut pod.metadata.name);
     "arm".clone_into(&mut pod.metadata.namespace);
     node.clone_into(&mut pod.spec.node_name);
-    pod.metadata.deletion_timestamp = (is == Is::Leaving).then(Time::default);
-    let running = (is != Is::Ended).then(ContainerStateRunning::default);
+    pod.metadata.deletion_timestamp = (state == PodState::Terminating).then(Time::default);
+    let running = (state != PodState::Exited).then(ContainerStateRunning::default);
     let state = ContainerState { running, ..ContainerState::default() };
     pod.status.container_statuses.push(ContainerStatus { state, ..ContainerStatus::default() });
     Subject::Pod(Box::new(pod))
@@ -83,10 +83,10 @@ pub fn ready(pods: &[(&str, &str)]) -> Subject {
 
 /// Returns a history of the stored objects, each with its time in milliseconds.
 pub fn history(stored: Vec<(u64, Subject)>) -> History {
-    let changes = (1..).zip(stored).map(|(revision, (at, subject))| Change {
+    let changes = (1..).zip(stored).map(|(revision, (at, object))| Change {
         revision,
-        subject,
-        fate: Fate::Stored,
+        object,
+        change_type: ChangeType::Stored,
         at: Duration::from_millis(at),
     });
     History { changes: changes.collect(), ..History::default() }

@@ -19,7 +19,7 @@ pub struct Listing {
 }
 
 /// Returns the ready endpoints of a Service, as a map from pod to node.
-pub fn listed(world: &World, namespace: &str, service: &str) -> BTreeMap<String, String> {
+pub fn ready_endpoints(world: &World, namespace: &str, service: &str) -> BTreeMap<String, String> {
     let ready = world.endpoints_of(namespace, service).filter(|endpoint| endpoint.conditions.ready.unwrap_or(true));
     let named = ready.map(|endpoint| {
         let pod = endpoint.target_ref.as_ref().map_or_else(String::new, |target| target.name.clone());
@@ -32,8 +32,8 @@ pub fn listed(world: &World, namespace: &str, service: &str) -> BTreeMap<String,
 pub fn listings(history: &History, namespace: &str, service: &str) -> Vec<Listing> {
     let mut closed = Vec::new();
     let mut open: BTreeMap<String, Listing> = BTreeMap::new();
-    let mut look = |world: &World, at: Duration| {
-        let now = listed(world, namespace, service);
+    let mut observe = |world: &World, at: Duration| {
+        let now = ready_endpoints(world, namespace, service);
         let (stay, gone): (BTreeMap<_, _>, BTreeMap<_, _>) =
             std::mem::take(&mut open).into_iter().partition(|(pod, _)| now.contains_key(pod));
         closed.extend(gone.into_values().map(|listing| Listing { until: at, ..listing }));
@@ -42,10 +42,10 @@ pub fn listings(history: &History, namespace: &str, service: &str) -> Vec<Listin
             open.entry(pod.clone()).or_insert(Listing { pod, node, from: at, until: Duration::MAX });
         }
     };
-    look(&history.start, Duration::ZERO);
+    observe(&history.start, Duration::ZERO);
     history.walk(|step| {
-        if matches!(step.change.subject, Subject::EndpointSlice(_)) {
-            look(step.world, step.change.at);
+        if matches!(step.change.object, Subject::EndpointSlice(_)) {
+            observe(step.world, step.change.at);
         }
     });
     closed.extend(open.into_values());
@@ -58,7 +58,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_listing_lasts_as_long_as_the_endpoint_is_ready() {
+    fn listing_lasts_while_endpoint_is_ready() {
         let (a, b) = (("a", "node-0"), ("b", "node-1"));
         let changes =
             vec![(1_000, ready(&[a])), (2_000, ready(&[a, b])), (5_000, ready(&[b])), (6_000, ready(&[a, b]))];

@@ -7,18 +7,18 @@
 //! - `floor` checks the minimum number of ready pods of an arm.
 //! - `overload` decides whether the machine was too busy for timeouts to be meaningful.
 
-mod breaker;
+mod attribution;
 mod cause;
-mod charge;
 mod dips;
-mod endings;
 #[cfg(test)]
 mod fixtures;
 mod floor;
 mod listings;
-mod lives;
-mod machine;
 mod outage;
+mod overload;
+mod pod_exits;
+mod pod_lifetimes;
+mod request_cause;
 
 use std::fmt::{self, Display};
 use std::ops::RangeInclusive;
@@ -28,7 +28,7 @@ pub use dips::Dip;
 pub use outage::Outage;
 use serde::{Deserialize, Serialize};
 
-use crate::evidence::{ArmRecord, Basis, Checked, Expected, FaultRecord, Lane, Problem, ProcessorTime};
+use crate::evidence::{ArmRecord, Basis, CheckerResults, CpuSample, ExpectationResult, FaultRecord, Lane, Problem};
 use crate::history::History;
 use crate::judge::{Judgement, judge};
 
@@ -91,7 +91,7 @@ pub struct Verdict {
     /// The result of checking the invariants, or `None` if the history is incomplete.
     pub referee: Option<Judgement>,
     /// The results of the checkers, or `None` if there were no checkers.
-    pub checked: Option<Checked>,
+    pub checked: Option<CheckerResults>,
     /// The periods with too few ready pods, and their causes.
     pub dips: Vec<Dip>,
     /// The periods in which a Service under load had no ready endpoint, and their causes.
@@ -99,7 +99,8 @@ pub struct Verdict {
     /// The revision and hash of the final state that all apiservers share.
     pub agreed: Option<(u64, String)>,
     /// The period with the worst CPU contention, or `None` if it is unknown.
-    pub processor: Option<ProcessorTime>,
+    #[serde(rename = "processor")]
+    pub cpu: Option<CpuSample>,
 }
 
 /// Everything that the verdict is based on.
@@ -113,141 +114,145 @@ pub struct Evidence<'a> {
     /// The final state that all members share.
     pub agreed: Result<(u64, u64), Problem>,
     /// The results of the checkers.
-    pub checked: Result<Checked, Problem>,
+    pub checked: Result<CheckerResults, Problem>,
     /// The history and the revisions that it covers.
     pub recorded: Result<(RangeInclusive<u64>, History), String>,
     /// Messages about removed pods that still accept connections.
     pub zombies: Vec<String>,
     /// A description of the first member that exited unexpectedly, if any.
-    pub ended: Option<String>,
+    pub unexpected_exit: Option<String>,
     /// The leaders over time.
     pub lanes: &'a [Lane],
     /// The samples of CPU contention, in order.
-    pub processor: &'a [ProcessorTime],
+    pub cpu: &'a [CpuSample],
 }
 
 /// Reaches the verdict. Also returns the history, for use in reports.
 #[must_use]
 pub fn reach(evidence: Evidence<'_>) -> (Verdict, History) {
-    let (judged, history) = match evidence.recorded {
+    let (judgement, history) = match evidence.recorded {
         Ok((range, history)) => (Ok(judge(range, &history)), history),
         Err(error) => (Err(error), History::default()),
     };
-    let outages = complete(evidence.arms, evidence.faults, &history);
-    let mut reasons = Reasons { all: Vec::new(), processor: evidence.processor, too_busy: None };
+    let outages = complete_arms(evidence.arms, evidence.faults, &history);
+    let mut reasons = Reasons { all: Vec::new(), cpu: evidence.cpu, too_busy: None };
     evidence.zombies.into_iter().for_each(|zombie| reasons.add(Outcome::Fail, zombie));
-    if let Some(ended) = evidence.ended {
-        reasons.add(Outcome::Fail, format!("a member exited unexpectedly: {ended}"));
+    if let Some(unexpected_exit) = evidence.unexpected_exit {
+        reasons.add(Outcome::Fail, format!("a member exited unexpectedly: {unexpected_exit}"));
     }
-    of_faults(evidence.faults, evidence.faults_may_miss, &mut reasons);
-    let agreed = reasons.unless(evidence.agreed, "the apiservers disagree on the final state");
-    let checked = reasons.unless(evidence.checked, "acknowledged writes cannot be read back");
+    add_fault_reasons(evidence.faults, evidence.faults_may_miss, &mut reasons);
+    let agreed = reasons.ok_or_fail(evidence.agreed, "the apiservers disagree on the final state");
+    let checked = reasons.ok_or_fail(evidence.checked, "acknowledged writes cannot be read back");
     for violation in checked.iter().flat_map(|checked| &checked.violations) {
         reasons.add(Outcome::Fail, violation.clone());
     }
-    match &judged {
-        Ok(judged) => judged.violations.iter().for_each(|violation| {
-            let led = leading(evidence.lanes, violation.at);
-            reasons.add(Outcome::Fail, format!("{violation}; {led}"));
+    match &judgement {
+        Ok(judgement) => judgement.violations.iter().for_each(|violation| {
+            let leader = describe_leader(evidence.lanes, violation.at);
+            reasons.add(Outcome::Fail, format!("{violation}; {leader}"));
         }),
         Err(error) => reasons.add(Outcome::Inconclusive, format!("the history is incomplete: {error}")),
     }
     for arm in evidence.arms.iter() {
-        of_arm(arm, &mut reasons);
-        outages.iter().filter(|outage| outage.arm == arm.name).for_each(|outage| of_outage(arm, outage, &mut reasons));
+        add_arm_reasons(arm, &mut reasons);
+        outages
+            .iter()
+            .filter(|outage| outage.arm == arm.name)
+            .for_each(|outage| add_outage_reason(arm, outage, &mut reasons));
     }
     let dips = dips::dips(&history, evidence.arms, evidence.faults);
     let reasons = reasons.sorted();
     let verdict = Verdict {
         outcome: reasons.first().map_or(Outcome::Pass, |worst| worst.outcome),
         reasons,
-        referee: judged.ok(),
+        referee: judgement.ok(),
         checked: checked.filter(|checked| checked.acknowledged > 0),
         dips,
         outages,
         agreed: agreed.map(|(revision, hash)| (revision, format!("{hash:016x}"))),
-        processor: machine::worst(evidence.processor, Duration::ZERO),
+        cpu: overload::worst(evidence.cpu, Duration::ZERO),
     };
     (verdict, history)
 }
 
 /// Completes each arm's record from the history: the causes of its failed requests and the results of its `neverFewer`
 /// checks. Returns the outages of all arms.
-fn complete(arms: &mut [ArmRecord], faults: &[FaultRecord], history: &History) -> Vec<Outage> {
+fn complete_arms(arms: &mut [ArmRecord], faults: &[FaultRecord], history: &History) -> Vec<Outage> {
     let outages: Vec<Outage> = arms.iter().flat_map(|arm| outage::outages(arm, faults, history)).collect();
-    charge::charge(arms, faults, &outages, history);
+    attribution::attribute_failures(arms, faults, &outages, history);
     // An arm that was stopped has no expectations.
     for arm in arms.iter_mut().filter(|arm| arm.stopped.is_none()) {
-        let kept = arm.floors.iter().map(|promise| {
-            let instead = floor::broken(promise, arm, history).err();
-            Expected { text: promise.to_string(), instead, why: Vec::new(), basis: Basis::History }
+        let results = arm.floors.iter().map(|floor| {
+            let instead = floor::check(floor, arm, history).err();
+            ExpectationResult { text: floor.to_string(), instead, why: Vec::new(), basis: Basis::History }
         });
-        let kept: Vec<Expected> = kept.collect();
-        arm.expected.extend(kept);
+        let results: Vec<ExpectationResult> = results.collect();
+        arm.expected.extend(results);
     }
     outages
 }
 
 /// Makes the run inconclusive for each fault that had no effect. With `may_miss`, one effective fault is sufficient.
-fn of_faults(faults: &[FaultRecord], may_miss: bool, reasons: &mut Reasons<'_>) {
-    let enough = may_miss && faults.iter().any(|fault| fault.receipt.bit);
-    for fault in faults.iter().filter(|fault| !fault.receipt.bit && (fault.receipt.failed || !enough)) {
+fn add_fault_reasons(faults: &[FaultRecord], may_miss: bool, reasons: &mut Reasons<'_>) {
+    let enough = may_miss && faults.iter().any(|fault| fault.receipt.took_effect);
+    for fault in faults.iter().filter(|fault| !fault.receipt.took_effect && (fault.receipt.failed || !enough)) {
         let FaultRecord { arm, name, text, receipt, .. } = fault;
         reasons.add(Outcome::Inconclusive, format!("{arm}: the fault {name} ({text}) had no effect: {}", receipt.text));
     }
 }
 
 /// Adds the reason for an outage, even if no client noticed it. An outage that lasts until the end is a failure.
-fn of_outage(arm: &ArmRecord, outage: &Outage, reasons: &mut Reasons<'_>) {
-    let Outage { arm: name, service, from, to, in_the_end, charged_to } = outage;
-    let from_on = from.as_secs_f64();
-    if let Some(why) = in_the_end {
-        let text = format!("{name}: the service {service} has had no ready endpoint since {from_on:.1} s: {why}");
+fn add_outage_reason(arm: &ArmRecord, outage: &Outage, reasons: &mut Reasons<'_>) {
+    let Outage { arm: name, service, from, to, final_cause, attributed_to } = outage;
+    let start_seconds = from.as_secs_f64();
+    if let Some(why) = final_cause {
+        let text = format!("{name}: the service {service} has had no ready endpoint since {start_seconds:.1} s: {why}");
         // If a timeout ended the load early, the Service might still have recovered.
-        let ran_out = arm.stopped.as_ref().and_then(|stopped| stopped.ran_out);
-        let text = format!("{text}; attributed to {charged_to}");
-        reasons.add_problem(Outcome::Fail, Problem { text, ran_out });
+        let timed_out = arm.stopped.as_ref().and_then(|stopped| stopped.timed_out);
+        let text = format!("{text}; attributed to {attributed_to}");
+        reasons.add_problem(Outcome::Fail, Problem { text, timed_out });
     } else if !arm.clients_may_fail {
-        let lasted = to.saturating_sub(*from).as_secs_f64();
-        let text = format!("{name}: the service {service} had no ready endpoint for {lasted:.1} s");
-        reasons.add(Outcome::Degraded, format!("{text}, starting at {from_on:.1} s, attributed to {charged_to}"));
+        let seconds = to.saturating_sub(*from).as_secs_f64();
+        let text = format!("{name}: the service {service} had no ready endpoint for {seconds:.1} s");
+        reasons
+            .add(Outcome::Degraded, format!("{text}, starting at {start_seconds:.1} s, attributed to {attributed_to}"));
     }
 }
 
 /// Describes the controller leader at time `at`.
-fn leading(lanes: &[Lane], at: Duration) -> String {
-    let mut controllers = lanes.iter().filter(|lane| lane.what == "controllers" && lane.from <= at);
+fn describe_leader(lanes: &[Lane], at: Duration) -> String {
+    let mut controllers = lanes.iter().filter(|lane| lane.role == "controllers" && lane.from <= at);
     match controllers.next_back() {
         Some(lane) => format!("{} was the leader (election {})", lane.leader, lane.epoch),
         None => "no leader was seen".to_owned(),
     }
 }
 
-fn of_arm(arm: &ArmRecord, reasons: &mut Reasons<'_>) {
+fn add_arm_reasons(arm: &ArmRecord, reasons: &mut Reasons<'_>) {
     let name = &arm.name;
     if let Some(stopped) = &arm.stopped {
         reasons.add_problem(
             Outcome::Fail,
-            Problem { text: format!("{name}: a step failed: {stopped}"), ran_out: stopped.ran_out },
+            Problem { text: format!("{name}: a step failed: {stopped}"), timed_out: stopped.timed_out },
         );
     }
     // Even a brief delay can fail a request, so use a zero time limit.
-    let lost = arm.requests.failures.iter().any(|failure| failure.may_be_lateness).then_some(Duration::ZERO);
+    let lost = arm.requests.failures.iter().any(|failure| failure.may_be_overload).then_some(Duration::ZERO);
     for expected in &arm.expected {
         if let Some(instead) = &expected.instead {
             let why: String = expected.why.iter().map(|why| format!("\n    {why}")).collect();
             let text = format!("{name}: expected that {}; {instead}{why}", expected.text);
-            let ran_out = match expected.basis {
+            let timed_out = match expected.basis {
                 Basis::Time(limit) => Some(limit),
-                Basis::LostRequests => lost,
+                Basis::FailedRequests => lost,
                 Basis::History => None,
             };
-            reasons.add_problem(Outcome::Fail, Problem { text, ran_out });
+            reasons.add_problem(Outcome::Fail, Problem { text, timed_out });
         }
     }
     if arm.requests.failed > 0 && !arm.clients_may_fail {
-        let text = format!("{name}: {}", charge::summary(&arm.requests));
-        reasons.add_problem(Outcome::Degraded, Problem { text, ran_out: lost });
+        let text = format!("{name}: {}", attribution::summary(&arm.requests));
+        reasons.add_problem(Outcome::Degraded, Problem { text, timed_out: lost });
     }
 }
 
@@ -255,9 +260,9 @@ fn of_arm(arm: &ArmRecord, reasons: &mut Reasons<'_>) {
 /// failure.
 struct Reasons<'a> {
     all: Vec<Reason>,
-    processor: &'a [ProcessorTime],
+    cpu: &'a [CpuSample],
     /// The period in which the machine was too busy, if it explains a problem.
-    too_busy: Option<ProcessorTime>,
+    too_busy: Option<CpuSample>,
 }
 
 impl Reasons<'_> {
@@ -266,7 +271,7 @@ impl Reasons<'_> {
     }
 
     fn add_problem(&mut self, outcome: Outcome, problem: Problem) {
-        match problem.ran_out.and_then(|limit| machine::explains(self.processor, limit)) {
+        match problem.timed_out.and_then(|limit| overload::explains_timeout(self.cpu, limit)) {
             Some(busy) => {
                 self.too_busy.get_or_insert(busy);
                 self.add(Outcome::Inconclusive, format!("{}; the machine may be the cause", problem.text));
@@ -276,11 +281,11 @@ impl Reasons<'_> {
     }
 
     /// Returns the value of `result`, or adds its problem as a failure.
-    fn unless<T>(&mut self, found: Result<T, Problem>, what: &str) -> Option<T> {
+    fn ok_or_fail<T>(&mut self, result: Result<T, Problem>, what: &str) -> Option<T> {
         let add = |problem: Problem| {
             self.add_problem(Outcome::Fail, Problem { text: format!("{what}: {problem}"), ..problem });
         };
-        found.map_err(add).ok()
+        result.map_err(add).ok()
     }
 
     /// Returns the reasons, worst first. A busy machine is listed before the problems that it may have caused.
@@ -304,46 +309,46 @@ mod tests {
     /// The evidence of a test run. The default run passes.
     struct Run {
         arm: ArmRecord,
-        bit: bool,
-        is_whole: bool,
+        took_effect: bool,
+        is_complete: bool,
         is_busy: bool,
-        checked: Checked,
+        checked: CheckerResults,
     }
 
     impl Default for Run {
         fn default() -> Self {
             let arm = ArmRecord { name: "arm".to_owned(), ..ArmRecord::default() };
-            Self { arm, bit: true, is_whole: true, is_busy: false, checked: Checked::default() }
+            Self { arm, took_effect: true, is_complete: true, is_busy: false, checked: CheckerResults::default() }
         }
     }
 
-    fn fault(bit: bool) -> FaultRecord {
-        let receipt = Receipt { bit, failed: false, text: "nothing was sent".to_owned() };
+    fn fault(took_effect: bool) -> FaultRecord {
+        let receipt = Receipt { took_effect, failed: false, text: "nothing was sent".to_owned() };
         FaultRecord { receipt, victims: Vec::new(), ..fixtures::fault("cut", (0, 1), Harm::ControlPlane) }
     }
 
     fn verdict(run: Run) -> Verdict {
-        let recorded = if run.is_whole { Ok((0..=0, History::default())) } else { Err("missed".to_owned()) };
+        let recorded = if run.is_complete { Ok((0..=0, History::default())) } else { Err("missed".to_owned()) };
         let waited = if run.is_busy { Duration::from_secs(4) } else { Duration::ZERO };
         let [from, to, ran, available] = [0, 3, 1, 6].map(Duration::from_secs);
         let (verdict, _) = reach(Evidence {
             arms: &mut [run.arm],
-            faults: &[fault(run.bit)],
+            faults: &[fault(run.took_effect)],
             faults_may_miss: false,
             agreed: Ok((1, 2)),
             checked: Ok(run.checked),
             recorded,
             zombies: Vec::new(),
-            ended: None,
+            unexpected_exit: None,
             lanes: &[],
-            processor: &[ProcessorTime { from, to, ran, waited, available }],
+            cpu: &[CpuSample { from, to, ran, waited, available }],
         });
         verdict
     }
 
     fn expecting(basis: Basis, instead: Option<&str>) -> ArmRecord {
         let (text, instead) = ("it holds".to_owned(), instead.map(str::to_owned));
-        let expected = vec![Expected { text, instead, why: Vec::new(), basis }];
+        let expected = vec![ExpectationResult { text, instead, why: Vec::new(), basis }];
         ArmRecord { expected, ..Run::default().arm }
     }
 
@@ -351,15 +356,15 @@ mod tests {
         ArmRecord { stopped: Some(problem), ..Run::default().arm }
     }
 
-    fn losing(error: &str) -> ArmRecord {
+    fn with_failed_request(error: &str) -> ArmRecord {
         let failures = vec![FailedRequest { error: error.to_owned(), ..FailedRequest::default() }];
         ArmRecord { requests: Requests { failed: 1, failures, ..Requests::default() }, ..Run::default().arm }
     }
 
     #[test]
-    fn what_is_worse_decides() {
-        let outcome = |instead, bit, is_whole| {
-            verdict(Run { arm: expecting(TIME, instead), bit, is_whole, ..Run::default() }).outcome
+    fn worst_reason_determines_outcome() {
+        let outcome = |instead, took_effect, is_complete| {
+            verdict(Run { arm: expecting(TIME, instead), took_effect, is_complete, ..Run::default() }).outcome
         };
         assert_eq!(outcome(None, true, true), Outcome::Pass);
         assert_eq!(outcome(None, false, true), Outcome::Inconclusive);
@@ -369,32 +374,32 @@ mod tests {
 
     /// Each case lists its outcome on an idle machine and on a busy machine.
     #[test]
-    fn lateness_says_nothing_on_a_busy_machine_and_a_violation_everything() {
+    fn busy_machine_makes_timeouts_inconclusive_but_not_violations() {
         let text = || "waited 60s".to_owned();
-        let lost = Checked { violations: vec!["a write was lost".to_owned()], ..Checked::default() };
-        let of = |arm: ArmRecord| (arm, Checked::default());
-        for (case, (arm, checked), quiet, busy) in [
+        let lost = CheckerResults { violations: vec!["a write was lost".to_owned()], ..CheckerResults::default() };
+        let of = |arm: ArmRecord| (arm, CheckerResults::default());
+        for (case, (arm, checked), idle, busy) in [
             ("nothing", of(Run::default().arm), Outcome::Pass, Outcome::Pass),
             ("a lost write", (Run::default().arm, lost), Outcome::Fail, Outcome::Fail),
             (
                 "a step out of time",
-                of(stopped(Problem::late(text(), Duration::from_secs(9)))),
+                of(stopped(Problem::timeout(text(), Duration::from_secs(9)))),
                 Outcome::Fail,
                 Outcome::Inconclusive,
             ),
-            ("a wrong step", of(stopped(Problem::real(text()))), Outcome::Fail, Outcome::Fail),
+            ("a wrong step", of(stopped(Problem::definite(text()))), Outcome::Fail, Outcome::Fail),
             ("too late", of(expecting(TIME, Some("no"))), Outcome::Fail, Outcome::Inconclusive),
             ("too few pods", of(expecting(Basis::History, Some("no"))), Outcome::Fail, Outcome::Fail),
-            ("a time-out", of(losing("no answer within 5s")), Outcome::Degraded, Outcome::Inconclusive),
-            ("an error response", of(losing("HTTP 500: no")), Outcome::Degraded, Outcome::Degraded),
+            ("a time-out", of(with_failed_request("no answer within 5s")), Outcome::Degraded, Outcome::Inconclusive),
+            ("an error response", of(with_failed_request("HTTP 500: no")), Outcome::Degraded, Outcome::Degraded),
         ] {
             let run = |is_busy| Run { arm: arm.clone(), checked: checked.clone(), is_busy, ..Run::default() };
-            assert_eq!([verdict(run(false)).outcome, verdict(run(true)).outcome], [quiet, busy], "{case}");
-            let says_so = verdict(run(true)).reasons.first().is_some_and(|reason| {
+            assert_eq!([verdict(run(false)).outcome, verdict(run(true)).outcome], [idle, busy], "{case}");
+            let reports_busy_machine = verdict(run(true)).reasons.first().is_some_and(|reason| {
                 reason.text.starts_with("this machine was too busy: between 0.0 s and 3.0 s")
                     && reason.text.contains("4.0 s")
             });
-            assert_eq!(says_so, busy == Outcome::Inconclusive, "{case}");
+            assert_eq!(reports_busy_machine, busy == Outcome::Inconclusive, "{case}");
         }
     }
 }

@@ -8,8 +8,8 @@ use squall_api::core::v1::{Pod, Service};
 use squall_api::kinds::is_pod_active;
 
 use super::cause::{self, Span};
-use super::listings::listed;
-use crate::evidence::{ArmRecord, FaultRecord, Loaded};
+use super::listings::ready_endpoints;
+use crate::evidence::{ArmRecord, FaultRecord, LoadRecord};
 use crate::history::{Change, History, Subject, World};
 
 /// A period in which a Service had no ready endpoint.
@@ -27,23 +27,25 @@ pub struct Outage {
     #[serde(with = "squall_api::duration")]
     pub to: Duration,
     /// Why the Service still had no ready endpoint at the end, or `None` if it recovered.
-    pub in_the_end: Option<String>,
+    #[serde(rename = "inTheEnd")]
+    pub final_cause: Option<String>,
     /// The likely cause.
-    pub charged_to: String,
+    #[serde(rename = "chargedTo")]
+    pub attributed_to: String,
 }
 
 /// Returns all outages during an arm's load, ordered by start time.
 pub fn outages(arm: &ArmRecord, faults: &[FaultRecord], history: &History) -> Vec<Outage> {
-    let Some(loaded) = &arm.loaded else { return Vec::new() };
-    let (gaps, last) = gaps(history, arm.namespace(), loaded);
+    let Some(load) = &arm.load else { return Vec::new() };
+    let (gaps, last) = gaps(history, arm.namespace(), load);
     gaps.into_iter()
         .map(|gap| Outage {
             arm: arm.name.clone(),
-            service: loaded.service.clone(),
+            service: load.service.clone(),
             from: gap.during.0,
             to: gap.during.1,
-            in_the_end: gap.is_open.then(|| why_none(&last, arm.namespace(), &loaded.service)),
-            charged_to: cause::of(Some(arm), faults, (gap.during.0, gap.during.0), &gap.lost_on),
+            final_cause: gap.is_open.then(|| explain_no_endpoints(&last, arm.namespace(), &load.service)),
+            attributed_to: cause::of_pod_loss(Some(arm), faults, (gap.during.0, gap.during.0), &gap.lost_on),
         })
         .collect()
 }
@@ -57,12 +59,12 @@ struct Gap {
 }
 
 /// Returns the gaps during a load, and the state at the end of the load.
-fn gaps(history: &History, namespace: &str, loaded: &Loaded) -> (Vec<Gap>, World) {
+fn gaps(history: &History, namespace: &str, load: &LoadRecord) -> (Vec<Gap>, World) {
     let mut gaps = Vec::new();
     let mut since = None;
     let mut ready_on = BTreeSet::new();
-    let mut look = |world: &World, at: Duration| {
-        let now: BTreeSet<String> = listed(world, namespace, &loaded.service).into_values().collect();
+    let mut observe = |world: &World, at: Duration| {
+        let now: BTreeSet<String> = ready_endpoints(world, namespace, &load.service).into_values().collect();
         match (now.is_empty(), since) {
             (true, None) if !ready_on.is_empty() => since = Some(at),
             (false, Some(from)) => {
@@ -77,23 +79,23 @@ fn gaps(history: &History, namespace: &str, loaded: &Loaded) -> (Vec<Gap>, World
     let mut world = history.start.clone();
     let mut changes = history.changes.iter().peekable();
     let within = |change: &&Change, end: Duration| change.at <= end;
-    while let Some(change) = changes.next_if(|change| within(change, loaded.from)) {
+    while let Some(change) = changes.next_if(|change| within(change, load.from)) {
         world.apply(change);
     }
     // The load starts only after a first response, but the nodes may know of that endpoint before the recorder does.
-    look(&world, loaded.from);
-    while let Some(change) = changes.next_if(|change| within(change, loaded.to)) {
+    observe(&world, load.from);
+    while let Some(change) = changes.next_if(|change| within(change, load.to)) {
         world.apply(change);
-        if matches!(change.subject, Subject::EndpointSlice(_)) {
-            look(&world, change.at);
+        if matches!(change.object, Subject::EndpointSlice(_)) {
+            observe(&world, change.at);
         }
     }
-    gaps.extend(since.map(|from| Gap { during: (from, loaded.to), is_open: true, lost_on: ready_on }));
+    gaps.extend(since.map(|from| Gap { during: (from, load.to), is_open: true, lost_on: ready_on }));
     (gaps, world)
 }
 
 /// Explains why a Service has no ready endpoint.
-fn why_none(world: &World, namespace: &str, name: &str) -> String {
+fn explain_no_endpoints(world: &World, namespace: &str, name: &str) -> String {
     let Some(service) = world.service(namespace, name) else { return "the service is gone".to_owned() };
     let pods: Vec<&Pod> =
         world.pods().filter(|pod| pod.metadata.namespace == namespace && is_pod_active(pod)).collect();
@@ -125,14 +127,14 @@ mod tests {
     use squall_api::discovery::v1::{Endpoint, EndpointConditions, EndpointSlice};
 
     use super::*;
-    use crate::history::Fate;
+    use crate::history::ChangeType;
 
     fn seconds(number: u64) -> Duration {
         Duration::from_secs(number)
     }
 
-    fn change(revision: u64, subject: Subject) -> Change {
-        Change { revision, subject, fate: Fate::Stored, at: seconds(revision) }
+    fn change(revision: u64, object: Subject) -> Change {
+        Change { revision, object, change_type: ChangeType::Stored, at: seconds(revision) }
     }
 
     fn slice(ready: &[bool]) -> Subject {
@@ -167,15 +169,15 @@ mod tests {
     }
 
     fn found(changes: Vec<Change>) -> Vec<(u64, u64, Option<String>)> {
-        let loaded = Some(Loaded { service: "web".to_owned(), from: seconds(2), to: seconds(10) });
-        let arm = ArmRecord { name: "arm".to_owned(), loaded, ..ArmRecord::default() };
+        let load = Some(LoadRecord { service: "web".to_owned(), from: seconds(2), to: seconds(10) });
+        let arm = ArmRecord { name: "arm".to_owned(), load, ..ArmRecord::default() };
         let history = History { changes, ..History::default() };
         let all = outages(&arm, &[], &history).into_iter();
-        all.map(|outage| (outage.from.as_secs(), outage.to.as_secs(), outage.in_the_end)).collect()
+        all.map(|outage| (outage.from.as_secs(), outage.to.as_secs(), outage.final_cause)).collect()
     }
 
     #[test]
-    fn a_time_without_a_ready_endpoint_is_found_while_there_is_load() {
+    fn outage_is_found_only_during_load() {
         let changes = vec![
             change(1, slice(&[false])),
             change(2, slice(&[true, true])),
@@ -190,17 +192,17 @@ mod tests {
     }
 
     #[test]
-    fn a_service_that_finds_nobody_in_the_end_says_why() {
-        let in_the_end = |pods: Vec<Subject>| {
+    fn outage_at_end_explains_missing_endpoints() {
+        let final_cause = |pods: Vec<Subject>| {
             let mut changes = vec![change(1, service()), change(2, slice(&[true]))];
             changes.extend(pods.into_iter().map(|pod| change(3, pod)));
             changes.push(change(5, slice(&[])));
             found(changes).remove(0).2.unwrap()
         };
         let dropped = pod(&[("app", "a")]);
-        assert_eq!(in_the_end(vec![dropped]), "its selector matches no pod: none has the label tier=web");
-        assert_eq!(in_the_end(vec![pod(&[("app", "a"), ("tier", "web")])]), "its only pod is not ready");
-        assert_eq!(in_the_end(Vec::new()), "there is no pod");
+        assert_eq!(final_cause(vec![dropped]), "its selector matches no pod: none has the label tier=web");
+        assert_eq!(final_cause(vec![pod(&[("app", "a"), ("tier", "web")])]), "its only pod is not ready");
+        assert_eq!(final_cause(Vec::new()), "there is no pod");
         assert_eq!(found(vec![change(1, slice(&[true]))]), [], "it had one all the time");
     }
 }

@@ -1,20 +1,20 @@
 //! The lesson on `squall test`, which shows what users would see when manifests are deployed.
 
-use super::{Deed, Step, last};
-use crate::surroundings::Surroundings;
+use super::{Step, StepAction, last_command};
+use crate::environment::Environment;
 
 /// A sample Deployment and Service, used if the user enters no path.
 pub const SAMPLE: &str = "kubia-deployment-and-service-v1.yaml";
 const TEST_FIXED: &str = "test fixed.yaml --only rollout,drain";
 
 /// Returns the arguments of the command that tests the manifests at `path`.
-pub fn test(path: &str) -> [&str; 6] {
+pub fn test_args(path: &str) -> [&str; 6] {
     ["test", path, "--only", "rollout,drain", "--fixed", "fixed.yaml"]
 }
 
 pub const STEPS: &[Step] = &[
     Step {
-        holds: |_, around| last(around, "test ").is_none(),
+        holds: |_, env| last_command(env, "test ").is_none(),
         title: ["Your own manifests", "내 매니페스트 테스트하기"],
         text: [
             "squall test deploys manifests to temporary clusters, and sends requests during a rollout and a drain. \
@@ -23,10 +23,10 @@ pub const STEPS: &[Step] = &[
             "squall test는 매니페스트를 별도의 클러스터에 배포한 뒤, 요청을 보내면서 롤아웃과 드레인을 재현합니다. 파일이나 폴더 \
              경로를 입력하세요. 비워 두면 예제를 사용합니다. 내 파일과 이 클러스터는 바뀌지 않습니다.",
         ],
-        button: Some((["Test them", "테스트하기"], Deed::Test)),
+        button: Some((["Test them", "테스트하기"], StepAction::Test)),
     },
     Step {
-        holds: |_, around| answer(around).is_some(),
+        holds: |_, env| first_output(env).is_some(),
         title: ["Read the result", "결과 읽기"],
         text: [
             "Each check shows how many requests were lost, and why. FIX shows the change to make. Squall has applied these \
@@ -34,12 +34,13 @@ pub const STEPS: &[Step] = &[
             "시나리오마다 요청이 몇 개나, 왜 유실됐는지 나옵니다. FIX는 적용할 수정 내용입니다. Squall이 이 수정을 반영한 사본을 만들어 \
              두었으니 사본도 테스트해 보세요.",
         ],
-        button: Some((["Test the fixed copy", "수정본 테스트하기"], Deed::Run(TEST_FIXED))),
+        button: Some((["Test the fixed copy", "수정본 테스트하기"], StepAction::Run(TEST_FIXED))),
     },
     Step {
-        holds: |_, around| {
-            let is_tested = last(around, TEST_FIXED).is_some_and(|command| command.code.is_some_and(|code| code >= 0));
-            is_tested || answer(around).is_some_and(|answer| !answer.contains("FIX "))
+        holds: |_, env| {
+            let is_tested =
+                last_command(env, TEST_FIXED).is_some_and(|command| command.code.is_some_and(|code| code >= 0));
+            is_tested || first_output(env).is_some_and(|first_output| !first_output.contains("FIX "))
         },
         title: ["Test before you deploy", "배포하기 전에 확인하기"],
         text: [
@@ -53,8 +54,8 @@ pub const STEPS: &[Step] = &[
 ];
 
 /// Returns the output of the first test, once it has finished with a verdict.
-fn answer(around: &Surroundings) -> Option<&str> {
-    let first = around.commands.iter().find(|command| command.line.starts_with("test "))?;
-    let is_verdict = |line: &str| ["PASS", "FAIL", "INCONCLUSIVE"].iter().any(|word| line.starts_with(word));
+fn first_output(env: &Environment) -> Option<&str> {
+    let first = env.commands.iter().find(|command| command.line.starts_with("test "))?;
+    let is_verdict = |line: &str| ["PASS", "FAIL", "INCONCLUSIVE"].iter().any(|verdict| line.starts_with(verdict));
     (first.code.is_some() && first.output.lines().any(is_verdict)).then_some(&first.output)
 }

@@ -6,12 +6,12 @@
 mod chapter;
 mod manifests;
 
+use crate::environment::{Command, Course, Environment, Phase};
 use crate::language::Text;
-use crate::picture::Picture;
-use crate::surroundings::{Command, Course, Phase, Surroundings};
+use crate::view::ClusterView;
 
-pub use chapter::{CLEAN_UP, UPDATE, files, obstacle};
-pub use manifests::{SAMPLE, test};
+pub use chapter::{CLEAN_UP, UPDATE, conflicting_workload, files};
+pub use manifests::{SAMPLE, test_args};
 
 impl Course {
     /// Returns the steps of the lesson. The last step has no button.
@@ -27,17 +27,17 @@ impl Course {
 #[derive(Debug)]
 pub struct Step {
     /// Whether the cluster is in the state that the text describes.
-    pub holds: fn(&Picture, &Surroundings) -> bool,
+    pub holds: fn(&ClusterView, &Environment) -> bool,
     pub title: Text,
     /// Describes the state, and explains the next action.
     pub text: Text,
     /// The label and action of the step's button.
-    pub button: Option<(Text, Deed)>,
+    pub button: Option<(Text, StepAction)>,
 }
 
 /// The action of a step's button.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Deed {
+pub enum StepAction {
     /// Run a command.
     Run(&'static str),
     /// Test the manifests that the user entered.
@@ -80,16 +80,16 @@ impl Progress {
     }
 
     /// Presses the step's button. Returns its action, or `None` if the button is not active.
-    pub fn press(&mut self) -> Option<Deed> {
-        let (_, deed) = self.course.steps().get(self.reached?)?.button.filter(|_| self.phase == Phase::Reading)?;
+    pub fn press(&mut self) -> Option<StepAction> {
+        let (_, action) = self.course.steps().get(self.reached?)?.button.filter(|_| self.phase == Phase::Reading)?;
         self.phase = Phase::Doing;
-        Some(deed)
+        Some(action)
     }
 
     /// Records that the user did something manually. If it matches the step's action, it counts as pressing the button.
-    pub fn notice(&mut self, is_it: impl Fn(Deed) -> bool) {
+    pub fn notice(&mut self, matches: impl Fn(StepAction) -> bool) {
         let mut pressed = *self;
-        if pressed.press().is_some_and(is_it) {
+        if pressed.press().is_some_and(matches) {
             *self = pressed;
         }
     }
@@ -100,8 +100,8 @@ impl Progress {
     }
 
     /// Updates the progress from the cluster state. Returns an action to perform automatically, if any.
-    pub fn look(&mut self, picture: &Picture, around: &Surroundings) -> Option<Deed> {
-        let holds = |step: usize| self.course.steps().get(step).is_some_and(|step| (step.holds)(picture, around));
+    pub fn update(&mut self, view: &ClusterView, env: &Environment) -> Option<StepAction> {
+        let holds = |step: usize| self.course.steps().get(step).is_some_and(|step| (step.holds)(view, env));
         // Skip steps that are already complete.
         if let Some(next) = (self.reached.map_or(0, |reached| reached + 1)..).take_while(|step| holds(*step)).last() {
             (self.reached, self.step, self.phase) = (Some(next), self.step.max(next), Phase::Reading);
@@ -113,40 +113,40 @@ impl Progress {
 }
 
 /// Returns the last command that starts with `prefix`.
-fn last<'a>(around: &'a Surroundings, words: &str) -> Option<&'a Command> {
-    around.commands.iter().rev().find(|command| command.line.starts_with(words))
+fn last_command<'a>(env: &'a Environment, prefix: &str) -> Option<&'a Command> {
+    env.commands.iter().rev().find(|command| command.line.starts_with(prefix))
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    fn after(commands: &[(&str, &str, Option<i32>)]) -> Surroundings {
+    fn after(commands: &[(&str, &str, Option<i32>)]) -> Environment {
         let command = |(line, output, code): &(&str, &str, _)| Command {
             id: 0,
             line: (*line).to_owned(),
             output: (*output).to_owned(),
             code: *code,
         };
-        Surroundings { commands: commands.iter().map(command).collect(), ..Surroundings::default() }
+        Environment { commands: commands.iter().map(command).collect(), ..Environment::default() }
     }
 
     #[test]
-    fn a_step_is_pressed_once_and_notices_when_its_state_is_gone() {
-        let (picture, tested) = (Picture::default(), after(&[("test web.yaml", "FIX (verified)\nFAIL", Some(1))]));
+    fn step_is_pressed_once_and_detects_lost_state() {
+        let (view, tested) = (ClusterView::default(), after(&[("test web.yaml", "FIX (verified)\nFAIL", Some(1))]));
         let mut progress = Progress::towards(Course::Manifests, 0);
         assert_eq!((progress.phase(), progress.press()), (Phase::SettingUp, None));
-        assert_eq!(progress.look(&picture, &after(&[])), None);
-        assert_eq!((progress.press(), progress.press()), (Some(Deed::Test), None));
-        progress.look(&picture, &after(&[("test web.yaml", "", None)]));
+        assert_eq!(progress.update(&view, &after(&[])), None);
+        assert_eq!((progress.press(), progress.press()), (Some(StepAction::Test), None));
+        progress.update(&view, &after(&[("test web.yaml", "", None)]));
         assert_eq!((progress.step, progress.phase()), (0, Phase::Doing));
-        progress.look(&picture, &tested);
+        progress.update(&view, &tested);
         assert_eq!((progress.step, progress.phase()), (1, Phase::Reading));
-        progress.look(&picture, &after(&[]));
+        progress.update(&view, &after(&[]));
         assert_eq!((progress.step, progress.phase(), progress.press()), (1, Phase::Astray, None));
 
         let mut again = Progress::towards(Course::Manifests, 1);
-        assert_eq!((again.look(&picture, &after(&[])), again.phase()), (Some(Deed::Test), Phase::SettingUp));
-        assert_eq!((again.look(&picture, &tested), again.step, again.phase()), (None, 1, Phase::Reading));
+        assert_eq!((again.update(&view, &after(&[])), again.phase()), (Some(StepAction::Test), Phase::SettingUp));
+        assert_eq!((again.update(&view, &tested), again.step, again.phase()), (None, 1, Phase::Reading));
     }
 }

@@ -3,18 +3,18 @@
 use maud::{Markup, html};
 use serde_json::json;
 use squall_cluster::{ProcessState, Role};
-use squall_lab::faults::by_hand::whole;
-use squall_why::Answer;
+use squall_lab::faults::manual::base_name;
+use squall_why::Explanation;
 
-use super::plane::{Part, described};
-use super::wires::{behind, faults_on, services};
-use super::{Scene, nodes, place, pods, workloads};
-use crate::language::{Text, say};
-use crate::picture::{App, Node, Pod, Service, Stage, repository};
-use crate::surroundings::shown_as;
+use super::plane::{MemberState, render_fault};
+use super::wires::{faults_on, ready_backends, services};
+use super::{RenderContext, nodes, pods, qualified_name, workloads};
+use crate::environment::display_name;
+use crate::language::{Text, localize};
+use crate::view::{App, Node, Pod, Service, WorkloadPhase, repository};
 
 /// The example image, and its versions.
-const CHAPTER: &str = "luksa/kubia";
+const EXAMPLE_IMAGE: &str = "luksa/kubia";
 const VERSIONS: [(&str, Text); 4] = [
     ("v1", ["Roll out v1", "v1 롤아웃"]),
     ("v2", ["Roll out v2", "v2 롤아웃"]),
@@ -23,14 +23,14 @@ const VERSIONS: [(&str, Text); 4] = [
 ];
 
 /// The process faults, each with the roles that it applies to.
-const ANY: &[Role] = &[Role::Apiserver, Role::ControllerManager, Role::Kubelet];
+const ALL_ROLES: &[Role] = &[Role::Apiserver, Role::ControllerManager, Role::Kubelet];
 const FAULTS: [(&str, Text, &[Role]); 11] = [
-    ("kill", ["Kill", "강제 종료"], ANY),
-    ("pause", ["Freeze", "일시 정지"], ANY),
-    ("cut", ["Cut off", "네트워크 차단"], ANY),
-    ("slow", ["Delay its network", "네트워크 지연"], ANY),
-    ("terminate", ["Shut down", "정상 종료"], ANY),
-    ("restart", ["Restart", "재시작"], ANY),
+    ("kill", ["Kill", "강제 종료"], ALL_ROLES),
+    ("pause", ["Freeze", "일시 정지"], ALL_ROLES),
+    ("cut", ["Cut off", "네트워크 차단"], ALL_ROLES),
+    ("slow", ["Delay its network", "네트워크 지연"], ALL_ROLES),
+    ("terminate", ["Shut down", "정상 종료"], ALL_ROLES),
+    ("restart", ["Restart", "재시작"], ALL_ROLES),
     ("slowDisk", ["Slow its disk", "디스크 지연"], &[Role::Apiserver]),
     ("fullDisk", ["Fill its disk", "디스크 가득 채우기"], &[Role::Apiserver]),
     ("tear", ["Kill during a write", "쓰기 도중 강제 종료"], &[Role::Apiserver]),
@@ -42,249 +42,252 @@ const FAULTS: [(&str, Text, &[Role]); 11] = [
 struct Card {
     title: String,
     about: Markup,
-    acts: Markup,
+    actions: Markup,
 }
 
 /// Renders the card for the element `thing`, with the explanation from `why` if there is one.
-pub fn card(scene: &Scene<'_>, thing: &str, answer: Option<&Answer>) -> Markup {
-    let picture = scene.picture;
+pub fn card(ctx: &RenderContext<'_>, thing: &str, explanation: Option<&Explanation>) -> Markup {
+    let view = ctx.view;
     let found = match thing.split_once('/').unwrap_or((thing, "")) {
-        ("member", name) => of_member(name, scene),
-        ("link", ends) => ends.split_once('/').map(|(one, other)| of_link([one, other], scene)),
-        ("users", _) => Some(of_users(scene)),
-        ("nodes", _) => picture.nodes.get(thing).map(|node| of_node(node, scene)),
-        ("pods", _) => picture.pods.get(thing).map(|pod| of_pod(pod, scene)),
-        ("services", _) => picture.services.get(thing).map(|service| of_service(service, scene)),
-        _ => scene.apps.iter().find(|app| app.key == thing).map(|app| of_app(app, scene)),
+        ("member", name) => member_card(name, ctx),
+        ("link", ends) => ends.split_once('/').map(|(one, other)| link_card([one, other], ctx)),
+        ("users", _) => Some(users_card(ctx)),
+        ("nodes", _) => view.nodes.get(thing).map(|node| node_card(node, ctx)),
+        ("pods", _) => view.pods.get(thing).map(|pod| pod_card(pod, ctx)),
+        ("services", _) => view.services.get(thing).map(|service| service_card(service, ctx)),
+        _ => ctx.apps.iter().find(|app| app.key == thing).map(|app| app_card(app, ctx)),
     };
     html! {
         div id="card-all" {
             @match found {
-                None => h2 id="card-title" { (scene.text(["This no longer exists.", "더 이상 존재하지 않습니다."])) },
-                Some(Card { title, about, acts }) => {
+                None => h2 id="card-title" { (ctx.text(["This no longer exists.", "더 이상 존재하지 않습니다."])) },
+                Some(Card { title, about, actions }) => {
                     h2 id="card-title" { (title) }
                     (about)
-                    @if let Some(answer) = answer {
-                        p lang="en" { "It " (answer.says) "." }
-                        @if let Some(remedy) = answer.remedy() { p.soft lang="en" { "To fix this, " (remedy) "." } }
+                    @if let Some(explanation) = explanation {
+                        p lang="en" { "It " (explanation.message) "." }
+                        @if let Some(remedy) = explanation.remedy() { p.soft lang="en" { "To fix this, " (remedy) "." } }
                     }
-                    @if scene.can_act() { div.acts { (acts) } }
+                    @if ctx.can_act() { div.acts { (actions) } }
                 },
             }
         }
     }
 }
 
-fn of_member(name: &str, scene: &Scene<'_>) -> Option<Card> {
-    let one = scene.around.members.iter().find(|one| one.member.to_string() == name)?;
-    let says = match (Part::of(one, scene), one.member.role) {
-        (Part::Leader, Role::Apiserver) => [
+fn member_card(name: &str, ctx: &RenderContext<'_>) -> Option<Card> {
+    let one = ctx.env.members.iter().find(|one| one.member.to_string() == name)?;
+    let description = match (MemberState::of(one, ctx), one.member.role) {
+        (MemberState::Leader, Role::Apiserver) => [
             "It is the Raft leader: it orders writes, and responds once a majority has them on disk.",
             "스토어의 리더입니다. 모든 쓰기의 순서를 정하고, 과반수가 디스크에 기록하면 응답합니다.",
         ],
-        (Part::Leader, _) => [
+        (MemberState::Leader, _) => [
             "It holds the Lease, so it runs the controllers and the scheduler.",
             "Lease를 보유하고 있어 컨트롤러와 스케줄러를 실행합니다.",
         ],
-        (Part::Follower, _) => [
+        (MemberState::Follower, _) => [
             "It keeps a replica of the store, and can be elected leader.",
             "스토어의 복제본을 유지하며 리더로 선출될 수 있습니다.",
         ],
-        (Part::Standby, _) => {
+        (MemberState::Standby, _) => {
             ["It takes over when the leader stops renewing its Lease.", "리더가 Lease를 갱신하지 못하면 이어받습니다."]
         }
-        (Part::Adrift, _) => [
+        (MemberState::Leaderless, _) => [
             "It is running, but cannot reach a leader with a quorum.",
             "실행 중이지만 과반수가 따르는 리더에 연결되지 않습니다.",
         ],
-        (Part::Frozen, _) => [
+        (MemberState::Frozen, _) => [
             "Its process is frozen. Its connections stay open.",
             "프로세스가 멈춰 있습니다. 연결은 열린 채로 남습니다.",
         ],
-        (Part::Down, _) => ["Its process has exited.", "프로세스가 종료되었습니다."],
+        (MemberState::Down, _) => ["Its process has exited.", "프로세스가 종료되었습니다."],
     };
     let (term, lag) = (one.status.as_ref().map(|status| status.term), one.lag);
     let about = html! {
-        p { (scene.text(says)) }
-        @if let Some(term) = term { p.soft { (say!(scene.language, "Term {term}, {lag} entries behind.", "term {term}, 엔트리 {lag}개 뒤처짐")) } }
+        p { (ctx.text(description)) }
+        @if let Some(term) = term { p.soft { (localize!(ctx.language, "Term {term}, {lag} entries behind.", "term {term}, 엔트리 {lag}개 뒤처짐")) } }
     };
-    Some(Card { title: name.to_owned(), about, acts: faults(name, one.member.role, one.state, scene) })
+    Some(Card { title: name.to_owned(), about, actions: faults(name, one.member.role, one.state, ctx) })
 }
 
 /// Renders the active faults of a member or node, and buttons to inject more.
-fn faults(name: &str, role: Role, state: ProcessState, scene: &Scene<'_>) -> Markup {
-    let is_possible = |(word, _, roles): &&(&str, Text, &[Role])| {
-        roles.contains(&role) && (scene.around.has_links || !matches!(*word, "cut" | "slow"))
+fn faults(name: &str, role: Role, state: ProcessState, ctx: &RenderContext<'_>) -> Markup {
+    let is_possible = |(fault_name, _, roles): &&(&str, Text, &[Role])| {
+        roles.contains(&role) && (ctx.env.has_links || !matches!(*fault_name, "cut" | "slow"))
     };
-    let is_own = |end: &String| end.parse().is_ok_and(|end| shown_as(end) == name);
-    let mut own: Vec<_> = scene
-        .around
+    let is_own = |end: &String| end.parse().is_ok_and(|end| display_name(end) == name);
+    let mut own: Vec<_> = ctx
+        .env
         .faults
         .iter()
         .filter(|fault| match &fault.link {
             Some(link) => is_own(&link.from) || is_own(&link.to),
-            None => !fault.is_of_process() && shown_as(fault.member) == name,
+            None => !fault.is_process_fault() && display_name(fault.member) == name,
         })
         .collect();
-    own.dedup_by_key(|fault| whole(&fault.name).to_owned());
+    own.dedup_by_key(|fault| base_name(&fault.name).to_owned());
     html! {
         @for fault in own {
-            p { (described(fault, scene)) }
-            (scene.button("main", ("heal", whole(&fault.name)), scene.text(["Heal", "복구"])))
+            p { (render_fault(fault, ctx)) }
+            (ctx.button("main", ("heal", base_name(&fault.name)), ctx.text(["Heal", "복구"])))
         }
         @match state {
-            ProcessState::Stopped => (scene.button("main", ("heal", name), scene.text(["Start it again", "다시 시작"]))),
-            ProcessState::Paused => (scene.button("main", ("heal", name), scene.text(["Resume it", "재개"]))),
+            ProcessState::Stopped => (ctx.button("main", ("heal", name), ctx.text(["Start it again", "다시 시작"]))),
+            ProcessState::Paused => (ctx.button("main", ("heal", name), ctx.text(["Resume it", "재개"]))),
             ProcessState::Running => form method="post" action="do" {
                 input type="hidden" name="of" value=(name);
-                @for (word, text, _) in FAULTS.iter().filter(is_possible) {
-                    button.harm[*word == "kill"] name="inject" value=(word) { (scene.text(*text)) }
+                @for (fault_name, text, _) in FAULTS.iter().filter(is_possible) {
+                    button.harm[*fault_name == "kill"] name="inject" value=(fault_name) { (ctx.text(*text)) }
                 }
             },
         }
     }
 }
 
-fn of_link(ends: [&str; 2], scene: &Scene<'_>) -> Card {
+fn link_card(ends: [&str; 2], ctx: &RenderContext<'_>) -> Card {
     let [from, to] = ends;
-    let mut own: Vec<_> = faults_on(ends, scene).map(|(fault, _)| fault).collect();
+    let mut own: Vec<_> = faults_on(ends, ctx).map(|(fault, _)| fault).collect();
     let about = html! {
-        @for fault in &own { p { (described(fault, scene)) } }
-        @if own.is_empty() { p { (scene.text(["The link is healthy.", "정상적으로 연결되어 있습니다."])) } }
-        @if !scene.around.has_links {
-            p.soft { (scene.text(["To cut links, create the cluster with ", "연결을 끊으려면 클러스터를 이렇게 만드세요: "])) code { "squall cluster up --links" } }
+        @for fault in &own { p { (render_fault(fault, ctx)) } }
+        @if own.is_empty() { p { (ctx.text(["The link is healthy.", "정상적으로 연결되어 있습니다."])) } }
+        @if !ctx.env.has_links {
+            p.soft { (ctx.text(["To cut links, create the cluster with ", "연결을 끊으려면 클러스터를 이렇게 만드세요: "])) code { "squall cluster up --links" } }
         }
     };
-    own.dedup_by_key(|fault| whole(&fault.name).to_owned());
+    own.dedup_by_key(|fault| base_name(&fault.name).to_owned());
     let (cut, slow) =
         (json!({"cut": {"from": from, "to": to}}), json!({"slow": {"from": from, "to": to, "delay": "100ms"}}));
-    let acts = html! {
-        @for fault in &own { (scene.button("main", ("heal", whole(&fault.name)), scene.text(["Restore it", "연결 복구"]))) }
-        @if own.is_empty() && scene.around.has_links {
-            (scene.button("harm", ("fault", &cut.to_string()), scene.text(["Cut it", "연결 끊기"])))
-            (scene.button("", ("fault", &slow.to_string()), scene.text(["Delay it by 100 ms", "100ms 지연"])))
+    let actions = html! {
+        @for fault in &own { (ctx.button("main", ("heal", base_name(&fault.name)), ctx.text(["Restore it", "연결 복구"]))) }
+        @if own.is_empty() && ctx.env.has_links {
+            (ctx.button("harm", ("fault", &cut.to_string()), ctx.text(["Cut it", "연결 끊기"])))
+            (ctx.button("", ("fault", &slow.to_string()), ctx.text(["Delay it by 100 ms", "100ms 지연"])))
         }
     };
-    Card { title: format!("{from} ↔ {to}"), about, acts }
+    Card { title: format!("{from} ↔ {to}"), about, actions }
 }
 
-fn of_users(scene: &Scene<'_>) -> Card {
-    let says = [
+fn users_card(ctx: &RenderContext<'_>) -> Card {
+    let description = [
         "They send requests to one Service at a steady rate, without retries.",
         "한 서비스에 일정한 속도로 요청을 보내며, 재시도하지 않습니다.",
     ];
-    let acts = html! { @for service in services(scene.picture).take(100) { (load(service, scene)) } };
-    Card { title: scene.text(["Users", "사용자"]).to_owned(), about: html! { p { (scene.text(says)) } }, acts }
+    let actions = html! { @for service in services(ctx.view).take(100) { (load_button(service, ctx)) } };
+    Card { title: ctx.text(["Users", "사용자"]).to_owned(), about: html! { p { (ctx.text(description)) } }, actions }
 }
 
-fn of_service(service: &Service, scene: &Scene<'_>) -> Card {
-    let pods = behind(service, scene.picture).count();
+fn service_card(service: &Service, ctx: &RenderContext<'_>) -> Card {
+    let pods = ready_backends(service, ctx.view).count();
     let labels: Vec<_> = service.selector.iter().map(|(label, value)| format!("{label}={value}")).collect();
     let about = html! {
-        p { (say!(scene.language, "Ready pods with its labels: {pods}. ", "레이블이 맞는 준비된 파드: {pods}개. ")) code { (labels.join(",")) } }
+        p { (localize!(ctx.language, "Ready pods with its labels: {pods}. ", "레이블이 맞는 준비된 파드: {pods}개. ")) code { (labels.join(",")) } }
         @match &service.address { Ok(address) => p { code { "http://" (address) } }, Err(problem) => p.soft lang="en" { (problem) } }
     };
-    Card { title: place(&service.namespace, &service.name), about, acts: load(service, scene) }
+    Card { title: qualified_name(&service.namespace, &service.name), about, actions: load_button(service, ctx) }
 }
 
 /// Renders the button that starts or stops the requests to a Service.
-fn load(service: &Service, scene: &Scene<'_>) -> Markup {
-    let (whole, name) = (format!("{}/{}", service.namespace, service.name), place(&service.namespace, &service.name));
-    match &scene.asked {
-        Some((asked, _)) if *asked == service => {
-            scene.button("", ("load", ""), scene.text(["Stop the requests", "요청 중지"]))
+fn load_button(service: &Service, ctx: &RenderContext<'_>) -> Markup {
+    let (full_name, name) =
+        (format!("{}/{}", service.namespace, service.name), qualified_name(&service.namespace, &service.name));
+    match &ctx.under_load {
+        Some((loaded, _)) if *loaded == service => {
+            ctx.button("", ("load", ""), ctx.text(["Stop the requests", "요청 중지"]))
         }
         _ if service.address.is_err() => html! {},
-        _ => {
-            scene.button("", ("load", &whole), &say!(scene.language, "Send requests to {name}", "{name}에 요청 보내기"))
-        }
+        _ => ctx.button(
+            "",
+            ("load", &full_name),
+            &localize!(ctx.language, "Send requests to {name}", "{name}에 요청 보내기"),
+        ),
     }
 }
 
-fn of_node(node: &Node, scene: &Scene<'_>) -> Card {
+fn node_card(node: &Node, ctx: &RenderContext<'_>) -> Card {
     let name = node.name.as_str();
-    let states = [Role::Runtime, Role::Kubelet].map(|role| scene.around.state_on(name, role));
+    let states = [Role::Runtime, Role::Kubelet].map(|role| ctx.env.state_on(name, role));
     let state = states.into_iter().find(|state| *state != ProcessState::Running).unwrap_or(ProcessState::Running);
-    let own = scene
-        .picture
-        .pods
-        .values()
-        .filter(|pod| pod.node == name && nodes::Scale::of(scene.picture) >= nodes::Scale::Dense);
+    let own =
+        ctx.view.pods.values().filter(|pod| pod.node == name && nodes::Scale::of(ctx.view) >= nodes::Scale::Dense);
     let about = html! {
-        @if let (_, Some(matter)) = nodes::state(node, scene) { p.bad { (scene.text(matter)) } }
+        @if let (_, Some(problem)) = nodes::state(node, ctx) { p.bad { (ctx.text(problem)) } }
         div.pods.small {
             @for pod in own {
-                button.pod.(pods::colour(&pod.version)).(pod.state.word()) data-thing=(pods::id(pod)) title=(pod.name) aria-label=(pod.name) { i {} }
+                button.pod.(pods::colour(&pod.version)).(pod.state.as_str()) data-thing=(pods::id(pod)) title=(pod.name) aria-label=(pod.name) { i {} }
             }
         }
     };
-    let acts = html! {
-        (faults(name, Role::Kubelet, state, scene))
-        (run(["Drain", "드레인"], &["drain", name, "--ignore-daemonsets"], scene))
-        @if node.is_cordoned { (run(["Uncordon", "스케줄링 허용"], &["uncordon", name], scene)) }
-        @else { (run(["Cordon", "스케줄링 차단"], &["cordon", name], scene)) }
+    let actions = html! {
+        (faults(name, Role::Kubelet, state, ctx))
+        (run_button(["Drain", "드레인"], &["drain", name, "--ignore-daemonsets"], ctx))
+        @if node.is_cordoned { (run_button(["Uncordon", "스케줄링 허용"], &["uncordon", name], ctx)) }
+        @else { (run_button(["Cordon", "스케줄링 차단"], &["cordon", name], ctx)) }
     };
-    Card { title: name.to_owned(), about, acts }
+    Card { title: name.to_owned(), about, actions }
 }
 
-fn of_pod(pod: &Pod, scene: &Scene<'_>) -> Card {
+fn pod_card(pod: &Pod, ctx: &RenderContext<'_>) -> Card {
     let name = format!("pod/{}", pod.name);
     let about = html! {
-        p { span.version.(pods::colour(&pod.version)) { (pod.version) } " " (pod.says) @if !pod.node.is_empty() { " · " (pod.node) } }
-        @if pods::errs(pod, scene) { p.bad { (scene.text(["It responds to requests with errors.", "사용자 요청에 오류로 응답합니다."])) } }
-        @if scene.around.is_down(&pod.node) { p.bad { (scene.text(["Its node is down, although its status may not show it yet.", "상태 표시와 달리 노드가 다운되어 있습니다."])) } }
+        p { span.version.(pods::colour(&pod.version)) { (pod.version) } " " (pod.status) @if !pod.node.is_empty() { " · " (pod.node) } }
+        @if pods::returns_errors(pod, ctx) { p.bad { (ctx.text(["It responds to requests with errors.", "사용자 요청에 오류로 응답합니다."])) } }
+        @if ctx.env.is_down(&pod.node) { p.bad { (ctx.text(["Its node is down, although its status may not show it yet.", "상태 표시와 달리 노드가 다운되어 있습니다."])) } }
     };
-    let verbs = [(["Delete", "삭제"], "delete"), (["Logs", "로그"], "logs"), (["Describe", "상세 정보"], "describe")];
-    let acts = html! { @for (text, verb) in verbs { (run(text, &[verb, &name, "-n", &pod.namespace], scene)) } };
-    Card { title: place(&pod.namespace, &pod.name), about, acts }
+    let commands =
+        [(["Delete", "삭제"], "delete"), (["Logs", "로그"], "logs"), (["Describe", "상세 정보"], "describe")];
+    let actions = html! { @for (text, subcommand) in commands { (run_button(text, &[subcommand, &name, "-n", &pod.namespace], ctx)) } };
+    Card { title: qualified_name(&pod.namespace, &pod.name), about, actions }
 }
 
-fn of_app(app: &App<'_>, scene: &Scene<'_>) -> Card {
+fn app_card(app: &App<'_>, ctx: &RenderContext<'_>) -> Card {
     let name = format!("{}/{}", app.kind.to_lowercase(), app.name);
-    let words = |verb: &[&'static str]| [verb, &[name.as_str(), "-n", app.namespace]].concat();
-    let does = |text, verb: &[&'static str], last: &[&str]| run(text, &[&words(verb), last].concat(), scene);
+    let args = |subcommand: &[&'static str]| [subcommand, &[name.as_str(), "-n", app.namespace]].concat();
+    let command_button =
+        |text, subcommand: &[&'static str], last: &[&str]| run_button(text, &[&args(subcommand), last].concat(), ctx);
     let replicas = |by: i32| format!("--replicas={}", app.desired.saturating_add(by).max(0));
-    let versions = VERSIONS.iter().filter(|(version, _)| repository(app.image) == CHAPTER && *version != app.version());
-    let acts = html! {
+    let versions =
+        VERSIONS.iter().filter(|(version, _)| repository(app.image) == EXAMPLE_IMAGE && *version != app.version());
+    let actions = html! {
         @if matches!(app.kind, "Deployment" | "StatefulSet" | "DaemonSet") {
-            @for (version, text) in versions { (does(*text, &["set", "image"], &[&format!("{}={CHAPTER}:{version}", app.container)])) }
+            @for (version, text) in versions { (command_button(*text, &["set", "image"], &[&format!("{}={EXAMPLE_IMAGE}:{version}", app.container)])) }
             form.field method="post" action="do" {
-                input type="hidden" name="run" value={ (line(&words(&["set", "image"]))) " " (app.container) "=" };
-                input name="word" type="text" placeholder=(app.image) aria-label=(scene.text(["new image", "새 이미지"])) spellcheck="false";
-                button { (scene.text(["Roll out", "롤아웃"])) }
+                input type="hidden" name="run" value={ (command_line(&args(&["set", "image"]))) " " (app.container) "=" };
+                input name="word" type="text" placeholder=(app.image) aria-label=(ctx.text(["new image", "새 이미지"])) spellcheck="false";
+                button { (ctx.text(["Roll out", "롤아웃"])) }
             }
-            (does(["Undo", "롤백"], &["rollout", "undo"], &[]))
-            (does(["Restart", "재시작"], &["rollout", "restart"], &[]))
+            (command_button(["Undo", "롤백"], &["rollout", "undo"], &[]))
+            (command_button(["Restart", "재시작"], &["rollout", "restart"], &[]))
         }
-        @match (app.kind, app.stage) {
-            ("Deployment", Stage::Paused) => (does(["Resume", "재개"], &["rollout", "resume"], &[])),
-            ("Deployment", _) => (does(["Pause", "일시 정지"], &["rollout", "pause"], &[])),
+        @match (app.kind, app.phase) {
+            ("Deployment", WorkloadPhase::Paused) => (command_button(["Resume", "재개"], &["rollout", "resume"], &[])),
+            ("Deployment", _) => (command_button(["Pause", "일시 정지"], &["rollout", "pause"], &[])),
             _ => {},
         }
         @if !matches!(app.kind, "DaemonSet" | "Job" | "CronJob") {
-            (does(["Scale up", "파드 늘리기"], &["scale"], &[&replicas(1)]))
-            (does(["Scale down", "파드 줄이기"], &["scale"], &[&replicas(-1)]))
+            (command_button(["Scale up", "파드 늘리기"], &["scale"], &[&replicas(1)]))
+            (command_button(["Scale down", "파드 줄이기"], &["scale"], &[&replicas(-1)]))
         }
-        (does(["Describe", "상세 정보"], &["describe"], &[]))
+        (command_button(["Describe", "상세 정보"], &["describe"], &[]))
     };
-    let sentence = crate::sentence::Sentence { answer: None, ..scene.sentence(app) };
+    let status = crate::status_line::StatusLine { explanation: None, ..ctx.status_line(app) };
     Card {
-        title: format!("{} {}", app.kind, place(app.namespace, app.name)),
-        about: workloads::said(&sentence, scene),
-        acts,
+        title: format!("{} {}", app.kind, qualified_name(app.namespace, app.name)),
+        about: workloads::render_status(&status, ctx),
+        actions,
     }
 }
 
 /// Renders a button that runs a command.
-fn run(text: Text, words: &[&str], scene: &Scene<'_>) -> Markup {
-    let line = line(words);
-    html! { form method="post" action="do" { button name="run" value=(line) title={ "squall " (line) } { (scene.text(text)) } } }
+fn run_button(text: Text, args: &[&str], ctx: &RenderContext<'_>) -> Markup {
+    let command = command_line(args);
+    html! { form method="post" action="do" { button name="run" value=(command) title={ "squall " (command) } { (ctx.text(text)) } } }
 }
 
 /// Joins arguments with shell quoting, because they may contain untrusted names. Only a NUL byte cannot be quoted, and
 /// no name contains one.
-fn line(words: &[&str]) -> String {
-    shlex::try_join(words.iter().copied()).unwrap_or_default()
+fn command_line(args: &[&str]) -> String {
+    shlex::try_join(args.iter().copied()).unwrap_or_default()
 }
 
 #[cfg(test)]
@@ -292,10 +295,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_fault_of_the_lab_is_on_a_card() {
+    fn every_lab_fault_has_card_button() {
         // API faults need more parameters than a victim.
-        for row in squall_lab::faults::all().into_iter().filter(|row| row.word != "api") {
-            assert!(FAULTS.iter().any(|(word, ..)| *word == row.word), "{}", row.word);
+        for row in squall_lab::faults::all().into_iter().filter(|row| row.key != "api") {
+            assert!(FAULTS.iter().any(|(fault_name, ..)| *fault_name == row.key), "{}", row.key);
         }
     }
 }

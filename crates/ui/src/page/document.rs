@@ -3,22 +3,22 @@
 use maud::{DOCTYPE, Markup, html};
 
 use super::pods::legend;
-use super::{Audience, Seat};
+use super::{Access, ViewOptions};
 use crate::language::Language;
 
 /// How the page is delivered to the browser.
 #[derive(Debug, Clone, Copy)]
 pub enum Delivery<'a> {
     /// From the server. An admin can share the read-only link.
-    Served { gallery: &'a str },
+    Served { read_only_link: &'a str },
     /// As a single file, with these inline styles and scripts and this content security policy.
-    File { inside: &'a Markup, policy: &'a str },
+    File { inline_assets: &'a Markup, policy: &'a str },
 }
 
 /// Renders the whole page, with empty regions.
 #[must_use]
-pub fn document(audience: Audience, delivery: Delivery<'_>) -> Markup {
-    let Audience { language, seat } = audience;
+pub fn document(options: ViewOptions, delivery: Delivery<'_>) -> Markup {
+    let ViewOptions { language, access } = options;
     let is_file = matches!(delivery, Delivery::File { .. });
     let lost = [
         "Lost the connection to squall. If it has exited, restart it and open the new link.",
@@ -41,34 +41,34 @@ pub fn document(audience: Audience, delivery: Delivery<'_>) -> Markup {
                 }
             }
             body.again[is_file].recorded[is_file] data-lost=(language.of(lost)) {
-                header { h1 { "Squall" } div id="summary" {} (menu(audience, delivery)) }
+                header { h1 { "Squall" } div id="summary" {} (menu(options, delivery)) }
                 main {
                     section id="stage" aria-label=(language.of(["cluster", "클러스터"])) {
                         div id="plane" {} div id="nodes" {} div id="front" {} div id="wires" {} (legend(language))
                     }
                     section id="requests" aria-label=(language.of(["requests", "요청"])) { div id="load" {} }
                     div.live id="answered" { div id="answer" {} }
-                    (side(language, seat))
+                    (side(language, access))
                 }
-                (film(language, is_file))
+                (timeline(language, is_file))
                 div id="card" popover="auto" role="dialog" aria-labelledby="card-title" tabindex="-1" { div id="card-all" {} }
                 div id="tip" role="tooltip" hidden {}
                 p id="notice" role="status" {}
-                @if let Delivery::File { inside, .. } = delivery { (inside) }
+                @if let Delivery::File { inline_assets, .. } = delivery { (inline_assets) }
             }
         }
     }
 }
 
-fn menu(Audience { language, seat }: Audience, delivery: Delivery<'_>) -> Markup {
+fn menu(ViewOptions { language, access }: ViewOptions, delivery: Delivery<'_>) -> Markup {
     html! {
         nav {
             button id="talk" title=(language.of(["full screen with large type (f)", "전체 화면, 큰 글씨 (f)"])) {
                 (language.of(["Present", "발표 모드"]))
             }
-            @if let Delivery::Served { gallery } = delivery {
-                @if seat == Seat::Driver {
-                    a id="gallery" href=(gallery) target="_blank" { (language.of(["Read-only link", "보기 전용 링크"])) }
+            @if let Delivery::Served { read_only_link } = delivery {
+                @if access == Access::Admin {
+                    a id="gallery" href=(read_only_link) target="_blank" { (language.of(["Read-only link", "보기 전용 링크"])) }
                     a href={ "recording?lang=" (language.of(["en", "ko"])) } download { (language.of(["Save recording", "녹화 저장"])) }
                 }
                 a href={ "?lang=" (language.of(["ko", "en"])) } lang=(language.of(["ko", "en"])) { (language.of(["한국어", "English"])) }
@@ -77,14 +77,14 @@ fn menu(Audience { language, seat }: Audience, delivery: Delivery<'_>) -> Markup
     }
 }
 
-fn side(language: Language, seat: Seat) -> Markup {
+fn side(language: Language, access: Access) -> Markup {
     html! {
         aside {
             div id="workloads" {}
             div id="faults" {}
             div.live id="teaching" aria-live="polite" { div id="lesson" {} }
             div.past { div id="write" {} }
-            @if seat == Seat::Driver {
+            @if access == Access::Admin {
                 details.live id="console" open {
                     summary { (language.of(["Commands", "명령"])) }
                     form.field method="post" action="do" {
@@ -101,9 +101,9 @@ fn side(language: Language, seat: Seat) -> Markup {
 }
 
 /// Renders the timeline's buttons and slider.
-fn film(language: Language, is_file: bool) -> Markup {
-    let button = |id: &str, sign: &str, words| {
-        html! { button id=(id) title=(language.of(words)) aria-label=(language.of(words)) { (sign) } }
+fn timeline(language: Language, is_file: bool) -> Markup {
+    let button = |id: &str, symbol: &str, label| {
+        html! { button id=(id) title=(language.of(label)) aria-label=(language.of(label)) { (symbol) } }
     };
     html! {
         footer id="film" {

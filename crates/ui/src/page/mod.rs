@@ -13,7 +13,7 @@ mod nodes;
 mod plane;
 mod pods;
 mod region;
-mod strip;
+mod request_chart;
 mod wires;
 mod workloads;
 mod write;
@@ -23,31 +23,31 @@ use std::sync::Arc;
 use maud::{Markup, html};
 use squall_process::journal::Change;
 
+use crate::environment::Environment;
 use crate::language::{Language, Text};
+use crate::load::Recent;
 use crate::marks::Mark;
-use crate::picture::{App, Picture, Service};
-use crate::sentence::Sentence;
-use crate::surroundings::Surroundings;
-use crate::users::Recent;
+use crate::status_line::StatusLine;
+use crate::view::{App, ClusterView, Service};
 
 pub use card::card;
 pub use document::{Delivery, document};
-pub use region::{Region, Sent};
+pub use region::{ClientState, Region};
 
 /// The access level of a browser.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Seat {
+pub enum Access {
     /// Can do everything that a cluster administrator can.
-    Driver,
+    Admin,
     /// Cannot act, and does not see commands, field values or messages, which may contain secrets.
-    Watcher,
+    ReadOnly,
 }
 
 /// The language and access level of a browser.
 #[derive(Debug, Clone, Copy)]
-pub struct Audience {
+pub struct ViewOptions {
     pub language: Language,
-    pub seat: Seat,
+    pub access: Access,
 }
 
 /// The point in time that is shown.
@@ -60,23 +60,23 @@ pub enum Moment<'a> {
 }
 
 /// Everything that is needed to render the page.
-pub struct Scene<'a> {
-    picture: &'a Picture,
-    around: &'a Surroundings,
+pub struct RenderContext<'a> {
+    view: &'a ClusterView,
+    env: &'a Environment,
     moment: Moment<'a>,
     language: Language,
-    seat: Seat,
+    access: Access,
     apps: Vec<App<'a>>,
     /// The Service that is under load, and the results of its recent requests.
-    asked: Option<(&'a Service, Recent<'a>)>,
+    under_load: Option<(&'a Service, Recent<'a>)>,
 }
 
-impl<'a> Scene<'a> {
+impl<'a> RenderContext<'a> {
     /// Creates the context for a view and its environment.
-    pub fn of(picture: &'a Picture, around: &'a Surroundings, moment: Moment<'a>, audience: Audience) -> Self {
-        let load = around.load.as_ref();
-        let asked = load.and_then(|load| Some((picture.service(&load.service)?, Recent::of(&load.periods))));
-        Self { picture, around, moment, language: audience.language, seat: audience.seat, apps: picture.apps(), asked }
+    pub fn of(view: &'a ClusterView, env: &'a Environment, moment: Moment<'a>, options: ViewOptions) -> Self {
+        let load = env.load.as_ref();
+        let under_load = load.and_then(|load| Some((view.service(&load.service)?, Recent::of(&load.periods))));
+        Self { view, env, moment, language: options.language, access: options.access, apps: view.apps(), under_load }
     }
 
     /// Renders all regions of the page, with `marks` on the request chart and the slider.
@@ -87,14 +87,14 @@ impl<'a> Scene<'a> {
             nodes::region(self),
             wires::front(self),
             wires::region(self),
-            strip::region(self, marks),
-            strip::on_slider(self, marks),
+            request_chart::region(self, marks),
+            request_chart::on_slider(self, marks),
             workloads::region(self),
             plane::faults(self),
             console::events(self),
         ];
         match self.moment {
-            Moment::Now => regions.extend([lessons::region(self), lessons::answer(self), console::commands(self)]),
+            Moment::Now => regions.extend([lessons::region(self), lessons::test_output(self), console::commands(self)]),
             Moment::Past(change, unseen) => regions.push(write::region(self, change, unseen)),
         }
         regions
@@ -106,24 +106,25 @@ impl<'a> Scene<'a> {
 
     /// Returns whether the browser can perform actions.
     fn can_act(&self) -> bool {
-        self.seat == Seat::Driver && matches!(self.moment, Moment::Now)
+        self.access == Access::Admin && matches!(self.moment, Moment::Now)
     }
 
-    fn sentence(&self, app: &App<'_>) -> Sentence<'a> {
-        let asked = self.asked.as_ref().filter(|(service, _)| app.pods.iter().any(|pod| service.selects(pod)));
-        Sentence::of(app, self.around, asked.map(|(_, recent)| recent), self.language)
+    fn status_line(&self, app: &App<'_>) -> StatusLine<'a> {
+        let under_load =
+            self.under_load.as_ref().filter(|(service, _)| app.pods.iter().any(|pod| service.selects(pod)));
+        StatusLine::of(app, self.env, under_load.map(|(_, recent)| recent), self.language)
     }
 
     /// Renders a button that submits one form field, if the browser can perform actions.
-    fn button(&self, class: &str, (name, value): (&str, &str), words: &str) -> Markup {
+    fn button(&self, class: &str, (name, value): (&str, &str), label: &str) -> Markup {
         html! {
-            @if self.can_act() { form method="post" action="do" { button class=(class) name=(name) value=(value) { (words) } } }
+            @if self.can_act() { form method="post" action="do" { button class=(class) name=(name) value=(value) { (label) } } }
         }
     }
 }
 
 /// Formats `namespace/name`, omitting the `default` namespace.
-fn place(namespace: &str, name: &str) -> String {
+fn qualified_name(namespace: &str, name: &str) -> String {
     if namespace == "default" { name.to_owned() } else { format!("{namespace}/{name}") }
 }
 

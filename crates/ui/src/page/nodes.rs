@@ -5,14 +5,14 @@ use std::collections::{BTreeMap, HashMap};
 use maud::{Markup, html};
 use squall_cluster::{ProcessState, Role};
 
-use super::Scene;
+use super::RenderContext;
 use super::pods::{bar, cells, chip};
 use super::region::Region;
-use crate::language::{Text, say};
-use crate::picture::{Counts, Node, Picture, Pod};
+use crate::language::{Text, localize};
+use crate::view::{ClusterView, Counts, Node, Pod};
 
 /// The number of nodes in a group.
-const GROUP: usize = 100;
+const NODES_PER_GROUP: usize = 100;
 
 /// The level of detail at which pods are drawn.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -29,8 +29,8 @@ pub enum Scale {
 
 impl Scale {
     /// Returns the level of detail that fits a cluster.
-    pub fn of(picture: &Picture) -> Self {
-        match (picture.nodes.len(), picture.pods.len()) {
+    pub fn of(view: &ClusterView) -> Self {
+        match (view.nodes.len(), view.pods.len()) {
             (..=6, ..=24) => Self::Large,
             (..=24, ..=200) => Self::Small,
             (..=200, _) => Self::Dense,
@@ -38,7 +38,7 @@ impl Scale {
         }
     }
 
-    const fn word(self) -> &'static str {
+    const fn class(self) -> &'static str {
         match self {
             Self::Large => "large",
             Self::Small => "small",
@@ -49,23 +49,23 @@ impl Scale {
 }
 
 /// Renders every node, and the unscheduled pods.
-pub fn region(scene: &Scene<'_>) -> Region {
-    let (picture, scale) = (scene.picture, Scale::of(scene.picture));
-    let mut nodes: Vec<&Node> = picture.nodes.values().collect();
-    nodes.sort_by_key(|node| number(&node.name));
+pub fn region(ctx: &RenderContext<'_>) -> Region {
+    let (view, scale) = (ctx.view, Scale::of(ctx.view));
+    let mut nodes: Vec<&Node> = view.nodes.values().collect();
+    nodes.sort_by_key(|node| sort_key(&node.name));
     if scale == Scale::Groups {
-        return Region { id: "nodes", items: groups(scene, &nodes) };
+        return Region { id: "nodes", items: groups(ctx, &nodes) };
     }
     let mut pods: HashMap<&str, Vec<&Pod>> = HashMap::new();
-    for pod in picture.pods.values() {
+    for pod in view.pods.values() {
         pods.entry(&pod.node).or_default().push(pod);
     }
-    let mut on = |node: &str| drawn(pods.remove(node).unwrap_or_default(), scale, scene);
-    let mut items: Vec<_> = nodes.iter().map(|node| of_node(node, &on(&node.name), scale, scene)).collect();
+    let mut on = |node: &str| render_pods(pods.remove(node).unwrap_or_default(), scale, ctx);
+    let mut items: Vec<_> = nodes.iter().map(|node| render_node(node, &on(&node.name), scale, ctx)).collect();
     // Always render this item, because a region is redrawn completely when its list of items changes.
     let waiting = html! {
-        article.node.(scale.word()) id="unbound" hidden[picture.pods.values().all(|pod| !pod.node.is_empty())] {
-            h3 { (scene.text(["no node yet", "노드 미배정"])) }
+        article.node.(scale.class()) id="unbound" hidden[view.pods.values().all(|pod| !pod.node.is_empty())] {
+            h3 { (ctx.text(["no node yet", "노드 미배정"])) }
             (on(""))
         }
     };
@@ -74,23 +74,23 @@ pub fn region(scene: &Scene<'_>) -> Region {
 }
 
 /// Returns a sort key that puts `node-10` after `node-9`.
-fn number(name: &str) -> (&str, Option<u64>) {
-    name.rsplit_once('-').map_or((name, None), |(prefix, number)| (prefix, number.parse().ok()))
+fn sort_key(name: &str) -> (&str, Option<u64>) {
+    name.rsplit_once('-').map_or((name, None), |(prefix, sort_key)| (prefix, sort_key.parse().ok()))
 }
 
-fn drawn(mut pods: Vec<&Pod>, scale: Scale, scene: &Scene<'_>) -> Markup {
+fn render_pods(mut pods: Vec<&Pod>, scale: Scale, ctx: &RenderContext<'_>) -> Markup {
     if scale >= Scale::Dense {
         return cells(&Counts::of(pods.into_iter()));
     }
     // Sort by age, so that a new pod does not move the others.
     pods.sort_by_key(|pod| pod.created);
-    let app = |pod: &Pod| scene.apps.iter().find(|app| app.pods.iter().any(|own| std::ptr::eq(*own, pod)));
-    html! { div.pods { @for pod in pods { (chip(pod, app(pod).map_or(&pod.name, |app| app.name), scene)) } } }
+    let app = |pod: &Pod| ctx.apps.iter().find(|app| app.pods.iter().any(|own| std::ptr::eq(*own, pod)));
+    html! { div.pods { @for pod in pods { (chip(pod, app(pod).map_or(&pod.name, |app| app.name), ctx)) } } }
 }
 
 /// Returns the CSS class of a node, and its problem if it has one.
-pub fn state(node: &Node, scene: &Scene<'_>) -> (&'static str, Option<Text>) {
-    let [runtime, kubelet] = [Role::Runtime, Role::Kubelet].map(|role| scene.around.state_on(&node.name, role));
+pub fn state(node: &Node, ctx: &RenderContext<'_>) -> (&'static str, Option<Text>) {
+    let [runtime, kubelet] = [Role::Runtime, Role::Kubelet].map(|role| ctx.env.state_on(&node.name, role));
     match (runtime, kubelet) {
         (ProcessState::Stopped, _) if node.is_ready => {
             ("dead", Some(["✕ down, still counted as ready", "✕ 다운, 아직 감지되지 않음"]))
@@ -104,23 +104,23 @@ pub fn state(node: &Node, scene: &Scene<'_>) -> (&'static str, Option<Text>) {
     }
 }
 
-fn of_node(node: &Node, pods: &Markup, scale: Scale, scene: &Scene<'_>) -> (String, Markup) {
-    let (id, (class, matter)) = (format!("nodes/{}", node.name), state(node, scene));
+fn render_node(node: &Node, pods: &Markup, scale: Scale, ctx: &RenderContext<'_>) -> (String, Markup) {
+    let (id, (class, problem)) = (format!("nodes/{}", node.name), state(node, ctx));
     let markup = html! {
-        article.node.(scale.word()).(class) id=(id) data-thing=(id) {
-            h3 { button { (node.name) } @if let Some(matter) = matter { " " span { (scene.text(matter)) } } }
+        article.node.(scale.class()).(class) id=(id) data-thing=(id) {
+            h3 { button { (node.name) } @if let Some(problem) = problem { " " span { (ctx.text(problem)) } } }
             (pods)
         }
     };
     (id, markup)
 }
 
-fn groups(scene: &Scene<'_>, nodes: &[&Node]) -> Vec<(String, Markup)> {
+fn groups(ctx: &RenderContext<'_>, nodes: &[&Node]) -> Vec<(String, Markup)> {
     let group: BTreeMap<&str, usize> =
-        nodes.iter().enumerate().map(|(at, node)| (node.name.as_str(), at / GROUP)).collect();
-    let counts = Counts::by(scene.picture.pods.values(), |pod| group.get(pod.node.as_str()).copied());
+        nodes.iter().enumerate().map(|(at, node)| (node.name.as_str(), at / NODES_PER_GROUP)).collect();
+    let counts = Counts::by(ctx.view.pods.values(), |pod| group.get(pod.node.as_str()).copied());
     let none = Counts::default();
-    let of_group = |(index, nodes): (usize, &[&Node])| {
+    let render_group = |(index, nodes): (usize, &[&Node])| {
         let (id, counts) = (format!("group/{index}"), counts.get(&index).unwrap_or(&none));
         let (ready, all) = (nodes.iter().filter(|node| node.is_ready).count(), nodes.len());
         let pods: usize = counts.0.values().sum();
@@ -128,11 +128,11 @@ fn groups(scene: &Scene<'_>, nodes: &[&Node]) -> Vec<(String, Markup)> {
         let markup = html! {
             article.node.group.lost[ready < all] id=(id) {
                 h3 { (name(nodes.first())) " … " (name(nodes.last())) }
-                p { (say!(scene.language, "{ready} of {all} ready, {pods} pods", "{all}대 중 {ready}대 정상, 파드 {pods}개")) }
+                p { (localize!(ctx.language, "{ready} of {all} ready, {pods} pods", "{all}대 중 {ready}대 정상, 파드 {pods}개")) }
                 (bar(counts, 0))
             }
         };
         (id, markup)
     };
-    nodes.chunks(GROUP).enumerate().map(of_group).collect()
+    nodes.chunks(NODES_PER_GROUP).enumerate().map(render_group).collect()
 }

@@ -4,27 +4,27 @@ use std::fmt::Write;
 
 use maud::{Markup, html};
 
-use super::Scene;
+use super::RenderContext;
 use crate::language::{Language, Text};
-use crate::picture::{self, Counts, Pod, PodState};
+use crate::view::{self, Counts, Pod, PodState};
 
 /// The number of cells in a row, and the distance between cells.
-const ROW: usize = 10;
-const CELL: usize = 8;
+const CELLS_PER_ROW: usize = 10;
+const CELL_PITCH: usize = 8;
 
 /// Returns the CSS class for a version's color.
 pub fn colour(version: &str) -> String {
-    if version.is_empty() { "unknown".to_owned() } else { format!("v{}", picture::colour(version)) }
+    if version.is_empty() { "unknown".to_owned() } else { format!("v{}", view::colour(version)) }
 }
 
 /// Returns the label for a state.
-pub const fn word(state: PodState) -> Text {
+pub const fn label(state: PodState) -> Text {
     match state {
         PodState::Ready => ["ready", "준비됨"],
         PodState::Unready => ["not ready", "준비 안 됨"],
-        PodState::Leaving => ["terminating", "종료 중"],
+        PodState::Terminating => ["terminating", "종료 중"],
         PodState::Failing => ["failing", "오류"],
-        PodState::Ended => ["finished", "종료됨"],
+        PodState::Finished => ["finished", "종료됨"],
     }
 }
 
@@ -34,23 +34,23 @@ pub fn id(pod: &Pod) -> String {
 }
 
 /// Returns whether the pod's last response was an error.
-pub fn errs(pod: &Pod, scene: &Scene<'_>) -> bool {
-    let asked = scene.asked.as_ref().filter(|(service, _)| service.namespace == pod.namespace);
-    asked.is_some_and(|(_, recent)| recent.pods.get(pod.name.as_str()) == Some(&false))
+pub fn returns_errors(pod: &Pod, ctx: &RenderContext<'_>) -> bool {
+    let under_load = ctx.under_load.as_ref().filter(|(service, _)| service.namespace == pod.namespace);
+    under_load.is_some_and(|(_, recent)| recent.pods.get(pod.name.as_str()) == Some(&false))
 }
 
 /// Renders a clickable pod. The caption is its app's name, or its state if the pod is not healthy.
-pub fn chip(pod: &Pod, app: &str, scene: &Scene<'_>) -> Markup {
-    let errs = pod.state == PodState::Ready && errs(pod, scene);
+pub fn chip(pod: &Pod, app: &str, ctx: &RenderContext<'_>) -> Markup {
+    let has_errors = pod.state == PodState::Ready && returns_errors(pod, ctx);
     let caption = match pod.state {
-        PodState::Ready if scene.around.is_down(&pod.node) => scene.text(["lost", "응답 없음"]),
-        PodState::Ready if errs => scene.text(["errors", "오류 응답"]),
+        PodState::Ready if ctx.env.is_down(&pod.node) => ctx.text(["lost", "응답 없음"]),
+        PodState::Ready if has_errors => ctx.text(["errors", "오류 응답"]),
         PodState::Ready => app,
-        state => scene.text(word(state)),
+        state => ctx.text(label(state)),
     };
-    let says = format!("{}: {}, {}", pod.name, pod.version, pod.says);
+    let tooltip = format!("{}: {}, {}", pod.name, pod.version, pod.status);
     html! {
-        button.pod.(colour(&pod.version)).(pod.state.word()).errs[errs] id=(id(pod)) data-thing=(id(pod)) data-tip=(says) aria-label=(says) {
+        button.pod.(colour(&pod.version)).(pod.state.as_str()).errs[has_errors] id=(id(pod)) data-thing=(id(pod)) data-tip=(tooltip) aria-label=(tooltip) {
             i { b.long[pod.version.len() > 4] { (pod.version) } }
             span { (caption) }
         }
@@ -59,34 +59,40 @@ pub fn chip(pod: &Pod, app: &str, scene: &Scene<'_>) -> Markup {
 
 /// Renders pods compactly, with one SVG path for each combination of version and state.
 pub fn cells(counts: &Counts) -> Markup {
-    let rows = counts.0.values().sum::<usize>().div_ceil(ROW).max(1);
-    let mut places = 0..;
+    let rows = counts.0.values().sum::<usize>().div_ceil(CELLS_PER_ROW).max(1);
+    let mut indexes = 0..;
     let mut path = |count: usize| {
-        places.by_ref().take(count).fold(String::new(), |mut path, place| {
+        indexes.by_ref().take(count).fold(String::new(), |mut path, index| {
             // Writing to a string cannot fail.
-            write!(path, "M{} {}h5v5h-5z", place % ROW * CELL + 1, place / ROW * CELL + 1).ok();
+            write!(
+                path,
+                "M{} {}h5v5h-5z",
+                index % CELLS_PER_ROW * CELL_PITCH + 1,
+                index / CELLS_PER_ROW * CELL_PITCH + 1
+            )
+            .ok();
             path
         })
     };
     html! {
-        svg.cells viewBox={ "0 0 " (ROW * CELL) " " (rows * CELL) } aria-hidden="true" {
-            @for ((version, state), count) in &counts.0 { path.(colour(version)).(state.word()) d=(path(*count)) {} }
+        svg.cells viewBox={ "0 0 " (CELLS_PER_ROW * CELL_PITCH) " " (rows * CELL_PITCH) } aria-hidden="true" {
+            @for ((version, state), count) in &counts.0 { path.(colour(version)).(state.as_str()) d=(path(*count)) {} }
         }
     }
 }
 
 /// Renders pods as segments of a bar that is at least `capacity` pods wide.
-pub fn bar(counts: &Counts, room: usize) -> Markup {
+pub fn bar(counts: &Counts, capacity: usize) -> Markup {
     let mut end = 0;
     let mut start = |count: usize| {
         end += count;
         end - count
     };
-    let room = counts.0.values().sum::<usize>().max(room).max(1);
+    let capacity = counts.0.values().sum::<usize>().max(capacity).max(1);
     html! {
-        svg.bar viewBox={ "0 0 " (room) " 1" } preserveAspectRatio="none" aria-hidden="true" {
+        svg.bar viewBox={ "0 0 " (capacity) " 1" } preserveAspectRatio="none" aria-hidden="true" {
             @for ((version, state), count) in counts.0.iter().rev() {
-                rect.(colour(version)).(state.word()) x=(start(*count)) width=(count) height="1" {}
+                rect.(colour(version)).(state.as_str()) x=(start(*count)) width=(count) height="1" {}
             }
         }
     }
@@ -97,7 +103,7 @@ pub fn legend(language: Language) -> Markup {
     html! {
         p.legend {
             @for state in PodState::ALL.into_iter().take(4) {
-                span.pod.unknown.(state.word()) { i {} (language.of(word(state))) }
+                span.pod.unknown.(state.as_str()) { i {} (language.of(label(state))) }
             }
         }
     }

@@ -16,13 +16,13 @@ pub struct Region {
 
 impl Region {
     /// Creates a region with a single item, whose ID is `ID-all`.
-    pub fn of_one(id: &'static str, content: &Markup) -> Self {
+    pub fn single(id: &'static str, content: &Markup) -> Self {
         let item = format!("{id}-all");
         let markup = html! { div id=(item) { (content) } };
         Self { id, items: vec![(item, markup)] }
     }
 
-    fn whole(&self) -> String {
+    fn render(&self) -> String {
         let region = html! { div id=(self.id) { @for (_, item) in &self.items { (item) } } };
         region.into_string()
     }
@@ -30,15 +30,15 @@ impl Region {
 
 /// The elements that a browser has received.
 #[derive(Debug, Default)]
-pub struct Sent {
+pub struct ClientState {
     /// The ids of the items of each region.
     order: HashMap<&'static str, Vec<String>>,
     items: HashMap<String, String>,
 }
 
-impl Sent {
+impl ClientState {
     /// Returns the ID and markup of each element that changed since the last call.
-    pub fn news(&mut self, regions: Vec<Region>) -> Vec<(String, String)> {
+    pub fn diff(&mut self, regions: Vec<Region>) -> Vec<(String, String)> {
         let mut changed = Vec::new();
         for region in regions {
             let order: Vec<String> = region.items.iter().map(|(id, _)| id.clone()).collect();
@@ -51,7 +51,7 @@ impl Sent {
                     }
                 }
             } else {
-                changed.push((region.id.to_owned(), region.whole()));
+                changed.push((region.id.to_owned(), region.render()));
                 for id in self.order.insert(region.id, order).unwrap_or_default() {
                     self.items.remove(&id);
                 }
@@ -72,15 +72,15 @@ mod tests {
     }
 
     #[test]
-    fn only_what_changed_is_sent() {
-        let mut sent = Sent::default();
+    fn only_changed_elements_are_sent() {
+        let mut client = ClientState::default();
         let both = "<div id=\"nodes\"><p id=\"a\">1</p><p id=\"b\">1</p></div>";
-        assert_eq!(sent.news(nodes(&[("a", "1"), ("b", "1")])), [("nodes".to_owned(), both.to_owned())]);
-        assert_eq!(sent.news(nodes(&[("a", "1"), ("b", "1")])), []);
+        assert_eq!(client.diff(nodes(&[("a", "1"), ("b", "1")])), [("nodes".to_owned(), both.to_owned())]);
+        assert_eq!(client.diff(nodes(&[("a", "1"), ("b", "1")])), []);
         let one = ("b".to_owned(), "<p id=\"b\">2</p>".to_owned());
-        assert_eq!(sent.news(nodes(&[("a", "1"), ("b", "2")])), [one]);
+        assert_eq!(client.diff(nodes(&[("a", "1"), ("b", "2")])), [one]);
         let fewer = ("nodes".to_owned(), "<div id=\"nodes\"><p id=\"b\">2</p></div>".to_owned());
-        assert_eq!(sent.news(nodes(&[("b", "2")])), [fewer]);
-        assert_eq!(sent.news(nodes(&[("b", "2")])), []);
+        assert_eq!(client.diff(nodes(&[("b", "2")])), [fewer]);
+        assert_eq!(client.diff(nodes(&[("b", "2")])), []);
     }
 }

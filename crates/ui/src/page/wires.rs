@@ -3,26 +3,26 @@
 
 use maud::{Markup, html};
 use squall_cluster::Role;
-use squall_lab::faults::by_hand::Injected;
+use squall_lab::faults::manual::InjectedFault;
 use squall_process::faults::{LinkFault, Passage};
 
 use super::nodes::Scale;
 use super::region::Region;
-use super::{Scene, place, pods};
-use crate::language::say;
-use crate::picture::{Picture, Pod, PodState, Service};
-use crate::surroundings::shown_as;
-use crate::users::RATE;
+use super::{RenderContext, pods, qualified_name};
+use crate::environment::display_name;
+use crate::language::localize;
+use crate::load::RATE;
+use crate::view::{ClusterView, Pod, PodState, Service};
 
 /// The name for all apiservers together, as the end of a line.
 pub const STORE: &str = "apiservers";
 /// The maximum number of Services that are drawn, and of nodes that get their own line.
-const SERVICES: usize = 5;
-const NODES: usize = 6;
+const MAX_SERVICES: usize = 5;
+const MAX_NODE_LINES: usize = 6;
 
 /// Returns the Services that have a selector.
-pub fn services(picture: &Picture) -> impl Iterator<Item = &Service> {
-    picture.services.values().filter(|service| !service.selector.is_empty())
+pub fn services(view: &ClusterView) -> impl Iterator<Item = &Service> {
+    view.services.values().filter(|service| !service.selector.is_empty())
 }
 
 fn id(service: &Service) -> String {
@@ -30,72 +30,72 @@ fn id(service: &Service) -> String {
 }
 
 /// Returns the ready pods that a Service sends requests to.
-pub fn behind<'a>(service: &'a Service, picture: &'a Picture) -> impl Iterator<Item = &'a Pod> {
-    picture.pods.values().filter(|pod| pod.state == PodState::Ready && service.selects(pod))
+pub fn ready_backends<'a>(service: &'a Service, view: &'a ClusterView) -> impl Iterator<Item = &'a Pod> {
+    view.pods.values().filter(|pod| pod.state == PodState::Ready && service.selects(pod))
 }
 
 /// Renders the users and the Services, starting with the Service that is under load.
-pub fn front(scene: &Scene<'_>) -> Region {
-    let asked = scene.asked.as_ref().map(|(service, _)| *service);
-    let mut all = asked.into_iter().chain(services(scene.picture).filter(|service| Some(*service) != asked));
+pub fn front(ctx: &RenderContext<'_>) -> Region {
+    let under_load = ctx.under_load.as_ref().map(|(service, _)| *service);
+    let mut all = under_load.into_iter().chain(services(ctx.view).filter(|service| Some(*service) != under_load));
     let content = html! {
-        button id="users" class=[asked.is_none().then_some("idle")] data-thing="users" {
-            b { (scene.text(["Users", "사용자"])) }
+        button id="users" class=[under_load.is_none().then_some("idle")] data-thing="users" {
+            b { (ctx.text(["Users", "사용자"])) }
             span {
-                @match asked {
-                    Some(_) => (say!(scene.language, "{RATE} requests/s", "초당 요청 {RATE}개")),
-                    None => (scene.text(["none yet", "요청 없음"])),
+                @match under_load {
+                    Some(_) => (localize!(ctx.language, "{RATE} requests/s", "초당 요청 {RATE}개")),
+                    None => (ctx.text(["none yet", "요청 없음"])),
                 }
             }
         }
         div.services {
-            @for service in all.by_ref().take(SERVICES) {
-                @let pods = behind(service, scene.picture).count();
+            @for service in all.by_ref().take(MAX_SERVICES) {
+                @let pods = ready_backends(service, ctx.view).count();
                 button.service.empty[pods == 0] id=(id(service)) data-thing=(id(service)) {
-                    b { (place(&service.namespace, &service.name)) }
-                    span { (say!(scene.language, "service · {pods} ready", "서비스 · {pods}개 준비됨")) }
+                    b { (qualified_name(&service.namespace, &service.name)) }
+                    span { (localize!(ctx.language, "service · {pods} ready", "서비스 · {pods}개 준비됨")) }
                 }
             }
             @let more = all.count();
             @if more > 0 { button data-thing="users" { "+" (more) } }
         }
     };
-    Region::of_one("front", &content)
+    Region::single("front", &content)
 }
 
 /// Renders every line.
-pub fn region(scene: &Scene<'_>) -> Region {
-    let names = |role| scene.around.of_role(role).map(|one| one.member.to_string()).collect::<Vec<_>>();
-    let (servers, nodes) = (names(Role::Apiserver), &scene.picture.nodes);
+pub fn region(ctx: &RenderContext<'_>) -> Region {
+    let names = |role| ctx.env.of_role(role).map(|one| one.member.to_string()).collect::<Vec<_>>();
+    let (servers, nodes) = (names(Role::Apiserver), &ctx.view.nodes);
     let content = html! {
-        svg.busy[Scale::of(scene.picture) >= Scale::Dense] {
+        svg.busy[Scale::of(ctx.view) >= Scale::Dense] {
             @for (index, one) in servers.iter().enumerate() {
                 @for (distance, other) in servers.iter().skip(index + 1).enumerate() {
-                    (link([one, other], [one, other], distance, scene))
+                    (link([one, other], [one, other], distance, ctx))
                 }
             }
-            @for manager in &names(Role::ControllerManager) { (link([manager, STORE], [manager, STORE], 0, scene)) }
-            @if nodes.len() <= NODES && !servers.is_empty() {
-                @for (key, node) in nodes { (link([&node.name, STORE], [key, STORE], 0, scene)) }
+            @for manager in &names(Role::ControllerManager) { (link([manager, STORE], [manager, STORE], 0, ctx)) }
+            @if nodes.len() <= MAX_NODE_LINES && !servers.is_empty() {
+                @for (key, node) in nodes { (link([&node.name, STORE], [key, STORE], 0, ctx)) }
             } @else {
                 (wire("plain", "plane-all", "nodes"))
             }
-            (flow(scene))
+            (flow(ctx))
         }
     };
-    Region::of_one("wires", &content)
+    Region::single("wires", &content)
 }
 
 /// Returns the faults on the line between two members, nodes, or all apiservers.
 pub fn faults_on<'a>(
     [one, other]: [&'a str; 2],
-    scene: &'a Scene<'_>,
-) -> impl Iterator<Item = (&'a Injected, &'a LinkFault)> {
+    ctx: &'a RenderContext<'_>,
+) -> impl Iterator<Item = (&'a InjectedFault, &'a LinkFault)> {
     let is = |end: &str, name: &str| {
         end.is_empty()
-            || end.parse().is_ok_and(|end| shown_as(end) == name || (name == STORE && end.role == Role::Apiserver))
+            || end.parse().is_ok_and(|end| display_name(end) == name || (name == STORE && end.role == Role::Apiserver))
     };
-    let links = scene.around.faults.iter().filter_map(|fault| Some((fault, fault.link.as_ref()?)));
+    let links = ctx.env.faults.iter().filter_map(|fault| Some((fault, fault.link.as_ref()?)));
     links.filter(move |(_, link)| {
         // If one apiserver is cut off from everything, clients can still reach the other apiservers.
         let is_between = |from: &str, to: &str| is(from, one) && is(to, other) && (other != STORE || !from.is_empty());
@@ -104,8 +104,8 @@ pub fn faults_on<'a>(
 }
 
 /// Renders a control plane link between the elements with these names and IDs. It arcs over `between` other elements.
-fn link(names: [&str; 2], [from, to]: [&str; 2], between: usize, scene: &Scene<'_>) -> Markup {
-    let class = match faults_on(names, scene).map(|(_, link)| link.passage() != Passage::Open).max() {
+fn link(names: [&str; 2], [from, to]: [&str; 2], between: usize, ctx: &RenderContext<'_>) -> Markup {
+    let class = match faults_on(names, ctx).map(|(_, link)| link.passage() != Passage::Open).max() {
         Some(true) => "cut",
         Some(false) => "slow",
         None => "plain",
@@ -114,7 +114,7 @@ fn link(names: [&str; 2], [from, to]: [&str; 2], between: usize, scene: &Scene<'
     let thing = format!("link/{one}/{other}");
     html! {
         g.wire.(class) id=(thing) data-thing=(thing) data-from=(from) data-to=(to) data-over=(between) role="button" tabindex="0"
-            aria-label=(say!(scene.language, "link between {one} and {other}", "{one}–{other} 연결")) {
+            aria-label=(localize!(ctx.language, "link between {one} and {other}", "{one}–{other} 연결")) {
             path.hit {} path pathLength="100" {}
             @if class == "cut" { text { "✕" } }
         }
@@ -126,25 +126,25 @@ fn wire(class: &str, from: &str, to: &str) -> Markup {
 }
 
 /// Renders the path of requests: from the users to their Service, and from there to each pod.
-fn flow(scene: &Scene<'_>) -> Markup {
-    let only = || services(scene.picture).next().filter(|_| services(scene.picture).count() == 1);
-    let Some(service) = scene.asked.as_ref().map(|(service, _)| *service).or_else(only) else { return html! {} };
-    let whole = match &scene.asked {
+fn flow(ctx: &RenderContext<'_>) -> Markup {
+    let only = || services(ctx.view).next().filter(|_| services(ctx.view).count() == 1);
+    let Some(service) = ctx.under_load.as_ref().map(|(service, _)| *service).or_else(only) else { return html! {} };
+    let class = match &ctx.under_load {
         None => "plain",
         Some((_, recent)) if recent.percent_lost() == 100 => "flow fails",
         Some(_) => "flow",
     };
-    let of_pod = |pod: &Pod| match scene.asked {
+    let pod_class = |pod: &Pod| match ctx.under_load {
         None => "plain".to_owned(),
-        Some(_) if pods::errs(pod, scene) || scene.around.is_down(&pod.node) => "flow fails".to_owned(),
-        Some(_) => format!("{whole} {}", pods::colour(&pod.version)),
+        Some(_) if pods::returns_errors(pod, ctx) || ctx.env.is_down(&pod.node) => "flow fails".to_owned(),
+        Some(_) => format!("{class} {}", pods::colour(&pod.version)),
     };
     html! {
-        (wire(whole, "users", &id(service)))
-        @if Scale::of(scene.picture) == Scale::Large {
-            @for pod in behind(service, scene.picture) { (wire(&of_pod(pod), &id(service), &pods::id(pod))) }
+        (wire(class, "users", &id(service)))
+        @if Scale::of(ctx.view) == Scale::Large {
+            @for pod in ready_backends(service, ctx.view) { (wire(&pod_class(pod), &id(service), &pods::id(pod))) }
         } @else {
-            (wire(whole, &id(service), "nodes"))
+            (wire(class, &id(service), "nodes"))
         }
     }
 }

@@ -7,49 +7,49 @@ use squall_api::Kind;
 use squall_process::journal::Change;
 
 use super::region::Region;
-use super::{Scene, Seat, clock};
-use crate::language::say;
+use super::{Access, RenderContext, clock};
+use crate::language::localize;
 use crate::summary::{Summary, writer};
 
 /// The maximum number of lines that are listed. The rest are only counted.
-const MOST: usize = 12;
+const MAX_LINES: usize = 12;
 
 /// Renders the change that produced the view's revision.
-pub fn region(scene: &Scene<'_>, change: Option<&Change>, unseen: Option<&[Arc<Change>]>) -> Region {
-    let revision = scene.picture.revision;
+pub fn region(ctx: &RenderContext<'_>, change: Option<&Change>, unseen: Option<&[Arc<Change>]>) -> Region {
+    let revision = ctx.view.revision;
     let content = html! {
-        h2 { (say!(scene.language, "Revision {revision}", "리비전 {revision}")) }
+        h2 { (localize!(ctx.language, "Revision {revision}", "리비전 {revision}")) }
         @match change {
-            Some(change) => (of_change(change, scene)),
-            None => p.soft { (scene.text(["The journal starts here.", "저널이 여기서 시작됩니다."])) },
+            Some(change) => (render_change(change, ctx)),
+            None => p.soft { (ctx.text(["The journal starts here.", "저널이 여기서 시작됩니다."])) },
         }
-        @if let Some(unseen) = unseen { (had_been_shown(unseen, scene)) }
+        @if let Some(unseen) = unseen { (render_unseen(unseen, ctx)) }
     };
-    Region::of_one("write", &content)
+    Region::single("write", &content)
 }
 
 /// Renders which earlier changes the author had not seen.
-fn had_been_shown(unseen: &[Arc<Change>], scene: &Scene<'_>) -> Markup {
+fn render_unseen(unseen: &[Arc<Change>], ctx: &RenderContext<'_>) -> Markup {
     let count = unseen.len();
     html! {
         @if unseen.is_empty() {
-            p.soft { (scene.text(["Its author had seen every earlier change to pods, workloads and nodes.",
+            p.soft { (ctx.text(["Its author had seen every earlier change to pods, workloads and nodes.",
                 "변경 주체는 파드, 워크로드, 노드의 이전 변경을 모두 본 상태였습니다."])) }
         } @else {
-            p { (say!(scene.language, "Its author had not yet seen {count} earlier changes:",
+            p { (localize!(ctx.language, "Its author had not yet seen {count} earlier changes:",
                 "변경 주체는 아직 전달받지 못한 이전 변경 {count}개를 모른 채 결정했습니다:")) }
-            (listed(unseen.iter().rev().map(|change| format!("{} {}, {}", change.revision, change.key, writer(&change.author))), scene))
+            (render_list(unseen.iter().rev().map(|change| format!("{} {}, {}", change.revision, change.key, writer(&change.author))), ctx))
         }
     }
 }
 
-fn of_change(change: &Change, scene: &Scene<'_>) -> Markup {
+fn render_change(change: &Change, ctx: &RenderContext<'_>) -> Markup {
     let (collection, rest) = change.key.split_once('/').unwrap_or((&change.key, ""));
     let (plural, group) = collection.split_once('.').unwrap_or((collection, ""));
     let kind = Kind::find(group, plural).map(Kind::stored);
-    let summary = (scene.seat == Seat::Driver).then(|| Summary::of(kind, change));
+    let summary = (ctx.access == Access::Admin).then(|| Summary::of(kind, change));
     let fields: Vec<String> = summary.iter().flatten().flat_map(Summary::notable).collect();
-    let did = match (&change.previous, &change.value) {
+    let action = match (&change.previous, &change.value) {
         (None, _) => ["created", "생성:"],
         (_, None) => ["deleted", "삭제:"],
         _ => ["changed", "변경:"],
@@ -57,18 +57,18 @@ fn of_change(change: &Change, scene: &Scene<'_>) -> Markup {
     html! {
         p {
             time { (clock(change.author.time_ms)) (format!(".{:03}", change.author.time_ms.rem_euclid(1_000))) }
-            " " b { (writer(&change.author)) } " " (scene.text(did)) " " b { (collection) " " (rest) }
+            " " b { (writer(&change.author)) } " " (ctx.text(action)) " " b { (collection) " " (rest) }
         }
-        (listed(fields.into_iter(), scene))
+        (render_list(fields.into_iter(), ctx))
     }
 }
 
-fn listed(mut lines: impl ExactSizeIterator<Item = String>, scene: &Scene<'_>) -> Markup {
-    let more = lines.len().saturating_sub(MOST);
+fn render_list(mut lines: impl ExactSizeIterator<Item = String>, ctx: &RenderContext<'_>) -> Markup {
+    let more = lines.len().saturating_sub(MAX_LINES);
     html! {
         ul {
-            @for line in lines.by_ref().take(MOST) { li { (line) } }
-            @if more > 0 { li.soft { (say!(scene.language, "and {more} more", "외 {more}개")) } }
+            @for line in lines.by_ref().take(MAX_LINES) { li { (line) } }
+            @if more > 0 { li.soft { (localize!(ctx.language, "and {more} more", "외 {more}개")) } }
         }
     }
 }

@@ -2,7 +2,7 @@
 //!
 //! `screen` renders a view and its environment as rows. `external` builds the view for clusters without a journal.
 
-mod outside;
+mod external;
 mod panel;
 mod screen;
 
@@ -22,11 +22,11 @@ use squall_cluster::Cluster;
 use tokio::sync::{mpsc, watch};
 use tokio::time::{MissedTickBehavior, interval};
 
-use crate::film::Film;
-use crate::surroundings::{Surroundings, keep_looking};
+use crate::environment::{Environment, poll_members};
+use crate::timeline::Timeline;
 
 /// The minimum time between redraws.
-const PAUSE: Duration = Duration::from_millis(100);
+const REDRAW_INTERVAL: Duration = Duration::from_millis(100);
 
 /// Shows a cluster until the user presses `q`, Escape or Ctrl-C.
 ///
@@ -34,14 +34,14 @@ const PAUSE: Duration = Duration::from_millis(100);
 /// If there is no terminal, or the cluster cannot be followed.
 pub async fn watch(cluster: &Cluster) -> anyhow::Result<()> {
     let client = cluster.client()?;
-    let film = Film::of_size(0);
-    let (seen, around) = watch::channel(Surroundings::default());
-    let nobody = tokio::sync::Notify::new();
-    let _screen = Screen::begin()?;
+    let timeline = Timeline::with_max_bytes(0);
+    let (publisher, env) = watch::channel(Environment::default());
+    let never_notified = tokio::sync::Notify::new();
+    let _screen = Screen::enter()?;
     tokio::select! {
-        shown = show(&film, around) => shown,
-        () = keep_looking(cluster.folder(), &client, &seen, &nobody) => Ok(()),
-        error = film.follow(client.journal(u64::MAX, true)) => Err(error.into()),
+        result = show(&timeline, env) => result,
+        () = poll_members(cluster.dir(), &client, &publisher, &never_notified) => Ok(()),
+        error = timeline.follow(client.journal(u64::MAX, true)) => Err(error.into()),
     }
 }
 
@@ -49,13 +49,13 @@ pub async fn watch(cluster: &Cluster) -> anyhow::Result<()> {
 ///
 /// # Errors
 /// If there is no terminal, or the cluster cannot be watched.
-pub async fn watch_outside(client: &Client) -> anyhow::Result<()> {
-    let film = Film::of_size(0);
-    let (seen, around) = watch::channel(Surroundings::default());
-    let _screen = Screen::begin()?;
+pub async fn watch_external(client: &Client) -> anyhow::Result<()> {
+    let timeline = Timeline::with_max_bytes(0);
+    let (publisher, env) = watch::channel(Environment::default());
+    let _screen = Screen::enter()?;
     tokio::select! {
-        shown = show(&film, around) => shown,
-        error = outside::follow(&film, client, &seen) => Err(error.into()),
+        result = show(&timeline, env) => result,
+        error = external::follow(&timeline, client, &publisher) => Err(error.into()),
     }
 }
 
@@ -63,11 +63,11 @@ pub async fn watch_outside(client: &Client) -> anyhow::Result<()> {
 struct Screen(());
 
 impl Screen {
-    fn begin() -> io::Result<Self> {
+    fn enter() -> io::Result<Self> {
         // Restore the terminal before a panic message is printed, or it would be lost with the alternate screen.
         let before = std::panic::take_hook();
         std::panic::set_hook(Box::new(move |panic| {
-            Self::end();
+            Self::restore();
             before(panic);
         }));
         enable_raw_mode()?;
@@ -76,7 +76,7 @@ impl Screen {
         Ok(screen)
     }
 
-    fn end() {
+    fn restore() {
         // There is nowhere to report a failure.
         drop(execute!(stdout(), Show, LeaveAlternateScreen));
         drop(disable_raw_mode());
@@ -85,7 +85,7 @@ impl Screen {
 
 impl Drop for Screen {
     fn drop(&mut self) {
-        Self::end();
+        Self::restore();
     }
 }
 
@@ -103,24 +103,24 @@ fn draw(rows: &[panel::Line]) -> io::Result<()> {
     stdout().flush()
 }
 
-async fn show(film: &Film, mut around: watch::Receiver<Surroundings>) -> anyhow::Result<()> {
-    let (mut keys, mut news) = (keys()?, film.news());
-    let mut pace = interval(PAUSE);
+async fn show(timeline: &Timeline, mut env: watch::Receiver<Environment>) -> anyhow::Result<()> {
+    let (mut keys, mut updates) = (keys()?, timeline.updates());
+    let mut pace = interval(REDRAW_INTERVAL);
     pace.set_missed_tick_behavior(MissedTickBehavior::Delay);
-    let mut is_new = true;
+    let mut needs_redraw = true;
     loop {
         tokio::select! {
             key = keys.recv() => match key {
-                Some(Key::Other) => is_new = true,
-                Some(Key::End) | None => return Ok(()),
+                Some(Key::Other) => needs_redraw = true,
+                Some(Key::Quit) | None => return Ok(()),
             },
             _ = pace.tick() => {
-                if is_new || news.has_changed()? || around.has_changed()? {
-                    news.borrow_and_update();
-                    let around = around.borrow_and_update().clone();
+                if needs_redraw || updates.has_changed()? || env.has_changed()? {
+                    updates.borrow_and_update();
+                    let env = env.borrow_and_update().clone();
                     let (columns, height) = size()?;
-                    draw(&film.look(|picture| screen::rows(picture, &around, columns.into(), height.into())))?;
-                    is_new = false;
+                    draw(&timeline.with_latest(|view| screen::rows(view, &env, columns.into(), height.into())))?;
+                    needs_redraw = false;
                 }
             }
         }
@@ -128,7 +128,7 @@ async fn show(film: &Film, mut around: watch::Receiver<Surroundings>) -> anyhow:
 }
 
 enum Key {
-    End,
+    Quit,
     /// Any other event, such as a resize.
     Other,
 }
@@ -140,8 +140,8 @@ fn keys() -> anyhow::Result<mpsc::Receiver<Key>> {
         while let Ok(event) = event::read() {
             let key = match event {
                 Event::Key(key) => match key.code {
-                    KeyCode::Char('q') | KeyCode::Esc => Key::End,
-                    KeyCode::Char('c') if key.modifiers.contains(KeyModifiers::CONTROL) => Key::End,
+                    KeyCode::Char('q') | KeyCode::Esc => Key::Quit,
+                    KeyCode::Char('c') if key.modifiers.contains(KeyModifiers::CONTROL) => Key::Quit,
                     _ => continue,
                 },
                 _ => Key::Other,

@@ -120,7 +120,7 @@ mod tests {
     }
 
     #[test]
-    fn panels_fill_the_screen_and_break_long_lines() {
+    fn panels_fill_screen_and_wrap_long_lines() {
         let lines = |texts: &[&str]| texts.iter().map(|text| vec![Span::from((*text).to_owned())]).collect();
         let panels = [
             Panel { title: "a", lines: lines(&["one"]), share: 0 },

@@ -5,58 +5,58 @@ use std::collections::BTreeMap;
 
 use crossterm::style::Color;
 use jiff::tz::TimeZone;
-use squall_cluster::{ProcessState, Role, Standing};
+use squall_cluster::{MemberReport, ProcessState, Role};
 
 use super::panel::{Line, Panel, Span, stacked};
-use crate::picture::{Counts, Picture, PodState, Set};
-use crate::surroundings::Surroundings;
+use crate::environment::Environment;
+use crate::view::{ClusterView, Counts, PodState, Set};
 
 /// The colors for versions: the closest terminal colors to those of the web UI.
 const COLOURS: [Color; 6] =
     [Color::DarkMagenta, Color::DarkBlue, Color::DarkYellow, Color::DarkGreen, Color::Magenta, Color::DarkCyan];
 /// The maximum number of pods drawn as squares. Larger sets are shown as counts.
-const CELLS: usize = 60;
-const EVENTS: usize = 8;
+const MAX_CELLS: usize = 60;
+const MAX_EVENTS: usize = 8;
 
 /// Returns the rows of the whole screen.
-pub fn rows(picture: &Picture, around: &Surroundings, columns: usize, height: usize) -> Vec<Line> {
+pub fn rows(view: &ClusterView, env: &Environment, columns: usize, height: usize) -> Vec<Line> {
     let panels = [
-        Panel { title: "control plane", lines: members(around), share: 0 },
-        Panel { title: "workloads", lines: workloads(picture), share: 2 },
-        Panel { title: "nodes", lines: nodes(picture), share: 2 },
-        Panel { title: "events", lines: events(picture), share: 1 },
+        Panel { title: "control plane", lines: members(env), share: 0 },
+        Panel { title: "workloads", lines: workloads(view), share: 2 },
+        Panel { title: "nodes", lines: nodes(view), share: 2 },
+        Panel { title: "events", lines: events(view), share: 1 },
     ];
-    let mut rows = vec![summary(picture)];
+    let mut rows = vec![summary(view)];
     rows.extend(stacked(&panels, columns, height.saturating_sub(1)));
     rows
 }
 
-fn summary(picture: &Picture) -> Line {
-    let ready = picture.pods.values().filter(|pod| pod.state == PodState::Ready).count();
-    let nodes = picture.nodes.values().filter(|node| node.is_ready).count();
+fn summary(view: &ClusterView) -> Line {
+    let ready = view.pods.values().filter(|pod| pod.state == PodState::Ready).count();
+    let nodes = view.nodes.values().filter(|node| node.is_ready).count();
     vec![Span::from(format!(
         "revision {}   {nodes} of {} nodes ready   {ready} of {} pods ready   press q to quit",
-        picture.revision,
-        picture.nodes.len(),
-        picture.pods.len()
+        view.revision,
+        view.nodes.len(),
+        view.pods.len()
     ))]
 }
 
-fn members(around: &Surroundings) -> Vec<Line> {
-    let is_shown = |one: &&Standing| matches!(one.member.role, Role::Apiserver | Role::ControllerManager);
-    let mut lines: Vec<Line> = around.members.iter().filter(is_shown).map(member).collect();
+fn members(env: &Environment) -> Vec<Line> {
+    let is_shown = |one: &&MemberReport| matches!(one.member.role, Role::Apiserver | Role::ControllerManager);
+    let mut lines: Vec<Line> = env.members.iter().filter(is_shown).map(member).collect();
     // Process faults are already shown in the member lines.
-    for fault in around.faults.iter().filter(|fault| !fault.receipt.is_empty()) {
+    for fault in env.faults.iter().filter(|fault| !fault.receipt.is_empty()) {
         lines.push(vec![Span::coloured(
             format!("{}: {} ({})", fault.member, fault.text, fault.receipt),
             Color::DarkRed,
         )]);
     }
-    lines.extend(around.left_out.iter().map(|text| vec![Span::from(format!("left out: {text}"))]));
+    lines.extend(env.left_out.iter().map(|text| vec![Span::from(format!("left out: {text}"))]));
     lines
 }
 
-fn member(one: &Standing) -> Line {
+fn member(one: &MemberReport) -> Line {
     let (text, colour) = match one.state {
         ProcessState::Running => (one.role, Color::Reset),
         ProcessState::Paused => ("frozen", Color::DarkYellow),
@@ -67,10 +67,10 @@ fn member(one: &Standing) -> Line {
     vec![Span { text, colour, is_bold: one.role == "leader" && one.state == ProcessState::Running }]
 }
 
-fn workloads(picture: &Picture) -> Vec<Line> {
-    let counts = Counts::by(picture.pods.values().filter(|pod| !pod.owner.is_empty()), |pod| Some(pod.owner.as_str()));
+fn workloads(view: &ClusterView) -> Vec<Line> {
+    let counts = Counts::by(view.pods.values().filter(|pod| !pod.owner.is_empty()), |pod| Some(pod.owner.as_str()));
     let mut lines = Vec::new();
-    for one in picture.deployments.values() {
+    for one in view.deployments.values() {
         let limits = one.limits;
         lines.push(vec![Span::from(format!(
             "deployment {}/{}: {} available (at least {}), {} pods (at most {})",
@@ -82,18 +82,18 @@ fn workloads(picture: &Picture) -> Vec<Line> {
             limits.max_total()
         ))]);
         let has_pods = |set: &&Set| set.desired.is_some_and(|desired| desired > 0) || counts.contains_key(&*set.uid);
-        lines.extend(picture.sets_of(&one.uid).into_iter().filter(has_pods).map(|set| of_set(set, &counts)));
+        lines.extend(view.sets_of(&one.uid).into_iter().filter(has_pods).map(|set| set_line(set, &counts)));
     }
-    for one in picture.alone() {
-        let stage = one.stage.map(|stage| format!(": {}", stage.words())).unwrap_or_default();
-        lines.push(vec![Span::from(format!("{} {}/{}{stage}", one.kind.to_lowercase(), one.namespace, one.name))]);
-        let sets = [one].into_iter().chain(picture.sets_of(&one.uid)).filter(|set| set.desired.is_some());
-        lines.extend(sets.map(|set| of_set(set, &counts)));
+    for one in view.top_level_sets() {
+        let phase = one.phase.map(|phase| format!(": {}", phase.as_str())).unwrap_or_default();
+        lines.push(vec![Span::from(format!("{} {}/{}{phase}", one.kind.to_lowercase(), one.namespace, one.name))]);
+        let sets = [one].into_iter().chain(view.sets_of(&one.uid)).filter(|set| set.desired.is_some());
+        lines.extend(sets.map(|set| set_line(set, &counts)));
     }
     lines
 }
 
-fn of_set(set: &Set, counts: &BTreeMap<&str, Counts>) -> Line {
+fn set_line(set: &Set, counts: &BTreeMap<&str, Counts>) -> Line {
     let (version, desired) = (set.version(), set.desired.unwrap_or(0));
     let mut spans = vec![Span::from(format!("  {:<28} {version:<8} wants {desired:<4} ", set.name))];
     spans.extend(counts.get(set.uid.as_str()).map(cells).unwrap_or_default());
@@ -101,9 +101,9 @@ fn of_set(set: &Set, counts: &BTreeMap<&str, Counts>) -> Line {
 }
 
 fn cells(counts: &Counts) -> Vec<Span> {
-    let few = counts.0.values().sum::<usize>() <= CELLS;
+    let few = counts.0.values().sum::<usize>() <= MAX_CELLS;
     let cell = |((version, state), count): (&(String, PodState), &usize)| {
-        let text = if few { shape(*state).repeat(*count) } else { format!("{count} {} {} ", version, state.word()) };
+        let text = if few { shape(*state).repeat(*count) } else { format!("{count} {} {} ", version, state.as_str()) };
         Span::coloured(text, colour(version))
     };
     counts.0.iter().map(cell).collect()
@@ -113,19 +113,19 @@ fn shape(state: PodState) -> &'static str {
     match state {
         PodState::Ready => "■",
         PodState::Unready => "□",
-        PodState::Leaving => "▨",
+        PodState::Terminating => "▨",
         PodState::Failing => "✗",
-        PodState::Ended => "·",
+        PodState::Finished => "·",
     }
 }
 
 fn colour(version: &str) -> Color {
-    COLOURS.get(crate::picture::colour(version)).copied().unwrap_or(Color::Reset)
+    COLOURS.get(crate::view::colour(version)).copied().unwrap_or(Color::Reset)
 }
 
-fn nodes(picture: &Picture) -> Vec<Line> {
-    let counts = Counts::by(picture.pods.values(), |pod| Some(pod.node.as_str()));
-    let node = |node: &crate::picture::Node| {
+fn nodes(view: &ClusterView) -> Vec<Line> {
+    let counts = Counts::by(view.pods.values(), |pod| Some(pod.node.as_str()));
+    let node = |node: &crate::view::Node| {
         let state = match (node.is_ready, node.is_cordoned) {
             (false, _) => Span::coloured(" not ready".to_owned(), Color::DarkRed),
             (true, true) => Span::from(" cordoned".to_owned()),
@@ -136,28 +136,28 @@ fn nodes(picture: &Picture) -> Vec<Line> {
         spans.push(state);
         spans
     };
-    picture.nodes.values().map(node).collect()
+    view.nodes.values().map(node).collect()
 }
 
-fn events(picture: &Picture) -> Vec<Line> {
-    let mut events: Vec<_> = picture.events.values().collect();
+fn events(view: &ClusterView) -> Vec<Line> {
+    let mut events: Vec<_> = view.events.values().collect();
     events.sort_by_key(|event| Reverse(event.time));
-    let line = |event: &crate::picture::Event| {
+    let line = |event: &crate::view::Event| {
         let time = event.time.to_zoned_datetime(TimeZone::system()).strftime("%H:%M:%S").to_string();
         let colour = if event.is_warning { Color::DarkRed } else { Color::Reset };
         vec![Span::coloured(format!("{time} {} {}: {}", event.reason, event.about, event.message), colour)]
     };
-    events.into_iter().take(EVENTS).map(line).collect()
+    events.into_iter().take(MAX_EVENTS).map(line).collect()
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::picture::{Pod, Stage};
+    use crate::view::{Pod, WorkloadPhase};
 
     #[test]
-    fn a_pod_is_a_square() {
-        let mut picture = Picture { revision: 7, ..Picture::default() };
+    fn pods_are_drawn_as_squares() {
+        let mut view = ClusterView { revision: 7, ..ClusterView::default() };
         let set = Set {
             kind: "StatefulSet",
             namespace: "default".to_owned(),
@@ -168,11 +168,11 @@ mod tests {
             image: "luksa/kubia:v1".to_owned(),
             revision: 0,
             desired: Some(2),
-            stage: Some(Stage::InProgress),
+            phase: Some(WorkloadPhase::InProgress),
             done: 2,
-            to_reach: None,
+            update_target: None,
         };
-        picture.sets.insert("a".into(), set);
+        view.sets.insert("a".into(), set);
         for (name, state) in [("x", PodState::Ready), ("y", PodState::Unready)] {
             let pod = Pod {
                 namespace: "default".to_owned(),
@@ -181,13 +181,13 @@ mod tests {
                 version: "v1".to_owned(),
                 owner: "u".to_owned(),
                 state,
-                says: String::new(),
+                status: String::new(),
                 labels: BTreeMap::new(),
                 created: jiff::Timestamp::UNIX_EPOCH,
             };
-            picture.pods.insert(name.into(), pod);
+            view.pods.insert(name.into(), pod);
         }
-        let rows = rows(&picture, &Surroundings::default(), 80, 30);
+        let rows = rows(&view, &Environment::default(), 80, 30);
         assert_eq!(rows.len(), 30);
         let text: String = rows.iter().flatten().map(|span| span.text.as_str()).collect();
         assert!(text.contains("revision 7") && text.contains("1 of 2 pods ready"), "{text}");

@@ -7,19 +7,20 @@ use super::LAST_APPLIED;
 
 /// Returns the `managedFields` entries after the manager `to` has taken over all fields of the managers that wrote the
 /// last-applied annotation. Returns `None` if no manager wrote the annotation.
-pub fn taken_over(entries: &[Value], to: &str) -> Option<Vec<Value>> {
-    let (given, mut kept): (Vec<&Value>, Vec<&Value>) = entries.iter().partition(|entry| is_client_side(entry));
-    let newest = (*given.first()?).clone();
-    let own = kept.iter().position(|entry| is(entry, to, "Apply"));
-    let mut taker = own.map_or(newest, |own| kept.remove(own).clone());
+pub fn transfer_ownership(entries: &[Value], to: &str) -> Option<Vec<Value>> {
+    let (client_side_entries, mut others): (Vec<&Value>, Vec<&Value>) =
+        entries.iter().partition(|entry| is_client_side(entry));
+    let newest = (*client_side_entries.first()?).clone();
+    let own = others.iter().position(|entry| is_entry_of(entry, to, "Apply"));
+    let mut new_owner = own.map_or(newest, |own| others.remove(own).clone());
     let mut fields = Map::new();
-    for entry in given.into_iter().chain([&taker]) {
+    for entry in client_side_entries.into_iter().chain([&new_owner]) {
         union(&mut fields, entry.get("fieldsV1"));
     }
-    taker["manager"] = to.into();
-    taker["operation"] = "Apply".into();
-    taker["fieldsV1"] = Value::Object(fields);
-    Some(std::iter::once(taker).chain(kept.into_iter().cloned()).collect())
+    new_owner["manager"] = to.into();
+    new_owner["operation"] = "Apply".into();
+    new_owner["fieldsV1"] = Value::Object(fields);
+    Some(std::iter::once(new_owner).chain(others.into_iter().cloned()).collect())
 }
 
 /// Returns a JSON patch that stores `entries` if the object still has `resource_version`.
@@ -30,7 +31,7 @@ pub fn patch(entries: &[Value], resource_version: &str) -> Value {
     ])
 }
 
-fn is(entry: &Value, manager: &str, operation: &str) -> bool {
+fn is_entry_of(entry: &Value, manager: &str, operation: &str) -> bool {
     entry["manager"] == manager && entry["operation"] == operation && entry.get("subresource").is_none()
 }
 
@@ -41,8 +42,8 @@ fn is_client_side(entry: &Value) -> bool {
 
 /// Adds the field set `more`, in `FieldsV1` format, to `fields`.
 fn union(fields: &mut Map<String, Value>, more: Option<&Value>) {
-    for (step, inner) in more.and_then(Value::as_object).into_iter().flatten() {
-        match fields.entry(step).or_insert_with(|| json!({})) {
+    for (key, inner) in more.and_then(Value::as_object).into_iter().flatten() {
+        match fields.entry(key).or_insert_with(|| json!({})) {
             Value::Object(fields) => union(fields, Some(inner)),
             other => *other = inner.clone(),
         }
@@ -63,15 +64,15 @@ mod tests {
     }
 
     #[test]
-    fn the_fields_of_client_side_apply_are_taken_over() {
+    fn client_side_fields_transfer_to_apply_manager() {
         let other = entry("controller", "Update", json!({"f:status": {}}));
         let old = client_side("kubectl-client-side-apply", json!({"f:legacy": {}, "f:keep": {}}));
-        assert_eq!(taken_over(std::slice::from_ref(&other), "ctl"), None);
-        let alone = taken_over(&[old.clone(), other.clone()], "ctl").unwrap();
-        assert!(is(&alone[0], "ctl", "Apply") && alone[1] == other);
+        assert_eq!(transfer_ownership(std::slice::from_ref(&other), "ctl"), None);
+        let alone = transfer_ownership(&[old.clone(), other.clone()], "ctl").unwrap();
+        assert!(is_entry_of(&alone[0], "ctl", "Apply") && alone[1] == other);
         assert_eq!(alone[0]["fieldsV1"], old["fieldsV1"]);
         let own = entry("ctl", "Apply", json!({"f:data": {"f:keep": {}, "f:new": {}}}));
-        let both = taken_over(&[other, own, old], "ctl").unwrap();
+        let both = transfer_ownership(&[other, own, old], "ctl").unwrap();
         assert_eq!((both.len(), &both[0]["operation"]), (2, &json!("Apply")));
         assert_eq!(both[0]["fieldsV1"]["f:data"], json!({"f:keep": {}, "f:legacy": {}, "f:new": {}}));
     }

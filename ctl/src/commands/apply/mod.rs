@@ -7,62 +7,62 @@ use serde_json::{Value, json};
 use squall_api::{Kind, Object, manifest, patch};
 use squall_cluster::own_name;
 
-use super::record::{Cause, note_in_manifest, warn_of_record};
+use super::change_cause::{Cause, record_change_in_manifest, warn_record_deprecated};
 use crate::cli::{ApplyArgs, ApplyCommand, DryRun};
 use crate::context::{Context, FIELD_MANAGER};
 use crate::failure::Failure;
 use crate::manifests::{self, Document};
-use crate::modify::{ATTEMPTS, write_options};
+use crate::modify::{MAX_ATTEMPTS, write_options};
 use crate::output::{Changes, indented, line, line_error, text, warnings};
 use crate::selection::{self, Namespaces};
 
 /// The default field manager for server-side apply.
-const SERVER_SIDE: &str = FIELD_MANAGER;
+const SERVER_SIDE_MANAGER: &str = FIELD_MANAGER;
 /// The default field manager for client-side apply. It differs from the manager of other commands, so that a migration
 /// to server-side apply takes over only the applied fields.
-const CLIENT_SIDE: &str = "ctl-client-side-apply";
+const CLIENT_SIDE_MANAGER: &str = "ctl-client-side-apply";
 /// The field manager that owns the last-applied annotation after a migration, so that client-side apply can be used
 /// again.
-const KEEPER: &str = "ctl-last-applied";
+const LAST_APPLIED_MANAGER: &str = "ctl-last-applied";
 
 /// The annotation with the last applied manifest.
 pub const LAST_APPLIED: &str = "kubectl.kubernetes.io/last-applied-configuration";
 
 /// Applies each object; continues after a failure.
 pub async fn run(context: &Context, args: ApplyArgs) -> Result<(), Failure> {
-    if let Some(ApplyCommand::ViewLastApplied { what, output }) = args.what {
-        return view_last_applied(context, &what, &output).await;
+    if let Some(ApplyCommand::ViewLastApplied { resource, output }) = args.subcommand {
+        return view_last_applied(context, &resource, &output).await;
     }
-    warn_of_record(Cause::of(args.change.record));
+    warn_record_deprecated(Cause::of(args.change.record));
     let changes = Changes::of(&args.change)?;
     if args.server_side && changes.dry_run == DryRun::Client {
         let hint = "did you mean --dry-run=server instead?";
         return Err(Failure::error(format!("--dry-run=client doesn't work with --server-side ({hint})")));
     }
-    let how = How {
+    let applier = Applier {
         changes: &changes,
         validation: manifests::validation(&args.manifests.validate)?,
         field_manager: args.change.field_manager.as_deref().unwrap_or(match args.server_side {
-            true => SERVER_SIDE,
-            false => CLIENT_SIDE,
+            true => SERVER_SIDE_MANAGER,
+            false => CLIENT_SIDE_MANAGER,
         }),
         cause: Cause::of(args.change.record),
     };
     let mut failures = Vec::new();
-    for mut document in manifests::read_some(context, &args.manifests, "apply", &mut failures).await? {
+    for mut document in manifests::read_required(context, &args.manifests, "apply", &mut failures).await? {
         if document.name().is_empty() {
             failures.push(Failure::error(format!("from {}: cannot use generate name with apply", document.file)));
             continue;
         }
         let applied = if args.server_side {
-            how.on_the_server(context, &document, args.force_conflicts).await
+            applier.server_side(context, &document, args.force_conflicts).await
         } else {
-            how.here(context, &mut document).await
+            applier.client_side(context, &mut document).await
         };
         match applied {
-            Ok((object, done)) => changes.report(&object, done)?,
+            Ok((object, outcome)) => changes.report(&object, outcome)?,
             Err(error) if args.server_side && error.is(squall_client::Reason::Conflict) => {
-                failures.push(conflict(&error));
+                failures.push(conflict_failure(&error));
             }
             Err(error) => failures.push(Failure::api_with_file(&error, "applying", &document.file)),
         }
@@ -70,35 +70,35 @@ pub async fn run(context: &Context, args: ApplyArgs) -> Result<(), Failure> {
     Failure::all(failures)
 }
 
-struct How<'a> {
+struct Applier<'a> {
     changes: &'a Changes,
     validation: &'a str,
     field_manager: &'a str,
     cause: Cause,
 }
 
-impl How<'_> {
+impl Applier<'_> {
     fn options(&self) -> squall_client::WriteOptions {
         let mut options = write_options(self.changes.dry_run, Some(self.field_manager));
         self.validation.clone_into(&mut options.field_validation);
         options
     }
 
-    async fn here(
+    async fn client_side(
         &self,
         context: &Context,
         document: &mut Document,
     ) -> Result<(Object, &'static str), squall_client::Error> {
         if self.cause == Cause::Command {
-            note_in_manifest(document.kind, &mut document.json, Cause::Command);
+            record_change_in_manifest(document.kind, &mut document.json, Cause::Command);
         }
-        keep_applied(document);
+        set_last_applied(document);
         let live = match selection::get(&context.client, document.kind, &document.namespace, document.name()).await {
             Ok(live) => live,
             Err(error) if error.is_not_found() => {
-                note_in_manifest(document.kind, &mut document.json, self.cause);
+                record_change_in_manifest(document.kind, &mut document.json, self.cause);
                 if self.changes.dry_run == DryRun::Client {
-                    return Ok((manifests::local(document.kind, document.json.clone())?, "created"));
+                    return Ok((manifests::decode_locally(document.kind, document.json.clone())?, "created"));
                 }
                 let reply = context.client.create(&document.collection(), document.manifest(), self.options()).await?;
                 warnings(&reply.warnings);
@@ -111,7 +111,7 @@ impl How<'_> {
             return Ok((live, "unchanged"));
         }
         if patch.pointer("/spec/template").is_some() {
-            note_in_manifest(document.kind, &mut patch, self.cause);
+            record_change_in_manifest(document.kind, &mut patch, self.cause);
         }
         if self.changes.dry_run == DryRun::Client {
             return Ok((live, "configured"));
@@ -126,7 +126,7 @@ impl How<'_> {
         Ok((after, if same { "unchanged" } else { "configured" }))
     }
 
-    async fn on_the_server(
+    async fn server_side(
         &self,
         context: &Context,
         document: &Document,
@@ -141,8 +141,8 @@ impl How<'_> {
         let mut object = reply.object()?;
         if self.changes.dry_run == DryRun::None {
             let migrated = self.migrate(context, document, object.clone()).await?;
-            if object.meta().annotations.contains_key(LAST_APPLIED) && self.field_manager == SERVER_SIDE {
-                object = keep_annotation(context, document).await?;
+            if object.meta().annotations.contains_key(LAST_APPLIED) && self.field_manager == SERVER_SIDE_MANAGER {
+                object = update_last_applied(context, document).await?;
             }
             if migrated {
                 object = apply().await?.object()?;
@@ -162,13 +162,13 @@ impl How<'_> {
         for attempt in 1.. {
             let json = object.to_json();
             let entries = json.pointer("/metadata/managedFields").and_then(Value::as_array);
-            let Some(entries) = entries.and_then(|all| migration::taken_over(all, self.field_manager)) else {
+            let Some(entries) = entries.and_then(|all| migration::transfer_ownership(all, self.field_manager)) else {
                 return Ok(false);
             };
             let patch = migration::patch(&entries, &object.meta().resource_version).to_string().into_bytes();
             match context.client.patch_as(&document.object(), patch::JSON, patch, self.options()).await {
                 Ok(_) => return Ok(true),
-                Err(error) if error.is(squall_client::Reason::Conflict) && attempt < ATTEMPTS => {
+                Err(error) if error.is(squall_client::Reason::Conflict) && attempt < MAX_ATTEMPTS => {
                     let (kind, namespace) = (document.kind, &document.namespace);
                     object = selection::get(&context.client, kind, namespace, document.name()).await?;
                 }
@@ -180,16 +180,16 @@ impl How<'_> {
 }
 
 /// Stores the manifest in the last-applied annotation, using a dedicated field manager.
-async fn keep_annotation(context: &Context, document: &Document) -> Result<Object, squall_client::Error> {
-    let mut noted = document.clone();
-    keep_applied(&mut noted);
-    let text = noted.json.pointer("/metadata/annotations").and_then(|annotations| annotations.get(LAST_APPLIED));
+async fn update_last_applied(context: &Context, document: &Document) -> Result<Object, squall_client::Error> {
+    let mut annotated = document.clone();
+    set_last_applied(&mut annotated);
+    let text = annotated.json.pointer("/metadata/annotations").and_then(|annotations| annotations.get(LAST_APPLIED));
     let config = json!({
         "apiVersion": document.kind.info().api_version(),
         "kind": document.kind.info().kind,
         "metadata": {"name": document.name(), "namespace": document.namespace, "annotations": {LAST_APPLIED: text}},
     });
-    let options = write_options(DryRun::None, Some(KEEPER));
+    let options = write_options(DryRun::None, Some(LAST_APPLIED_MANAGER));
     let reply = context.client.apply(&document.object(), config.to_string().into_bytes(), true, options).await?;
     reply.object()
 }
@@ -218,7 +218,7 @@ pub const fn patch_type(kind: Kind) -> &'static str {
 
 /// Prepares a manifest for comparison: sets its namespace and ensures that it has an annotations map. Without the map,
 /// the patch would remove annotations set by other clients.
-pub fn completed(document: &mut Document) {
+pub fn normalize(document: &mut Document) {
     let namespace = document.namespace.clone();
     if let Some(metadata) = document.json.get_mut("metadata").and_then(Value::as_object_mut)
         && !namespace.is_empty()
@@ -229,8 +229,8 @@ pub fn completed(document: &mut Document) {
 }
 
 /// Stores the manifest in its own last-applied annotation, for comparison by the next apply.
-pub fn keep_applied(document: &mut Document) {
-    completed(document);
+pub fn set_last_applied(document: &mut Document) {
+    normalize(document);
     if let Some(annotations) = manifest::annotations_mut(&mut document.json) {
         annotations.remove(LAST_APPLIED);
     }
@@ -241,7 +241,7 @@ pub fn keep_applied(document: &mut Document) {
 }
 
 /// Reports a conflict, with kubectl's advice.
-fn conflict(error: &squall_client::Error) -> Failure {
+fn conflict_failure(error: &squall_client::Error) -> Failure {
     Failure::error(format!(
         "{error}\nPlease review the fields above--they currently have other managers. Here\nare the ways you can resolve this warning:\n\
          * If you intend to manage all of these fields, please re-run the apply\n  command with the `--force-conflicts` flag.\n\
@@ -251,8 +251,8 @@ fn conflict(error: &squall_client::Error) -> Failure {
     ))
 }
 
-async fn view_last_applied(context: &Context, what: &[String], output: &str) -> Result<(), Failure> {
-    for target in selection::parse_named(context, what).await? {
+async fn view_last_applied(context: &Context, resource: &[String], output: &str) -> Result<(), Failure> {
+    for target in selection::parse_named(context, resource).await? {
         let namespace = selection::namespace_of(target.kind, context, Namespaces::Current);
         for name in &target.names {
             let object = selection::get(&context.client, target.kind, &namespace, name).await?;

@@ -18,9 +18,11 @@ use crate::output::{line, line_error};
 pub async fn run(args: BenchAllArgs, earlier: Option<&Path>) -> Result<(), Failure> {
     // Validate the files first, because the benchmarks take minutes.
     let earlier: Option<Record> = earlier.map(baseline::read).transpose()?;
-    args.write.as_deref().map(page).transpose()?;
+    args.write.as_deref().map(read_or_create).transpose()?;
     let (mut record, mut failures) = (Record::default(), Vec::new());
-    for benchmark in Benchmark::value_variants().iter().filter(|one| args.only.is_empty() || args.only.contains(one)) {
+    for benchmark in
+        Benchmark::value_variants().iter().filter(|benchmark| args.only.is_empty() || args.only.contains(benchmark))
+    {
         line_error(&format!("measuring {}", benchmark.name()));
         let table = match benchmark.run().await {
             Ok(table) => table,
@@ -33,25 +35,26 @@ pub async fn run(args: BenchAllArgs, earlier: Option<&Path>) -> Result<(), Failu
         let show = if args.output.is_some() { line_error } else { line };
         show(&table.markdown(earlier.as_ref()));
         if let Some(file) = &args.write {
-            fs::write(file, table.written_into(&page(file)?)).with_context(|| format!("writing {}", file.display()))?;
+            fs::write(file, table.replace_in_page(&read_or_create(file)?))
+                .with_context(|| format!("writing {}", file.display()))?;
         }
         record.tables.push(table);
     }
     if args.output.is_some() {
         line(&serde_json::to_string_pretty(&record).map_err(Failure::error)?);
     }
-    for worse in earlier.iter().flat_map(|earlier| record.worse_than(earlier)) {
-        line_error(&format!("warning: {worse}"));
+    for regression in earlier.iter().flat_map(|earlier| record.regressions(earlier)) {
+        line_error(&format!("warning: {regression}"));
     }
     Failure::all(failures)
 }
 
 /// Reads the Markdown file to update, creating it if it does not exist.
-fn page(file: &Path) -> anyhow::Result<String> {
+fn read_or_create(file: &Path) -> anyhow::Result<String> {
     let mut text = String::new();
     let opened = File::options().read(true).append(true).create(true).open(file);
     opened
-        .and_then(|mut page| page.read_to_string(&mut text))
+        .and_then(|mut read_or_create| read_or_create.read_to_string(&mut text))
         .with_context(|| format!("--write {}", file.display()))?;
     Ok(text)
 }

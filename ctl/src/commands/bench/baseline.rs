@@ -11,15 +11,15 @@ use squall_cluster::own_name;
 use crate::failure::Failure;
 
 /// The fields that identify an element of a list.
-const NAMES: [&str; 3] = ["name", "clients", "member"];
+const KEY_FIELDS: [&str; 3] = ["name", "clients", "member"];
 
 /// Reads an earlier report.
 pub fn read<R: DeserializeOwned>(file: &Path) -> Result<R, Failure> {
-    let text = files::text(file).map_err(|error| unusable(file, &error))?;
-    serde_json::from_str(&text).map_err(|error| unusable(file, &error))
+    let text = files::text(file).map_err(|error| invalid_baseline(file, &error))?;
+    serde_json::from_str(&text).map_err(|error| invalid_baseline(file, &error))
 }
 
-fn unusable(file: &Path, error: &dyn std::fmt::Display) -> Failure {
+fn invalid_baseline(file: &Path, error: &dyn std::fmt::Display) -> Failure {
     let (file, name) = (file.display(), own_name());
     Failure::error(format!("{file}: {error}; save a baseline with \"{name} bench ... -o json > FILE\""))
 }
@@ -28,17 +28,17 @@ fn unusable(file: &Path, error: &dyn std::fmt::Display) -> Failure {
 pub fn table(file: &Path, now: &Value) -> Result<Vec<Vec<String>>, Failure> {
     let rows = ratios(&figures(&read(file)?), &figures(now));
     if rows.is_empty() {
-        return Err(unusable(file, &"the file has no results for this benchmark"));
+        return Err(invalid_baseline(file, &"the file has no results for this benchmark"));
     }
     let mut cells = vec![["METRIC", "BASELINE", "CURRENT", "RATIO"].map(str::to_owned).to_vec()];
-    cells.extend(rows.into_iter().map(|(name, then, now)| {
-        let ratio = if then == 0.0 { "-".to_owned() } else { format!("{:.2}", now / then) };
-        vec![name, short(then), short(now), ratio]
+    cells.extend(rows.into_iter().map(|(name, baseline, now)| {
+        let ratio = if baseline == 0.0 { "-".to_owned() } else { format!("{:.2}", now / baseline) };
+        vec![name, format_number(baseline), format_number(now), ratio]
     }));
     Ok(cells)
 }
 
-fn short(number: f64) -> String {
+fn format_number(number: f64) -> String {
     if number.fract() == 0.0 { format!("{number:.0}") } else { format!("{number:.2}") }
 }
 
@@ -48,16 +48,16 @@ fn ratios(before: &BTreeMap<String, f64>, now: &BTreeMap<String, f64>) -> Vec<(S
 
 /// Returns all numbers in a report, keyed by path, like `phases.create.seconds`.
 fn figures(report: &Value) -> BTreeMap<String, f64> {
-    let (mut found, mut left) = (BTreeMap::new(), vec![(String::new(), report)]);
-    while let Some((place, value)) = left.pop() {
-        let inside = |name: &str| if place.is_empty() { name.to_owned() } else { format!("{place}.{name}") };
+    let (mut found, mut pending) = (BTreeMap::new(), vec![(String::new(), report)]);
+    while let Some((path, value)) = pending.pop() {
+        let child_path = |name: &str| if path.is_empty() { name.to_owned() } else { format!("{path}.{name}") };
         match value {
-            Value::Object(fields) => left.extend(fields.iter().map(|(name, value)| (inside(name), value))),
+            Value::Object(fields) => pending.extend(fields.iter().map(|(name, value)| (child_path(name), value))),
             Value::Array(items) => {
-                left.extend(items.iter().enumerate().map(|(index, item)| (inside(&name_of(item, index)), item)));
+                pending.extend(items.iter().enumerate().map(|(index, item)| (child_path(&name_of(item, index)), item)));
             }
             Value::Number(number) => {
-                found.extend(number.as_f64().map(|number| (place, number)));
+                found.extend(number.as_f64().map(|number| (path, number)));
             }
             Value::Null | Value::Bool(_) | Value::String(_) => {}
         }
@@ -66,7 +66,7 @@ fn figures(report: &Value) -> BTreeMap<String, f64> {
 }
 
 fn name_of(item: &Value, index: usize) -> String {
-    match NAMES.iter().find_map(|name| item.get(name)) {
+    match KEY_FIELDS.iter().find_map(|name| item.get(name)) {
         Some(Value::String(name)) => name.clone(),
         Some(other) => other.to_string(),
         None => index.to_string(),
@@ -82,7 +82,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn figures_are_compared_by_their_places() {
+    fn values_are_compared_by_path() {
         let before =
             json!({"pods": 10, "phases": [{"name": "create", "seconds": 4.0}, {"name": "gone", "seconds": 1}]});
         let now = json!({"pods": 10, "phases": [{"name": "new", "seconds": 1}, {"name": "create", "seconds": 2.0}]});
@@ -95,15 +95,15 @@ mod tests {
     }
 
     #[test]
-    fn a_file_without_these_figures_is_refused() {
-        let folder = tempfile::tempdir().unwrap();
-        let file = folder.path().join("earlier.json");
-        let refused = |text: &str| {
+    fn baseline_without_matching_values_is_rejected() {
+        let dir = tempfile::tempdir().unwrap();
+        let file = dir.path().join("earlier.json");
+        let error_for = |text: &str| {
             fs::write(&file, text).unwrap();
             table(&file, &json!({"a": 1})).unwrap_err().text()
         };
-        assert!(refused("{").contains("ctl bench ... -o json"));
-        assert!(refused("{\"b\": 1}").contains("the file has no results for this benchmark"));
+        assert!(error_for("{").contains("ctl bench ... -o json"));
+        assert!(error_for("{\"b\": 1}").contains("the file has no results for this benchmark"));
         fs::write(&file, "{\"a\": 2}").unwrap();
         assert_eq!(table(&file, &json!({"a": 1})).unwrap()[1], ["a", "2", "1", "0.50"]);
     }

@@ -14,7 +14,7 @@ use squall_lab::bench::store::{self, Bench, Report};
 use squall_lab::bench::workloads::{self, Workload};
 use squall_lab::bench::{failover, rollout, startup};
 
-use super::demo::options_of;
+use super::demo::cluster_options;
 use crate::cli::{
     BenchArgs, BenchCommand, BenchFailoverArgs, BenchRolloutArgs, BenchSizeArgs, BenchStartupArgs, BenchStoreArgs,
     StatusOutput,
@@ -23,24 +23,24 @@ use crate::failure::Failure;
 use crate::output::{line, line_error, print_cells};
 
 /// Prints benchmark reports. Each benchmark supplies its own text format.
-pub struct Shown {
+pub struct ReportPrinter {
     /// An earlier run to compare with.
     baseline: Option<PathBuf>,
 }
 
-impl Shown {
+impl ReportPrinter {
     /// Prints a report as JSON or as text, followed by its ratios to the baseline.
     fn show<R: Serialize>(
         &self,
         report: &R,
         output: Option<StatusOutput>,
-        in_words: impl FnOnce(&R),
+        print_text: impl FnOnce(&R),
     ) -> Result<(), Failure> {
         let json = serde_json::to_value(report).map_err(Failure::error)?;
         if output.is_some() {
             line(&serde_json::to_string_pretty(&json).map_err(Failure::error)?);
         } else {
-            in_words(report);
+            print_text(report);
         }
         let Some(file) = &self.baseline else { return Ok(()) };
         let cells = baseline::table(file, &json)?;
@@ -56,29 +56,29 @@ impl Shown {
 
 /// Runs a benchmark.
 pub async fn run(args: BenchArgs) -> Result<(), Failure> {
-    let shown = &Shown { baseline: args.baseline };
+    let printer = &ReportPrinter { baseline: args.baseline };
     match args.command {
-        BenchCommand::All(args) => all::run(args, shown.baseline.as_deref()).await,
-        BenchCommand::Store(args) => store(args, shown).await,
-        BenchCommand::Size(args) => size(args, shown).await,
-        BenchCommand::Startup(args) => startup(args, shown).await,
-        BenchCommand::Failover(args) => failover(args, shown).await,
-        BenchCommand::Rollout(args) => rollout(args, shown).await,
-        BenchCommand::Scale(args) => scale::run(args, shown).await,
+        BenchCommand::All(args) => all::run(args, printer.baseline.as_deref()).await,
+        BenchCommand::Store(args) => store(args, printer).await,
+        BenchCommand::Size(args) => size(args, printer).await,
+        BenchCommand::Startup(args) => startup(args, printer).await,
+        BenchCommand::Failover(args) => failover(args, printer).await,
+        BenchCommand::Rollout(args) => rollout(args, printer).await,
+        BenchCommand::Scale(args) => scale::run(args, printer).await,
     }
 }
 
-async fn startup(args: BenchStartupArgs, shown: &Shown) -> Result<(), Failure> {
-    let options = options_of(usize::from(args.lab.nodes), args.lab.timing);
+async fn startup(args: BenchStartupArgs, printer: &ReportPrinter) -> Result<(), Failure> {
+    let options = cluster_options(usize::from(args.lab.nodes), args.lab.timing);
     let report = startup::run(&options, usize::from(args.runs), args.idle, |text| line_error(&text)).await?;
-    shown.show(&report, args.lab.output, print_startup)
+    printer.show(&report, args.lab.output, print_startup)
 }
 
-async fn failover(args: BenchFailoverArgs, shown: &Shown) -> Result<(), Failure> {
-    let options = squall_cluster::Options { controller_managers: 1, ..options_of(0, TimingProfile::Fast) };
+async fn failover(args: BenchFailoverArgs, printer: &ReportPrinter) -> Result<(), Failure> {
+    let options = squall_cluster::Options { controller_managers: 1, ..cluster_options(0, TimingProfile::Fast) };
     let report = failover::run(&options, usize::from(args.rounds), |text| line_error(&text)).await?;
-    shown.show(&report, args.output, |report| {
-        let Some([first, median, last]) = spread(&report.first_write_ms) else { return };
+    printer.show(&report, args.output, |report| {
+        let Some([first, median, last]) = min_median_max(&report.first_write_ms) else { return };
         line(&format!(
             "first write after the leader was killed: min {first:.0} ms, median {median:.0} ms, max {last:.0} ms ({} rounds)",
             report.first_write_ms.len()
@@ -86,27 +86,30 @@ async fn failover(args: BenchFailoverArgs, shown: &Shown) -> Result<(), Failure>
     })
 }
 
-async fn rollout(args: BenchRolloutArgs, shown: &Shown) -> Result<(), Failure> {
+async fn rollout(args: BenchRolloutArgs, printer: &ReportPrinter) -> Result<(), Failure> {
     // A rolling update temporarily runs 25% more pods.
-    let (room, needed) = (i32::from(args.nodes) * 110, args.pods + args.pods.div_euclid(4) + 1);
-    if room < needed {
-        let message = format!("{} nodes have capacity for {room} pods, but rolling out {} needs {needed}", args.nodes, args.pods);
+    let (capacity, needed) = (i32::from(args.nodes) * 110, args.pods + args.pods.div_euclid(4) + 1);
+    if capacity < needed {
+        let message = format!(
+            "{} nodes have capacity for {capacity} pods, but rolling out {} needs {needed}",
+            args.nodes, args.pods
+        );
         return Err(Failure::error(message));
     }
-    let folder = tempfile::tempdir().map_err(anyhow::Error::from)?;
-    let options = options_of(usize::from(args.nodes), args.timing);
+    let dir = tempfile::tempdir().map_err(anyhow::Error::from)?;
+    let options = cluster_options(usize::from(args.nodes), args.timing);
     let options = squall_cluster::Options { crowd: options.crowd && !args.processes, ..options };
-    if args.beside.is_empty() {
-        let report = rollout::run(folder.path(), &options, args.pods, |phase| line_error(&said(phase))).await?;
-        return shown.show(&report, args.output, print_rollout);
+    if args.compare_with.is_empty() {
+        let report = rollout::run(dir.path(), &options, args.pods, |phase| line_error(&format_phase(phase))).await?;
+        return printer.show(&report, args.output, print_rollout);
     }
-    if args.beside.contains(&Workload::DaemonSet) && args.pods != i32::from(args.nodes) {
+    if args.compare_with.contains(&Workload::DaemonSet) && args.pods != i32::from(args.nodes) {
         let message = format!("a DaemonSet runs one pod per node, so --nodes must equal --pods ({})", args.pods);
         return Err(Failure::error(message));
     }
-    let told = |workload: Workload, seconds: f64| line_error(&format!("{workload:?}: {seconds:.2} s"));
-    let report = workloads::run(folder.path(), &options, args.pods, &args.beside, told).await?;
-    shown.show(&report, args.output, print_workloads)
+    let on_progress = |workload: Workload, seconds: f64| line_error(&format!("{workload:?}: {seconds:.2} s"));
+    let report = workloads::run(dir.path(), &options, args.pods, &args.compare_with, on_progress).await?;
+    printer.show(&report, args.output, print_workloads)
 }
 
 fn print_workloads(report: &workloads::Report) {
@@ -117,7 +120,7 @@ fn print_workloads(report: &workloads::Report) {
             format!("{:?} of {} pods", cost.workload, report.pods),
             format!("{:.2} s", cost.seconds),
             format!("{:.2}", cost.time_ratio),
-            said_cpu(&cost.cpu_seconds),
+            format_cpu(&cost.cpu_seconds),
             format!("{:.2}", cost.cpu_ratio),
             format!("{:.1}", cost.writes_per_pod),
         ]
@@ -125,7 +128,7 @@ fn print_workloads(report: &workloads::Report) {
     print_cells(&cells, 3);
 }
 
-fn said_cpu(by_role: &BTreeMap<String, f64>) -> String {
+fn format_cpu(by_role: &BTreeMap<String, f64>) -> String {
     let roles: Vec<String> = by_role.iter().map(|(role, cpu)| format!("{role} {cpu:.2}")).collect();
     format!("{:.2} s ({})", by_role.values().sum::<f64>(), roles.join(", "))
 }
@@ -138,7 +141,7 @@ fn print_rollout(report: &rollout::Report) {
             format!("{:.2} s", phase.seconds),
             format!("{:.0}", phase.pods_per_second),
             format!("{:.1}", phase.writes_per_pod),
-            said_cpu(&phase.cpu_seconds),
+            format_cpu(&phase.cpu_seconds),
         ]
     }));
     print_cells(&cells, 3);
@@ -146,11 +149,11 @@ fn print_rollout(report: &rollout::Report) {
     line(&format!("memory of all processes: {:.0} MiB", report.resident_mib));
 }
 
-fn said(phase: &rollout::Phase) -> String {
+fn format_phase(phase: &rollout::Phase) -> String {
     format!("{}: {:.2} s", phase.name, phase.seconds)
 }
 
-async fn store(args: BenchStoreArgs, shown: &Shown) -> Result<(), Failure> {
+async fn store(args: BenchStoreArgs, printer: &ReportPrinter) -> Result<(), Failure> {
     let cluster = squall_cluster::Options { apiservers: usize::from(args.apiservers), ..store_options() };
     let bench = Bench::start(cluster).await?;
     let mut reports = Vec::new();
@@ -167,7 +170,7 @@ async fn store(args: BenchStoreArgs, shown: &Shown) -> Result<(), Failure> {
         line_error(&format!("{clients} clients for {:?}", args.duration));
         reports.push(bench.run(&options).await?);
     }
-    shown.show(&reports, args.output, |reports| print_store(reports))?;
+    printer.show(&reports, args.output, |reports| print_store(reports))?;
     let failed: Vec<Failure> =
         reports.iter().filter_map(|report| report.figures.first_error.as_ref()).map(Failure::error).collect();
     Failure::all(failed)
@@ -175,7 +178,7 @@ async fn store(args: BenchStoreArgs, shown: &Shown) -> Result<(), Failure> {
 
 /// Returns options for three apiservers and as few other members as possible.
 fn store_options() -> squall_cluster::Options {
-    squall_cluster::Options { controller_managers: 1, ..options_of(0, TimingProfile::K8s) }
+    squall_cluster::Options { controller_managers: 1, ..cluster_options(0, TimingProfile::K8s) }
 }
 
 fn print_store(reports: &[Report]) {
@@ -196,11 +199,11 @@ fn print_store(reports: &[Report]) {
     let mut cells = vec![head.map(str::to_owned).to_vec()];
     cells.extend(reports.iter().map(|report| {
         let figures = &report.figures;
-        let cpu = |wanted: bool| -> f64 {
-            let members = report.members.iter().filter(|member| member.leads || !wanted);
+        let cpu = |leader_only: bool| -> f64 {
+            let members = report.members.iter().filter(|member| member.is_leader || !leader_only);
             members.map(|member| member.cpu_micros_per_operation).sum()
         };
-        let fsyncs: u64 = report.members.iter().filter(|member| member.leads).map(|member| member.fsyncs).sum();
+        let fsyncs: u64 = report.members.iter().filter(|member| member.is_leader).map(|member| member.fsyncs).sum();
         let milliseconds = |value: f64| format!("{value:.2} ms");
         let memory = report.members.iter().map(|member| member.resident_mib).fold(0.0, f64::max);
         vec![
@@ -221,10 +224,10 @@ fn print_store(reports: &[Report]) {
     print_cells(&cells, 3);
 }
 
-async fn size(args: BenchSizeArgs, shown: &Shown) -> Result<(), Failure> {
+async fn size(args: BenchSizeArgs, printer: &ReportPrinter) -> Result<(), Failure> {
     let mut bench = Bench::start(store_options()).await?;
     let report = bench.measure_size(args.objects, args.value_bytes).await?;
-    shown.show(&report, args.output, print_size)
+    printer.show(&report, args.output, print_size)
 }
 
 fn print_size(report: &squall_lab::bench::size::SizeReport) {
@@ -245,23 +248,20 @@ fn print_size(report: &squall_lab::bench::size::SizeReport) {
 }
 
 /// Returns the minimum, median and maximum of sorted values.
-fn spread(sorted: &[f64]) -> Option<[f64; 3]> {
+fn min_median_max(sorted: &[f64]) -> Option<[f64; 3]> {
     Some([*sorted.first()?, *sorted.get(sorted.len() / 2)?, *sorted.last()?])
 }
 
 fn print_startup(report: &startup::Report) {
     let seconds = &report.ready_seconds;
-    if let Some([first, median, last]) = spread(seconds) {
-        line(&format!(
-            "ready: min {first:.2} s, median {median:.2} s, max {last:.2} s ({} runs)",
-            seconds.len()
-        ));
+    if let Some([first, median, last]) = min_median_max(seconds) {
+        line(&format!("ready: min {first:.2} s, median {median:.2} s, max {last:.2} s ({} runs)", seconds.len()));
     }
-    if let Some([_, median, _]) = spread(&report.ready_cpu_seconds) {
+    if let Some([_, median, _]) = min_median_max(&report.ready_cpu_seconds) {
         line(&format!("CPU time until ready: median {median:.2} s"));
     }
-    let row = |name: String, members: &[startup::Idle]| {
-        let sum = |of: fn(&startup::Idle) -> f64| members.iter().map(of).sum::<f64>();
+    let row = |name: String, members: &[startup::IdleUsage]| {
+        let sum = |of: fn(&startup::IdleUsage) -> f64| members.iter().map(of).sum::<f64>();
         vec![
             name,
             format!("{:.2} %", sum(|idle| idle.cpu_percent)),

@@ -5,45 +5,45 @@ use std::time::Instant;
 
 use squall_lab::bench::scale::{self, Progress, Report};
 
-use super::Shown;
+use super::ReportPrinter;
 use crate::cli::BenchScaleArgs;
-use crate::commands::demo::options_of;
+use crate::commands::demo::cluster_options;
 use crate::failure::Failure;
 use crate::output::{Live, line, number, print_cells};
 
 /// The width of the progress bar, in characters.
-const WIDTH: usize = 30;
+const BAR_WIDTH: usize = 30;
 
 /// Runs the benchmark, and fails if the cluster misses an SLO.
-pub async fn run(args: BenchScaleArgs, shown: &Shown) -> Result<(), Failure> {
-    let room = usize::from(args.nodes) * 110;
-    if usize::try_from(args.pods).is_ok_and(|pods| pods > room - room / 20) {
-        let message = format!("{} nodes have capacity for {room} pods, and 5% of it must stay free", args.nodes);
+pub async fn run(args: BenchScaleArgs, printer: &ReportPrinter) -> Result<(), Failure> {
+    let capacity = usize::from(args.nodes) * 110;
+    if usize::try_from(args.pods).is_ok_and(|pods| pods > capacity - capacity / 20) {
+        let message = format!("{} nodes have capacity for {capacity} pods, and 5% of it must stay free", args.nodes);
         return Err(Failure::error(message));
     }
-    let folder = tempfile::tempdir().map_err(anyhow::Error::from)?;
-    let options = options_of(usize::from(args.nodes), args.timing);
+    let dir = tempfile::tempdir().map_err(anyhow::Error::from)?;
+    let options = cluster_options(usize::from(args.nodes), args.timing);
     let (start, live) = (Instant::now(), RefCell::new(Live::new()));
-    let told = |progress: &Progress| {
+    let on_progress = |progress: &Progress| {
         let stamp = format!("{:6.1} s", start.elapsed().as_secs_f64());
         // Without a terminal, print one line for every 10%.
-        let tenth = (progress.done * 10).checked_div(progress.of).unwrap_or(0);
+        let tenth = (progress.done * 10).checked_div(progress.total).unwrap_or(0);
         live.borrow_mut().show(&stamp, &format!("{} {tenth}", progress.phase), &[bar(progress)]);
     };
-    let report = scale::run(folder.path(), &options, args.pods, told).await?;
+    let report = scale::run(dir.path(), &options, args.pods, on_progress).await?;
     drop(live);
-    shown.show(&report, args.output, print)?;
-    if report.is_met() {
+    printer.show(&report, args.output, print)?;
+    if report.meets_objectives() {
         return Ok(());
     }
     Err(Failure::error("the cluster missed an SLO"))
 }
 
 fn bar(progress: &Progress) -> String {
-    let Progress { phase, done, of } = progress;
-    let (done, of) = (usize::try_from(*done).unwrap_or(0), usize::try_from(*of).unwrap_or(0));
-    let full = (done * WIDTH).checked_div(of).unwrap_or(0).min(WIDTH);
-    format!("{phase:<8} [{}{}] {} of {}", "#".repeat(full), " ".repeat(WIDTH - full), number(done), number(of))
+    let Progress { phase, done, total } = progress;
+    let (done, total) = (usize::try_from(*done).unwrap_or(0), usize::try_from(*total).unwrap_or(0));
+    let full = (done * BAR_WIDTH).checked_div(total).unwrap_or(0).min(BAR_WIDTH);
+    format!("{phase:<8} [{}{}] {} of {}", "#".repeat(full), " ".repeat(BAR_WIDTH - full), number(done), number(total))
 }
 
 fn print(report: &Report) {
@@ -68,9 +68,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_bar_is_as_full_as_the_step() {
-        let text = |done, of| bar(&Progress { phase: "fill", done, of });
+    fn bar_shows_progress() {
+        let text = |done, total| bar(&Progress { phase: "fill", done, total });
         assert_eq!(text(1_500, 3_000), "fill     [###############               ] 1,500 of 3,000");
-        assert!(text(0, 0).contains("[                              ]") && text(9, 3).contains(&"#".repeat(WIDTH)));
+        assert!(text(0, 0).contains("[                              ]") && text(9, 3).contains(&"#".repeat(BAR_WIDTH)));
     }
 }

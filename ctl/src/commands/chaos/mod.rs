@@ -4,7 +4,7 @@ mod outputs;
 mod random;
 mod results;
 
-pub use results::PATIENCE;
+pub use results::REPLAY_START_TIMEOUT;
 
 use std::path::Path;
 
@@ -12,27 +12,27 @@ use serde_json::json;
 use squall_client::files;
 use squall_cluster::{check_images, own_name};
 use squall_lab::report::text;
+use squall_lab::runner::{self, Note, Observer, Record, RunOptions};
 use squall_lab::scenario::{Scenario, built_in};
-use squall_lab::stage::{self, Audience, Note, Record, RunOptions};
 use squall_process::faults::mutants;
 use squall_referee::verdict::Outcome;
 use tempfile::TempDir;
 
 use crate::cli::{ChaosCommand, ChaosListArgs, ChaosRunArgs};
-use crate::failure::{Failure, MISUSED};
+use crate::failure::{EXIT_USAGE, Failure};
 use crate::interruption::Interruption;
 use crate::output::{line, line_error, print_cells, text as print};
 use outputs::finish;
 
 /// The `--mutant` value that selects the mutant declared by the scenario.
-const OWN: &str = "own";
+const OWN_MUTANT: &str = "own";
 
 /// Runs a command.
 pub async fn run(command: ChaosCommand) -> Result<(), Failure> {
     match command {
         ChaosCommand::List(args) => list(&args),
-        ChaosCommand::Explain { scenario } => explain(&scenario).map_err(wrong),
-        ChaosCommand::Run(args) => play_all(args).await,
+        ChaosCommand::Explain { scenario } => explain(&scenario).map_err(usage_error),
+        ChaosCommand::Run(args) => run_all(args).await,
         ChaosCommand::Random(args) => random::run(args).await,
         ChaosCommand::Merge(args) => results::merge(&args),
         ChaosCommand::Replay(args) => results::replay(args).await,
@@ -40,27 +40,27 @@ pub async fn run(command: ChaosCommand) -> Result<(), Failure> {
 }
 
 /// Marks a failure as a usage error, detected before anything starts.
-fn wrong(failure: Failure) -> Failure {
-    failure.with_code(MISUSED)
+fn usage_error(failure: Failure) -> Failure {
+    failure.with_code(EXIT_USAGE)
 }
 
 /// Finds a scenario by name or path. Built-in scenarios run their commands in `dir`.
-fn find(word: &str, folder: &Path) -> Result<Scenario, Failure> {
-    if let Some(found) = built_in::find(word, folder) {
+fn find(name_or_path: &str, dir: &Path) -> Result<Scenario, Failure> {
+    if let Some(found) = built_in::find(name_or_path, dir) {
         return found.map_err(Failure::error);
     }
-    let path = Path::new(word);
+    let path = Path::new(name_or_path);
     if !path.is_file() {
         let names: Vec<&str> = built_in::names().collect();
         return Err(Failure::error(format!(
-            "no built-in scenario or file named {word:?}; the built-in scenarios are {}",
+            "no built-in scenario or file named {name_or_path:?}; the built-in scenarios are {}",
             names.join(", ")
         )));
     }
-    let text = files::text(path).map_err(|error| Failure::error(format!("{word}: {error}")))?;
-    let beside = path.parent().filter(|parent| !parent.as_os_str().is_empty()).unwrap_or(Path::new("."));
-    let beside = beside.canonicalize().map_err(Failure::error)?;
-    Scenario::read(&text, word, &beside).map_err(Failure::error)
+    let text = files::text(path).map_err(|error| Failure::error(format!("{name_or_path}: {error}")))?;
+    let parent_dir = path.parent().filter(|parent| !parent.as_os_str().is_empty()).unwrap_or(Path::new("."));
+    let parent_dir = parent_dir.canonicalize().map_err(Failure::error)?;
+    Scenario::read(&text, name_or_path, &parent_dir).map_err(Failure::error)
 }
 
 fn list(args: &ChaosListArgs) -> Result<(), Failure> {
@@ -76,8 +76,8 @@ fn list(args: &ChaosListArgs) -> Result<(), Failure> {
     Ok(())
 }
 
-fn explain(word: &str) -> Result<(), Failure> {
-    let scenario = find(word, Path::new("."))?;
+fn explain(name_or_path: &str) -> Result<(), Failure> {
+    let scenario = find(name_or_path, Path::new("."))?;
     line(&format!("{}: {}\n\n{}\n", scenario.name, scenario.title, scenario.explain));
     line("Faults:");
     for (arm, step) in scenario.faults() {
@@ -96,12 +96,12 @@ fn explain(word: &str) -> Result<(), Failure> {
     Ok(())
 }
 
-async fn play_all(args: ChaosRunArgs) -> Result<(), Failure> {
-    let words: Vec<String> =
+async fn run_all(args: ChaosRunArgs) -> Result<(), Failure> {
+    let scenarios: Vec<String> =
         if args.all { built_in::names().map(str::to_owned).collect() } else { args.scenarios.clone() };
-    check(&words, &args).map_err(wrong)?;
-    let (records, failures) = one_by_one(words, async |word: String| {
-        let record = play(&word, &args).await?;
+    check(&scenarios, &args).map_err(usage_error)?;
+    let (records, failures) = run_sequentially(scenarios, async |name_or_path: String| {
+        let record = run_one(&name_or_path, &args).await?;
         if args.output.is_none() {
             print(&text::text(&record));
         }
@@ -112,48 +112,48 @@ async fn play_all(args: ChaosRunArgs) -> Result<(), Failure> {
 }
 
 /// Validates all scenarios and flags before the first scenario runs.
-fn check(words: &[String], args: &ChaosRunArgs) -> Result<(), Failure> {
-    for word in words {
-        let scenario = chosen(find(word, Path::new("."))?, word, args.arm.as_deref())?;
+fn check(scenarios: &[String], args: &ChaosRunArgs) -> Result<(), Failure> {
+    for name_or_path in scenarios {
+        let scenario = select_arm(find(name_or_path, Path::new("."))?, name_or_path, args.arm.as_deref())?;
         mutant_of(&scenario, args.mutant.as_deref())?;
-        check_images_of(&scenario, word)?;
+        check_images_of(&scenario, name_or_path)?;
     }
     outputs::check(&args.outputs)
 }
 
-fn check_images_of(scenario: &Scenario, word: &str) -> Result<(), Failure> {
-    let folder = tempfile::tempdir().map_err(Failure::error)?;
-    match scenario.catalogue(folder.path())? {
-        Some(file) => check_images(&file).map_err(|error| Failure::error(format!("{word}: images: {error:#}"))),
+fn check_images_of(scenario: &Scenario, name_or_path: &str) -> Result<(), Failure> {
+    let dir = tempfile::tempdir().map_err(Failure::error)?;
+    match scenario.catalog(dir.path())? {
+        Some(file) => check_images(&file).map_err(|error| Failure::error(format!("{name_or_path}: images: {error:#}"))),
         None => Ok(()),
     }
 }
 
 /// Returns the scenario, reduced to one arm if `arm` is set.
-fn chosen(scenario: Scenario, word: &str, arm: Option<&str>) -> Result<Scenario, Failure> {
+fn select_arm(scenario: Scenario, name_or_path: &str, arm: Option<&str>) -> Result<Scenario, Failure> {
     let Some(arm) = arm else { return Ok(scenario) };
     let names: Vec<String> = scenario.arms.iter().map(|arm| arm.name.clone()).collect();
-    let missing = || Failure::error(format!("{word} has no arm {arm:?}; its arms are {}", names.join(", ")));
+    let missing = || Failure::error(format!("{name_or_path} has no arm {arm:?}; its arms are {}", names.join(", ")));
     scenario.only(arm).ok_or_else(missing)
 }
 
 /// Runs the scenarios in order until interrupted. A scenario that cannot run does not stop the others.
-async fn one_by_one<T>(
+async fn run_sequentially<T>(
     items: impl IntoIterator<Item = T>,
-    play: impl AsyncFn(T) -> Result<Record, Failure>,
+    run_item: impl AsyncFn(T) -> Result<Record, Failure>,
 ) -> Result<(Vec<Record>, Vec<Failure>), Failure> {
     let mut interruption = Interruption::listen()?;
     let (mut records, mut failures) = (Vec::new(), Vec::new());
     for item in items {
-        let played = tokio::select! {
-            played = play(item) => played,
+        let result = tokio::select! {
+            result = run_item(item) => result,
             signal = interruption.wait() => Err(Failure::error(format!("interrupted by {signal}"))),
         };
-        match played {
+        match result {
             Ok(record) => records.push(record),
             Err(failure) => failures.push(failure),
         }
-        if interruption.has_come() {
+        if interruption.is_triggered() {
             break;
         }
     }
@@ -161,44 +161,47 @@ async fn one_by_one<T>(
 }
 
 /// Resolves the `--mutant` flag. Fails if the mutant does not exist.
-fn mutant_of(scenario: &Scenario, asked: Option<&str>) -> Result<Option<String>, Failure> {
-    let own =
-        || scenario.mutant.as_deref().ok_or_else(|| Failure::error(format!("{} does not declare a mutant", scenario.name)));
-    let Some(name) = asked.map(|asked| if asked == OWN { own() } else { Ok(asked) }).transpose()? else {
+fn mutant_of(scenario: &Scenario, requested: Option<&str>) -> Result<Option<String>, Failure> {
+    let own = || {
+        scenario.mutant.as_deref().ok_or_else(|| Failure::error(format!("{} does not declare a mutant", scenario.name)))
+    };
+    let Some(name) =
+        requested.map(|requested| if requested == OWN_MUTANT { own() } else { Ok(requested) }).transpose()?
+    else {
         return Ok(None);
     };
     mutants::find(name).map_err(Failure::error)?;
     Ok(Some(name.to_owned()))
 }
 
-async fn play(word: &str, args: &ChaosRunArgs) -> Result<Record, Failure> {
-    let folder = tempfile::tempdir().map_err(Failure::error)?;
-    let scenario = chosen(find(word, folder.path())?, word, args.arm.as_deref())?;
-    built_in::unpack(folder.path())?;
+async fn run_one(name_or_path: &str, args: &ChaosRunArgs) -> Result<Record, Failure> {
+    let dir = tempfile::tempdir().map_err(Failure::error)?;
+    let scenario = select_arm(find(name_or_path, dir.path())?, name_or_path, args.arm.as_deref())?;
+    built_in::unpack(dir.path())?;
     let mutant = mutant_of(&scenario, args.mutant.as_deref())?;
-    let options = RunOptions::to_the_end(args.timing, mutant, folder.path().to_owned());
-    let kept = if args.keep { Kept::Always } else { Kept::OfFailures };
-    play_in(folder, &scenario, &options, kept).await
+    let options = RunOptions::new(args.timing, mutant, dir.path().to_owned());
+    let keep = if args.keep { KeepPolicy::Always } else { KeepPolicy::OnFailure };
+    run_in(dir, &scenario, &options, keep).await
 }
 
 /// When to keep a cluster's directory after its scenario.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Kept {
+enum KeepPolicy {
     Always,
     /// Only if the scenario failed, was inconclusive, or could not run.
-    OfFailures,
+    OnFailure,
 }
 
 /// Runs a scenario in `dir`.
-async fn play_in(folder: TempDir, scenario: &Scenario, options: &RunOptions, kept: Kept) -> Result<Record, Failure> {
+async fn run_in(dir: TempDir, scenario: &Scenario, options: &RunOptions, keep: KeepPolicy) -> Result<Record, Failure> {
     line_error(&format!("{}: {}", scenario.name, scenario.title));
-    let mut record = stage::play(scenario, options, Audience::of_notes(report)).await;
-    let is_clear = |record: &Record| matches!(record.verdict.outcome, Outcome::Pass | Outcome::Degraded);
-    let is_to_be_kept = kept == Kept::Always || !record.as_ref().is_ok_and(is_clear);
-    if is_to_be_kept {
-        let kept = folder.keep().join("cluster");
-        let journal = kept.join("data/apiserver-0/journal");
-        line_error(&format!("the logs are in {}", kept.join("logs").display()));
+    let mut record = runner::run(scenario, options, Observer::for_notes(print_note)).await;
+    let is_success = |record: &Record| matches!(record.verdict.outcome, Outcome::Pass | Outcome::Degraded);
+    let should_keep = keep == KeepPolicy::Always || !record.as_ref().is_ok_and(is_success);
+    if should_keep {
+        let keep = dir.keep().join("cluster");
+        let journal = keep.join("data/apiserver-0/journal");
+        line_error(&format!("the logs are in {}", keep.join("logs").display()));
         line_error(&format!("inspect any revision with: {} ui {}", own_name(), journal.display()));
         if let Ok(record) = &mut record {
             record.journal = Some(journal);
@@ -208,6 +211,6 @@ async fn play_in(folder: TempDir, scenario: &Scenario, options: &RunOptions, kep
 }
 
 /// Prints a progress note of a run.
-pub fn report(note: &Note) {
+pub fn print_note(note: &Note) {
     line_error(&format!("{:6.1} s  {:<20} {}", note.at.as_secs_f64(), note.arm, note.text));
 }

@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use squall_lab::report::{Summary, html, junit};
-use squall_lab::stage::Record;
+use squall_lab::runner::Record;
 use squall_referee::verdict::Outcome;
 
 use crate::cli::ReportArgs;
@@ -12,15 +12,15 @@ use crate::output::{line, line_error, print_cells};
 
 /// Checks up front that the output files can be written.
 pub fn check(args: &ReportArgs) -> Result<(), Failure> {
-    [&args.report, &args.junit, &args.results].into_iter().flatten().try_for_each(|path| writable(path))
+    [&args.report, &args.junit, &args.results].into_iter().flatten().try_for_each(|path| check_writable(path))
 }
 
-fn writable(path: &Path) -> Result<(), Failure> {
-    let folder = path.parent().filter(|folder| !folder.as_os_str().is_empty()).unwrap_or(Path::new("."));
+fn check_writable(path: &Path) -> Result<(), Failure> {
+    let dir = path.parent().filter(|dir| !dir.as_os_str().is_empty()).unwrap_or(Path::new("."));
     let opened = match path.exists() {
         true => std::fs::OpenOptions::new().append(true).open(path),
         // An unnamed temporary file leaves nothing behind if the run is interrupted.
-        false => tempfile::tempfile_in(folder),
+        false => tempfile::tempfile_in(dir),
     };
     opened.map(drop).map_err(|error| Failure::error(format!("writing {}: {error}", path.display())))
 }
@@ -30,20 +30,20 @@ pub fn finish(records: &[Record], failures: Vec<Failure>, args: &ReportArgs, as_
     if as_json {
         line(&serde_json::to_string_pretty(records).map_err(Failure::error)?);
     }
-    let failed: Vec<Summary> = failures.iter().map(|failure| Summary::of_none(failure.text())).collect();
+    let failed: Vec<Summary> = failures.iter().map(|failure| Summary::incomplete(failure.text())).collect();
     if let Err(failure) = Failure::all(failures) {
         line_error(&failure.text());
     }
     let runs: Vec<Summary> = records.iter().map(Summary::of).chain(failed).collect();
     if !as_json && runs.len() > 1 {
-        table(&runs);
+        print_table(&runs);
     }
-    files(&runs, args)?;
+    write_files(&runs, args)?;
     verdict(&runs)
 }
 
 /// Writes the output files requested by the flags.
-pub fn files(runs: &[Summary], args: &ReportArgs) -> Result<(), Failure> {
+pub fn write_files(runs: &[Summary], args: &ReportArgs) -> Result<(), Failure> {
     write(args.report.as_ref(), || Ok(html::html(runs)))?;
     write(args.junit.as_ref(), || Ok(junit::junit(runs)))?;
     write(args.results.as_ref(), || serde_json::to_string(runs).map_err(Failure::error))
@@ -58,7 +58,7 @@ pub fn verdict(runs: &[Summary]) -> Result<(), Failure> {
 }
 
 /// Prints one row for each run, with the first reason if it did not pass.
-pub fn table(runs: &[Summary]) {
+pub fn print_table(runs: &[Summary]) {
     let mut cells = vec![["SCENARIO", "VERDICT", "TIME", "REASON"].map(str::to_owned).to_vec()];
     cells.extend(runs.iter().map(|run| {
         let reason = run.reasons.first().map(|reason| reason.text.as_str()).unwrap_or_default();

@@ -6,7 +6,7 @@ use std::time::Duration;
 use squall_cluster::{Cluster, wait_until_ready};
 use squall_lab::report::Summary;
 
-use super::{outputs, wrong};
+use super::{outputs, usage_error};
 use crate::cli::{MergeArgs, ReplayArgs};
 use crate::failure::Failure;
 use crate::interruption::Interruption;
@@ -14,14 +14,14 @@ use crate::output::{indented, line};
 
 /// Writes the merged report. The exit code is that of the worst run.
 pub fn merge(args: &MergeArgs) -> Result<(), Failure> {
-    let runs = read(args).map_err(wrong)?;
+    let runs = read(args).map_err(usage_error)?;
     if args.output.is_some() {
         let short: Vec<Summary> = runs.iter().map(|run| Summary { section: String::new(), ..run.clone() }).collect();
         line(&indented(&serde_json::to_value(short).map_err(Failure::error)?)?);
     } else {
-        outputs::table(&runs);
+        outputs::print_table(&runs);
     }
-    outputs::files(&runs, &args.outputs)?;
+    outputs::write_files(&runs, &args.outputs)?;
     outputs::verdict(&runs)
 }
 
@@ -30,10 +30,10 @@ fn read(args: &MergeArgs) -> Result<Vec<Summary>, Failure> {
     outputs::check(&args.outputs)?;
     let mut runs: Vec<Summary> = Vec::new();
     for path in &args.files {
-        let of_file = |error: String| Failure::error(format!("{}: {error}", path.display()));
-        let text = std::fs::read(path).map_err(|error| of_file(error.to_string()))?;
+        let file_error = |error: String| Failure::error(format!("{}: {error}", path.display()));
+        let text = std::fs::read(path).map_err(|error| file_error(error.to_string()))?;
         let more: Vec<Summary> =
-            serde_json::from_slice(&text).map_err(|error| of_file(format!("invalid results file: {error}")))?;
+            serde_json::from_slice(&text).map_err(|error| file_error(format!("invalid results file: {error}")))?;
         runs.extend(more);
     }
     if runs.is_empty() {
@@ -43,7 +43,7 @@ fn read(args: &MergeArgs) -> Result<Vec<Summary>, Failure> {
 }
 
 /// How long to wait for the replay's apiserver to start.
-pub const PATIENCE: Duration = Duration::from_secs(60);
+pub const REPLAY_START_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Serves the journal until interrupted, and then deletes the replay directory.
 pub async fn replay(args: ReplayArgs) -> Result<(), Failure> {
@@ -52,7 +52,7 @@ pub async fn replay(args: ReplayArgs) -> Result<(), Failure> {
     let served = async {
         cluster.start_all()?;
         let client = cluster.client()?;
-        wait_until_ready(&mut cluster, &client, PATIENCE).await?;
+        wait_until_ready(&mut cluster, &client, REPLAY_START_TIMEOUT).await?;
         line(&format!("{} objects at revision {} (read-only)", summary.objects, summary.revision));
         line(&format!("kubeconfig: {}", cluster.kubeconfig().display()));
         line("press Ctrl-C to stop");

@@ -2,7 +2,7 @@
 
 use squall_api::manifest;
 use squall_client::files;
-use squall_cluster::hosts::{self, HostsFile, Joined, News};
+use squall_cluster::hosts::{self, HostsFile, Joined, MemberRestart};
 use squall_cluster::{own_name, write_private};
 
 use crate::cli::{JoinArgs, LeaveArgs, PlanArgs};
@@ -14,7 +14,7 @@ use crate::output::{indented, line, line_error};
 pub fn plan(args: &PlanArgs) -> Result<(), Failure> {
     let path = args.hosts.display().to_string();
     let text = files::text(&args.hosts).map_err(|error| Failure::error(format!("reading {path}: {error}")))?;
-    let file: HostsFile = manifest::typed(&text).map_err(|mistake| Failure::error(mistake.in_file(&path)))?;
+    let file: HostsFile = manifest::typed(&text).map_err(|error| Failure::error(error.in_file(&path)))?;
     let plan = hosts::plan(&args.plan, &file, own_name())?;
     if let Some(path) = &args.values {
         let values = serde_json::to_vec_pretty(&hosts::values(&args.plan)?).map_err(Failure::error)?;
@@ -47,19 +47,19 @@ pub fn plan(args: &PlanArgs) -> Result<(), Failure> {
 /// Runs this host's members until interrupted by a signal.
 pub async fn join(args: &JoinArgs) -> Result<(), Failure> {
     let mut interruption = Interruption::listen()?;
-    let mut joined = Joined::start(&args.folder, args.elsewhere.as_deref())?;
-    let mut arrival = Box::pin(joined.arrival().complete());
-    let mut has_arrived = false;
-    while !interruption.has_come() {
+    let mut joined = Joined::start(&args.dir, args.copy_to.as_deref())?;
+    let mut joining = Box::pin(joined.arrival().complete());
+    let mut has_joined = false;
+    while !interruption.is_triggered() {
         tokio::select! {
-            arrived = &mut arrival, if !has_arrived => {
-                arrived?;
-                has_arrived = true;
+            result = &mut joining, if !has_joined => {
+                result?;
+                has_joined = true;
                 let members: Vec<String> = joined.members().iter().map(ToString::to_string).collect();
                 line(&format!("{} is ready: {}", joined.host(), members.join(", ")));
             }
-            news = joined.look_after() => {
-                let News { member, end, log } = news?;
+            event = joined.supervise() => {
+                let MemberRestart { member, end, log } = event?;
                 line_error(&format!("{member} exited ({end}) and was restarted; its log is {}", log.display()));
             }
             _ = interruption.wait() => {}

@@ -10,27 +10,27 @@ use std::path::Path;
 use std::time::{Duration, Instant};
 
 use squall_checkers::agreement::{Comparison, compare};
-use squall_client::FOLDER;
+use squall_client::DIR;
 use squall_cluster::{
-    Cluster, Failed, Lifetime, MemberName, Options, Part, Role, end_all_in, end_orphans_of, ended, own_name,
+    Cluster, Failed, Lifetime, MemberName, Options, Part, Role, ended, own_name, stop_all_in, stop_orphans_of,
     wait_until_usable,
 };
 
-use super::demo::{APISERVERS, CONTROLLER_MANAGERS};
+use super::demo::{DEFAULT_APISERVERS, DEFAULT_CONTROLLER_MANAGERS};
 use crate::cli::{
-    AddArgs, Addable, ClusterCommand, DirArgs, DownArgs, LogsArgs, MemberArgs, RemoveArgs, ShapeArgs, UpArgs,
+    AddArgs, ClusterCommand, DirArgs, DownArgs, LogsArgs, MemberArgs, MemberRole, RemoveArgs, TopologyArgs, UpArgs,
 };
-use crate::context::{cluster_folder, other_kubeconfig};
+use crate::context::{cluster_dir, other_kubeconfig};
 use crate::failure::Failure;
 use crate::interruption::Interruption;
 use crate::output::{line, line_error, text};
 
 /// Default number of nodes in a cluster.
-const NODES: usize = 3;
+const DEFAULT_NODES: usize = 3;
 /// How long to wait until a cluster is ready.
-const READY_PATIENCE: Duration = Duration::from_secs(60);
+const READY_TIMEOUT: Duration = Duration::from_secs(60);
 /// How long to wait for the status of an apiserver.
-const STATUS_PATIENCE: Duration = Duration::from_secs(2);
+const STATUS_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Runs a command.
 pub async fn run(command: ClusterCommand) -> Result<(), Failure> {
@@ -39,11 +39,11 @@ pub async fn run(command: ClusterCommand) -> Result<(), Failure> {
         ClusterCommand::Status(args) => status::status(args).await,
         ClusterCommand::Check(args) => check(&args).await,
         ClusterCommand::Metrics(args) => metrics(&args).await,
-        ClusterCommand::Kill(args) => each(&args, "killed", Cluster::kill),
-        ClusterCommand::Stop(args) => each(&args, "stopped", Cluster::stop),
-        ClusterCommand::Pause(args) => each(&args, "paused", |cluster, member| cluster.pause(member)),
-        ClusterCommand::Resume(args) => each(&args, "resumed", |cluster, member| cluster.resume(member)),
-        ClusterCommand::Restart(args) => each(&args, "restarted", Cluster::restart),
+        ClusterCommand::Kill(args) => for_each_member(&args, "killed", Cluster::kill),
+        ClusterCommand::Stop(args) => for_each_member(&args, "stopped", Cluster::stop),
+        ClusterCommand::Pause(args) => for_each_member(&args, "paused", |cluster, member| cluster.pause(member)),
+        ClusterCommand::Resume(args) => for_each_member(&args, "resumed", |cluster, member| cluster.resume(member)),
+        ClusterCommand::Restart(args) => for_each_member(&args, "restarted", Cluster::restart),
         ClusterCommand::Add(args) => add(&args).await,
         ClusterCommand::Remove(args) => remove(&args).await,
         ClusterCommand::Logs(args) => logs(&args),
@@ -56,18 +56,18 @@ pub async fn run(command: ClusterCommand) -> Result<(), Failure> {
 
 fn open(dir: &DirArgs) -> Result<Cluster, Failure> {
     // Members started by these commands keep running after the command exits.
-    Ok(Cluster::open(&cluster_folder(dir)?, Lifetime::Detached)?)
+    Ok(Cluster::open(&cluster_dir(dir)?, Lifetime::Detached)?)
 }
 
 async fn up(args: UpArgs) -> Result<(), Failure> {
     let start = Instant::now();
     let mut interruption = Interruption::listen()?;
-    let is_new = !Cluster::exists(&cluster_folder(&args.dir)?);
+    let is_new = !Cluster::exists(&cluster_dir(&args.dir)?);
     let mut cluster = find_or_create(&args)?;
     let started = cluster.start_all()?;
     let ready = async {
         let client = cluster.client()?;
-        wait_until_usable(&mut cluster, &client, READY_PATIENCE).await
+        wait_until_usable(&mut cluster, &client, READY_TIMEOUT).await
     };
     let ready = tokio::select! {
         ready = ready => ready,
@@ -77,16 +77,16 @@ async fn up(args: UpArgs) -> Result<(), Failure> {
         Ok(failed) => failed,
         Err(error) => {
             // Stop only the members that this command started.
-            cluster.end_only(&started)?;
+            cluster.stop_only(&started)?;
             return Err(error.into());
         }
     };
     if !failed.is_empty() {
-        let advice = advice(&args.dir, &failed);
+        let hint = repair_hint(&args.dir, &failed);
         if args.detach {
-            return Err(Failure::error(advice));
+            return Err(Failure::error(hint));
         }
-        line_error(&advice);
+        line_error(&hint);
     }
     let options = cluster.options();
     line(&format!(
@@ -102,7 +102,7 @@ async fn up(args: UpArgs) -> Result<(), Failure> {
     if args.detach {
         return Ok(());
     }
-    let Some(pid) = args.end_with else {
+    let Some(pid) = args.exit_with else {
         line("press Ctrl-C to stop the cluster; its data is kept");
         interruption.wait().await;
         cluster.down()?;
@@ -125,28 +125,31 @@ async fn up(args: UpArgs) -> Result<(), Failure> {
 /// Returns notes about behavior that may surprise the user.
 fn notices(cluster: &Cluster) -> Vec<String> {
     let other = other_kubeconfig(cluster).map(|other| {
-        format!("note: KUBECONFIG points to another cluster ({}); commands like get will use that cluster", other.display())
+        format!(
+            "note: KUBECONFIG points to another cluster ({}); commands like get will use that cluster",
+            other.display()
+        )
     });
-    let carried = cluster.carries_low_ports().then(|| {
+    let low_ports = cluster.carries_low_ports().then(|| {
         "note: unprivileged users cannot listen on ports below 1024, so these ports are remapped: 80 becomes 40080, as in \
          http://EXTERNAL-IP:40080"
             .to_owned()
     });
-    other.into_iter().chain(carried).collect()
+    other.into_iter().chain(low_ports).collect()
 }
 
 /// Describes the members that exited unexpectedly, and the commands that repair the cluster.
-fn advice(dir: &DirArgs, failed: &[Failed]) -> String {
-    let folder = dir.dir.as_ref().map(|dir| format!(" --dir {}", dir.display())).unwrap_or_default();
+fn repair_hint(dir: &DirArgs, failed: &[Failed]) -> String {
+    let dir_flag = dir.dir.as_ref().map(|dir| format!(" --dir {}", dir.display())).unwrap_or_default();
     let name = own_name();
     let mut lines: Vec<String> = failed.iter().map(|failed| failed.reason.clone()).collect();
     lines.push("The other members are still running. Repair the cluster with:".to_owned());
     for Failed { member, .. } in failed {
         lines.push(match member.role {
             Role::Apiserver => {
-                format!("  {name} cluster remove {member}{folder}\n  {name} cluster add apiserver{folder}")
+                format!("  {name} cluster remove {member}{dir_flag}\n  {name} cluster add apiserver{dir_flag}")
             }
-            _ => format!("  {name} cluster restart {member}{folder}"),
+            _ => format!("  {name} cluster restart {member}{dir_flag}"),
         });
     }
     lines.join("\n")
@@ -155,55 +158,54 @@ fn advice(dir: &DirArgs, failed: &[Failed]) -> String {
 /// Opens the cluster in the directory, or creates it. Fails if an existing cluster's options differ from the flags.
 fn find_or_create(args: &UpArgs) -> Result<Cluster, Failure> {
     let lifetime = if args.detach { Lifetime::Detached } else { Lifetime::Attached };
-    let folder = &cluster_folder(&args.dir)?;
-    let wanted = options_of_shape(&args.shape)?;
-    let orphans = end_orphans_of(folder)?;
+    let dir = &cluster_dir(&args.dir)?;
+    let expected = options_from_topology(&args.topology)?;
+    let orphans = stop_orphans_of(dir)?;
     if orphans > 0 {
         line_error(&format!("stopped {orphans} processes of a cluster whose directory was removed"));
     }
-    let found = Cluster::exists(folder);
-    let cluster =
-        if found { Cluster::open(folder, lifetime)? } else { Cluster::create(folder, wanted.clone(), lifetime)? };
+    let found = Cluster::exists(dir);
+    let cluster = if found { Cluster::open(dir, lifetime)? } else { Cluster::create(dir, expected.clone(), lifetime)? };
     // Compare even after creating: another launcher may have created the cluster concurrently.
-    if !is_as_asked(cluster.options(), &args.shape, &wanted) {
+    if !matches_flags(cluster.options(), &args.topology, &expected) {
         return Err(Failure::error(format!(
             "the cluster in {} was created with different options; remove it with \"{} cluster down --delete\", or use \
              another directory with --dir",
-            folder.display(),
+            dir.display(),
             own_name()
         )));
     }
     if found {
-        line(&format!("found a cluster in {}", folder.display()));
+        line(&format!("found a cluster in {}", dir.display()));
     }
     Ok(cluster)
 }
 
 /// Returns the options for a new cluster.
-pub fn options_of_shape(shape: &ShapeArgs) -> Result<Options, Failure> {
-    let images = match &shape.images {
+pub fn options_from_topology(topology: &TopologyArgs) -> Result<Options, Failure> {
+    let images = match &topology.images {
         Some(path) => {
             Some(path.canonicalize().map_err(|error| Failure::error(format!("{}: {error}", path.display())))?)
         }
         None => None,
     };
     let options = Options {
-        apiservers: shape.apiservers.unwrap_or(APISERVERS),
-        controller_managers: shape.controller_managers.unwrap_or(CONTROLLER_MANAGERS),
-        timing: shape.timing.unwrap_or_default(),
+        apiservers: topology.apiservers.unwrap_or(DEFAULT_APISERVERS),
+        controller_managers: topology.controller_managers.unwrap_or(DEFAULT_CONTROLLER_MANAGERS),
+        timing: topology.timing.unwrap_or_default(),
         images,
-        strict_images: shape.strict_images,
-        process_images: shape.process_images.unwrap_or_default(),
-        links: shape.links,
-        retry_backends: shape.retry_backends,
+        strict_images: topology.strict_images,
+        process_images: topology.process_images.unwrap_or_default(),
+        links: topology.links,
+        retry_backends: topology.retry_backends,
         late_services: false,
         losses: false,
-        journal: !shape.no_journal,
-        without: sorted(&shape.without),
+        journal: !topology.no_journal,
+        without: sorted(&topology.without),
         ..Options::default()
     };
-    let options = options.with_nodes(shape.nodes.unwrap_or(NODES));
-    Ok(Options { crowd: (options.crowd || shape.shared) && !shape.processes, ..options })
+    let options = options.with_nodes(topology.nodes.unwrap_or(DEFAULT_NODES));
+    Ok(Options { crowd: (options.crowd || topology.shared) && !topology.processes, ..options })
 }
 
 fn sorted(parts: &[Part]) -> Vec<Part> {
@@ -211,21 +213,21 @@ fn sorted(parts: &[Part]) -> Vec<Part> {
 }
 
 /// Returns whether the cluster has every option that was set explicitly.
-fn is_as_asked(has: &Options, asked: &ShapeArgs, wanted: &Options) -> bool {
-    (asked.apiservers.is_none() || has.apiservers == wanted.apiservers)
-        && (asked.controller_managers.is_none() || has.controller_managers == wanted.controller_managers)
-        && (asked.nodes.is_none() || has.nodes == wanted.nodes)
-        && (asked.timing.is_none() || has.timing == wanted.timing)
-        && (asked.images.is_none() || has.images == wanted.images)
-        && (!asked.processes || !has.crowd)
-        && (!asked.shared || has.crowd)
-        && (!asked.strict_images || has.strict_images)
-        && asked.process_images.is_none_or(|how| has.process_images == how)
-        && (!asked.links || has.links)
-        && (!asked.retry_backends || has.retry_backends)
-        && (!asked.no_journal || !has.journal)
-        && (!asked.write_log || has.journal)
-        && (asked.without.is_empty() || has.without == wanted.without)
+fn matches_flags(actual: &Options, requested: &TopologyArgs, expected: &Options) -> bool {
+    (requested.apiservers.is_none() || actual.apiservers == expected.apiservers)
+        && (requested.controller_managers.is_none() || actual.controller_managers == expected.controller_managers)
+        && (requested.nodes.is_none() || actual.nodes == expected.nodes)
+        && (requested.timing.is_none() || actual.timing == expected.timing)
+        && (requested.images.is_none() || actual.images == expected.images)
+        && (!requested.processes || !actual.crowd)
+        && (!requested.shared || actual.crowd)
+        && (!requested.strict_images || actual.strict_images)
+        && requested.process_images.is_none_or(|mode| actual.process_images == mode)
+        && (!requested.links || actual.links)
+        && (!requested.retry_backends || actual.retry_backends)
+        && (!requested.no_journal || !actual.journal)
+        && (!requested.write_log || actual.journal)
+        && (requested.without.is_empty() || actual.without == expected.without)
 }
 
 async fn metrics(args: &LogsArgs) -> Result<(), Failure> {
@@ -234,7 +236,7 @@ async fn metrics(args: &LogsArgs) -> Result<(), Failure> {
     if member.role != Role::Apiserver || !cluster.members().contains(&member) {
         return Err(Failure::error(format!("this cluster has no apiserver {member}")));
     }
-    let client = cluster.client()?.with_deadline(STATUS_PATIENCE);
+    let client = cluster.client()?.with_deadline(STATUS_TIMEOUT);
     text(&client.metrics(&cluster.apiserver_url(member.index)).await?);
     Ok(())
 }
@@ -243,22 +245,22 @@ async fn add(args: &AddArgs) -> Result<(), Failure> {
     let mut interruption = Interruption::listen()?;
     let mut cluster = open(&args.dir)?;
     let before = cluster.members();
-    let added = match args.what {
-        Addable::Apiserver => tokio::select! {
+    let added = match args.role {
+        MemberRole::Apiserver => tokio::select! {
             added = cluster.add_apiserver() => Ok(added?),
             signal = interruption.wait() => Err(signal),
         },
     };
     let added = match added {
         Ok(added) => added,
-        Err(signal) => return Err(half_added(&args.dir, &before, signal)?),
+        Err(signal) => return Err(interrupted_add(&args.dir, &before, signal)?),
     };
     line(&format!("{added} added: it has caught up and is a voter"));
     Ok(())
 }
 
 /// Describes the state after an interrupted `cluster add`, and how to clean it up.
-fn half_added(dir: &DirArgs, before: &[MemberName], signal: &str) -> Result<Failure, Failure> {
+fn interrupted_add(dir: &DirArgs, before: &[MemberName], signal: &str) -> Result<Failure, Failure> {
     let new = open(dir)?.members().into_iter().find(|member| !before.contains(member));
     Ok(Failure::error(match new {
         Some(new) => format!(
@@ -277,14 +279,14 @@ async fn remove(args: &RemoveArgs) -> Result<(), Failure> {
     Ok(())
 }
 
-fn each(
+fn for_each_member(
     args: &MemberArgs,
     done: &str,
     action: impl Fn(&mut Cluster, MemberName) -> anyhow::Result<()>,
 ) -> Result<(), Failure> {
     let mut cluster = open(&args.dir)?;
     // Check all names before acting on any member.
-    let named: Vec<Vec<MemberName>> = args.members.iter().map(|word| cluster.named(word)).collect::<Result<_, _>>()?;
+    let named: Vec<Vec<MemberName>> = args.members.iter().map(|name| cluster.named(name)).collect::<Result<_, _>>()?;
     let mut failures = Vec::new();
     for member in named.into_iter().flatten() {
         match action(&mut cluster, member) {
@@ -310,44 +312,45 @@ fn logs(args: &LogsArgs) -> Result<(), Failure> {
 
 /// Opens a cluster in order to stop it. If the directory is missing or damaged, stops the processes that were running
 /// in it, and returns `None` if the cluster no longer exists.
-fn open_to_end(dir: &DirArgs) -> Result<Option<Cluster>, Failure> {
+fn open_for_shutdown(dir: &DirArgs) -> Result<Option<Cluster>, Failure> {
     let failure = match open(dir) {
         Ok(cluster) => return Ok(Some(cluster)),
         Err(failure) => failure,
     };
-    let folder = cluster_folder(dir)?;
-    let ended = end_all_in(&folder)?;
-    if ended > 0 {
-        line_error(&format!("stopped {ended} processes that were running in {}", folder.display()));
+    let dir = cluster_dir(dir)?;
+    let stopped = stop_all_in(&dir)?;
+    if stopped > 0 {
+        line_error(&format!("stopped {stopped} processes that were running in {}", dir.display()));
     }
-    if ended > 0 && !Cluster::exists(&folder) { Ok(None) } else { Err(failure) }
+    if stopped > 0 && !Cluster::exists(&dir) { Ok(None) } else { Err(failure) }
 }
 
 fn down(args: &DownArgs) -> Result<(), Failure> {
-    let folder = cluster_folder(&args.dir)?;
-    if args.delete && args.dir.dir.is_none() && folder != Path::new(FOLDER) {
-        let advice = format!("the cluster is in {0}, outside this directory; to delete it, add --dir {0}", folder.display());
-        return Err(Failure::error(advice));
+    let dir = cluster_dir(&args.dir)?;
+    if args.delete && args.dir.dir.is_none() && dir != Path::new(DIR) {
+        let message =
+            format!("the cluster is in {0}, outside this directory; to delete it, add --dir {0}", dir.display());
+        return Err(Failure::error(message));
     }
-    let folder = folder.display();
-    let Some(mut cluster) = open_to_end(&args.dir)? else { return Ok(()) };
+    let dir = dir.display();
+    let Some(mut cluster) = open_for_shutdown(&args.dir)? else { return Ok(()) };
     if !args.delete {
         cluster.down()?;
         line("all members have stopped");
         return Ok(());
     }
-    let gone = cluster.delete()?;
+    let dir_removed = cluster.delete()?;
     line("all members have stopped");
-    line(&match gone {
-        true => format!("removed {folder}"),
-        false => format!("removed the cluster from {folder}; other files in the directory were kept"),
+    line(&match dir_removed {
+        true => format!("removed {dir}"),
+        false => format!("removed the cluster from {dir}; other files in the directory were kept"),
     });
     Ok(())
 }
 
 /// Compares the apiservers at the newest revision that all of them have reached.
 async fn check(dir: &DirArgs) -> Result<(), Failure> {
-    let client = open(dir)?.client()?.with_deadline(STATUS_PATIENCE);
+    let client = open(dir)?.client()?.with_deadline(STATUS_TIMEOUT);
     match compare(&client).await.map_err(Failure::error)? {
         Comparison::Same { revision, hash, members } => {
             line(&format!("all {members} apiservers have the state {hash:016x} at revision {revision}"));

@@ -1,8 +1,8 @@
 //! `squall cluster status`: shows every member with its role, its lag and its memory usage.
 
 use serde_json::json;
-use squall_cluster::Standing;
-use squall_lab::faults::by_hand::in_force;
+use squall_cluster::MemberReport;
+use squall_lab::faults::manual::active_faults;
 
 use super::open;
 use crate::cli::StatusArgs;
@@ -16,12 +16,12 @@ const HEADINGS: [&str; 11] =
 /// Shows the status of every member and the active faults.
 pub async fn status(args: StatusArgs) -> Result<(), Failure> {
     let cluster = open(&args.dir)?;
-    let rows = cluster.standings(&cluster.client()?).await;
-    let faults = in_force(&cluster).await;
+    let rows = cluster.member_reports(&cluster.client()?).await;
+    let faults = active_faults(&cluster).await;
     if args.output.is_some() {
         let members: Vec<_> = rows.iter().map(as_json).collect();
-        let whole = json!({ "members": members, "faults": faults });
-        line(&serde_json::to_string_pretty(&whole).map_err(Failure::error)?);
+        let document = json!({ "members": members, "faults": faults });
+        line(&serde_json::to_string_pretty(&document).map_err(Failure::error)?);
         return Ok(());
     }
     let mut cells = vec![HEADINGS.map(str::to_owned).to_vec()];
@@ -40,7 +40,7 @@ pub async fn status(args: StatusArgs) -> Result<(), Failure> {
     Ok(())
 }
 
-fn as_cells(row: &Standing) -> Vec<String> {
+fn as_cells(row: &MemberReport) -> Vec<String> {
     let none = || "-".to_owned();
     let mut cells = vec![
         row.member.to_string(),
@@ -64,7 +64,7 @@ fn as_cells(row: &Standing) -> Vec<String> {
     cells
 }
 
-fn as_json(row: &Standing) -> serde_json::Value {
+fn as_json(row: &MemberReport) -> serde_json::Value {
     let raft = row.status.as_ref().map(|status| {
         json!({
             "role": row.role, "ready": status.ready, "term": status.term, "appliedIndex": status.applied_index,

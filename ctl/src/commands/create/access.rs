@@ -42,14 +42,15 @@ fn rules(args: &RuleArgs) -> Result<Vec<Value>, Failure> {
         return Err(Failure::error("at least one verb must be specified"));
     }
     let mut groups: Vec<(String, Vec<String>)> = Vec::new();
-    for word in &args.resource {
-        let (word, part) = word.split_once('/').map_or((word.as_str(), String::new()), |(w, p)| (w, format!("/{p}")));
+    for name in &args.resource {
+        let (name, subresource) =
+            name.split_once('/').map_or((name.as_str(), String::new()), |(w, p)| (w, format!("/{p}")));
         // An unknown resource is used as written.
-        let (group, resource) = match Kind::of_word(word) {
+        let (group, resource) = match Kind::from_user_name(name) {
             Some(kind) => (kind.info().group, kind.info().plural),
-            None => word.split_once('.').map_or(("", word), |(resource, group)| (group, resource)),
+            None => name.split_once('.').map_or(("", name), |(resource, group)| (group, resource)),
         };
-        let resource = format!("{resource}{part}");
+        let resource = format!("{resource}{subresource}");
         match groups.iter_mut().find(|(known, _)| known == group) {
             Some((_, resources)) => resources.push(resource),
             None => groups.push((group.to_owned(), vec![resource])),
@@ -74,9 +75,9 @@ pub fn binding(kind: Kind, args: &CreateBindingArgs) -> Result<Value, Failure> {
         }
         _ => return Err(Failure::error("exactly one clusterrole must be specified")),
     };
-    let person = |kind: &'static str| move |name: &String| json!({"apiGroup": GROUP, "kind": kind, "name": name});
-    let mut subjects: Vec<Value> = args.user.iter().map(person("User")).collect();
-    subjects.extend(args.group.iter().map(person("Group")));
+    let subject = |kind: &'static str| move |name: &String| json!({"apiGroup": GROUP, "kind": kind, "name": name});
+    let mut subjects: Vec<Value> = args.user.iter().map(subject("User")).collect();
+    subjects.extend(args.group.iter().map(subject("Group")));
     for account in &args.serviceaccount {
         let (namespace, name) =
             account.split_once(':').ok_or_else(|| Failure::error("serviceaccount must be <namespace>:<name>"))?;
@@ -90,12 +91,12 @@ mod tests {
     use super::*;
 
     fn rule(verb: &[&str], resource: &[&str]) -> RuleArgs {
-        let words = |words: &[&str]| words.iter().map(|word| (*word).to_owned()).collect();
-        RuleArgs { verb: words(verb), resource: words(resource), resource_name: Vec::new() }
+        let strings = |strings: &[&str]| strings.iter().map(|name| (*name).to_owned()).collect();
+        RuleArgs { verb: strings(verb), resource: strings(resource), resource_name: Vec::new() }
     }
 
     #[test]
-    fn resources_are_named_as_users_name_them() {
+    fn rules_resolve_short_names_and_group_by_api_group() {
         let args = rule(&["get"], &["po", "deploy/scale", "svc", "widgets.example.com", "pods/log"]);
         assert_eq!(
             rules(&args).unwrap(),

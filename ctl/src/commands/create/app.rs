@@ -5,7 +5,7 @@ use squall_api::names::SUFFIX_ALPHABET;
 
 use super::object;
 use crate::cli::{ChangeArgs, CreateDeploymentArgs, CreateServiceArgs, CreateServiceCommand};
-use crate::commands::set::doubt_image;
+use crate::commands::set::warn_about_image;
 use crate::failure::Failure;
 
 const SUFFIX_LENGTH: usize = 5;
@@ -15,7 +15,7 @@ pub fn deployment(args: &CreateDeploymentArgs) -> Result<Value, Failure> {
     if images.len() > 1 && !command.is_empty() {
         return Err(Failure::error("cannot specify multiple --image options and command"));
     }
-    images.iter().for_each(|image| doubt_image(image));
+    images.iter().for_each(|image| warn_about_image(image));
     let mut containers: Vec<Value> =
         images.iter().map(|image| json!({"name": container_name(image), "image": image})).collect();
     if let Some(first) = containers.first_mut() {
@@ -50,7 +50,7 @@ fn container_name(image: &str) -> String {
 }
 
 pub fn service(command: CreateServiceCommand) -> Result<(Value, ChangeArgs), Failure> {
-    let (form, args, more): (&str, CreateServiceArgs, Option<(&str, Value)>) = match command {
+    let (service_type, args, extra_field): (&str, CreateServiceArgs, Option<(&str, Value)>) = match command {
         CreateServiceCommand::Clusterip { service, clusterip } => {
             ("ClusterIP", service, clusterip.map(|address| ("clusterIP", address.into())))
         }
@@ -62,18 +62,23 @@ pub fn service(command: CreateServiceCommand) -> Result<(Value, ChangeArgs), Fai
             ("ExternalName", service, Some(("externalName", external_name.into())))
         }
     };
-    Ok((described(form, &args, more)?, args.change))
+    Ok((build_service(service_type, &args, extra_field)?, args.change))
 }
 
-fn described(form: &str, args: &CreateServiceArgs, more: Option<(&str, Value)>) -> Result<Value, Failure> {
-    let needs_no_port = form == "ExternalName" || more.as_ref().is_some_and(|(_, value)| value == "None");
+fn build_service(
+    service_type: &str,
+    args: &CreateServiceArgs,
+    extra_field: Option<(&str, Value)>,
+) -> Result<Value, Failure> {
+    let needs_no_port =
+        service_type == "ExternalName" || extra_field.as_ref().is_some_and(|(_, value)| value == "None");
     if args.tcp.is_empty() && !needs_no_port {
         return Err(Failure::error("at least one tcp port specifier must be provided"));
     }
     let mut ports = args.tcp.iter().map(|text| port(text)).collect::<Result<Vec<Value>, Failure>>()?;
     let labels = json!({"app": args.name});
-    let mut spec = json!({"type": form, "selector": labels});
-    match more {
+    let mut spec = json!({"type": service_type, "selector": labels});
+    match extra_field {
         Some(("nodePort", number)) => ports.iter_mut().for_each(|port| port["nodePort"] = number.clone()),
         Some((field, value)) => spec[field] = value,
         None => {}
@@ -113,30 +118,32 @@ mod tests {
         }
     }
 
-    fn made(form: &str, tcp: &[&str], more: Option<(&str, Value)>) -> Result<Value, String> {
+    fn build_spec(service_type: &str, tcp: &[&str], extra_field: Option<(&str, Value)>) -> Result<Value, String> {
         let change = ChangeArgs { dry_run: DryRun::None, output: None, record: false, field_manager: None };
         let tcp = tcp.iter().map(|port| (*port).to_owned()).collect();
         let args = CreateServiceArgs { name: "web".to_owned(), tcp, change };
-        described(form, &args, more).map(|made| made["spec"].clone()).map_err(|failure| failure.text())
+        build_service(service_type, &args, extra_field)
+            .map(|build_spec| build_spec["spec"].clone())
+            .map_err(|failure| failure.text())
     }
 
     #[test]
-    fn a_service_is_made_as_by_kubectl() {
+    fn service_matches_kubectl() {
         let port =
             |name: &str, port: u16, to: Value| json!({"name": name, "protocol": "TCP", "port": port, "targetPort": to});
         let selector = json!({"app": "web"});
         assert_eq!(
-            made("ClusterIP", &["80:http", "81:8081", "82"], None).unwrap(),
+            build_spec("ClusterIP", &["80:http", "81:8081", "82"], None).unwrap(),
             json!({"type": "ClusterIP", "selector": selector, "ports": [
                 port("80-http", 80, "http".into()), port("81-8081", 81, 8081.into()), port("82", 82, 82.into())]})
         );
         let headless = json!({"type": "ClusterIP", "selector": selector, "clusterIP": "None"});
-        assert_eq!(made("ClusterIP", &[], Some(("clusterIP", "None".into()))).unwrap(), headless);
+        assert_eq!(build_spec("ClusterIP", &[], Some(("clusterIP", "None".into()))).unwrap(), headless);
         let other = json!({"type": "ExternalName", "selector": selector, "externalName": "a.example"});
-        assert_eq!(made("ExternalName", &[], Some(("externalName", "a.example".into()))).unwrap(), other);
-        let at_nodes = made("NodePort", &["80"], Some(("nodePort", 30_001.into()))).unwrap();
-        assert_eq!(at_nodes["ports"][0]["nodePort"], 30_001);
-        assert!(made("ClusterIP", &[], None).unwrap_err().contains("at least one tcp port specifier"));
-        assert!(made("ClusterIP", &["http"], None).unwrap_err().contains("invalid port \"http\""));
+        assert_eq!(build_spec("ExternalName", &[], Some(("externalName", "a.example".into()))).unwrap(), other);
+        let node_port = build_spec("NodePort", &["80"], Some(("nodePort", 30_001.into()))).unwrap();
+        assert_eq!(node_port["ports"][0]["nodePort"], 30_001);
+        assert!(build_spec("ClusterIP", &[], None).unwrap_err().contains("at least one tcp port specifier"));
+        assert!(build_spec("ClusterIP", &["http"], None).unwrap_err().contains("invalid port \"http\""));
     }
 }

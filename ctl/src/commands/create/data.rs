@@ -18,7 +18,7 @@ use crate::cli::{
 use crate::failure::Failure;
 
 /// The Secret key that holds the Docker config file.
-const REGISTRIES: &str = ".dockerconfigjson";
+const DOCKER_CONFIG_KEY: &str = ".dockerconfigjson";
 
 /// Builds a ConfigMap. Values that are not UTF-8 go into `binaryData`.
 pub fn config_map(args: &CreateConfigMapArgs) -> Result<Value, Failure> {
@@ -42,17 +42,17 @@ pub fn secret(command: CreateSecretCommand) -> Result<(Value, ChangeArgs), Failu
 
 fn generic(args: &CreateSecretArgs) -> Result<Value, Failure> {
     let entries = Entries::of(&args.entries, "Secret", &args.name)?;
-    Ok(entries.into_secret(args.form.as_deref()))
+    Ok(entries.into_secret(args.secret_type.as_deref()))
 }
 
 fn tls(args: &CreateTlsSecretArgs) -> Result<Value, Failure> {
     let mut entries = Entries::new("Secret", &args.name);
-    for (key, file, what, mark) in [
+    for (key, file, what, pem_marker) in [
         ("tls.crt", &args.cert, "certificate", "-----BEGIN CERTIFICATE-----"),
         ("tls.key", &args.key, "key", "PRIVATE KEY-----"),
     ] {
         let bytes = read(file)?;
-        if !String::from_utf8_lossy(&bytes).contains(mark) {
+        if !String::from_utf8_lossy(&bytes).contains(pem_marker) {
             return Err(Failure::error(format!("tls: failed to find any PEM data in {what} input")));
         }
         entries.add(key, bytes)?;
@@ -63,11 +63,11 @@ fn tls(args: &CreateTlsSecretArgs) -> Result<Value, Failure> {
 fn registry(args: &CreateRegistrySecretArgs) -> Result<Value, Failure> {
     let mut entries = Entries::new("Secret", &args.name);
     for file in &args.from_file {
-        let named = if file.contains('=') { file.clone() } else { format!("{REGISTRIES}={file}") };
+        let named = if file.contains('=') { file.clone() } else { format!("{DOCKER_CONFIG_KEY}={file}") };
         entries.add_files(&named)?;
     }
     if args.from_file.is_empty() {
-        if [&args.docker_username, &args.docker_password, &args.docker_server].iter().any(|word| word.is_empty()) {
+        if [&args.docker_username, &args.docker_password, &args.docker_server].iter().any(|value| value.is_empty()) {
             return Err(Failure::error(
                 "either --from-file or the combination of --docker-username, --docker-password and --docker-server is \
                  required",
@@ -80,7 +80,7 @@ fn registry(args: &CreateRegistrySecretArgs) -> Result<Value, Failure> {
             account["email"] = args.docker_email.as_str().into();
         }
         let server = args.docker_server.as_str();
-        entries.add(REGISTRIES, json!({"auths": {server: account}}).to_string().into_bytes())?;
+        entries.add(DOCKER_CONFIG_KEY, json!({"auths": {server: account}}).to_string().into_bytes())?;
     }
     Ok(entries.into_secret(Some("kubernetes.io/dockerconfigjson")))
 }
@@ -116,7 +116,7 @@ impl<'a> Entries<'a> {
                 return Err(Failure::error("env config file cannot be a directory"));
             }
             let text = files::text(file).map_err(|error| unreadable(file, &error))?;
-            for (key, value) in variables(&text)? {
+            for (key, value) in parse_env_file(&text)? {
                 entries.add(&key, value.into_bytes())?;
             }
         }
@@ -156,28 +156,28 @@ impl<'a> Entries<'a> {
         if key.is_some() {
             return Err(Failure::error("cannot give a key name for a directory path"));
         }
-        for name in files_of(path).map_err(|error| unreadable(path, &error))? {
+        for name in file_names(path).map_err(|error| unreadable(path, &error))? {
             let bytes = read(&format!("{}/{name}", path.trim_end_matches('/')))?;
             self.add(&name, bytes)?;
         }
         Ok(())
     }
 
-    fn into_secret(self, form: Option<&str>) -> Value {
+    fn into_secret(self, secret_type: Option<&str>) -> Value {
         let data: Map<String, Value> =
             self.values.into_iter().map(|(key, value)| (key, BASE64_STANDARD.encode(value).into())).collect();
         let mut secret = object("v1", "Secret", self.name, json!({"data": data}));
-        if let Some(form) = form {
-            secret["type"] = form.into();
+        if let Some(secret_type) = secret_type {
+            secret["type"] = secret_type.into();
         }
         secret
     }
 }
 
 /// Returns the sorted names of the regular files in a directory, skipping subdirectories and symlinks.
-fn files_of(folder: &str) -> io::Result<Vec<String>> {
+fn file_names(dir: &str) -> io::Result<Vec<String>> {
     let mut names = Vec::new();
-    for entry in std::fs::read_dir(folder)? {
+    for entry in std::fs::read_dir(dir)? {
         let entry = entry?;
         if entry.file_type()?.is_file() {
             names.push(entry.file_name().to_string_lossy().into_owned());
@@ -201,7 +201,7 @@ fn unreadable(path: &str, error: &io::Error) -> Failure {
 }
 
 /// Parses `KEY=VALUE` lines. A key without a value takes its value from the environment of this process.
-fn variables(text: &str) -> Result<Vec<(String, String)>, Failure> {
+fn parse_env_file(text: &str) -> Result<Vec<(String, String)>, Failure> {
     let lines = text.lines().map(str::trim_start).filter(|line| !line.is_empty() && !line.starts_with('#'));
     let pairs = lines.map(|line| {
         let (key, value) = line.split_once('=').map_or((line, None), |(key, value)| (key, Some(value)));
@@ -235,19 +235,19 @@ mod tests {
     }
 
     #[test]
-    fn entries_come_from_words_files_and_folders() {
-        let folder = tempfile::tempdir().unwrap();
-        let path = |name: &str| folder.path().join(name).display().to_string();
+    fn entries_from_literals_files_and_directories() {
+        let dir = tempfile::tempdir().unwrap();
+        let path = |name: &str| dir.path().join(name).display().to_string();
         std::fs::write(path("a.conf"), "1").unwrap();
         std::fs::write(path("b"), [0xff]).unwrap();
         std::fs::create_dir(path("below")).unwrap();
         let pair = |key: &str, value: &str| (key.to_owned(), value.to_owned());
-        let whole = folder.path().display().to_string();
+        let dir_path = dir.path().display().to_string();
         for (literals, files, expected) in [
             (&["a=b=c", "d="][..], vec![], vec![pair("a", "b=c"), pair("d", "")]),
             (&[], vec![path("a.conf")], vec![pair("a.conf", "1")]),
             (&["x=y"], vec![format!("k={}", path("a.conf"))], vec![pair("k", "1"), pair("x", "y")]),
-            (&[], vec![whole.clone()], vec![pair("a.conf", "1"), pair("b", "\u{fffd}")]),
+            (&[], vec![dir_path.clone()], vec![pair("a.conf", "1"), pair("b", "\u{fffd}")]),
         ] {
             assert_eq!(read_as(&args(literals, &files, &[])).unwrap(), expected, "{literals:?} {files:?}");
         }
@@ -259,31 +259,31 @@ mod tests {
             (&[], Some("=x".to_owned()), "key name for file path x missing"),
             (&[], Some("x=".to_owned()), "file path for key name x missing"),
             (&[], Some("a=b=c".to_owned()), "key names or file paths cannot contain '='"),
-            (&[], Some(format!("k={whole}")), "cannot give a key name for a directory path"),
+            (&[], Some(format!("k={dir_path}")), "cannot give a key name for a directory path"),
             (&[], Some(path("nosuch")), "no such file or directory"),
         ] {
             let files: Vec<String> = file.into_iter().collect();
-            let said = read_as(&args(literals, &files, &[])).unwrap_err();
-            assert!(said.contains(problem), "{said}");
+            let message = read_as(&args(literals, &files, &[])).unwrap_err();
+            assert!(message.contains(problem), "{message}");
         }
         let both = args(&["a=b"], &[], &[path("a.conf")]);
         assert!(read_as(&both).unwrap_err().contains("cannot be combined"));
     }
 
     #[test]
-    fn variables_are_read_as_other_systems_save_them() {
+    fn env_file_accepts_crlf_comments_and_bare_keys() {
         let text = "A=1\r\nB=\"two\"\r\n# none\r\n\r\n  C=3 \r\nSQUALL_NO_SUCH_VARIABLE\r\n";
         let pairs = [("A", "1"), ("B", "\"two\""), ("C", "3 "), ("SQUALL_NO_SUCH_VARIABLE", "")];
-        assert_eq!(variables(text).unwrap(), pairs.map(|(key, value)| (key.to_owned(), value.to_owned())));
+        assert_eq!(parse_env_file(text).unwrap(), pairs.map(|(key, value)| (key.to_owned(), value.to_owned())));
         for bad in ["1A=2", "a b=2", "=2", "é=1"] {
-            assert!(variables(bad).unwrap_err().text().contains("is not a valid key name"), "{bad}");
+            assert!(parse_env_file(bad).unwrap_err().text().contains("is not a valid key name"), "{bad}");
         }
     }
 
     #[test]
-    fn what_is_no_text_is_kept_as_bytes() {
-        let folder = tempfile::tempdir().unwrap();
-        let file = folder.path().join("key").display().to_string();
+    fn non_utf8_values_are_stored_as_bytes() {
+        let dir = tempfile::tempdir().unwrap();
+        let file = dir.path().join("key").display().to_string();
         std::fs::write(&file, [0xff, 0xfe]).unwrap();
         let entries = args(&["a=b"], &[file], &[]);
         let secret = Entries::of(&entries, "Secret", "x").unwrap().into_secret(None);

@@ -38,13 +38,13 @@ pub fn ingress(args: &CreateIngressArgs) -> Result<Value, Failure> {
 }
 
 fn rule(text: &str) -> Result<Rule<'_>, Failure> {
-    let wrong = || format!("rule {text} is invalid and should be in format host/path=svcname:svcport[,tls[=secret]]");
-    Rule::of(text).ok_or_else(|| Failure::error(wrong()))
+    let invalid = || format!("rule {text} is invalid and should be in format host/path=svcname:svcport[,tls[=secret]]");
+    Rule::parse(text).ok_or_else(|| Failure::error(invalid()))
 }
 
 fn annotation(text: &str) -> Result<(String, Value), Failure> {
-    let wrong = || Failure::error(format!("annotation {text} is invalid and should be in format key=[value]"));
-    text.split_once('=').map(|(key, value)| (key.to_owned(), value.into())).ok_or_else(wrong)
+    let invalid = || Failure::error(format!("annotation {text} is invalid and should be in format key=[value]"));
+    text.split_once('=').map(|(key, value)| (key.to_owned(), value.into())).ok_or_else(invalid)
 }
 
 struct Rule<'a> {
@@ -57,7 +57,7 @@ struct Rule<'a> {
 
 impl<'a> Rule<'a> {
     /// Parses `HOST/PATH=SERVICE:PORT[,tls[=SECRET]]`.
-    fn of(text: &'a str) -> Option<Self> {
+    fn parse(text: &'a str) -> Option<Self> {
         let (target, tls) = text.split_once(',').map_or((text, None), |(target, tls)| (target, Some(tls)));
         let secret = match tls {
             Some("tls") => Some(""),
@@ -66,9 +66,9 @@ impl<'a> Rule<'a> {
         };
         let (host, rest) = target.split_once('/')?;
         let (path, service) = rest.split_once('=')?;
-        let (path, form) = path.strip_suffix('*').map_or((path, "Exact"), |path| (path, "Prefix"));
+        let (path, path_type) = path.strip_suffix('*').map_or((path, "Exact"), |path| (path, "Prefix"));
         let is_host = host.chars().all(|letter| letter.is_ascii_alphanumeric() || "_*-.".contains(letter));
-        let path = json!({"path": format!("/{path}"), "pathType": form, "backend": backend(service)?});
+        let path = json!({"path": format!("/{path}"), "pathType": path_type, "backend": backend(service)?});
         is_host.then_some(Self { host, path, secret })
     }
 }
@@ -76,12 +76,12 @@ impl<'a> Rule<'a> {
 /// Parses `SERVICE:PORT`, where the port is a number or a name.
 fn backend(text: &str) -> Option<Value> {
     let (service, port) = text.split_once(':')?;
-    let is_word = |word: &str| {
-        !word.is_empty() && word.chars().all(|letter| letter.is_ascii_alphanumeric() || "_-".contains(letter))
+    let is_name = |name: &str| {
+        !name.is_empty() && name.chars().all(|letter| letter.is_ascii_alphanumeric() || "_-".contains(letter))
     };
     let port_field = if port.parse::<i32>().is_ok() { "number" } else { "name" };
     let number = port.parse::<i32>().map_or_else(|_| Value::from(port), Value::from);
-    (is_word(service) && is_word(port)).then(|| json!({"service": {"name": service, "port": {port_field: number}}}))
+    (is_name(service) && is_name(port)).then(|| json!({"service": {"name": service, "port": {port_field: number}}}))
 }
 
 /// Returns a rule for each host, with all its paths.
@@ -132,7 +132,7 @@ mod tests {
     use super::*;
     use crate::cli::{ChangeArgs, DryRun};
 
-    fn made(rules: &[&str], default_backend: Option<&str>) -> Result<Value, String> {
+    fn build(rules: &[&str], default_backend: Option<&str>) -> Result<Value, String> {
         let change = ChangeArgs { dry_run: DryRun::None, output: None, record: false, field_manager: None };
         let rule = rules.iter().map(|rule| (*rule).to_owned()).collect();
         let default_backend = default_backend.map(ToOwned::to_owned);
@@ -142,14 +142,14 @@ mod tests {
     }
 
     #[test]
-    fn an_ingress_is_made_as_by_kubectl() {
-        let path = |path: &str, form: &str, service: &str, port: Value| json!({"path": path, "pathType": form, "backend": {"service": {"name": service, "port": port}}});
+    fn ingress_matches_kubectl() {
+        let path = |path: &str, path_type: &str, service: &str, port: Value| json!({"path": path, "pathType": path_type, "backend": {"service": {"name": service, "port": port}}});
         let rules = ["a.b/*=s:8080,tls=cert", "a.b/c=s:web,tls", "/d*=t:1", "*.e/=s:1,tls=cert", "f/=s:1,tls"];
-        let made = made(&rules, Some("u:http")).unwrap();
-        assert_eq!(made["metadata"], json!({"name": "web", "annotations": {"a": "b=c"}}));
+        let built = build(&rules, Some("u:http")).unwrap();
+        assert_eq!(built["metadata"], json!({"name": "web", "annotations": {"a": "b=c"}}));
         let number = json!({"number": 1});
         assert_eq!(
-            made["spec"],
+            built["spec"],
             json!({
                 "ingressClassName": "nginx",
                 "defaultBackend": {"service": {"name": "u", "port": {"name": "http"}}},
@@ -168,12 +168,12 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_rule_is_refused() {
+    fn invalid_rule_is_rejected() {
         for rule in ["a", "a=s:1", "a/=s", "a/=s:", "a/=:1", "a b/=s:1", "a/=s:1,ssl", "a/=s:1,tlsx"] {
-            let problem = made(&[rule], None).unwrap_err();
+            let problem = build(&[rule], None).unwrap_err();
             assert!(problem.starts_with(&format!("error: rule {rule} is invalid")), "{problem}");
         }
-        assert!(made(&[], None).unwrap_err().contains("not enough information provided"));
-        assert!(made(&[], Some("s")).unwrap_err().contains("default-backend should be in format"));
+        assert!(build(&[], None).unwrap_err().contains("not enough information provided"));
+        assert!(build(&[], Some("s")).unwrap_err().contains("default-backend should be in format"));
     }
 }

@@ -6,7 +6,7 @@ use squall_api::kinds::OneKind;
 
 use super::{CREATED, object, store};
 use crate::cli::{CreateCronJobArgs, CreateJobArgs};
-use crate::commands::set::doubt_image;
+use crate::commands::set::warn_about_image;
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::selection;
@@ -16,13 +16,13 @@ const VERSION: &str = "batch/v1";
 pub async fn run(context: &Context, args: CreateJobArgs) -> Result<(), Failure> {
     let job = match (&args.image, &args.from) {
         (Some(image), None) => {
-            doubt_image(image);
-            of_image(&args.name, image, &args.command)
+            warn_about_image(image);
+            job_from_image(&args.name, image, &args.command)
         }
         (None, Some(_)) if !args.command.is_empty() => {
             return Err(Failure::error("cannot specify --from and command"));
         }
-        (None, Some(source)) => of_cron_job(&args.name, &cron_job(context, source).await?),
+        (None, Some(source)) => job_from_cron_job(&args.name, &cron_job(context, source).await?),
         _ => return Err(Failure::error("either --image or --from must be specified")),
     };
     store(context, (Job::kind(), job), &args.change, CREATED).await
@@ -39,12 +39,12 @@ async fn cron_job(context: &Context, source: &String) -> Result<Value, Failure> 
     }
 }
 
-fn of_image(name: &str, image: &str, command: &[String]) -> Value {
+fn job_from_image(name: &str, image: &str, command: &[String]) -> Value {
     object(VERSION, "Job", name, json!({"spec": {"template": {"spec": pod(name, image, command, "Never")}}}))
 }
 
-pub fn scheduled(args: &CreateCronJobArgs) -> Value {
-    doubt_image(&args.image);
+pub fn build_cron_job(args: &CreateCronJobArgs) -> Value {
+    warn_about_image(&args.image);
     let pod = pod(&args.name, &args.image, &args.command, &args.restart);
     let job = json!({"metadata": {"name": args.name}, "spec": {"template": {"spec": pod}}});
     object(VERSION, "CronJob", &args.name, json!({"spec": {"schedule": args.schedule, "jobTemplate": job}}))
@@ -59,12 +59,12 @@ fn pod(name: &str, image: &str, command: &[String], restart: &str) -> Value {
 }
 
 /// Builds a Job from the CronJob's template, with the CronJob as its controller.
-fn of_cron_job(name: &str, cron_job: &Value) -> Value {
+fn job_from_cron_job(name: &str, cron_job: &Value) -> Value {
     let template = &cron_job["spec"]["jobTemplate"];
     let mut job = object(VERSION, "Job", name, json!({"spec": template["spec"]}));
     let mut annotations = json!({"cronjob.kubernetes.io/instantiate": "manual"});
-    let given = template["metadata"]["annotations"].as_object().into_iter().flatten();
-    given.for_each(|(key, value)| annotations[key.as_str()] = value.clone());
+    let template_annotations = template["metadata"]["annotations"].as_object().into_iter().flatten();
+    template_annotations.for_each(|(key, value)| annotations[key.as_str()] = value.clone());
     let (owner, uid) = (&cron_job["metadata"]["name"], &cron_job["metadata"]["uid"]);
     let owner = json!({"apiVersion": VERSION, "controller": true, "kind": "CronJob", "name": owner, "uid": uid});
     let metadata = &mut job["metadata"];
@@ -81,10 +81,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_job_is_made_as_by_kubectl() {
-        let made = of_image("pi", "perl", &["perl".to_owned(), "-v".to_owned()]);
+    fn job_matches_kubectl() {
+        let job = job_from_image("pi", "perl", &["perl".to_owned(), "-v".to_owned()]);
         let container = json!({"name": "pi", "image": "perl", "command": ["perl", "-v"]});
-        assert_eq!(made["spec"]["template"]["spec"], json!({"containers": [container], "restartPolicy": "Never"}));
+        assert_eq!(job["spec"]["template"]["spec"], json!({"containers": [container], "restartPolicy": "Never"}));
         let cron_job = json!({"metadata": {"name": "tick", "uid": "c"}, "spec": {"schedule": "* * * * *", "jobTemplate": {
             "metadata": {"labels": {"a": "b"}, "annotations": {"c": "d"}}, "spec": {"parallelism": 2}}}});
         let metadata = json!({"name": "now", "labels": {"a": "b"},
@@ -93,6 +93,6 @@ mod tests {
                 {"apiVersion": "batch/v1", "controller": true, "kind": "CronJob", "name": "tick", "uid": "c"}]});
         let expected =
             json!({"apiVersion": "batch/v1", "kind": "Job", "metadata": metadata, "spec": {"parallelism": 2}});
-        assert_eq!(of_cron_job("now", &cron_job), expected);
+        assert_eq!(job_from_cron_job("now", &cron_job), expected);
     }
 }

@@ -74,12 +74,12 @@ mod tests {
 
     use crate::cli::{ChangeCommand, Cli, Command, CreateCommand};
 
-    fn made(words: &str) -> Result<Value, String> {
-        let words = ["squall", "create"].into_iter().chain(words.split(' '));
-        let Command::Change(ChangeCommand::Create(args)) = Cli::try_parse_from(words).unwrap().command else {
+    fn build(command_line: &str) -> Result<Value, String> {
+        let command_line = ["squall", "create"].into_iter().chain(command_line.split(' '));
+        let Command::Change(ChangeCommand::Create(args)) = Cli::try_parse_from(command_line).unwrap().command else {
             unreachable!()
         };
-        let built = match args.what.unwrap() {
+        let built = match args.subcommand.unwrap() {
             CreateCommand::Quota(args) => quota(&args),
             CreateCommand::Poddisruptionbudget(args) => budget(&args),
             CreateCommand::Priorityclass(args) => Ok(priority_class(&args)),
@@ -89,8 +89,8 @@ mod tests {
     }
 
     #[test]
-    fn what_limits_pods_is_made_as_by_kubectl() {
-        for (words, expected) in [
+    fn quota_pdb_and_priority_class_match_kubectl() {
+        for (command_line, expected) in [
             (
                 "quota q --hard=cpu=1,pods=10 --scopes=BestEffort",
                 json!({"spec": {"hard": {"cpu": "1", "pods": "10"}, "scopes": ["BestEffort"]}}),
@@ -109,17 +109,18 @@ mod tests {
                 json!({"value": -5, "globalDefault": true, "description": "low", "preemptionPolicy": "PreemptLowerPriority"}),
             ),
         ] {
-            let mut made = made(words).unwrap();
-            made.as_object_mut()
+            let mut built = build(command_line).unwrap();
+            built
+                .as_object_mut()
                 .unwrap()
                 .retain(|field, _| !["apiVersion", "kind", "metadata"].contains(&field.as_str()));
-            assert_eq!(made, expected, "{words}");
+            assert_eq!(built, expected, "{command_line}");
         }
     }
 
     #[test]
-    fn what_is_missing_or_wrong_is_told() {
-        for (words, problem) in [
+    fn missing_or_invalid_flags_are_reported() {
+        for (command_line, problem) in [
             ("quota q --hard=cpu", "Invalid argument syntax cpu, expected <resource>=<value>"),
             ("quota q --hard=cpu=x", quantity::SYNTAX),
             ("quota q --scopes=a,", "invalid resource quota scope \"\""),
@@ -131,7 +132,7 @@ mod tests {
                 "min-available and max-unavailable cannot be both specified",
             ),
         ] {
-            assert_eq!(made(words), Err(format!("error: {problem}")), "{words}");
+            assert_eq!(build(command_line), Err(format!("error: {problem}")), "{command_line}");
         }
     }
 }

@@ -12,8 +12,8 @@ use serde_json::{Value, json};
 use squall_api::{Kind, Object};
 use squall_client::{Encoding, Manifest, ResourceRef};
 
-use super::apply::keep_applied;
-use super::record::{Cause, note_in_manifest, warn_of_record};
+use super::apply::set_last_applied;
+use super::change_cause::{Cause, record_change_in_manifest, warn_record_deprecated};
 use crate::cli::{ChangeArgs, CreateArgs, CreateCommand, DryRun};
 use crate::context::Context;
 use crate::failure::Failure;
@@ -26,22 +26,22 @@ pub const CREATED: &str = "created";
 
 /// Creates each object; continues after a failure.
 pub async fn run(context: &Context, args: CreateArgs) -> Result<(), Failure> {
-    match args.what {
+    match args.subcommand {
         Some(CreateCommand::Token(args)) => return token::run(context, args).await,
         Some(CreateCommand::Job(args)) => return job::run(context, args).await,
-        Some(command) => return by_name(context, command).await,
+        Some(command) => return create_from_args(context, command).await,
         None => {}
     }
-    warn_of_record(Cause::of(args.change.record));
+    warn_record_deprecated(Cause::of(args.change.record));
     let changes = Changes::of(&args.change)?;
     let validation = manifests::validation(&args.manifests.validate)?;
     let mut failures = Vec::new();
-    for mut document in manifests::read_some(context, &args.manifests, "create", &mut failures).await? {
+    for mut document in manifests::read_required(context, &args.manifests, "create", &mut failures).await? {
         if args.save_config {
-            keep_applied(&mut document);
+            set_last_applied(&mut document);
         }
         if changes.dry_run != DryRun::Client {
-            note_in_manifest(document.kind, &mut document.json, Cause::of(args.change.record));
+            record_change_in_manifest(document.kind, &mut document.json, Cause::of(args.change.record));
         }
         let create = Creation { context, changes: &changes, args: &args.change, validation };
         match create.send(&document.collection(), document.json.clone()).await {
@@ -63,7 +63,7 @@ struct Creation<'a> {
 impl Creation<'_> {
     async fn send(&self, collection: &ResourceRef, json: Value) -> Result<Object, squall_client::Error> {
         if self.changes.dry_run == DryRun::Client {
-            return manifests::local(collection.kind, json);
+            return manifests::decode_locally(collection.kind, json);
         }
         let manifest = Manifest { encoding: Some(Encoding::Json(json.to_string().into())) };
         let mut options = write_options(self.changes.dry_run, self.args.field_manager.as_deref());
@@ -74,8 +74,8 @@ impl Creation<'_> {
     }
 }
 
-async fn by_name(context: &Context, command: CreateCommand) -> Result<(), Failure> {
-    let (kind, json, args) = made(command)?;
+async fn create_from_args(context: &Context, command: CreateCommand) -> Result<(), Failure> {
+    let (kind, json, args) = build(command)?;
     store(context, (kind, json), &args, CREATED).await
 }
 
@@ -91,14 +91,14 @@ pub async fn store(
     let mut json = json;
     // The output of a client dry run is often saved as a manifest.
     if changes.dry_run != DryRun::Client {
-        note_in_manifest(kind, &mut json, Cause::of(args.record));
+        record_change_in_manifest(kind, &mut json, Cause::of(args.record));
     }
-    let creating = creating(&json).filter(|_| done == CREATED);
+    let error_subject = error_subject(&json).filter(|_| done == CREATED);
     let create = Creation { context, changes: &changes, args, validation: "Strict" };
     let sent = create.send(&ResourceRef::collection(kind, namespace), json).await;
-    let object = sent.map_err(|error| match (error, creating) {
-        (squall_client::Error::Api(api), Some(creating)) => {
-            Failure::error(format!("failed to create {creating} {}", api.status.message))
+    let object = sent.map_err(|error| match (error, error_subject) {
+        (squall_client::Error::Api(api), Some(error_subject)) => {
+            Failure::error(format!("failed to create {error_subject} {}", api.status.message))
         }
         (other, _) => other.into(),
     })?;
@@ -107,7 +107,7 @@ pub async fn store(
 
 /// Returns how kubectl names the object in its "failed to create" error, or `None` for kinds whose errors it prints
 /// unchanged.
-fn creating(json: &Value) -> Option<String> {
+fn error_subject(json: &Value) -> Option<String> {
     match json["kind"].as_str()? {
         "Secret" => Some("secret".to_owned()),
         "Service" => Some(format!("{} service:", json["spec"]["type"].as_str()?)),
@@ -120,7 +120,7 @@ fn creating(json: &Value) -> Option<String> {
 }
 
 /// Builds the object that a subcommand describes.
-fn made(command: CreateCommand) -> Result<(Kind, Value, ChangeArgs), Failure> {
+fn build(command: CreateCommand) -> Result<(Kind, Value, ChangeArgs), Failure> {
     Ok(match command {
         CreateCommand::Namespace { name, change } => {
             (Kind::Namespace, object("v1", "Namespace", &name, json!({})), change)
@@ -134,12 +134,14 @@ fn made(command: CreateCommand) -> Result<(Kind, Value, ChangeArgs), Failure> {
             let (secret, change) = data::secret(command)?;
             (Kind::Secret, secret, change)
         }
-        CreateCommand::Token(_) | CreateCommand::Job(_) => return Err(Failure::error("cannot build the object from flags alone")),
-        CreateCommand::Cronjob(args) => named(job::scheduled(&args), args.change)?,
-        CreateCommand::Poddisruptionbudget(args) => named(limits::budget(&args)?, args.change)?,
-        CreateCommand::Quota(args) => named(limits::quota(&args)?, args.change)?,
-        CreateCommand::Priorityclass(args) => named(limits::priority_class(&args), args.change)?,
-        CreateCommand::Ingress(args) => named(ingress::ingress(&args)?, args.change)?,
+        CreateCommand::Token(_) | CreateCommand::Job(_) => {
+            return Err(Failure::error("cannot build the object from flags alone"));
+        }
+        CreateCommand::Cronjob(args) => with_kind(job::build_cron_job(&args), args.change)?,
+        CreateCommand::Poddisruptionbudget(args) => with_kind(limits::budget(&args)?, args.change)?,
+        CreateCommand::Quota(args) => with_kind(limits::quota(&args)?, args.change)?,
+        CreateCommand::Priorityclass(args) => with_kind(limits::priority_class(&args), args.change)?,
+        CreateCommand::Ingress(args) => with_kind(ingress::ingress(&args)?, args.change)?,
         CreateCommand::Role(args) => (Kind::Role, access::role(&args)?, args.change),
         CreateCommand::Clusterrole(args) => (Kind::ClusterRole, access::cluster_role(&args)?, args.change),
         CreateCommand::Rolebinding(args) => {
@@ -156,9 +158,9 @@ fn made(command: CreateCommand) -> Result<(Kind, Value, ChangeArgs), Failure> {
 }
 
 /// Looks up the kind of `json` from its `apiVersion` and `kind` fields.
-fn named(json: Value, change: ChangeArgs) -> Result<(Kind, Value, ChangeArgs), Failure> {
-    let word = |field: &str| json[field].as_str().unwrap_or_default();
-    let kind = Kind::of_manifest(word("apiVersion"), word("kind"));
+fn with_kind(json: Value, change: ChangeArgs) -> Result<(Kind, Value, ChangeArgs), Failure> {
+    let text = |field: &str| json[field].as_str().unwrap_or_default();
+    let kind = Kind::of_manifest(text("apiVersion"), text("kind"));
     kind.map(|kind| (kind, json, change)).ok_or_else(|| Failure::error("the kind is unknown"))
 }
 

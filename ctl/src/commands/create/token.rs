@@ -38,7 +38,7 @@ async fn request(context: &Context, args: &CreateTokenArgs) -> Result<TokenReque
     }
     let request = json!({"apiVersion": "authentication.k8s.io/v1", "kind": "TokenRequest", "spec": spec});
     let manifest = Manifest { encoding: Some(Encoding::Json(request.to_string().into())) };
-    let account = ResourceRef::object(Kind::ServiceAccount, &context.namespace, &args.name).part("token");
+    let account = ResourceRef::object(Kind::ServiceAccount, &context.namespace, &args.name).subresource("token");
     let reply = context.client.create(&account, manifest, WriteOptions::default()).await;
     let reply = reply.map_err(|error| Failure::error(format!("failed to create token: {error}")))?;
     TokenRequest::decode(reply.object.value.as_slice()).map_err(Failure::error)

@@ -10,23 +10,23 @@ use crate::failure::Failure;
 use crate::output::line;
 
 /// The maximum depth to which a schema is shown.
-const DEEPEST: usize = 40;
+const MAX_DEPTH: usize = 40;
 
 /// Describes a kind or one of its fields.
 pub(super) async fn explain(context: &Context, args: &ExplainArgs) -> Result<(), Failure> {
-    let mut path = args.what.split(['.', '/']).filter(|part| !part.is_empty());
+    let mut path = args.field_path.split(['.', '/']).filter(|part| !part.is_empty());
     let kind = context.kind(path.next().unwrap_or_default()).await?;
     let definitions = context.client.kinds(&kind.info().plural_group()).await?;
     let root = definitions.first().and_then(|definition| schema_of(definition, kind));
     let mut schema = root.ok_or_else(|| Failure::error(format!("no schema is available for {}", kind.info().kind)))?;
-    let mut named = None;
+    let mut field_name = None;
     for name in path {
         let found = element(schema).properties.get(name);
         schema = found.ok_or_else(|| Failure::error(format!("field {name:?} does not exist")))?;
-        named = Some(name);
+        field_name = Some(name);
     }
     show_kind(kind);
-    if let Some(name) = named {
+    if let Some(name) = field_name {
         line(&format!("FIELD: {name} <{}>", type_of(schema)));
         line("");
     }
@@ -51,13 +51,13 @@ fn schema_of(definition: &CustomResourceDefinition, kind: Kind) -> Option<&JsonS
 /// Returns the innermost element schema of a list or map, or `schema` itself for any other type.
 fn element(schema: &JsonSchemaProps) -> &JsonSchemaProps {
     let items = schema.items.as_ref().and_then(|items| items.schema.as_deref());
-    let values = schema.additional_properties.as_ref().and_then(|more| more.schema.as_deref());
+    let values = schema.additional_properties.as_ref().and_then(|additional| additional.schema.as_deref());
     items.or(values).map_or(schema, element)
 }
 
 fn type_of(schema: &JsonSchemaProps) -> String {
     let items = schema.items.as_ref().and_then(|items| items.schema.as_deref());
-    let values = schema.additional_properties.as_ref().and_then(|more| more.schema.as_deref());
+    let values = schema.additional_properties.as_ref().and_then(|additional| additional.schema.as_deref());
     match (items, values) {
         (Some(items), _) => format!("[]{}", type_of(items)),
         (None, Some(values)) => format!("map[string]{}", type_of(values)),
@@ -71,9 +71,9 @@ fn show(name: &str, field: &JsonSchemaProps, parent: &JsonSchemaProps, depth: us
     let required = if parent.required.iter().any(|required| required == name) { " -required-" } else { "" };
     line(&format!("{}{name}\t<{}>{required}", "  ".repeat(depth), type_of(field)));
     if recursive {
-        if depth < DEEPEST {
-            let within = element(field);
-            within.properties.iter().for_each(|(name, field)| show(name, field, within, depth + 1, true));
+        if depth < MAX_DEPTH {
+            let inner = element(field);
+            inner.properties.iter().for_each(|(name, field)| show(name, field, inner, depth + 1, true));
         }
         return;
     }

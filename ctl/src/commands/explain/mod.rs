@@ -15,15 +15,15 @@ const WIDTH: usize = 80;
 
 /// Describes a resource type or one of its fields.
 pub async fn run(global: &Global, args: &ExplainArgs) -> Result<(), Failure> {
-    let word = args.what.split(['.', '/']).next().unwrap_or_default();
-    match Kind::of_word(word) {
+    let type_name = args.field_path.split(['.', '/']).next().unwrap_or_default();
+    match Kind::from_user_name(type_name) {
         Some(kind) => built_in(kind, args),
         None => custom::explain(&Context::find(global).await?, args).await,
     }
 }
 
 fn built_in(kind: Kind, args: &ExplainArgs) -> Result<(), Failure> {
-    let mut path = args.what.split(['.', '/']).filter(|part| !part.is_empty());
+    let mut path = args.field_path.split(['.', '/']).filter(|part| !part.is_empty());
     path.next();
     let mut message = message_of(kind)?;
     let mut field: Option<&Field> = None;
@@ -70,7 +70,8 @@ fn show_kind(kind: Kind) {
 static EMPTY: Message = Message { name: "", custom_json: true, atomic: false, doc: "", fields: &[] };
 
 fn message_of(kind: Kind) -> Result<&'static Message, Failure> {
-    Message::find(kind.info().message).ok_or_else(|| Failure::error(format!("no schema is available for {}", kind.info().kind)))
+    Message::find(kind.info().message)
+        .ok_or_else(|| Failure::error(format!("no schema is available for {}", kind.info().kind)))
 }
 
 /// The fields of a message and of its inlined messages, sorted by name.
@@ -87,7 +88,7 @@ fn fields(message: &'static Message) -> Vec<&'static Field> {
 }
 
 fn type_of(field: &Field) -> String {
-    let one = match field.kind {
+    let element = match field.kind {
         FieldKind::String | FieldKind::Bytes => "string".to_owned(),
         FieldKind::Bool => "boolean".to_owned(),
         FieldKind::Int32 | FieldKind::Int64 => "integer".to_owned(),
@@ -95,9 +96,9 @@ fn type_of(field: &Field) -> String {
         FieldKind::Message(index) => MESSAGES[index].short_name().to_owned(),
     };
     match field.shape {
-        Shape::Single => one,
-        Shape::List => format!("[]{one}"),
-        Shape::Map => format!("map[string]{one}"),
+        Shape::Single => element,
+        Shape::List => format!("[]{element}"),
+        Shape::Map => format!("map[string]{element}"),
     }
 }
 
@@ -109,16 +110,16 @@ fn show(field: &Field) {
 }
 
 /// Shows a field and all fields below it.
-fn show_tree(field: &'static Field, depth: usize, within: &mut Vec<usize>) {
+fn show_tree(field: &'static Field, depth: usize, ancestors: &mut Vec<usize>) {
     heading(field, depth);
     if let FieldKind::Message(index) = field.kind
         && !MESSAGES[index].custom_json
         // Some types are recursive: a schema contains schemas.
-        && !within.contains(&index)
+        && !ancestors.contains(&index)
     {
-        within.push(index);
-        fields(&MESSAGES[index]).into_iter().for_each(|field| show_tree(field, depth + 1, within));
-        within.pop();
+        ancestors.push(index);
+        fields(&MESSAGES[index]).into_iter().for_each(|field| show_tree(field, depth + 1, ancestors));
+        ancestors.pop();
     }
 }
 

@@ -15,14 +15,14 @@ use tokio::time::Instant;
 use crate::cli::PodLogsArgs;
 use crate::context::Context;
 use crate::failure::Failure;
-use crate::output::{is_broken, line_error, raw_line, unwatched};
+use crate::output::{interrupted_or_stdout_closed, is_broken, line_error, raw_line};
 
-use containers::Asked;
+use containers::ContainerChoice;
 
 /// Default number of lines per container with a selector, as in kubectl.
-const TAIL_OF_MANY: i64 = 10;
+const SELECTOR_TAIL_LINES: i64 = 10;
 /// The delay before retrying a request to follow a log.
-const RETRY: Duration = Duration::from_secs(1);
+const RETRY_INTERVAL: Duration = Duration::from_secs(1);
 
 /// A container's log, and the prefix of its lines.
 struct Source {
@@ -33,12 +33,12 @@ struct Source {
 
 /// The options for reading logs.
 #[derive(Clone)]
-struct How {
+struct LogOptions {
     request: LogsRequest,
     /// Whether to continue when a log cannot be read.
     ignores_errors: bool,
     /// How long to wait for a followed container to start.
-    patience: Duration,
+    start_timeout: Duration,
 }
 
 /// Shows the logs in sequence, or concurrently with `--follow`.
@@ -49,39 +49,39 @@ pub async fn run(context: &Context, args: PodLogsArgs) -> Result<(), Failure> {
     for pod in &pods {
         sources.extend(containers_of(pod, &args, has_prefix)?);
     }
-    let how = how(&args);
+    let options = log_options(&args);
     if !args.follow {
         for source in sources {
-            copy(context, source, how.clone()).await?;
+            print_log(context, source, options.clone()).await?;
         }
         return Ok(());
     }
-    let (count, most) = (sources.len(), args.max_log_requests);
-    if count > most {
+    let (count, max_streams) = (sources.len(), args.max_log_requests);
+    if count > max_streams {
         return Err(Failure::error(format!(
-            "you are attempting to follow {count} log streams, but maximum allowed concurrency is {most}, use \
+            "you are attempting to follow {count} log streams, but maximum allowed concurrency is {max_streams}, use \
              --max-log-requests to increase the limit"
         )));
     }
     let follow = async {
         let mut tasks = JoinSet::new();
         for source in sources {
-            let (context, how) = (context.again(), how.clone());
-            tasks.spawn(async move { copy(&context, source, how).await });
+            let (context, options) = (context.fork(), options.clone());
+            tasks.spawn(async move { print_log(&context, source, options).await });
         }
-        while let Some(ended) = tasks.join_next().await {
-            ended.map_err(Failure::error)??;
+        while let Some(result) = tasks.join_next().await {
+            result.map_err(Failure::error)??;
         }
         Ok(())
     };
     tokio::select! {
         result = follow => result,
-        () = unwatched() => Ok(()),
+        () = interrupted_or_stdout_closed() => Ok(()),
     }
 }
 
-fn how(args: &PodLogsArgs) -> How {
-    let tail = args.tail.or(args.selector.is_some().then_some(TAIL_OF_MANY)).filter(|lines| *lines >= 0);
+fn log_options(args: &PodLogsArgs) -> LogOptions {
+    let tail = args.tail.or(args.selector.is_some().then_some(SELECTOR_TAIL_LINES)).filter(|lines| *lines >= 0);
     let request = LogsRequest {
         previous: args.previous,
         follow: args.follow,
@@ -92,19 +92,19 @@ fn how(args: &PodLogsArgs) -> How {
         limit_bytes: args.limit_bytes,
         ..LogsRequest::default()
     };
-    How { request, ignores_errors: args.ignore_errors, patience: args.pod_running_timeout }
+    LogOptions { request, ignores_errors: args.ignore_errors, start_timeout: args.pod_running_timeout }
 }
 
 /// Selects the containers of a pod, and prints any notes about the selection.
 fn containers_of(pod: &Pod, args: &PodLogsArgs, has_prefix: bool) -> Result<Vec<Source>, Failure> {
-    let asked = match args.container.as_deref().or(args.second.as_deref()) {
-        _ if args.all_containers => Asked::All,
-        Some(name) => Asked::Named(name),
-        None => Asked::Any,
+    let requested = match args.container.as_deref().or(args.positional_container.as_deref()) {
+        _ if args.all_containers => ContainerChoice::All,
+        Some(name) => ContainerChoice::Named(name),
+        None => ContainerChoice::Default,
     };
-    let chosen = containers::choose(pod, asked).map_err(Failure::error)?;
+    let selected = containers::choose(pod, requested).map_err(Failure::error)?;
     if !args.all_pods {
-        chosen.notes.iter().for_each(|note| line_error(note));
+        selected.notes.iter().for_each(|note| line_error(note));
     }
     let name = &pod.metadata.name;
     let source = |container: String| Source {
@@ -112,43 +112,43 @@ fn containers_of(pod: &Pod, args: &PodLogsArgs, has_prefix: bool) -> Result<Vec<
         prefix: if has_prefix { format!("[pod/{name}/{container}] ") } else { String::new() },
         container,
     };
-    Ok(chosen.names.into_iter().map(source).collect())
+    Ok(selected.names.into_iter().map(source).collect())
 }
 
 /// Prints a log to its end.
-async fn copy(context: &Context, source: Source, how: How) -> Result<(), Failure> {
-    let begun = Instant::now();
-    let request = LogsRequest { container: source.container, ..how.request };
+async fn print_log(context: &Context, source: Source, options: LogOptions) -> Result<(), Failure> {
+    let start = Instant::now();
+    let request = LogsRequest { container: source.container, ..options.request };
     let mut stream = loop {
         let error = match context.client.logs(&source.pod, request.clone()).await {
             Ok(stream) => break stream,
             Err(Error::Api(error)) => error,
             Err(error) => return Err(error.into()),
         };
-        if how.ignores_errors {
+        if options.ignores_errors {
             raw_line(&format!("error: {}", error.status.message));
             return Ok(());
         }
         // As in kubectl, `--follow` waits for a container that has not started yet.
-        if !request.follow || Instant::now() > later(begun, how.patience) {
+        if !request.follow || Instant::now() > later(start, options.start_timeout) {
             return Err(error.into());
         }
         line_error(&error.status.message);
-        tokio::time::sleep(RETRY).await;
+        tokio::time::sleep(RETRY_INTERVAL).await;
     };
-    let mut rest = Vec::new();
+    let mut buffer = Vec::new();
     while let Some(reply) = stream.message().await.map_err(|status| Failure::from(squall_client::api_error(&status)))? {
-        rest.extend_from_slice(&reply.data);
-        while let Some(end) = rest.iter().position(|byte| *byte == b'\n') {
-            let whole: Vec<u8> = rest.drain(..=end).collect();
-            raw_line(&format!("{}{}", source.prefix, String::from_utf8_lossy(&whole[..end])));
+        buffer.extend_from_slice(&reply.data);
+        while let Some(end) = buffer.iter().position(|byte| *byte == b'\n') {
+            let line: Vec<u8> = buffer.drain(..=end).collect();
+            raw_line(&format!("{}{}", source.prefix, String::from_utf8_lossy(&line[..end])));
         }
         if is_broken() {
             return Ok(());
         }
     }
-    if !rest.is_empty() {
-        raw_line(&format!("{}{}", source.prefix, String::from_utf8_lossy(&rest)));
+    if !buffer.is_empty() {
+        raw_line(&format!("{}{}", source.prefix, String::from_utf8_lossy(&buffer)));
     }
     Ok(())
 }

@@ -12,14 +12,14 @@ use squall_client::{Api, Error};
 use crate::cli::PodLogsArgs;
 use crate::context::Context;
 use crate::failure::Failure;
-use crate::meant;
 use crate::output::line_error;
 use crate::selection;
+use crate::suggest;
 
 /// Finds the pods.
 pub async fn find(context: &Context, args: &PodLogsArgs) -> Result<Vec<Pod>, Failure> {
     let api: Api<Pod> = Api::new(context.client.clone(), &context.namespace);
-    let Some(word) = &args.what else {
+    let Some(resource) = &args.resource else {
         let labels = args
             .selector
             .as_deref()
@@ -33,16 +33,16 @@ pub async fn find(context: &Context, args: &PodLogsArgs) -> Result<Vec<Pod>, Fai
     if args.selector.is_some() {
         return Err(Failure::usage("logs", "only a selector (-l) or a POD name is allowed"));
     }
-    let Some((_, name)) = word.split_once('/') else {
-        return match api.get(word).await {
-            Err(error) if error.is_not_found() => Err(not_a_pod(context, error, word).await),
+    let Some((_, name)) = resource.split_once('/') else {
+        return match api.get(resource).await {
+            Err(error) if error.is_not_found() => Err(pod_not_found(context, error, resource).await),
             pod => Ok(vec![pod?]),
         };
     };
-    let targets = selection::parse_named(context, std::slice::from_ref(word)).await?;
+    let targets = selection::parse_named(context, std::slice::from_ref(resource)).await?;
     let kind = targets.first().map_or(Kind::Pod, |target| target.kind);
     let object = selection::get(&context.client, kind, &context.namespace, name).await;
-    let object = match object.map_err(|error| missing(context, error))? {
+    let object = match object.map_err(|error| not_found(context, error))? {
         Object::Pod(pod) => return Ok(vec![*pod]),
         object => object,
     };
@@ -51,7 +51,7 @@ pub async fn find(context: &Context, args: &PodLogsArgs) -> Result<Vec<Pod>, Fai
     })?;
     let mut found = api.list(&labels, "").await?;
     found.sort_by_cached_key(preference);
-    let first = found.first().ok_or_else(|| Failure::error(format!("no pods found for {word}")))?;
+    let first = found.first().ok_or_else(|| Failure::error(format!("no pods found for {resource}")))?;
     if args.all_pods {
         return Ok(found);
     }
@@ -63,7 +63,7 @@ pub async fn find(context: &Context, args: &PodLogsArgs) -> Result<Vec<Pod>, Fai
 }
 
 /// Converts a not-found error to kubectl's wording.
-fn missing(context: &Context, error: Error) -> Failure {
+fn not_found(context: &Context, error: Error) -> Failure {
     match error {
         Error::Api(api) if api.is(squall_client::Reason::NotFound) => {
             let (message, namespace) = (&api.status.message, &context.namespace);
@@ -74,10 +74,10 @@ fn missing(context: &Context, error: Error) -> Failure {
 }
 
 /// Like [`not_found`], for a pod. Suggests an object of another kind with the same name.
-async fn not_a_pod(context: &Context, error: Error, name: &str) -> Failure {
-    let failure = missing(context, error);
-    match meant::named(context, name).await {
-        Some(object) => failure.hinting(format!("did you mean {object}?")),
+async fn pod_not_found(context: &Context, error: Error, name: &str) -> Failure {
+    let failure = not_found(context, error);
+    match suggest::find_by_name(context, name).await {
+        Some(object) => failure.with_hint(format!("did you mean {object}?")),
         None => failure,
     }
 }
@@ -130,7 +130,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn of_several_pods_one_that_runs_is_chosen() {
+    fn running_ready_pod_is_preferred() {
         let pod = |name: &str, node: &str, phase: &str, ready: &str, deleted: Value| {
             let since = if ready.is_empty() { "1970-01-01T00:00:00Z" } else { ready };
             let status = if ready.is_empty() { "False" } else { "True" };

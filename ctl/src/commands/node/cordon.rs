@@ -22,11 +22,11 @@ pub enum Scheduling {
 /// Cordons nodes, or uncordons them.
 pub async fn cordon(context: &Context, args: CordonArgs, scheduling: Scheduling) -> Result<(), Failure> {
     let mut failures = Vec::new();
-    let verb = match scheduling {
+    let command = match scheduling {
         Scheduling::Stopped => "cordon",
         Scheduling::Allowed => "uncordon",
     };
-    for node in nodes(context, &args, verb).await? {
+    for node in nodes(context, &args, command).await? {
         if let Err(failure) = set(context, &node, scheduling, args.dry_run).await {
             failures.push(failure);
         }
@@ -49,11 +49,11 @@ pub async fn set(
         Ok(())
     })
     .await?;
-    let word = match scheduling {
+    let outcome = match scheduling {
         Scheduling::Stopped => "cordoned",
         Scheduling::Allowed => "uncordoned",
     };
     let already = if changed.is_none() { "already " } else { "" };
-    changes.say(&format!("node/{} {already}{word}", node.name));
+    changes.print_line(&format!("node/{} {already}{outcome}", node.name));
     Ok(())
 }

@@ -8,7 +8,7 @@ use squall_api::core::v1::Pod;
 use squall_api::{Kind, duration, meta};
 use squall_client::{Api, DeleteRequest, Error, Reason, ResourceRef, WriteOptions};
 
-use super::filters::{self, Chosen, Orphan, Rules, together};
+use super::filters::{self, Orphan, Rules, Selected, join_errors};
 use super::{cordon, nodes};
 use crate::cli::{DrainArgs, DryRun};
 use crate::commands::delete::wait_gone;
@@ -17,7 +17,7 @@ use crate::failure::Failure;
 use crate::output::{line, line_error};
 
 /// kubectl's delay before retrying an eviction that a PodDisruptionBudget blocks.
-const RETRY: Duration = Duration::from_secs(5);
+const RETRY_INTERVAL: Duration = Duration::from_secs(5);
 
 /// Drains each node, and continues after a node that cannot be drained.
 pub async fn drain(context: &Context, args: DrainArgs) -> Result<(), Failure> {
@@ -27,15 +27,15 @@ pub async fn drain(context: &Context, args: DrainArgs) -> Result<(), Failure> {
     }
     let (mut pending, mut errors) = (Vec::new(), Vec::new());
     for node in &nodes {
-        match empty(context, node, &args).await {
+        match drain_node(context, node, &args).await {
             Ok(()) => line(&format!("node/{} drained{}", node.name, suffix(args.nodes.dry_run))),
-            Err(several) => {
-                let (name, error) = (&node.name, together(&several));
+            Err(node_errors) => {
+                let (name, error) = (&node.name, join_errors(&node_errors));
                 line_error(&format!(
                     "error: unable to drain node {name:?} due to error: {error}, continuing command..."
                 ));
                 pending.push(name);
-                errors.push(several);
+                errors.push(node_errors);
             }
         }
     }
@@ -47,7 +47,7 @@ pub async fn drain(context: &Context, args: DrainArgs) -> Result<(), Failure> {
     // As in kubectl, if only one node failed, print its errors one per line without a prefix.
     let lines = match errors.as_slice() {
         [one] => one.clone(),
-        many => many.iter().map(|several| together(several)).collect(),
+        many => many.iter().map(|node_errors| join_errors(node_errors)).collect(),
     };
     Err(Failure::plain(lines.join("\n")))
 }
@@ -61,42 +61,43 @@ const fn suffix(dry_run: DryRun) -> &'static str {
 }
 
 /// Returns the error message without the prefix that kubectl adds to a command's final error.
-fn said(error: Error) -> String {
+fn error_message(error: Error) -> String {
     if let Error::Api(api) = &error {
         return api.status.message.clone();
     }
     Failure::from(error).text()
 }
 
-async fn empty(context: &Context, node: &ResourceRef, args: &DrainArgs) -> Result<(), Vec<String>> {
-    let chosen = choose(context, node, args).await?;
-    if let Some(warning) = chosen.warning {
+async fn drain_node(context: &Context, node: &ResourceRef, args: &DrainArgs) -> Result<(), Vec<String>> {
+    let selected = choose(context, node, args).await?;
+    if let Some(warning) = selected.warning {
         line_error(&format!("Warning: {warning}"));
     }
     if args.nodes.dry_run == DryRun::Client {
-        chosen.pods.iter().for_each(|pod| begin(pod, args));
+        selected.pods.iter().for_each(|pod| print_evicting(pod, args));
         return Ok(());
     }
     // Evict concurrently, so that the grace periods do not add up.
-    let taken = futures_util::future::join_all(chosen.pods.iter().map(|pod| take_away(context, pod, args))).await;
-    let errors: Vec<String> = taken.into_iter().filter_map(Result::err).collect();
+    let results = futures_util::future::join_all(selected.pods.iter().map(|pod| remove_pod(context, pod, args))).await;
+    let errors: Vec<String> = results.into_iter().filter_map(Result::err).collect();
     if errors.is_empty() {
         return Ok(());
     }
-    let error = together(&errors);
-    let left = choose(context, node, args).await?.pods;
-    if !left.is_empty() {
+    let error = join_errors(&errors);
+    let remaining = choose(context, node, args).await?.pods;
+    if !remaining.is_empty() {
         line_error(&format!("There are pending pods in node {:?} when an error occurred: {error}", node.name));
-        left.iter().for_each(|pod| line_error(&format!("pod/{}", pod.metadata.name)));
+        remaining.iter().for_each(|pod| line_error(&format!("pod/{}", pod.metadata.name)));
     }
     Err(errors)
 }
 
 /// Selects the pods to remove from a node.
-async fn choose(context: &Context, node: &ResourceRef, args: &DrainArgs) -> Result<Chosen, Vec<String>> {
+async fn choose(context: &Context, node: &ResourceRef, args: &DrainArgs) -> Result<Selected, Vec<String>> {
     let api: Api<Pod> = Api::new(context.client.clone(), "");
     let labels = args.pod_selector.as_deref().unwrap_or_default();
-    let pods = api.list(labels, &format!("spec.nodeName={}", node.name)).await.map_err(|error| vec![said(error)])?;
+    let pods =
+        api.list(labels, &format!("spec.nodeName={}", node.name)).await.map_err(|error| vec![error_message(error)])?;
     let rules = Rules {
         force: args.force,
         ignore_daemon_sets: args.ignore_daemonsets,
@@ -116,50 +117,50 @@ async fn orphans(context: &Context, pods: &[Pod]) -> BTreeMap<String, Orphan> {
         let Some(owner) = meta::controller_of(&pod.metadata) else { continue };
         let set = ResourceRef::object(kind, &pod.metadata.namespace, &owner.name);
         if let Err(error) = context.client.get(&set, "").await {
-            let orphan = Orphan { is_gone: error.is_not_found(), text: said(error) };
+            let orphan = Orphan { is_gone: error.is_not_found(), text: error_message(error) };
             orphans.insert(pod.metadata.uid.clone(), orphan);
         }
     }
     orphans
 }
 
-fn begin(pod: &Pod, args: &DrainArgs) {
+fn print_evicting(pod: &Pod, args: &DrainArgs) {
     let (namespace, name) = (&pod.metadata.namespace, &pod.metadata.name);
     line(&format!("evicting pod {namespace}/{name}{}", suffix(args.nodes.dry_run)));
 }
 
 /// Evicts or deletes a pod, and waits until it is gone.
-async fn take_away(context: &Context, pod: &Pod, args: &DrainArgs) -> Result<(), String> {
+async fn remove_pod(context: &Context, pod: &Pod, args: &DrainArgs) -> Result<(), String> {
     let (namespace, name) = (&pod.metadata.namespace, &pod.metadata.name);
     let resource = ResourceRef::object(Kind::Pod, namespace, name);
     let limit = if args.timeout.is_zero() { Duration::MAX } else { args.timeout };
     let start = Instant::now();
-    let asked = tokio::time::timeout(limit, ask(context, &resource, pod, args)).await;
-    let late = format!("global timeout reached: {}", duration::format(args.timeout));
-    asked
-        .unwrap_or_else(|_| Err(late.clone()))
+    let result = tokio::time::timeout(limit, request_removal(context, &resource, pod, args)).await;
+    let timed_out = format!("global timeout reached: {}", duration::format(args.timeout));
+    result
+        .unwrap_or_else(|_| Err(timed_out.clone()))
         .map_err(|error| format!("error when evicting pods/{name:?} -n {namespace:?}: {error}"))?;
     if args.nodes.dry_run == DryRun::Server {
         return Ok(());
     }
-    let left = limit.saturating_sub(start.elapsed());
-    let gone = tokio::time::timeout(left, wait_for_pod(context, &resource, pod, args)).await;
-    gone.unwrap_or(Err(late)).map_err(|error| {
+    let remaining = limit.saturating_sub(start.elapsed());
+    let deleted = tokio::time::timeout(remaining, wait_for_pod(context, &resource, pod, args)).await;
+    deleted.unwrap_or(Err(timed_out)).map_err(|error| {
         format!("error when waiting for pod {name:?} in namespace {namespace:?} to terminate: {error}")
     })
 }
 
 /// Evicts or deletes a pod, retrying while a PodDisruptionBudget blocks the eviction.
-async fn ask(context: &Context, resource: &ResourceRef, pod: &Pod, args: &DrainArgs) -> Result<(), String> {
+async fn request_removal(context: &Context, resource: &ResourceRef, pod: &Pod, args: &DrainArgs) -> Result<(), String> {
     let grace = (args.grace_period >= 0).then_some(args.grace_period);
     let options = WriteOptions { dry_run: args.nodes.dry_run == DryRun::Server, ..WriteOptions::default() };
     loop {
         let done = if args.disable_eviction {
-            let how =
+            let request =
                 DeleteRequest { grace_period_seconds: grace, options: Some(options.clone()), ..Default::default() };
-            context.client.delete(resource, how).await
+            context.client.delete(resource, request).await
         } else {
-            begin(pod, args);
+            print_evicting(pod, args);
             context.client.evict(resource, grace, options.clone()).await
         };
         match done {
@@ -167,11 +168,13 @@ async fn ask(context: &Context, resource: &ResourceRef, pod: &Pod, args: &DrainA
             Err(error) if error.is_not_found() => return Ok(()),
             Err(Error::Api(error)) if error.is(Reason::TooManyRequests) => {
                 let (name, namespace) = (&resource.name, &resource.namespace);
-                let why = &error.status.message;
-                line_error(&format!("error when evicting pods/{name:?} -n {namespace:?} (will retry after 5s): {why}"));
-                tokio::time::sleep(RETRY).await;
+                let reason = &error.status.message;
+                line_error(&format!(
+                    "error when evicting pods/{name:?} -n {namespace:?} (will retry after 5s): {reason}"
+                ));
+                tokio::time::sleep(RETRY_INTERVAL).await;
             }
-            Err(error) => return Err(said(error)),
+            Err(error) => return Err(error_message(error)),
         }
     }
 }
@@ -179,21 +182,21 @@ async fn ask(context: &Context, resource: &ResourceRef, pod: &Pod, args: &DrainA
 /// Waits until a pod is gone, or until its deletion is overdue by `--skip-wait-for-delete-timeout`.
 async fn wait_for_pod(context: &Context, resource: &ResourceRef, pod: &Pod, args: &DrainArgs) -> Result<(), String> {
     let skip = args.skip_wait_for_delete_timeout;
-    let gone = wait_gone(&context.client, resource, &pod.metadata.uid);
-    let until = async {
+    let deleted = wait_gone(&context.client, resource, &pod.metadata.uid);
+    let skip_timer = async {
         let now: Option<Pod> = Api::new(context.client.clone(), &resource.namespace).get(&resource.name).await.ok();
         match now.and_then(|pod| pod.metadata.deletion_timestamp).filter(|_| skip > 0) {
             Some(deleted) => {
-                let over = Timestamp::now().duration_since(deleted.timestamp()).as_secs();
-                let left = skip.saturating_sub(over).saturating_add(1);
-                tokio::time::sleep(Duration::from_secs(u64::try_from(left).unwrap_or(0))).await;
+                let overdue = Timestamp::now().duration_since(deleted.timestamp()).as_secs();
+                let remaining = skip.saturating_sub(overdue).saturating_add(1);
+                tokio::time::sleep(Duration::from_secs(u64::try_from(remaining).unwrap_or(0))).await;
             }
             None => std::future::pending().await,
         }
     };
     tokio::select! {
-        gone = gone => gone.map_err(|failure| failure.text())?,
-        () = until => {
+        deleted = deleted => deleted.map_err(|failure| failure.text())?,
+        () = skip_timer => {
             line(&format!("pod {:?} has DeletionTimestamp older than {skip} seconds, skipping", resource.name));
             return Ok(());
         }

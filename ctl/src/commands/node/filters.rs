@@ -7,7 +7,7 @@ use squall_api::core::v1::Pod;
 use squall_api::meta::controller_of;
 
 /// Marks the mirror of a static pod, which cannot be removed through the API.
-const MIRROR: &str = "kubernetes.io/config.mirror";
+const MIRROR_ANNOTATION: &str = "kubernetes.io/config.mirror";
 
 /// The drain flags that decide which pods are removed.
 #[derive(Debug, Clone, Default)]
@@ -30,46 +30,46 @@ pub struct Orphan {
 }
 
 /// A filter's decision about a pod. The decision of the last filter that runs is final.
-enum Fate {
-    Taken,
-    TakenDespite(String),
-    Left,
-    LeftBecause(&'static str),
-    Refused(String),
+enum Decision {
+    Remove,
+    RemoveWithWarning(String),
+    Skip,
+    SkipWithWarning(&'static str),
+    Reject(String),
 }
 
 /// The pods to remove, and an optional warning about them.
 #[derive(Debug, Default)]
-pub struct Chosen {
+pub struct Selected {
     pub pods: Vec<Pod>,
     pub warning: Option<String>,
 }
 
 /// Selects the pods to remove. Fails if some pods require a flag that is not set, with one message for each flag.
-pub fn choose(pods: Vec<Pod>, rules: &Rules) -> Result<Chosen, Vec<String>> {
-    let (mut warnings, mut problems) = (Remarks::default(), Remarks::default());
-    let mut chosen = Vec::new();
+pub fn choose(pods: Vec<Pod>, rules: &Rules) -> Result<Selected, Vec<String>> {
+    let (mut warnings, mut problems) = (PodMessages::default(), PodMessages::default());
+    let mut selected = Vec::new();
     for pod in pods {
         match decide(&pod, rules) {
-            Fate::Taken => chosen.push(pod),
-            Fate::TakenDespite(text) => {
+            Decision::Remove => selected.push(pod),
+            Decision::RemoveWithWarning(text) => {
                 warnings.add(text, &pod);
-                chosen.push(pod);
+                selected.push(pod);
             }
-            Fate::Left => {}
-            Fate::LeftBecause(text) => warnings.add(text.to_owned(), &pod),
-            Fate::Refused(text) => problems.add(format!("cannot delete {text}"), &pod),
+            Decision::Skip => {}
+            Decision::SkipWithWarning(text) => warnings.add(text.to_owned(), &pod),
+            Decision::Reject(text) => problems.add(format!("cannot delete {text}"), &pod),
         }
     }
     if !problems.0.is_empty() {
         return Err(problems.texts());
     }
     let warnings = warnings.texts();
-    Ok(Chosen { pods: chosen, warning: (!warnings.is_empty()).then(|| warnings.join("; ")) })
+    Ok(Selected { pods: selected, warning: (!warnings.is_empty()).then(|| warnings.join("; ")) })
 }
 
 /// Joins errors like Go's aggregate errors.
-pub fn together(errors: &[String]) -> String {
+pub fn join_errors(errors: &[String]) -> String {
     match errors {
         [one] => one.clone(),
         many => format!("[{}]", many.join(", ")),
@@ -78,9 +78,9 @@ pub fn together(errors: &[String]) -> String {
 
 /// Messages, each with the pods that it applies to.
 #[derive(Default)]
-struct Remarks(Vec<(String, Vec<String>)>);
+struct PodMessages(Vec<(String, Vec<String>)>);
 
-impl Remarks {
+impl PodMessages {
     fn add(&mut self, text: String, pod: &Pod) {
         let name = format!("{}/{}", pod.metadata.namespace, pod.metadata.name);
         match self.0.iter_mut().find(|(known, _)| *known == text) {
@@ -94,68 +94,69 @@ impl Remarks {
     }
 }
 
-fn decide(pod: &Pod, rules: &Rules) -> Fate {
-    let mut fate = Fate::Taken;
-    for filter in [deleted, of_daemon_set, mirror, local_storage, unreplicated] {
-        fate = filter(pod, rules);
-        if !matches!(fate, Fate::Taken | Fate::TakenDespite(_)) {
+fn decide(pod: &Pod, rules: &Rules) -> Decision {
+    let mut decision = Decision::Remove;
+    for filter in [deleted, daemon_set, mirror, local_storage, unreplicated] {
+        decision = filter(pod, rules);
+        if !matches!(decision, Decision::Remove | Decision::RemoveWithWarning(_)) {
             break;
         }
     }
-    fate
+    decision
 }
 
-fn deleted(pod: &Pod, rules: &Rules) -> Fate {
+fn deleted(pod: &Pod, rules: &Rules) -> Decision {
     let since = pod.metadata.deletion_timestamp.map(|time| rules.now.duration_since(time.timestamp()).as_secs());
     let is_stuck = rules.skip_deleted_seconds > 0 && since.is_some_and(|since| since > rules.skip_deleted_seconds);
-    if is_stuck { Fate::Left } else { Fate::Taken }
+    if is_stuck { Decision::Skip } else { Decision::Remove }
 }
 
 /// Returns whether a pod has finished. A finished pod can always be removed.
-fn is_over(pod: &Pod) -> bool {
+fn is_finished(pod: &Pod) -> bool {
     matches!(pod.status.phase.as_str(), "Succeeded" | "Failed")
 }
 
 /// Returns whether a DaemonSet controls a pod. The DaemonSet would immediately recreate the pod on the same node.
 pub fn has_daemon_set(pod: &Pod) -> bool {
-    let is_one = |kind: &str, group: &str| kind == "DaemonSet" && group.starts_with("apps/");
-    !is_over(pod) && controller_of(&pod.metadata).is_some_and(|owner| is_one(&owner.kind, &owner.api_version))
+    let is_daemon_set = |kind: &str, group: &str| kind == "DaemonSet" && group.starts_with("apps/");
+    !is_finished(pod)
+        && controller_of(&pod.metadata).is_some_and(|owner| is_daemon_set(&owner.kind, &owner.api_version))
 }
 
-fn of_daemon_set(pod: &Pod, rules: &Rules) -> Fate {
+fn daemon_set(pod: &Pod, rules: &Rules) -> Decision {
     if !has_daemon_set(pod) {
-        return Fate::Taken;
+        return Decision::Remove;
     }
     match rules.orphans.get(&pod.metadata.uid) {
-        Some(orphan) if orphan.is_gone && rules.force => Fate::TakenDespite(orphan.text.clone()),
-        Some(orphan) => Fate::Refused(orphan.text.clone()),
-        None if rules.ignore_daemon_sets => Fate::LeftBecause("ignoring DaemonSet-managed Pods"),
-        None => Fate::Refused("DaemonSet-managed Pods (use --ignore-daemonsets to ignore)".to_owned()),
+        Some(orphan) if orphan.is_gone && rules.force => Decision::RemoveWithWarning(orphan.text.clone()),
+        Some(orphan) => Decision::Reject(orphan.text.clone()),
+        None if rules.ignore_daemon_sets => Decision::SkipWithWarning("ignoring DaemonSet-managed Pods"),
+        None => Decision::Reject("DaemonSet-managed Pods (use --ignore-daemonsets to ignore)".to_owned()),
     }
 }
 
-fn mirror(pod: &Pod, _: &Rules) -> Fate {
-    if pod.metadata.annotations.contains_key(MIRROR) { Fate::Left } else { Fate::Taken }
+fn mirror(pod: &Pod, _: &Rules) -> Decision {
+    if pod.metadata.annotations.contains_key(MIRROR_ANNOTATION) { Decision::Skip } else { Decision::Remove }
 }
 
-fn local_storage(pod: &Pod, rules: &Rules) -> Fate {
-    if is_over(pod) || !pod.spec.volumes.iter().any(|volume| volume.volume_source.empty_dir.is_some()) {
-        return Fate::Taken;
+fn local_storage(pod: &Pod, rules: &Rules) -> Decision {
+    if is_finished(pod) || !pod.spec.volumes.iter().any(|volume| volume.volume_source.empty_dir.is_some()) {
+        return Decision::Remove;
     }
     if rules.delete_empty_dirs {
-        return Fate::TakenDespite("deleting Pods with local storage".to_owned());
+        return Decision::RemoveWithWarning("deleting Pods with local storage".to_owned());
     }
-    Fate::Refused("Pods with local storage (use --delete-emptydir-data to override)".to_owned())
+    Decision::Reject("Pods with local storage (use --delete-emptydir-data to override)".to_owned())
 }
 
-fn unreplicated(pod: &Pod, rules: &Rules) -> Fate {
-    if is_over(pod) || controller_of(&pod.metadata).is_some() {
-        return Fate::Taken;
+fn unreplicated(pod: &Pod, rules: &Rules) -> Decision {
+    if is_finished(pod) || controller_of(&pod.metadata).is_some() {
+        return Decision::Remove;
     }
     if rules.force {
-        return Fate::TakenDespite("deleting Pods that declare no controller".to_owned());
+        return Decision::RemoveWithWarning("deleting Pods that declare no controller".to_owned());
     }
-    Fate::Refused("Pods that declare no controller (use --force to override)".to_owned())
+    Decision::Reject("Pods that declare no controller (use --force to override)".to_owned())
 }
 
 #[cfg(test)]
@@ -165,15 +166,15 @@ mod tests {
 
     use super::*;
 
-    fn pod(name: &str, owner: &str, mut rest: Value) -> Pod {
-        rest["metadata"]["name"] = name.into();
-        rest["metadata"]["namespace"] = "n".into();
-        rest["metadata"]["uid"] = name.into();
+    fn pod(name: &str, owner: &str, mut json: Value) -> Pod {
+        json["metadata"]["name"] = name.into();
+        json["metadata"]["namespace"] = "n".into();
+        json["metadata"]["uid"] = name.into();
         if !owner.is_empty() {
-            rest["metadata"]["ownerReferences"] =
+            json["metadata"]["ownerReferences"] =
                 json!([{"apiVersion": "apps/v1", "kind": owner, "name": "o", "uid": "o", "controller": true}]);
         }
-        Pod::try_from(Object::from_json(Kind::Pod, rest).unwrap()).unwrap()
+        Pod::try_from(Object::from_json(Kind::Pod, json).unwrap()).unwrap()
     }
 
     fn pods() -> Vec<Pod> {
@@ -187,48 +188,49 @@ mod tests {
             pod("both", "", scratch),
             pod("ended", "", json!({"status": {"phase": "Succeeded"}})),
             pod("ended-agent", "DaemonSet", json!({"status": {"phase": "Failed"}})),
-            pod("static", "", json!({"metadata": {"annotations": {MIRROR: "x"}}})),
+            pod("static", "", json!({"metadata": {"annotations": {MIRROR_ANNOTATION: "x"}}})),
         ]
     }
 
     fn names(rules: &Rules) -> Result<(String, String), String> {
-        let chosen = choose(pods(), rules).map_err(|texts| together(&texts))?;
-        let names: Vec<String> = chosen.pods.into_iter().map(|pod| pod.metadata.name).collect();
-        Ok((names.join(" "), chosen.warning.unwrap_or_default()))
+        let selected = choose(pods(), rules).map_err(|texts| join_errors(&texts))?;
+        let names: Vec<String> = selected.pods.into_iter().map(|pod| pod.metadata.name).collect();
+        Ok((names.join(" "), selected.warning.unwrap_or_default()))
     }
 
     #[test]
-    fn pods_that_would_be_lost_are_refused_or_let_go_by_a_flag() {
-        let refused = "[cannot delete DaemonSet-managed Pods (use --ignore-daemonsets to ignore): n/agent, n/agent-2, \
+    fn protected_pods_are_rejected_without_their_flag() {
+        let error = "[cannot delete DaemonSet-managed Pods (use --ignore-daemonsets to ignore): n/agent, n/agent-2, \
                        cannot delete Pods that declare no controller (use --force to override): n/bare, cannot delete \
                        Pods with local storage (use --delete-emptydir-data to override): n/cache, n/both]";
-        assert_eq!(names(&Rules::default()), Err(refused.to_owned()));
+        assert_eq!(names(&Rules::default()), Err(error.to_owned()));
         let all = Rules { force: true, ignore_daemon_sets: true, delete_empty_dirs: true, ..Rules::default() };
         let warning = "ignoring DaemonSet-managed Pods: n/agent, n/agent-2; deleting Pods that declare no controller: \
                        n/bare, n/both";
         assert_eq!(names(&all), Ok(("web bare cache both ended ended-agent".to_owned(), warning.to_owned())));
         let lacks_one = Rules { ignore_daemon_sets: false, ..all };
-        let refused = "cannot delete DaemonSet-managed Pods (use --ignore-daemonsets to ignore): n/agent, n/agent-2";
-        assert_eq!(names(&lacks_one), Err(refused.to_owned()));
+        let error = "cannot delete DaemonSet-managed Pods (use --ignore-daemonsets to ignore): n/agent, n/agent-2";
+        assert_eq!(names(&lacks_one), Err(error.to_owned()));
     }
 
     #[test]
-    fn a_pod_whose_daemon_set_is_gone_goes_by_force_alone() {
+    fn orphaned_daemon_set_pod_requires_force() {
         let gone = Orphan { is_gone: true, text: "daemonsets.apps \"o\" not found".to_owned() };
         let orphans = BTreeMap::from([("agent".to_owned(), gone)]);
         let rules = Rules { ignore_daemon_sets: true, orphans, ..Rules::default() };
         let agent = || vec![pod("agent", "DaemonSet", json!({}))];
-        let refused = choose(agent(), &rules).unwrap_err();
-        assert_eq!(refused, ["cannot delete daemonsets.apps \"o\" not found: n/agent"]);
+        let error = choose(agent(), &rules).unwrap_err();
+        assert_eq!(error, ["cannot delete daemonsets.apps \"o\" not found: n/agent"]);
         assert_eq!(choose(agent(), &Rules { force: true, ..rules }).unwrap().pods.len(), 1);
     }
 
     #[test]
-    fn a_pod_that_should_have_been_gone_for_long_is_skipped_on_demand() {
-        let going = || vec![pod("a", "ReplicaSet", json!({"metadata": {"deletionTimestamp": "1970-01-01T00:00:10Z"}}))];
+    fn overdue_pod_is_skipped_with_skip_timeout() {
+        let terminating =
+            || vec![pod("a", "ReplicaSet", json!({"metadata": {"deletionTimestamp": "1970-01-01T00:00:10Z"}}))];
         let at = |seconds, skip| {
             let now = Timestamp::from_second(seconds).unwrap();
-            choose(going(), &Rules { now, skip_deleted_seconds: skip, ..Rules::default() }).unwrap().pods.len()
+            choose(terminating(), &Rules { now, skip_deleted_seconds: skip, ..Rules::default() }).unwrap().pods.len()
         };
         assert_eq!((at(100, 0), at(15, 5), at(16, 5)), (1, 1, 0));
     }

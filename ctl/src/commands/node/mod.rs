@@ -11,7 +11,7 @@ use squall_client::ResourceRef;
 use crate::cli::CordonArgs;
 use crate::context::Context;
 use crate::failure::Failure;
-use crate::selection::{self, Wanted};
+use crate::selection::{self, Query};
 
 pub use cordon::{Scheduling, cordon};
 pub use drain::drain;
@@ -22,12 +22,12 @@ async fn nodes(context: &Context, args: &CordonArgs, command: &str) -> Result<Ve
     if args.nodes.is_empty() && args.selector.is_none() {
         return Err(Failure::usage(command, format!("USAGE: {command} NODE [flags]")));
     }
-    let what: Vec<String> = std::iter::once("nodes".to_owned())
+    let resource: Vec<String> = std::iter::once("nodes".to_owned())
         .chain(args.nodes.iter().map(|name| name.trim_start_matches("node/").to_owned()))
         .collect();
     let mut failures = Vec::new();
-    let wanted = Wanted { what: &what, selector: args.selector.as_deref(), ..Wanted::default() };
-    let chosen = selection::choose(context, wanted, &mut failures).await?;
+    let query = Query { resource: &resource, selector: args.selector.as_deref(), ..Query::default() };
+    let selected = selection::select(context, query, &mut failures).await?;
     Failure::all(failures)?;
-    Ok(chosen.into_iter().map(|chosen| chosen.resource).filter(|resource| resource.kind == Kind::Node).collect())
+    Ok(selected.into_iter().map(|selected| selected.resource).filter(|resource| resource.kind == Kind::Node).collect())
 }

@@ -6,15 +6,15 @@ use squall_api::core::v1::Taint;
 use crate::cli::TaintArgs;
 use crate::context::Context;
 use crate::failure::Failure;
-use crate::modify::{Existing, modify};
+use crate::modify::{OnExisting, modify};
 use crate::output::Changes;
-use crate::selection::{self, Wanted};
+use crate::selection::{self, Query};
 
 const EFFECTS: [&str; 3] = ["NoSchedule", "PreferNoSchedule", "NoExecute"];
 
 /// A requested change to a node's taints.
 #[derive(Debug, Clone, PartialEq, Eq)]
-enum Wish {
+enum TaintUpdate {
     Set(Taint),
     /// A key and an effect. An empty effect matches every effect.
     Remove(String, String),
@@ -22,29 +22,30 @@ enum Wish {
 
 /// Sets and removes taints of nodes.
 pub async fn taint(context: &Context, args: TaintArgs) -> Result<(), Failure> {
-    let is_wish = |word: &String| word.contains(['=', ':']) || word.ends_with('-');
-    let at = args.words.iter().position(is_wish).unwrap_or(args.words.len());
-    let (what, words) = args.words.split_at(at);
-    let wishes: Vec<Wish> = words.iter().map(|word| wish(word)).collect::<Result<_, _>>()?;
-    if wishes.is_empty() {
+    let is_update = |arg: &String| arg.contains(['=', ':']) || arg.ends_with('-');
+    let split = args.args.iter().position(is_update).unwrap_or(args.args.len());
+    let (resource, update_args) = args.args.split_at(split);
+    let updates: Vec<TaintUpdate> = update_args.iter().map(|arg| parse_update(arg)).collect::<Result<_, _>>()?;
+    if updates.is_empty() {
         return Err(Failure::error("at least one taint update is required"));
     }
     let changes = Changes::new(None, args.dry_run)?;
     let mut failures = Vec::new();
-    let wanted = Wanted { what, selector: args.selector.as_deref(), all: args.all, ..Wanted::default() };
-    for chosen in selection::choose(context, wanted, &mut failures).await? {
-        let mut done = "";
-        let changed = modify(context, &chosen.resource, (args.dry_run, None), |object| match object {
+    let query = Query { resource, selector: args.selector.as_deref(), all: args.all, ..Query::default() };
+    for selected in selection::select(context, query, &mut failures).await? {
+        let mut outcome = "";
+        let changed = modify(context, &selected.resource, (args.dry_run, None), |object| match object {
             Object::Node(node) => {
-                done = apply(&mut node.spec.taints, &wishes, Existing::of(args.overwrite), &chosen.resource.name)?;
+                outcome =
+                    apply(&mut node.spec.taints, &updates, OnExisting::of(args.overwrite), &selected.resource.name)?;
                 Ok(())
             }
             other => Err(Failure::error(format!("{} cannot have taints, only nodes can", other.kind().info().plural))),
         })
         .await;
         match changed {
-            Ok(Some(object)) => changes.report(&object, done)?,
-            Ok(None) => changes.say(&format!("node/{} not tainted", chosen.resource.name)),
+            Ok(Some(object)) => changes.report(&object, outcome)?,
+            Ok(None) => changes.print_line(&format!("node/{} not tainted", selected.resource.name)),
             Err(failure) => failures.push(failure),
         }
     }
@@ -52,9 +53,9 @@ pub async fn taint(context: &Context, args: TaintArgs) -> Result<(), Failure> {
 }
 
 /// Parses `key=value:effect`, `key:effect`, `key-` or `key:effect-`.
-fn wish(word: &str) -> Result<Wish, Failure> {
+fn parse_update(arg: &str) -> Result<TaintUpdate, Failure> {
     let invalid = || {
-        Failure::error(format!("invalid taint spec: {word}: use KEY=VALUE:EFFECT, or KEY[:EFFECT]- to remove a taint"))
+        Failure::error(format!("invalid taint spec: {arg}: use KEY=VALUE:EFFECT, or KEY[:EFFECT]- to remove a taint"))
     };
     let effect = |effect: &str| match EFFECTS.contains(&effect) {
         true => Ok(effect.to_owned()),
@@ -63,38 +64,48 @@ fn wish(word: &str) -> Result<Wish, Failure> {
             EFFECTS.join(", ")
         ))),
     };
-    if let Some(removed) = word.strip_suffix('-') {
-        let (key, of) = removed.split_once(':').map_or((removed, ""), |(key, of)| (key, of));
+    if let Some(removed) = arg.strip_suffix('-') {
+        let (key, effect_name) = removed.split_once(':').map_or((removed, ""), |(key, effect_name)| (key, effect_name));
         let key = key.split('=').next().unwrap_or(key);
-        let of = if of.is_empty() { String::new() } else { effect(of)? };
-        return if key.is_empty() { Err(invalid()) } else { Ok(Wish::Remove(key.to_owned(), of)) };
+        let effect_name = if effect_name.is_empty() { String::new() } else { effect(effect_name)? };
+        return if key.is_empty() { Err(invalid()) } else { Ok(TaintUpdate::Remove(key.to_owned(), effect_name)) };
     }
-    let (pair, of) = word.rsplit_once(':').ok_or_else(invalid)?;
+    let (pair, effect_name) = arg.rsplit_once(':').ok_or_else(invalid)?;
     let (key, value) = pair.split_once('=').unwrap_or((pair, ""));
     if key.is_empty() {
         return Err(invalid());
     }
-    Ok(Wish::Set(Taint { key: key.to_owned(), value: value.to_owned(), effect: effect(of)?, ..Taint::default() }))
+    Ok(TaintUpdate::Set(Taint {
+        key: key.to_owned(),
+        value: value.to_owned(),
+        effect: effect(effect_name)?,
+        ..Taint::default()
+    }))
 }
 
 /// Applies the updates to `taints`. Returns the outcome to print: `tainted`, `untainted` or `modified`.
-fn apply(taints: &mut Vec<Taint>, wishes: &[Wish], existing: Existing, node: &str) -> Result<&'static str, Failure> {
+fn apply(
+    taints: &mut Vec<Taint>,
+    updates: &[TaintUpdate],
+    existing: OnExisting,
+    node: &str,
+) -> Result<&'static str, Failure> {
     let (mut set, mut removed, mut modified) = (false, false, false);
-    for wish in wishes {
-        match wish {
-            Wish::Remove(key, effect) => {
+    for update in updates {
+        match update {
+            TaintUpdate::Remove(key, effect) => {
                 let before = taints.len();
                 taints.retain(|taint| taint.key != *key || !(effect.is_empty() || taint.effect == *effect));
                 if taints.len() == before {
-                    let of = if effect.is_empty() { String::new() } else { format!(":{effect}") };
-                    return Err(Failure::error(format!("taint \"{key}{of}\" not found")));
+                    let effect_name = if effect.is_empty() { String::new() } else { format!(":{effect}") };
+                    return Err(Failure::error(format!("taint \"{key}{effect_name}\" not found")));
                 }
                 removed = true;
             }
-            Wish::Set(taint) => {
+            TaintUpdate::Set(taint) => {
                 match taints.iter_mut().find(|old| old.key == taint.key && old.effect == taint.effect) {
                     Some(old) if old.value == taint.value => {}
-                    Some(old) if existing == Existing::Replaced => {
+                    Some(old) if existing == OnExisting::Overwrite => {
                         old.value.clone_from(&taint.value);
                         modified = true;
                     }
@@ -123,27 +134,30 @@ fn apply(taints: &mut Vec<Taint>, wishes: &[Wish], existing: Existing, node: &st
 mod tests {
     use super::*;
 
-    fn read(words: &[&str]) -> Vec<Wish> {
-        words.iter().map(|word| wish(word).unwrap()).collect()
+    fn read(update_args: &[&str]) -> Vec<TaintUpdate> {
+        update_args.iter().map(|arg| parse_update(arg).unwrap()).collect()
     }
 
     #[test]
     fn taints_are_set_replaced_and_removed() {
         let mut taints = Vec::new();
-        assert_eq!(apply(&mut taints, &read(&["disk=slow:NoSchedule"]), Existing::Kept, "n").unwrap(), "tainted");
-        assert!(apply(&mut taints, &read(&["disk=fast:NoSchedule"]), Existing::Kept, "n").is_err());
-        assert_eq!(apply(&mut taints, &read(&["disk=fast:NoSchedule"]), Existing::Replaced, "n").unwrap(), "modified");
-        assert_eq!(apply(&mut taints, &read(&["disk:NoExecute"]), Existing::Kept, "n").unwrap(), "tainted");
-        assert_eq!(apply(&mut taints, &read(&["disk:NoExecute-"]), Existing::Kept, "n").unwrap(), "untainted");
-        assert_eq!(apply(&mut taints, &read(&["disk-"]), Existing::Kept, "n").unwrap(), "untainted");
-        assert!(apply(&mut taints, &read(&["disk-"]), Existing::Kept, "n").is_err());
+        assert_eq!(apply(&mut taints, &read(&["disk=slow:NoSchedule"]), OnExisting::Fail, "n").unwrap(), "tainted");
+        assert!(apply(&mut taints, &read(&["disk=fast:NoSchedule"]), OnExisting::Fail, "n").is_err());
+        assert_eq!(
+            apply(&mut taints, &read(&["disk=fast:NoSchedule"]), OnExisting::Overwrite, "n").unwrap(),
+            "modified"
+        );
+        assert_eq!(apply(&mut taints, &read(&["disk:NoExecute"]), OnExisting::Fail, "n").unwrap(), "tainted");
+        assert_eq!(apply(&mut taints, &read(&["disk:NoExecute-"]), OnExisting::Fail, "n").unwrap(), "untainted");
+        assert_eq!(apply(&mut taints, &read(&["disk-"]), OnExisting::Fail, "n").unwrap(), "untainted");
+        assert!(apply(&mut taints, &read(&["disk-"]), OnExisting::Fail, "n").is_err());
         assert!(taints.is_empty());
     }
 
     #[test]
-    fn what_is_no_taint_is_refused() {
+    fn invalid_taint_is_rejected() {
         for bad in ["x", "=a:NoSchedule", "a=b:Never", "-", "a:Never-"] {
-            assert!(wish(bad).is_err(), "{bad}");
+            assert!(parse_update(bad).is_err(), "{bad}");
         }
     }
 }

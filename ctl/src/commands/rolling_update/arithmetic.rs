@@ -34,11 +34,11 @@ impl Bounds {
 
     /// Returns the next size of the new controller, or `None` if it does not change.
     pub fn scale_up(self, sizes: Sizes) -> Option<i32> {
-        let room = match sizes.old {
+        let headroom = match sizes.old {
             0 => self.desired - sizes.new,
             _ => self.max_total.saturating_sub(sizes.old.saturating_add(sizes.new)),
         };
-        (sizes.new != self.desired && room > 0).then(|| (sizes.new + room).min(self.desired))
+        (sizes.new != self.desired && headroom > 0).then(|| (sizes.new + headroom).min(self.desired))
     }
 
     /// Returns the next size of the old controller given the number of available new pods, or `None` if it does not
@@ -50,8 +50,8 @@ impl Bounds {
         if sizes.old == 0 || surplus <= 0 {
             return None;
         }
-        let is_there = sizes.new == self.desired && new_available == self.desired;
-        Some(if is_there { 0 } else { (sizes.old - surplus).max(0) })
+        let new_is_complete = sizes.new == self.desired && new_available == self.desired;
+        Some(if new_is_complete { 0 } else { (sizes.old - surplus).max(0) })
     }
 
     /// Whether the update is complete.
@@ -85,7 +85,7 @@ mod tests {
     }
 
     #[test]
-    fn from_every_state_the_bounds_are_kept_and_the_end_is_reached() {
+    fn update_respects_bounds_and_finishes_from_every_state() {
         for desired in 0..=8 {
             for old in 0..=8 {
                 for new in 0..=desired {
@@ -111,7 +111,7 @@ mod tests {
     }
 
     #[test]
-    fn nothing_goes_down_while_what_is_new_is_not_available() {
+    fn old_pods_stay_until_new_pods_are_available() {
         assert_eq!(Bounds::of(3).scale_down(Sizes { old: 3, new: 1 }, 0), None);
         assert_eq!(Bounds::of(3).scale_down(Sizes { old: 3, new: 1 }, 1), Some(2));
     }

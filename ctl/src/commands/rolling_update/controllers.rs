@@ -13,8 +13,8 @@ use crate::context::Context;
 
 /// kubectl's `retry.DefaultBackoff`: number of attempts, first wait and growth factor.
 const ATTEMPTS: u32 = 4;
-const FIRST_WAIT: Duration = Duration::from_millis(10);
-const GROWTH: u32 = 5;
+const INITIAL_BACKOFF: Duration = Duration::from_millis(10);
+const BACKOFF_FACTOR: u32 = 5;
 
 /// A client for the ReplicationControllers of one namespace.
 pub struct Controllers {
@@ -67,8 +67,8 @@ impl Controllers {
 
     /// Deletes a controller and orphans its pods, which is kubectl's default for controllers.
     pub async fn delete(&self, name: &str) -> Result<(), Error> {
-        let how = DeleteRequest { propagation_policy: "Orphan".to_owned(), ..DeleteRequest::default() };
-        self.client.delete(&self.resource(name), how).await.map(drop)
+        let request = DeleteRequest { propagation_policy: "Orphan".to_owned(), ..DeleteRequest::default() };
+        self.client.delete(&self.resource(name), request).await.map(drop)
     }
 
     /// Applies `change` to a controller and writes it. After a conflict, applies `change` to the latest version
@@ -79,13 +79,13 @@ impl Controllers {
         change: impl Fn(&mut ReplicationController),
     ) -> Result<ReplicationController, Error> {
         let name = controller.metadata.name.clone();
-        retried(controller, change, |controller| self.api.update(controller), || self.api.get(&name)).await
+        update_with_retry(controller, change, |controller| self.api.update(controller), || self.api.get(&name)).await
     }
 
     /// Like `change`, for a pod.
     pub async fn change_pod(&self, pod: Pod, change: impl Fn(&mut Pod)) -> Result<Pod, Error> {
         let name = pod.metadata.name.clone();
-        retried(pod, change, |pod| self.pods.update(pod), || self.pods.get(&name)).await
+        update_with_retry(pod, change, |pod| self.pods.update(pod), || self.pods.get(&name)).await
     }
 
     /// The pods that a controller selects.
@@ -113,13 +113,13 @@ impl Controllers {
     }
 }
 
-async fn retried<T: Clone>(
+async fn update_with_retry<T: Clone>(
     object: T,
     change: impl Fn(&mut T),
     update: impl AsyncFn(T) -> Result<T, Error>,
     get: impl AsyncFn() -> Result<T, Error>,
 ) -> Result<T, Error> {
-    let (mut object, mut wait) = (object, FIRST_WAIT);
+    let (mut object, mut wait) = (object, INITIAL_BACKOFF);
     change(&mut object);
     for _ in 1..ATTEMPTS {
         match update(object.clone()).await {
@@ -127,7 +127,7 @@ async fn retried<T: Clone>(
                 object = get().await?;
                 change(&mut object);
                 tokio::time::sleep(wait).await;
-                wait *= GROWTH;
+                wait *= BACKOFF_FACTOR;
             }
             done => return done,
         }
@@ -136,7 +136,7 @@ async fn retried<T: Clone>(
 }
 
 /// Clears the fields that the server sets, so that a new object can be created from this one.
-pub fn without_server_fields(meta: &mut ObjectMeta) {
+pub fn clear_server_fields(meta: &mut ObjectMeta) {
     meta.resource_version.clear();
     meta.uid.clear();
     meta.managed_fields.clear();

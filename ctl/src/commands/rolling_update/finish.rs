@@ -5,7 +5,7 @@ use std::time::Duration;
 use squall_api::core::v1::ReplicationController;
 use tokio::time::Instant;
 
-use super::controllers::{Controllers, without_server_fields};
+use super::controllers::{Controllers, clear_server_fields};
 use super::steps::Steps;
 use super::update::TIMEOUT;
 use super::{DESIRED, SOURCE};
@@ -14,7 +14,7 @@ use crate::output::line;
 
 /// How often to check that a renamed controller is gone, and for how long.
 const RENAME_POLL: Duration = Duration::from_secs(5);
-const RENAME_PATIENCE: Duration = Duration::from_secs(60);
+const RENAME_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// What to do with the old controller.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -41,20 +41,20 @@ pub async fn clean_up(
             controller.metadata.annotations.remove(DESIRED);
         })
         .await?;
-    steps.passed("unmarked");
+    steps.complete("unmarked");
     wait_for_size(controllers, &plain, poll_interval).await?;
     let renamed = controllers.get(new).await?;
     match cleanup {
         Cleanup::Delete => {
             line(&format!("Update succeeded. Deleting {old}"));
             controllers.delete(old).await?;
-            steps.passed("deleted");
+            steps.complete("deleted");
             Ok(())
         }
         Cleanup::Rename => {
             line(&format!("Update succeeded. Deleting old controller: {old}"));
             controllers.delete(old).await?;
-            steps.passed("deleted");
+            steps.complete("deleted");
             line(&format!("Renaming {new} to {old}"));
             rename(controllers, renamed, old, steps).await
         }
@@ -71,8 +71,8 @@ async fn wait_for_size(
     loop {
         tokio::time::sleep(poll_interval).await;
         let current = controllers.get(&controller.metadata.name).await?;
-        let seen = current.status.observed_generation >= controller.metadata.generation;
-        if seen && Some(current.status.replicas) == current.spec.replicas {
+        let is_observed = current.status.observed_generation >= controller.metadata.generation;
+        if is_observed && Some(current.status.replicas) == current.spec.replicas {
             return Ok(());
         }
         if Instant::now() > deadline {
@@ -91,8 +91,8 @@ async fn rename(
 ) -> Result<(), Failure> {
     let temporary = controller.metadata.name.clone();
     controllers.delete(&temporary).await?;
-    steps.passed("unnamed");
-    let deadline = Instant::now() + RENAME_PATIENCE;
+    steps.complete("unnamed");
+    let deadline = Instant::now() + RENAME_TIMEOUT;
     loop {
         tokio::time::sleep(RENAME_POLL).await;
         if controllers.find(&temporary).await?.is_none() && controllers.find(name).await?.is_none() {
@@ -103,10 +103,10 @@ async fn rename(
         }
     }
     let mut renamed = controller;
-    without_server_fields(&mut renamed.metadata);
+    clear_server_fields(&mut renamed.metadata);
     name.clone_into(&mut renamed.metadata.name);
     controllers.create(renamed).await?;
-    steps.passed("renamed");
+    steps.complete("renamed");
     Ok(())
 }
 

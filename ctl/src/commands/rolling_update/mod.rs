@@ -21,8 +21,8 @@ use squall_cluster::own_name;
 
 use crate::cli::RollingUpdateArgs;
 use crate::context::Context;
-use crate::failure::{Failure, MISUSED};
-use crate::output::{Format, Shown, line, line_error, print_objects};
+use crate::failure::{EXIT_USAGE, Failure};
+use crate::output::{Format, PrintOptions, line, line_error, print_objects};
 use controllers::Controllers;
 use finish::Cleanup;
 use steps::Steps;
@@ -64,10 +64,10 @@ pub fn check(args: &RollingUpdateArgs) -> Result<(), Failure> {
     match problems.as_slice() {
         [] => Ok(()),
         // In kubectl, a single error has the prefix `error:`, but multiple errors do not.
-        [one] => Err(Failure::plain(format!("error: {}", help(one))).with_code(MISUSED)),
+        [one] => Err(Failure::plain(format!("error: {}", help(one))).with_code(EXIT_USAGE)),
         many => {
             let many: Vec<String> = many.iter().map(|problem| help(problem)).collect();
-            Err(Failure::plain(many.join("\n")).with_code(MISUSED))
+            Err(Failure::plain(many.join("\n")).with_code(EXIT_USAGE))
         }
     }
 }
@@ -101,11 +101,12 @@ pub async fn run(context: &Context, args: RollingUpdateArgs) -> Result<(), Failu
         cleanup,
     };
     if args.rollback {
-        let (old, new) = update::turned_round(prepared.old, prepared.new)?;
+        let (old, new) = update::swap_for_rollback(prepared.old, prepared.new)?;
         // kubectl tried this once and ignored the result: a conflict made the rollback fail in its next step.
-        let marks = new.metadata.annotations.clone();
-        let new = controllers.change(new, |controller| controller.metadata.annotations.extend(marks.clone())).await?;
-        steps.passed("turned");
+        let annotations = new.metadata.annotations.clone();
+        let new =
+            controllers.change(new, |controller| controller.metadata.annotations.extend(annotations.clone())).await?;
+        steps.complete("turned");
         update.run(old, new, &mut steps).await?;
     } else {
         update.run(prepared.old, prepared.new, &mut steps).await?;
@@ -141,12 +142,16 @@ fn check_pair(
 }
 
 fn dry_run(old: &ReplicationController, new: &ReplicationController, format: &Format) -> Result<(), Failure> {
-    for (word, controller) in [("Rolling from:", old), ("To:", new)] {
-        line(word);
+    for (heading, controller) in [("Rolling from:", old), ("To:", new)] {
+        line(heading);
         if format.is_table() {
             line(&controller.metadata.name);
         } else {
-            print_objects(&[controller.clone().into()], Shown { single: true, ..Shown::default() }, format)?;
+            print_objects(
+                &[controller.clone().into()],
+                PrintOptions { single: true, ..PrintOptions::default() },
+                format,
+            )?;
         }
     }
     Ok(())
@@ -162,7 +167,7 @@ async fn report(controllers: &Controllers, name: &str, to: &str, format: &Format
     };
     match controller {
         Some(controller) if !format.is_table() => {
-            print_objects(&[controller.into()], Shown { single: true, ..Shown::default() }, format)
+            print_objects(&[controller.into()], PrintOptions { single: true, ..PrintOptions::default() }, format)
         }
         _ => {
             line(&format!("replicationcontroller/{name} rolling updated{to}"));

@@ -5,7 +5,7 @@ use squall_api::core::v1::{Container, Pod, ReplicationController};
 use squall_api::decode::{self, FieldValidation};
 
 use super::NEXT;
-use super::controllers::{Controllers, hash, without_server_fields};
+use super::controllers::{Controllers, clear_server_fields, hash};
 use super::steps::Steps;
 use crate::cli::RollingUpdateArgs;
 use crate::context::Context;
@@ -48,7 +48,7 @@ pub async fn prepare(
         }
         None => {
             let current = controllers.get(&old.metadata.name).await?;
-            made_from(current, &new_name, args).map_err(Failure::error)?
+            derive_controller(current, &new_name, args).map_err(Failure::error)?
         }
     };
     let value = format!("{}-orig", hash(&old));
@@ -69,14 +69,14 @@ fn check_image(new: &ReplicationController, image: &str) -> Result<(), Failure> 
 }
 
 /// Builds the new controller: the old one with another image, its own label and a new name.
-fn made_from(
+fn derive_controller(
     current: ReplicationController,
     name: &str,
     args: &RollingUpdateArgs,
 ) -> Result<ReplicationController, String> {
     let (mut new, key) = (current, &args.deployment_label_key);
     let template = new.spec.template.as_mut().ok_or("the controller has no pod template")?;
-    let container = choose(&mut template.spec.containers, &args.container)?;
+    let container = select_container(&mut template.spec.containers, &args.container)?;
     if container.image == args.image && args.image_pull_policy.is_empty() {
         return Err("--image-pull-policy (Always|Never|IfNotPresent) must be provided when --image is the same as existing container \
                     image"
@@ -92,11 +92,11 @@ fn made_from(
     if let Some(template) = new.spec.template.as_mut() {
         template.metadata.labels.insert(key.clone(), hash);
     }
-    without_server_fields(&mut new.metadata);
+    clear_server_fields(&mut new.metadata);
     Ok(new)
 }
 
-fn choose<'a>(containers: &'a mut [Container], name: &str) -> Result<&'a mut Container, String> {
+fn select_container<'a>(containers: &'a mut [Container], name: &str) -> Result<&'a mut Container, String> {
     match (containers.len(), name.is_empty()) {
         (0, _) => Err("pod has no containers!".to_owned()),
         (1, true) => Ok(&mut containers[0]),
@@ -116,7 +116,7 @@ async fn from_file(
 ) -> Result<ReplicationController, Failure> {
     let validation = FieldValidation::parse(manifests::validation(&args.validate)?)?;
     let mut failures = Vec::new();
-    let documents = manifests::read(context, &args.filename, Depth::Folder, &mut failures).await?;
+    let documents = manifests::read(context, &args.filename, Depth::Shallow, &mut failures).await?;
     Failure::all(failures)?;
     let file = args.filename.first().map(|file| file.display().to_string()).unwrap_or_default();
     let document = match documents.as_slice() {
@@ -156,17 +156,17 @@ async fn point_to_next(
     value: &str,
     steps: &mut Steps,
 ) -> Result<ReplicationController, Failure> {
-    let note = |controller: &mut ReplicationController| {
+    let annotate = |controller: &mut ReplicationController| {
         controller.metadata.annotations.insert(NEXT.to_owned(), next.to_owned());
     };
     if old.spec.selector.contains_key(key) {
-        let old = controllers.change(old, note).await?;
-        steps.passed("next");
+        let old = controllers.change(old, annotate).await?;
+        steps.complete("next");
         return Ok(old);
     }
     let mut old = old;
     // This change is only in memory, so it is lost on a conflict.
-    note(&mut old);
+    annotate(&mut old);
     let old = controllers
         .change(old, |controller| {
             if let Some(template) = controller.spec.template.as_mut() {
@@ -174,19 +174,19 @@ async fn point_to_next(
             }
         })
         .await?;
-    steps.passed("template");
+    steps.complete("template");
     for pod in controllers.pods_of(&old).await? {
         let label = |pod: &mut Pod| drop(pod.metadata.labels.insert(key.to_owned(), value.to_owned()));
         match controllers.change_pod(pod, label).await {
             // The pod may belong to a controller that was just deleted, and be gone by now.
             Err(error) if error.is_not_found() => {}
-            labelled => labelled.map(|_| steps.passed("pod"))?,
+            labelled => labelled.map(|_| steps.complete("pod"))?,
         }
     }
     let old = controllers
         .change(old, |controller| drop(controller.spec.selector.insert(key.to_owned(), value.to_owned())))
         .await?;
-    steps.passed("selector");
+    steps.complete("selector");
     // Delete any pods that the controller created from its old template in the meantime. There are none, because the
     // list contains only labeled pods, but kubectl does the same check.
     for pod in controllers.pods_of(&old).await? {
@@ -207,17 +207,17 @@ mod tests {
     }
 
     #[test]
-    fn the_container_is_the_only_one_or_the_one_named() {
-        assert_eq!(choose(&mut containers(&["a"]), "").unwrap().name, "a");
-        assert_eq!(choose(&mut containers(&["a", "b"]), "b").unwrap().name, "b");
-        let refused = |names: &[&str], name| choose(&mut containers(names), name).unwrap_err();
-        assert!(refused(&["a", "b"], "").contains("multi-container"));
-        assert_eq!(refused(&["a"], "c"), "container c not found in pod");
-        assert!(refused(&[], "").contains("no containers"));
+    fn selects_only_container_or_named_one() {
+        assert_eq!(select_container(&mut containers(&["a"]), "").unwrap().name, "a");
+        assert_eq!(select_container(&mut containers(&["a", "b"]), "b").unwrap().name, "b");
+        let error_for = |names: &[&str], name| select_container(&mut containers(names), name).unwrap_err();
+        assert!(error_for(&["a", "b"], "").contains("multi-container"));
+        assert_eq!(error_for(&["a"], "c"), "container c not found in pod");
+        assert!(error_for(&[], "").contains("no containers"));
     }
 
     #[test]
-    fn a_new_controller_has_the_image_a_label_and_a_name() {
+    fn new_controller_gets_image_label_and_name() {
         let mut old = ReplicationController::default();
         old.metadata.name = "kubia-v1".to_owned();
         old.metadata.uid = "u".to_owned();
@@ -243,13 +243,13 @@ mod tests {
             output: None,
             stop_after: None,
         };
-        let new = made_from(old.clone(), "", &args).unwrap();
+        let new = derive_controller(old.clone(), "", &args).unwrap();
         let label = &new.spec.selector["deployment"];
         assert_eq!((label.len(), new.metadata.name.clone()), (32, format!("kubia-v1-{label}")));
         assert_eq!(new.spec.template.as_ref().unwrap().metadata.labels["deployment"], *label);
         assert!(new.metadata.uid.is_empty() && new.metadata.resource_version.is_empty());
-        assert_eq!(made_from(old, "kubia-v2", &args).unwrap().metadata.name, "kubia-v2");
-        let again = made_from(new, "x", &args).unwrap_err();
+        assert_eq!(derive_controller(old, "kubia-v2", &args).unwrap().metadata.name, "kubia-v2");
+        let again = derive_controller(new, "x", &args).unwrap_err();
         assert!(again.starts_with("--image-pull-policy"), "{again}");
     }
 }

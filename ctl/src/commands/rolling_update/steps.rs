@@ -10,7 +10,7 @@ use crate::output::line_error;
 pub struct Steps {
     /// The step to stop after and its occurrence, parsed from a value like `scale-up:2`. The occurrence defaults to 1.
     stop_after: Option<(String, usize)>,
-    taken: HashMap<String, usize>,
+    counts: HashMap<String, usize>,
 }
 
 impl Steps {
@@ -20,16 +20,16 @@ impl Steps {
             let (name, number) = text.split_once(':').unwrap_or((text, "1"));
             (name.to_owned(), number.parse().unwrap_or(1))
         });
-        Self { stop_after, taken: HashMap::new() }
+        Self { stop_after, counts: HashMap::new() }
     }
 
     /// Records a completed step. If it is the step to stop after, this process sends itself SIGSTOP. A test can then
     /// inject a fault, kill the process, or resume it with SIGCONT.
-    pub fn passed(&mut self, name: &str) {
-        let count = self.taken.entry(name.to_owned()).or_default();
+    pub fn complete(&mut self, name: &str) {
+        let count = self.counts.entry(name.to_owned()).or_default();
         *count += 1;
-        let here = (name.to_owned(), *count);
-        if self.stop_after.as_ref() == Some(&here) {
+        let current = (name.to_owned(), *count);
+        if self.stop_after.as_ref() == Some(&current) {
             line_error(&format!("stopped after {name}:{count}"));
             if let Err(error) = kill_process(getpid(), Signal::STOP) {
                 line_error(&format!("could not stop: {error}"));

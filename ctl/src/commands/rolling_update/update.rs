@@ -27,7 +27,7 @@ pub struct Update<'a> {
 }
 
 /// Swaps old and new, for a rollback. The target is the original size of the old controller.
-pub fn turned_round(
+pub fn swap_for_rollback(
     old: ReplicationController,
     new: ReplicationController,
 ) -> Result<(ReplicationController, ReplicationController), Failure> {
@@ -53,7 +53,7 @@ impl Update<'_> {
     ) -> Result<(), Failure> {
         let new = self.target(new, &old, steps).await?;
         let desired = desired(&new)?;
-        let old = self.note_original(old, steps).await?;
+        let old = self.record_original_size(old, steps).await?;
         let bounds = Bounds::of(desired);
         let (old_name, new_name) = (old.metadata.name.as_str(), new.metadata.name.as_str());
         let mut sizes = Sizes { old: size(&old), new: size(&new) };
@@ -118,12 +118,12 @@ impl Update<'_> {
         new.spec.replicas = Some(0);
         let created = self.controllers.create(new).await?;
         line(&format!("Created {}", created.metadata.name));
-        steps.passed("created");
+        steps.complete("created");
         Ok(created)
     }
 
     /// Records the size of the old controller, for a rollback.
-    async fn note_original(
+    async fn record_original_size(
         &self,
         old: ReplicationController,
         steps: &mut Steps,
@@ -133,21 +133,21 @@ impl Update<'_> {
         }
         let current = self.controllers.get(&old.metadata.name).await?;
         let original = size(&current).to_string();
-        let noted = self
+        let annotated = self
             .controllers
             .change(current, |controller| {
                 controller.metadata.annotations.insert(ORIGINAL.to_owned(), original.clone());
             })
             .await?;
-        steps.passed("original");
-        Ok(noted)
+        steps.complete("original");
+        Ok(annotated)
     }
 
     /// Scales a controller and waits until it reaches that size, or until another client changes the size. Returns the
     /// current desired size.
     async fn scale(&self, name: &str, replicas: i32, step: &str, steps: &mut Steps) -> Result<i32, Failure> {
         let deadline = Instant::now() + TIMEOUT;
-        let late = || Failure::error(format!("timed out waiting for {name:?} to be synced"));
+        let timed_out = || Failure::error(format!("timed out waiting for {name:?} to be synced"));
         loop {
             match self.controllers.resize(name, replicas).await {
                 Ok(()) => break,
@@ -157,14 +157,14 @@ impl Update<'_> {
                 Err(error) => return Err(error.into()),
             }
         }
-        steps.passed(step);
+        steps.complete(step);
         loop {
-            let (wanted, have) = self.controllers.sizes(name).await?;
-            if wanted != replicas || have == replicas {
+            let (desired, actual) = self.controllers.sizes(name).await?;
+            if desired != replicas || actual == replicas {
                 break;
             }
             if Instant::now() > deadline {
-                return Err(late());
+                return Err(timed_out());
             }
             tokio::time::sleep(self.poll_interval).await;
         }

@@ -5,9 +5,9 @@ use jiff::tz::TimeZone;
 use squall_api::{Kind, Object};
 use squall_client::ResourceRef;
 
-use super::{chosen, workload};
+use super::{select_targets, workload};
 use crate::cli::RolloutChangeArgs;
-use crate::commands::record::{Cause, note, record_cause, warn_of_record};
+use crate::commands::change_cause::{Cause, record_cause, record_change, warn_record_deprecated};
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::modify::{has_revisions, modify};
@@ -25,7 +25,7 @@ pub enum RolloutChange {
 }
 
 impl RolloutChange {
-    const fn done(self) -> &'static str {
+    const fn past_tense(self) -> &'static str {
         match self {
             Self::Pause => "paused",
             Self::Resume => "resumed",
@@ -33,7 +33,7 @@ impl RolloutChange {
         }
     }
 
-    const fn doing(self) -> &'static str {
+    const fn progressive(self) -> &'static str {
         match self {
             Self::Pause => "pausing",
             Self::Resume => "resuming",
@@ -44,22 +44,24 @@ impl RolloutChange {
 
 /// Applies the change to each selected workload.
 pub async fn run(context: &Context, change: RolloutChange, args: RolloutChangeArgs) -> Result<(), Failure> {
-    warn_of_record(Cause::of(args.change.record));
+    warn_record_deprecated(Cause::of(args.change.record));
     let changes = Changes::of(&args.change)?;
     let unsupported = |resource: &ResourceRef| {
         Failure::error(format!(
             "{} {:?} {} is not supported",
             resource.kind.info().plural_group(),
             resource.name,
-            change.doing()
+            change.progressive()
         ))
     };
     let mut failures = Vec::new();
-    let may_change = |kind| kind == Kind::Deployment || (change == RolloutChange::Restart && has_revisions(kind));
-    for resource in chosen(context, &args.targets, may_change, unsupported).await? {
-        let how = (changes.dry_run, args.change.field_manager.as_deref());
-        match modify(context, &resource, how, |object| apply(object, change, Cause::of(args.change.record))).await {
-            Ok(Some(object)) => changes.report(&object, change.done())?,
+    let is_supported = |kind| kind == Kind::Deployment || (change == RolloutChange::Restart && has_revisions(kind));
+    for resource in select_targets(context, &args.targets, is_supported, unsupported).await? {
+        let write_mode = (changes.dry_run, args.change.field_manager.as_deref());
+        match modify(context, &resource, write_mode, |object| apply(object, change, Cause::of(args.change.record)))
+            .await
+        {
+            Ok(Some(object)) => changes.report(&object, change.past_tense())?,
             Ok(None) => {
                 failures.push(Failure::error(format!("failed to create patch for {}: no changes", resource.name)));
             }
@@ -72,22 +74,22 @@ pub async fn run(context: &Context, change: RolloutChange, args: RolloutChangeAr
 fn apply(object: &mut Object, change: RolloutChange, cause: Cause) -> Result<(), Failure> {
     let deployment = match object {
         Object::Deployment(deployment) => deployment,
-        Object::Kept(kept) => {
-            if workload::restart(kept, RESTARTED_AT, &now()) {
-                return Err(too_soon(&kept.metadata.name));
+        Object::Kept(workload_object) => {
+            if workload::restart(workload_object, RESTARTED_AT, &now()) {
+                return Err(too_soon(&workload_object.metadata.name));
             }
-            note(object, cause);
+            record_change(object, cause);
             return Ok(());
         }
         _ => return Ok(()),
     };
-    let named = format!("deployments.apps {:?}", deployment.metadata.name);
+    let name = format!("deployments.apps {:?}", deployment.metadata.name);
     let paused = deployment.spec.paused;
     match (change, paused) {
-        (RolloutChange::Pause, true) => return Err(Failure::error(format!("{named} is already paused"))),
-        (RolloutChange::Resume, false) => return Err(Failure::error(format!("{named} is not paused"))),
+        (RolloutChange::Pause, true) => return Err(Failure::error(format!("{name} is already paused"))),
+        (RolloutChange::Resume, false) => return Err(Failure::error(format!("{name} is not paused"))),
         (RolloutChange::Restart, true) => {
-            return Err(Failure::error(format!("{named} can't restart paused deployment (run rollout resume first)")));
+            return Err(Failure::error(format!("{name} can't restart paused deployment (run rollout resume first)")));
         }
         (RolloutChange::Pause, false) | (RolloutChange::Resume, true) => {
             deployment.spec.paused = !paused;
@@ -99,7 +101,7 @@ fn apply(object: &mut Object, change: RolloutChange, cause: Cause) -> Result<(),
             if annotations.insert(RESTARTED_AT.to_owned(), now.clone()) == Some(now) {
                 return Err(too_soon(&deployment.metadata.name));
             }
-            note(object, cause);
+            record_change(object, cause);
         }
     }
     Ok(())

@@ -6,13 +6,13 @@ use squall_api::revision;
 use squall_client::ResourceRef;
 
 use super::revisions::{Revision, Workload};
-use super::{chosen, undo};
+use super::{select_targets, undo};
 use crate::cli::RolloutHistoryArgs;
-use crate::commands::record::{CHANGE, CHANGE_CAUSE};
+use crate::commands::change_cause::{CHANGE, CHANGE_CAUSE};
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::modify::has_revisions;
-use crate::output::{Format, Shown, escaped, indented, line, named, print_objects, rows_as_text, text};
+use crate::output::{Format, PrintOptions, escaped, indented, line, named, print_objects, rows_as_text, text};
 
 /// The column gap. kubectl's revision tables are narrower than its other tables.
 const GAP: usize = 2;
@@ -27,7 +27,7 @@ pub async fn run(context: &Context, args: RolloutHistoryArgs) -> Result<(), Fail
         Failure::error(format!("no history viewer has been implemented for {:?}", resource.kind.info().kind))
     };
     let mut failures = Vec::new();
-    for resource in chosen(context, &args.targets, has_revisions, unsupported).await? {
+    for resource in select_targets(context, &args.targets, has_revisions, unsupported).await? {
         if let Err(failure) = show(context, &resource, &args, &format).await {
             failures.push(failure);
         }
@@ -48,7 +48,7 @@ async fn show(
     }
     let name = named(&workload.object);
     if args.revision > 0 {
-        return one(&name, find(revisions, args.revision)?, format);
+        return show_revision(&name, find(revisions, args.revision)?, format);
     }
     let entries = entries(revisions);
     match format {
@@ -82,10 +82,10 @@ fn find(revisions: &[Revision], number: i64) -> Result<&Revision, Failure> {
     found.ok_or_else(|| Failure::error("unable to find the specified revision"))
 }
 
-fn one(name: &str, revision: &Revision, format: &Format) -> Result<(), Failure> {
+fn show_revision(name: &str, revision: &Revision, format: &Format) -> Result<(), Failure> {
     if !format.is_table() {
-        let whole = std::slice::from_ref(&revision.whole);
-        return print_objects(whole, Shown { single: true, ..Shown::default() }, format);
+        let object = std::slice::from_ref(&revision.object);
+        return print_objects(object, PrintOptions { single: true, ..PrintOptions::default() }, format);
     }
     let mut template = revision.template.clone();
     if let Some(cause) = revision.metadata.annotations.get(CHANGE_CAUSE) {
@@ -98,9 +98,9 @@ fn one(name: &str, revision: &Revision, format: &Format) -> Result<(), Failure> 
 }
 
 fn diff(revisions: &[Revision], range: &str) -> Result<(), Failure> {
-    let wrong = || Failure::error(format!("--diff: invalid range {range:?}, use revisions like 2..3"));
-    let (from, to) = range.split_once("..").ok_or_else(wrong)?;
-    let number = |text: &str| text.parse::<i64>().map_err(|_| wrong());
+    let invalid = || Failure::error(format!("--diff: invalid range {range:?}, use revisions like 2..3"));
+    let (from, to) = range.split_once("..").ok_or_else(invalid)?;
+    let number = |text: &str| text.parse::<i64>().map_err(|_| invalid());
     let (from, to) = (find(revisions, number(from)?)?, find(revisions, number(to)?)?);
     let name = |revision: &Revision| format!("revision {}", revision.number);
     let template = |revision: &Revision| revision::without_hash(&revision.template);
@@ -117,12 +117,12 @@ struct Entry {
     images: Vec<String>,
     cause: Option<String>,
     /// The change that created the template, if it was recorded.
-    change: Option<Note>,
+    change: Option<ChangeRecord>,
 }
 
 /// The record of a change.
 #[derive(Debug, Clone, PartialEq, Eq)]
-struct Note {
+struct ChangeRecord {
     time: String,
     author: String,
     command: String,
@@ -151,11 +151,11 @@ fn entries(revisions: &[Revision]) -> Vec<Entry> {
     let mut changes: Vec<String> = Vec::new();
     for revision in revisions {
         let annotation = |key: &str| revision.metadata.annotations.get(key).cloned();
-        let noted = annotation(CHANGE).filter(|change| !changes.contains(change));
+        let recorded = annotation(CHANGE).filter(|change| !changes.contains(change));
         let cause = annotation(CHANGE_CAUSE);
         let inherited = entries.iter().any(|entry| entry.cause.is_some() && entry.cause == cause);
-        changes.extend(noted.clone());
-        let change = noted.as_deref().and_then(read_change);
+        changes.extend(recorded.clone());
+        let change = recorded.as_deref().and_then(parse_change);
         let cause = match (&change, inherited) {
             // Keep the cause if the same command was recorded again.
             (Some(change), true) if cause.as_ref() != Some(&change.command) => Some(change.command.clone()),
@@ -169,10 +169,10 @@ fn entries(revisions: &[Revision]) -> Vec<Entry> {
 }
 
 /// Parses `2026-11-25T16:00:00Z anna: ctl set image ...`.
-fn read_change(text: &str) -> Option<Note> {
+fn parse_change(text: &str) -> Option<ChangeRecord> {
     let (head, command) = text.split_once(": ")?;
     let (time, author) = head.split_once(' ')?;
-    Some(Note { time: time.to_owned(), author: author.to_owned(), command: command.to_owned() })
+    Some(ChangeRecord { time: time.to_owned(), author: author.to_owned(), command: command.to_owned() })
 }
 
 const NONE: &str = "<none>";
@@ -184,14 +184,14 @@ fn narrow(entry: &Entry) -> Vec<String> {
 }
 
 fn wide(entry: &Entry) -> Vec<String> {
-    let noted = |part: fn(&Note) -> &String| entry.change.as_ref().map(part).cloned();
+    let recorded = |part: fn(&ChangeRecord) -> &String| entry.change.as_ref().map(part).cloned();
     let or_none = |text: Option<String>| text.unwrap_or_else(|| NONE.to_owned());
     vec![
         entry.revision.to_string(),
-        or_none(noted(|change| &change.time)),
-        or_none(noted(|change| &change.author)),
+        or_none(recorded(|change| &change.time)),
+        or_none(recorded(|change| &change.author)),
         entry.images.join(","),
-        or_none(entry.cause.clone().or(noted(|change| &change.command))),
+        or_none(entry.cause.clone().or(recorded(|change| &change.command))),
     ]
 }
 
@@ -211,7 +211,7 @@ mod tests {
         let mut metadata = ObjectMeta::default();
         metadata.annotations.extend(cause.map(|cause| (CHANGE_CAUSE.to_owned(), cause.to_owned())));
         metadata.annotations.extend(change.map(|change| (CHANGE.to_owned(), change.to_owned())));
-        Revision { number, metadata, template: Default::default(), whole: ReplicaSet::default().into() }
+        Revision { number, metadata, template: Default::default(), object: ReplicaSet::default().into() }
     }
 
     fn causes(revisions: &[Revision]) -> Vec<Option<String>> {
@@ -232,14 +232,14 @@ mod tests {
     }
 
     #[test]
-    fn without_a_cause_none_is_shown_and_kubectls_stay_as_they_are() {
+    fn missing_and_kubectl_causes_are_unchanged() {
         assert_eq!(causes(&[set(1, None, Some("2026-11-25T16:00:00Z anna: ctl create"))]), [None]);
         let by_kubectl = [set(1, Some("kubectl create"), None), set(2, Some("kubectl create"), None)];
         assert_eq!(causes(&by_kubectl), [Some("kubectl create".to_owned()), Some("kubectl create".to_owned())]);
     }
 
     #[test]
-    fn a_change_that_was_only_carried_along_is_not_told_twice() {
+    fn inherited_change_is_shown_once() {
         let change = "2026-11-25T16:00:00Z anna: ctl create";
         let entries = entries(&[set(1, None, Some(change)), set(2, None, Some(change))]);
         assert!(entries[0].change.is_some() && entries[1].change.is_none());

@@ -5,20 +5,20 @@ use std::time::Instant;
 
 use squall_api::apps::v1::{Deployment, ReplicaSet};
 
-use super::status::number_of;
+use super::status::owned_revision;
 use crate::output::Live;
 
 /// Maximum width of a bar.
-const WIDTH: i32 = 30;
+const MAX_BAR_WIDTH: i32 = 30;
 
 /// The live view of a rollout.
 pub struct View {
     live: Live,
-    begun: Instant,
+    start: Instant,
     deployment: Deployment,
     /// The Deployment's ReplicaSets, by revision.
     sets: BTreeMap<i64, ReplicaSet>,
-    said: String,
+    status_line: String,
 }
 
 impl View {
@@ -26,29 +26,29 @@ impl View {
     pub fn new(deployment: &Deployment) -> Self {
         Self {
             live: Live::new(),
-            begun: Instant::now(),
+            start: Instant::now(),
             deployment: deployment.clone(),
             sets: BTreeMap::new(),
-            said: String::new(),
+            status_line: String::new(),
         }
     }
 
     /// Updates the Deployment.
-    pub fn take(&mut self, deployment: &Deployment) {
+    pub fn set_deployment(&mut self, deployment: &Deployment) {
         self.deployment = deployment.clone();
     }
 
     /// Updates a ReplicaSet, if the Deployment owns it.
-    pub fn note(&mut self, set: ReplicaSet) {
-        if let Some(number) = number_of(&set, &self.deployment) {
+    pub fn update_replica_set(&mut self, set: ReplicaSet) {
+        if let Some(number) = owned_revision(&set, &self.deployment) {
             self.sets.retain(|_, known| known.metadata.uid != set.metadata.uid);
             self.sets.insert(number, set);
         }
     }
 
     /// Sets the text of the last line.
-    pub fn say(&mut self, text: &str) {
-        text.clone_into(&mut self.said);
+    pub fn set_status_line(&mut self, text: &str) {
+        text.clone_into(&mut self.status_line);
     }
 
     /// Draws the current state.
@@ -59,12 +59,12 @@ impl View {
         lines.extend(
             self.sets.iter().rev().filter(|(_, set)| alive(set)).map(|(number, set)| bar(*number, set, desired)),
         );
-        lines.push(self.said.clone());
-        self.live.show(&format!("{:>6.1}s", self.begun.elapsed().as_secs_f64()), &self.said, &lines);
+        lines.push(self.status_line.clone());
+        self.live.show(&format!("{:>6.1}s", self.start.elapsed().as_secs_f64()), &self.status_line, &lines);
     }
 
     /// Stops drawing, and leaves the last state on the screen.
-    pub fn end(&mut self) {
+    pub fn finish(&mut self) {
         self.live = Live::new();
     }
 }
@@ -72,7 +72,7 @@ impl View {
 /// Formats a line like `#2  ████▒▒░░  3 of 3, 2 available  luksa/kubia:v2`.
 fn bar(number: i64, set: &ReplicaSet, desired: i32) -> String {
     let status = &set.status;
-    let width = i64::from(WIDTH).min(i64::from(desired) * 5);
+    let width = i64::from(MAX_BAR_WIDTH).min(i64::from(desired) * 5);
     let cells = |count: i32| usize::try_from((i64::from(count) * width).div_euclid(i64::from(desired))).unwrap_or(0);
     let (available, ready, all) = (status.available_replicas, status.ready_replicas, status.replicas);
     let filled = format!(
@@ -83,6 +83,6 @@ fn bar(number: i64, set: &ReplicaSet, desired: i32) -> String {
     );
     let images: Vec<&str> =
         set.spec.template.spec.containers.iter().map(|container| container.image.as_str()).collect();
-    let wanted = set.spec.replicas.unwrap_or(1);
-    format!("#{number:<3} {filled:<36} {all} of {wanted}, {available} available  {}", images.join(","))
+    let desired_replicas = set.spec.replicas.unwrap_or(1);
+    format!("#{number:<3} {filled:<36} {all} of {desired_replicas}, {available} available  {}", images.join(","))
 }

@@ -15,7 +15,7 @@ use squall_client::{Api, ResourceRef};
 use crate::cli::{RolloutCommand, RolloutTargets};
 use crate::context::Context;
 use crate::failure::Failure;
-use crate::selection::{self, Wanted};
+use crate::selection::{self, Query};
 
 /// Runs a command.
 pub async fn run(context: &Context, command: RolloutCommand) -> Result<(), Failure> {
@@ -30,24 +30,24 @@ pub async fn run(context: &Context, command: RolloutCommand) -> Result<(), Failu
 }
 
 /// Returns the selected objects. Fails with the `unsupported` error for each object whose kind is not supported.
-async fn chosen(
+async fn select_targets(
     context: &Context,
     targets: &RolloutTargets,
-    is_wanted: impl Fn(Kind) -> bool,
-    refusal: impl Fn(&ResourceRef) -> Failure,
+    is_supported: impl Fn(Kind) -> bool,
+    unsupported: impl Fn(&ResourceRef) -> Failure,
 ) -> Result<Vec<ResourceRef>, Failure> {
     let mut failures = Vec::new();
-    let wanted = Wanted {
-        what: &targets.what,
+    let query = Query {
+        resource: &targets.resource,
         files: Some(&targets.files),
         selector: targets.selector.as_deref(),
         // As in kubectl, `rollout history deployment` selects all Deployments.
         all: true,
-        ..Wanted::default()
+        ..Query::default()
     };
-    let selected = selection::choose(context, wanted, &mut failures).await?;
+    let selected = selection::select(context, query, &mut failures).await?;
     let resources: Vec<ResourceRef> = selected.into_iter().map(|selected| selected.resource).collect();
-    failures.extend(resources.iter().filter(|resource| !is_wanted(resource.kind)).map(refusal));
+    failures.extend(resources.iter().filter(|resource| !is_supported(resource.kind)).map(unsupported));
     Failure::all(failures)?;
     Ok(resources)
 }

@@ -5,7 +5,7 @@ use serde_json::Value;
 use squall_api::apps::v1::{ControllerRevision, Deployment, ReplicaSet};
 use squall_api::controller_revision::template_of;
 use squall_api::core::v1::PodTemplateSpec;
-use squall_api::kinds::{KeptObject, OneKind};
+use squall_api::kinds::{OneKind, SchemaDefinedObject};
 use squall_api::metav1::v1::ObjectMeta;
 use squall_api::{Object, meta, revision};
 use squall_client::{Api, ResourceRef};
@@ -35,13 +35,13 @@ pub struct Revision {
     /// The template as it is stored, with the labels of a ReplicaSet.
     pub template: PodTemplateSpec,
     /// The object that kubectl shows for the revision: the ReplicaSet, or the workload with that revision's template.
-    pub whole: Object,
+    pub object: Object,
 }
 
 impl Revision {
     /// Returns the kind of the object that stores the revision, as a JSON field name.
     pub fn stored_in(&self) -> &'static str {
-        if matches!(self.whole, Object::ReplicaSet(_)) { "replicaSet" } else { "controllerRevision" }
+        if matches!(self.object, Object::ReplicaSet(_)) { "replicaSet" } else { "controllerRevision" }
     }
 }
 
@@ -51,16 +51,16 @@ impl Workload {
         let object = selection::get(&context.client, resource.kind, &resource.namespace, &resource.name).await?;
         let (template, revisions) = match &object {
             Object::Deployment(deployment) => {
-                (deployment.spec.template.clone(), of_deployment(context, deployment).await?)
+                (deployment.spec.template.clone(), deployment_revisions(context, deployment).await?)
             }
-            Object::Kept(kept) => (template_in(kept)?, of_kept(context, kept).await?),
+            Object::Kept(workload) => (template_in(workload)?, controller_revisions(context, workload).await?),
             other => return Err(Failure::error(format!("{} has no revisions", named(other)))),
         };
         Ok(Self { object, template, revisions })
     }
 }
 
-async fn of_deployment(context: &Context, deployment: &Deployment) -> Result<Vec<Revision>, Failure> {
+async fn deployment_revisions(context: &Context, deployment: &Deployment) -> Result<Vec<Revision>, Failure> {
     let api: Api<ReplicaSet> = Api::new(context.client.clone(), &deployment.metadata.namespace);
     let mut sets = api.list("", "").await?;
     sets.retain(|set| revision::is_owned(set, deployment) && revision::revision(set) > 0);
@@ -69,12 +69,12 @@ async fn of_deployment(context: &Context, deployment: &Deployment) -> Result<Vec
         number: revision::revision(&set),
         metadata: set.metadata.clone(),
         template: set.spec.template.clone(),
-        whole: set.into(),
+        object: set.into(),
     };
     Ok(sets.into_iter().map(revision).collect())
 }
 
-async fn of_kept(context: &Context, workload: &KeptObject) -> Result<Vec<Revision>, Failure> {
+async fn controller_revisions(context: &Context, workload: &SchemaDefinedObject) -> Result<Vec<Revision>, Failure> {
     let collection = ResourceRef::collection(ControllerRevision::kind(), &workload.metadata.namespace);
     let (_, all) = context.client.list(&collection, "", "", "").await?;
     let mut revisions = Vec::new();
@@ -82,19 +82,20 @@ async fn of_kept(context: &Context, workload: &KeptObject) -> Result<Vec<Revisio
         if meta::controller_of(object.meta()).is_none_or(|owner| owner.uid != workload.metadata.uid) {
             continue;
         }
-        let revision = ControllerRevision::try_from(object).map_err(|_| Failure::error("the server returned an unexpected kind"))?;
+        let revision = ControllerRevision::try_from(object)
+            .map_err(|_| Failure::error("the server returned an unexpected kind"))?;
         let unreadable = || Failure::error(format!("unable to parse history {}", revision.metadata.name));
         let template = template_of(&revision).ok_or_else(unreadable)?;
         let mut earlier = workload.clone();
         earlier.set_in_spec("template", serde_json::to_value(&template).map_err(Failure::error)?);
         let (number, metadata) = (revision.revision, revision.metadata);
-        revisions.push(Revision { number, metadata, template, whole: earlier.into() });
+        revisions.push(Revision { number, metadata, template, object: earlier.into() });
     }
     revisions.sort_by_key(|revision| revision.number);
     Ok(revisions)
 }
 
-fn template_in(workload: &KeptObject) -> Result<PodTemplateSpec, Failure> {
+fn template_in(workload: &SchemaDefinedObject) -> Result<PodTemplateSpec, Failure> {
     let template = workload.at("spec.template").cloned().unwrap_or(Value::Null);
     serde_json::from_value(template).map_err(Failure::error)
 }

@@ -12,7 +12,7 @@ use squall_client::{Event, ResourceRef, Selection, Watch};
 use squall_cluster::own_name;
 
 use super::live::View;
-use super::{chosen, undo, workload};
+use super::{select_targets, undo, workload};
 use crate::cli::{DryRun, RolloutStatusArgs};
 use crate::context::Context;
 use crate::failure::Failure;
@@ -22,16 +22,16 @@ use crate::output::{is_broken, line, line_error};
 /// The progress of a rollout.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Progress {
-    Going(String),
+    InProgress(String),
     Done(String),
     Failed(String),
 }
 
 impl Progress {
     /// Returns the state name and the message.
-    pub fn told(&self) -> (&'static str, &str) {
+    pub fn state_and_message(&self) -> (&'static str, &str) {
         match self {
-            Self::Going(text) => ("progressing", text),
+            Self::InProgress(text) => ("progressing", text),
             Self::Done(text) => ("complete", text),
             Self::Failed(text) => ("failed", text),
         }
@@ -40,14 +40,14 @@ impl Progress {
 
 /// The output format for progress updates.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Form {
+pub enum OutputFormat {
     /// kubectl's messages.
     Text,
     /// A JSON object with the replica counts.
     Json,
 }
 
-impl Form {
+impl OutputFormat {
     /// Parses `--output`.
     fn parse(output: Option<&str>) -> Result<Self, Failure> {
         match output {
@@ -60,18 +60,18 @@ impl Form {
 
 /// Waits for rollouts to finish.
 pub async fn run(context: &Context, args: RolloutStatusArgs) -> Result<(), Failure> {
-    let form = Form::parse(args.output.as_deref())?;
+    let format = OutputFormat::parse(args.output.as_deref())?;
     let unsupported = |resource: &ResourceRef| {
         Failure::error(format!("no status viewer has been implemented for {}", resource.kind.info().kind))
     };
-    for resource in chosen(context, &args.targets, has_revisions, unsupported).await? {
+    for resource in select_targets(context, &args.targets, has_revisions, unsupported).await? {
         let limit = args.timeout.filter(|limit| !limit.is_zero()).unwrap_or(Duration::MAX);
         let follow = async {
             match resource.kind {
-                Kind::Deployment => follow(context, &resource, &args, form).await,
+                Kind::Deployment => follow(context, &resource, &args, format).await,
                 // As in Kubernetes, StatefulSets and DaemonSets have no progress deadline, so only `--timeout` ends the
                 // wait early.
-                _ => workload::follow(context, &resource, args.watch, form).await.map(|()| None),
+                _ => workload::follow(context, &resource, args.watch, format).await.map(|()| None),
             }
         };
         // Undo only a rollout that failed or timed out, not one that cannot be watched or whose watch was interrupted.
@@ -86,7 +86,7 @@ pub async fn run(context: &Context, args: RolloutStatusArgs) -> Result<(), Failu
             undo::undo(context, &resource, 0, DryRun::None).await?;
             return Err(Failure::silent());
         }
-        return Err(failure.hinting(hint(&resource)));
+        return Err(failure.with_hint(hint(&resource)));
     }
     Ok(())
 }
@@ -103,13 +103,13 @@ async fn follow(
     context: &Context,
     resource: &ResourceRef,
     args: &RolloutStatusArgs,
-    form: Form,
+    format: OutputFormat,
 ) -> Result<Option<Failure>, Failure> {
     let first = super::deployment(context, resource).await?;
     if !args.watch {
-        return Ok(match report(&first, args.revision, form)? {
-            End::Failed(failure) => Some(failure),
-            End::Not | End::Done => None,
+        return Ok(match report(&first, args.revision, format)? {
+            RolloutState::Failed(failure) => Some(failure),
+            RolloutState::Running | RolloutState::Done => None,
         });
     }
     let selection =
@@ -117,16 +117,16 @@ async fn follow(
     let fields = format!("metadata.name={}", resource.name);
     let mut watch = Watch::new(context.client.clone(), selection(Kind::Deployment, fields));
     // Draw the live view only for text output on a terminal.
-    let live = std::io::stdout().is_terminal() && form == Form::Text;
+    let live = std::io::stdout().is_terminal() && format == OutputFormat::Text;
     let mut sets = live.then(|| Watch::new(context.client.clone(), selection(Kind::ReplicaSet, String::new())));
     let mut view = View::new(&first);
-    let mut there = false;
+    let mut exists = false;
     loop {
         let event = tokio::select! {
             event = watch.next() => event?,
             Ok(event) = next(&mut sets) => {
                 if let Event::Applied(object, _) = event && let Ok(set) = ReplicaSet::try_from(*object) {
-                    view.note(set);
+                    view.update_replica_set(set);
                     view.show();
                 }
                 continue;
@@ -135,25 +135,25 @@ async fn follow(
         };
         match event {
             Event::Applied(object, _) => {
-                let deployment =
-                    Deployment::try_from(*object).map_err(|_| Failure::error("the watch returned an unexpected kind"))?;
-                view.take(&deployment);
-                there = true;
-                let end = match live {
-                    true => shown(&deployment, args.revision, &mut view)?,
-                    false => report(&deployment, args.revision, form)?,
+                let deployment = Deployment::try_from(*object)
+                    .map_err(|_| Failure::error("the watch returned an unexpected kind"))?;
+                view.set_deployment(&deployment);
+                exists = true;
+                let state = match live {
+                    true => draw(&deployment, args.revision, &mut view)?,
+                    false => report(&deployment, args.revision, format)?,
                 };
-                match end {
-                    End::Done => return Ok(None),
-                    End::Failed(failure) => return Ok(Some(failure)),
-                    End::Not if is_broken() => return Ok(None),
-                    End::Not => {}
+                match state {
+                    RolloutState::Done => return Ok(None),
+                    RolloutState::Failed(failure) => return Ok(Some(failure)),
+                    RolloutState::Running if is_broken() => return Ok(None),
+                    RolloutState::Running => {}
                 }
             }
             // If the Deployment was deleted while the watch was interrupted, the new list does not contain it.
-            Event::Complete(_) if there => {}
+            Event::Complete(_) if exists => {}
             Event::Deleted(..) | Event::Complete(_) => return Err(Failure::error("object has been deleted")),
-            Event::Begin => there = false,
+            Event::Begin => exists = false,
             Event::Progress(_) => {}
         }
     }
@@ -167,53 +167,53 @@ async fn next(watch: &mut Option<Watch>) -> Result<Event, squall_client::Error> 
 }
 
 /// The state of a rollout after an update.
-enum End {
-    Not,
+enum RolloutState {
+    Running,
     Done,
     Failed(Failure),
 }
 
 /// Draws an update in the live view.
-fn shown(deployment: &Deployment, wanted: i64, view: &mut View) -> Result<End, Failure> {
-    check_revision(deployment, wanted)?;
+fn draw(deployment: &Deployment, requested: i64, view: &mut View) -> Result<RolloutState, Failure> {
+    check_revision(deployment, requested)?;
     let progress = progress(deployment);
-    let (Progress::Going(text) | Progress::Done(text) | Progress::Failed(text)) = &progress;
-    view.say(text);
+    let (Progress::InProgress(text) | Progress::Done(text) | Progress::Failed(text)) = &progress;
+    view.set_status_line(text);
     view.show();
     match progress {
-        Progress::Going(_) => Ok(End::Not),
+        Progress::InProgress(_) => Ok(RolloutState::Running),
         Progress::Done(text) => {
-            view.end();
+            view.finish();
             line(&text);
-            Ok(End::Done)
+            Ok(RolloutState::Done)
         }
         Progress::Failed(text) => {
-            view.end();
-            Ok(End::Failed(Failure::error(text)))
+            view.finish();
+            Ok(RolloutState::Failed(Failure::error(text)))
         }
     }
 }
 
 /// Prints an update as a line.
-fn report(deployment: &Deployment, wanted: i64, form: Form) -> Result<End, Failure> {
-    check_revision(deployment, wanted)?;
+fn report(deployment: &Deployment, requested: i64, format: OutputFormat) -> Result<RolloutState, Failure> {
+    check_revision(deployment, requested)?;
     let progress = progress(deployment);
-    match (form, &progress) {
-        (Form::Json, _) => line(&event(deployment, &progress)),
-        (Form::Text, Progress::Going(text) | Progress::Done(text)) => line(text),
+    match (format, &progress) {
+        (OutputFormat::Json, _) => line(&event(deployment, &progress)),
+        (OutputFormat::Text, Progress::InProgress(text) | Progress::Done(text)) => line(text),
         // The caller prints the failure as the last line.
-        (Form::Text, Progress::Failed(_)) => {}
+        (OutputFormat::Text, Progress::Failed(_)) => {}
     }
     Ok(match progress {
-        Progress::Going(_) => End::Not,
-        Progress::Done(_) => End::Done,
-        Progress::Failed(text) => End::Failed(Failure::error(text)),
+        Progress::InProgress(_) => RolloutState::Running,
+        Progress::Done(_) => RolloutState::Done,
+        Progress::Failed(text) => RolloutState::Failed(Failure::error(text)),
     })
 }
 
 fn event(deployment: &Deployment, progress: &Progress) -> String {
     let status = &deployment.status;
-    let (state, message) = progress.told();
+    let (state, message) = progress.state_and_message();
     json!({
         "time": Timestamp::now().to_string(),
         "deployment": deployment.metadata.name,
@@ -236,10 +236,10 @@ fn revision_of(deployment: &Deployment) -> i64 {
 }
 
 /// Fails if the running revision is not the requested one.
-fn check_revision(deployment: &Deployment, wanted: i64) -> Result<(), Failure> {
+fn check_revision(deployment: &Deployment, requested: i64) -> Result<(), Failure> {
     let running = revision_of(deployment);
-    if wanted > 0 && wanted != running {
-        let text = format!("desired revision ({wanted}) is different from the running revision ({running})");
+    if requested > 0 && requested != running {
+        let text = format!("desired revision ({requested}) is different from the running revision ({running})");
         return Err(Failure::error(text));
     }
     Ok(())
@@ -250,7 +250,7 @@ fn progress(deployment: &Deployment) -> Progress {
     let (name, status) = (&deployment.metadata.name, &deployment.status);
     let desired = deployment.spec.replicas.unwrap_or(1);
     if deployment.metadata.generation > status.observed_generation {
-        return Progress::Going("Waiting for deployment spec update to be observed...".to_owned());
+        return Progress::InProgress("Waiting for deployment spec update to be observed...".to_owned());
     }
     if status
         .conditions
@@ -259,8 +259,9 @@ fn progress(deployment: &Deployment) -> Progress {
     {
         return Progress::Failed(format!("deployment {name:?} exceeded its progress deadline"));
     }
-    let waiting =
-        |rest: String| Progress::Going(format!("Waiting for deployment {name:?} rollout to finish: {rest}..."));
+    let waiting = |detail: String| {
+        Progress::InProgress(format!("Waiting for deployment {name:?} rollout to finish: {detail}..."))
+    };
     if status.updated_replicas < desired {
         return waiting(format!("{} out of {desired} new replicas have been updated", status.updated_replicas));
     }
@@ -277,7 +278,7 @@ fn progress(deployment: &Deployment) -> Progress {
 }
 
 /// Returns the revision of a ReplicaSet, if the Deployment owns it.
-pub(super) fn number_of(set: &ReplicaSet, deployment: &Deployment) -> Option<i64> {
+pub(super) fn owned_revision(set: &ReplicaSet, deployment: &Deployment) -> Option<i64> {
     revision::is_owned(set, deployment).then(|| revision::revision(set))
 }
 
@@ -297,25 +298,25 @@ mod tests {
     }
 
     fn text(progress: Progress) -> String {
-        let (Progress::Going(text) | Progress::Done(text) | Progress::Failed(text)) = progress;
+        let (Progress::InProgress(text) | Progress::Done(text) | Progress::Failed(text)) = progress;
         text
     }
 
     #[test]
-    fn the_first_thing_that_is_missing_is_told() {
-        let told = |updated, replicas, available| text(progress(&deployment(updated, replicas, available)));
-        assert!(told(2, 4, 4).ends_with("2 out of 3 new replicas have been updated..."));
-        assert!(told(3, 4, 4).ends_with("1 old replicas are pending termination..."));
-        assert!(told(3, 3, 2).ends_with("2 of 3 updated replicas are available..."));
-        assert_eq!(told(3, 3, 3), "deployment \"kubia\" successfully rolled out");
+    fn progress_reports_first_unmet_condition() {
+        let message_for = |updated, replicas, available| text(progress(&deployment(updated, replicas, available)));
+        assert!(message_for(2, 4, 4).ends_with("2 out of 3 new replicas have been updated..."));
+        assert!(message_for(3, 4, 4).ends_with("1 old replicas are pending termination..."));
+        assert!(message_for(3, 3, 2).ends_with("2 of 3 updated replicas are available..."));
+        assert_eq!(message_for(3, 3, 3), "deployment \"kubia\" successfully rolled out");
     }
 
     #[test]
-    fn what_is_not_observed_or_failed_or_another_revision_is_told_first() {
-        let mut late = deployment(3, 3, 3);
-        late.metadata.generation = 2;
-        assert!(text(progress(&late)).contains("to be observed"));
-        assert!(check_revision(&late, 7).unwrap_err().text().contains("desired revision (7)"));
+    fn unobserved_failed_or_wrong_revision_takes_precedence() {
+        let mut unobserved = deployment(3, 3, 3);
+        unobserved.metadata.generation = 2;
+        assert!(text(progress(&unobserved)).contains("to be observed"));
+        assert!(check_revision(&unobserved, 7).unwrap_err().text().contains("desired revision (7)"));
         let mut failed = deployment(1, 4, 3);
         let reason = "ProgressDeadlineExceeded".to_owned();
         failed.status.conditions.push(DeploymentCondition {

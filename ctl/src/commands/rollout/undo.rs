@@ -10,12 +10,12 @@ use squall_api::{Object, manifest, patch};
 use squall_client::ResourceRef;
 use squall_cluster::own_name;
 
-use super::chosen;
 use super::revisions::{Revision, Workload};
+use super::select_targets;
 use crate::cli::{DryRun, RolloutUndoArgs};
 use crate::commands::apply::LAST_APPLIED;
+use crate::commands::change_cause::{CHANGE, describe_change};
 use crate::commands::diff::unified;
-use crate::commands::record::{CHANGE, change};
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::modify::{has_revisions, write_options};
@@ -27,7 +27,7 @@ pub async fn run(context: &Context, args: RolloutUndoArgs) -> Result<(), Failure
         Failure::error(format!("no rollbacker has been implemented for {:?}", resource.kind.info().kind))
     };
     let mut failures = Vec::new();
-    for resource in chosen(context, &args.targets, has_revisions, unsupported).await? {
+    for resource in select_targets(context, &args.targets, has_revisions, unsupported).await? {
         if let Err(failure) = undo(context, &resource, args.to_revision, args.dry_run).await {
             failures.push(failure);
         }
@@ -46,21 +46,22 @@ pub async fn undo(context: &Context, resource: &ResourceRef, to_revision: i64, d
             own_name()
         )));
     }
-    let revision = choose(&workload, to_revision)?;
+    let revision = find_revision(&workload, to_revision)?;
     let template = revision::without_hash(&revision.template);
     if template == workload.template {
-        changes.say(&format!("{name} skipped rollback (current template already matches revision {to_revision})"));
+        changes
+            .print_line(&format!("{name} skipped rollback (current template already matches revision {to_revision})"));
         return Ok(());
     }
     if dry_run == DryRun::Client {
         let earlier = format!("revision {}", revision.number);
         text(&differences(&workload.template, &template, "current", &earlier)?);
     } else {
-        warn_of_applied(&workload.object);
-        let patch = way_back(&workload.object, revision, &template)?.to_string().into_bytes();
+        warn_if_applied(&workload.object);
+        let patch = rollback_patch(&workload.object, revision, &template)?.to_string().into_bytes();
         context.client.patch_as(resource, patch::JSON, patch, write_options(dry_run, None)).await?;
     }
-    changes.say(&format!("{name} rolled back"));
+    changes.print_line(&format!("{name} rolled back"));
     Ok(())
 }
 
@@ -78,7 +79,7 @@ pub fn differences(
 }
 
 /// Returns the rollback patch. As in Kubernetes, a Deployment's annotations are also restored from its ReplicaSet.
-fn way_back(workload: &Object, revision: &Revision, template: &PodTemplateSpec) -> Result<Value, Failure> {
+fn rollback_patch(workload: &Object, revision: &Revision, template: &PodTemplateSpec) -> Result<Value, Failure> {
     let template = serde_json::to_value(template).map_err(Failure::error)?;
     let template = json!({"op": "replace", "path": "/spec/template", "value": template});
     Ok(match workload {
@@ -95,15 +96,15 @@ fn way_back(workload: &Object, revision: &Revision, template: &PodTemplateSpec) 
 fn annotations(deployment: &Deployment, revision: &Revision) -> BTreeMap<String, String> {
     let is_own = |key: &str| OWN_ANNOTATIONS.contains(&key);
     let own = deployment.metadata.annotations.iter().filter(|(key, _)| is_own(key));
-    let travelling = revision.metadata.annotations.iter().filter(|(key, _)| !is_own(key));
+    let restored = revision.metadata.annotations.iter().filter(|(key, _)| !is_own(key));
     let mut annotations: BTreeMap<String, String> =
-        own.chain(travelling).map(|(key, value)| (key.clone(), value.clone())).collect();
-    annotations.insert(CHANGE.to_owned(), change());
+        own.chain(restored).map(|(key, value)| (key.clone(), value.clone())).collect();
+    annotations.insert(CHANGE.to_owned(), describe_change());
     annotations
 }
 
 /// Warns, as kubectl does, that the last applied manifest will differ from the object.
-fn warn_of_applied(workload: &Object) {
+fn warn_if_applied(workload: &Object) {
     if workload.meta().annotations.contains_key(LAST_APPLIED) {
         line_error(&format!(
             "Warning: resource {}/{} was previously managed with '{own} apply'. Rolling back will not update the \
@@ -116,7 +117,7 @@ fn warn_of_applied(workload: &Object) {
 }
 
 /// Returns the revision with this number. 0 means the previous revision.
-fn choose(workload: &Workload, to_revision: i64) -> Result<&Revision, Failure> {
+fn find_revision(workload: &Workload, to_revision: i64) -> Result<&Revision, Failure> {
     let revisions = &workload.revisions;
     let found = match to_revision {
         0 => revisions.iter().rev().nth(1),

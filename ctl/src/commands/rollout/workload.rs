@@ -2,50 +2,55 @@
 
 use jiff::Timestamp;
 use serde_json::{Value, json};
-use squall_api::kinds::KeptObject;
+use squall_api::kinds::SchemaDefinedObject;
 use squall_api::{Kind, Object};
 use squall_client::{Event, ResourceRef, Selection, Watch};
 
-use super::status::{Form, Progress};
+use super::status::{OutputFormat, Progress};
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::output::{is_broken, line};
 use crate::selection;
 
 /// Prints the progress of a rollout until it ends, or only once if `watch` is false.
-pub async fn follow(context: &Context, resource: &ResourceRef, watch: bool, form: Form) -> Result<(), Failure> {
+pub async fn follow(
+    context: &Context,
+    resource: &ResourceRef,
+    watch: bool,
+    format: OutputFormat,
+) -> Result<(), Failure> {
     if !watch {
         let object = selection::get(&context.client, resource.kind, &resource.namespace, &resource.name).await?;
-        return report(&object, form).map(drop);
+        return report(&object, format).map(drop);
     }
     let fields = format!("metadata.name={}", resource.name);
     let selection =
         Selection { kind: resource.kind, namespace: resource.namespace.clone(), labels: String::new(), fields };
     let mut watch = Watch::new(context.client.clone(), selection);
-    let mut there = false;
+    let mut exists = false;
     loop {
         match watch.next().await? {
             Event::Applied(object, _) => {
-                there = true;
-                if report(&object, form)? || is_broken() {
+                exists = true;
+                if report(&object, format)? || is_broken() {
                     return Ok(());
                 }
             }
-            Event::Complete(_) if there => {}
+            Event::Complete(_) if exists => {}
             Event::Deleted(..) | Event::Complete(_) => return Err(Failure::error("object has been deleted")),
-            Event::Begin => there = false,
+            Event::Begin => exists = false,
             Event::Progress(_) => {}
         }
     }
 }
 
 /// Prints the progress of a rollout. Returns whether the rollout is complete.
-fn report(object: &Object, form: Form) -> Result<bool, Failure> {
+fn report(object: &Object, format: OutputFormat) -> Result<bool, Failure> {
     let Object::Kept(object) = object else { return Err(Failure::error("the server returned an unexpected kind")) };
     let progress = progress(object)?;
-    match form {
-        Form::Text => line(progress.told().1),
-        Form::Json => line(&event(object, &progress)),
+    match format {
+        OutputFormat::Text => line(progress.state_and_message().1),
+        OutputFormat::Json => line(&event(object, &progress)),
     }
     Ok(matches!(progress, Progress::Done(_)))
 }
@@ -58,9 +63,9 @@ const COUNTS: [(&str, &str, &str); 4] = [
     ("available", "availableReplicas", "numberAvailable"),
 ];
 
-fn event(object: &KeptObject, progress: &Progress) -> String {
+fn event(object: &SchemaDefinedObject, progress: &Progress) -> String {
     let number = |path: &str| object.at(path).and_then(Value::as_i64);
-    let (kind, (state, message)) = (Kind::Kept(object.kind()).info(), progress.told());
+    let (kind, (state, message)) = (Kind::Kept(object.kind()).info(), progress.state_and_message());
     let desired = number("spec.replicas").or_else(|| number("status.desiredNumberScheduled"));
     let mut event = json!({
         "time": Timestamp::now().to_string(),
@@ -79,7 +84,7 @@ fn event(object: &KeptObject, progress: &Progress) -> String {
 }
 
 /// Computes the progress like Kubernetes' `StatefulSetStatusViewer` and `DaemonSetStatusViewer`.
-fn progress(object: &KeptObject) -> Result<Progress, Failure> {
+fn progress(object: &SchemaDefinedObject) -> Result<Progress, Failure> {
     let number = |path: &str| object.at(path).and_then(Value::as_i64).unwrap_or(0);
     let text = |path: &str| object.at(path).and_then(Value::as_str).unwrap_or_default();
     if text("spec.updateStrategy.type") != "RollingUpdate" {
@@ -88,34 +93,35 @@ fn progress(object: &KeptObject) -> Result<Progress, Failure> {
     let is_daemon = object.kind().name() == "DaemonSet";
     let observed = number("status.observedGeneration");
     if observed == 0 || object.metadata.generation > observed {
-        let what = if is_daemon { "daemon set" } else { "statefulset" };
-        return Ok(Progress::Going(format!("Waiting for {what} spec update to be observed...")));
+        let kind_name = if is_daemon { "daemon set" } else { "statefulset" };
+        return Ok(Progress::InProgress(format!("Waiting for {kind_name} spec update to be observed...")));
     }
     let name = &object.metadata.name;
     if is_daemon {
-        let wanted = number("status.desiredNumberScheduled");
+        let desired = number("status.desiredNumberScheduled");
         let (updated, available) = (number("status.updatedNumberScheduled"), number("status.numberAvailable"));
-        let waiting =
-            |rest: String| Progress::Going(format!("Waiting for daemon set {name:?} rollout to finish: {rest}..."));
-        return Ok(if updated < wanted {
-            waiting(format!("{updated} out of {wanted} new pods have been updated"))
-        } else if available < wanted {
-            waiting(format!("{available} of {wanted} updated pods are available"))
+        let waiting = |detail: String| {
+            Progress::InProgress(format!("Waiting for daemon set {name:?} rollout to finish: {detail}..."))
+        };
+        return Ok(if updated < desired {
+            waiting(format!("{updated} out of {desired} new pods have been updated"))
+        } else if available < desired {
+            waiting(format!("{available} of {desired} updated pods are available"))
         } else {
             Progress::Done(format!("daemon set {name:?} successfully rolled out"))
         });
     }
-    let wanted = object.at("spec.replicas").and_then(Value::as_i64).unwrap_or(1);
+    let desired = object.at("spec.replicas").and_then(Value::as_i64).unwrap_or(1);
     let (ready, updated) = (number("status.readyReplicas"), number("status.updatedReplicas"));
     let revision = text("status.updateRevision");
-    if ready < wanted {
-        return Ok(Progress::Going(format!("Waiting for {} pods to be ready...", wanted.saturating_sub(ready))));
+    if ready < desired {
+        return Ok(Progress::InProgress(format!("Waiting for {} pods to be ready...", desired.saturating_sub(ready))));
     }
     if object.at("spec.updateStrategy.rollingUpdate").is_some_and(Value::is_object) {
-        let due = wanted.saturating_sub(number("spec.updateStrategy.rollingUpdate.partition"));
+        let due = desired.saturating_sub(number("spec.updateStrategy.rollingUpdate.partition"));
         return Ok(if updated < due {
             let text = format!("{updated} out of {due} new pods have been updated...");
-            Progress::Going(format!("Waiting for partitioned roll out to finish: {text}"))
+            Progress::InProgress(format!("Waiting for partitioned roll out to finish: {text}"))
         } else {
             Progress::Done(format!("partitioned roll out complete: {updated} new pods have been updated..."))
         });
@@ -124,14 +130,14 @@ fn progress(object: &KeptObject) -> Result<Progress, Failure> {
         let current = number("status.currentReplicas");
         Progress::Done(format!("statefulset rolling update complete {current} pods at revision {revision}..."))
     } else {
-        Progress::Going(format!(
+        Progress::InProgress(format!(
             "waiting for statefulset rolling update to complete {updated} pods at revision {revision}..."
         ))
     })
 }
 
 /// Sets the restart annotation in the pod template. Returns `true` if it already had this value.
-pub fn restart(object: &mut KeptObject, annotation: &str, now: &str) -> bool {
+pub fn restart(object: &mut SchemaDefinedObject, annotation: &str, now: &str) -> bool {
     let mut template = object.at("spec.template").cloned().unwrap_or_else(|| json!({}));
     let annotations = &mut template["metadata"]["annotations"];
     if annotations[annotation] == now {
@@ -146,18 +152,18 @@ pub fn restart(object: &mut KeptObject, annotation: &str, now: &str) -> bool {
 mod tests {
     use super::*;
 
-    fn told(plural: &str, status: Value, partition: Option<i64>) -> String {
+    fn message(plural: &str, status: Value, partition: Option<i64>) -> String {
         let rolling = partition.map(|partition| json!({"partition": partition}));
         let strategy = json!({"type": "RollingUpdate", "rollingUpdate": rolling});
         let json = json!({"metadata": {"name": "db", "generation": 2}, "status": status,
             "spec": {"replicas": 3, "updateStrategy": strategy}});
         let object = Object::from_json(Kind::find("apps", plural).unwrap(), json).unwrap();
         let Object::Kept(object) = object else { panic!("{object:?}") };
-        progress(&object).unwrap().told().1.to_owned()
+        progress(&object).unwrap().state_and_message().1.to_owned()
     }
 
     #[test]
-    fn each_step_has_kubectls_words() {
+    fn progress_messages_match_kubectl() {
         let set = |ready: i64, updated: i64, current: &str| {
             json!({"observedGeneration": 2, "replicas": 3, "readyReplicas": ready, "updatedReplicas": updated,
                 "currentReplicas": 3, "currentRevision": current, "updateRevision": "db-2"})
@@ -184,7 +190,7 @@ mod tests {
             ),
             (set(3, 1, "db-1"), Some(2), "partitioned roll out complete: 1 new pods have been updated..."),
         ] {
-            assert_eq!(told("statefulsets", status, partition), expected);
+            assert_eq!(message("statefulsets", status, partition), expected);
         }
         let daemons = |updated: i64, available: i64| {
             json!({"observedGeneration": 2, "desiredNumberScheduled": 3, "currentNumberScheduled": 3, "numberMisscheduled": 0,
@@ -195,7 +201,7 @@ mod tests {
             (3, 2, "2 of 3 updated pods are available..."),
             (3, 3, "daemon set \"db\" successfully rolled out"),
         ] {
-            assert!(told("daemonsets", daemons(updated, available), None).ends_with(expected));
+            assert!(message("daemonsets", daemons(updated, available), None).ends_with(expected));
         }
     }
 }

@@ -7,12 +7,12 @@ use squall_api::Object;
 use squall_api::core::v1::{Container, PodSpec};
 
 use crate::cli::{SetArgs, SetCommand};
-use crate::commands::record::{Cause, note, record_cause, warn_of_record};
+use crate::commands::change_cause::{Cause, record_cause, record_change, warn_record_deprecated};
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::modify::{change_pod_spec, modify};
 use crate::output::{Changes, line_error, named};
-use crate::selection::{self, Wanted, labels};
+use crate::selection::{self, Query, labels};
 
 const NO_RESOURCES: &str = "one or more resources must be specified as <resource> <name> or <resource>/<name>";
 
@@ -27,19 +27,19 @@ pub async fn run(context: &Context, command: SetCommand) -> Result<(), Failure> 
 }
 
 async fn image(context: &Context, args: SetArgs) -> Result<(), Failure> {
-    let (images, what): (Vec<String>, Vec<String>) = args.words.iter().cloned().partition(|word| word.contains('='));
-    let images: Vec<(&str, &str)> = images.iter().filter_map(|word| word.split_once('=')).collect();
-    if what.is_empty() && args.files.filename.is_empty() {
+    let (images, resource): (Vec<String>, Vec<String>) = args.args.iter().cloned().partition(|arg| arg.contains('='));
+    let images: Vec<(&str, &str)> = images.iter().filter_map(|arg| arg.split_once('=')).collect();
+    if resource.is_empty() && args.files.filename.is_empty() {
         return Err(Failure::error(NO_RESOURCES));
     }
     if images.is_empty() {
         return Err(Failure::error("at least one image update is required"));
     }
-    images.iter().for_each(|(_, image)| doubt_image(image));
+    images.iter().for_each(|(_, image)| warn_about_image(image));
     let cause = Cause::of(args.change.record);
-    each(context, &args, &what, "image updated", |object| {
+    update_each(context, &args, &resource, "image updated", |object| {
         if change_pod_spec(object, |spec| set_images(spec, &images))? {
-            note(object, cause);
+            record_change(object, cause);
         }
         Ok(())
     })
@@ -47,21 +47,21 @@ async fn image(context: &Context, args: SetArgs) -> Result<(), Failure> {
 }
 
 /// Warns if an image name looks misspelled. It is not an error, because the image may exist or be simulated.
-pub fn doubt_image(image: &str) {
-    if let Some(meant) = squall_why::meant(image) {
-        line_error(&format!("note: {image} may be misspelled; did you mean {meant}?"));
+pub fn warn_about_image(image: &str) {
+    if let Some(suggestion) = squall_why::correct_image_name(image) {
+        line_error(&format!("note: {image} may be misspelled; did you mean {suggestion}?"));
     }
 }
 
 async fn selector(context: &Context, args: SetArgs) -> Result<(), Failure> {
-    let Some((last, what)) = args.words.split_last().filter(|(last, _)| last.contains('=')) else {
+    let Some((last, resource)) = args.args.split_last().filter(|(last, _)| last.contains('=')) else {
         return Err(Failure::error("one resource and one selector are required: TYPE NAME KEY=VALUE,..."));
     };
-    if what.is_empty() && args.files.filename.is_empty() {
+    if resource.is_empty() && args.files.filename.is_empty() {
         return Err(Failure::error(NO_RESOURCES));
     }
     let labels = labels(last)?;
-    each(context, &args, what, "selector updated", |object| match object {
+    update_each(context, &args, resource, "selector updated", |object| match object {
         Object::Service(service) => {
             if service.spec.selector != labels {
                 service.spec.selector.clone_from(&labels);
@@ -76,27 +76,27 @@ async fn selector(context: &Context, args: SetArgs) -> Result<(), Failure> {
     .await
 }
 
-async fn each(
+async fn update_each(
     context: &Context,
     args: &SetArgs,
-    what: &[String],
-    done: &str,
+    resource: &[String],
+    outcome: &str,
     change: impl Fn(&mut Object) -> Result<(), Failure>,
 ) -> Result<(), Failure> {
-    warn_of_record(Cause::of(args.change.record));
+    warn_record_deprecated(Cause::of(args.change.record));
     let changes = Changes::of(&args.change)?;
     let mut failures = Vec::new();
-    let wanted = Wanted {
-        what,
+    let query = Query {
+        resource,
         files: Some(&args.files),
         selector: args.selector.as_deref(),
         all: args.all,
-        ..Wanted::default()
+        ..Query::default()
     };
-    for chosen in selection::choose(context, wanted, &mut failures).await? {
-        let how = (changes.dry_run, args.change.field_manager.as_deref());
-        match modify(context, &chosen.resource, how, &change).await {
-            Ok(Some(object)) => changes.report(&object, done)?,
+    for selected in selection::select(context, query, &mut failures).await? {
+        let write_mode = (changes.dry_run, args.change.field_manager.as_deref());
+        match modify(context, &selected.resource, write_mode, &change).await {
+            Ok(Some(object)) => changes.report(&object, outcome)?,
             // kubectl prints nothing when there is no change.
             Ok(None) => {}
             Err(failure) => failures.push(failure),
@@ -107,15 +107,15 @@ async fn each(
 
 /// Sets the images of the named containers.
 fn set_images(spec: &mut PodSpec, images: &[(&str, &str)]) -> Result<(), Failure> {
-    for (wanted, image) in images {
-        let chosen = |container: &&mut Container| *wanted == "*" || container.name == *wanted;
+    for (name, image) in images {
+        let is_selected = |container: &&mut Container| *name == "*" || container.name == *name;
         let mut found = false;
-        for container in spec.init_containers.iter_mut().chain(&mut spec.containers).filter(chosen) {
+        for container in spec.init_containers.iter_mut().chain(&mut spec.containers).filter(is_selected) {
             (*image).clone_into(&mut container.image);
             found = true;
         }
         if !found {
-            return Err(Failure::error(format!("unable to find container named {wanted:?}")));
+            return Err(Failure::error(format!("unable to find container named {name:?}")));
         }
     }
     Ok(())

@@ -5,9 +5,9 @@ use std::collections::BTreeMap;
 use squall_api::core::v1::PodSpec;
 use squall_api::quantity::{Quantity, parse};
 
-use super::{NO_RESOURCES, each};
+use super::{NO_RESOURCES, update_each};
 use crate::cli::SetResourcesArgs;
-use crate::commands::record::{Cause, note};
+use crate::commands::change_cause::{Cause, record_change};
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::modify::change_pod_spec;
@@ -16,7 +16,7 @@ type Amounts = BTreeMap<String, Quantity>;
 
 pub async fn run(context: &Context, args: SetResourcesArgs) -> Result<(), Failure> {
     let (limits, requests) = (amounts(&args.limits)?, amounts(&args.requests)?);
-    if args.set.words.is_empty() && args.set.files.filename.is_empty() {
+    if args.set.args.is_empty() && args.set.files.filename.is_empty() {
         return Err(Failure::error(NO_RESOURCES));
     }
     if limits.is_empty() && requests.is_empty() {
@@ -25,9 +25,9 @@ pub async fn run(context: &Context, args: SetResourcesArgs) -> Result<(), Failur
         ));
     }
     let cause = Cause::of(args.set.change.record);
-    each(context, &args.set, &args.set.words, "resource requirements updated", |object| {
+    update_each(context, &args.set, &args.set.args, "resource requirements updated", |object| {
         if change_pod_spec(object, |spec| apply(spec, &args.containers, &limits, &requests))? {
-            note(object, cause);
+            record_change(object, cause);
         }
         Ok(())
     })
@@ -42,20 +42,22 @@ fn amounts(text: &str) -> Result<Amounts, Failure> {
             .ok_or_else(|| Failure::error(format!("invalid argument syntax {pair}, expected <resource>=<quantity>")))?;
         let quantity = Quantity { string: amount.to_owned() };
         if parse(&quantity).is_none() {
-            return Err(Failure::error(format!("invalid quantity {amount:?}: expected a value like 100m, 1.5 or 64Mi")));
+            return Err(Failure::error(format!(
+                "invalid quantity {amount:?}: expected a value like 100m, 1.5 or 64Mi"
+            )));
         }
         Ok((name.to_owned(), quantity))
     });
     pairs.collect()
 }
 
-fn apply(spec: &mut PodSpec, wanted: &str, limits: &Amounts, requests: &Amounts) -> Result<(), Failure> {
-    let chosen = spec.containers.iter_mut().filter(|container| wanted == "*" || container.name == wanted);
+fn apply(spec: &mut PodSpec, name: &str, limits: &Amounts, requests: &Amounts) -> Result<(), Failure> {
+    let selected = spec.containers.iter_mut().filter(|container| name == "*" || container.name == name);
     let mut found = false;
-    for container in chosen {
+    for container in selected {
         found = true;
         container.resources.limits.extend(limits.clone());
         container.resources.requests.extend(requests.clone());
     }
-    if found { Ok(()) } else { Err(Failure::error(format!("unable to find container named {wanted:?}"))) }
+    if found { Ok(()) } else { Err(Failure::error(format!("unable to find container named {name:?}"))) }
 }

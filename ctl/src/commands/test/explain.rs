@@ -13,7 +13,7 @@ use squall_manifest_test::sources::{Request, discover};
 use squall_manifest_test::target::Skipped;
 use squall_manifest_test::{ASSUMPTIONS, Check};
 
-use super::misuse;
+use super::usage_error;
 use crate::failure::Failure;
 use crate::output::{line, line_error};
 
@@ -28,7 +28,7 @@ pub fn explain(topic: &str, checks: &[Check], models: &[Model]) -> Result<(), Fa
         models.iter().flat_map(plan::assumptions).for_each(|assumption| line(&visible(&assumption)));
         ASSUMPTIONS.into_iter().for_each(line);
     } else {
-        let check = topic.parse::<Check>().map_err(misuse)?;
+        let check = topic.parse::<Check>().map_err(usage_error)?;
         line(check.description());
         for (index, (model, batch)) in batches(models).iter().enumerate() {
             let scenario = Plan::new(model, batch, &[check], Variant::Usual).scenario;
@@ -77,8 +77,9 @@ pub async fn init(mut request: Request) -> Result<(), Failure> {
     if request.paths.is_empty() {
         request.paths.push(".".into());
     }
-    let found = discover(&request).await.map_err(|error| misuse(format!("{error:#}")))?;
-    let mut file = File::create_new(FILE_NAME).map_err(|error| misuse(format!("creating {FILE_NAME}: {error}")))?;
+    let found = discover(&request).await.map_err(|error| usage_error(format!("{error:#}")))?;
+    let mut file =
+        File::create_new(FILE_NAME).map_err(|error| usage_error(format!("creating {FILE_NAME}: {error}")))?;
     let template = project::template(&request, &found.targets);
     file.write_all(template.as_bytes()).map_err(|error| Failure::error(format!("writing {FILE_NAME}: {error}")))?;
     found.targets.iter().for_each(|target| line(&visible(&format!("found {}", target.name))));

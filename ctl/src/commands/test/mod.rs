@@ -16,7 +16,7 @@ use squall_manifest_test::target::Skipped;
 use squall_manifest_test::{Check, Options, Progress, Repository};
 
 use crate::cli::{FailOn, TestArgs};
-use crate::failure::{Failure, MISUSED};
+use crate::failure::{EXIT_USAGE, Failure};
 use crate::interruption::Interruption;
 use crate::output::line_error;
 use outputs::Outputs;
@@ -42,12 +42,12 @@ pub async fn run(args: TestArgs) -> Result<(), Failure> {
 async fn test(args: &TestArgs) -> Result<(), Failure> {
     let checks: Vec<Check> = Check::ALL.iter().copied().filter(|check| is_selected(args, *check)).collect();
     let working_directory =
-        std::env::current_dir().map_err(|error| misuse(format!("reading the working directory: {error}")))?;
+        std::env::current_dir().map_err(|error| usage_error(format!("reading the working directory: {error}")))?;
     let request = request(args);
     if args.init {
         return explain::init(request).await;
     }
-    let project = Project::find(&working_directory).map_err(|error| misuse(format!("{error:#}")))?;
+    let project = Project::find(&working_directory).map_err(|error| usage_error(format!("{error:#}")))?;
     if let Some(topic) =
         args.explain.as_ref().filter(|topic| topic.is_empty() || (request.paths.is_empty() && project.is_none()))
     {
@@ -62,7 +62,7 @@ async fn test(args: &TestArgs) -> Result<(), Failure> {
     let outputs = Outputs::prepare(args)?;
     let repository = Repository::around(&working_directory);
     let context = context(args, &project, &working_directory)?;
-    let found = project.discover(&request, &repository).await.map_err(|error| misuse(format!("{error:#}")))?;
+    let found = project.discover(&request, &repository).await.map_err(|error| usage_error(format!("{error:#}")))?;
     let mut models = Vec::new();
     for target in found.targets {
         models.push(Model::new(target, &context));
@@ -71,7 +71,7 @@ async fn test(args: &TestArgs) -> Result<(), Failure> {
     }
     let workloads: usize = models.iter().map(|model| model.workloads.len()).sum();
     if workloads > MAX_WORKLOADS {
-        return Err(misuse(format!(
+        return Err(usage_error(format!(
             "found {workloads} workloads, and the limit is {MAX_WORKLOADS}; test a subdirectory, or use --exclude"
         )));
     }
@@ -122,9 +122,9 @@ async fn run_checks(
     let report = Report::new(&outcome, skipped, repository);
     let rows = report.workloads.iter().flat_map(|workload| &workload.rows);
     if let Some(worst) = rows.max_by_key(|row| (row.is_bad, row.lost)).filter(|_| report.verdict != Verdict::Pass) {
-        let kept = directory.keep();
-        let journal = squall_manifest_test::journal(&kept, worst.evidence.run);
-        line_error(&format!("the runs are in {}", kept.display()));
+        let kept_dir = directory.keep();
+        let journal = squall_manifest_test::journal(&kept_dir, worst.evidence.run);
+        line_error(&format!("the runs are in {}", kept_dir.display()));
         line_error(&format!(
             "see \"{}\": {} ui {} --revision {}",
             worst.title,
@@ -170,7 +170,7 @@ fn context(args: &TestArgs, project: &Project, working_directory: &Path) -> Resu
             project: directory.canonicalize().unwrap_or(directory),
             allowed: args.allow_path.clone(),
         },
-        kubernetes_minor: version.map(|version| project::minor_version(version)).transpose().map_err(misuse)?,
+        kubernetes_minor: version.map(|version| project::minor_version(version)).transpose().map_err(usage_error)?,
     })
 }
 
@@ -208,6 +208,6 @@ fn show_progress(progress: Progress<'_>) {
 }
 
 /// Returns an error about the flags or the input. Its lines may quote file names and manifests.
-fn misuse(text: impl AsRef<str>) -> Failure {
-    Failure::error(text.as_ref().lines().map(visible).collect::<Vec<_>>().join("\n")).with_code(MISUSED)
+fn usage_error(text: impl AsRef<str>) -> Failure {
+    Failure::error(text.as_ref().lines().map(visible).collect::<Vec<_>>().join("\n")).with_code(EXIT_USAGE)
 }

@@ -7,7 +7,7 @@ use std::path::Path;
 use squall_manifest_test::report::{self, Report};
 use squall_manifest_test::{Baseline, Outcome, Repository};
 
-use super::{INCONCLUSIVE, misuse};
+use super::{INCONCLUSIVE, usage_error};
 use crate::cli::{TestArgs, TestOutput};
 use crate::failure::Failure;
 use crate::output::{line_error, text};
@@ -32,12 +32,12 @@ impl<'a> Outputs<'a> {
             .flatten()
             .chain(new_baseline)
         {
-            check_writable(path).map_err(|error| misuse(format!("cannot write {}: {error}", path.display())))?;
+            check_writable(path).map_err(|error| usage_error(format!("cannot write {}: {error}", path.display())))?;
         }
         if let Some(path) = args.fixed.as_ref().filter(|path| path.is_file())
             && !fs::read(path).is_ok_and(|old| old.is_empty() || old.starts_with(FIXED_MARK.as_bytes()))
         {
-            return Err(misuse(format!(
+            return Err(usage_error(format!(
                 "--fixed would replace {}, which it did not generate; choose a new file",
                 path.display()
             )));
@@ -45,7 +45,7 @@ impl<'a> Outputs<'a> {
         let baseline = existing.map(|path| {
             let text = squall_client::files::text(path).map_err(|error| error.to_string());
             text.and_then(|text| Baseline::parse(&text))
-                .map_err(|error| misuse(format!("reading {}: {error}", path.display())))
+                .map_err(|error| usage_error(format!("reading {}: {error}", path.display())))
         });
         Ok(Self { args, baseline: baseline.transpose()? })
     }

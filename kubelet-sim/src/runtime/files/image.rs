@@ -13,9 +13,9 @@ pub enum Contents {
 
 /// The state of a path in an image.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Layer {
+pub enum ImageEntry {
     /// A directory.
-    Folder,
+    Directory,
     /// A symbolic link.
     Link(&'static str),
     /// The path does not exist.
@@ -25,7 +25,7 @@ pub enum Layer {
 }
 
 /// The directories that every image has.
-pub const FOLDERS: [&str; 26] = [
+pub const DIRS: [&str; 26] = [
     "/bin",
     "/dev",
     "/etc",
@@ -55,30 +55,30 @@ pub const FOLDERS: [&str; 26] = [
 ];
 
 /// The directories that have content in every image.
-const FULL: [&str; 9] = ["/bin", "/dev", "/etc", "/lib", "/proc", "/sbin", "/sys", "/usr", "/var"];
+const POPULATED_DIRS: [&str; 9] = ["/bin", "/dev", "/etc", "/lib", "/proc", "/sbin", "/sys", "/usr", "/var"];
 /// The directories that are empty in every image.
-const EMPTY: [&str; 5] = ["/media", "/mnt", "/run", "/tmp", "/var/tmp"];
+const EMPTY_DIRS: [&str; 5] = ["/media", "/mnt", "/run", "/tmp", "/var/tmp"];
 
 /// Returns what an image has at a canonical path.
-pub fn layer(path: &str, contents: Contents) -> Layer {
-    let is_below = |folder: &str| path.strip_prefix(folder).is_some_and(|rest| rest.starts_with('/'));
+pub fn image_entry(path: &str, contents: Contents) -> ImageEntry {
+    let is_below = |dir: &str| path.strip_prefix(dir).is_some_and(|rest| rest.starts_with('/'));
     if path == "/var/run" {
-        Layer::Link("/run")
-    } else if FOLDERS.contains(&path) {
-        Layer::Folder
-    } else if EMPTY.iter().any(|folder| is_below(folder)) {
-        Layer::Missing
-    } else if contents == Contents::Application || FULL.iter().any(|folder| is_below(folder)) {
-        Layer::Unknown
+        ImageEntry::Link("/run")
+    } else if DIRS.contains(&path) {
+        ImageEntry::Directory
+    } else if EMPTY_DIRS.iter().any(|dir| is_below(dir)) {
+        ImageEntry::Missing
+    } else if contents == Contents::Application || POPULATED_DIRS.iter().any(|dir| is_below(dir)) {
+        ImageEntry::Unknown
     } else {
-        Layer::Missing
+        ImageEntry::Missing
     }
 }
 
 /// Returns whether an unknown path could plausibly be a directory. In temporary directories, applications create files
 /// but rarely subdirectories.
-pub fn may_be_folder(path: &str) -> bool {
-    layer(path, Contents::Application) != Layer::Missing
+pub fn may_be_dir(path: &str) -> bool {
+    image_entry(path, Contents::Application) != ImageEntry::Missing
 }
 
 #[cfg(test)]
@@ -86,10 +86,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn some_folders_are_known() {
-        use Layer::{Folder, Link, Missing, Unknown};
+    fn image_entry_knows_standard_directories() {
+        use ImageEntry::{Directory, Link, Missing, Unknown};
         for (path, system, application) in [
-            ("/tmp", Folder, Folder),
+            ("/tmp", Directory, Directory),
             ("/tmp/ready", Missing, Missing),
             ("/var/run", Link("/run"), Link("/run")),
             ("/var/tmp/x/y", Missing, Missing),
@@ -99,7 +99,7 @@ mod tests {
             ("/app/config.json", Missing, Unknown),
             ("/tmpx", Missing, Unknown),
         ] {
-            let found = [Contents::System, Contents::Application].map(|contents| layer(path, contents));
+            let found = [Contents::System, Contents::Application].map(|contents| image_entry(path, contents));
             assert_eq!(found, [system, application], "{path}");
         }
     }

@@ -4,18 +4,18 @@
 //! directory of the `image`. `reading` and `writing` implement the file operations of commands, within the quota that
 //! `space` enforces.
 
-mod changing;
+mod error;
+mod host;
 mod image;
-mod machine;
-mod problem;
 mod reading;
 mod space;
 mod tree;
 mod walk;
+mod writing;
 
-pub use changing::{How, Written};
-pub use image::{Contents, may_be_folder};
-pub use problem::Problem;
-pub use reading::{Info, Listing, Nature};
+pub use error::FileError;
+pub use image::{Contents, may_be_dir};
+pub use reading::{FileKind, Info, Listing};
 pub use tree::{Files, View};
-pub use walk::Last;
+pub use walk::LastLink;
+pub use writing::{FileWriter, WriteMode};

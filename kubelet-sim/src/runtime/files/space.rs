@@ -6,26 +6,26 @@ use std::time::{Duration, Instant};
 use parking_lot::Mutex;
 use rustix::io::Errno;
 
-use super::machine::Folder;
-use super::walk::DEEPEST;
+use super::host::HostDir;
+use super::walk::MAX_DEPTH;
 
 /// The maximum total size of all files, and therefore of a single file.
-pub const MOST_BYTES: u64 = 16 << 20;
+pub const MAX_BYTES: u64 = 16 << 20;
 /// The maximum number of files, directories and links.
-const MOST_FILES: u64 = 10_000;
+const MAX_FILES: u64 = 10_000;
 /// Free space is measured again after this time, because other containers may also write. A write that does not fit
 /// uses the shorter interval.
-const OLD: Duration = Duration::from_secs(10);
-const SHORT: Duration = Duration::from_secs(1);
+const REMEASURE_INTERVAL: Duration = Duration::from_secs(10);
+const REMEASURE_INTERVAL_WHEN_FULL: Duration = Duration::from_secs(1);
 
 /// The remaining quota of one volume, or of a container's own files.
 #[derive(Debug, Default)]
-pub struct Space {
-    left: Mutex<Option<Left>>,
+pub struct Quota {
+    remaining: Mutex<Option<Remaining>>,
 }
 
 #[derive(Debug)]
-struct Left {
+struct Remaining {
     bytes: u64,
     files: u64,
     measured_at: Instant,
@@ -33,7 +33,7 @@ struct Left {
 
 /// The disk usage of a directory.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub struct Used {
+pub struct DiskUsage {
     /// The total size of all files.
     pub bytes: u64,
     /// The number of files, directories and links.
@@ -42,49 +42,50 @@ pub struct Used {
     pub depth: usize,
 }
 
-impl Space {
+impl Quota {
     /// Reserves space for more bytes and files. `dir` opens the directory to measure, if it exists.
-    pub fn take(&self, folder: impl Fn() -> Option<Folder>, bytes: u64, files: u64) -> Result<(), Errno> {
-        let mut left = self.left.lock();
-        let fits = |left: &Left| left.bytes >= bytes && left.files >= files;
-        let is_outdated = left.as_ref().is_none_or(|left| {
-            let age = left.measured_at.elapsed();
-            age >= OLD || (age >= SHORT && !fits(left))
+    pub fn reserve(&self, dir: impl Fn() -> Option<HostDir>, bytes: u64, files: u64) -> Result<(), Errno> {
+        let mut remaining = self.remaining.lock();
+        let fits = |remaining: &Remaining| remaining.bytes >= bytes && remaining.files >= files;
+        let is_outdated = remaining.as_ref().is_none_or(|remaining| {
+            let age = remaining.measured_at.elapsed();
+            age >= REMEASURE_INTERVAL || (age >= REMEASURE_INTERVAL_WHEN_FULL && !fits(remaining))
         });
         if is_outdated {
-            let used = folder().map(|folder| used(&folder)).unwrap_or_default();
-            *left = Some(Left {
-                bytes: MOST_BYTES.saturating_sub(used.bytes),
-                files: MOST_FILES.saturating_sub(used.files),
+            let used = dir().map(|dir| used(&dir)).unwrap_or_default();
+            *remaining = Some(Remaining {
+                bytes: MAX_BYTES.saturating_sub(used.bytes),
+                files: MAX_FILES.saturating_sub(used.files),
                 measured_at: Instant::now(),
             });
         }
-        let left = left.as_mut().filter(|left| fits(left)).ok_or(Errno::NOSPC)?;
-        (left.bytes, left.files) = (left.bytes.saturating_sub(bytes), left.files.saturating_sub(files));
+        let remaining = remaining.as_mut().filter(|remaining| fits(remaining)).ok_or(Errno::NOSPC)?;
+        (remaining.bytes, remaining.files) =
+            (remaining.bytes.saturating_sub(bytes), remaining.files.saturating_sub(files));
         Ok(())
     }
 }
 
 /// Measures the disk usage of a directory. Concurrent changes may or may not be counted.
-pub fn used(folder: &Folder) -> Used {
-    let mut used = Used::default();
-    add(folder, 1, &mut used);
+pub fn used(dir: &HostDir) -> DiskUsage {
+    let mut used = DiskUsage::default();
+    add(dir, 1, &mut used);
     used
 }
 
-fn add(folder: &Folder, depth: usize, used: &mut Used) {
+fn add(dir: &HostDir, depth: usize, used: &mut DiskUsage) {
     used.depth = used.depth.max(depth);
-    for name in folder.names().unwrap_or_default() {
-        let Ok(found) = folder.look(&name) else { continue };
+    for name in dir.names().unwrap_or_default() {
+        let Ok(found) = dir.stat(&name) else { continue };
         used.files = used.files.saturating_add(1);
         if !found.is_dir() {
             used.bytes = used.bytes.saturating_add(found.len());
-        } else if depth < DEEPEST
-            && let Ok(inner) = folder.enter(&name)
+        } else if depth < MAX_DEPTH
+            && let Ok(inner) = dir.enter(&name)
         {
             add(&inner, depth.saturating_add(1), used);
         }
-        if used.files > MOST_FILES {
+        if used.files > MAX_FILES {
             return;
         }
     }

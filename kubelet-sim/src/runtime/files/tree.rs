@@ -6,14 +6,14 @@ use std::sync::{Arc, OnceLock};
 
 use rustix::io::Errno;
 
-use super::image::{Contents, Layer, layer};
-use super::machine::Folder;
-use super::problem::Problem;
-use super::space::Space;
-use super::walk::{Folders, Found, Last, Step, find};
+use super::error::FileError;
+use super::host::HostDir;
+use super::image::{Contents, ImageEntry, image_entry};
+use super::space::Quota;
+use super::walk::{DirectoryTree, LastLink, Resolved, Step, find};
 use crate::runtime::value::Basis;
-use crate::volumes::bundle::{ACCOUNT, Bundle, Filled, Mount};
-use crate::volumes::places::{Places, mark, of_account};
+use crate::volumes::bundle::{Bundle, FilledBy, Mount, SERVICE_ACCOUNT_DIR};
+use crate::volumes::paths::{DataPaths, service_account_dir, unknown_writes_marker};
 
 /// The file system of a container. Clones share it. Files outside the volumes are deleted when the last clone is
 /// dropped.
@@ -23,27 +23,27 @@ pub struct Files {
 }
 
 struct Inner {
-    places: Places,
+    paths: DataPaths,
     pod: String,
     container: String,
     contents: Contents,
     /// The host directory for files outside the volumes.
-    own: PathBuf,
+    private_dir: PathBuf,
     /// The mounts, which are read on first use.
     bundle: OnceLock<Bundle>,
     /// The quota for files outside the volumes, followed by the quota of each mount.
-    spaces: OnceLock<Vec<Space>>,
+    quotas: OnceLock<Vec<Quota>>,
     /// Whether an unsimulated command has run, which could have written any file.
-    is_open: AtomicBool,
+    may_have_unknown_files: AtomicBool,
     /// Whether `private_dir` has been created.
-    has_own: AtomicBool,
+    has_private_dir: AtomicBool,
 }
 
 impl Inner {
     fn clear(&self) {
-        if self.has_own.swap(false, Ordering::Relaxed) {
+        if self.has_private_dir.swap(false, Ordering::Relaxed) {
             // Anything left behind is removed with the pod.
-            drop(std::fs::remove_dir_all(&self.own));
+            drop(std::fs::remove_dir_all(&self.private_dir));
         }
     }
 }
@@ -56,44 +56,44 @@ impl Drop for Inner {
 
 /// A directory as seen by a container.
 #[derive(Debug, Clone)]
-pub struct Spot {
+pub struct Location {
     /// The canonical path, which is empty for the root.
     pub at: String,
     /// The host directory, if it exists yet.
-    pub real: Option<Folder>,
+    pub host_dir: Option<HostDir>,
     /// The index of the mount that contains the directory.
     pub mount: Option<usize>,
 }
 
 /// The source of a mount on the host.
-enum Shown {
+enum MountSource {
     /// A directory, which may not exist yet.
-    Folder(Option<Folder>),
+    Directory(Option<HostDir>),
     /// A file, given as its directory and name.
-    File(Folder, String),
+    File(HostDir, String),
 }
 
 /// The file system as seen from a working directory.
 #[derive(Clone, Copy)]
 pub struct View<'a> {
     pub(super) files: &'a Files,
-    folder: &'a str,
+    dir: &'a str,
 }
 
 impl Files {
     /// Creates the file system of a container. Nothing is read or written until it is first used.
-    pub fn new(places: Places, pod: &str, container: &str, id: &str, contents: Contents) -> Self {
-        let own = places.own(pod, id);
+    pub fn new(paths: DataPaths, pod: &str, container: &str, id: &str, contents: Contents) -> Self {
+        let private_dir = paths.private_dir(pod, id);
         let inner = Inner {
-            places,
+            paths,
             pod: pod.to_owned(),
             container: container.to_owned(),
             contents,
-            own,
+            private_dir,
             bundle: OnceLock::new(),
-            spaces: OnceLock::new(),
-            is_open: AtomicBool::new(false),
-            has_own: AtomicBool::new(false),
+            quotas: OnceLock::new(),
+            may_have_unknown_files: AtomicBool::new(false),
+            has_private_dir: AtomicBool::new(false),
         };
         Self { inner: Arc::new(inner) }
     }
@@ -104,8 +104,8 @@ impl Files {
     }
 
     /// Returns a view with the working directory `dir`. An empty string means the container's working directory.
-    pub fn seen_from<'a>(&'a self, folder: &'a str) -> View<'a> {
-        View { files: self, folder: if folder.is_empty() { &self.bundle().working_folder } else { folder } }
+    pub fn seen_from<'a>(&'a self, dir: &'a str) -> View<'a> {
+        View { files: self, dir: if dir.is_empty() { &self.bundle().working_dir } else { dir } }
     }
 
     /// Returns the content of a file, if it is known.
@@ -117,19 +117,19 @@ impl Files {
     fn bundle(&self) -> &Bundle {
         let inner = &self.inner;
         inner.bundle.get_or_init(|| {
-            let path = inner.places.bundle(&inner.pod, &inner.container);
+            let path = inner.paths.bundle(&inner.pod, &inner.container);
             let mut bundle = Bundle::read(&path).unwrap_or_default();
-            if bundle.mounts.iter().all(|mount| mount.at != ACCOUNT) {
+            if bundle.mounts.iter().all(|mount| mount.at != SERVICE_ACCOUNT_DIR) {
                 // As in Kubernetes, the service account token is mounted automatically.
-                let (at, folder) = (ACCOUNT.to_owned(), of_account(&inner.pod));
-                let filled = Filled::Kubelet;
-                bundle.mounts.push(Mount { at, folder, filled, is_read_only: true, ..Mount::default() });
+                let (at, dir) = (SERVICE_ACCOUNT_DIR.to_owned(), service_account_dir(&inner.pod));
+                let filled_by = FilledBy::Kubelet;
+                bundle.mounts.push(Mount { at, dir, filled_by, is_read_only: true, ..Mount::default() });
             }
-            for mount in bundle.mounts.iter().filter(|mount| mount.filled == Filled::Containers) {
-                if !mount.inside.is_empty() {
+            for mount in bundle.mounts.iter().filter(|mount| mount.filled_by == FilledBy::Containers) {
+                if !mount.sub_path.is_empty() {
                     // As in Kubernetes, a missing `subPath` is created as a directory. This fails harmlessly if it is
                     // an existing file.
-                    drop(make(&inner.places.path(&mount.folder), &mount.inside));
+                    drop(create_dirs(&inner.paths.path(&mount.dir), &mount.sub_path));
                 }
             }
             bundle
@@ -137,11 +137,11 @@ impl Files {
     }
 
     /// Records that an unsimulated command has run. From now on, missing files count as unknown.
-    pub fn open_up(&self) {
-        self.inner.is_open.store(true, Ordering::Relaxed);
-        let filled = |mount: &&Mount| !mount.is_read_only && mount.filled == Filled::Containers;
+    pub fn mark_unknown_writes(&self) {
+        self.inner.may_have_unknown_files.store(true, Ordering::Relaxed);
+        let filled = |mount: &&Mount| !mount.is_read_only && mount.filled_by == FilledBy::Containers;
         for mount in self.bundle().mounts.iter().filter(filled) {
-            let mark = mark(&self.inner.places.path(&mount.folder));
+            let mark = unknown_writes_marker(&self.inner.paths.path(&mount.dir));
             if !mark.exists() {
                 // If the marker cannot be written, missing files keep counting as missing.
                 drop(mark.parent().map(std::fs::create_dir_all));
@@ -152,58 +152,59 @@ impl Files {
 
     fn may_have_more(&self, mount: Option<usize>) -> bool {
         match mount.and_then(|index| self.bundle().mounts.get(index)) {
-            None => self.inner.is_open.load(Ordering::Relaxed),
-            Some(mount) => match mount.filled {
-                Filled::Kubelet => false,
-                Filled::Others => true,
-                Filled::Containers => mark(&self.inner.places.path(&mount.folder)).exists(),
+            None => self.inner.may_have_unknown_files.load(Ordering::Relaxed),
+            Some(mount) => match mount.filled_by {
+                FilledBy::Kubelet => false,
+                FilledBy::Others => true,
+                FilledBy::Containers => unknown_writes_marker(&self.inner.paths.path(&mount.dir)).exists(),
             },
         }
     }
 
     /// Opens the source of a mount.
-    fn shown(&self, mount: &Mount) -> Result<Shown, Errno> {
-        let mut folder = match Folder::open(&self.inner.places.path(&mount.folder)) {
-            Ok(folder) => folder,
-            Err(Errno::NOENT) => return Ok(Shown::Folder(None)),
+    fn open_mount(&self, mount: &Mount) -> Result<MountSource, Errno> {
+        let mut dir = match HostDir::open(&self.inner.paths.path(&mount.dir)) {
+            Ok(dir) => dir,
+            Err(Errno::NOENT) => return Ok(MountSource::Directory(None)),
             Err(error) => return Err(error),
         };
-        let mut names = mount.inside.split('/').filter(|name| !name.is_empty()).peekable();
+        let mut names = mount.sub_path.split('/').filter(|name| !name.is_empty()).peekable();
         while let Some(name) = names.next() {
-            folder = match folder.enter(name) {
+            dir = match dir.enter(name) {
                 Ok(inner) => inner,
-                Err(Errno::NOENT) => return Ok(Shown::Folder(None)),
-                Err(Errno::NOTDIR) if names.peek().is_none() => return Ok(Shown::File(folder, name.to_owned())),
+                Err(Errno::NOENT) => return Ok(MountSource::Directory(None)),
+                Err(Errno::NOTDIR) if names.peek().is_none() => return Ok(MountSource::File(dir, name.to_owned())),
                 Err(error) => return Err(error),
             };
         }
-        Ok(Shown::Folder(Some(folder)))
+        Ok(MountSource::Directory(Some(dir)))
     }
 
     /// Returns the existing mounts below a path.
     pub(super) fn mounts_below(&self, at: &str) -> impl Iterator<Item = &Mount> {
         let is_below = move |mount: &&Mount| mount.at.strip_prefix(at).is_some_and(|rest| rest.starts_with('/'));
         // A pod may have no token.
-        let is_there = move |mount: &&Mount| mount.at != ACCOUNT || self.inner.places.path(&mount.folder).exists();
-        self.bundle().mounts.iter().filter(is_below).filter(is_there)
+        let exists =
+            move |mount: &&Mount| mount.at != SERVICE_ACCOUNT_DIR || self.inner.paths.path(&mount.dir).exists();
+        self.bundle().mounts.iter().filter(is_below).filter(exists)
     }
 
     /// Returns the host directory for a container directory, creating it if necessary.
-    pub(super) fn made(&self, spot: &Spot) -> Result<Folder, Errno> {
-        if let Some(real) = &spot.real {
-            return Ok(real.clone());
+    pub(super) fn ensure_host_dir(&self, location: &Location) -> Result<HostDir, Errno> {
+        if let Some(host_dir) = &location.host_dir {
+            return Ok(host_dir.clone());
         }
-        let (base, names) = match spot.mount.and_then(|index| self.bundle().mounts.get(index)) {
+        let (base, names) = match location.mount.and_then(|index| self.bundle().mounts.get(index)) {
             Some(mount) => {
-                let rest = spot.at.strip_prefix(&mount.at).unwrap_or_default();
-                (self.inner.places.path(&mount.folder), format!("{}{rest}", mount.inside))
+                let rest = location.at.strip_prefix(&mount.at).unwrap_or_default();
+                (self.inner.paths.path(&mount.dir), format!("{}{rest}", mount.sub_path))
             }
             None => {
-                self.inner.has_own.store(true, Ordering::Relaxed);
-                (self.inner.own.clone(), spot.at.clone())
+                self.inner.has_private_dir.store(true, Ordering::Relaxed);
+                (self.inner.private_dir.clone(), location.at.clone())
             }
         };
-        make(&base, &names)
+        create_dirs(&base, &names)
     }
 
     /// Fails if the mount, or the root file system for `None`, is read-only.
@@ -216,16 +217,16 @@ impl Files {
     }
 
     /// Reserves space for more bytes and files.
-    pub(super) fn take(&self, mount: Option<usize>, bytes: u64, files: u64) -> Result<(), Errno> {
+    pub(super) fn reserve(&self, mount: Option<usize>, bytes: u64, files: u64) -> Result<(), Errno> {
         let count = self.bundle().mounts.len().saturating_add(1);
-        let spaces = self.inner.spaces.get_or_init(|| (0..count).map(|_| Space::default()).collect());
-        let place = mount.map_or(0, |index| index.saturating_add(1));
+        let quotas = self.inner.quotas.get_or_init(|| (0..count).map(|_| Quota::default()).collect());
+        let slot = mount.map_or(0, |index| index.saturating_add(1));
         let path = match mount.and_then(|index| self.bundle().mounts.get(index)) {
-            Some(mount) => self.inner.places.path(&mount.folder),
-            None => self.inner.own.clone(),
+            Some(mount) => self.inner.paths.path(&mount.dir),
+            None => self.inner.private_dir.clone(),
         };
-        let folder = || Folder::open(&path).ok();
-        spaces.get(place).map_or(Ok(()), |space| space.take(folder, bytes, files))
+        let dir = || HostDir::open(&path).ok();
+        quotas.get(slot).map_or(Ok(()), |quota| quota.reserve(dir, bytes, files))
     }
 
     /// Returns the mount at a path.
@@ -237,112 +238,113 @@ impl Files {
 
 /// Opens the directory `inside` below the host directory `base`, creating both if necessary. Links below `base` are not
 /// followed.
-fn make(base: &Path, inside: &str) -> Result<Folder, Errno> {
+fn create_dirs(base: &Path, inside: &str) -> Result<HostDir, Errno> {
     std::fs::create_dir_all(base).map_err(|error| Errno::from_io_error(&error).unwrap_or(Errno::IO))?;
     let mut names = inside.split('/').filter(|name| !name.is_empty());
-    names.try_fold(Folder::open(base)?, |folder, name| folder.enter_or_make(name))
+    names.try_fold(HostDir::open(base)?, |dir, name| dir.enter_or_create(name))
 }
 
-impl Folders for Files {
-    type Folder = Spot;
+impl DirectoryTree for Files {
+    type Directory = Location;
 
-    fn root(&self) -> Spot {
-        Spot { at: String::new(), real: Folder::open(&self.inner.own).ok(), mount: None }
+    fn root(&self) -> Location {
+        Location { at: String::new(), host_dir: HostDir::open(&self.inner.private_dir).ok(), mount: None }
     }
 
-    fn look(&self, folder: &Spot, name: &str) -> Result<Step<Spot>, Errno> {
-        let at = format!("{}/{name}", folder.at);
+    fn lookup(&self, dir: &Location, name: &str) -> Result<Step<Location>, Errno> {
+        let at = format!("{}/{name}", dir.at);
         if let Some((index, mount)) = self.mount_at(&at) {
-            return Ok(match self.shown(mount)? {
-                Shown::Folder(None) if mount.filled == Filled::Kubelet => Step::Missing,
-                Shown::Folder(None) if mount.filled == Filled::Others => {
-                    Step::Unknown(Spot { at, real: None, mount: Some(index) })
+            return Ok(match self.open_mount(mount)? {
+                MountSource::Directory(None) if mount.filled_by == FilledBy::Kubelet => Step::Missing,
+                MountSource::Directory(None) if mount.filled_by == FilledBy::Others => {
+                    Step::Unknown(Location { at, host_dir: None, mount: Some(index) })
                 }
-                Shown::Folder(real) => Step::Folder(Spot { at, real, mount: Some(index) }),
-                Shown::File(..) => Step::File,
+                MountSource::Directory(host_dir) => Step::Directory(Location { at, host_dir, mount: Some(index) }),
+                MountSource::File(..) => Step::File,
             });
         }
-        let mount = folder.mount;
-        if let Some(real) = &folder.real {
-            match real.look(name) {
+        let mount = dir.mount;
+        if let Some(host_dir) = &dir.host_dir {
+            match host_dir.stat(name) {
                 Ok(found) if found.is_dir() => {
-                    return Ok(Step::Folder(Spot { at, real: Some(real.enter(name)?), mount }));
+                    return Ok(Step::Directory(Location { at, host_dir: Some(host_dir.enter(name)?), mount }));
                 }
-                Ok(found) if found.is_symlink() => return Ok(Step::Link(real.link(name)?)),
+                Ok(found) if found.is_symlink() => return Ok(Step::Link(host_dir.read_link(name)?)),
                 Ok(_) => return Ok(Step::File),
                 Err(Errno::NOENT) => {}
                 Err(error) => return Err(error),
             }
         }
-        let spot = Spot { at, real: None, mount };
-        if self.mounts_below(&spot.at).next().is_some() {
-            return Ok(Step::Folder(spot));
+        let location = Location { at, host_dir: None, mount };
+        if self.mounts_below(&location.at).next().is_some() {
+            return Ok(Step::Directory(location));
         }
-        let found = if mount.is_some() { Layer::Missing } else { layer(&spot.at, self.inner.contents) };
+        let found = if mount.is_some() { ImageEntry::Missing } else { image_entry(&location.at, self.inner.contents) };
         Ok(match found {
-            Layer::Folder => Step::Folder(spot),
-            Layer::Link(target) => Step::Link(target.to_owned()),
-            Layer::Missing if !self.may_have_more(mount) => Step::Missing,
-            Layer::Missing | Layer::Unknown => Step::Unknown(spot),
+            ImageEntry::Directory => Step::Directory(location),
+            ImageEntry::Link(target) => Step::Link(target.to_owned()),
+            ImageEntry::Missing if !self.may_have_more(mount) => Step::Missing,
+            ImageEntry::Missing | ImageEntry::Unknown => Step::Unknown(location),
         })
     }
 }
 
 impl View<'_> {
     /// Returns the working directory.
-    pub fn folder(&self) -> &str {
-        if self.folder.is_empty() { "/" } else { self.folder }
+    pub fn dir(&self) -> &str {
+        if self.dir.is_empty() { "/" } else { self.dir }
     }
 
     /// Resolves a path.
-    pub(super) fn find(&self, path: &str, last: Last) -> Result<Found<Spot>, Problem> {
-        Ok(find(self.files, self.folder, path, last)?)
+    pub(super) fn find(&self, path: &str, last: LastLink) -> Result<Resolved<Location>, FileError> {
+        Ok(find(self.files, self.dir, path, last)?)
     }
 
     /// Returns the host directory and name of an entry, creating the directory if necessary.
-    pub(super) fn place(&self, found: &Found<Spot>) -> Result<(Folder, String), Problem> {
-        let at = format!("{}/{}", found.folder.at, found.name);
+    pub(super) fn host_entry(&self, found: &Resolved<Location>) -> Result<(HostDir, String), FileError> {
+        let at = format!("{}/{}", found.dir.at, found.name);
         if let Some((_, mount)) = self.files.mount_at(&at)
-            && let Shown::File(folder, name) = self.files.shown(mount)?
+            && let MountSource::File(dir, name) = self.files.open_mount(mount)?
         {
-            return Ok((folder, name));
+            return Ok((dir, name));
         }
-        Ok((self.files.made(&found.folder)?, found.name.clone()))
+        Ok((self.files.ensure_host_dir(&found.dir)?, found.name.clone()))
     }
 
     /// Returns the index of the mount that contains an entry.
-    pub(super) fn mount(&self, found: &Found<Spot>) -> Option<usize> {
-        let at = format!("{}/{}", found.folder.at, found.name);
-        self.files.mount_at(&at).map(|(index, _)| index).or(found.folder.mount)
+    pub(super) fn mount(&self, found: &Resolved<Location>) -> Option<usize> {
+        let at = format!("{}/{}", found.dir.at, found.name);
+        self.files.mount_at(&at).map(|(index, _)| index).or(found.dir.mount)
     }
 
     /// Returns whether a directory is the root of a volume that containers write to.
-    pub(super) fn is_volume(&self, spot: &Spot) -> bool {
-        self.files.mount_at(&spot.at).is_some_and(|(_, mount)| mount.filled == Filled::Containers)
+    pub(super) fn is_volume(&self, location: &Location) -> bool {
+        self.files.mount_at(&location.at).is_some_and(|(_, mount)| mount.filled_by == FilledBy::Containers)
     }
 
     /// Returns whether an entry is in a volume that a real node would keep in memory.
-    pub(super) fn is_mounted_from_memory(&self, found: &Found<Spot>) -> bool {
+    pub(super) fn is_mounted_from_memory(&self, found: &Resolved<Location>) -> bool {
         let mount = self.mount(found).and_then(|index| self.files.bundle().mounts.get(index));
         mount.is_some_and(|mount| mount.is_in_memory)
     }
 
     /// Returns whether a directory may have unknown entries.
-    pub(super) fn may_have_more(&self, spot: &Spot) -> bool {
-        let inside = format!("{}/?", spot.at);
-        let is_full = spot.mount.is_none() && layer(&inside, self.files.inner.contents) == Layer::Unknown;
-        is_full || self.files.may_have_more(spot.mount)
+    pub(super) fn may_have_more(&self, location: &Location) -> bool {
+        let inside = format!("{}/?", location.at);
+        let is_full =
+            location.mount.is_none() && image_entry(&inside, self.files.inner.contents) == ImageEntry::Unknown;
+        is_full || self.files.may_have_more(location.mount)
     }
 }
 
 #[cfg(test)]
 impl Files {
     /// Creates the file system of an application container without volumes.
-    pub fn alone() -> Self {
+    pub fn for_test() -> Self {
         let home = std::env::temp_dir().join(format!("squall-{}", uuid::Uuid::new_v4()));
-        let mut files = Self::new(Places::within(home.join("none")), "u", "c", "id", Contents::Application);
+        let mut files = Self::new(DataPaths::within(home.join("none")), "u", "c", "id", Contents::Application);
         if let Some(inner) = Arc::get_mut(&mut files.inner) {
-            inner.own = home;
+            inner.private_dir = home;
         }
         files
     }

@@ -4,16 +4,16 @@
 use rustix::io::Errno;
 
 /// The Linux limits on the length of a path and on the number of links followed.
-const LONGEST: usize = 4_096;
-const MOST_LINKS: usize = 40;
+const MAX_PATH_LEN: usize = 4_096;
+const MAX_LINKS: usize = 40;
 /// The maximum nesting depth of directories. Linux has no such limit, but recursive removal needs one.
-pub const DEEPEST: usize = 64;
+pub const MAX_DEPTH: usize = 64;
 
 /// The result of looking up a name in a directory.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Step<F> {
     /// A directory.
-    Folder(F),
+    Directory(F),
     /// A file.
     File,
     /// A symbolic link, with its target.
@@ -25,31 +25,31 @@ pub enum Step<F> {
 }
 
 /// A directory tree in which paths can be resolved.
-pub trait Folders {
+pub trait DirectoryTree {
     /// A handle to a directory.
-    type Folder: Clone;
+    type Directory: Clone;
 
     /// Returns the root directory.
-    fn root(&self) -> Self::Folder;
+    fn root(&self) -> Self::Directory;
 
     /// Looks up a name, which is neither `.` nor `..`.
-    fn look(&self, folder: &Self::Folder, name: &str) -> Result<Step<Self::Folder>, Errno>;
+    fn lookup(&self, dir: &Self::Directory, name: &str) -> Result<Step<Self::Directory>, Errno>;
 }
 
 /// How to treat a link in the last component of a path.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Last {
+pub enum LastLink {
     /// Follow the link.
-    Followed,
+    Follow,
     /// Return the link itself.
-    Kept,
+    NoFollow,
 }
 
 /// A resolved path.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Found<F> {
+pub struct Resolved<F> {
     /// The parent directory. The root is its own parent.
-    pub folder: F,
+    pub dir: F,
     /// The name in the parent directory, which is empty for the root.
     pub name: String,
     /// The entry that the name refers to.
@@ -57,53 +57,58 @@ pub struct Found<F> {
 }
 
 /// Resolves `path` relative to the directory `from`.
-pub fn find<W: Folders>(folders: &W, from: &str, path: &str, last: Last) -> Result<Found<W::Folder>, Errno> {
+pub fn find<W: DirectoryTree>(
+    tree: &W,
+    from: &str,
+    path: &str,
+    last: LastLink,
+) -> Result<Resolved<W::Directory>, Errno> {
     if path.is_empty() {
         return Err(Errno::NOENT);
     }
-    if path.len() > LONGEST {
+    if path.len() > MAX_PATH_LEN {
         return Err(Errno::NAMETOOLONG);
     }
     // The remaining components, as a stack.
-    let mut left: Vec<String> = names(path);
+    let mut pending: Vec<String> = names(path);
     if !path.starts_with('/') {
-        left.extend(names(from));
+        pending.extend(names(from));
     }
-    let (mut above, mut here, mut links) = (Vec::<(W::Folder, String)>::new(), folders.root(), 0_usize);
-    while let Some(name) = left.pop() {
+    let (mut ancestors, mut current, mut links) = (Vec::<(W::Directory, String)>::new(), tree.root(), 0_usize);
+    while let Some(name) = pending.pop() {
         if name == ".." {
-            if let Some((folder, _)) = above.pop() {
-                here = folder;
+            if let Some((dir, _)) = ancestors.pop() {
+                current = dir;
             }
             continue;
         }
-        if above.len() >= DEEPEST {
+        if ancestors.len() >= MAX_DEPTH {
             return Err(Errno::NAMETOOLONG);
         }
-        let is_last = left.is_empty();
-        match folders.look(&here, &name)? {
-            Step::Link(target) if !is_last || last == Last::Followed => {
+        let is_last = pending.is_empty();
+        match tree.lookup(&current, &name)? {
+            Step::Link(target) if !is_last || last == LastLink::Follow => {
                 links = links.saturating_add(1);
-                if links > MOST_LINKS {
+                if links > MAX_LINKS {
                     return Err(Errno::LOOP);
                 }
                 if target.starts_with('/') {
-                    above.clear();
-                    here = folders.root();
+                    ancestors.clear();
+                    current = tree.root();
                 }
-                left.extend(names(&target));
+                pending.extend(names(&target));
             }
-            Step::Folder(next) | Step::Unknown(next) if !is_last => {
-                above.push((std::mem::replace(&mut here, next), name));
+            Step::Directory(next) | Step::Unknown(next) if !is_last => {
+                ancestors.push((std::mem::replace(&mut current, next), name));
             }
-            step if is_last => return Ok(Found { folder: here, name, step }),
+            step if is_last => return Ok(Resolved { dir: current, name, step }),
             Step::Missing => return Err(Errno::NOENT),
             _ => return Err(Errno::NOTDIR),
         }
     }
     // The path ends with `..` or is the root.
-    let (folder, name) = above.pop().unwrap_or_else(|| (folders.root(), String::new()));
-    Ok(Found { folder, name, step: Step::Folder(here) })
+    let (dir, name) = ancestors.pop().unwrap_or_else(|| (tree.root(), String::new()));
+    Ok(Resolved { dir, name, step: Step::Directory(current) })
 }
 
 /// Returns the components of a path in reverse order.
@@ -120,49 +125,49 @@ mod tests {
     /// Directories, files and links, by path.
     struct Model(BTreeMap<&'static str, Step<String>>);
 
-    impl Folders for Model {
-        type Folder = String;
+    impl DirectoryTree for Model {
+        type Directory = String;
 
         fn root(&self) -> String {
             String::new()
         }
 
-        fn look(&self, folder: &String, name: &str) -> Result<Step<String>, Errno> {
+        fn lookup(&self, dir: &String, name: &str) -> Result<Step<String>, Errno> {
             assert!(!matches!(name, "" | "." | ".."), "unexpected lookup of {name:?}");
-            let path = format!("{folder}/{name}");
+            let path = format!("{dir}/{name}");
             Ok(match self.0.get(path.as_str()) {
-                Some(Step::Folder(_)) => Step::Folder(path),
+                Some(Step::Directory(_)) => Step::Directory(path),
                 Some(Step::Unknown(_)) => Step::Unknown(path),
                 Some(other) => other.clone(),
-                None if folder.starts_with("/app") => Step::Unknown(path),
+                None if dir.starts_with("/app") => Step::Unknown(path),
                 None => Step::Missing,
             })
         }
     }
 
     fn model(links: &[(&'static str, &str)]) -> Model {
-        let folder = |path| (path, Step::Folder(String::new()));
-        let mut all: BTreeMap<_, _> = ["/a", "/a/b", "/c"].map(folder).into();
+        let dir = |path| (path, Step::Directory(String::new()));
+        let mut all: BTreeMap<_, _> = ["/a", "/a/b", "/c"].map(dir).into();
         all.extend([("/a/f", Step::File), ("/app", Step::Unknown(String::new()))]);
         all.extend(links.iter().map(|(path, target)| (*path, Step::Link((*target).to_owned()))));
         Model(all)
     }
 
-    fn found(model: &Model, from: &str, path: &str, last: Last) -> Result<String, Errno> {
+    fn found(model: &Model, from: &str, path: &str, last: LastLink) -> Result<String, Errno> {
         find(model, from, path, last).map(|found| {
             let kind = match found.step {
-                Step::Folder(path) => format!("dir {path}"),
+                Step::Directory(path) => format!("dir {path}"),
                 Step::Unknown(path) => format!("perhaps {path}"),
                 Step::File => "file".to_owned(),
                 Step::Link(target) => format!("link {target}"),
                 Step::Missing => "nothing".to_owned(),
             };
-            format!("{}/{}: {kind}", found.folder, found.name)
+            format!("{}/{}: {kind}", found.dir, found.name)
         })
     }
 
     #[test]
-    fn a_path_is_followed_name_by_name() {
+    fn find_resolves_dots_and_links() {
         let model = model(&[("/a/up", "../c"), ("/a/out", "/../../c"), ("/a/self", "self"), ("/c/gone", "/no")]);
         for (from, path, expected) in [
             ("", "/", "/: dir "),
@@ -177,9 +182,9 @@ mod tests {
             ("", "/c/gone", "/no: nothing"),
             ("", "/app/x/y", "/app/x/y: perhaps /app/x/y"),
         ] {
-            assert_eq!(found(&model, from, path, Last::Followed).as_deref(), Ok(expected), "{from} {path}");
+            assert_eq!(found(&model, from, path, LastLink::Follow).as_deref(), Ok(expected), "{from} {path}");
         }
-        assert_eq!(found(&model, "", "/a/up", Last::Kept).as_deref(), Ok("/a/up: link ../c"));
+        assert_eq!(found(&model, "", "/a/up", LastLink::NoFollow).as_deref(), Ok("/a/up: link ../c"));
         for (path, error) in [
             ("", Errno::NOENT),
             ("/no/x", Errno::NOENT),
@@ -187,11 +192,11 @@ mod tests {
             ("/a/self", Errno::LOOP),
             ("/a/self/x", Errno::LOOP),
         ] {
-            assert_eq!(found(&model, "", path, Last::Followed), Err(error), "{path}");
+            assert_eq!(found(&model, "", path, LastLink::Follow), Err(error), "{path}");
         }
-        assert_eq!(found(&model, "", &"/a".repeat(3_000), Last::Followed), Err(Errno::NAMETOOLONG));
+        assert_eq!(found(&model, "", &"/a".repeat(3_000), LastLink::Follow), Err(Errno::NAMETOOLONG));
         assert_eq!(
-            found(&model, "", &format!("/app{}", "/x".repeat(DEEPEST)), Last::Followed),
+            found(&model, "", &format!("/app{}", "/x".repeat(MAX_DEPTH)), LastLink::Follow),
             Err(Errno::NAMETOOLONG)
         );
     }
@@ -199,18 +204,18 @@ mod tests {
     /// For any combination of links and paths, resolution terminates and stays below the root. The model also asserts
     /// that `..` is never looked up.
     #[test]
-    fn no_path_leads_out_or_goes_on_for_ever() {
+    fn find_terminates_and_never_escapes_root() {
         let targets = ["..", "../..", "/..", "/a/l", "l", "../l", "b/../../..", "/a/b/m", "../../a/l/l", "x"];
         let names = ["a", "b", "l", "m", "..", ".", "f"];
         for first in targets {
             for second in targets {
                 let model = model(&[("/a/l", first), ("/a/b/m", second), ("/l", second)]);
                 for path in names.iter().flat_map(|one| names.map(|two| format!("{one}/{two}"))) {
-                    for whole in names.map(|three| format!("{path}/{three}")) {
-                        for last in [Last::Followed, Last::Kept] {
-                            let end = find(&model, "/a", &whole, last);
-                            let is_inside = |folder: &str| !folder.contains("..") && !folder.ends_with('/');
-                            assert!(end.is_err() || end.is_ok_and(|end| is_inside(&end.folder)), "{whole}");
+                    for full_path in names.map(|three| format!("{path}/{three}")) {
+                        for last in [LastLink::Follow, LastLink::NoFollow] {
+                            let end = find(&model, "/a", &full_path, last);
+                            let is_inside = |dir: &str| !dir.contains("..") && !dir.ends_with('/');
+                            assert!(end.is_err() || end.is_ok_and(|end| is_inside(&end.dir)), "{full_path}");
                         }
                     }
                 }

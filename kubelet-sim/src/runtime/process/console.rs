@@ -17,13 +17,13 @@ use tokio::net::unix::pipe::{Receiver, Sender};
 use tokio::sync::{Mutex, broadcast, mpsc, watch};
 
 /// The maximum size of a chunk and, as in containerd, of a log line.
-const PIECE: usize = 16 << 10;
+const CHUNK_SIZE: usize = 16 << 10;
 /// The number of chunks that an attached client may lag behind. A program is never blocked by a slow client.
-const BEHIND: usize = 64;
+const MAX_LAG_CHUNKS: usize = 64;
 /// Stop reading a stream that is silent for this long after its command has exited. Only a leftover background process
 /// keeps it open.
-const SILENCE: Duration = Duration::from_millis(200);
-const SIZE: Winsize = Winsize { ws_row: 24, ws_col: 80, ws_xpixel: 0, ws_ypixel: 0 };
+const IDLE_TIMEOUT: Duration = Duration::from_millis(200);
+const TERMINAL_SIZE: Winsize = Winsize { ws_row: 24, ws_col: 80, ws_xpixel: 0, ws_ypixel: 0 };
 
 /// An output stream, and the constructor for its chunks.
 type Output = (fn(Bytes) -> Chunk, Receiver);
@@ -38,7 +38,7 @@ pub struct Streams {
 pub struct Console {
     input: Mutex<Option<Sender>>,
     /// Whether standard input closes when the first attached client closes it (`stdinOnce`).
-    is_once: bool,
+    stdin_once: bool,
     output: broadcast::Sender<Chunk>,
     is_closed: watch::Sender<bool>,
 }
@@ -50,12 +50,12 @@ impl Streams {
             |end: OwnedFd| rustix::io::ioctl_fionbio(&end, true).map(|()| Receiver::from_owned_fd_unchecked(end));
         if is_terminal {
             let flags = OpenptFlags::RDWR | OpenptFlags::NOCTTY | OpenptFlags::CLOEXEC;
-            let ours = pty::openpt(flags)?;
-            pty::unlockpt(&ours).and_then(|()| tcsetwinsize(&ours, SIZE))?;
-            let theirs = pty::ioctl_tiocgptpeer(&ours, flags)?;
-            let input = has_input.then(|| Sender::from_owned_fd_unchecked(ours.try_clone()?)).transpose()?;
-            let outputs: Vec<Output> = vec![(Chunk::Stdout, reader(ours)??)];
-            return Ok((Self { input, outputs }, [theirs.try_clone()?, theirs.try_clone()?, theirs]));
+            let master = pty::openpt(flags)?;
+            pty::unlockpt(&master).and_then(|()| tcsetwinsize(&master, TERMINAL_SIZE))?;
+            let slave = pty::ioctl_tiocgptpeer(&master, flags)?;
+            let input = has_input.then(|| Sender::from_owned_fd_unchecked(master.try_clone()?)).transpose()?;
+            let outputs: Vec<Output> = vec![(Chunk::Stdout, reader(master)??)];
+            return Ok((Self { input, outputs }, [slave.try_clone()?, slave.try_clone()?, slave]));
         }
         let (input, read) = if has_input {
             let (read, write) = io::pipe()?;
@@ -70,48 +70,48 @@ impl Streams {
     }
 
     /// Relays the streams between a command and its client, and returns the exit code.
-    pub async fn converse(
+    pub async fn relay(
         self,
         stdin: mpsc::Receiver<Bytes>,
         output: &mpsc::Sender<Chunk>,
-        ended: impl Future<Output = i32>,
+        exit: impl Future<Output = i32>,
     ) -> i32 {
-        let has_ended = &watch::Sender::new(false);
-        let passing = self.outputs.into_iter().map(|(piece, mut stream)| async move {
-            let mut news = has_ended.subscribe();
+        let has_exited = &watch::Sender::new(false);
+        let forwarding = self.outputs.into_iter().map(|(wrap, mut stream)| async move {
+            let mut exit_receiver = has_exited.subscribe();
             loop {
                 let silent = async {
-                    drop(news.wait_for(|has_ended| *has_ended).await);
-                    tokio::time::sleep(SILENCE).await;
+                    drop(exit_receiver.wait_for(|has_exited| *has_exited).await);
+                    tokio::time::sleep(IDLE_TIMEOUT).await;
                 };
                 let read = tokio::select! { biased; read = next(&mut stream) => read, () = silent => None };
                 let Some(bytes) = read else { return };
                 // If the client has disconnected, the command is about to be dropped.
-                drop(output.send(piece(bytes)).await);
+                drop(output.send(wrap(bytes)).await);
             }
         });
         let waiting = async {
             let typing = async {
-                type_into(&mut { self.input }, stdin).await;
+                forward_input(&mut { self.input }, stdin).await;
                 std::future::pending().await
             };
-            let code = tokio::select! { code = ended => code, code = typing => code };
-            has_ended.send_replace(true);
+            let code = tokio::select! { code = exit => code, code = typing => code };
+            has_exited.send_replace(true);
             code
         };
-        tokio::join!(waiting, join_all(passing)).0
+        tokio::join!(waiting, join_all(forwarding)).0
     }
 }
 
 /// Reads the next chunk. Returns `None` at the end of the stream, which a terminal reports as an error.
 async fn next(stream: &mut Receiver) -> Option<Bytes> {
     stream.readable().await.ok()?;
-    let mut bytes = Vec::with_capacity(PIECE);
+    let mut bytes = Vec::with_capacity(CHUNK_SIZE);
     stream.read_buf(&mut bytes).await.ok().filter(|length| *length > 0).map(|_| bytes.into())
 }
 
 /// Forwards input until it ends. Input is discarded once the program has closed its end.
-async fn type_into(input: &mut Option<Sender>, mut stdin: mpsc::Receiver<Bytes>) {
+async fn forward_input(input: &mut Option<Sender>, mut stdin: mpsc::Receiver<Bytes>) {
     while let Some(bytes) = stdin.recv().await {
         if let Some(open) = input
             && open.write_all(&bytes).await.is_err()
@@ -123,25 +123,25 @@ async fn type_into(input: &mut Option<Sender>, mut stdin: mpsc::Receiver<Bytes>)
 
 impl Console {
     /// Creates the console of a container, taking over the input from `streams`.
-    pub fn of(streams: &mut Streams, settings: &cri::Process) -> Self {
-        let (input, output) = (Mutex::new(streams.input.take()), broadcast::Sender::new(BEHIND));
-        Self { input, is_once: settings.stdin_once, output, is_closed: watch::Sender::new(false) }
+    pub fn new(streams: &mut Streams, settings: &cri::Process) -> Self {
+        let (input, output) = (Mutex::new(streams.input.take()), broadcast::Sender::new(MAX_LAG_CHUNKS));
+        Self { input, stdin_once: settings.stdin_once, output, is_closed: watch::Sender::new(false) }
     }
 
     /// Forwards the output to the log and to attached clients until it ends.
-    pub async fn tell(&self, streams: Streams, log: &(dyn Fn(String) + Sync)) {
-        let telling = streams.outputs.into_iter().map(|(piece, mut stream)| async move {
-            let mut begun = Vec::new();
+    pub async fn forward_output(&self, streams: Streams, log: &(dyn Fn(String) + Sync)) {
+        let forwarding = streams.outputs.into_iter().map(|(wrap, mut stream)| async move {
+            let mut partial = Vec::new();
             while let Some(bytes) = next(&mut stream).await {
-                lines(&mut begun, &bytes, &mut |line| log(line));
+                split_lines(&mut partial, &bytes, &mut |line| log(line));
                 // Usually no client is attached.
-                drop(self.output.send(piece(bytes)));
+                drop(self.output.send(wrap(bytes)));
             }
-            if !begun.is_empty() {
-                lines(&mut begun, b"\n", &mut |line| log(line));
+            if !partial.is_empty() {
+                split_lines(&mut partial, b"\n", &mut |line| log(line));
             }
         });
-        join_all(telling).await;
+        join_all(forwarding).await;
     }
 
     /// Signals that the program has exited.
@@ -153,24 +153,24 @@ impl Console {
 
     /// Streams new output to a client until the program exits. Only one client at a time may send input.
     pub async fn attach(&self, stdin: Option<mpsc::Receiver<Bytes>>, output: &mpsc::Sender<Chunk>) {
-        let (mut pieces, mut is_closed) = (self.output.subscribe(), self.is_closed.subscribe());
+        let (mut chunks, mut is_closed) = (self.output.subscribe(), self.is_closed.subscribe());
         let showing = async {
             loop {
-                let piece = tokio::select! {
+                let chunk = tokio::select! {
                     biased;
-                    piece = pieces.recv() => piece,
+                    chunk = chunks.recv() => chunk,
                     () = async { drop(is_closed.wait_for(|is_closed| *is_closed).await) } => return,
                 };
-                if let Ok(piece) = piece {
-                    drop(output.send(piece).await);
+                if let Ok(chunk) = chunk {
+                    drop(output.send(chunk).await);
                 }
             }
         };
         let typing = async {
             if let Some(stdin) = stdin {
                 let mut shared = self.input.lock().await;
-                let mut own = shared.take_if(|_| self.is_once);
-                type_into(if self.is_once { &mut own } else { &mut shared }, stdin).await;
+                let mut own = shared.take_if(|_| self.stdin_once);
+                forward_input(if self.stdin_once { &mut own } else { &mut shared }, stdin).await;
             }
             std::future::pending::<()>().await;
         };
@@ -179,12 +179,12 @@ impl Console {
 }
 
 /// Appends bytes to the partial line, and calls `on_line` for each line that is complete or too long.
-fn lines(begun: &mut Vec<u8>, bytes: &[u8], tell: &mut dyn FnMut(String)) {
+fn split_lines(partial: &mut Vec<u8>, bytes: &[u8], on_line: &mut dyn FnMut(String)) {
     for part in bytes.split_inclusive(|byte| *byte == b'\n') {
         let line = part.strip_suffix(b"\n");
-        begun.extend(line.unwrap_or(part));
-        if line.is_some() || begun.len() >= PIECE {
-            tell(String::from_utf8_lossy(&std::mem::take(begun)).into_owned());
+        partial.extend(line.unwrap_or(part));
+        if line.is_some() || partial.len() >= CHUNK_SIZE {
+            on_line(String::from_utf8_lossy(&std::mem::take(partial)).into_owned());
         }
     }
 }
@@ -194,15 +194,15 @@ mod tests {
     use super::*;
 
     #[test]
-    fn lines_are_the_same_however_they_arrive() {
+    fn line_splitting_is_independent_of_chunking() {
         let text = "gr\u{fc}n\n\nblau\nrot".as_bytes();
         for size in 1..=text.len() {
-            let (mut begun, mut told) = (Vec::new(), Vec::new());
-            text.chunks(size).for_each(|piece| lines(&mut begun, piece, &mut |line| told.push(line)));
-            assert_eq!((told, begun), (["gr\u{fc}n", "", "blau"].map(String::from).to_vec(), b"rot".to_vec()));
+            let (mut partial, mut received) = (Vec::new(), Vec::new());
+            text.chunks(size).for_each(|chunk| split_lines(&mut partial, chunk, &mut |line| received.push(line)));
+            assert_eq!((received, partial), (["gr\u{fc}n", "", "blau"].map(String::from).to_vec(), b"rot".to_vec()));
         }
-        let (mut begun, mut count) = (Vec::new(), 0);
-        (0..10).for_each(|_| lines(&mut begun, &[b'x'; PIECE / 2], &mut |_| count += 1));
+        let (mut partial, mut count) = (Vec::new(), 0);
+        (0..10).for_each(|_| split_lines(&mut partial, &[b'x'; CHUNK_SIZE / 2], &mut |_| count += 1));
         assert_eq!(count, 5, "an overlong line is split");
     }
 }

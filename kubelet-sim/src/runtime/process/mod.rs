@@ -5,9 +5,9 @@
 
 mod confinement;
 mod console;
-mod keepers;
-mod orders;
-mod watch;
+mod launch_plan;
+mod monitor;
+mod supervisor;
 
 use std::io;
 use std::os::fd::OwnedFd;
@@ -21,135 +21,144 @@ use squall_proto::squall::cri::v1 as cri;
 use squall_proto::squall::cri::v1::exec_output::Output as Chunk;
 use tokio::sync::{mpsc, watch::Receiver};
 
-use super::app::{Exit, Order};
+use super::app::{Control, Exit};
 use super::log::Log;
 use super::network::Network;
 use super::usage::Meter;
-use crate::catalogue::{Installed, Project};
-use crate::keeper::wire::{Launch, Place};
-use crate::volumes::places::Places;
+use crate::catalog::{Project, ResolvedProcess};
+use crate::keeper::wire::{Isolation, Launch};
+use crate::volumes::paths::DataPaths;
 use confinement::Confinement;
 use console::{Console, Streams};
-pub use keepers::Keepers;
-use keepers::{Child, Keeper, Room};
-use orders::Orders;
-use watch::{Bounds, Excess};
+use launch_plan::LaunchPlan;
+use monitor::{LimitExceeded, Limits};
+pub use supervisor::LazySupervisor;
+use supervisor::{Child, Sandbox, Supervisor};
 
 /// How long to wait for the last output of a container. Without a PID namespace, a daemon may keep the streams open.
-const LAST_WORDS: Duration = Duration::from_secs(1);
+const FINAL_OUTPUT_TIMEOUT: Duration = Duration::from_secs(1);
 /// The exit code of a command that could not be started.
-const NOT_STARTED: i32 = 126;
+const NOT_STARTED_EXIT_CODE: i32 = 126;
 
 /// Everything needed to start a container.
-pub struct Wanted {
+pub struct ProcessSpec {
     /// The kubelet's request.
     pub request: cri::StartContainerRequest,
     /// The container ID.
     pub id: String,
     /// The program to run.
-    pub program: Installed,
+    pub program: ResolvedProcess,
     /// The project of the cluster.
     pub project: Arc<Project>,
     /// The network of the pod.
     pub network: Network,
     /// The directories of the cluster.
-    pub places: Places,
+    pub paths: DataPaths,
     /// The other real containers of the pod and their names, oldest first.
     pub siblings: Vec<(String, Arc<Process>)>,
 }
 
 /// A real container, running or exited. The pod's sandbox lives as long as one of its `Process` values does.
 pub struct Process {
-    keeper: Arc<Keeper>,
-    room: Option<Arc<Room>>,
-    handle: Arc<OwnedFd>,
+    supervisor: Arc<Supervisor>,
+    sandbox: Option<Arc<Sandbox>>,
+    pidfd: Arc<OwnedFd>,
     /// The launch template for `exec`. The caller sets the arguments.
-    further: Launch,
+    exec_template: Launch,
     console: Console,
     /// The container's private directory.
-    own: PathBuf,
+    private_dir: PathBuf,
 }
 
 /// The running main process of a container. Dropping this kills the process.
-pub struct Started {
+pub struct RunningProcess {
     /// The container.
     pub process: Arc<Process>,
     /// Messages about behavior that differs from the pod spec.
     pub warnings: Vec<String>,
     child: Child,
     streams: Streams,
-    bounds: Bounds,
+    limits: Limits,
 }
 
 /// Starts a container. This function blocks.
-pub fn start(keepers: &Keepers, wanted: &Wanted) -> io::Result<Started> {
-    let keeper = keepers.get()?;
-    let settings = wanted.request.process.clone().unwrap_or_default();
-    let mut of_keeper = wanted.siblings.iter().filter(|(_, other)| Arc::ptr_eq(&other.keeper, &keeper));
-    let room = match of_keeper.clone().find_map(|(_, other)| other.room.clone()) {
-        _ if keeper.confinement != Confinement::Namespaces => None,
-        Some(room) => Some(room),
-        None => Some(Arc::new(keeper.room(&settings, wanted.network.clone())?)),
+pub fn start(supervisors: &LazySupervisor, spec: &ProcessSpec) -> io::Result<RunningProcess> {
+    let supervisor = supervisors.get()?;
+    let settings = spec.request.process.clone().unwrap_or_default();
+    let mut same_supervisor = spec.siblings.iter().filter(|(_, other)| Arc::ptr_eq(&other.supervisor, &supervisor));
+    let sandbox = match same_supervisor.clone().find_map(|(_, other)| other.sandbox.clone()) {
+        _ if supervisor.confinement != Confinement::Namespaces => None,
+        Some(sandbox) => Some(sandbox),
+        None => Some(Arc::new(supervisor.create_sandbox(&settings, spec.network.clone())?)),
     };
-    let orders = Orders::of(wanted, &settings, &keeper.confinement)?;
-    let target = of_keeper.rfind(|(name, _)| *name == settings.target).filter(|_| room.is_some());
-    let (mut streams, theirs) = Streams::open(wanted.request.stdin, settings.tty)?;
-    let child = keeper.launch(&orders.launch, theirs, room.as_deref(), target.map(|(_, other)| &*other.handle))?;
-    let warnings = vec![keeper.confinement.describe()];
+    let plan = LaunchPlan::prepare(spec, &settings, &supervisor.confinement)?;
+    let target = same_supervisor.rfind(|(name, _)| *name == settings.target).filter(|_| sandbox.is_some());
+    let (mut streams, child_ends) = Streams::open(spec.request.stdin, settings.tty)?;
+    let child =
+        supervisor.launch(&plan.launch, child_ends, sandbox.as_deref(), target.map(|(_, other)| &*other.pidfd))?;
+    let warnings = vec![supervisor.confinement.describe()];
     // Without namespaces to join, exec commands, probes and hooks apply the same restrictions again.
-    let place = if room.is_some() { Place::Beside } else { orders.launch.place };
-    let (further, console) =
-        (Launch { words: Vec::new(), place, ..orders.launch }, Console::of(&mut streams, &settings));
-    let bounds = Bounds { memory: settings.memory_bytes, folders: orders.written, is_in_room: room.is_some() };
-    let process = Arc::new(Process { keeper, room, handle: child.handle.clone(), further, console, own: orders.own });
-    Ok(Started { process, warnings, child, streams, bounds })
+    let isolation = if sandbox.is_some() { Isolation::ExistingContainer } else { plan.launch.isolation };
+    let (exec_template, console) =
+        (Launch { args: Vec::new(), isolation, ..plan.launch }, Console::new(&mut streams, &settings));
+    let limits = Limits { memory: settings.memory_bytes, dirs: plan.writable_dirs, has_namespaces: sandbox.is_some() };
+    let process = Arc::new(Process {
+        supervisor,
+        sandbox,
+        pidfd: child.pidfd.clone(),
+        exec_template,
+        console,
+        private_dir: plan.private_dir,
+    });
+    Ok(RunningProcess { process, warnings, child, streams, limits })
 }
 
-impl Started {
+impl RunningProcess {
     /// Supervises the container until it exits. `on_line` receives each output line, and a line for each signal and for
     /// the exit.
     pub async fn run(
         self,
-        mut orders: Receiver<Order>,
+        mut control: Receiver<Control>,
         log: &Log,
         meter: &Meter,
-        quote: &(dyn Fn(&str) + Sync),
+        on_line: &(dyn Fn(&str) + Sync),
     ) -> Exit {
         let write = |line: String| {
-            quote(&line);
+            on_line(&line);
             log.write(line);
         };
-        let Self { process, mut child, streams, bounds, .. } = self;
-        let gate = process.room.as_ref().map(|room| &room.gate);
-        let presence = gate.map(super::gate::Gate::presence);
-        let (mut output, mut is_silent) = (std::pin::pin!(process.console.tell(streams, &write)), false);
-        let (mut watching, mut excess) = (std::pin::pin!(watch::until_exceeded(child.pid, &bounds, meter)), None);
+        let Self { process, mut child, streams, limits, .. } = self;
+        let net_proxy = process.sandbox.as_ref().map(|sandbox| &sandbox.net_proxy);
+        let guard = net_proxy.map(super::net_proxy::NetProxy::register_program);
+        let (mut output, mut is_output_closed) =
+            (std::pin::pin!(process.console.forward_output(streams, &write)), false);
+        let (mut watching, mut excess) = (std::pin::pin!(monitor::until_exceeded(child.pid, &limits, meter)), None);
         let code = loop {
             let signal = tokio::select! {
-                code = child.ended() => break code,
-                () = &mut output, if !is_silent => {
-                    is_silent = true;
+                code = child.wait() => break code,
+                () = &mut output, if !is_output_closed => {
+                    is_output_closed = true;
                     continue;
                 }
                 found = &mut watching, if excess.is_none() => {
                     excess = Some(found);
                     Signal::KILL
                 }
-                Ok(()) = orders.changed() => if *orders.borrow() == Order::Kill { Signal::KILL } else { Signal::TERM },
+                Ok(()) = control.changed() => if *control.borrow() == Control::Kill { Signal::KILL } else { Signal::TERM },
             };
-            quote(if signal == Signal::KILL { "(SIGKILL)" } else { "(SIGTERM)" });
+            on_line(if signal == Signal::KILL { "(SIGKILL)" } else { "(SIGTERM)" });
             child.signal(signal);
-            gate.inspect(|gate| gate.stir());
+            net_proxy.inspect(|net_proxy| net_proxy.poll_soon());
         };
-        drop(presence);
-        if !is_silent {
-            drop(tokio::time::timeout(LAST_WORDS, output).await);
+        drop(guard);
+        if !is_output_closed {
+            drop(tokio::time::timeout(FINAL_OUTPUT_TIMEOUT, output).await);
         }
-        quote(&format!("(exit code {code})"));
+        on_line(&format!("(exit code {code})"));
         process.console.close();
         match excess {
-            Some(Excess::Memory) => Exit { code, reason: Some("OOMKilled") },
-            Some(Excess::Bound(what)) => {
+            Some(LimitExceeded::Memory) => Exit { code, reason: Some("OOMKilled") },
+            Some(LimitExceeded::Global(what)) => {
                 write(format!("squall: the container was killed because it has {what}"));
                 Exit::with(code)
             }
@@ -172,26 +181,29 @@ impl Process {
             return 0;
         }
         let starting = tokio::task::spawn_blocking(move || {
-            let (streams, theirs) = Streams::open(request.stdin, request.tty)?;
-            let launch = Launch { words: request.command, is_terminal: request.tty, ..self.further.clone() };
-            Ok((self.keeper.launch(&launch, theirs, None, self.room.as_ref().map(|_| &*self.handle))?, streams))
+            let (streams, child_ends) = Streams::open(request.stdin, request.tty)?;
+            let launch = Launch { args: request.command, is_terminal: request.tty, ..self.exec_template.clone() };
+            Ok((
+                self.supervisor.launch(&launch, child_ends, None, self.sandbox.as_ref().map(|_| &*self.pidfd))?,
+                streams,
+            ))
         });
         match starting.await.map_err(io::Error::other).flatten() {
-            Ok((mut child, streams)) => streams.converse(stdin, output, child.ended()).await,
+            Ok((mut child, streams)) => streams.relay(stdin, output, child.wait()).await,
             Err(error) => {
                 // The client may have disconnected.
                 drop(output.send(Chunk::Stderr(format!("{error}\n").into())).await);
-                NOT_STARTED
+                NOT_STARTED_EXIT_CODE
             }
         }
     }
 
     /// Returns the end of the termination message, and removes the container's private files.
     pub fn take_message(&self) -> String {
-        let message = orders::message(&self.own).unwrap_or_default();
+        let message = launch_plan::message(&self.private_dir).unwrap_or_default();
         // If this fails, the files are removed with their pod.
-        let own = self.own.clone();
-        tokio::task::spawn_blocking(|| drop(std::fs::remove_dir_all(own)));
+        let private_dir = self.private_dir.clone();
+        tokio::task::spawn_blocking(|| drop(std::fs::remove_dir_all(private_dir)));
         message
     }
 }

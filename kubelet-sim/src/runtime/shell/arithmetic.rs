@@ -4,7 +4,7 @@ use crate::runtime::value::Value;
 use crate::runtime::variables::Variables;
 
 /// The maximum nesting depth of parentheses.
-const DEEPEST: usize = 16;
+const MAX_DEPTH: usize = 16;
 
 /// The binary operators by precedence level, from lowest to highest.
 const OPERATORS: [&[&str]; 6] =
@@ -36,7 +36,7 @@ impl Expression<'_> {
     /// Reads a name or a number.
     fn word(&mut self) -> String {
         self.rest = self.rest.trim_start().trim_start_matches(['$', '{']);
-        let length = self.rest.find(|letter: char| !letter.is_ascii_alphanumeric() && letter != '_');
+        let length = self.rest.find(|ch: char| !ch.is_ascii_alphanumeric() && ch != '_');
         let (word, rest) = self.rest.split_at(length.unwrap_or(self.rest.len()));
         self.rest = rest.strip_prefix('}').unwrap_or(rest);
         word.to_owned()
@@ -55,14 +55,14 @@ impl Expression<'_> {
     /// Reads `i = 1`, `i += 1`, `i++`, or an expression without an assignment.
     fn assignment(&mut self) -> i64 {
         let start = self.rest;
-        let is_increased = self.take("++");
+        let is_pre_increment = self.take("++");
         let name = self.word();
         let is_name = name.starts_with(|first: char| first.is_ascii_alphabetic() || first == '_');
         if is_name {
             let before = self.value(&name);
-            if is_increased || self.take("++") {
+            if is_pre_increment || self.take("++") {
                 let after = self.set(&name, before.saturating_add(1));
-                return if is_increased { after } else { before };
+                return if is_pre_increment { after } else { before };
             }
             if self.take("--") {
                 self.set(&name, before.saturating_sub(1));
@@ -87,20 +87,20 @@ impl Expression<'_> {
     }
 
     /// Reads an expression with operators of precedence `level` or higher.
-    fn binary(&mut self, row: usize) -> i64 {
-        let Some(operators) = OPERATORS.get(row) else { return self.unary() };
-        let next = row.saturating_add(1);
+    fn binary(&mut self, level: usize) -> i64 {
+        let Some(operators) = OPERATORS.get(level) else { return self.unary() };
+        let next = level.saturating_add(1);
         let mut left = self.binary(next);
         while let Some(operator) = operators.iter().find(|operator| self.take(operator)) {
             let right = self.binary(next);
-            left = joined(left, operator, right);
+            left = apply_operator(left, operator, right);
         }
         left
     }
 
     fn unary(&mut self) -> i64 {
         self.depth = self.depth.saturating_add(1);
-        let value = if self.depth > DEEPEST {
+        let value = if self.depth > MAX_DEPTH {
             self.rest = "";
             0
         } else if self.take("!") {
@@ -120,7 +120,7 @@ impl Expression<'_> {
     }
 }
 
-fn joined(left: i64, operator: &str, right: i64) -> i64 {
+fn apply_operator(left: i64, operator: &str, right: i64) -> i64 {
     match operator {
         "||" => i64::from(left != 0 || right != 0),
         "&&" => i64::from(left != 0 && right != 0),
@@ -141,13 +141,13 @@ fn joined(left: i64, operator: &str, right: i64) -> i64 {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::catalogue::Catalogue;
-    use crate::runtime::surroundings::Surroundings;
+    use crate::catalog::Catalog;
+    use crate::runtime::environment::Environment;
 
     #[test]
-    fn expressions_have_the_values_that_a_shell_gives_them() {
-        let place = Surroundings::alone(Catalogue::load(None).unwrap().find("busybox").unwrap());
-        let mut variables = Variables::of(&place);
+    fn expressions_evaluate_as_in_shell() {
+        let environment = Environment::for_test(Catalog::load(None).unwrap().find("busybox").unwrap());
+        let mut variables = Variables::of(&environment);
         variables.set("i", Value::of("3"));
         for (text, value) in [
             ("i+1", 4),

@@ -7,23 +7,25 @@ use futures_util::future::BoxFuture;
 use parking_lot::Mutex;
 
 use super::arithmetic::evaluate;
-use super::runner::{Leave, Shell, apart};
-use super::syntax::{Change, Channel, Command, Item, List, Piece, Redirect, Simple, Target, Variable, What, Word};
+use super::runner::{Shell, Unwind, subshell_result};
+use super::syntax::{
+    Channel, Command, CommandKind, Item, List, Modifier, Piece, Redirect, Simple, Target, Variable, Word,
+};
 use crate::runtime::streams::Sink;
 use crate::runtime::tools::pattern::matches;
 use crate::runtime::value::{Basis, Outcome, Value, text};
 
 /// The maximum length of a range such as `{1..9}`.
-const MOST_NUMBERS: usize = 10_000;
+const MAX_RANGE_LEN: usize = 10_000;
 /// The largest value of `$RANDOM`.
-const LARGEST_RANDOM: u16 = 32_767;
+const MAX_RANDOM: u16 = 32_767;
 /// The maximum length of a value from which a prefix or suffix pattern is removed.
-const LONGEST_CUT: usize = 256;
+const MAX_TRIM_LEN: usize = 256;
 
 impl Shell<'_> {
     /// Expands words into fields. An unquoted word may produce any number of fields. Fails if the script requires a
     /// variable that is not set.
-    pub async fn fields(&mut self, words: &[Word]) -> Result<Vec<Value>, Leave> {
+    pub async fn fields(&mut self, words: &[Word]) -> Result<Vec<Value>, Unwind> {
         let mut fields = Vec::new();
         // Inside `[[`, patterns match strings instead of file names.
         let is_test = words.first().is_some_and(|word| word.as_text().as_deref() == Some("[["));
@@ -34,11 +36,11 @@ impl Shell<'_> {
                 None => {
                     let mut texts = Vec::new();
                     self.split(word, &mut texts).await;
-                    fields.extend(self.matched(word, texts));
+                    fields.extend(self.expand_globs(word, texts));
                 }
             }
         }
-        if self.is_broken { Err(Leave::Exit(Outcome::of(1))) } else { Ok(fields) }
+        if self.has_unset_error { Err(Unwind::Exit(Outcome::of(1))) } else { Ok(fields) }
     }
 
     async fn split(&mut self, word: &Word, fields: &mut Vec<Value>) {
@@ -46,9 +48,9 @@ impl Shell<'_> {
         for part in &word.parts {
             let value = self.piece(&part.piece).await;
             let is_list = matches!(&part.piece, Piece::Variable(variable) if variable.name == "@");
-            let is_whole = matches!(part.piece, Piece::Text(_)) || (part.is_quoted && !is_list);
+            let is_unsplit = matches!(part.piece, Piece::Text(_)) || (part.is_quoted && !is_list);
             // An assumed value is not split, because its number of words is unknown.
-            if is_whole || value.basis == Basis::Assumed {
+            if is_unsplit || value.basis == Basis::Assumed {
                 field.get_or_insert_default().append(&value);
                 continue;
             }
@@ -71,11 +73,11 @@ impl Shell<'_> {
     /// Expands a word to a single string, without field splitting.
     pub fn value<'s>(&'s mut self, word: &'s Word) -> BoxFuture<'s, Value> {
         async move {
-            let mut whole = Value::default();
+            let mut joined = Value::default();
             for part in &word.parts {
-                whole.append(&self.piece(&part.piece).await);
+                joined.append(&self.piece(&part.piece).await);
             }
-            whole
+            joined
         }
         .boxed()
     }
@@ -95,14 +97,14 @@ impl Shell<'_> {
     async fn output(&mut self, list: &List) -> Value {
         let written = Arc::new(Mutex::new(Value::default()));
         let mut shell = self.clone();
-        shell.streams.output = Sink::Kept(written.clone());
+        shell.streams.output = Sink::Buffer(written.clone());
         if let Some(file) = only_file(list) {
-            let words = [Value::of("cat"), self.value(file).await];
-            self.substituted = Some(apart(shell.call(&words).await).unwrap_or(Outcome::ASSUMED));
+            let argv = [Value::of("cat"), self.value(file).await];
+            self.substituted = Some(subshell_result(shell.call(&argv).await).unwrap_or(Outcome::ASSUMED));
             return trimmed(&written);
         }
         // A server in a substitution writes nothing and never exits, so its outcome is assumed.
-        self.substituted = Some(apart(shell.list(list).await).unwrap_or(Outcome::ASSUMED));
+        self.substituted = Some(subshell_result(shell.list(list).await).unwrap_or(Outcome::ASSUMED));
         trimmed(&written)
     }
 
@@ -110,33 +112,33 @@ impl Shell<'_> {
         let set = self.parameter(&variable.name);
         let is_set = set.as_ref().is_some_and(|value| !value.text.is_empty() || value.basis == Basis::Assumed);
         let value = set.unwrap_or_default();
-        let Some((change, word)) = &variable.change else {
+        let Some((modifier, word)) = &variable.modifier else {
             let length = || Value { text: value.text.chars().count().to_string(), basis: value.basis };
             return if variable.is_length { length() } else { value };
         };
-        match change {
-            Change::Default | Change::Assign | Change::Demand if is_set => value,
-            Change::Replace if !is_set => value,
-            Change::Default | Change::Replace => self.value(word).await,
-            Change::Assign => {
+        match modifier {
+            Modifier::Default | Modifier::Assign | Modifier::Require if is_set => value,
+            Modifier::Alternative if !is_set => value,
+            Modifier::Default | Modifier::Alternative => self.value(word).await,
+            Modifier::Assign => {
                 let value = self.value(word).await;
                 self.variables.set(&variable.name, value.clone());
                 value
             }
-            Change::Demand => {
+            Modifier::Require => {
                 let mut message = self.value(word).await.text;
                 if message.is_empty() {
                     "parameter not set".clone_into(&mut message);
                 }
                 self.streams.errors.print(&format!("{}: {}: {message}\n", self.name(), variable.name));
-                self.is_broken = true;
+                self.has_unset_error = true;
                 value
             }
-            Change::CutFront | Change::CutMostFront | Change::CutBack | Change::CutMostBack => {
+            Modifier::TrimPrefix | Modifier::TrimLongestPrefix | Modifier::TrimSuffix | Modifier::TrimLongestSuffix => {
                 let pattern = self.value(word).await;
-                cut(value, *change, &pattern.text)
+                trim_pattern(value, *modifier, &pattern.text)
             }
-            Change::Other => Value { basis: Basis::Assumed, ..value },
+            Modifier::Other => Value { basis: Basis::Assumed, ..value },
         }
     }
 
@@ -154,9 +156,9 @@ impl Shell<'_> {
             "#" => Some(Value::of(self.arguments.len().saturating_sub(1).to_string())),
             "$" | "!" => Some(Value::of("1")),
             "-" => None,
-            "PWD" => Some(Value::of(self.called(&[]).files().folder())),
-            "SECONDS" => Some(Value::of(self.place.age().as_secs().to_string())),
-            "RANDOM" => Some(Value::of(fastrand::u16(..=LARGEST_RANDOM).to_string())),
+            "PWD" => Some(Value::of(self.tool_call(&[]).files().dir())),
+            "SECONDS" => Some(Value::of(self.environment.age().as_secs().to_string())),
+            "RANDOM" => Some(Value::of(fastrand::u16(..=MAX_RANDOM).to_string())),
             name => match name.parse::<usize>() {
                 Ok(index) => self.arguments.get(index).cloned(),
                 Err(_) => self.variables.get(name),
@@ -175,7 +177,7 @@ fn trimmed(written: &Mutex<Value>) -> Value {
 /// Returns the file of `$(<file)`.
 fn only_file(list: &List) -> Option<&Word> {
     let [Item { first, then, .. }] = list.items.as_slice() else { return None };
-    let [Command { what: What::Simple(simple), redirects }] = first.commands.as_slice() else { return None };
+    let [Command { kind: CommandKind::Simple(simple), redirects }] = first.commands.as_slice() else { return None };
     let [Redirect { channel: Channel::Input, target: Target::File(file, _) }] = redirects.as_slice() else {
         return None;
     };
@@ -183,20 +185,20 @@ fn only_file(list: &List) -> Option<&Word> {
 }
 
 /// Removes the shortest or longest prefix or suffix that matches `pattern`.
-fn cut(value: Value, change: Change, pattern: &str) -> Value {
+fn trim_pattern(value: Value, modifier: Modifier, pattern: &str) -> Value {
     let text = value.text.as_str();
-    if text.len() > LONGEST_CUT {
+    if text.len() > MAX_TRIM_LEN {
         return Value { basis: Basis::Assumed, ..value };
     }
-    let mut places: Vec<usize> = text.char_indices().map(|(at, _)| at).chain([text.len()]).collect();
+    let mut offsets: Vec<usize> = text.char_indices().map(|(at, _)| at).chain([text.len()]).collect();
     // In ascending order, the first match is the shortest prefix or the longest suffix.
-    if matches!(change, Change::CutMostFront | Change::CutBack) {
-        places.reverse();
+    if matches!(modifier, Modifier::TrimLongestPrefix | Modifier::TrimSuffix) {
+        offsets.reverse();
     }
-    let is_front = matches!(change, Change::CutFront | Change::CutMostFront);
-    let rest = places.into_iter().filter_map(|at| text.split_at_checked(at)).find_map(|(front, back)| {
-        let (gone, rest) = if is_front { (front, back) } else { (back, front) };
-        matches(pattern, gone).then_some(rest)
+    let is_front = matches!(modifier, Modifier::TrimPrefix | Modifier::TrimLongestPrefix);
+    let rest = offsets.into_iter().filter_map(|at| text.split_at_checked(at)).find_map(|(front, back)| {
+        let (removed, rest) = if is_front { (front, back) } else { (back, front) };
+        matches(pattern, removed).then_some(rest)
     });
     match rest {
         Some(rest) => Value { text: rest.to_owned(), ..value },
@@ -208,5 +210,5 @@ fn cut(value: Value, change: Change, pattern: &str) -> Value {
 fn numbers(word: &str) -> Option<Vec<Value>> {
     let (first, last) = word.strip_prefix('{')?.strip_suffix('}')?.split_once("..")?;
     let (first, last): (i64, i64) = (first.parse().ok()?, last.parse().ok()?);
-    Some((first..=last).take(MOST_NUMBERS).map(|number| Value::of(number.to_string())).collect())
+    Some((first..=last).take(MAX_RANGE_LEN).map(|number| Value::of(number.to_string())).collect())
 }

@@ -2,26 +2,26 @@
 
 use super::runner::Shell;
 use super::syntax::Word;
-use crate::runtime::files::{Last, View};
+use crate::runtime::files::{LastLink, View};
 use crate::runtime::tools::pattern::matches;
 use crate::runtime::value::{Basis, Value};
 
 /// The maximum number of paths that one pattern expands to.
-const MOST: usize = 10_000;
+const MAX_MATCHES: usize = 10_000;
 
 impl Shell<'_> {
     /// Expands each field of `word` to the matching paths. A field without matches is kept unchanged.
-    pub fn matched(&self, word: &Word, texts: Vec<Value>) -> Vec<Value> {
-        let is_open = word.parts.iter().any(|part| !part.is_quoted);
+    pub fn expand_globs(&self, word: &Word, texts: Vec<Value>) -> Vec<Value> {
+        let has_unquoted_part = word.parts.iter().any(|part| !part.is_quoted);
         let has_pattern = |value: &Value| value.basis == Basis::Simulated && is_pattern(&value.text);
-        if !is_open || !texts.iter().any(has_pattern) {
+        if !has_unquoted_part || !texts.iter().any(has_pattern) {
             return texts;
         }
-        let call = self.called(&[]);
+        let call = self.tool_call(&[]);
         let mut all = Vec::new();
         for text in texts {
-            match found(call.files(), &text.text).filter(|found| has_pattern(&text) && !found.is_empty()) {
-                Some(found) => all.extend(found.into_iter().map(Value::of)),
+            match glob(call.files(), &text.text).filter(|paths| has_pattern(&text) && !paths.is_empty()) {
+                Some(paths) => all.extend(paths.into_iter().map(Value::of)),
                 None => all.push(text),
             }
         }
@@ -34,7 +34,7 @@ fn is_pattern(text: &str) -> bool {
 }
 
 /// Returns the paths that match a pattern, or `None` if unknown files might also match.
-fn found(files: View<'_>, pattern: &str) -> Option<Vec<String>> {
+fn glob(files: View<'_>, pattern: &str) -> Option<Vec<String>> {
     let root = if pattern.starts_with('/') { "/" } else { "" };
     let mut paths = vec![root.to_owned()];
     for (index, name) in pattern.split('/').filter(|name| !name.is_empty()).enumerate() {
@@ -52,10 +52,10 @@ fn found(files: View<'_>, pattern: &str) -> Option<Vec<String>> {
             let is_shown = |entry: &&String| matches(name, entry) && entry.starts_with('.') == name.starts_with('.');
             next.extend(listing.names.iter().filter(is_shown).map(|entry| format!("{start}{entry}")));
         }
-        next.truncate(MOST);
+        next.truncate(MAX_MATCHES);
         paths = next;
     }
-    paths.retain(|path| files.info(path, Last::Kept).is_ok());
+    paths.retain(|path| files.info(path, LastLink::NoFollow).is_ok());
     Some(paths)
 }
 
@@ -64,7 +64,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_bracket_alone_is_no_pattern() {
+    fn unmatched_bracket_is_not_a_pattern() {
         assert_eq!(["[", "[[", "a]", "[ab]c", "*.conf", "a?"].map(is_pattern), [false, false, false, true, true, true]);
     }
 }

@@ -1,18 +1,18 @@
 //! The lexer for shell words: quotes, variables, substitutions and here-documents.
 
-use super::syntax::{Change, Part, Piece, Variable, Word};
-use crate::runtime::variables::{MATCHED, matched};
+use super::syntax::{Modifier, Part, Piece, Variable, Word};
+use crate::runtime::variables::{REMATCH, rematch_name};
 
 /// The maximum nesting depth of commands and words. A real shell has no limit, but real scripts need about a tenth of
 /// this.
-const DEEPEST: usize = 48;
+const MAX_DEPTH: usize = 48;
 
 /// The characters that may have a special meaning.
 const SPECIAL: &[u8] = b" \t\r\n;&|()<>'\"\\$`}";
 
 /// The context of a word, which determines where it ends.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Within {
+pub enum WordContext {
     /// A command.
     Command,
     /// `[[ … ]]`
@@ -45,7 +45,7 @@ impl<'a> Lexer<'a> {
     /// Enters a nesting level. Returns `None` if the depth limit is exceeded.
     pub fn enter(&mut self) -> Option<()> {
         self.depth = self.depth.saturating_add(1);
-        (self.depth <= DEEPEST).then_some(())
+        (self.depth <= MAX_DEPTH).then_some(())
     }
 
     /// Leaves a nesting level.
@@ -81,13 +81,13 @@ impl<'a> Lexer<'a> {
     }
 
     /// Returns whether the remaining input starts with `text`.
-    pub fn looks_at(&self, text: &str) -> bool {
+    pub fn starts_with(&self, text: &str) -> bool {
         self.rest().starts_with(text.as_bytes())
     }
 
     /// Consumes `text` if the remaining input starts with it.
     pub fn take(&mut self, text: &str) -> bool {
-        let follows = self.looks_at(text);
+        let follows = self.starts_with(text);
         if follows {
             self.skip(text.len());
         }
@@ -101,7 +101,7 @@ impl<'a> Lexer<'a> {
 
     /// Returns whether `word` follows as a complete word.
     pub fn is_at_word(&self, word: &str) -> bool {
-        self.looks_at(word) && self.rest().get(word.len()).is_none_or(|next| b" \t\r\n;&|()<>".contains(next))
+        self.starts_with(word) && self.rest().get(word.len()).is_none_or(|next| b" \t\r\n;&|()<>".contains(next))
     }
 
     /// Consumes `word` if it follows as a complete word.
@@ -122,7 +122,7 @@ impl<'a> Lexer<'a> {
         loop {
             match self.peek() {
                 Some(b' ' | b'\t' | b'\r') => self.skip(1),
-                Some(b'\\') if self.looks_at("\\\n") => self.skip(2),
+                Some(b'\\') if self.starts_with("\\\n") => self.skip(2),
                 Some(b'#') => {
                     let comment = self.rest().iter().position(|byte| *byte == b'\n');
                     self.skip(comment.unwrap_or(self.rest().len()));
@@ -145,7 +145,7 @@ impl<'a> Lexer<'a> {
     /// Skips the separators between commands.
     pub fn skip_separators(&mut self) {
         self.skip_lines();
-        while !self.looks_at(";;") && self.take(";") {
+        while !self.starts_with(";;") && self.take(";") {
             self.skip_lines();
         }
     }
@@ -181,14 +181,14 @@ impl<'a> Lexer<'a> {
     pub fn descriptor(&mut self) -> Option<u32> {
         let length = self.rest().iter().take_while(|byte| byte.is_ascii_digit()).count();
         let number = self.between(self.at, self.at.saturating_add(length)).parse().ok()?;
-        let leads = self.rest().get(length).is_some_and(|next| b"<>".contains(next));
-        self.skip(if leads { length } else { 0 });
-        leads.then_some(number)
+        let is_redirect = self.rest().get(length).is_some_and(|next| b"<>".contains(next));
+        self.skip(if is_redirect { length } else { 0 });
+        is_redirect.then_some(number)
     }
 
     /// Returns the word `$@`.
     pub fn arguments(&self) -> Word {
-        let variable = Variable { name: "@".to_owned(), is_length: false, change: None };
+        let variable = Variable { name: "@".to_owned(), is_length: false, modifier: None };
         Word { parts: vec![Part { piece: Piece::Variable(variable), is_quoted: false }] }
     }
 
@@ -198,7 +198,7 @@ impl<'a> Lexer<'a> {
         if end.parts.iter().any(|part| part.is_quoted) {
             return Some(Word::literal(&text));
         }
-        Lexer { depth: self.depth, ..Lexer::new(&text) }.word(Within::Document)
+        Lexer { depth: self.depth, ..Lexer::new(&text) }.word(WordContext::Document)
     }
 
     /// Reads from the next line up to the delimiter line.
@@ -221,21 +221,21 @@ impl<'a> Lexer<'a> {
     }
 
     /// Reads a word. Returns `None` if there is none or it is unterminated.
-    pub fn word(&mut self, within: Within) -> Option<Word> {
+    pub fn word(&mut self, context: WordContext) -> Option<Word> {
         self.enter()?;
         let (mut word, mut open) = (Word::default(), 0_usize);
         let start = self.at;
-        while !self.ends_word(within, open)? {
+        while !self.ends_word(context, open)? {
             match self.peek()? {
-                b'(' if within == Within::Arithmetic => open = open.saturating_add(1),
-                b')' if within == Within::Arithmetic => open = open.saturating_sub(1),
+                b'(' if context == WordContext::Arithmetic => open = open.saturating_add(1),
+                b')' if context == WordContext::Arithmetic => open = open.saturating_sub(1),
                 _ => {}
             }
-            self.part(within, &mut word)?;
+            self.part(context, &mut word)?;
         }
         self.leave();
         // The empty string is a valid value but not a valid word.
-        let may_be_empty = !matches!(within, Within::Command | Within::Test) || self.follows_equals(start);
+        let may_be_empty = !matches!(context, WordContext::Command | WordContext::Test) || self.follows_equals(start);
         (may_be_empty || self.at > start).then_some(word)
     }
 
@@ -244,23 +244,23 @@ impl<'a> Lexer<'a> {
     }
 
     /// Returns whether the word ends here, and consumes its closing delimiter. Returns `None` if the input ends first.
-    fn ends_word(&mut self, within: Within, open: usize) -> Option<bool> {
+    fn ends_word(&mut self, context: WordContext, open: usize) -> Option<bool> {
         let Some(next) = self.peek() else {
-            return matches!(within, Within::Command | Within::Test | Within::Document).then_some(true);
+            return matches!(context, WordContext::Command | WordContext::Test | WordContext::Document).then_some(true);
         };
-        Some(match within {
-            Within::Command => b" \t\r\n;&|()<>".contains(&next),
-            Within::Test => b" \t\r\n".contains(&next),
-            Within::Quotes => self.take("\""),
-            Within::Document => false,
-            Within::Braces => self.take("}"),
-            Within::Arithmetic => open == 0 && next == b')' && self.expect("))").map(|()| true)?,
+        Some(match context {
+            WordContext::Command => b" \t\r\n;&|()<>".contains(&next),
+            WordContext::Test => b" \t\r\n".contains(&next),
+            WordContext::Quotes => self.take("\""),
+            WordContext::Document => false,
+            WordContext::Braces => self.take("}"),
+            WordContext::Arithmetic => open == 0 && next == b')' && self.expect("))").map(|()| true)?,
         })
     }
 
     /// Reads a part of a word.
-    fn part(&mut self, within: Within, word: &mut Word) -> Option<()> {
-        let is_quoted = matches!(within, Within::Quotes | Within::Document);
+    fn part(&mut self, context: WordContext, word: &mut Word) -> Option<()> {
+        let is_quoted = matches!(context, WordContext::Quotes | WordContext::Document);
         match self.peek()? {
             b'\'' if !is_quoted => {
                 self.skip(1);
@@ -269,7 +269,7 @@ impl<'a> Lexer<'a> {
             b'"' if !is_quoted => {
                 self.skip(1);
                 word.push("", true);
-                word.parts.extend(self.word(Within::Quotes)?.parts);
+                word.parts.extend(self.word(WordContext::Quotes)?.parts);
             }
             b'\\' => self.escaped(is_quoted, word),
             b'$' => {
@@ -314,7 +314,7 @@ impl<'a> Lexer<'a> {
     /// Reads the expansion after a `$`. The inner value is `None` if the `$` is literal.
     fn dollar(&mut self) -> Option<Option<Piece>> {
         if self.take("((") {
-            return Some(Some(Piece::Arithmetic(self.word(Within::Arithmetic)?)));
+            return Some(Some(Piece::Arithmetic(self.word(WordContext::Arithmetic)?)));
         }
         if self.take("(") {
             let list = self.list(&[])?;
@@ -324,7 +324,7 @@ impl<'a> Lexer<'a> {
         if self.take("{") {
             return Some(Some(Piece::Variable(self.braced()?)));
         }
-        let named = |name| Piece::Variable(Variable { name, is_length: false, change: None });
+        let named = |name| Piece::Variable(Variable { name, is_length: false, modifier: None });
         Some(self.parameter().map(named))
     }
 
@@ -340,56 +340,56 @@ impl<'a> Lexer<'a> {
 
     /// Reads `name}` or `name:-default}`.
     fn braced(&mut self) -> Option<Variable> {
-        let is_length = !self.looks_at("#}") && self.take("#");
+        let is_length = !self.starts_with("#}") && self.take("#");
         let mut name = self.parameter()?;
         if self.take("[") {
-            let place = self.until("]")?;
+            let index = self.until("]")?;
             // All other arrays are simulated as one space-separated string.
-            if name == MATCHED {
-                name = matched(place);
+            if name == REMATCH {
+                name = rematch_name(index);
             }
         }
         if self.take("}") {
-            return Some(Variable { name, is_length, change: None });
+            return Some(Variable { name, is_length, modifier: None });
         }
-        let changes = [
-            (":-", Change::Default),
-            ("-", Change::Default),
-            (":=", Change::Assign),
-            ("=", Change::Assign),
-            (":+", Change::Replace),
-            ("+", Change::Replace),
-            (":?", Change::Demand),
-            ("?", Change::Demand),
-            ("##", Change::CutMostFront),
-            ("#", Change::CutFront),
-            ("%%", Change::CutMostBack),
-            ("%", Change::CutBack),
+        let modifiers = [
+            (":-", Modifier::Default),
+            ("-", Modifier::Default),
+            (":=", Modifier::Assign),
+            ("=", Modifier::Assign),
+            (":+", Modifier::Alternative),
+            ("+", Modifier::Alternative),
+            (":?", Modifier::Require),
+            ("?", Modifier::Require),
+            ("##", Modifier::TrimLongestPrefix),
+            ("#", Modifier::TrimPrefix),
+            ("%%", Modifier::TrimLongestSuffix),
+            ("%", Modifier::TrimSuffix),
         ];
-        let change = changes.into_iter().find(|(operator, _)| self.take(operator));
-        let change = change.map_or(Change::Other, |(_, change)| change);
-        Some(Variable { name, is_length, change: Some((change, self.word(Within::Braces)?)) })
+        let modifier = modifiers.into_iter().find(|(operator, _)| self.take(operator));
+        let modifier = modifier.map_or(Modifier::Other, |(_, modifier)| modifier);
+        Some(Variable { name, is_length, modifier: Some((modifier, self.word(WordContext::Braces)?)) })
     }
 }
 
 /// Normalizes a command for display and matching, by removing quotes and collapsing white space.
-pub fn plain(text: &str) -> String {
-    let (mut plain, mut quote) = (String::new(), None);
+pub fn normalize(text: &str) -> String {
+    let (mut normalized, mut quote) = (String::new(), None);
     let mut chars = text.chars();
     while let Some(next) = chars.next() {
         match (quote, next) {
             (Some(open), next) if next == open => quote = None,
-            (Some(_), next) => plain.push(next),
+            (Some(_), next) => normalized.push(next),
             (None, '\'' | '"') => quote = Some(next),
-            (None, '\\') => plain.extend(chars.next().filter(|next| *next != '\n')),
+            (None, '\\') => normalized.extend(chars.next().filter(|next| *next != '\n')),
             (None, next) if next.is_ascii_whitespace() => {
-                if !plain.ends_with(' ') {
-                    plain.push(' ');
+                if !normalized.ends_with(' ') {
+                    normalized.push(' ');
                 }
             }
-            (None, next) => plain.push(next),
+            (None, next) => normalized.push(next),
         }
     }
-    plain.truncate(plain.trim_end().len());
-    plain
+    normalized.truncate(normalized.trim_end().len());
+    normalized
 }

@@ -17,6 +17,6 @@ mod runner;
 mod survey;
 mod syntax;
 
-pub use invocation::{inner, is_shell, names_shell};
-pub use runner::{Ending, Session, run};
+pub use invocation::{is_shell, names_shell, unwrap_command};
+pub use runner::{RunResult, Session, run};
 pub use survey::survey;

@@ -4,9 +4,11 @@
 
 use std::sync::Arc;
 
-use super::lexer::{Lexer, Within, plain};
-use super::syntax::{Channel, Command, Item, Joint, List, Pipeline, Redirect, Simple, Target, Until, What, Word};
-use crate::runtime::files::How;
+use super::lexer::{Lexer, WordContext, normalize};
+use super::syntax::{
+    Channel, Command, CommandKind, Connector, Item, List, Pipeline, Redirect, Simple, Target, Until, Word,
+};
+use crate::runtime::files::WriteMode;
 
 /// The reserved words that can only continue or end a compound command.
 const RESERVED: [&str; 9] = ["then", "elif", "else", "fi", "do", "done", "esac", "in", "}"];
@@ -28,8 +30,8 @@ impl Lexer<'_> {
         let mut list = List::default();
         loop {
             self.skip_separators();
-            let is_over = self.is_at_end() || self.looks_at(")") || self.looks_at(";;");
-            if is_over || ends.iter().any(|end| self.is_at_word(end)) {
+            let is_done = self.is_at_end() || self.starts_with(")") || self.starts_with(";;");
+            if is_done || ends.iter().any(|end| self.is_at_word(end)) {
                 break;
             }
             if RESERVED.iter().any(|word| self.is_at_word(word)) {
@@ -45,15 +47,15 @@ impl Lexer<'_> {
         let (first, mut then) = (self.pipeline()?, Vec::new());
         loop {
             self.skip_blanks();
-            let joint = if self.take("&&") {
-                Joint::And
+            let connector = if self.take("&&") {
+                Connector::And
             } else if self.take("||") {
-                Joint::Or
+                Connector::Or
             } else {
                 break;
             };
             self.skip_lines();
-            then.push((joint, self.pipeline()?));
+            then.push((connector, self.pipeline()?));
         }
         Some(Item { first, then, in_background: self.take("&") })
     }
@@ -70,7 +72,7 @@ impl Lexer<'_> {
         let mut end = self.position();
         loop {
             self.skip_blanks();
-            if self.looks_at("||") || !self.take("|") {
+            if self.starts_with("||") || !self.take("|") {
                 break;
             }
             self.take("&");
@@ -78,51 +80,51 @@ impl Lexer<'_> {
             commands.push(self.command()?);
             end = self.position();
         }
-        let is_simple = commands.iter().all(|command| matches!(command.what, What::Simple(_)));
-        let text = if is_simple { plain(self.between(start, end)) } else { String::new() };
+        let is_simple = commands.iter().all(|command| matches!(command.kind, CommandKind::Simple(_)));
+        let text = if is_simple { normalize(self.between(start, end)) } else { String::new() };
         Some(Pipeline { is_negated, commands, text })
     }
 
     fn command(&mut self) -> Option<Command> {
         self.skip_blanks();
-        let Some(what) = self.compound()? else { return self.simple() };
+        let Some(kind) = self.compound()? else { return self.simple() };
         let mut redirects = Vec::new();
         self.skip_blanks();
         while let Some(redirect) = self.redirect()? {
             redirects.push(redirect);
             self.skip_blanks();
         }
-        Some(Command { what, redirects })
+        Some(Command { kind, redirects })
     }
 
     /// Reads a compound command, if there is one.
-    fn compound(&mut self) -> Option<Option<What>> {
-        let what = if self.take("((") {
-            What::Arithmetic(self.word(Within::Arithmetic)?)
+    fn compound(&mut self) -> Option<Option<CommandKind>> {
+        let kind = if self.take("((") {
+            CommandKind::Arithmetic(self.word(WordContext::Arithmetic)?)
         } else if self.take("(") {
             let list = self.list(&[])?;
             self.expect(")")?;
-            What::Subshell(list)
+            CommandKind::Subshell(list)
         } else if self.take_word("{") {
-            What::Group(self.list_before("}")?)
+            CommandKind::Group(self.list_before("}")?)
         } else if self.take_word("if") {
             self.conditional()?
         } else if self.take_word("while") {
-            self.repeated(Until::Failure)?
+            self.while_loop(Until::Failure)?
         } else if self.take_word("until") {
-            self.repeated(Until::Success)?
+            self.while_loop(Until::Success)?
         } else if self.take_word("for") {
-            self.counted()?
+            self.for_loop()?
         } else if self.take_word("case") {
             self.case()?
         } else if self.take_word("function") {
             self.skip_blanks();
-            let name = self.word(Within::Command)?.as_text()?;
+            let name = self.word(WordContext::Command)?.as_text()?;
             self.function(name)?
         } else {
             return Some(None);
         };
-        Some(Some(what))
+        Some(Some(kind))
     }
 
     /// Reads commands up to and including the word `end`.
@@ -131,7 +133,7 @@ impl Lexer<'_> {
         self.take_word(end).then_some(list)
     }
 
-    fn conditional(&mut self) -> Option<What> {
+    fn conditional(&mut self) -> Option<CommandKind> {
         let mut branches = Vec::new();
         loop {
             let condition = self.list_before("then")?;
@@ -141,28 +143,28 @@ impl Lexer<'_> {
             }
         }
         if self.take_word("fi") {
-            return Some(What::If { branches, otherwise: List::default() });
+            return Some(CommandKind::If { branches, otherwise: List::default() });
         }
         self.take_word("else").then_some(())?;
-        Some(What::If { branches, otherwise: self.list_before("fi")? })
+        Some(CommandKind::If { branches, otherwise: self.list_before("fi")? })
     }
 
-    fn repeated(&mut self, until: Until) -> Option<What> {
+    fn while_loop(&mut self, until: Until) -> Option<CommandKind> {
         let condition = self.list_before("do")?;
-        Some(What::Loop { until, condition, body: self.list_before("done")? })
+        Some(CommandKind::Loop { until, condition, body: self.list_before("done")? })
     }
 
-    fn counted(&mut self) -> Option<What> {
+    fn for_loop(&mut self) -> Option<CommandKind> {
         self.skip_blanks();
         if self.take("((") {
-            return self.counted_by_numbers();
+            return self.arithmetic_for_loop();
         }
         let (name, mut items) = (self.name()?, Vec::new());
         self.skip_lines();
         if self.take_word("in") {
             self.skip_blanks();
             while !self.ends_command() {
-                items.push(self.word(Within::Command)?);
+                items.push(self.word(WordContext::Command)?);
                 self.skip_blanks();
             }
         } else {
@@ -170,40 +172,43 @@ impl Lexer<'_> {
         }
         self.skip_separators();
         self.take_word("do").then_some(())?;
-        Some(What::For { name, items, body: self.list_before("done")? })
+        Some(CommandKind::For { name, items, body: self.list_before("done")? })
     }
 
     /// Reads `for ((i = 0; i < 9; i++)); do …; done` and returns the equivalent `while` loop.
-    fn counted_by_numbers(&mut self) -> Option<What> {
+    fn arithmetic_for_loop(&mut self) -> Option<CommandKind> {
         let head = self.until("))")?;
         // An empty condition is always true.
-        let step = |text: &str| only(What::Arithmetic(Word::literal(if text.trim().is_empty() { "1" } else { text })));
+        let step = |text: &str| {
+            single_item(CommandKind::Arithmetic(Word::literal(if text.trim().is_empty() { "1" } else { text })))
+        };
         let mut parts = head.split(';').map(step);
         let (first, condition, next) = (parts.next()?, parts.next()?, parts.next()?);
         self.skip_separators();
         self.take_word("do").then_some(())?;
         let mut body = self.list_before("done")?;
         body.items.push(next);
-        let repeated = What::Loop { until: Until::Failure, condition: List { items: vec![condition] }, body };
-        Some(What::Group(List { items: vec![first, only(repeated)] }))
+        let loop_command =
+            CommandKind::Loop { until: Until::Failure, condition: List { items: vec![condition] }, body };
+        Some(CommandKind::Group(List { items: vec![first, single_item(loop_command)] }))
     }
 
-    fn case(&mut self) -> Option<What> {
+    fn case(&mut self) -> Option<CommandKind> {
         self.skip_blanks();
-        let subject = self.word(Within::Command)?;
+        let subject = self.word(WordContext::Command)?;
         self.skip_lines();
         self.take_word("in").then_some(())?;
         let mut arms = Vec::new();
         loop {
             self.skip_lines();
             if self.take_word("esac") {
-                return Some(What::Case { subject, arms });
+                return Some(CommandKind::Case { subject, arms });
             }
             self.take("(");
             let mut patterns = Vec::new();
             loop {
                 self.skip_blanks();
-                patterns.push(self.word(Within::Command)?);
+                patterns.push(self.word(WordContext::Command)?);
                 self.skip_blanks();
                 if !self.take("|") {
                     break;
@@ -216,7 +221,7 @@ impl Lexer<'_> {
     }
 
     /// Reads the rest of a function after its name.
-    fn function(&mut self, name: String) -> Option<What> {
+    fn function(&mut self, name: String) -> Option<CommandKind> {
         self.skip_blanks();
         if self.take("(") {
             self.skip_blanks();
@@ -226,7 +231,7 @@ impl Lexer<'_> {
         self.enter()?;
         let body = self.command()?;
         self.leave();
-        Some(What::Function(name, Arc::new(List { items: vec![only_command(body)] })))
+        Some(CommandKind::Function(name, Arc::new(List { items: vec![command_item(body)] })))
     }
 
     fn simple(&mut self) -> Option<Command> {
@@ -243,26 +248,26 @@ impl Lexer<'_> {
             if simple.words.is_empty()
                 && let Some(name) = self.assigned()
             {
-                let value = if self.take("(") { self.array()? } else { self.word(Within::Command)? };
+                let value = if self.take("(") { self.array()? } else { self.word(WordContext::Command)? };
                 simple.assignments.push((name, value));
                 continue;
             }
-            let word = self.word(Within::Command)?;
+            let word = self.word(WordContext::Command)?;
             self.skip_blanks();
-            if simple.words.is_empty() && self.looks_at("(") {
-                let what = self.function(word.as_text()?)?;
-                return Some(Command { what, redirects });
+            if simple.words.is_empty() && self.starts_with("(") {
+                let kind = self.function(word.as_text()?)?;
+                return Some(Command { kind, redirects });
             }
             let is_test = simple.words.is_empty() && word.as_text().is_some_and(|text| text == "[[");
             simple.words.push(word);
             while is_test && !self.take_word("]]") {
                 self.skip_lines();
-                simple.words.push(self.word(Within::Test)?);
+                simple.words.push(self.word(WordContext::Test)?);
                 self.skip_lines();
             }
         }
         let is_empty = simple.words.is_empty() && simple.assignments.is_empty() && redirects.is_empty();
-        (!is_empty).then_some(Command { what: What::Simple(simple), redirects })
+        (!is_empty).then_some(Command { kind: CommandKind::Simple(simple), redirects })
     }
 
     /// Reads the values of `name=(…)` as one string.
@@ -273,7 +278,7 @@ impl Lexer<'_> {
             if self.take(")") {
                 return Some(all);
             }
-            all.parts.extend(self.word(Within::Command)?.parts);
+            all.parts.extend(self.word(WordContext::Command)?.parts);
             all.push(" ", true);
         }
     }
@@ -290,7 +295,7 @@ impl Lexer<'_> {
             (Some(_), _) => Channel::Other,
         };
         self.skip_blanks();
-        let word = self.word(Within::Command)?;
+        let word = self.word(WordContext::Command)?;
         let target = match operator {
             "<<<" => Target::Text(word),
             "<<" | "<<-" => Target::Text(self.document(&word)?),
@@ -299,18 +304,18 @@ impl Lexer<'_> {
                 Some("2") => Target::Channel(Channel::Errors),
                 _ => Target::Channel(Channel::Other),
             },
-            ">>" | "&>>" => Target::File(word, How::Append),
-            _ => Target::File(word, How::Replace),
+            ">>" | "&>>" => Target::File(word, WriteMode::Append),
+            _ => Target::File(word, WriteMode::Replace),
         };
         Some(Some(Redirect { channel, target }))
     }
 }
 
-fn only(what: What) -> Item {
-    only_command(Command { what, redirects: Vec::new() })
+fn single_item(kind: CommandKind) -> Item {
+    command_item(Command { kind, redirects: Vec::new() })
 }
 
-fn only_command(command: Command) -> Item {
+fn command_item(command: Command) -> Item {
     let first = Pipeline { is_negated: false, commands: vec![command], text: String::new() };
     Item { first, then: Vec::new(), in_background: false }
 }

@@ -7,7 +7,7 @@ use rustix::io::Errno;
 
 use super::runner::Shell;
 use super::syntax::{Channel, Redirect, Target};
-use crate::runtime::files::{How, Problem};
+use crate::runtime::files::{FileError, WriteMode};
 use crate::runtime::streams::Sink;
 use crate::runtime::tools::ports;
 use crate::runtime::value::{Basis, Outcome, Value};
@@ -27,10 +27,10 @@ impl Shell<'_> {
                 }
                 Target::Channel(Channel::Output) => self.streams.output.clone(),
                 Target::Channel(Channel::Errors) => self.streams.errors.clone(),
-                Target::Channel(_) => Sink::Nothing,
-                Target::File(word, how) => {
+                Target::Channel(_) => Sink::Discard,
+                Target::File(word, mode) => {
                     let file = self.value(word).await;
-                    match self.file(&file, *channel, *how).await {
+                    match self.file(&file, *channel, *mode).await {
                         Ok(Some(sink)) => sink,
                         Ok(None) => continue,
                         Err(failed) => return Some(failed),
@@ -49,14 +49,14 @@ impl Shell<'_> {
     }
 
     /// Opens the file of a redirection. Returns the sink for an output stream, or `None` for input.
-    async fn file(&mut self, file: &Value, channel: Channel, how: How) -> Result<Option<Sink>, Outcome> {
+    async fn file(&mut self, file: &Value, channel: Channel, mode: WriteMode) -> Result<Option<Sink>, Outcome> {
         if let Some(address) = file.text.strip_prefix("/dev/tcp/") {
-            let outcome = ports::open(&self.called(&[]), file, address).boxed().await;
-            return if outcome.succeeded() { Ok(Some(Sink::Nothing)) } else { Err(outcome) };
+            let outcome = ports::open(&self.tool_call(&[]), file, address).boxed().await;
+            return if outcome.succeeded() { Ok(Some(Sink::Discard)) } else { Err(outcome) };
         }
         match channel {
             // Other descriptors are never read or written.
-            Channel::Other => return Ok(Some(Sink::Nothing)),
+            Channel::Other => return Ok(Some(Sink::Discard)),
             Channel::Input => {
                 self.streams.input = Some(Arc::new(self.input_of(file)?));
                 return Ok(None);
@@ -64,19 +64,19 @@ impl Shell<'_> {
             Channel::Output | Channel::Errors | Channel::Both => {}
         }
         match file.text.as_str() {
-            "/dev/null" => return Ok(Some(Sink::Nothing)),
+            "/dev/null" => return Ok(Some(Sink::Discard)),
             "/dev/stdout" | "/proc/1/fd/1" | "/proc/self/fd/1" => return Ok(Some(self.streams.output.clone())),
             "/dev/stderr" | "/proc/1/fd/2" | "/proc/self/fd/2" => return Ok(Some(self.streams.errors.clone())),
             _ => {}
         }
         if file.basis == Basis::Assumed {
             // The path is unknown, so any file may be written.
-            self.place.files.open_up();
-            return Ok(Some(Sink::Nothing));
+            self.environment.files.mark_unknown_writes();
+            return Ok(Some(Sink::Discard));
         }
-        match self.called(&[]).files().write(&file.text, how) {
-            Ok(written) => Ok(Some(Sink::File(Arc::new(written)))),
-            Err(problem) => Err(self.refused("create", &file.text, problem, "nonexistent directory")),
+        match self.tool_call(&[]).files().write(&file.text, mode) {
+            Ok(writer) => Ok(Some(Sink::File(Arc::new(writer)))),
+            Err(problem) => Err(self.open_failed("create", &file.text, problem, "nonexistent directory")),
         }
     }
 
@@ -85,22 +85,22 @@ impl Shell<'_> {
         if file.basis == Basis::Assumed {
             return Ok(unknown);
         }
-        match self.called(&[]).read(&file.text) {
+        match self.tool_call(&[]).read(&file.text) {
             Ok(value) => Ok(value),
-            Err(Problem::Unknown) => Ok(unknown),
-            Err(problem) => Err(self.refused("open", &file.text, problem, "no such file")),
+            Err(FileError::Unknown) => Ok(unknown),
+            Err(problem) => Err(self.open_failed("open", &file.text, problem, "no such file")),
         }
     }
 
     /// Reports that a file cannot be opened. `missing` is the shell's own message for a missing file.
-    fn refused(&self, verb: &str, path: &str, problem: Problem, missing: &str) -> Outcome {
-        let words = if problem == Problem::Refused(Errno::NOENT) { missing.to_owned() } else { problem.words() };
-        self.streams.errors.print(&format!("{}: can't {verb} {path}: {words}\n", self.name()));
+    fn open_failed(&self, verb: &str, path: &str, problem: FileError, missing: &str) -> Outcome {
+        let reason = if problem == FileError::Os(Errno::NOENT) { missing.to_owned() } else { problem.message() };
+        self.streams.errors.print(&format!("{}: can't {verb} {path}: {reason}\n", self.name()));
         Outcome::of(1)
     }
 
     /// Turns the outcome of a command into a failure if its output did not fit into its file.
-    pub fn written(&self, outcome: Outcome) -> Outcome {
+    pub fn check_write_error(&self, outcome: Outcome) -> Outcome {
         match &self.streams.output {
             Sink::File(file) if file.has_failed() => {
                 self.streams.errors.print(&format!("{}: write error: No space left on device\n", self.name()));

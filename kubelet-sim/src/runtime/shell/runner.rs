@@ -11,9 +11,9 @@ use parking_lot::Mutex;
 
 use super::arithmetic::evaluate;
 use super::parser::parse;
-use super::syntax::{Command, Item, Joint, List, Pipeline, Simple, Until, What, Word};
+use super::syntax::{Command, CommandKind, Connector, Item, List, Pipeline, Simple, Until, Word};
+use crate::runtime::environment::Environment;
 use crate::runtime::streams::{Sink, Streams};
-use crate::runtime::surroundings::Surroundings;
 use crate::runtime::tools::Call;
 use crate::runtime::tools::pattern::matches;
 use crate::runtime::value::{Basis, Outcome, Value};
@@ -21,14 +21,14 @@ use crate::runtime::variables::Variables;
 
 /// After this many iterations, a loop sleeps on each iteration so it cannot monopolize the CPU. Running a script file
 /// also counts as an iteration.
-const FREE_TURNS: u64 = 1_000;
-const REST: Duration = Duration::from_millis(10);
+const UNTHROTTLED_ITERATIONS: u64 = 1_000;
+const THROTTLE_DELAY: Duration = Duration::from_millis(10);
 /// The maximum number of background commands. Further ones never run.
-const MOST_WAITING: usize = 16;
+const MAX_BACKGROUND_JOBS: usize = 16;
 
 /// The result of running a command line.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Ending {
+pub enum RunResult {
     /// The command exited.
     Exited(Outcome),
     /// The command continues as a server.
@@ -37,7 +37,7 @@ pub enum Ending {
 
 /// The reason why the following commands are skipped.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Leave {
+pub enum Unwind {
     /// The script exits.
     Exit(Outcome),
     /// The function returns.
@@ -51,15 +51,15 @@ pub enum Leave {
 }
 
 /// The outcome of a command, or the reason to skip the following commands.
-pub type Flow = Result<Outcome, Leave>;
+pub type Flow = Result<Outcome, Unwind>;
 
 /// Runs a command line with the given streams.
-pub async fn run(words: &[String], place: &Surroundings, streams: Streams) -> Ending {
-    let words: Vec<Value> = words.iter().map(Value::of).collect();
-    match Shell::new(place, streams).call(&words).await {
-        Ok(outcome) | Err(Leave::Exit(outcome) | Leave::Return(outcome)) => Ending::Exited(outcome),
-        Err(Leave::Break(_) | Leave::Continue(_)) => Ending::Exited(Outcome::of(0)),
-        Err(Leave::Serve) => Ending::Serves,
+pub async fn run(argv: &[String], environment: &Environment, streams: Streams) -> RunResult {
+    let argv: Vec<Value> = argv.iter().map(Value::of).collect();
+    match Shell::new(environment, streams).call(&argv).await {
+        Ok(outcome) | Err(Unwind::Exit(outcome) | Unwind::Return(outcome)) => RunResult::Exited(outcome),
+        Err(Unwind::Break(_) | Unwind::Continue(_)) => RunResult::Exited(Outcome::of(0)),
+        Err(Unwind::Serve) => RunResult::Serves,
     }
 }
 
@@ -70,24 +70,24 @@ pub struct Session<'a> {
 
 impl<'a> Session<'a> {
     /// Starts a session in a container.
-    pub fn new(place: &'a Surroundings) -> Self {
-        let nowhere = Streams { input: None, typed: None, output: Sink::Nothing, errors: Sink::Nothing };
-        Self { shell: Shell::new(place, nowhere) }
+    pub fn new(environment: &'a Environment) -> Self {
+        let nowhere = Streams { input: None, client_input: None, output: Sink::Discard, errors: Sink::Discard };
+        Self { shell: Shell::new(environment, nowhere) }
     }
 
     /// Returns the container's environment.
-    pub const fn place(&self) -> &'a Surroundings {
-        self.shell.place
+    pub const fn environment(&self) -> &'a Environment {
+        self.shell.environment
     }
 
     /// Runs a line and returns its exit code, as `Err` if the line exits the shell.
     pub async fn line(&mut self, text: &str, streams: Streams) -> Result<i32, i32> {
         let Some(list) = parse(text) else { return Ok(2) };
         // Reset the state, because the previous line may have been interrupted.
-        (self.shell.streams, self.shell.depth, self.shell.is_broken) = (streams, 0, false);
+        (self.shell.streams, self.shell.depth, self.shell.has_unset_error) = (streams, 0, false);
         match self.shell.list(&list).await {
             Ok(outcome) => Ok(outcome.code),
-            Err(Leave::Exit(outcome)) => Err(outcome.code),
+            Err(Unwind::Exit(outcome)) => Err(outcome.code),
             Err(_) => Ok(0),
         }
     }
@@ -96,54 +96,54 @@ impl<'a> Session<'a> {
 /// The state of a shell. A clone is a subshell, as in `(…)`.
 #[derive(Clone)]
 pub struct Shell<'a> {
-    pub place: &'a Surroundings,
+    pub environment: &'a Environment,
     pub streams: Streams,
     pub variables: Variables,
     /// The working directory, or empty for the container's default.
-    pub folder: String,
+    pub dir: String,
     /// The shell's name and positional parameters.
     pub arguments: Arc<[Value]>,
     pub functions: Arc<BTreeMap<String, Arc<List>>>,
     /// Whether the shell exits when a command fails (`set -e`).
-    pub ends_on_failure: bool,
+    pub errexit: bool,
     /// Whether a pipeline fails if any of its commands fails (`set -o pipefail`).
-    pub fails_in_pipes: bool,
+    pub pipefail: bool,
     /// The outcome of the last command.
     pub last: Outcome,
     /// The outcome of the last `$(…)`.
     pub substituted: Option<Outcome>,
     /// Whether the shell must exit because a required variable is not set.
-    pub is_broken: bool,
+    pub has_unset_error: bool,
     /// Whether the current branch was chosen by a simulated or an assumed condition.
     pub branch: Basis,
     /// The background commands. They only run when the script waits for them.
-    pub waiting: Vec<Item>,
+    pub background_jobs: Vec<Item>,
     /// Whether a condition is being evaluated, in which case `set -e` does not apply.
-    pub is_asking: bool,
+    pub in_condition: bool,
     /// The nesting depth of functions and shells.
     pub depth: usize,
-    turns: Arc<AtomicU64>,
+    iterations: Arc<AtomicU64>,
 }
 
 impl<'a> Shell<'a> {
-    fn new(place: &'a Surroundings, streams: Streams) -> Self {
+    fn new(environment: &'a Environment, streams: Streams) -> Self {
         Self {
-            place,
+            environment,
             streams,
-            variables: Variables::of(place),
-            folder: String::new(),
+            variables: Variables::of(environment),
+            dir: String::new(),
             arguments: Arc::default(),
             functions: Arc::default(),
-            ends_on_failure: false,
-            fails_in_pipes: false,
+            errexit: false,
+            pipefail: false,
             last: Outcome::of(0),
             substituted: None,
-            is_broken: false,
+            has_unset_error: false,
             branch: Basis::Simulated,
-            waiting: Vec::new(),
-            is_asking: false,
+            background_jobs: Vec::new(),
+            in_condition: false,
             depth: 0,
-            turns: Arc::default(),
+            iterations: Arc::default(),
         }
     }
 
@@ -161,8 +161,8 @@ impl<'a> Shell<'a> {
 
     pub async fn item(&mut self, item: &Item) -> Flow {
         if item.in_background {
-            if self.waiting.len() < MOST_WAITING {
-                self.waiting.push(Item { in_background: false, ..item.clone() });
+            if self.background_jobs.len() < MAX_BACKGROUND_JOBS {
+                self.background_jobs.push(Item { in_background: false, ..item.clone() });
             }
             return Ok(Outcome::of(0));
         }
@@ -170,8 +170,8 @@ impl<'a> Shell<'a> {
         let mut outcome = self.pipeline(&item.first).await?;
         self.last = outcome;
         let mut is_negated = item.first.is_negated;
-        for (index, (joint, pipeline)) in item.then.iter().enumerate() {
-            if outcome.succeeded() == (*joint == Joint::And) {
+        for (index, (connector, pipeline)) in item.then.iter().enumerate() {
+            if outcome.succeeded() == (*connector == Connector::And) {
                 self.branch = self.branch.and(outcome.basis);
                 outcome = self.pipeline(pipeline).await?;
                 self.last = outcome;
@@ -179,12 +179,12 @@ impl<'a> Shell<'a> {
             }
         }
         self.branch = branch;
-        let is_fatal = self.ends_on_failure && !self.is_asking && is_last && !is_negated;
-        if is_fatal && !outcome.succeeded() { Err(Leave::Exit(outcome)) } else { Ok(outcome) }
+        let is_fatal = self.errexit && !self.in_condition && is_last && !is_negated;
+        if is_fatal && !outcome.succeeded() { Err(Unwind::Exit(outcome)) } else { Ok(outcome) }
     }
 
     async fn pipeline(&mut self, pipeline: &Pipeline) -> Flow {
-        let outcome = match (self.described(&pipeline.text), pipeline.commands.as_slice()) {
+        let outcome = match (self.run_predefined(&pipeline.text), pipeline.commands.as_slice()) {
             (Some(outcome), _) => outcome,
             (None, [command]) => self.command(command).await?,
             (None, commands) => self.piped(commands).await?,
@@ -202,47 +202,47 @@ impl<'a> Shell<'a> {
             let mut shell = self.clone();
             shell.streams.input = input.take();
             if !is_last {
-                shell.streams.output = Sink::Kept(written.clone());
+                shell.streams.output = Sink::Buffer(written.clone());
             }
-            outcome = apart(shell.command(command).await)?;
+            outcome = subshell_result(shell.command(command).await)?;
             failed = Some(outcome).filter(|outcome| !outcome.succeeded()).or(failed);
             input = Some(Arc::new(std::mem::take(&mut *written.lock())));
         }
-        Ok(failed.filter(|_| self.fails_in_pipes).unwrap_or(outcome))
+        Ok(failed.filter(|_| self.pipefail).unwrap_or(outcome))
     }
 
     async fn command(&mut self, command: &Command) -> Flow {
         if command.redirects.is_empty() {
-            return self.what(&command.what).await;
+            return self.run_kind(&command.kind).await;
         }
         let before = self.streams.clone();
         let outcome = match self.redirect(&command.redirects).await {
             Some(failed) => Ok(failed),
-            None => self.what(&command.what).await.map(|outcome| self.written(outcome)),
+            None => self.run_kind(&command.kind).await.map(|outcome| self.check_write_error(outcome)),
         };
         // `exec >file` applies to the rest of the script.
-        let stays = matches!(&command.what, What::Simple(Simple { words, .. }) if words == &[exec()]);
-        if !stays {
+        let persists = matches!(&command.kind, CommandKind::Simple(Simple { words: argv, .. }) if argv == &[exec()]);
+        if !persists {
             self.streams = before;
         }
         outcome
     }
 
-    async fn what(&mut self, kind: &What) -> Flow {
-       match kind {
-            What::Simple(simple) => self.simple(simple).await,
-            What::Group(list) => self.list(list).await,
-            What::Subshell(list) => apart(self.clone().list(list).await),
-            What::If { branches, otherwise } => self.conditional(branches, otherwise).await,
-            What::Loop { until, condition, body } => self.repeated(*until, condition, body).await,
-            What::For { name, items, body } => self.counted(name, items, body).await,
-            What::Case { subject, arms } => self.case(subject, arms).await,
-            What::Arithmetic(word) => {
+    async fn run_kind(&mut self, kind: &CommandKind) -> Flow {
+        match kind {
+            CommandKind::Simple(simple) => self.simple(simple).await,
+            CommandKind::Group(list) => self.list(list).await,
+            CommandKind::Subshell(list) => subshell_result(self.clone().list(list).await),
+            CommandKind::If { branches, otherwise } => self.conditional(branches, otherwise).await,
+            CommandKind::Loop { until, condition, body } => self.while_loop(*until, condition, body).await,
+            CommandKind::For { name, items, body } => self.for_loop(name, items, body).await,
+            CommandKind::Case { subject, arms } => self.case(subject, arms).await,
+            CommandKind::Arithmetic(word) => {
                 let text = self.value(word).await;
                 let is_true = evaluate(&text.text, &mut self.variables) != 0;
                 Ok(Outcome { code: i32::from(!is_true && text.basis == Basis::Simulated), basis: text.basis })
             }
-            What::Function(name, body) => {
+            CommandKind::Function(name, body) => {
                 Arc::make_mut(&mut self.functions).insert(name.clone(), body.clone());
                 Ok(Outcome::of(0))
             }
@@ -251,17 +251,17 @@ impl<'a> Shell<'a> {
 
     async fn simple(&mut self, simple: &Simple) -> Flow {
         self.substituted = None;
-        let words = self.fields(&simple.words).await?;
-        let before = (!words.is_empty()).then(|| self.variables.clone());
+        let argv = self.fields(&simple.words).await?;
+        let before = (!argv.is_empty()).then(|| self.variables.clone());
         for (name, word) in &simple.assignments {
             let value = self.value(word).await;
             self.variables.set(name, value);
         }
-        if words.is_empty() {
+        if argv.is_empty() {
             // The outcome of an assignment is that of its last `$(…)`.
             return Ok(self.substituted.take().unwrap_or(Outcome::of(0)));
         }
-        let outcome = self.call(&words).await;
+        let outcome = self.call(&argv).await;
         if let Some(before) = before.filter(|_| !simple.assignments.is_empty()) {
             self.variables = before;
         }
@@ -270,9 +270,9 @@ impl<'a> Shell<'a> {
 
     /// Runs the condition of an `if` or a loop.
     async fn condition(&mut self, list: &List) -> Flow {
-        let before = std::mem::replace(&mut self.is_asking, true);
+        let before = std::mem::replace(&mut self.in_condition, true);
         let outcome = self.list(list).await;
-        self.is_asking = before;
+        self.in_condition = before;
         outcome
     }
 
@@ -292,23 +292,23 @@ impl<'a> Shell<'a> {
         outcome
     }
 
-    async fn repeated(&mut self, until: Until, condition: &List, body: &List) -> Flow {
+    async fn while_loop(&mut self, until: Until, condition: &List, body: &List) -> Flow {
         loop {
             let outcome = self.condition(condition).await?;
             // An assumed condition never changes, so the loop would never end.
             if outcome.basis == Basis::Assumed || outcome.succeeded() == (until == Until::Success) {
                 return Ok(Outcome::of(0));
             }
-            if let Some(end) = self.turn(body).await {
+            if let Some(end) = self.run_iteration(body).await {
                 return end;
             }
         }
     }
 
-    async fn counted(&mut self, name: &str, items: &[Word], body: &List) -> Flow {
+    async fn for_loop(&mut self, name: &str, items: &[Word], body: &List) -> Flow {
         for value in self.fields(items).await? {
             self.variables.set(name, value);
-            if let Some(end) = self.turn(body).await {
+            if let Some(end) = self.run_iteration(body).await {
                 return end;
             }
         }
@@ -316,26 +316,26 @@ impl<'a> Shell<'a> {
     }
 
     /// Runs the body of a loop once. Returns the outcome if the loop ends.
-    async fn turn(&mut self, body: &List) -> Option<Flow> {
+    async fn run_iteration(&mut self, body: &List) -> Option<Flow> {
         let branch = self.branch;
         let outcome = self.list(body).await;
         self.branch = branch;
-        self.rest().await;
+        self.throttle().await;
         match outcome {
-            Ok(_) | Err(Leave::Continue(0 | 1)) => None,
-            Err(Leave::Break(0 | 1)) => Some(Ok(Outcome::of(0))),
-            Err(Leave::Break(loops)) => Some(Err(Leave::Break(loops.saturating_sub(1)))),
-            Err(Leave::Continue(loops)) => Some(Err(Leave::Continue(loops.saturating_sub(1)))),
+            Ok(_) | Err(Unwind::Continue(0 | 1)) => None,
+            Err(Unwind::Break(0 | 1)) => Some(Ok(Outcome::of(0))),
+            Err(Unwind::Break(loops)) => Some(Err(Unwind::Break(loops.saturating_sub(1)))),
+            Err(Unwind::Continue(loops)) => Some(Err(Unwind::Continue(loops.saturating_sub(1)))),
             Err(other) => Some(Err(other)),
         }
     }
 
     /// Yields to other tasks after one iteration of a potentially endless loop.
-    pub async fn rest(&mut self) {
-        if self.turns.fetch_add(1, Ordering::Relaxed) < FREE_TURNS {
+    pub async fn throttle(&mut self) {
+        if self.iterations.fetch_add(1, Ordering::Relaxed) < UNTHROTTLED_ITERATIONS {
             tokio::task::yield_now().await;
         } else {
-            tokio::time::sleep(REST).await;
+            tokio::time::sleep(THROTTLE_DELAY).await;
         }
     }
 
@@ -353,8 +353,8 @@ impl<'a> Shell<'a> {
     }
 
     /// Applies the image's predefined result for a command, if there is one.
-    pub fn described(&self, command: &str) -> Option<Outcome> {
-        let (code, text) = self.place.described(command)?;
+    pub fn run_predefined(&self, command: &str) -> Option<Outcome> {
+        let (code, text) = self.environment.predefined_result(command)?;
         self.streams.output.print(text);
         if !text.is_empty() && !text.ends_with('\n') {
             self.streams.output.print("\n");
@@ -363,8 +363,8 @@ impl<'a> Shell<'a> {
     }
 
     /// Builds the context for calling a tool.
-    pub fn called<'s>(&'s self, words: &'s [Value]) -> Call<'s> {
-        Call { words, place: self.place, variables: &self.variables, streams: &self.streams, folder: &self.folder }
+    pub fn tool_call<'s>(&'s self, argv: &'s [Value]) -> Call<'s> {
+        Call { argv, environment: self.environment, variables: &self.variables, streams: &self.streams, dir: &self.dir }
     }
 }
 
@@ -375,10 +375,10 @@ fn exec() -> Word {
 }
 
 /// Converts the result of a subshell, whose `exit` or `break` does not affect its parent.
-pub fn apart(flow: Flow) -> Flow {
+pub fn subshell_result(flow: Flow) -> Flow {
     match flow {
-        Err(Leave::Exit(outcome) | Leave::Return(outcome)) => Ok(outcome),
-        Err(Leave::Break(_) | Leave::Continue(_)) => Ok(Outcome::of(0)),
+        Err(Unwind::Exit(outcome) | Unwind::Return(outcome)) => Ok(outcome),
+        Err(Unwind::Break(_) | Unwind::Continue(_)) => Ok(Outcome::of(0)),
         other => other,
     }
 }
@@ -388,17 +388,17 @@ mod tests {
     use tokio::time::Instant;
 
     use super::*;
-    use crate::catalogue::Catalogue;
+    use crate::catalog::Catalog;
     use crate::runtime::log::Log;
 
     /// Runs a script. Returns its exit code, its basis, its duration in tenths of a second, and its output, or `None`
     /// if it still runs after a day.
-    async fn ran(text: &str) -> Option<(i32, Basis, u128, String)> {
-        let place = Surroundings::alone(Catalogue::load(None).unwrap().find("busybox").unwrap());
+    async fn run_script(text: &str) -> Option<(i32, Basis, u128, String)> {
+        let environment = Environment::for_test(Catalog::load(None).unwrap().find("busybox").unwrap());
         let (log, start) = (Arc::new(Log::new()), Instant::now());
-        let words = ["sh", "-c", text].map(str::to_owned);
-        let running = run(&words, &place, Streams::to_log(&log));
-        let Ending::Exited(outcome) = tokio::time::timeout(Duration::from_secs(86_400), running).await.ok()? else {
+        let argv = ["sh", "-c", text].map(str::to_owned);
+        let running = run(&argv, &environment, Streams::to_log(&log));
+        let RunResult::Exited(outcome) = tokio::time::timeout(Duration::from_secs(86_400), running).await.ok()? else {
             return Some((0, Basis::Assumed, 0, "serves".to_owned()));
         };
         log.end();
@@ -407,7 +407,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn scripts_take_their_time_and_have_their_code() {
+    async fn scripts_have_expected_code_duration_and_output() {
         for (text, code, tenths, written) in [
             ("exit 3", 3, 0, ""),
             ("sleep 2; exit 300", 44, 20, ""),
@@ -462,10 +462,10 @@ mod tests {
             ("f() { f; }; f", 2, 0, ""),
         ] {
             let expected = (code, Basis::Simulated, tenths, written.to_owned());
-            assert_eq!(ran(text).await, Some(expected), "{text}");
+            assert_eq!(run_script(text).await, Some(expected), "{text}");
         }
         for text in ["sleep infinity", "tail -f /dev/null", "while :; do echo a; sleep 60; done", "sleep inf & wait"] {
-            assert_eq!(ran(text).await, None, "{text} runs forever");
+            assert_eq!(run_script(text).await, None, "{text} runs forever");
         }
     }
 
@@ -513,7 +513,7 @@ mod tests {
                 "a|x",
             ),
         ] {
-            let (found, basis, _, lines) = ran(text).await.unwrap();
+            let (found, basis, _, lines) = run_script(text).await.unwrap();
             assert_eq!((found, basis, lines.as_str()), (code, Basis::Simulated, written), "{text}");
         }
         for (text, code, written) in [
@@ -531,17 +531,20 @@ mod tests {
             ),
             ("echo 'echo a; /bin/sh /tmp/x' > /tmp/x; sh /tmp/x | head -n 1", 0, "a"),
         ] {
-            let (found, basis, _, lines) = ran(text).await.unwrap();
+            let (found, basis, _, lines) = run_script(text).await.unwrap();
             assert_eq!((found, basis, lines.as_str()), (code, Basis::Simulated, written), "{text}");
         }
-        let followed = ran("echo a > /tmp/x; timeout 3 tail -f /tmp/x; echo $?").await.unwrap();
+        let followed = run_script("echo a > /tmp/x; timeout 3 tail -f /tmp/x; echo $?").await.unwrap();
         assert_eq!((followed.2, followed.3.as_str()), (30, "a|124"));
         // A command that is not simulated may have written any file.
-        assert_eq!(ran("npm run build; [ -f /tmp/built ] && cat /tmp/built && echo done").await.unwrap().3, "done");
+        assert_eq!(
+            run_script("npm run build; [ -f /tmp/built ] && cat /tmp/built && echo done").await.unwrap().3,
+            "done"
+        );
     }
 
     #[tokio::test(start_paused = true)]
-    async fn what_is_not_simulated_has_the_result_that_a_script_hopes_for() {
+    async fn unsimulated_commands_have_assumed_results() {
         for (text, written) in [
             ("chown -R 999 /data && echo done", "done"),
             ("cp a b || exit 1; echo done", "done"),
@@ -553,23 +556,23 @@ mod tests {
             ("while true; do if [ \"$(cat /x)\" != ok ]; then sleep 9; else break; fi; done; echo done", "done"),
             ("while read -r line; do echo $line; done < /etc/x; echo done", "done"),
         ] {
-            let (code, _, tenths, lines) = ran(text).await.unwrap();
+            let (code, _, tenths, lines) = run_script(text).await.unwrap();
             assert_eq!((code, tenths, lines.as_str()), (0, 0, written), "{text}");
         }
         // An exit that depends on an assumption is assumed too.
         for text in ["npm start", "pgrep x && exit 1", "echo a | kubectl apply -f -", "node app.js & wait"] {
-            let (code, basis, ..) = ran(text).await.unwrap();
+            let (code, basis, ..) = run_script(text).await.unwrap();
             assert_eq!((code, basis), (0, Basis::Assumed), "{text}");
         }
         for text in
             ["exec nginx -g 'daemon off;'", "mysqld --character-set-server=utf8", "ncat --listen --send-only 3307"]
         {
-            assert_eq!(ran(&format!("sleep 1; {text}; exit 3")).await.unwrap().3, "serves", "{text}");
+            assert_eq!(run_script(&format!("sleep 1; {text}; exit 3")).await.unwrap().3, "serves", "{text}");
         }
     }
 
     #[tokio::test(start_paused = true)]
-    async fn what_asks_the_network_fails_as_the_real_command_does() {
+    async fn network_tools_fail_like_real_ones() {
         for (text, code, written) in [
             ("nc -z db 5432", 1, "nc: bad address 'db'"),
             ("ncat --recv-only db 3307", 1, "ncat: bad address 'db'"),
@@ -589,15 +592,15 @@ mod tests {
             ("curl -s web | jq -r .status", 0, ""),
             ("[ \"$(curl -s web | jq -r .status)\" = ok ]", 1, ""),
         ] {
-            let (found, basis, _, lines) = ran(text).await.unwrap();
+            let (found, basis, _, lines) = run_script(text).await.unwrap();
             assert_eq!((found, basis, lines.as_str()), (code, Basis::Simulated, written), "{text}");
         }
-        let waited = ran("./wait-for-it.sh db:1 -t 3 -- echo a").await.unwrap();
+        let waited = run_script("./wait-for-it.sh db:1 -t 3 -- echo a").await.unwrap();
         let lines = "wait-for-it.sh: waiting 3 seconds for db:1|\
                      wait-for-it.sh: timeout occurred after waiting 3 seconds for db:1|a";
         assert_eq!((waited.0, waited.2, waited.3.as_str()), (0, 30, lines));
-        assert_eq!(ran("until nc -z db 5432; do sleep 1; done").await, None, "the script keeps waiting");
+        assert_eq!(run_script("until nc -z db 5432; do sleep 1; done").await, None, "the script keeps waiting");
         // No request is sent outside the cluster.
-        assert_eq!(ran("until curl -sf https://elsewhere; do sleep 1; done").await.unwrap().2, 0);
+        assert_eq!(run_script("until curl -sf https://elsewhere; do sleep 1; done").await.unwrap().2, 0);
     }
 }

@@ -3,13 +3,13 @@
 use std::collections::BTreeSet;
 
 use super::builtins::Builtin;
-use super::invocation::{file_of, first_line, inner, is_shell, script_of, timed};
+use super::invocation::{inline_script, is_shell, parse_shebang, parse_timeout, script_file, unwrap_command};
 use super::parser::parse;
-use super::syntax::{List, Part, Piece, Pipeline, Target, What, Word};
-use crate::runtime::tools::{self, name_of, waits};
+use super::syntax::{CommandKind, List, Part, Piece, Pipeline, Target, Word};
+use crate::runtime::tools::{self, base_name, waits};
 
 /// The maximum nesting depth of shells.
-const DEEPEST: usize = 8;
+const MAX_DEPTH: usize = 8;
 
 /// The result of analyzing a command.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -17,7 +17,7 @@ pub struct Survey {
     /// The first part that is not simulated.
     pub unsimulated: Option<String>,
     /// Whether a command name is only known at run time, as in `exec "$@"`.
-    pub is_open: bool,
+    pub is_dynamic: bool,
     /// Whether the script has a `trap`. Without one, a shell running as PID 1 ignores SIGTERM.
     pub traps: bool,
 }
@@ -48,35 +48,35 @@ impl Surveyor<'_> {
         self.found.unsimulated.get_or_insert_with(|| text.to_owned());
     }
 
-    fn line(&mut self, words: &[String], text: &str) {
-        let mut words = words;
-        while let Some(command) = timed(words).map(|(_, command)| command).or_else(|| inner(words)) {
-            words = command;
+    fn line(&mut self, argv: &[String], text: &str) {
+        let mut argv = argv;
+        while let Some(command) = parse_timeout(argv).map(|(_, command)| command).or_else(|| unwrap_command(argv)) {
+            argv = command;
         }
-        let Some(first) = words.first() else { return };
-        if let Some(script) = script_of(words) {
+        let Some(first) = argv.first() else { return };
+        if let Some(script) = inline_script(argv) {
             self.script(script.text);
-        } else if let Some(wait) = waits::read(words) {
+        } else if let Some(wait) = waits::read(argv) {
             self.script(&wait.command.join(" "));
-        } else if name_of(first) == "trap" {
+        } else if base_name(first) == "trap" {
             self.found.traps = true;
-        } else if Builtin::of(words).is_none()
-            && !is_shell(words)
+        } else if Builtin::of(argv).is_none()
+            && !is_shell(argv)
             && !self.functions.contains(first)
-            && !tools::simulates(words)
-            && !self.file(words)
+            && !tools::simulates(argv)
+            && !self.file(argv)
         {
             self.report(text);
         }
     }
 
     /// Analyzes the script file that a command runs. Returns whether there is one.
-    fn file(&mut self, words: &[String]) -> bool {
-        let Some(script) = file_of(words) else { return false };
+    fn file(&mut self, argv: &[String]) -> bool {
+        let Some(script) = script_file(argv) else { return false };
         if self.files.contains(script.text) {
             return true;
         }
-        let Some(text) = (self.read)(script.text).filter(|text| first_line(text).is_some()) else { return false };
+        let Some(text) = (self.read)(script.text).filter(|text| parse_shebang(text).is_some()) else { return false };
         self.files.insert(script.text.to_owned());
         self.script(&text);
         true
@@ -84,7 +84,7 @@ impl Surveyor<'_> {
 
     fn script(&mut self, text: &str) {
         self.depth = self.depth.saturating_add(1);
-        match parse(text).filter(|_| self.depth <= DEEPEST) {
+        match parse(text).filter(|_| self.depth <= MAX_DEPTH) {
             Some(list) => self.list(&list),
             None => self.report(text),
         }
@@ -108,44 +108,44 @@ impl Surveyor<'_> {
                     self.word(word);
                 }
             }
-            self.command(&command.what, &pipeline.text);
+            self.command(&command.kind, &pipeline.text);
         }
     }
 
-    fn command(&mut self, what: &What, text: &str) {
-        match what {
-            What::Simple(simple) => {
+    fn command(&mut self, kind: &CommandKind, text: &str) {
+        match kind {
+            CommandKind::Simple(simple) => {
                 simple.assignments.iter().for_each(|(_, word)| self.word(word));
                 simple.words.iter().for_each(|word| self.word(word));
-                let is_open = simple.words.first().is_some_and(|word| word.as_text().is_none());
-                self.found.is_open |= is_open;
-                if !is_open {
-                    let words = simple.words.iter().map(|word| word.as_text().unwrap_or_else(|| "$".to_owned()));
-                    self.line(&words.collect::<Vec<_>>(), text);
+                let is_dynamic = simple.words.first().is_some_and(|word| word.as_text().is_none());
+                self.found.is_dynamic |= is_dynamic;
+                if !is_dynamic {
+                    let argv = simple.words.iter().map(|word| word.as_text().unwrap_or_else(|| "$".to_owned()));
+                    self.line(&argv.collect::<Vec<_>>(), text);
                 }
             }
-            What::Group(list) | What::Subshell(list) => self.list(list),
-            What::If { branches, otherwise } => {
+            CommandKind::Group(list) | CommandKind::Subshell(list) => self.list(list),
+            CommandKind::If { branches, otherwise } => {
                 for (condition, body) in branches {
                     self.list(condition);
                     self.list(body);
                 }
                 self.list(otherwise);
             }
-            What::Loop { condition, body, .. } => {
+            CommandKind::Loop { condition, body, .. } => {
                 self.list(condition);
                 self.list(body);
             }
-            What::For { items, body, .. } => {
+            CommandKind::For { items, body, .. } => {
                 items.iter().for_each(|word| self.word(word));
                 self.list(body);
             }
-            What::Case { subject, arms } => {
+            CommandKind::Case { subject, arms } => {
                 self.word(subject);
                 arms.iter().for_each(|(_, body)| self.list(body));
             }
-            What::Arithmetic(word) => self.word(word),
-            What::Function(name, body) => {
+            CommandKind::Arithmetic(word) => self.word(word),
+            CommandKind::Function(name, body) => {
                 self.functions.insert(name.clone());
                 self.list(body);
             }
@@ -157,7 +157,7 @@ impl Surveyor<'_> {
             match piece {
                 Piece::Output(list) => self.list(list),
                 Piece::Arithmetic(word) => self.word(word),
-                Piece::Variable(variable) => variable.change.iter().for_each(|(_, word)| self.word(word)),
+                Piece::Variable(variable) => variable.modifier.iter().for_each(|(_, word)| self.word(word)),
                 Piece::Text(_) => {}
             }
         }
@@ -175,7 +175,7 @@ mod tests {
     }
 
     #[test]
-    fn the_first_command_that_is_not_simulated_is_named() {
+    fn survey_reports_first_unsimulated_command() {
         for (text, expected) in [
             ("npm start", Some("npm start")),
             ("echo a && exec node 'app.js'", Some("exec node app.js")),
@@ -196,14 +196,14 @@ mod tests {
     }
 
     #[test]
-    fn a_trap_is_found_wherever_it_is() {
+    fn survey_finds_trap_in_nested_scripts() {
         assert!(surveyed("trap 'exit 0' TERM; sleep 60").traps);
         assert!(!surveyed("echo trap; sleep 60").traps);
         assert!(surveyed("exec /s/a.sh").traps);
     }
 
     #[test]
-    fn deep_and_long_scripts_are_read_without_deep_calls() {
+    fn deep_and_long_scripts_do_not_overflow_stack() {
         let deep = "while true; do ".repeat(50_000) + "sleep 1" + &"; done".repeat(50_000);
         let shells = "sh -c ".repeat(50_000) + "a";
         for text in [deep, "exec ".repeat(200_000) + "sleep 1", shells, "$(".repeat(100_000), "\"${a:-".repeat(9_000)] {

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use crate::runtime::files::How;
+use crate::runtime::files::WriteMode;
 
 /// Commands that run one after the other.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -17,14 +17,14 @@ pub struct Item {
     /// The first pipeline.
     pub first: Pipeline,
     /// The remaining pipelines, each with the operator before it.
-    pub then: Vec<(Joint, Pipeline)>,
+    pub then: Vec<(Connector, Pipeline)>,
     /// Whether the list runs in the background (`&`).
     pub in_background: bool,
 }
 
 /// The operator between two pipelines.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Joint {
+pub enum Connector {
     /// `&&`: run if the previous pipeline succeeded.
     And,
     /// `||`: run if the previous pipeline failed.
@@ -46,13 +46,13 @@ pub struct Pipeline {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Command {
     /// The command.
-    pub what: What,
+    pub kind: CommandKind,
     pub redirects: Vec<Redirect>,
 }
 
 /// The kind of a command.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum What {
+pub enum CommandKind {
     /// A program with its arguments.
     Simple(Simple),
     /// `{ …; }`
@@ -143,7 +143,7 @@ pub enum Channel {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Target {
     /// A file, and how it is opened for writing.
-    File(Word, How),
+    File(Word, WriteMode),
     /// A here-document or here-string.
     Text(Word),
     /// Another stream.
@@ -186,28 +186,28 @@ pub struct Variable {
     /// Whether the expansion is the length, as in `${#name}`.
     pub is_length: bool,
     /// The modifier and its operand, as in `${name:-default}`.
-    pub change: Option<(Change, Word)>,
+    pub modifier: Option<(Modifier, Word)>,
 }
 
 /// A parameter expansion modifier.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Change {
+pub enum Modifier {
     /// `:-`: use the operand if the variable is empty.
     Default,
     /// `:=`: assign and use the operand if the variable is empty.
     Assign,
     /// `:+`: use the operand if the variable is not empty.
-    Replace,
+    Alternative,
     /// `:?`: fail if the variable is empty.
-    Demand,
+    Require,
     /// `#`: remove the shortest matching prefix.
-    CutFront,
+    TrimPrefix,
     /// `##`: remove the longest matching prefix.
-    CutMostFront,
+    TrimLongestPrefix,
     /// `%`: remove the shortest matching suffix.
-    CutBack,
+    TrimSuffix,
     /// `%%`: remove the longest matching suffix.
-    CutMostBack,
+    TrimLongestSuffix,
     /// A modifier that is not simulated.
     Other,
 }

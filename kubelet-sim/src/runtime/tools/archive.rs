@@ -1,9 +1,9 @@
 //! The tar format. An archive is a sequence of blocks, and its length fields are not trusted. Performs no I/O.
 
 /// The length of a block.
-const BLOCK: usize = 512;
+const BLOCK_SIZE: usize = 512;
 /// The maximum length of a name that fits into a header.
-const LONGEST: usize = 100;
+const MAX_NAME_LEN: usize = 100;
 
 /// The byte ranges of the header fields.
 const NAME: (usize, usize) = (0, 100);
@@ -35,7 +35,7 @@ pub enum Kind {
     /// A file with its content.
     File(Vec<u8>),
     /// A directory.
-    Folder,
+    Directory,
     /// A symbolic link, with its target.
     Link(String),
 }
@@ -44,46 +44,54 @@ pub enum Kind {
 pub fn write(entries: &[Entry]) -> Vec<u8> {
     let mut archive = Vec::new();
     for Entry { name, kind, mode, changed_at } in entries {
-        let (letter, data, target) = match kind {
+        let (type_flag, data, target) = match kind {
             Kind::File(data) => (b'0', data.as_slice(), ""),
-            Kind::Folder => (b'5', &[][..], ""),
+            Kind::Directory => (b'5', &[][..], ""),
             Kind::Link(target) => (b'2', &[][..], target.as_str()),
         };
-        for (letter, text) in [(b'L', name.as_str()), (b'K', target)] {
+        for (type_flag, text) in [(b'L', name.as_str()), (b'K', target)] {
             // A name that does not fit into the header goes into a preceding GNU long name entry.
-            if text.len() > LONGEST {
+            if text.len() > MAX_NAME_LEN {
                 let text = [text.as_bytes(), b"\0"].concat();
-                block(&mut archive, "././@LongLink", "", letter, &text, 0, 0);
+                append_entry(&mut archive, "././@LongLink", "", type_flag, &text, 0, 0);
             }
         }
-        block(&mut archive, name, target, letter, data, *mode, *changed_at);
+        append_entry(&mut archive, name, target, type_flag, data, *mode, *changed_at);
     }
-    archive.extend([0; 2 * BLOCK]);
+    archive.extend([0; 2 * BLOCK_SIZE]);
     archive
 }
 
 /// Adds a header and its data.
-fn block(archive: &mut Vec<u8>, name: &str, target: &str, letter: u8, data: &[u8], mode: u32, changed_at: i64) {
-    let mut header = [0; BLOCK];
+fn append_entry(
+    archive: &mut Vec<u8>,
+    name: &str,
+    target: &str,
+    type_flag: u8,
+    data: &[u8],
+    mode: u32,
+    changed_at: i64,
+) {
+    let mut header = [0; BLOCK_SIZE];
     let mut put = |(start, end): (usize, usize), text: &[u8]| {
         let field = header.get_mut(start..end).unwrap_or_default();
-        field.iter_mut().zip(text).for_each(|(place, byte)| *place = *byte);
+        field.iter_mut().zip(text).for_each(|(slot, byte)| *slot = *byte);
     };
     put(NAME, name.as_bytes());
     put(MODE, format!("{mode:07o}").as_bytes());
     put(SIZE, format!("{:011o}", data.len()).as_bytes());
     put(TIME, format!("{:011o}", changed_at.max(0)).as_bytes());
     put(SUM, b"        ");
-    put((KIND, TARGET.0), &[letter]);
+    put((KIND, TARGET.0), &[type_flag]);
     put(TARGET, target.as_bytes());
     put(MAGIC, b"ustar\x0000");
     let sum = sum_of(&header);
     let text = format!("{sum:06o}\0 ");
     let field = header.get_mut(SUM.0..SUM.1).unwrap_or_default();
-    field.iter_mut().zip(text.as_bytes()).for_each(|(place, byte)| *place = *byte);
+    field.iter_mut().zip(text.as_bytes()).for_each(|(slot, byte)| *slot = *byte);
     archive.extend(header);
     archive.extend(data);
-    archive.resize(archive.len().next_multiple_of(BLOCK), 0);
+    archive.resize(archive.len().next_multiple_of(BLOCK_SIZE), 0);
 }
 
 fn sum_of(header: &[u8]) -> u32 {
@@ -94,18 +102,18 @@ fn sum_of(header: &[u8]) -> u32 {
 pub fn read(archive: &[u8]) -> Result<Vec<Entry>, &'static str> {
     let (mut entries, mut rest) = (Vec::new(), archive);
     let (mut long_name, mut long_target) = (None, None);
-    while let Some((header, after)) = rest.split_at_checked(BLOCK) {
+    while let Some((header, after)) = rest.split_at_checked(BLOCK_SIZE) {
         if header.iter().all(|byte| *byte == 0) {
             return Ok(entries);
         }
         let blank = |at: usize| if (SUM.0..SUM.1).contains(&at) { b' ' } else { header.get(at).copied().unwrap_or(0) };
-        let blanked: Vec<u8> = (0..BLOCK).map(blank).collect();
+        let blanked: Vec<u8> = (0..BLOCK_SIZE).map(blank).collect();
         if number(header, SUM) != Some(u64::from(sum_of(&blanked))) {
             return Err("invalid tar magic");
         }
         let size = number(header, SIZE).and_then(|size| usize::try_from(size).ok()).ok_or("invalid tar header")?;
         let data = after.get(..size).ok_or("short read")?;
-        rest = after.get(size.next_multiple_of(BLOCK)..).unwrap_or_default();
+        rest = after.get(size.next_multiple_of(BLOCK_SIZE)..).unwrap_or_default();
         let kind = match header.get(KIND).copied().unwrap_or(0) {
             b'L' => {
                 long_name = Some(text(data));
@@ -125,7 +133,7 @@ pub fn read(archive: &[u8]) -> Result<Vec<Entry>, &'static str> {
                 continue;
             }
             0 | b'0' | b'7' => Kind::File(data.to_vec()),
-            b'5' => Kind::Folder,
+            b'5' => Kind::Directory,
             b'2' => Kind::Link(long_target.take().unwrap_or_else(|| text(field(header, TARGET)))),
             // Skip devices and other special files.
             _ => continue,
@@ -154,8 +162,8 @@ fn text(bytes: &[u8]) -> String {
     String::from_utf8_lossy(bytes.split(|byte| *byte == 0).next().unwrap_or_default()).into_owned()
 }
 
-fn number(header: &[u8], place: (usize, usize)) -> Option<u64> {
-    let text = text(field(header, place));
+fn number(header: &[u8], range: (usize, usize)) -> Option<u64> {
+    let text = text(field(header, range));
     if text.trim().is_empty() { Some(0) } else { u64::from_str_radix(text.trim(), 8).ok() }
 }
 
@@ -168,16 +176,16 @@ mod tests {
     }
 
     #[test]
-    fn an_archive_is_read_as_it_was_written() {
+    fn archive_round_trips_and_tolerates_corruption() {
         let entries = [
-            entry("a", Kind::Folder),
+            entry("a", Kind::Directory),
             entry("a/b", Kind::File(vec![7; 600])),
             entry("empty", Kind::File(Vec::new())),
             entry("link", Kind::Link("x/".repeat(80))),
             entry(&"long/".repeat(40), Kind::File(b"x".to_vec())),
         ];
         let archive = write(&entries);
-        assert_eq!((read(&archive).as_deref(), archive.len() % BLOCK), (Ok(&entries[..]), 0));
+        assert_eq!((read(&archive).as_deref(), archive.len() % BLOCK_SIZE), (Ok(&entries[..]), 0));
         // Parsing terminates for any truncated or corrupted archive.
         for end in (0..archive.len()).step_by(7) {
             drop(read(&archive[..end]));

@@ -7,18 +7,18 @@ use rustix::io::Errno;
 
 use super::Call;
 use super::options::Options;
-use crate::runtime::files::Problem;
+use crate::runtime::files::FileError;
 use crate::runtime::value::{Basis, Outcome, Value, bytes_of, text};
 
 /// The names of these commands.
 pub const NAMES: &[&str] = &["cat", "head", "hexdump", "sha256sum", "tail", "wc"];
 
 /// The options that take a value.
-const VALUED: &str = "c n bytes lines";
+const VALUE_OPTIONS: &str = "c n bytes lines";
 /// The poll interval of `tail -f`.
-const PAUSE_MILLIS: u64 = 1_000;
+const POLL_INTERVAL_MILLIS: u64 = 1_000;
 /// The default number of lines for `head` and `tail`.
-const LINES: usize = 10;
+const DEFAULT_LINES: usize = 10;
 
 /// A file name and its content. The name is empty for standard input.
 type Input<'a> = (&'a str, Value);
@@ -34,15 +34,15 @@ impl Call<'_> {
         for file in files {
             match self.read(file) {
                 Ok(value) => inputs.push((*file, value)),
-                Err(Problem::Unknown) => {
+                Err(FileError::Unknown) => {
                     inputs.push((*file, Value { text: String::new(), basis: Basis::Assumed }));
                 }
                 Err(problem) => {
-                    let (name, words) = (self.name(), problem.words());
+                    let (name, reason) = (self.name(), problem.message());
                     let message = match (name, problem) {
-                        (_, Problem::Refused(Errno::ISDIR)) => format!("{name}: read error: {words}"),
-                        ("cat" | "tail" | "sha256sum", _) => format!("{name}: can't open '{file}': {words}"),
-                        _ => format!("{name}: {file}: {words}"),
+                        (_, FileError::Os(Errno::ISDIR)) => format!("{name}: read error: {reason}"),
+                        ("cat" | "tail" | "sha256sum", _) => format!("{name}: can't open '{file}': {reason}"),
+                        _ => format!("{name}: {file}: {reason}"),
                     };
                     outcome = self.fail(1, &message);
                 }
@@ -54,8 +54,8 @@ impl Call<'_> {
 
 /// Runs one of the commands in [`NAMES`].
 pub fn run(call: &Call<'_>) -> Outcome {
-    let options = Options::read(call.arguments(), if call.name() == "wc" { "" } else { VALUED });
-    let (inputs, mut outcome) = call.inputs(&options.others);
+    let options = Options::read(call.arguments(), if call.name() == "wc" { "" } else { VALUE_OPTIONS });
+    let (inputs, mut outcome) = call.inputs(&options.operands);
     let has_titles = inputs.len() > 1 && matches!(call.name(), "head" | "tail");
     let mut total = [0; 3];
     for (index, (file, value)) in inputs.iter().enumerate() {
@@ -76,7 +76,7 @@ pub fn run(call: &Call<'_>) -> Outcome {
             "wc" => {
                 let counts = counted(&value.text);
                 total.iter_mut().zip(counts).for_each(|(total, count)| *total = count.saturating_add(*total));
-                call.print(&shown(&options, counts, file));
+                call.print(&format_counts(&options, counts, file));
             }
             _ => {
                 let hash = digest(&SHA256, &bytes_of(&value.text));
@@ -86,7 +86,7 @@ pub fn run(call: &Call<'_>) -> Outcome {
         }
     }
     if call.name() == "wc" && inputs.len() > 1 {
-        call.print(&shown(&options, total, "total"));
+        call.print(&format_counts(&options, total, "total"));
     }
     outcome
 }
@@ -99,12 +99,13 @@ enum End {
 }
 
 /// Returns the first or last lines or bytes of the input.
-fn part(call: &Call<'_>, options: &Options<'_>, whole: &str, end: End) -> String {
+fn part(call: &Call<'_>, options: &Options<'_>, content: &str, end: End) -> String {
     // An older form passes the count as an option.
     let old = call.arguments().iter().find_map(|word| word.text.strip_prefix('-')?.parse().ok());
     let by_bytes = options.get(&["c", "bytes"]);
     let number = by_bytes.or_else(|| options.get(&["n", "lines"]));
-    let count = number.map_or(old, |number| number.trim_start_matches(['+', '-']).parse().ok()).unwrap_or(LINES);
+    let count =
+        number.map_or(old, |number| number.trim_start_matches(['+', '-']).parse().ok()).unwrap_or(DEFAULT_LINES);
     // `tail -n +3` starts at the third line.
     let is_from = end == End::Last && number.is_some_and(|number| number.starts_with('+'));
     let range = |length: usize| match end {
@@ -113,10 +114,10 @@ fn part(call: &Call<'_>, options: &Options<'_>, whole: &str, end: End) -> String
         End::Last => length.saturating_sub(count)..length,
     };
     if by_bytes.is_some() {
-        let bytes = bytes_of(whole);
+        let bytes = bytes_of(content);
         return Value::of_bytes(bytes.get(range(bytes.len())).unwrap_or_default()).text;
     }
-    let lines: Vec<&str> = whole.split_inclusive('\n').collect();
+    let lines: Vec<&str> = content.split_inclusive('\n').collect();
     lines.get(range(lines.len())).unwrap_or_default().concat()
 }
 
@@ -134,10 +135,10 @@ fn counted(text: &str) -> [usize; 3] {
     [text.matches('\n').count(), text.split_whitespace().count(), bytes_of(text).len()]
 }
 
-fn shown(options: &Options<'_>, counts: [usize; 3], file: &str) -> String {
-    let wanted = [["l", "lines"], ["w", "words"], ["c", "bytes"]].map(|names| options.has(&names));
-    let all = !wanted.contains(&true);
-    let chosen = counts.into_iter().zip(wanted).filter(|(_, is_wanted)| all || *is_wanted);
+fn format_counts(options: &Options<'_>, counts: [usize; 3], file: &str) -> String {
+    let selected = [["l", "lines"], ["w", "words"], ["c", "bytes"]].map(|names| options.has(&names));
+    let all = !selected.contains(&true);
+    let chosen = counts.into_iter().zip(selected).filter(|(_, is_selected)| all || *is_selected);
     let chosen: Vec<String> = chosen.map(|(count, _)| count.to_string()).collect();
     let numbers = match chosen.as_slice() {
         [count] => count.clone(),
@@ -154,10 +155,10 @@ pub fn follows<T: AsRef<str>>(line: &[T]) -> bool {
 
 /// Prints the end of each file, then prints appended data forever.
 pub async fn follow(call: &Call<'_>) -> Infallible {
-    let options = Options::read(call.arguments(), VALUED);
-    let mut printed: Vec<Option<usize>> = vec![None; options.others.len()];
+    let options = Options::read(call.arguments(), VALUE_OPTIONS);
+    let mut printed: Vec<Option<usize>> = vec![None; options.operands.len()];
     loop {
-        for (file, printed) in options.others.iter().zip(&mut printed) {
+        for (file, printed) in options.operands.iter().zip(&mut printed) {
             let Ok(value) = call.read(file) else { continue };
             let new = match *printed {
                 None => part(call, &options, &value.text, End::Last),
@@ -168,7 +169,7 @@ pub async fn follow(call: &Call<'_>) -> Infallible {
             *printed = Some(value.text.len());
             call.print(&new);
         }
-        call.streams.output.has_room().await;
-        tokio::time::sleep(call.place.lasts(PAUSE_MILLIS)).await;
+        call.streams.output.wait_for_capacity().await;
+        tokio::time::sleep(call.environment.real_duration(POLL_INTERVAL_MILLIS)).await;
     }
 }

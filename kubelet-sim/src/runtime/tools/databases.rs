@@ -11,12 +11,12 @@ use crate::runtime::value::Outcome;
 struct Client {
     names: &'static [&'static str],
     /// The options that take a value.
-    valued: &'static str,
+    value_options: &'static str,
     /// The options and environment variables that specify the host.
     host: &'static [&'static str],
     /// The options and environment variables that specify the port.
     port: &'static [&'static str],
-    usual_port: u16,
+    default_port: u16,
     kind: Kind,
 }
 
@@ -34,64 +34,64 @@ enum Kind {
 const CLIENTS: [Client; 7] = [
     Client {
         names: &["pg_isready"],
-        valued: "d h p t U dbname host port timeout username",
+        value_options: "d h p t U dbname host port timeout username",
         host: &["h", "host", "PGHOST"],
         port: &["p", "port", "PGPORT"],
-        usual_port: 5432,
+        default_port: 5432,
         kind: Kind::PgIsready,
     },
     Client {
         names: &["psql"],
-        valued: "c d f F h L o p P R T U v command dbname file host port set username variable",
+        value_options: "c d f F h L o p P R T U v command dbname file host port set username variable",
         host: &["h", "host", "PGHOST"],
         port: &["p", "port", "PGPORT"],
-        usual_port: 5432,
+        default_port: 5432,
         kind: Kind::Psql,
     },
     Client {
         names: &["redis-cli", "valkey-cli", "keydb-cli"],
-        valued: "a h i n p r s t u X cacert cert key pass user",
+        value_options: "a h i n p r s t u X cacert cert key pass user",
         host: &["h", "u"],
         port: &["p"],
-        usual_port: 6379,
+        default_port: 6379,
         kind: Kind::Redis,
     },
     Client {
         names: &["mysqladmin", "mariadb-admin"],
-        valued: "h i P p? u w? connect-timeout host port protocol socket user",
+        value_options: "h i P p? u w? connect-timeout host port protocol socket user",
         host: &["h", "host", "MYSQL_HOST"],
         port: &["P", "port", "MYSQL_TCP_PORT"],
-        usual_port: 3306,
+        default_port: 3306,
         kind: Kind::MysqlAdmin,
     },
     Client {
         names: &["mysql", "mariadb"],
-        valued: "D e h P p? u connect-timeout database execute host port protocol socket user",
+        value_options: "D e h P p? u connect-timeout database execute host port protocol socket user",
         host: &["h", "host", "MYSQL_HOST"],
         port: &["P", "port", "MYSQL_TCP_PORT"],
-        usual_port: 3306,
+        default_port: 3306,
         kind: Kind::Mysql,
     },
     Client {
         names: &["mongosh", "mongo"],
-        valued: "p u authenticationDatabase eval host password port tlsCAFile username",
+        value_options: "p u authenticationDatabase eval host password port tlsCAFile username",
         host: &["host"],
         port: &["port"],
-        usual_port: 27017,
+        default_port: 27017,
         kind: Kind::Mongo,
     },
     Client {
         names: &["kafka-topics", "kafka-topics.sh", "kafka-broker-api-versions", "kafka-broker-api-versions.sh"],
-        valued: "bootstrap-server command-config topic",
+        value_options: "bootstrap-server command-config topic",
         host: &["bootstrap-server"],
         port: &[],
-        usual_port: 9092,
+        default_port: 9092,
         kind: Kind::Kafka,
     },
 ];
 
 /// Returns whether a command is a database client.
-pub fn knows(name: &str) -> bool {
+pub fn is_client(name: &str) -> bool {
     CLIENTS.iter().any(|client| client.names.contains(&name))
 }
 
@@ -99,33 +99,35 @@ pub fn knows(name: &str) -> bool {
 pub async fn run(call: &Call<'_>) -> Outcome {
     let name = call.name();
     let Some(client) = CLIENTS.iter().find(|client| client.names.contains(&name)) else { return call.assume() };
-    let options = Options::read(call.arguments(), client.valued);
+    let options = Options::read(call.arguments(), client.value_options);
     let setting = |names: &[&str]| {
         let is_variable = |name: &&&str| name.contains('_') || name.starts_with("PG");
         let variable = || names.iter().filter(is_variable).find_map(|name| Some(call.variables.get(name)?.text));
         options.get(names).map(str::to_owned).or_else(variable)
     };
-    let port = setting(client.port).and_then(|port| port.parse().ok()).unwrap_or(client.usual_port);
+    let port = setting(client.port).and_then(|port| port.parse().ok()).unwrap_or(client.default_port);
     // Some clients take the whole address as a URL.
-    let address = options.others.iter().find(|word| word.contains("://")).map(|word| (*word).to_owned());
+    let address = options.operands.iter().find(|word| word.contains("://")).map(|word| (*word).to_owned());
     let target = Target::read(&address.or_else(|| setting(client.host)).unwrap_or_default(), port);
     let connection = call.connect(&target, options.get(&["t", "timeout", "connect-timeout"])).await;
     match connection {
-        Connection::Open(..) => client.answer(call, &target, &options),
+        Connection::Open(..) => client.success(call, &target, &options),
         Connection::Outside => call.assume(),
         failed => client.failure(call, &target, &options, &failed),
     }
 }
 
 impl Client {
-    fn answer(&self, call: &Call<'_>, target: &Target, options: &Options<'_>) -> Outcome {
+    fn success(&self, call: &Call<'_>, target: &Target, options: &Options<'_>) -> Outcome {
         match self.kind {
             Kind::PgIsready if options.has(&["q", "quiet"]) => {}
             Kind::PgIsready => call.print(&format!("{target} - accepting connections\n")),
-            Kind::Redis if options.others.iter().any(|word| word.eq_ignore_ascii_case("ping")) => call.print("PONG\n"),
-            Kind::MysqlAdmin if options.others.contains(&"ping") => call.print("mysqld is alive\n"),
+            Kind::Redis if options.operands.iter().any(|word| word.eq_ignore_ascii_case("ping")) => {
+                call.print("PONG\n")
+            }
+            Kind::MysqlAdmin if options.operands.contains(&"ping") => call.print("mysqld is alive\n"),
             // The database is reachable, but its content is unknown.
-            _ => call.streams.output.assume(),
+            _ => call.streams.output.mark_unknown(),
         }
         Outcome::of(0)
     }

@@ -10,25 +10,25 @@ use squall_api::kinds::{KindInfo, Scope};
 use squall_process::tls;
 
 use super::duration::millis;
-use super::http::{Answer, exchanged};
+use super::http::{Response, send_request};
 use super::options::Options;
 use super::target::Target;
-use super::{Call, name_of};
+use super::{Call, base_name};
 use crate::runtime::network::Connection;
 use crate::runtime::value::{Basis, Outcome};
 
 /// The directory with the pod's token, its namespace and the cluster CA.
-const ACCOUNT: &str = "/var/run/secrets/kubernetes.io/serviceaccount";
+const SERVICE_ACCOUNT_DIR: &str = "/var/run/secrets/kubernetes.io/serviceaccount";
 /// The Service of the API servers.
-const SERVER: (&str, u16) = ("kubernetes.default.svc", 443);
+const API_SERVER: (&str, u16) = ("kubernetes.default.svc", 443);
 /// The poll interval, in cluster time.
-const PAUSE_MILLIS: u64 = 1_000;
+const POLL_INTERVAL_MILLIS: u64 = 1_000;
 /// The timeout of a request to an API server.
-const PATIENCE: Duration = Duration::from_secs(10);
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
 /// The options that take a value.
-const VALUED: &str = "n l f for namespace timeout selector filename context kubeconfig request-timeout";
+const VALUE_OPTIONS: &str = "n l f for namespace timeout selector filename context kubeconfig request-timeout";
 /// The options that select several objects.
-const SEVERAL: &[&str] = &["l", "selector", "f", "filename", "all", "A", "all-namespaces"];
+const MULTI_OBJECT_OPTIONS: &[&str] = &["l", "selector", "f", "filename", "all", "A", "all-namespaces"];
 
 /// A condition of an object that a command waits for.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -47,9 +47,9 @@ pub struct Wait<'a> {
 /// Parses a command line. Returns `None` unless it waits for a condition of a single object.
 pub fn read<T: AsRef<str>>(line: &[T]) -> Option<Wait<'_>> {
     let (first, rest) = line.split_first()?;
-    let options = Options::read(rest, VALUED);
-    let ((kind, name), condition, limit) = match (name_of(first.as_ref()), options.others.as_slice()) {
-        ("kubectl", ["wait", object @ ..]) if !options.has(SEVERAL) => {
+    let options = Options::read(rest, VALUE_OPTIONS);
+    let ((kind, name), condition, limit) = match (base_name(first.as_ref()), options.operands.as_slice()) {
+        ("kubectl", ["wait", object @ ..]) if !options.has(MULTI_OBJECT_OPTIONS) => {
             let condition = options.get(&["for"])?.strip_prefix("condition=")?;
             (named(object)?, condition, Some(options.get(&["timeout"]).unwrap_or("30s")))
         }
@@ -58,7 +58,7 @@ pub fn read<T: AsRef<str>>(line: &[T]) -> Option<Wait<'_>> {
     };
     let (condition, status) = condition.split_once('=').unwrap_or((condition, "true"));
     let namespace = options.get(&["n", "namespace"]);
-    Some(Wait { kind: Kind::of_word(kind)?, name, condition, status, namespace, limit })
+    Some(Wait { kind: Kind::from_user_name(kind)?, name, condition, status, namespace, limit })
 }
 
 /// Reads `job/migrate` or `job migrate`.
@@ -91,8 +91,8 @@ impl Wait<'_> {
         let object: Json = serde_json::from_str(object).unwrap_or_default();
         let mut conditions = object.pointer("/status/conditions").and_then(Json::as_array).into_iter().flatten();
         conditions.any(|condition| {
-            let has = |field: &str, wanted: &str| {
-                condition.get(field).and_then(Json::as_str).is_some_and(|text| text.eq_ignore_ascii_case(wanted))
+            let has = |field: &str, expected: &str| {
+                condition.get(field).and_then(Json::as_str).is_some_and(|text| text.eq_ignore_ascii_case(expected))
             };
             has("type", self.condition) && has("status", self.status)
         })
@@ -101,9 +101,9 @@ impl Wait<'_> {
 
 /// Runs a command line.
 pub async fn run(call: &Call<'_>) -> Outcome {
-    let wait = read(call.words).filter(|_| call.words.iter().all(|word| word.basis == Basis::Simulated));
+    let wait = read(call.argv).filter(|_| call.argv.iter().all(|word| word.basis == Basis::Simulated));
     let Some(wait) = wait else { return call.assume() };
-    let file = |name: &str| call.read(&format!("{ACCOUNT}/{name}")).ok().map(|file| file.text);
+    let file = |name: &str| call.read(&format!("{SERVICE_ACCOUNT_DIR}/{name}")).ok().map(|file| file.text);
     let (Some(token), Some(ca)) = (file("token"), file("ca.crt")) else {
         // Without a service account, kubectl falls back to localhost.
         let message =
@@ -113,34 +113,35 @@ pub async fn run(call: &Call<'_>) -> Outcome {
     let path = wait.path(&file("namespace").unwrap_or_default());
     let met = async {
         loop {
-            match tokio::time::timeout(PATIENCE, ask(call, &path, &token, &ca)).await.ok().flatten() {
-                Some(answer) if answer.status == 200 && wait.is_met(&answer.body) => {
+            match tokio::time::timeout(REQUEST_TIMEOUT, get(call, &path, &token, &ca)).await.ok().flatten() {
+                Some(response) if response.status == 200 && wait.is_met(&response.body) => {
                     call.print(&format!("{}/{} condition met\n", wait.info().singular_group(), wait.name));
                     return Outcome::of(0);
                 }
-                Some(answer) if [401, 403, 404].contains(&answer.status) => {
-                    return call.fail(1, &refusal(&answer.body));
+                Some(response) if [401, 403, 404].contains(&response.status) => {
+                    return call.fail(1, &format_error(&response.body));
                 }
                 // Retry, because an unavailable or busy API server may recover.
-                _ => tokio::time::sleep(call.place.lasts(PAUSE_MILLIS)).await,
+                _ => tokio::time::sleep(call.environment.real_duration(POLL_INTERVAL_MILLIS)).await,
             }
         }
     };
-    let limit = wait.limit.and_then(millis).map_or(Duration::MAX, |limit| call.place.lasts(limit));
-    let late = || format!("error: timed out waiting for the condition on {}/{}", wait.info().plural, wait.name);
-    tokio::time::timeout(limit, met).await.unwrap_or_else(|_| call.fail(1, &late()))
+    let limit = wait.limit.and_then(millis).map_or(Duration::MAX, |limit| call.environment.real_duration(limit));
+    let timeout_message =
+        || format!("error: timed out waiting for the condition on {}/{}", wait.info().plural, wait.name);
+    tokio::time::timeout(limit, met).await.unwrap_or_else(|_| call.fail(1, &timeout_message()))
 }
 
-async fn ask(call: &Call<'_>, path: &str, token: &str, ca: &str) -> Option<Answer> {
-    let (host, port) = SERVER;
+async fn get(call: &Call<'_>, path: &str, token: &str, ca: &str) -> Option<Response> {
+    let (host, port) = API_SERVER;
     let Connection::Open(stream, _) = call.connect(&Target::new(Some(host), port), None).await else { return None };
-    let stream = tls::secured(stream, tls::SERVER_NAME, ca.as_bytes()).await.ok()?;
+    let stream = tls::handshake(stream, tls::SERVER_NAME, ca.as_bytes()).await.ok()?;
     let request = Request::get(path).header("host", host).header("user-agent", call.name());
-    exchanged(stream, request.header("authorization", format!("Bearer {}", token.trim()))).await
+    send_request(stream, request.header("authorization", format!("Bearer {}", token.trim()))).await
 }
 
 /// Formats an error status as kubectl does.
-fn refusal(status: &str) -> String {
+fn format_error(status: &str) -> String {
     let status: Json = serde_json::from_str(status).unwrap_or_default();
     let text = |field: &str| status.get(field).and_then(Json::as_str).unwrap_or_default();
     format!("Error from server ({}): {}", text("reason"), text("message"))
@@ -151,7 +152,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_wait_for_a_condition_of_one_object_is_understood() {
+    fn wait_for_single_object_condition_is_parsed() {
         for (line, path, condition) in [
             ("kubectl wait --for=condition=complete job/a", "/apis/batch/v1/namespaces/own/jobs/a", "complete=true"),
             ("kubectl wait job a --for condition=Failed", "/apis/batch/v1/namespaces/own/jobs/a", "Failed=true"),
@@ -159,8 +160,8 @@ mod tests {
             ("kubectl wait --for=condition=ready node/a --timeout=5m", "/api/v1/nodes/a", "ready=true"),
             ("k8s-wait-for job a", "/apis/batch/v1/namespaces/own/jobs/a", "complete=true"),
         ] {
-            let words: Vec<&str> = line.split(' ').collect();
-            let wait = read(&words).unwrap();
+            let argv: Vec<&str> = line.split(' ').collect();
+            let wait = read(&argv).unwrap();
             assert_eq!(wait.path("own"), path, "{line}");
             assert_eq!(format!("{}={}", wait.condition, wait.status), condition, "{line}");
         }
@@ -178,7 +179,7 @@ mod tests {
     }
 
     #[test]
-    fn a_condition_is_met_as_kubectl_sees_it() {
+    fn conditions_and_errors_match_kubectl() {
         let line = ["kubectl", "wait", "--for=condition=complete", "job/a"];
         let wait = read(&line).unwrap();
         for (conditions, expected) in [
@@ -194,6 +195,6 @@ mod tests {
         }
         assert!(!wait.is_met("") && !wait.is_met("{}"));
         let status = r#"{"reason": "NotFound", "message": "jobs.batch \"a\" not found"}"#;
-        assert_eq!(refusal(status), "Error from server (NotFound): jobs.batch \"a\" not found");
+        assert_eq!(format_error(status), "Error from server (NotFound): jobs.batch \"a\" not found");
     }
 }

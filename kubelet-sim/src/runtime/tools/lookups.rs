@@ -13,7 +13,7 @@ pub fn run(call: &Call<'_>) -> Outcome {
     let name = call.name();
     let options = Options::read(call.arguments(), "c i s t w W");
     let is_database = |word: &&&str| ["hosts", "ahosts", "ahostsv4"].contains(*word) || word.starts_with('+');
-    let Some(host) = options.others.iter().find(|word| name == "nslookup" || name == "ping" || !is_database(word))
+    let Some(host) = options.operands.iter().find(|word| name == "nslookup" || name == "ping" || !is_database(word))
     else {
         return call.fail(1, &format!("Usage: {name} HOST"));
     };
@@ -23,10 +23,10 @@ pub fn run(call: &Call<'_>) -> Outcome {
         return outcome;
     }
     let own_name = call.variables.get("HOSTNAME").unwrap_or_default().text;
-    let found = match own_name == **host && call.place.network.pod().whole_name.is_empty() {
+    let found = match own_name == **host && call.environment.network.pod().fqdn.is_empty() {
         // As in Kubernetes, the host name is in the pod's hosts file, regardless of the pod's name.
-        true => Lookup::Found(own_name, vec![call.place.network.pod().address]),
-        false => call.place.network.look_up(host),
+        true => Lookup::Found(own_name, vec![call.environment.network.pod().address]),
+        false => call.environment.network.look_up(host),
     };
     match (found, name) {
         (Lookup::Outside, _) => call.assume(),
@@ -41,20 +41,20 @@ pub fn run(call: &Call<'_>) -> Outcome {
         (Lookup::Missing, "getent") => Outcome::of(2),
         (Lookup::Missing, "dig") => Outcome::of(0),
         (Lookup::Missing, _) => call.fail(1, &format!("ping: bad address '{host}'")),
-        (Lookup::Found(whole, addresses), name) => {
+        (Lookup::Found(fqdn, addresses), name) => {
             for address in &addresses {
                 match name {
-                    "nslookup" => call.print(&format!("Name:\t{whole}\nAddress: {address}\n")),
-                    "host" => call.print(&format!("{whole} has address {address}\n")),
-                    "getent" => call.print(&format!("{address:<15} {whole}\n")),
+                    "nslookup" => call.print(&format!("Name:\t{fqdn}\nAddress: {address}\n")),
+                    "host" => call.print(&format!("{fqdn} has address {address}\n")),
+                    "getent" => call.print(&format!("{address:<15} {fqdn}\n")),
                     "dig" => call.print(&format!("{address}\n")),
                     // In clusters where a Service IP responds to ping, it only does so if it has endpoints.
                     _ => {
-                        let answers = call.place.network.has_endpoints(*address).unwrap_or(true);
-                        let (received, lost) = if answers { (1, 0) } else { (0, 100) };
+                        let responds = call.environment.network.has_endpoints(*address).unwrap_or(true);
+                        let (received, lost) = if responds { (1, 0) } else { (0, 100) };
                         let sent = "1 packets transmitted";
                         call.print(&format!("{sent}, {received} packets received, {lost}% packet loss\n"));
-                        return Outcome::of(i32::from(!answers));
+                        return Outcome::of(i32::from(!responds));
                     }
                 }
             }
@@ -67,11 +67,11 @@ pub fn run(call: &Call<'_>) -> Outcome {
 fn record(call: &Call<'_>, host: &str) -> Option<Outcome> {
     if let Some(reversed) = host.strip_suffix(".in-addr.arpa") {
         let address = reversed.split('.').rev().collect::<Vec<_>>().join(".");
-        call.print(&call.place.network.name_of(&address).map_or_else(String::new, |name| format!("{name}.\n")));
+        call.print(&call.environment.network.name_of(&address).map_or_else(String::new, |name| format!("{name}.\n")));
         return Some(Outcome::of(0));
     }
     // An SRV name such as `_http._tcp.web`. Port names are not known here.
     let service: Vec<&str> = host.split('.').skip_while(|label| label.starts_with('_')).collect();
-    let is_there = || !matches!(call.place.network.look_up(&service.join(".")), Lookup::Missing);
-    host.starts_with('_').then(|| if is_there() { call.assume() } else { Outcome::of(0) })
+    let exists = || !matches!(call.environment.network.look_up(&service.join(".")), Lookup::Missing);
+    host.starts_with('_').then(|| if exists() { call.assume() } else { Outcome::of(0) })
 }

@@ -4,9 +4,9 @@ mod archive;
 pub mod contents;
 mod databases;
 mod dd;
+mod dirs;
 pub mod duration;
 mod fields;
-mod folders;
 pub mod http;
 mod kubectl;
 mod lookups;
@@ -26,17 +26,17 @@ use std::time::Duration;
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
 
-use super::files::{Problem, View};
+use super::environment::Environment;
+use super::files::{FileError, View};
 use super::network::Connection;
 use super::streams::Streams;
-use super::surroundings::Surroundings;
 use super::value::{Basis, Outcome, Value, text};
 use super::variables::Variables;
 use target::Target;
-pub use test::searched;
+pub use test::regex_captures;
 
 /// The default connect timeout. Linux gives up after six SYN retries.
-const TCP_MILLIS: u64 = 127_000;
+const CONNECT_TIMEOUT_MILLIS: u64 = 127_000;
 
 /// The programs that are servers and never exit by themselves.
 const SERVERS: &[&str] = &[
@@ -67,7 +67,7 @@ const SERVERS: &[&str] = &[
 ];
 
 /// The programs that are not simulated but are known not to write files.
-const READERS: &[&str] = &[
+const READ_ONLY_PROGRAMS: &[&str] = &[
     "awk", "base64", "cut", "df", "diff", "du", "find", "free", "id", "jq", "kubectl", "ps", "sed", "sort", "stat",
     "tr", "uname", "uniq", "whoami", "xargs", "yq",
 ];
@@ -76,30 +76,30 @@ const READERS: &[&str] = &[
 #[derive(Clone, Copy)]
 pub struct Call<'a> {
     /// The command name and arguments.
-    pub words: &'a [Value],
-    pub place: &'a Surroundings,
+    pub argv: &'a [Value],
+    pub environment: &'a Environment,
     pub variables: &'a Variables,
     pub streams: &'a Streams,
     /// The working directory, or empty for the container's default.
-    pub folder: &'a str,
+    pub dir: &'a str,
 }
 
 /// Returns the base name of a program.
-pub fn name_of(word: &str) -> &str {
+pub fn base_name(word: &str) -> &str {
     word.rsplit('/').next().unwrap_or(word)
 }
 
 /// Returns the base name of a system program, or `None` if its path is outside the system directories.
 pub fn system_name(word: &str) -> Option<&str> {
-    let (folder, name) = word.rsplit_once('/').unwrap_or(("", word));
-    ["", "/bin", "/usr/bin", "/sbin", "/usr/sbin", "/usr/local/bin"].contains(&folder).then_some(name)
+    let (dir, name) = word.rsplit_once('/').unwrap_or(("", word));
+    ["", "/bin", "/usr/bin", "/sbin", "/usr/sbin", "/usr/local/bin"].contains(&dir).then_some(name)
 }
 
 /// Whether a command line runs a server.
 pub fn is_server<T: AsRef<str>>(line: &[T]) -> bool {
-    let words: Vec<&str> = line.iter().map(text).collect();
-    let Some((first, arguments)) = words.split_first() else { return false };
-    let name = name_of(first);
+    let argv: Vec<&str> = line.iter().map(text).collect();
+    let Some((first, arguments)) = argv.split_first() else { return false };
+    let name = base_name(first);
     let is_short = |word: &str| word.starts_with('-') && !word.starts_with("--");
     let has_flag = |flag: char| arguments.iter().any(|word| is_short(word) && word.contains(flag));
     match name {
@@ -114,12 +114,12 @@ pub fn is_server<T: AsRef<str>>(line: &[T]) -> bool {
 
 /// Whether a command is simulated.
 pub fn simulates<T: AsRef<str>>(line: &[T]) -> bool {
-    let words: Vec<&str> = line.iter().map(text).collect();
-    let name = words.first().and_then(|first| system_name(first)).unwrap_or_default();
-    let arguments = words.get(1..).unwrap_or_default();
+    let argv: Vec<&str> = line.iter().map(text).collect();
+    let name = argv.first().and_then(|first| system_name(first)).unwrap_or_default();
+    let arguments = argv.get(1..).unwrap_or_default();
     texts::simulates(name, arguments)
         || test::NAMES.contains(&name)
-        || asks(name)
+        || uses_network(name)
         || contents::NAMES.contains(&name)
         || kubectl::read(line).is_some()
         || name == mounttest::NAME
@@ -127,21 +127,21 @@ pub fn simulates<T: AsRef<str>>(line: &[T]) -> bool {
             "tar" => tar::simulates(arguments),
             name if fields::NAMES.contains(&name) => fields::simulates(name, arguments),
             dd::NAME => dd::simulates(arguments),
-            name => changes(name),
+            name => modifies_files(name),
         }
 }
 
 /// Whether a command reads its input.
-pub fn reads<T: AsRef<str>>(line: &[T]) -> bool {
-    let words: Vec<&str> = line.iter().map(text).collect();
-    let Some((first, arguments)) = words.split_first() else { return false };
-    let names_files = |least: usize| arguments.iter().filter(|word| !word.starts_with('-')).count() > least;
-    match name_of(first) {
+pub fn reads_stdin<T: AsRef<str>>(line: &[T]) -> bool {
+    let argv: Vec<&str> = line.iter().map(text).collect();
+    let Some((first, arguments)) = argv.split_first() else { return false };
+    let names_files = |min: usize| arguments.iter().filter(|word| !word.starts_with('-')).count() > min;
+    match base_name(first) {
         "tee" => true,
         name if fields::NAMES.contains(&name) => !names_files(1),
         dd::NAME => !arguments.iter().any(|word| word.starts_with("if=")),
         "grep" | "egrep" | "fgrep" => !names_files(1),
-        "tar" => tar::reads(arguments),
+        "tar" => tar::reads_stdin(arguments),
         "head" | "tail" => !names_files(usize::from(arguments.iter().any(|word| ["-n", "-c"].contains(word)))),
         name => contents::NAMES.contains(&name) && !names_files(0),
     }
@@ -149,35 +149,35 @@ pub fn reads<T: AsRef<str>>(line: &[T]) -> bool {
 
 /// Whether a command that is not simulated may write files.
 pub fn may_write<T: AsRef<str>>(line: &[T]) -> bool {
-    let name = line.first().map_or("", |first| name_of(first.as_ref()));
-    !READERS.contains(&name) || line.iter().any(|word| word.as_ref().starts_with("-i"))
+    let name = line.first().map_or("", |first| base_name(first.as_ref()));
+    !READ_ONLY_PROGRAMS.contains(&name) || line.iter().any(|word| word.as_ref().starts_with("-i"))
 }
 
 /// Returns whether a command uses the network.
-fn asks(name: &str) -> bool {
-    [lookups::NAMES, ports::NAMES, http::NAMES].iter().any(|names| names.contains(&name)) || databases::knows(name)
+fn uses_network(name: &str) -> bool {
+    [lookups::NAMES, ports::NAMES, http::NAMES].iter().any(|names| names.contains(&name)) || databases::is_client(name)
 }
 
 /// Whether a command changes files.
-fn changes(name: &str) -> bool {
-    [folders::NAMES, moves::NAMES].iter().any(|names| names.contains(&name)) || ["tar", dd::NAME].contains(&name)
+fn modifies_files(name: &str) -> bool {
+    [dirs::NAMES, moves::NAMES].iter().any(|names| names.contains(&name)) || ["tar", dd::NAME].contains(&name)
 }
 
 /// Runs a command, or returns `None` if it is not simulated. The future is boxed to keep the stack frames of nested
 /// scripts small.
 pub fn run<'c>(call: &'c Call<'_>) -> BoxFuture<'c, Option<Outcome>> {
-    simulated(call).boxed()
+    dispatch(call).boxed()
 }
 
-async fn simulated(call: &Call<'_>) -> Option<Outcome> {
-    if !simulates(call.words) {
+async fn dispatch(call: &Call<'_>) -> Option<Outcome> {
+    if !simulates(call.argv) {
         return None;
     }
     let name = call.name();
-    if (asks(name) || changes(name)) && call.words.iter().any(|word| word.basis == Basis::Assumed) {
+    if (uses_network(name) || modifies_files(name)) && call.argv.iter().any(|word| word.basis == Basis::Assumed) {
         // An argument is unknown, so the destination or the affected files are unknown too.
-        if changes(name) {
-            call.place.files.open_up();
+        if modifies_files(name) {
+            call.environment.files.mark_unknown_writes();
         }
         return Some(call.assume());
     }
@@ -186,26 +186,26 @@ async fn simulated(call: &Call<'_>) -> Option<Outcome> {
         name if lookups::NAMES.contains(&name) => lookups::run(call),
         name if ports::NAMES.contains(&name) => ports::run(call).await,
         name if http::NAMES.contains(&name) => http::run(call).await,
-        name if databases::knows(name) => databases::run(call).await,
+        name if databases::is_client(name) => databases::run(call).await,
         name if contents::NAMES.contains(&name) => contents::run(call),
-        name if folders::NAMES.contains(&name) => folders::run(call),
+        name if dirs::NAMES.contains(&name) => dirs::run(call),
         name if moves::NAMES.contains(&name) => moves::run(call),
         "tar" => tar::run(call),
         name if fields::NAMES.contains(&name) => fields::run(call),
         dd::NAME => dd::run(call),
         mounttest::NAME => mounttest::run(call).await,
-        _ if kubectl::read(call.words).is_some() => kubectl::run(call).await,
+        _ if kubectl::read(call.argv).is_some() => kubectl::run(call).await,
         _ => texts::run(call),
     })
 }
 
 impl Call<'_> {
     fn name(&self) -> &str {
-        self.words.first().map_or("", |first| name_of(&first.text))
+        self.argv.first().map_or("", |first| base_name(&first.text))
     }
 
     fn arguments(&self) -> &[Value] {
-        self.words.get(1..).unwrap_or_default()
+        self.argv.get(1..).unwrap_or_default()
     }
 
     fn print(&self, text: &str) {
@@ -214,11 +214,11 @@ impl Call<'_> {
 
     /// Returns the file system as seen from the working directory.
     pub fn files(&self) -> View<'_> {
-        self.place.files.seen_from(self.folder)
+        self.environment.files.seen_from(self.dir)
     }
 
     /// Reads a file, or standard input if `path` refers to it.
-    pub fn read(&self, path: &str) -> Result<Value, Problem> {
+    pub fn read(&self, path: &str) -> Result<Value, FileError> {
         match path {
             "-" | "/dev/stdin" => return Ok(self.streams.input.as_deref().cloned().unwrap_or_default()),
             "/dev/null" => return Ok(Value::default()),
@@ -226,8 +226,10 @@ impl Call<'_> {
         }
         let host = || self.variables.get("HOSTNAME").unwrap_or_default().text;
         match (self.files().read(path), path) {
-            (Err(Problem::Unknown), "/etc/hostname") => Ok(Value::of(host() + "\n")),
-            (Err(Problem::Unknown), "/etc/hosts") => Ok(Value::of(self.place.network.pod().hosts_file(&host()))),
+            (Err(FileError::Unknown), "/etc/hostname") => Ok(Value::of(host() + "\n")),
+            (Err(FileError::Unknown), "/etc/hosts") => {
+                Ok(Value::of(self.environment.network.pod().hosts_file(&host())))
+            }
             (read, _) => read,
         }
     }
@@ -242,14 +244,14 @@ impl Call<'_> {
 
     /// Succeeds with unknown output.
     fn assume(&self) -> Outcome {
-        self.streams.output.assume();
+        self.streams.output.mark_unknown();
         Outcome::ASSUMED
     }
 
     /// Connects to a target, with an optional timeout in seconds.
     async fn connect(&self, target: &Target, seconds: Option<&str>) -> Connection {
-        let millis = seconds.and_then(duration::millis).filter(|millis| *millis > 0).unwrap_or(TCP_MILLIS);
-        let limit: Duration = self.place.lasts(millis);
-        self.place.network.connect(&target.host, target.port, limit).await
+        let millis = seconds.and_then(duration::millis).filter(|millis| *millis > 0).unwrap_or(CONNECT_TIMEOUT_MILLIS);
+        let limit: Duration = self.environment.real_duration(millis);
+        self.environment.network.connect(&target.host, target.port, limit).await
     }
 }

@@ -1,8 +1,8 @@
 //! agnhost's `mounttest`, which the Kubernetes e2e tests use to inspect volumes.
 
 use super::Call;
-use super::folders::rights;
-use crate::runtime::files::{How, Info, Last, Nature, Problem};
+use super::dirs::format_mode;
+use crate::runtime::files::{FileError, FileKind, Info, LastLink, WriteMode};
 use crate::runtime::value::Outcome;
 
 /// The name of this command.
@@ -11,8 +11,8 @@ pub const NAME: &str = "mounttest";
 /// The content of new files.
 const CONTENT: &str = "mount-tester new file\n";
 /// The poll interval for a file, and the default total retry time in seconds.
-const PAUSE_MILLIS: u64 = 2_000;
-const USUAL_TIME: u64 = 180;
+const POLL_INTERVAL_MILLIS: u64 = 2_000;
+const DEFAULT_RETRY_SECONDS: u64 = 180;
 
 /// Runs `mounttest`. As in the real command, a file is written before it is inspected.
 pub async fn run(call: &Call<'_>) -> Outcome {
@@ -20,7 +20,7 @@ pub async fn run(call: &Call<'_>) -> Outcome {
         let mut options = call.arguments().iter().filter_map(|word| word.text.trim_start_matches('-').split_once('='));
         options.find(|(found, _)| *found == name).map(|(_, value)| value)
     };
-    let mut is_good = true;
+    let mut is_ok = true;
     if let Some(path) = option("fs_type") {
         let kind = if call.files().is_in_memory(path) { "tmpfs" } else { "61267" };
         call.print(&format!("mount type of {path:?}: {kind}\n"));
@@ -29,45 +29,47 @@ pub async fn run(call: &Call<'_>) -> Outcome {
         [("new_file_0644", 0o644), ("new_file_0666", 0o666), ("new_file_0660", 0o660), ("new_file_0777", 0o777)]
     {
         if let Some(path) = option(name) {
-            is_good &= match create(call, path, mode) {
+            is_ok &= match create(call, path, mode) {
                 Ok(()) => read(call, path),
-                Err(problem) => told(call, &format!("error writing new file {path:?}"), path, problem),
+                Err(problem) => report_error(call, &format!("error writing new file {path:?}"), path, problem),
             };
         }
     }
     for name in ["file_mode", "file_perm", "file_owner"] {
         if let Some(path) = option(name) {
-            is_good &= match call.files().info(path, Last::Followed) {
+            is_ok &= match call.files().info(path, LastLink::Follow) {
                 Ok(info) => describe(call, name, path, &info),
-                Err(problem) => told(call, &format!("error from Stat({path:?})"), path, problem),
+                Err(problem) => report_error(call, &format!("error from Stat({path:?})"), path, problem),
             };
         }
     }
-    is_good &= option("file_content").is_none_or(|path| read(call, path));
+    is_ok &= option("file_content").is_none_or(|path| read(call, path));
     if let Some(path) = option("file_content_in_loop") {
-        let seconds = option("retry_time").and_then(|time| time.parse().ok()).unwrap_or(USUAL_TIME);
-        let ends = option("break_on_expected_content") != Some("false");
-        let looks = seconds.saturating_mul(1_000) / PAUSE_MILLIS;
-        for _ in 0..looks {
-            is_good = read_again(call, path);
-            if ends && call.read(path).is_ok_and(|value| value.text == CONTENT) {
+        let seconds = option("retry_time").and_then(|time| time.parse().ok()).unwrap_or(DEFAULT_RETRY_SECONDS);
+        let stops_on_match = option("break_on_expected_content") != Some("false");
+        let attempts = seconds.saturating_mul(1_000) / POLL_INTERVAL_MILLIS;
+        for _ in 0..attempts {
+            is_ok = read_again(call, path);
+            if stops_on_match && call.read(path).is_ok_and(|value| value.text == CONTENT) {
                 break;
             }
-            tokio::time::sleep(call.place.lasts(PAUSE_MILLIS)).await;
+            tokio::time::sleep(call.environment.real_duration(POLL_INTERVAL_MILLIS)).await;
         }
     }
-    Outcome::of(i32::from(!is_good))
+    Outcome::of(i32::from(!is_ok))
 }
 
-fn create(call: &Call<'_>, path: &str, mode: u32) -> Result<(), Problem> {
-    call.files().write(path, How::Replace)?.print(CONTENT);
+fn create(call: &Call<'_>, path: &str, mode: u32) -> Result<(), FileError> {
+    call.files().write(path, WriteMode::Replace)?.print(CONTENT);
     call.files().set_mode(path, mode)
 }
 
 fn describe(call: &Call<'_>, name: &str, path: &str, info: &Info) -> bool {
     call.print(&match name {
-        "file_mode" => format!("mode of file {path:?}: {}\n", rights(info)),
-        "file_perm" => format!("perms of file {path:?}: {}\n", rights(&Info { nature: Nature::File, ..info.clone() })),
+        "file_mode" => format!("mode of file {path:?}: {}\n", format_mode(info)),
+        "file_perm" => {
+            format!("perms of file {path:?}: {}\n", format_mode(&Info { kind: FileKind::File, ..info.clone() }))
+        }
         // Everything belongs to root.
         _ => format!("owner UID of {path:?}: 0\nowner GID of {path:?}: 0\n"),
     });
@@ -80,7 +82,7 @@ fn read(call: &Call<'_>, path: &str) -> bool {
             call.print(&format!("content of file {path:?}: {}\n", value.text));
             true
         }
-        Err(problem) => told(call, &format!("error reading file content for {path:?}"), path, problem),
+        Err(problem) => report_error(call, &format!("error reading file content for {path:?}"), path, problem),
     }
 }
 
@@ -92,7 +94,7 @@ fn read_again(call: &Call<'_>, path: &str) -> bool {
 }
 
 /// Prints an error in Go's format and returns false.
-fn told(call: &Call<'_>, start: &str, path: &str, problem: Problem) -> bool {
-    call.print(&format!("{start}: open {path}: {}\n", problem.words().to_lowercase()));
+fn report_error(call: &Call<'_>, start: &str, path: &str, problem: FileError) -> bool {
+    call.print(&format!("{start}: open {path}: {}\n", problem.message().to_lowercase()));
     false
 }

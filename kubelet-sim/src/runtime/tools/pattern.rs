@@ -1,11 +1,11 @@
 //! Shell patterns, as in `case` and `[[ … ]]`: `*`, `?` and `[…]`.
 
 /// Longer strings and patterns are compared literally.
-const LONGEST: usize = 2_048;
+const MAX_LEN: usize = 2_048;
 
 /// Returns whether `text` matches `pattern`.
 pub fn matches(pattern: &str, text: &str) -> bool {
-    if pattern.len() > LONGEST || text.len() > LONGEST {
+    if pattern.len() > MAX_LEN || text.len() > MAX_LEN {
         return pattern == text;
     }
     let (pattern, text): (Vec<char>, Vec<char>) = (pattern.chars().collect(), text.chars().collect());
@@ -21,7 +21,7 @@ pub fn matches(pattern: &str, text: &str) -> bool {
                 continue;
             }
             (Some(_), Some((next, after))) => {
-                if let Some(rest) = one(pattern, *next) {
+                if let Some(rest) = match_char(pattern, *next) {
                     (pattern, text) = (rest, after);
                     continue;
                 }
@@ -36,7 +36,7 @@ pub fn matches(pattern: &str, text: &str) -> bool {
 }
 
 /// Matches the first element of `pattern` against one character, and returns the remaining pattern.
-fn one(pattern: &[char], letter: char) -> Option<&[char]> {
+fn match_char(pattern: &[char], ch: char) -> Option<&[char]> {
     let (first, rest) = pattern.split_first()?;
     let end = rest.iter().skip(1).position(|next| *next == ']').map(|at| at.saturating_add(1));
     match (first, end) {
@@ -48,12 +48,11 @@ fn one(pattern: &[char], letter: char) -> Option<&[char]> {
                 _ => (false, set),
             };
             let mut ranges = set.windows(3).filter(|range| range.get(1) == Some(&'-'));
-            let is_in = set.contains(&letter)
-                || ranges
-                    .any(|range| range.first().is_some_and(|from| *from <= letter) && range.last() >= Some(&letter));
+            let is_in = set.contains(&ch)
+                || ranges.any(|range| range.first().is_some_and(|from| *from <= ch) && range.last() >= Some(&ch));
             (is_in != is_negated).then_some(rest)
         }
-        (first, _) => (*first == letter).then_some(rest),
+        (first, _) => (*first == ch).then_some(rest),
     }
 }
 
@@ -62,7 +61,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn patterns_stand_for_texts() {
+    fn patterns_match_like_shell_globs() {
         for (pattern, text, expected) in [
             ("", "", true),
             ("*", "", true),

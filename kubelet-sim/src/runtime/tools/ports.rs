@@ -13,28 +13,28 @@ use crate::runtime::value::{Basis, Outcome, Value, bytes_of};
 pub const NAMES: &[&str] = &["nc", "ncat", "netcat", "telnet"];
 
 /// The maximum size of a response.
-const LONGEST: u64 = 1 << 18;
+const MAX_RESPONSE_BYTES: u64 = 1 << 18;
 /// The default timeout for a response.
-const PATIENCE_MILLIS: u64 = 5_000;
+const DEFAULT_TIMEOUT_MILLIS: u64 = 5_000;
 
 /// Runs one of the commands in [`NAMES`].
 pub async fn run(call: &Call<'_>) -> Outcome {
     let name = call.name();
     let options = Options::read(call.arguments(), "w i p s q X x T I O o e");
-    let (host, port) = match options.others.as_slice() {
+    let (host, port) = match options.operands.as_slice() {
         [host, port, ..] => (*host, port.parse().ok()),
         [host] if name == "telnet" => (*host, Some(23)),
         _ => return call.fail(1, &format!("Usage: {name} [-z] [-w SECONDS] HOST PORT")),
     };
-    let Some(port) = port else { return call.fail(1, &format!("{name}: bad port '{}'", options.others.join(" "))) };
-    let words = options.count("v");
+    let Some(port) = port else { return call.fail(1, &format!("{name}: bad port '{}'", options.operands.join(" "))) };
+    let verbosity = options.count("v");
     match call.connect(&Target::new(Some(host), port), options.get(&["w"])).await {
         Connection::Open(stream, _) if !options.has(&["z"]) && call.streams.input.is_some() => {
-            converse(call, stream, options.get(&["w"])).await
+            exchange_data(call, stream, options.get(&["w"])).await
         }
         Connection::Open(_, address) => {
-            let says = if words > 0 { format!("{host} ({address}) open") } else { String::new() };
-            call.fail(0, &says)
+            let message = if verbosity > 0 { format!("{host} ({address}) open") } else { String::new() };
+            call.fail(0, &message)
         }
         Connection::Outside => call.assume(),
         Connection::Unknown => call.fail(1, &format!("{name}: bad address '{host}'")),
@@ -42,30 +42,30 @@ pub async fn run(call: &Call<'_>) -> Outcome {
             call.fail(1, &format!("telnet: can't connect to remote host ({}): Connection refused", address.ip()))
         }
         // Busybox only prints this error with `-vv`.
-        Connection::Refused(_) if words < 2 => Outcome::of(1),
+        Connection::Refused(_) if verbosity < 2 => Outcome::of(1),
         Connection::Refused(address) => call.fail(1, &format!("{name}: {host} ({address}): Connection refused")),
-        Connection::TimedOut(_) if words < 1 => Outcome::of(1),
+        Connection::TimedOut(_) if verbosity < 1 => Outcome::of(1),
         Connection::TimedOut(address) => call.fail(1, &format!("{name}: {host} ({address}): Connection timed out")),
     }
 }
 
 /// Sends the input and prints the response.
-async fn converse(call: &Call<'_>, mut stream: TcpStream, seconds: Option<&str>) -> Outcome {
+async fn exchange_data(call: &Call<'_>, mut stream: TcpStream, seconds: Option<&str>) -> Outcome {
     let input = call.streams.input.as_deref().cloned().unwrap_or_default();
     if input.basis == Basis::Assumed || input.text.is_empty() {
         return call.assume();
     }
-    let mut answer = Vec::new();
+    let mut response = Vec::new();
     let exchange = async {
         stream.write_all(&bytes_of(&input.text)).await?;
-        stream.take(LONGEST).read_to_end(&mut answer).await
+        stream.take(MAX_RESPONSE_BYTES).read_to_end(&mut response).await
     };
-    let limit = seconds.and_then(duration::millis).filter(|limit| *limit > 0).unwrap_or(PATIENCE_MILLIS);
+    let limit = seconds.and_then(duration::millis).filter(|limit| *limit > 0).unwrap_or(DEFAULT_TIMEOUT_MILLIS);
     // Many servers keep the connection open after responding.
-    drop(tokio::time::timeout(call.place.lasts(limit), exchange).await);
-    let answer = Value::of_bytes(&answer).text;
-    if is_known(&answer) {
-        call.print(&answer);
+    drop(tokio::time::timeout(call.environment.real_duration(limit), exchange).await);
+    let response = Value::of_bytes(&response).text;
+    if is_realistic(&response) {
+        call.print(&response);
         return Outcome::of(0);
     }
     call.assume()
@@ -73,9 +73,9 @@ async fn converse(call: &Call<'_>, mut stream: TcpStream, seconds: Option<&str>)
 
 /// Returns whether a response is what the real server would send. Simulated servers only speak HTTP, and reject other
 /// protocols with an empty 400 response.
-fn is_known(answer: &str) -> bool {
-    let is_refusal = answer.starts_with("HTTP/1.1 400") && !answer.to_ascii_lowercase().contains("content-type");
-    !answer.is_empty() && !is_refusal
+fn is_realistic(response: &str) -> bool {
+    let is_rejection = response.starts_with("HTTP/1.1 400") && !response.to_ascii_lowercase().contains("content-type");
+    !response.is_empty() && !is_rejection
 }
 
 /// Opens a connection, as a redirection to `/dev/tcp/HOST/PORT` does.
@@ -100,14 +100,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_server_that_speaks_only_http_says_nothing_of_the_real_one() {
-        for (answer, expected) in [
+    fn empty_400_response_is_not_realistic() {
+        for (response, expected) in [
             ("", false),
             ("HTTP/1.1 400 Bad Request\r\ncontent-length: 0\r\n\r\n", false),
             ("HTTP/1.1 400 Bad Request\r\nContent-Type: text/plain\r\n\r\n400 Bad Request", true),
             ("HTTP/1.1 200 OK\r\ncontent-length: 0\r\n\r\n", true),
         ] {
-            assert_eq!(is_known(answer), expected, "{answer}");
+            assert_eq!(is_realistic(response), expected, "{response}");
         }
     }
 }

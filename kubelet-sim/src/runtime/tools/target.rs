@@ -17,18 +17,18 @@ impl Target {
 
     /// Parses `db`, `db:5432` or `scheme://user:password@db:5432/path`. Of a comma-separated list, only the first entry
     /// is used.
-    pub fn read(text: &str, usual_port: u16) -> Self {
+    pub fn read(text: &str, default_port: u16) -> Self {
         let (scheme, rest) = text.split_once("://").unwrap_or(("", text));
         let authority = rest.split(['/', '?', ',']).next().unwrap_or(rest);
         let authority = authority.rsplit_once('@').map_or(authority, |(_, host)| host);
         let (host, port) =
             authority.split_once(':').map_or((authority, None), |(host, port)| (host, port.parse().ok()));
-        let usual = match scheme {
+        let scheme_port = match scheme {
             "http" => 80,
             "https" => 443,
-            _ => usual_port,
+            _ => default_port,
         };
-        Self::new(Some(host), port.unwrap_or(usual))
+        Self::new(Some(host), port.unwrap_or(scheme_port))
     }
 }
 
@@ -43,7 +43,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_target_is_found_in_an_address() {
+    fn target_is_parsed_from_host_or_url() {
         for (text, expected) in [
             ("db", "db:7"),
             ("db:5432", "db:5432"),

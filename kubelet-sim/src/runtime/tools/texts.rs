@@ -7,11 +7,11 @@ use jiff::tz::TimeZone;
 use super::Call;
 use super::options::Options;
 use super::test::search;
-use crate::runtime::files::How;
+use crate::runtime::files::WriteMode;
 use crate::runtime::value::{Basis, Outcome, text};
 
 /// The maximum number of values that `seq` prints.
-const MOST_NUMBERS: usize = 10_000;
+const MAX_SEQ_LEN: usize = 10_000;
 
 /// Whether one of these commands is simulated with these arguments.
 pub fn simulates(name: &str, arguments: &[&str]) -> bool {
@@ -26,19 +26,19 @@ pub fn simulates(name: &str, arguments: &[&str]) -> bool {
 /// Runs one of the text commands.
 pub fn run(call: &Call<'_>) -> Outcome {
     let arguments: Vec<&str> = call.arguments().iter().map(text).collect();
-    if call.words.iter().any(|word| word.basis == Basis::Assumed) {
-        call.streams.output.assume();
+    if call.argv.iter().any(|word| word.basis == Basis::Assumed) {
+        call.streams.output.mark_unknown();
     }
     match call.name() {
         "echo" => echo(call, &arguments),
-        "printf" => call.print(&formatted(&arguments)),
+        "printf" => call.print(&format_printf(&arguments)),
         "date" => date(call, arguments.iter().find_map(|word| word.strip_prefix('+'))),
         "seq" => seq(call, &arguments),
         "tee" => return tee(call),
         "hostname" => call.print(&(host_name(call, arguments.first().copied()) + "\n")),
         "grep" | "egrep" | "fgrep" => return grep(call),
         _ => match arguments.first() {
-            None => call.print(&call.variables.listed()),
+            None => call.print(&call.variables.format_env()),
             Some(name) => match call.variables.get(name) {
                 Some(value) => call.print(&(value.text + "\n")),
                 None => return Outcome::of(1),
@@ -50,12 +50,12 @@ pub fn run(call: &Call<'_>) -> Outcome {
 
 /// Returns the output of `hostname` with the given option.
 fn host_name(call: &Call<'_>, option: Option<&str>) -> String {
-    let (pod, host) = (call.place.network.pod(), call.variables.get("HOSTNAME").unwrap_or_default().text);
-    let whole = if pod.whole_name.is_empty() { &host } else { &pod.whole_name };
-    let (short, domain) = whole.split_once('.').unwrap_or((whole, ""));
+    let (pod, host) = (call.environment.network.pod(), call.variables.get("HOSTNAME").unwrap_or_default().text);
+    let fqdn = if pod.fqdn.is_empty() { &host } else { &pod.fqdn };
+    let (short, domain) = fqdn.split_once('.').unwrap_or((fqdn, ""));
     match option {
         Some("-i" | "-I" | "--ip-address") => pod.address.to_string(),
-        Some("-f" | "--fqdn" | "--long") => whole.clone(),
+        Some("-f" | "--fqdn" | "--long") => fqdn.clone(),
         Some("-s" | "--short") => short.to_owned(),
         Some("-d" | "--domain") => domain.to_owned(),
         _ => host.clone(),
@@ -66,17 +66,17 @@ fn host_name(call: &Call<'_>, option: Option<&str>) -> String {
 fn tee(call: &Call<'_>) -> Outcome {
     let options = Options::read(call.arguments(), "");
     let input = call.streams.input.as_deref().cloned().unwrap_or_default();
-    let how = if options.has(&["a", "append"]) { How::Append } else { How::Replace };
+    let mode = if options.has(&["a", "append"]) { WriteMode::Append } else { WriteMode::Replace };
     call.print(&input.text);
     if input.basis == Basis::Assumed {
-        call.streams.output.assume();
+        call.streams.output.mark_unknown();
     }
-    call.each(&options.others, |path| {
-        let file = call.files().write(path, how);
-        let file = file.map_err(|problem| (problem, format!("tee: {path}: {}", problem.words())))?;
+    call.for_each_path(&options.operands, |path| {
+        let file = call.files().write(path, mode);
+        let file = file.map_err(|problem| (problem, format!("tee: {path}: {}", problem.message())))?;
         file.print(&input.text);
         if input.basis == Basis::Assumed {
-            file.assume();
+            file.mark_unknown();
         }
         Ok(())
     })
@@ -85,7 +85,7 @@ fn tee(call: &Call<'_>) -> Outcome {
 fn echo(call: &Call<'_>, arguments: &[&str]) {
     let is_option = |word: &&&str| ["-n", "-e", "-E", "-ne", "-en"].contains(*word);
     let options: Vec<&&str> = arguments.iter().take_while(is_option).collect();
-    let has = |letter: char| options.iter().any(|option| option.contains(letter));
+    let has = |ch: char| options.iter().any(|option| option.contains(ch));
     let text = arguments.get(options.len()..).unwrap_or_default().join(" ");
     let text = if has('e') { unescaped(&text) } else { text };
     call.print(&(text + if has('n') { "" } else { "\n" }));
@@ -93,13 +93,13 @@ fn echo(call: &Call<'_>, arguments: &[&str]) {
 
 /// Replaces `\n`, `\t` and the like.
 fn unescaped(text: &str) -> String {
-    let (mut plain, mut letters) = (String::new(), text.chars());
-    while let Some(letter) = letters.next() {
-        if letter != '\\' {
-            plain.push(letter);
+    let (mut plain, mut chars) = (String::new(), text.chars());
+    while let Some(ch) = chars.next() {
+        if ch != '\\' {
+            plain.push(ch);
             continue;
         }
-        match letters.next() {
+        match chars.next() {
             Some('n') => plain.push('\n'),
             Some('t') => plain.push('\t'),
             Some('r') => plain.push('\r'),
@@ -111,21 +111,21 @@ fn unescaped(text: &str) -> String {
 }
 
 /// Applies a `printf` format, repeating it until all arguments are used.
-fn formatted(arguments: &[&str]) -> String {
+fn format_printf(arguments: &[&str]) -> String {
     let Some((format, mut values)) = arguments.split_first() else { return String::new() };
     let (format, mut text) = (unescaped(format), String::new());
     loop {
         let before = values.len();
-        let mut pieces = format.split('%');
-        text.push_str(pieces.next().unwrap_or_default());
-        while let Some(piece) = pieces.next() {
-            if piece.is_empty() {
+        let mut parts = format.split('%');
+        text.push_str(parts.next().unwrap_or_default());
+        while let Some(part) = parts.next() {
+            if part.is_empty() {
                 // `%%`
                 text.push('%');
-                text.push_str(pieces.next().unwrap_or_default());
+                text.push_str(parts.next().unwrap_or_default());
                 continue;
             }
-            let rest = piece.trim_start_matches(|letter: char| letter.is_ascii_digit() || "-+.0".contains(letter));
+            let rest = part.trim_start_matches(|ch: char| ch.is_ascii_digit() || "-+.0".contains(ch));
             let (value, after) = values.split_first().unwrap_or((&"", &[]));
             text.push_str(value);
             text.extend(rest.chars().skip(1));
@@ -139,8 +139,8 @@ fn formatted(arguments: &[&str]) -> String {
 
 /// Prints the current time, which advances at the speed of cluster time.
 fn date(call: &Call<'_>, format: Option<&str>) {
-    let (real, felt) = (call.place.began.elapsed(), call.place.age());
-    let now = Timestamp::now().checked_sub(real).and_then(|began| began.checked_add(felt)).unwrap_or_default();
+    let (real, scaled) = (call.environment.started_at.elapsed(), call.environment.age());
+    let now = Timestamp::now().checked_sub(real).and_then(|start| start.checked_add(scaled)).unwrap_or_default();
     let format = format.unwrap_or("%a %b %e %H:%M:%S UTC %Y");
     let text = strtime::format(format, &now.to_zoned_datetime(TimeZone::UTC)).unwrap_or_else(|_| format.to_owned());
     call.print(&(text + "\n"));
@@ -156,15 +156,15 @@ fn seq(call: &Call<'_>, arguments: &[&str]) {
     };
     let all = std::iter::successors(Some(first), |number| number.checked_add(step));
     let is_in = |number: &i64| if step < 0 { *number >= last } else { *number <= last };
-    all.take_while(is_in).take(MOST_NUMBERS).for_each(|number| call.print(&format!("{number}\n")));
+    all.take_while(is_in).take(MAX_SEQ_LEN).for_each(|number| call.print(&format!("{number}\n")));
 }
 
 fn grep(call: &Call<'_>) -> Outcome {
     let options = Options::read(call.arguments(), "e m A B C regexp");
-    let Some(pattern) = options.get(&["e", "regexp"]).or_else(|| options.others.first().copied()) else {
+    let Some(pattern) = options.get(&["e", "regexp"]).or_else(|| options.operands.first().copied()) else {
         return call.fail(2, "Usage: grep [-Eciqv] PATTERN");
     };
-    let files = options.others.get(usize::from(!options.has(&["e", "regexp"]))..).unwrap_or_default();
+    let files = options.operands.get(usize::from(!options.has(&["e", "regexp"]))..).unwrap_or_default();
     let (inputs, problem) = call.inputs(files);
     if inputs.iter().any(|(_, input)| input.basis == Basis::Assumed) {
         return call.assume();
@@ -197,18 +197,18 @@ fn grep(call: &Call<'_>) -> Outcome {
 /// Converts a basic regular expression, in which `+` and similar characters are only special after a backslash, to an
 /// extended one.
 fn extended(basic: &str) -> String {
-    let (mut extended, mut letters) = (String::new(), basic.chars());
-    while let Some(letter) = letters.next() {
-        match letter {
-            '\\' => match letters.next() {
+    let (mut extended, mut chars) = (String::new(), basic.chars());
+    while let Some(ch) = chars.next() {
+        match ch {
+            '\\' => match chars.next() {
                 Some(next) if "|+?(){}".contains(next) => extended.push(next),
                 next => {
                     extended.push('\\');
                     extended.extend(next);
                 }
             },
-            letter if "|+?(){}".contains(letter) => extended.extend(['\\', letter]),
-            letter => extended.push(letter),
+            ch if "|+?(){}".contains(ch) => extended.extend(['\\', ch]),
+            ch => extended.push(ch),
         }
     }
     extended
@@ -219,7 +219,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn texts_are_formatted_as_printf_does() {
+    fn printf_formats_and_escapes() {
         for (line, expected) in [
             (&["%s:%d\\n", "db", "5432"][..], "db:5432\n"),
             (&["%s ", "a", "b"], "a b "),
@@ -229,7 +229,7 @@ mod tests {
             (&["a", "b"], "a"),
             (&[], ""),
         ] {
-            assert_eq!(formatted(line), expected, "{line:?}");
+            assert_eq!(format_printf(line), expected, "{line:?}");
         }
         assert_eq!((extended("a\\|b+"), unescaped("a\\tb\\x")), ("a|b\\+".to_owned(), "a\tb\\x".to_owned()));
     }

@@ -3,15 +3,15 @@
 use futures_util::FutureExt;
 
 use super::duration::millis;
-use super::http::{self, Fetched};
+use super::http::{self, FetchResult};
 use super::options::Options;
 use super::target::Target;
-use super::{Call, name_of};
+use super::{Call, base_name};
 use crate::runtime::network::Connection;
 use crate::runtime::value::{Outcome, text};
 
 /// The time between two attempts.
-const PAUSE_MILLIS: u64 = 1_000;
+const POLL_INTERVAL_MILLIS: u64 = 1_000;
 
 /// A supported wait program.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -40,7 +40,7 @@ pub struct Wait<'a, T> {
 /// Parses the command line of a wait program. Returns `None` for any other command.
 pub fn read<T: AsRef<str>>(line: &[T]) -> Option<Wait<'_, T>> {
     let (first, rest) = line.split_first()?;
-    let program = match name_of(first.as_ref()).trim_end_matches(".sh") {
+    let program = match base_name(first.as_ref()).trim_end_matches(".sh") {
         "wait-for-it" | "wait_for_it" | "waitforit" => Program::WaitForIt,
         "wait-for" | "wait-for-port" => Program::WaitFor,
         "wait4x" => Program::Wait4x,
@@ -48,11 +48,11 @@ pub fn read<T: AsRef<str>>(line: &[T]) -> Option<Wait<'_, T>> {
         _ => return None,
     };
     let end = rest.iter().position(|word| word.as_ref() == "--").unwrap_or(rest.len());
-    let (own, command) = rest.split_at(end);
-    let options = Options::read(own, "h i p t host interval port timeout");
+    let (wait_args, command) = rest.split_at(end);
+    let options = Options::read(wait_args, "h i p t host interval port timeout");
     let host =
         options.get(&["h", "host"]).zip(options.get(&["p", "port"])).map(|(host, port)| format!("{host}:{port}"));
-    let others = options.others.iter().filter(|word| word.contains(':')).map(|word| (*word).to_owned());
+    let others = options.operands.iter().filter(|word| word.contains(':')).map(|word| (*word).to_owned());
     Some(Wait {
         program,
         targets: others.chain(host).collect(),
@@ -64,8 +64,8 @@ pub fn read<T: AsRef<str>>(line: &[T]) -> Option<Wait<'_, T>> {
 }
 
 /// Reads `-wait tcp://db:5432 -timeout 60s COMMAND`.
-fn dockerize<T: AsRef<str>>(words: &[T]) -> Wait<'_, T> {
-    let (mut targets, mut limit, mut rest) = (Vec::new(), "10s", words);
+fn dockerize<T: AsRef<str>>(args: &[T]) -> Wait<'_, T> {
+    let (mut targets, mut limit, mut rest) = (Vec::new(), "10s", args);
     while let Some((option, after)) = rest.split_first().filter(|(word, _)| word.as_ref().starts_with('-')) {
         let option = option.as_ref().trim_start_matches('-');
         rest = after;
@@ -90,27 +90,27 @@ fn dockerize<T: AsRef<str>>(words: &[T]) -> Wait<'_, T> {
 /// Waits for the targets. The caller runs the command.
 pub async fn run<T>(wait: &Wait<'_, T>, call: &Call<'_>) -> Outcome {
     let name = call.name();
-    let say = |message: String| {
+    let report = |message: String| {
         if !wait.is_quiet {
             call.streams.errors.print(&format!("{message}\n"));
         }
     };
     let seconds = wait.limit.trim_end_matches('s');
-    let limit = call.place.lasts(millis(wait.limit).filter(|limit| *limit > 0).unwrap_or(u64::MAX));
+    let limit = call.environment.real_duration(millis(wait.limit).filter(|limit| *limit > 0).unwrap_or(u64::MAX));
     let mut outcome = Outcome::of(0);
     let all = async {
         for target in &wait.targets {
             match wait.program {
-                Program::WaitForIt => say(format!("{name}: waiting {seconds} seconds for {target}")),
-                Program::Dockerize => say(format!("Waiting for: {target}")),
+                Program::WaitForIt => report(format!("{name}: waiting {seconds} seconds for {target}")),
+                Program::Dockerize => report(format!("Waiting for: {target}")),
                 Program::WaitFor | Program::Wait4x => {}
             }
-            let began = call.place.age();
-            outcome.basis = outcome.basis.and(answered(call, target).boxed().await.basis);
-            let after = call.place.age().saturating_sub(began).as_secs();
+            let start = call.environment.age();
+            outcome.basis = outcome.basis.and(wait_for_target(call, target).boxed().await.basis);
+            let after = call.environment.age().saturating_sub(start).as_secs();
             match wait.program {
-                Program::WaitForIt => say(format!("{name}: {target} is available after {after} seconds")),
-                Program::Dockerize => say(format!("Connected to {target}")),
+                Program::WaitForIt => report(format!("{name}: {target} is available after {after} seconds")),
+                Program::Dockerize => report(format!("Connected to {target}")),
                 Program::WaitFor | Program::Wait4x => {}
             }
         }
@@ -127,17 +127,17 @@ pub async fn run<T>(wait: &Wait<'_, T>, call: &Call<'_>) -> Outcome {
         }
         Program::Wait4x => (124, "Error: context deadline exceeded".to_owned()),
     };
-    say(message);
+    report(message);
     Outcome::of(code)
 }
 
 /// Polls a target until it responds.
-async fn answered(call: &Call<'_>, target: &str) -> Outcome {
+async fn wait_for_target(call: &Call<'_>, target: &str) -> Outcome {
     loop {
         if target.starts_with("http") {
             match http::fetch(call, "GET", target, None).await {
-                Fetched::Answer(answer) if answer.status < 400 => return Outcome::of(0),
-                Fetched::Outside => return Outcome::ASSUMED,
+                FetchResult::Response(response) if response.status < 400 => return Outcome::of(0),
+                FetchResult::Outside => return Outcome::ASSUMED,
                 _ => {}
             }
         } else {
@@ -147,7 +147,7 @@ async fn answered(call: &Call<'_>, target: &str) -> Outcome {
                 _ => {}
             }
         }
-        tokio::time::sleep(call.place.lasts(PAUSE_MILLIS)).await;
+        tokio::time::sleep(call.environment.real_duration(POLL_INTERVAL_MILLIS)).await;
     }
 }
 
@@ -156,10 +156,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_command_lines_of_these_programs_are_read() {
+    fn wait_program_command_lines_are_parsed() {
         let read = |line: &str| {
-            let words: Vec<&str> = line.split(' ').collect();
-            let wait = read(&words)?;
+            let args: Vec<&str> = line.split(' ').collect();
+            let wait = read(&args)?;
             Some(format!("{} {} {} {}", wait.targets.join(","), wait.limit, wait.is_strict, wait.command.join(" ")))
         };
         for (line, expected) in [

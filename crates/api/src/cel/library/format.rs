@@ -30,13 +30,13 @@ pub fn call(function: &str, args: &[Value]) -> Option<Outcome> {
     let ("format", [Value::String(format), Value::List(items)]) = (function, args) else { return None };
     let write = |clause: Clause, index: usize| {
         let item = items.get(index).unwrap_or(&Value::Null);
-        written(clause, item).map_err(|reason| format!("error during formatting: {reason}"))
+        format_clause(clause, item).map_err(|reason| format!("error during formatting: {reason}"))
     };
-    Some(fill(format, items.len(), write).map(|(text, _)| Value::from(text.as_str())))
+    Some(expand(format, items.len(), write).map(|(text, _)| Value::from(text.as_str())))
 }
 
 /// Expands each clause with `write`. Returns the string and the number of arguments used.
-pub fn fill<E: From<String>>(
+pub fn expand<E: From<String>>(
     format: &str,
     count: usize,
     mut write: impl FnMut(Clause, usize) -> Result<String, E>,
@@ -56,7 +56,8 @@ pub fn fill<E: From<String>>(
         if after.is_empty() {
             return Err("unexpected end of string".to_owned().into());
         }
-        let (clause, after) = read(after).map_err(|reason| format!("could not parse formatting clause: {reason}"))?;
+        let (clause, after) =
+            parse_clause(after).map_err(|reason| format!("could not parse formatting clause: {reason}"))?;
         text.push_str(&write(clause, used)?);
         strings::check_length(text.len())?;
         used = used.saturating_add(1);
@@ -67,7 +68,7 @@ pub fn fill<E: From<String>>(
 }
 
 /// Parses a clause after its `%`. Returns the clause and the remaining text.
-fn read(text: &str) -> Result<(Clause, &str), String> {
+fn parse_clause(text: &str) -> Result<(Clause, &str), String> {
     let (digits, rest) = precision(text)?;
     let mut rest = rest.chars();
     let clause = match rest.next() {
@@ -103,17 +104,17 @@ fn precision(text: &str) -> Result<(Option<i64>, &str), String> {
     })
 }
 
-fn written(clause: Clause, value: &Value) -> Result<String, String> {
-    let wrong = || Err(unfit(clause, &value.type_name()));
+fn format_clause(clause: Clause, value: &Value) -> Result<String, String> {
+    let mismatch = || Err(type_mismatch(clause, &value.type_name()));
     match (clause, value) {
-        (Clause::Any, value) => format_value::any(value),
+        (Clause::Any, value) => format_value::format_value(value),
         (Clause::Decimal, Value::Int(value)) => Ok(value.to_string()),
         (Clause::Decimal, Value::Uint(value)) => Ok(value.to_string()),
         (Clause::Fixed(digits), value) => {
-            double(value).map_or_else(wrong, |value| Ok(format_number::fixed(value, digits)))
+            double(value).map_or_else(mismatch, |value| Ok(format_number::fixed(value, digits)))
         }
         (Clause::Scientific(digits), value) => {
-            double(value).map_or_else(wrong, |value| Ok(format_number::scientific(value, digits)))
+            double(value).map_or_else(mismatch, |value| Ok(format_number::scientific(value, digits)))
         }
         (Clause::Binary, Value::Bool(value)) => Ok(u8::from(*value).to_string()),
         (_, Value::Int(value)) => {
@@ -125,7 +126,7 @@ fn written(clause: Clause, value: &Value) -> Result<String, String> {
             Ok(in_hexadecimal(clause, text.as_bytes()))
         }
         (Clause::Hexadecimal | Clause::UpperHexadecimal, Value::Bytes(bytes)) => Ok(in_hexadecimal(clause, bytes)),
-        _ => wrong(),
+        _ => mismatch(),
     }
 }
 
@@ -158,8 +159,8 @@ fn in_hexadecimal(clause: Clause, bytes: &[u8]) -> String {
 }
 
 /// Returns the error for a clause that does not accept a value of type `kind`.
-pub fn unfit(clause: Clause, kind: &str) -> String {
-    let takes = match clause {
+pub fn type_mismatch(clause: Clause, kind: &str) -> String {
+    let expected = match clause {
         Clause::Any => {
             "string clause can only be used on strings, bools, bytes, ints, doubles, maps, lists, types, durations, and \
              timestamps"
@@ -173,7 +174,7 @@ pub fn unfit(clause: Clause, kind: &str) -> String {
             "only integers, byte buffers, and strings can be formatted as hex"
         }
     };
-    format!("{takes}, was given {kind}")
+    format!("{expected}, was given {kind}")
 }
 
 #[cfg(test)]
@@ -181,7 +182,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn each_clause_takes_its_values() {
+    fn each_clause_formats_supported_types() {
         let list = |items: Vec<Value>| Value::List(items.into());
         let text = |text: &str| Value::from(text);
         for (format, items, expected) in [

@@ -1,17 +1,17 @@
 //! Checks a literal format string against the types of its arguments at compile time.
 
 use crate::cel::error::Problem;
-use crate::cel::library::format::{Clause, fill, unfit};
+use crate::cel::library::format::{Clause, expand, type_mismatch};
 use crate::cel::typed::{Checked, Typed};
 use crate::cel::types::Type;
 
 /// A format error, with the position of the offending argument if there is one.
-struct Wrong {
+struct FormatError {
     at: Option<usize>,
     message: String,
 }
 
-impl From<String> for Wrong {
+impl From<String> for FormatError {
     fn from(message: String) -> Self {
         Self { at: None, message }
     }
@@ -19,15 +19,15 @@ impl From<String> for Wrong {
 
 /// Returns the problem with the `format` call at offset `at`, if there is one.
 pub fn problem(at: usize, format: &str, args: &[(Checked, bool)]) -> Option<Problem> {
-    let check = |clause: Clause, index: usize| match args.get(index).and_then(|(arg, _)| unfitting(clause, arg)) {
+    let check = |clause: Clause, index: usize| match args.get(index).and_then(|(arg, _)| find_mismatch(clause, arg)) {
         Some(arg) => {
-            let message = format!("error during formatting: {}", unfit(clause, runtime_name(&arg.kind)));
-            Err(Wrong { at: Some(arg.at), message })
+            let message = format!("error during formatting: {}", type_mismatch(clause, runtime_name(&arg.kind)));
+            Err(FormatError { at: Some(arg.at), message })
         }
         None => Ok(String::new()),
     };
-    match fill(format, args.len(), check) {
-        Err(wrong) => Some(Problem::new(wrong.at.unwrap_or(at), wrong.message)),
+    match expand(format, args.len(), check) {
+        Err(error) => Some(Problem::new(error.at.unwrap_or(at), error.message)),
         Ok((_, used)) if used < args.len() => {
             let counts = format!("expected {used}, got {}", args.len());
             Some(Problem::new(at, format!("too many arguments supplied to string.format ({counts})")))
@@ -37,21 +37,21 @@ pub fn problem(at: usize, format: &str, args: &[(Checked, bool)]) -> Option<Prob
 }
 
 /// Returns the argument, or the nested element, that the clause does not accept.
-fn unfitting(clause: Clause, arg: &Checked) -> Option<&Checked> {
-    if !takes(clause, &arg.kind) {
+fn find_mismatch(clause: Clause, arg: &Checked) -> Option<&Checked> {
+    if !accepts(clause, &arg.kind) {
         return Some(arg);
     }
     match &arg.node {
         _ if clause != Clause::Any => None,
-        Typed::List(items) => items.iter().find_map(|(item, _)| unfitting(clause, item)),
+        Typed::List(items) => items.iter().find_map(|(item, _)| find_mismatch(clause, item)),
         Typed::Map(entries) => {
-            entries.iter().flat_map(|(key, value, _)| [key, value]).find_map(|part| unfitting(clause, part))
+            entries.iter().flat_map(|(key, value, _)| [key, value]).find_map(|part| find_mismatch(clause, part))
         }
         _ => None,
     }
 }
 
-fn takes(clause: Clause, kind: &Type) -> bool {
+fn accepts(clause: Clause, kind: &Type) -> bool {
     match kind {
         Type::Dyn | Type::Variable(_) | Type::Error => true,
         Type::Object(_) | Type::Library(_) | Type::Optional(_) => false,
@@ -61,7 +61,7 @@ fn takes(clause: Clause, kind: &Type) -> bool {
         Type::Double => matches!(clause, Clause::Any | Clause::Fixed(_) | Clause::Scientific(_)),
         Type::Bool => matches!(clause, Clause::Any | Clause::Binary),
         Type::Bytes => matches!(clause, Clause::Any | Clause::Hexadecimal | Clause::UpperHexadecimal),
-        Type::Null | Type::Duration | Type::Timestamp | Type::OfTypes | Type::List(_) | Type::Map(..) => {
+        Type::Null | Type::Duration | Type::Timestamp | Type::TypeOfType | Type::List(_) | Type::Map(..) => {
             clause == Clause::Any
         }
     }
@@ -79,7 +79,7 @@ fn runtime_name(kind: &Type) -> &'static str {
         Type::Bytes => "bytes",
         Type::Duration => "google.protobuf.Duration",
         Type::Timestamp => "google.protobuf.Timestamp",
-        Type::OfTypes => "type",
+        Type::TypeOfType => "type",
         Type::Library(name) => name,
         Type::List(_) => "list",
         Type::Map(..) => "map",

@@ -1,39 +1,39 @@
 //! Formats doubles for `%f` and `%e`. Kubernetes uses the en-US locale, which gives `1,234.50` and `1.23×10⁰³`.
 
 /// The precision used if the clause does not specify one.
-const USUAL: i64 = 6;
+const DEFAULT_PRECISION: i64 = 6;
 /// The maximum number of fractional digits that a double can have.
-const MOST_DIGITS: usize = 1074;
+const MAX_FRACTION_DIGITS: usize = 1074;
 /// The largest precision that Kubernetes parses.
-const READ: i64 = 10_000_009;
-const NOT_READ: &str = "%!(NOVERB)";
+const MAX_PARSED_PRECISION: i64 = 10_000_009;
+const NO_VERB_ERROR: &str = "%!(NOVERB)";
 
 /// Formats a number in fixed-point notation.
 pub fn fixed(value: f64, digits: Option<i64>) -> String {
-    if digits > Some(READ) {
-        return NOT_READ.to_owned();
+    if digits > Some(MAX_PARSED_PRECISION) {
+        return NO_VERB_ERROR.to_owned();
     }
     signed(value, |value| {
         let digits = Digits::of(digits);
-        let written = digits.most.map_or_else(|| value.to_string(), |precision| format!("{value:.precision$}"));
-        let (whole, fraction) = written.split_once('.').unwrap_or((&written, ""));
-        format!("{}{}", in_thousands(whole), digits.padded(fraction))
+        let formatted = digits.max.map_or_else(|| value.to_string(), |precision| format!("{value:.precision$}"));
+        let (integer, fraction) = formatted.split_once('.').unwrap_or((&formatted, ""));
+        format!("{}{}", group_thousands(integer), digits.padded(fraction))
     })
 }
 
 /// Formats a number in scientific notation with six fractional digits. As in Kubernetes, the clause's precision is used
 /// as the total width.
 pub fn scientific(value: f64, digits: Option<i64>) -> String {
-    if digits > Some(READ) {
-        return NOT_READ.to_owned();
+    if digits > Some(MAX_PARSED_PRECISION) {
+        return NO_VERB_ERROR.to_owned();
     }
-    let written = signed(value, |value| {
-        let written = format!("{value:.6e}");
-        let (mantissa, exponent) = written.split_once('e').unwrap_or((&written, "0"));
-        format!("{mantissa}×10{}", raised(exponent))
+    let formatted = signed(value, |value| {
+        let formatted = format!("{value:.6e}");
+        let (mantissa, exponent) = formatted.split_once('e').unwrap_or((&formatted, "0"));
+        format!("{mantissa}×10{}", superscript(exponent))
     });
-    let [low, high, ..] = digits.unwrap_or(USUAL).to_le_bytes();
-    format!("{written:>width$}", width = u16::from_le_bytes([low, high]).into())
+    let [low, high, ..] = digits.unwrap_or(DEFAULT_PRECISION).to_le_bytes();
+    format!("{formatted:>width$}", width = u16::from_le_bytes([low, high]).into())
 }
 
 fn signed(value: f64, write: impl Fn(f64) -> String) -> String {
@@ -48,27 +48,27 @@ fn signed(value: f64, write: impl Fn(f64) -> String) -> String {
 /// The minimum and maximum number of fractional digits. They differ for a precision above 255, because the library that
 /// Kubernetes uses truncates the minimum to 8 bits and the maximum to 16 bits.
 struct Digits {
-    least: usize,
+    min: usize,
     /// `None` means the shortest representation that round-trips.
-    most: Option<usize>,
+    max: Option<usize>,
 }
 
 impl Digits {
     fn of(digits: Option<i64>) -> Self {
-        let [low, high, ..] = digits.unwrap_or(USUAL).to_le_bytes();
-        let most = usize::try_from(i16::from_le_bytes([low, high])).ok();
-        Self { least: low.into(), most: most.map(|most| most.min(MOST_DIGITS)) }
+        let [low, high, ..] = digits.unwrap_or(DEFAULT_PRECISION).to_le_bytes();
+        let max = usize::try_from(i16::from_le_bytes([low, high])).ok();
+        Self { min: low.into(), max: max.map(|max| max.min(MAX_FRACTION_DIGITS)) }
     }
 
     /// Returns the padded fractional digits, preceded by the decimal point if there are any.
     fn padded(&self, fraction: &str) -> String {
         let fraction = fraction.trim_end_matches('0');
-        let point = if self.least == 0 && fraction.is_empty() { "" } else { "." };
-        format!("{point}{fraction:0<width$}", width = self.least)
+        let point = if self.min == 0 && fraction.is_empty() { "" } else { "." };
+        format!("{point}{fraction:0<width$}", width = self.min)
     }
 }
 
-fn in_thousands(digits: &str) -> String {
+fn group_thousands(digits: &str) -> String {
     let mut grouped = String::new();
     for (index, digit) in digits.char_indices() {
         if index > 0 && digits.len().saturating_sub(index).is_multiple_of(3) {
@@ -80,9 +80,9 @@ fn in_thousands(digits: &str) -> String {
 }
 
 /// Formats an exponent in superscript, with at least two digits.
-fn raised(exponent: &str) -> String {
+fn superscript(exponent: &str) -> String {
     let (sign, digits) = exponent.strip_prefix('-').map_or(("", exponent), |digits| ("⁻", digits));
-    let raised = |digit: char| match digit {
+    let superscript = |digit: char| match digit {
         '1' => '¹',
         '2' => '²',
         '3' => '³',
@@ -94,7 +94,7 @@ fn raised(exponent: &str) -> String {
         '9' => '⁹',
         _ => '⁰',
     };
-    format!("{sign}{}", format!("{digits:0>2}").chars().map(raised).collect::<String>())
+    format!("{sign}{}", format!("{digits:0>2}").chars().map(superscript).collect::<String>())
 }
 
 #[cfg(test)]
@@ -102,8 +102,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn numbers_are_written_as_kubernetes_does() {
-        for (value, digits, in_full, short) in [
+    fn number_formatting_matches_kubernetes() {
+        for (value, digits, expected_fixed, expected_scientific) in [
             (1234.5, None, "1,234.500000", "1.234500×10⁰³"),
             (1_234_567.891, Some(2), "1,234,567.89", "1.234568×10⁰⁶"),
             (-0.001, Some(2), "-0.00", "-1.000000×10⁻⁰³"),
@@ -113,15 +113,15 @@ mod tests {
             (1.5, Some(16), "1.5000000000000000", "   1.500000×10⁰⁰"),
             (f64::NAN, None, "NaN", "   NaN"),
             (f64::NEG_INFINITY, Some(2), "-∞", "-∞"),
-            (1.5, Some(10_000_010), NOT_READ, NOT_READ),
+            (1.5, Some(10_000_010), NO_VERB_ERROR, NO_VERB_ERROR),
         ] {
-            assert_eq!(fixed(value, digits), in_full);
-            assert_eq!(scientific(value, digits), short);
+            assert_eq!(fixed(value, digits), expected_fixed);
+            assert_eq!(scientific(value, digits), expected_scientific);
         }
     }
 
     #[test]
-    fn no_number_has_endless_digits() {
+    fn large_precision_gives_bounded_output() {
         for (digits, expected) in [(255, 257), (256, 57), (300, 57), (65_535, 257), (1_000_000, 66)] {
             assert_eq!(fixed(0.1, Some(digits)).len(), expected, "{digits}");
         }

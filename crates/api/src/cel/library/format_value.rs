@@ -2,26 +2,27 @@
 
 use crate::cel::core_functions;
 use crate::cel::go::quoted;
-use crate::cel::library::format::{Clause, unfit};
+use crate::cel::library::format::{Clause, type_mismatch};
 use crate::cel::library::strings::check_length;
 use crate::cel::value::{Key, Value};
 
 /// Formats a top-level value.
-pub fn any(value: &Value) -> Result<String, String> {
+pub fn format_value(value: &Value) -> Result<String, String> {
     match value {
         Value::Null => Ok("null".to_owned()),
         Value::Type(name) => Ok((**name).to_owned()),
         Value::List(items) => {
-            let items = items.iter().map(inner);
+            let items = items.iter().map(format_element);
             enclosed('[', items, ']')
         }
         Value::Map(entries) => {
-            let entry = |(key, value): (&Key, &Value)| Ok((inner(&key.clone().into())?, inner(value)?));
+            let entry =
+                |(key, value): (&Key, &Value)| Ok((format_element(&key.clone().into())?, format_element(value)?));
             let mut entries = entries.iter().map(entry).collect::<Result<Vec<_>, String>>()?;
             entries.sort_by(|one, other| one.0.cmp(&other.0));
             enclosed('{', entries.into_iter().map(|(key, value)| Ok(format!("{key}:{value}"))), '}')
         }
-        Value::Optional(_) | Value::Library(_) => Err(unfit(Clause::Any, &value.type_name())),
+        Value::Optional(_) | Value::Library(_) => Err(type_mismatch(Clause::Any, &value.type_name())),
         value => core_functions::text(value)
             .map_err(|reason| format!("could not convert argument {} to string", quoted(reason))),
     }
@@ -39,16 +40,16 @@ fn enclosed(start: char, parts: impl Iterator<Item = Result<String, String>>, en
 }
 
 /// Formats an element of a list or map.
-fn inner(value: &Value) -> Result<String, String> {
+fn format_element(value: &Value) -> Result<String, String> {
     match value {
         Value::String(text) => Ok(quoted(&**text)),
-        Value::Bytes(_) => Ok(format!("b{}", quoted(any(value)?))),
-        Value::Duration(_) => Ok(format!("duration({})", quoted(any(value)?))),
-        Value::Timestamp(_) => Ok(format!("timestamp({})", quoted(any(value)?))),
+        Value::Bytes(_) => Ok(format!("b{}", quoted(format_value(value)?))),
+        Value::Duration(_) => Ok(format!("duration({})", quoted(format_value(value)?))),
+        Value::Timestamp(_) => Ok(format!("timestamp({})", quoted(format_value(value)?))),
         Value::Double(value) if value.is_nan() => Ok(quoted("NaN")),
         Value::Double(value) if value.is_infinite() => Ok(quoted(if *value > 0.0 { "+Inf" } else { "-Inf" })),
         Value::Double(value) => Ok(format!("{value:.6}")),
         Value::Optional(_) | Value::Library(_) => Err(format!("no formatting function for {}", value.type_name())),
-        value => any(value),
+        value => format_value(value),
     }
 }

@@ -3,7 +3,7 @@
 use std::cmp::Ordering;
 use std::sync::Arc;
 
-use crate::cel::library::{MOST_ITEMS, Outcome};
+use crate::cel::library::{MAX_LIST_ITEMS, Outcome};
 use crate::cel::types::Type;
 use crate::cel::value::Value;
 use crate::cel::{NO_OVERLOAD, core_functions};
@@ -15,15 +15,15 @@ pub fn call(function: &str, args: &[Value]) -> Option<Outcome> {
         return Some(Ok(Value::List((0..*end).map(Value::Int).collect())));
     }
     let [Value::List(items), args @ ..] = args else { return None };
-    let place = |place: Option<usize>| Value::Int(place.and_then(|place| i64::try_from(place).ok()).unwrap_or(-1));
+    let index = |index: Option<usize>| Value::Int(index.and_then(|index| i64::try_from(index).ok()).unwrap_or(-1));
     let optional = |item: Option<&Value>| Value::Optional(item.cloned().map(Arc::new));
     Some(Ok(match (function, args) {
         ("isSorted", []) => {
             Value::Bool(items.iter().zip(items.iter().skip(1)).all(|(one, next)| !is_greater(one, next)))
         }
-        ("min" | "max", []) => return Some(extreme(function, items)),
-        ("indexOf", [item]) => place(items.iter().position(|other| other == item)),
-        ("lastIndexOf", [item]) => place(items.iter().rposition(|other| other == item)),
+        ("min" | "max", []) => return Some(min_or_max(function, items)),
+        ("indexOf", [item]) => index(items.iter().position(|other| other == item)),
+        ("lastIndexOf", [item]) => index(items.iter().rposition(|other| other == item)),
         ("first", []) => optional(items.first()),
         ("last", []) => optional(items.last()),
         ("reverse", []) => Value::List(items.iter().rev().cloned().collect()),
@@ -54,13 +54,13 @@ pub fn sum(items: &[Value], kind: &Type) -> Outcome {
 }
 
 /// Returns the first minimum or maximum element.
-fn extreme(function: &str, items: &[Value]) -> Outcome {
+fn min_or_max(function: &str, items: &[Value]) -> Outcome {
     let better = |best: Value, item: &Value| {
         let is_better = if function == "min" { is_greater(&best, item) } else { is_greater(item, &best) };
         if is_better { item.clone() } else { best }
     };
-    let (first, rest) = items.split_first().ok_or_else(|| format!("{function} called on empty list"))?;
-    Ok(rest.iter().fold(first.clone(), better))
+    let (first, others) = items.split_first().ok_or_else(|| format!("{function} called on empty list"))?;
+    Ok(others.iter().fold(first.clone(), better))
 }
 
 fn distinct(items: &[Value]) -> Value {
@@ -116,8 +116,8 @@ fn flattened(items: &[Value], depth: i64) -> Outcome {
 }
 
 fn flatten(items: &[Value], depth: i64, found: &mut Vec<Value>) -> Result<(), String> {
-    if found.len().saturating_add(items.len()) > MOST_ITEMS {
-        return Err(format!("a list must have at most {MOST_ITEMS} elements"));
+    if found.len().saturating_add(items.len()) > MAX_LIST_ITEMS {
+        return Err(format!("a list must have at most {MAX_LIST_ITEMS} elements"));
     }
     for item in items {
         match item {
@@ -136,30 +136,30 @@ mod tests {
         Value::List(items.iter().map(|item| Value::Int(*item)).collect())
     }
 
-    fn called(function: &str, args: &[Value]) -> Outcome {
+    fn call_ok(function: &str, args: &[Value]) -> Outcome {
         call(function, args).unwrap()
     }
 
     #[test]
-    fn lists_have_an_order_and_places() {
-        for (items, is_sorted, least, most, first, last) in [
+    fn is_sorted_min_max_and_index_of() {
+        for (items, is_sorted, min, max, first, last) in [
             (&[1, 2, 2, 3][..], true, 1, 3, 1, 2),
             (&[3, 1, 2], false, 1, 3, 2, 2),
             (&[2], true, 2, 2, 0, 0),
             (&[5, 4], false, 4, 5, -1, -1),
         ] {
             let list = ints(items);
-            let all = |function: &str| called(function, std::slice::from_ref(&list));
+            let all = |function: &str| call_ok(function, std::slice::from_ref(&list));
             assert_eq!(all("isSorted"), Ok(Value::Bool(is_sorted)), "{items:?}");
-            assert_eq!((all("min"), all("max")), (Ok(Value::Int(least)), Ok(Value::Int(most))), "{items:?}");
-            assert_eq!(called("indexOf", &[list.clone(), Value::Int(2)]), Ok(Value::Int(first)), "{items:?}");
-            assert_eq!(called("lastIndexOf", &[list.clone(), Value::Int(2)]), Ok(Value::Int(last)), "{items:?}");
+            assert_eq!((all("min"), all("max")), (Ok(Value::Int(min)), Ok(Value::Int(max))), "{items:?}");
+            assert_eq!(call_ok("indexOf", &[list.clone(), Value::Int(2)]), Ok(Value::Int(first)), "{items:?}");
+            assert_eq!(call_ok("lastIndexOf", &[list.clone(), Value::Int(2)]), Ok(Value::Int(last)), "{items:?}");
         }
-        assert_eq!(called("min", &[ints(&[])]), Err("min called on empty list".to_owned()));
+        assert_eq!(call_ok("min", &[ints(&[])]), Err("min called on empty list".to_owned()));
     }
 
     #[test]
-    fn lists_make_new_lists() {
+    fn list_transformations_return_expected_lists() {
         let nested = Value::List([ints(&[1]), Value::List([ints(&[2]), Value::Int(3)].into())].into());
         for (function, args, expected) in [
             ("sort", vec![ints(&[3, 1, 2])], ints(&[1, 2, 3])),
@@ -173,12 +173,12 @@ mod tests {
             ("lists.range", vec![Value::Int(3)], ints(&[0, 1, 2])),
             ("lists.range", vec![Value::Int(-3)], ints(&[])),
         ] {
-            assert_eq!(called(function, &args), Ok(expected), "{function}");
+            assert_eq!(call_ok(function, &args), Ok(expected), "{function}");
         }
     }
 
     #[test]
-    fn a_wrong_call_says_why() {
+    fn invalid_arguments_return_errors() {
         for (function, args, expected) in [
             ("slice", vec![Value::Int(-1), Value::Int(1)], "cannot slice(-1, 1), negative indexes not supported"),
             (
@@ -190,19 +190,19 @@ mod tests {
             ("flatten", vec![Value::Int(-1)], "level must be non-negative"),
         ] {
             let args = [vec![ints(&[1, 2])], args].concat();
-            assert_eq!(called(function, &args), Err(expected.to_owned()), "{function}");
+            assert_eq!(call_ok(function, &args), Err(expected.to_owned()), "{function}");
         }
         let mixed = Value::List([Value::Int(1), Value::Double(0.5)].into());
-        assert_eq!(called("sort", &[mixed]), Err("list elements must have the same type".to_owned()));
+        assert_eq!(call_ok("sort", &[mixed]), Err("list elements must have the same type".to_owned()));
         let large = Value::List(vec![Value::List(vec![Value::Null; 2048].into()); 2048].into());
-        assert!(called("flatten", &[large]).is_err());
+        assert!(call_ok("flatten", &[large]).is_err());
     }
 
     #[test]
-    fn a_sum_has_the_type_of_its_elements() {
+    fn sum_has_element_type() {
         assert_eq!(sum(&[Value::Int(1), Value::Int(3)], &Type::Int), Ok(Value::Int(4)));
         assert_eq!(sum(&[Value::Int(i64::MAX), Value::Int(1)], &Type::Int), Err("integer overflow".to_owned()));
-        let nothing = Value::Duration(jiff::SignedDuration::ZERO);
-        assert_eq!(sum(&[], &Type::Duration), Ok(nothing));
+        let zero_duration = Value::Duration(jiff::SignedDuration::ZERO);
+        assert_eq!(sum(&[], &Type::Duration), Ok(zero_duration));
     }
 }

@@ -21,23 +21,23 @@ pub use lists::sorted;
 use std::cmp::Ordering;
 
 use crate::cel::NO_OVERLOAD;
-use crate::cel::special::Special;
+use crate::cel::library_types::LibraryValue;
 use crate::cel::types::Type;
 use crate::cel::value::Value;
 
 type Outcome = Result<Value, String>;
 
 /// The maximum sizes of a string and of a list that a function can return.
-const MOST_BYTES: usize = 1 << 24;
-const MOST_ITEMS: usize = 1 << 20;
+const MAX_STRING_BYTES: usize = 1 << 24;
+const MAX_LIST_ITEMS: usize = 1 << 20;
 
 /// Calls a library function with result type `kind`. The first argument of a method call is its receiver.
 pub fn call(function: &str, kind: &Type, args: &[Value]) -> Outcome {
     let found = match args {
-        [Value::Library(of), args @ ..] => call_of(of, function, args),
+        [Value::Library(receiver), args @ ..] => call_method(receiver, function, args),
         [Value::List(items)] if function == "sum" => Some(lists::sum(items, kind)),
         _ => {
-            let subjects = [
+            let libraries = [
                 strings::call,
                 format::call,
                 lists::call,
@@ -48,26 +48,26 @@ pub fn call(function: &str, kind: &Type, args: &[Value]) -> Outcome {
                 quantities::call,
                 named_formats::call,
             ];
-            subjects.into_iter().find_map(|call| call(function, args))
+            libraries.into_iter().find_map(|call| call(function, args))
         }
     };
     found.unwrap_or_else(|| Err(NO_OVERLOAD.to_owned()))
 }
 
-fn call_of(of: &Special, function: &str, args: &[Value]) -> Option<Outcome> {
-    match of {
-        Special::Ip(ip) => network::of_address(*ip, function),
-        Special::Cidr(range) => network::of_range(*range, function, args),
-        Special::Url(url) => urls::of(url, function),
-        Special::Semver(version) => versions::of(version, function, args),
-        Special::Quantity(quantity) => quantities::of(quantity, function, args),
-        Special::Format(format) => named_formats::of(*format, function, args),
-        Special::Access(access) => permissions::of(access, function, args),
+fn call_method(receiver: &LibraryValue, function: &str, args: &[Value]) -> Option<Outcome> {
+    match receiver {
+        LibraryValue::Ip(ip) => network::call_ip_method(*ip, function),
+        LibraryValue::Cidr(range) => network::call_cidr_method(*range, function, args),
+        LibraryValue::Url(url) => urls::call_method(url, function),
+        LibraryValue::Semver(version) => versions::call_method(version, function, args),
+        LibraryValue::Quantity(quantity) => quantities::call_method(quantity, function, args),
+        LibraryValue::Format(format) => named_formats::call_method(*format, function, args),
+        LibraryValue::Access(access) => permissions::call_method(access, function, args),
     }
 }
 
 /// Implements `isLessThan`, `isGreaterThan` and `compareTo`.
-fn compared(function: &str, order: Ordering) -> Option<Outcome> {
+fn comparison_result(function: &str, order: Ordering) -> Option<Outcome> {
     Some(Ok(match function {
         "isLessThan" => Value::Bool(order.is_lt()),
         "isGreaterThan" => Value::Bool(order.is_gt()),

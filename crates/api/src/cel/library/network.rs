@@ -4,7 +4,7 @@ use std::net::IpAddr;
 
 use crate::cel::NO_OVERLOAD;
 use crate::cel::library::Outcome;
-use crate::cel::special::{Cidr, Special, ip};
+use crate::cel::library_types::{Cidr, LibraryValue, ip};
 use crate::cel::value::Value;
 
 /// Calls a function that parses an IP address or CIDR, or returns `None` for any other function.
@@ -13,46 +13,46 @@ pub fn call(function: &str, args: &[Value]) -> Option<Outcome> {
     Some(match function {
         "isIP" => Ok(Value::Bool(ip(text).is_ok())),
         "isCIDR" => Ok(Value::Bool(Cidr::parse(text).is_ok())),
-        "ip" => ip(text).map(|ip| Value::Library(Special::Ip(ip))),
+        "ip" => ip(text).map(|ip| Value::Library(LibraryValue::Ip(ip))),
         "ip.isCanonical" => ip(text).map(|ip| Value::Bool(ip.to_string() == **text)),
-        "cidr" => Cidr::parse(text).map(|range| Value::Library(Special::Cidr(range))),
+        "cidr" => Cidr::parse(text).map(|range| Value::Library(LibraryValue::Cidr(range))),
         _ => return None,
     })
 }
 
 /// Calls a method of an IP address.
-pub fn of_address(ip: IpAddr, function: &str) -> Option<Outcome> {
-    let (is_link_local, is_local_group, is_everyone) = match ip {
+pub fn call_ip_method(ip: IpAddr, function: &str) -> Option<Outcome> {
+    let (is_link_local, is_link_local_multicast, is_broadcast) = match ip {
         IpAddr::V4(ip) => (ip.is_link_local(), ip.octets().starts_with(&[224, 0, 0]), ip.is_broadcast()),
         IpAddr::V6(ip) => (ip.is_unicast_link_local(), ip.segments()[0] & 0xff0f == 0xff02, false),
     };
-    let is_no_host = ip.is_unspecified() || ip.is_loopback() || ip.is_multicast() || is_link_local || is_everyone;
+    let is_special = ip.is_unspecified() || ip.is_loopback() || ip.is_multicast() || is_link_local || is_broadcast;
     Some(Ok(match function {
         "string" => Value::from(ip.to_string().as_str()),
         "family" => Value::Int(if ip.is_ipv4() { 4 } else { 6 }),
         "isUnspecified" => Value::Bool(ip.is_unspecified()),
         "isLoopback" => Value::Bool(ip.is_loopback()),
-        "isLinkLocalMulticast" => Value::Bool(is_local_group),
+        "isLinkLocalMulticast" => Value::Bool(is_link_local_multicast),
         "isLinkLocalUnicast" => Value::Bool(is_link_local),
-        "isGlobalUnicast" => Value::Bool(!is_no_host),
+        "isGlobalUnicast" => Value::Bool(!is_special),
         _ => return None,
     }))
 }
 
 /// Calls a method of a CIDR.
-pub fn of_range(range: Cidr, function: &str, args: &[Value]) -> Option<Outcome> {
+pub fn call_cidr_method(range: Cidr, function: &str, args: &[Value]) -> Option<Outcome> {
     Some(match (function, args) {
         ("string", []) => Ok(Value::from(range.to_string().as_str())),
-        ("ip", []) => Ok(Value::Library(Special::Ip(range.address))),
+        ("ip", []) => Ok(Value::Library(LibraryValue::Ip(range.address))),
         ("prefixLength", []) => Ok(Value::Int(range.length.into())),
-        ("masked", []) => Ok(Value::Library(Special::Cidr(range.masked()))),
-        ("containsIP", [Value::Library(Special::Ip(ip))]) => Ok(Value::Bool(range.contains(*ip))),
+        ("masked", []) => Ok(Value::Library(LibraryValue::Cidr(range.masked()))),
+        ("containsIP", [Value::Library(LibraryValue::Ip(ip))]) => Ok(Value::Bool(range.contains(*ip))),
         // As in Kubernetes, the parse error is discarded.
         ("containsIP", [Value::String(text)]) => match ip(text) {
             Ok(ip) => Ok(Value::Bool(range.contains(ip))),
             Err(_) => Err(NO_OVERLOAD.to_owned()),
         },
-        ("containsCIDR", [Value::Library(Special::Cidr(part))]) => Ok(Value::Bool(range.covers(*part))),
+        ("containsCIDR", [Value::Library(LibraryValue::Cidr(part))]) => Ok(Value::Bool(range.covers(*part))),
         ("containsCIDR", [Value::String(text)]) => Cidr::parse(text).map(|part| Value::Bool(range.covers(part))),
         _ => return None,
     })
@@ -68,13 +68,13 @@ mod tests {
         library::call(function, &Type::Dyn, args)
     }
 
-    fn is(function: &str, text: &str) -> Value {
+    fn call_on_ip(function: &str, text: &str) -> Value {
         let ip = call("ip", &[Value::from(text)]).unwrap();
         call(function, &[ip]).unwrap()
     }
 
     #[test]
-    fn addresses_are_sorted_into_kubernetes_groups() {
+    fn address_classification_matches_kubernetes() {
         // Columns: unspecified, loopback, link-local multicast, link-local unicast, global unicast.
         for (text, groups) in [
             ("0.0.0.0", "u...."),
@@ -96,15 +96,15 @@ mod tests {
             let functions =
                 ["isUnspecified", "isLoopback", "isLinkLocalMulticast", "isLinkLocalUnicast", "isGlobalUnicast"];
             for (function, expected) in functions.into_iter().zip(groups.chars()) {
-                assert_eq!(is(function, text), Value::Bool(expected != '.'), "{text} {function}");
+                assert_eq!(call_on_ip(function, text), Value::Bool(expected != '.'), "{text} {function}");
             }
         }
-        assert_eq!((is("family", "1.2.3.4"), is("family", "::1")), (Value::Int(4), Value::Int(6)));
-        assert_eq!(is("string", "2001:DB8::0:1"), Value::from("2001:db8::1"));
+        assert_eq!((call_on_ip("family", "1.2.3.4"), call_on_ip("family", "::1")), (Value::Int(4), Value::Int(6)));
+        assert_eq!(call_on_ip("string", "2001:DB8::0:1"), Value::from("2001:db8::1"));
     }
 
     #[test]
-    fn texts_that_are_no_address_are_refused_with_the_reason() {
+    fn invalid_addresses_are_rejected_with_reason() {
         for (text, expected) in [
             (
                 "1.2.3",

@@ -3,25 +3,25 @@
 use std::sync::Arc;
 
 use crate::cel::library::Outcome;
-use crate::cel::special::{Access, Special, Stage};
+use crate::cel::library_types::{Access, CheckState, LibraryValue};
 use crate::cel::value::Value;
 use crate::names;
 
 /// Calls a method of an authorization check, or returns `None` if there is no such method.
-pub fn of(access: &Access, function: &str, args: &[Value]) -> Option<Outcome> {
-    let asked = |access: Access| Ok(Value::Library(Special::Access(Arc::new(access))));
+pub fn call_method(access: &Access, function: &str, args: &[Value]) -> Option<Outcome> {
+    let wrap = |access: Access| Ok(Value::Library(LibraryValue::Access(Arc::new(access))));
     let empty = |what: &str| Err(format!("{what} must not be empty"));
     let texts: Option<Vec<&str>> =
         args.iter().map(|arg| if let Value::String(text) = arg { Some(&**text) } else { None }).collect();
-    Some(match (&access.stage, function, texts?.as_slice()) {
-        (Stage::Authorizer, "path", [path]) if path.trim().is_empty() => empty("path"),
-        (Stage::Authorizer, "path", [path]) => {
-            asked(access.with(Stage::Path, |check| check.path = Some((*path).to_owned())))
+    Some(match (&access.state, function, texts?.as_slice()) {
+        (CheckState::Authorizer, "path", [path]) if path.trim().is_empty() => empty("path"),
+        (CheckState::Authorizer, "path", [path]) => {
+            wrap(access.with(CheckState::Path, |check| check.path = Some((*path).to_owned())))
         }
-        (Stage::Authorizer, "group", [group]) => {
-            asked(access.with(Stage::Group, |check| (*group).clone_into(&mut check.group)))
+        (CheckState::Authorizer, "group", [group]) => {
+            wrap(access.with(CheckState::Group, |check| (*group).clone_into(&mut check.group)))
         }
-        (Stage::Authorizer, "serviceAccount", [namespace, name]) => {
+        (CheckState::Authorizer, "serviceAccount", [namespace, name]) => {
             if !names::dns1123_subdomain(name).is_empty() {
                 return Some(Err("Invalid service account name".to_owned()));
             }
@@ -29,14 +29,14 @@ pub fn of(access: &Access, function: &str, args: &[Value]) -> Option<Outcome> {
                 return Some(Err("Invalid service account namespace".to_owned()));
             }
             let account = ((*namespace).to_owned(), (*name).to_owned());
-            asked(access.with(Stage::Authorizer, |check| check.service_account = Some(account)))
+            wrap(access.with(CheckState::Authorizer, |check| check.service_account = Some(account)))
         }
-        (Stage::Group, "resource", [resource]) if resource.trim().is_empty() => empty("resource"),
-        (Stage::Group, "resource", [resource]) => {
-            asked(access.with(Stage::Resource, |check| (*resource).clone_into(&mut check.resource)))
+        (CheckState::Group, "resource", [resource]) if resource.trim().is_empty() => empty("resource"),
+        (CheckState::Group, "resource", [resource]) => {
+            wrap(access.with(CheckState::Resource, |check| (*resource).clone_into(&mut check.resource)))
         }
-        (Stage::Resource, "subresource" | "namespace" | "name", [text]) => {
-            asked(access.with(Stage::Resource, |check| {
+        (CheckState::Resource, "subresource" | "namespace" | "name", [text]) => {
+            wrap(access.with(CheckState::Resource, |check| {
                 let field = match function {
                     "subresource" => &mut check.subresource,
                     "namespace" => &mut check.namespace,
@@ -46,12 +46,12 @@ pub fn of(access: &Access, function: &str, args: &[Value]) -> Option<Outcome> {
             }))
         }
         // RBAC ignores selectors.
-        (Stage::Resource, "fieldSelector" | "labelSelector", [_]) => asked(access.clone()),
-        (Stage::Path | Stage::Resource, "check", [verb]) => asked(access.decided(verb)),
-        (Stage::Decision(reason), "allowed", []) => Ok(Value::Bool(reason.is_some())),
-        (Stage::Decision(reason), "reason", []) => Ok(Value::from(reason.as_deref().unwrap_or_default())),
-        (Stage::Decision(_), "errored", []) => Ok(Value::Bool(false)),
-        (Stage::Decision(_), "error", []) => Ok(Value::from("")),
+        (CheckState::Resource, "fieldSelector" | "labelSelector", [_]) => wrap(access.clone()),
+        (CheckState::Path | CheckState::Resource, "check", [verb]) => wrap(access.decide(verb)),
+        (CheckState::Decision(reason), "allowed", []) => Ok(Value::Bool(reason.is_some())),
+        (CheckState::Decision(reason), "reason", []) => Ok(Value::from(reason.as_deref().unwrap_or_default())),
+        (CheckState::Decision(_), "errored", []) => Ok(Value::Bool(false)),
+        (CheckState::Decision(_), "error", []) => Ok(Value::from("")),
         _ => return None,
     })
 }
@@ -76,7 +76,7 @@ mod tests {
     }
 
     #[test]
-    fn expressions_ask_for_permissions() {
+    fn authorizer_checks_permissions() {
         for (expression, expected) in [
             ("authorizer.group('').resource('pods').check('get').allowed()", true),
             ("authorizer.group('').resource('pods').check('delete').allowed()", false),
@@ -102,7 +102,7 @@ mod tests {
     /// Follows `CallCost` in Kubernetes' library. A check costs 350,000, so an expression can contain at most two. A
     /// selector costs 10, plus a tenth of its length, plus 50 for every two characters.
     #[test]
-    fn a_check_is_expensive() {
+    fn authorization_check_costs_match_kubernetes() {
         let check = "authorizer.requestResource.check('get').allowed()";
         assert_eq!(evaluated(check).1, 350_002);
         assert_eq!(evaluated(&[check; 3].join(" && ")).0, Err(Failure::OutOfBudget));

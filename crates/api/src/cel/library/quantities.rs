@@ -2,8 +2,8 @@
 
 use std::sync::Arc;
 
-use crate::cel::library::{Outcome, compared};
-use crate::cel::special::{Quantity, Special};
+use crate::cel::library::{Outcome, comparison_result};
+use crate::cel::library_types::{LibraryValue, Quantity};
 use crate::cel::value::Value;
 
 /// Calls a function that parses a quantity, or returns `None` for any other function.
@@ -16,21 +16,21 @@ pub fn call(function: &str, args: &[Value]) -> Option<Outcome> {
 }
 
 fn value(quantity: Quantity) -> Value {
-    Value::Library(Special::Quantity(Arc::new(quantity)))
+    Value::Library(LibraryValue::Quantity(Arc::new(quantity)))
 }
 
 /// Calls a method of a quantity.
-pub fn of(quantity: &Quantity, function: &str, args: &[Value]) -> Option<Outcome> {
+pub fn call_method(quantity: &Quantity, function: &str, args: &[Value]) -> Option<Outcome> {
     let other = match args {
         [] => return property(quantity, function),
         [Value::Int(other)] => &Quantity::from(*other),
-        [Value::Library(Special::Quantity(other))] => other,
+        [Value::Library(LibraryValue::Quantity(other))] => other,
         _ => return None,
     };
     match function {
         "add" => Some(quantity.plus(other).map(value)),
         "sub" => Some(quantity.minus(other).map(value)),
-        _ => compared(function, quantity.cmp(other)),
+        _ => comparison_result(function, quantity.cmp(other)),
     }
 }
 

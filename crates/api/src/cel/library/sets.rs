@@ -21,7 +21,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn sets_have_no_order_and_no_duplicates() {
+    fn set_functions_ignore_order_and_duplicates() {
         let list = |items: &[i64]| Value::List(items.iter().map(|item| Value::Int(*item)).collect());
         for (one, other, contains, equivalent, intersects) in [
             (&[][..], &[][..], true, true, false),

@@ -1,7 +1,7 @@
 //! String functions. All indexes count characters, not bytes.
 
 use crate::cel::core_functions;
-use crate::cel::library::{MOST_BYTES, Outcome};
+use crate::cel::library::{MAX_STRING_BYTES, Outcome};
 use crate::cel::value::Value;
 
 /// Calls a string function, or returns `None` for any other function.
@@ -14,21 +14,21 @@ pub fn call(function: &str, args: &[Value]) -> Option<Outcome> {
         ("charAt", [Value::String(text), Value::Int(at)]) => char_at(text, *at),
         ("substring", [Value::String(text), Value::Int(start)]) => part(text, *start, length(text).max(*start)),
         ("substring", [Value::String(text), Value::Int(start), Value::Int(end)]) => part(text, *start, *end),
-        ("indexOf", [Value::String(text), Value::String(part)]) => first(text, part, 0),
-        ("indexOf", [Value::String(text), Value::String(part), Value::Int(from)]) => first(text, part, *from),
+        ("indexOf", [Value::String(text), Value::String(part)]) => index_of(text, part, 0),
+        ("indexOf", [Value::String(text), Value::String(part), Value::Int(from)]) => index_of(text, part, *from),
         ("lastIndexOf", [Value::String(text), Value::String(part)]) => {
             let end = length(text);
-            if part.is_empty() { Ok(Value::Int(end)) } else { last(text, part, end.saturating_sub(1).max(0)) }
+            if part.is_empty() { Ok(Value::Int(end)) } else { last_index_of(text, part, end.saturating_sub(1).max(0)) }
         }
-        ("lastIndexOf", [Value::String(text), Value::String(part), Value::Int(from)]) => last(text, part, *from),
+        ("lastIndexOf", [Value::String(text), Value::String(part), Value::Int(from)]) => {
+            last_index_of(text, part, *from)
+        }
         ("replace", [Value::String(text), Value::String(old), Value::String(new)]) => replaced(text, old, new, -1),
-        ("replace", [Value::String(text), Value::String(old), Value::String(new), Value::Int(most)]) => {
-            replaced(text, old, new, *most)
+        ("replace", [Value::String(text), Value::String(old), Value::String(new), Value::Int(max)]) => {
+            replaced(text, old, new, *max)
         }
         ("split", [Value::String(text), Value::String(separator)]) => Ok(split(text, separator, -1)),
-        ("split", [Value::String(text), Value::String(separator), Value::Int(most)]) => {
-            Ok(split(text, separator, *most))
-        }
+        ("split", [Value::String(text), Value::String(separator), Value::Int(max)]) => Ok(split(text, separator, *max)),
         ("join", [Value::List(items)]) => joined(items, ""),
         ("join", [Value::List(items), Value::String(separator)]) => joined(items, separator),
         _ => return None,
@@ -40,23 +40,23 @@ fn length(text: &str) -> i64 {
 }
 
 /// Returns the byte offset of a character index, or the length of the string if the index is past the end.
-fn byte_at(text: &str, place: i64) -> usize {
-    let place = usize::try_from(place).unwrap_or(0);
-    text.char_indices().nth(place).map_or(text.len(), |(byte, _)| byte)
+fn byte_at(text: &str, index: i64) -> usize {
+    let index = usize::try_from(index).unwrap_or(0);
+    text.char_indices().nth(index).map_or(text.len(), |(byte, _)| byte)
 }
 
 /// Returns the character index of a byte offset, or -1 for `None`.
-fn place_of(text: &str, byte: Option<usize>) -> Value {
+fn char_index(text: &str, byte: Option<usize>) -> Value {
     Value::Int(byte.and_then(|byte| text.get(..byte)).map_or(-1, length))
 }
 
-fn outside<T>(place: i64) -> Result<T, String> {
-    Err(format!("index out of range: {place}"))
+fn out_of_range<T>(index: i64) -> Result<T, String> {
+    Err(format!("index out of range: {index}"))
 }
 
 fn char_at(text: &str, at: i64) -> Outcome {
     let length = length(text);
-    if (0..=length).contains(&at) { part(text, at, at.saturating_add(1).min(length)) } else { outside(at) }
+    if (0..=length).contains(&at) { part(text, at, at.saturating_add(1).min(length)) } else { out_of_range(at) }
 }
 
 fn part(text: &str, start: i64, end: i64) -> Outcome {
@@ -64,64 +64,64 @@ fn part(text: &str, start: i64, end: i64) -> Outcome {
         return Err(format!("invalid substring range. start: {start}, end: {end}"));
     }
     let length = length(text);
-    if let Some(place) = [start, end].into_iter().find(|place| !(0..=length).contains(place)) {
-        return outside(place);
+    if let Some(index) = [start, end].into_iter().find(|index| !(0..=length).contains(index)) {
+        return out_of_range(index);
     }
     Ok(Value::from(text.get(byte_at(text, start)..byte_at(text, end)).unwrap_or_default()))
 }
 
-fn first(text: &str, part: &str, from: i64) -> Outcome {
+fn index_of(text: &str, part: &str, from: i64) -> Outcome {
     if part.is_empty() {
         return Ok(Value::Int(from));
     }
     if from < 0 {
-        return outside(from);
+        return out_of_range(from);
     }
     let start = byte_at(text, from);
     let found = text.get(start..).and_then(|rest| rest.find(part));
-    Ok(place_of(text, found.and_then(|found| found.checked_add(start))))
+    Ok(char_index(text, found.and_then(|found| found.checked_add(start))))
 }
 
 /// Returns the last index of `part` that is not after `from`.
-fn last(text: &str, part: &str, from: i64) -> Outcome {
+fn last_index_of(text: &str, part: &str, from: i64) -> Outcome {
     if part.is_empty() {
         return Ok(Value::Int(from));
     }
     if from < 0 {
-        return outside(from);
+        return out_of_range(from);
     }
     if from >= length(text) {
         return Ok(Value::Int(-1));
     }
     let end = byte_at(text, from.saturating_add(length(part)));
-    Ok(place_of(text, text.get(..end).and_then(|before| before.rfind(part))))
+    Ok(char_index(text, text.get(..end).and_then(|before| before.rfind(part))))
 }
 
 /// Converts a count limit. A negative number means no limit.
-fn limit(most: i64) -> usize {
-    usize::try_from(most).unwrap_or(usize::MAX)
+fn limit(max: i64) -> usize {
+    usize::try_from(max).unwrap_or(usize::MAX)
 }
 
-fn replaced(text: &str, old: &str, new: &str, most: i64) -> Outcome {
-    let count = text.matches(old).take(limit(most)).count();
+fn replaced(text: &str, old: &str, new: &str, max: i64) -> Outcome {
+    let count = text.matches(old).take(limit(max)).count();
     check_length(text.len().saturating_add(count.saturating_mul(new.len())))?;
     Ok(Value::from(text.replacen(old, new, count).as_str()))
 }
 
 /// Fails if a result string would be too long.
 pub fn check_length(bytes: usize) -> Result<(), String> {
-    if bytes > MOST_BYTES { Err(format!("a string must have at most {MOST_BYTES} bytes")) } else { Ok(()) }
+    if bytes > MAX_STRING_BYTES { Err(format!("a string must have at most {MAX_STRING_BYTES} bytes")) } else { Ok(()) }
 }
 
-fn split(text: &str, separator: &str, most: i64) -> Value {
-    let most = limit(most);
-    if !separator.is_empty() || most == 0 {
-        return Value::List(text.splitn(most, separator).map(Value::from).collect());
+fn split(text: &str, separator: &str, max: i64) -> Value {
+    let max = limit(max);
+    if !separator.is_empty() || max == 0 {
+        return Value::List(text.splitn(max, separator).map(Value::from).collect());
     }
     // An empty separator splits a string into its characters.
     let mut parts: Vec<Value> = Vec::new();
     let mut rest = text.chars();
-    while parts.len().saturating_add(1) < most
+    while parts.len().saturating_add(1) < max
         && let Some(c) = rest.next()
     {
         parts.push(Value::from(c.to_string().as_str()));
@@ -170,12 +170,12 @@ fn quoted(text: &str) -> String {
 mod tests {
     use super::*;
 
-    fn called(function: &str, args: &[Value]) -> Outcome {
+    fn call_ok(function: &str, args: &[Value]) -> Outcome {
         call(function, args).unwrap()
     }
 
     #[test]
-    fn places_count_characters() {
+    fn indexes_count_characters() {
         let text = Value::from("tacocät ä");
         for (function, part, from, expected) in [
             ("indexOf", "ä", None, Ok(5)),
@@ -194,13 +194,13 @@ mod tests {
             ("lastIndexOf", "", Some(3), Ok(3)),
         ] {
             let args = [text.clone(), Value::from(part)].into_iter().chain(from.map(Value::Int)).collect::<Vec<_>>();
-            assert_eq!(called(function, &args), expected.map(Value::Int).map_err(str::to_owned), "{args:?}");
+            assert_eq!(call_ok(function, &args), expected.map(Value::Int).map_err(str::to_owned), "{args:?}");
         }
-        assert_eq!(called("lastIndexOf", &[Value::from(""), Value::from("a")]), Ok(Value::Int(-1)));
+        assert_eq!(call_ok("lastIndexOf", &[Value::from(""), Value::from("a")]), Ok(Value::Int(-1)));
     }
 
     #[test]
-    fn parts_are_inside_of_the_text() {
+    fn char_at_and_substring_check_bounds() {
         for (function, range, expected) in [
             ("charAt", vec![1], Ok("ä")),
             ("charAt", vec![3], Ok("")),
@@ -216,7 +216,7 @@ mod tests {
         ] {
             let args = [Value::from("aäc")].into_iter().chain(range.into_iter().map(Value::Int)).collect::<Vec<_>>();
             assert_eq!(
-                called(function, &args),
+                call_ok(function, &args),
                 expected.map(Value::from).map_err(str::to_owned),
                 "{function} {args:?}"
             );
@@ -224,9 +224,9 @@ mod tests {
     }
 
     #[test]
-    fn texts_are_split_and_joined() {
+    fn split_and_join() {
         let list = |items: &[&str]| Value::List(items.iter().copied().map(Value::from).collect());
-        for (text, separator, most, expected) in [
+        for (text, separator, max, expected) in [
             ("a,b,c", ",", -1, &["a", "b", "c"][..]),
             ("a,b,c", ",", 2, &["a", "b,c"]),
             ("a,b,c", ",", 0, &[]),
@@ -237,35 +237,35 @@ mod tests {
             ("abc", "", 0, &[]),
             ("", "", -1, &[]),
         ] {
-            let args = [Value::from(text), Value::from(separator), Value::Int(most)];
-            assert_eq!(called("split", &args), Ok(list(expected)), "{text} {separator} {most}");
+            let args = [Value::from(text), Value::from(separator), Value::Int(max)];
+            assert_eq!(call_ok("split", &args), Ok(list(expected)), "{text} {separator} {max}");
         }
-        assert_eq!(called("join", &[list(&["a", "b"]), Value::from("-")]), Ok(Value::from("a-b")));
-        assert_eq!(called("join", &[list(&[])]), Ok(Value::from("")));
+        assert_eq!(call_ok("join", &[list(&["a", "b"]), Value::from("-")]), Ok(Value::from("a-b")));
+        assert_eq!(call_ok("join", &[list(&[])]), Ok(Value::from("")));
     }
 
     #[test]
-    fn texts_are_replaced_and_quoted() {
-        for (text, old, new, most, expected) in [
+    fn replace_quote_and_trim() {
+        for (text, old, new, max, expected) in [
             ("hello hello", "he", "we", -1, "wello wello"),
             ("hello hello", "he", "we", 1, "wello hello"),
             ("hello", "l", "", 0, "hello"),
             ("äb", "", "_", -1, "_ä_b_"),
             ("ab", "", "_", 2, "_a_b"),
         ] {
-            let args = [Value::from(text), Value::from(old), Value::from(new), Value::Int(most)];
-            assert_eq!(called("replace", &args), Ok(Value::from(expected)), "{text} {most}");
+            let args = [Value::from(text), Value::from(old), Value::from(new), Value::Int(max)];
+            assert_eq!(call_ok("replace", &args), Ok(Value::from(expected)), "{text} {max}");
         }
-        let quoted = called("strings.quote", &[Value::from("a\"\\\n\x07é\x00")]);
+        let quoted = call_ok("strings.quote", &[Value::from("a\"\\\n\x07é\x00")]);
         assert_eq!(quoted, Ok(Value::from("\"a\\\"\\\\\\n\\aé\x00\"")));
-        assert_eq!(called("trim", &[Value::from("\u{a0} \ta\u{200b}\n\u{2003}")]), Ok(Value::from("a\u{200b}")));
+        assert_eq!(call_ok("trim", &[Value::from("\u{a0} \ta\u{200b}\n\u{2003}")]), Ok(Value::from("a\u{200b}")));
     }
 
     #[test]
-    fn no_text_grows_without_end() {
+    fn result_length_is_bounded() {
         let long = Value::from("a".repeat(1 << 13).as_str());
-        assert!(called("replace", &[long.clone(), Value::from("a"), long.clone()]).is_err());
+        assert!(call_ok("replace", &[long.clone(), Value::from("a"), long.clone()]).is_err());
         let list = Value::List(vec![long.clone(); 1 << 11].into());
-        assert!(called("join", &[list, long]).is_err());
+        assert!(call_ok("join", &[list, long]).is_err());
     }
 }

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use crate::cel::library::Outcome;
-use crate::cel::special::{Special, Url, url_problem};
+use crate::cel::library_types::{LibraryValue, Url, url_problem};
 use crate::cel::value::{Key, Value};
 
 /// Calls a function that parses a URL, or returns `None` for any other function.
@@ -11,7 +11,7 @@ pub fn call(function: &str, args: &[Value]) -> Option<Outcome> {
     match (function, args) {
         ("isURL", [Value::String(text)]) => Some(Ok(Value::Bool(url_problem(text).is_none()))),
         ("url", [Value::String(text)]) => Some(match Url::parse(text) {
-            Ok(url) => Ok(Value::Library(Special::Url(Arc::new(url)))),
+            Ok(url) => Ok(Value::Library(LibraryValue::Url(Arc::new(url)))),
             Err(problem) => Err(format!("URL parse error during conversion from string: {problem}")),
         }),
         _ => None,
@@ -19,7 +19,7 @@ pub fn call(function: &str, args: &[Value]) -> Option<Outcome> {
 }
 
 /// Calls a method of a URL.
-pub fn of(url: &Url, function: &str) -> Option<Outcome> {
+pub fn call_method(url: &Url, function: &str) -> Option<Outcome> {
     Some(Ok(match function {
         "getScheme" => Value::String(url.scheme.clone()),
         "getHost" => Value::String(url.host.clone()),

@@ -2,8 +2,8 @@
 
 use std::sync::Arc;
 
-use crate::cel::library::{Outcome, compared};
-use crate::cel::special::{Special, Version};
+use crate::cel::library::{Outcome, comparison_result};
+use crate::cel::library_types::{LibraryValue, Version};
 use crate::cel::value::Value;
 
 /// Calls a function that parses a semantic version, or returns `None` for any other function.
@@ -11,17 +11,17 @@ pub fn call(function: &str, args: &[Value]) -> Option<Outcome> {
     let version = match args {
         _ if !matches!(function, "semver" | "isSemver") => return None,
         [Value::String(text)] | [Value::String(text), Value::Bool(false)] => Version::parse(text),
-        [Value::String(text), Value::Bool(true)] => Version::parse_any(text),
+        [Value::String(text), Value::Bool(true)] => Version::parse_lenient(text),
         _ => return None,
     };
     Some(match function {
-        "semver" => version.map(|version| Value::Library(Special::Semver(Arc::new(version)))),
+        "semver" => version.map(|version| Value::Library(LibraryValue::Semver(Arc::new(version)))),
         _ => Ok(Value::Bool(version.is_ok())),
     })
 }
 
 /// Calls a method of a version.
-pub fn of(version: &Version, function: &str, args: &[Value]) -> Option<Outcome> {
+pub fn call_method(version: &Version, function: &str, args: &[Value]) -> Option<Outcome> {
     let [major, minor, patch] = version.numbers;
     // Use a wrapping cast, as Go does.
     let number = |number: u64| Some(Ok(Value::Int(number.cast_signed())));
@@ -29,7 +29,7 @@ pub fn of(version: &Version, function: &str, args: &[Value]) -> Option<Outcome> 
         ("major", []) => number(major),
         ("minor", []) => number(minor),
         ("patch", []) => number(patch),
-        (_, [Value::Library(Special::Semver(other))]) => compared(function, version.cmp(other)),
+        (_, [Value::Library(LibraryValue::Semver(other))]) => comparison_result(function, version.cmp(other)),
         _ => None,
     }
 }

@@ -48,8 +48,8 @@ pub fn validate_annotations(annotations: &BTreeMap<String, String>, spec: &PodSp
 
 /// Returns whether `text` is a valid deletion cost. As in Kubernetes, plus signs and leading zeros are invalid.
 fn is_cost(text: &str) -> bool {
-    let begins_well = text == "0" || text.starts_with(|first: char| first == '-' || ('1'..='9').contains(&first));
-    begins_well && text.parse::<i32>().is_ok()
+    let has_valid_start = text == "0" || text.starts_with(|first: char| first == '-' || ('1'..='9').contains(&first));
+    has_valid_start && text.parse::<i32>().is_ok()
 }
 
 fn validate_seccomp(profile: &str, path: &Path, errors: &mut Errors) {

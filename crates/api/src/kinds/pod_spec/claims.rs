@@ -16,7 +16,7 @@ pub(super) fn names(claims: &[PodResourceClaim]) -> BTreeSet<&str> {
 /// A claim as Kubernetes prints it in messages.
 #[derive(Serialize)]
 #[serde(rename_all = "PascalCase")]
-struct Printed<'a> {
+struct GoForm<'a> {
     name: &'a str,
     resource_claim_name: Option<&'a str>,
     resource_claim_template_name: Option<&'a str>,
@@ -47,8 +47,8 @@ fn validate_source(claim: &PodResourceClaim, path: &Path, errors: &mut Errors) {
         _ => None,
     };
     if let Some(problem) = problem {
-        let printed = Printed { name: &claim.name, resource_claim_name: name, resource_claim_template_name: template };
-        errors.invalid(path, &printed, problem);
+        let go_form = GoForm { name: &claim.name, resource_claim_name: name, resource_claim_template_name: template };
+        errors.invalid(path, &go_form, problem);
     }
     for (field, value) in [("resourceClaimName", name), ("resourceClaimTemplateName", template)] {
         if let Some(value) = value {

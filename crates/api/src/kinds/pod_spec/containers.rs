@@ -87,12 +87,12 @@ pub fn as_container(ephemeral: &EphemeralContainer) -> Container {
 
 /// Sets the ephemeral containers of a pod. The new list must include the existing containers unchanged (Kubernetes:
 /// `ValidatePodEphemeralContainersUpdate`).
-pub fn add_ephemeral(pod: &mut Pod, mut wanted: Vec<EphemeralContainer>, errors: &mut Errors) {
+pub fn add_ephemeral(pod: &mut Pod, mut desired: Vec<EphemeralContainer>, errors: &mut Errors) {
     let (spec, list) = (&pod.spec, Path::new("spec").child("ephemeralContainers"));
     let context = Context::of(spec, Some(&pod.metadata), &Path::new("spec"), errors);
     let others: HashSet<&String> = spec.init_containers.iter().chain(&spec.containers).map(|one| &one.name).collect();
     let mut seen = HashSet::new();
-    for (index, ephemeral) in wanted.iter_mut().enumerate() {
+    for (index, ephemeral) in desired.iter_mut().enumerate() {
         let (path, mut container) = (list.index(index), as_container(ephemeral));
         set_container_defaults(&mut container);
         ephemeral.ephemeral_container_common =
@@ -107,22 +107,22 @@ pub fn add_ephemeral(pod: &mut Pod, mut wanted: Vec<EphemeralContainer>, errors:
             errors.duplicate(&path.child("name"), &container.name);
         }
     }
-    let by_name: HashMap<_, _> = wanted.iter().map(|one| (&one.ephemeral_container_common.name, one)).collect();
+    let by_name: HashMap<_, _> = desired.iter().map(|one| (&one.ephemeral_container_common.name, one)).collect();
     for old in &spec.ephemeral_containers {
         let name = &old.ephemeral_container_common.name;
-        let done = by_name.get(name).map_or(Some("removed"), |new| (*new != old).then_some("changed"));
-        if let Some(done) = done {
-            errors.forbidden(&list, &format!("existing ephemeral containers {name:?} may not be {done}\n"));
+        let violation = by_name.get(name).map_or(Some("removed"), |new| (*new != old).then_some("changed"));
+        if let Some(violation) = violation {
+            errors.forbidden(&list, &format!("existing ephemeral containers {name:?} may not be {violation}\n"));
         }
     }
-    if pod.spec.ephemeral_containers != wanted {
-        pod.spec.ephemeral_containers = wanted;
+    if pod.spec.ephemeral_containers != desired {
+        pod.spec.ephemeral_containers = desired;
         pod.metadata.generation = pod.metadata.generation.saturating_add(1);
     }
 }
 
 fn forbid_in_ephemeral(container: &Container, path: &Path, errors: &mut Errors) {
-    let has_part =
+    let has_sub_path =
         container.volume_mounts.iter().any(|mount| !(mount.sub_path.is_empty() && mount.sub_path_expr.is_empty()));
     let fields = [
         ("ports", !container.ports.is_empty()),
@@ -134,7 +134,7 @@ fn forbid_in_ephemeral(container: &Container, path: &Path, errors: &mut Errors) 
         ("readinessProbe", container.readiness_probe.is_some()),
         ("startupProbe", container.startup_probe.is_some()),
         ("lifecycle", container.lifecycle.is_some()),
-        ("volumeMounts.subPath", has_part),
+        ("volumeMounts.subPath", has_sub_path),
     ];
     for (field, _) in fields.into_iter().filter(|(_, is_set)| *is_set) {
         errors.forbidden(&path.child(field), "cannot be set for an Ephemeral Container");

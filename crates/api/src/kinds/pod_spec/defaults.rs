@@ -91,8 +91,8 @@ fn default_pull_policy(image: &str) -> &'static str {
         return "IfNotPresent";
     }
     let name = image.rsplit('/').next().unwrap_or(image);
-    let fixed = name.contains('@') || name.split_once(':').is_some_and(|(_, tag)| tag != "latest");
-    if fixed { "IfNotPresent" } else { "Always" }
+    let is_pinned = name.contains('@') || name.split_once(':').is_some_and(|(_, tag)| tag != "latest");
+    if is_pinned { "IfNotPresent" } else { "Always" }
 }
 
 fn set_probe_defaults(probe: &mut Probe) {
@@ -185,7 +185,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_tag_decides_the_pull_policy() {
+    fn default_pull_policy_depends_on_tag() {
         for (image, policy) in [
             ("luksa/kubia:v1", "IfNotPresent"),
             ("luksa/kubia", "Always"),

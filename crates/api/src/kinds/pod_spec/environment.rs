@@ -50,7 +50,7 @@ const RESOURCES: [&str; 6] = [
     "requests.ephemeral-storage",
     "requests.memory",
 ];
-const BYTES: [&str; 13] = ["1", "1k", "1M", "1G", "1T", "1P", "1E", "1Ki", "1Mi", "1Gi", "1Ti", "1Pi", "1Ei"];
+const BYTE_DIVISORS: [&str; 13] = ["1", "1k", "1M", "1G", "1T", "1P", "1E", "1Ki", "1Mi", "1Gi", "1Ti", "1Pi", "1Ei"];
 
 pub(super) fn validate(container: &Container, path: &Path, errors: &mut Errors) {
     for (index, variable) in container.env.iter().enumerate() {
@@ -231,16 +231,16 @@ pub(super) fn validate_resource(field: &ResourceFieldSelector, is_file: bool, pa
     if crate::quantity::parse(&field.divisor).is_none_or(|divisor| divisor.0 == 0) {
         return;
     }
-    let (allowed, what): (&[&str], _) = match name {
+    let (allowed, resource_kind): (&[&str], _) = match name {
         "limits.cpu" | "requests.cpu" => (&["1m", "1"], "cpu"),
-        "limits.memory" | "requests.memory" => (&BYTES, "memory"),
-        "limits.ephemeral-storage" | "requests.ephemeral-storage" => (&BYTES, "local ephemeral storage"),
-        _ if is_huge => (&BYTES, "hugepages"),
+        "limits.memory" | "requests.memory" => (&BYTE_DIVISORS, "memory"),
+        "limits.ephemeral-storage" | "requests.ephemeral-storage" => (&BYTE_DIVISORS, "local ephemeral storage"),
+        _ if is_huge => (&BYTE_DIVISORS, "hugepages"),
         _ => return,
     };
     if !allowed.contains(&divisor) {
-        let values = if what == "cpu" { "1m and 1".to_owned() } else { BYTES.join(", ") };
-        let detail = format!("only divisor's values {values} are supported with the {what} resource");
+        let values = if resource_kind == "cpu" { "1m and 1".to_owned() } else { BYTE_DIVISORS.join(", ") };
+        let detail = format!("only divisor's values {values} are supported with the {resource_kind} resource");
         errors.invalid(&path.child("divisor"), &name, &detail);
     }
 }

@@ -113,7 +113,7 @@ pub fn validate_pod(spec: &PodSpec, metadata: &ObjectMeta, path: &Path, errors: 
         let detail = "cannot be set until all schedulingGates have been cleared";
         errors.forbidden(&path.child("nodeName"), detail);
     }
-    security::validate_annotated(&metadata.annotations, spec, path, errors);
+    security::validate_profile_annotations(&metadata.annotations, spec, path, errors);
 }
 
 /// Returns every container but the ephemeral ones, with its path, in Kubernetes' order.

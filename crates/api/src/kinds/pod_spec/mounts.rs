@@ -21,7 +21,7 @@ fn validate_mounts(container: &Container, volumes: &Volumes<'_>, list: &Path, er
     let mut seen = HashSet::new();
     for (index, mount) in container.volume_mounts.iter().enumerate() {
         let path = list.index(index);
-        let (name, place) = (path.child("name"), path.child("mountPath"));
+        let (name, path_field) = (path.child("name"), path.child("mountPath"));
         if mount.name.is_empty() {
             errors.required(&name, "");
         }
@@ -29,18 +29,18 @@ fn validate_mounts(container: &Container, volumes: &Volumes<'_>, list: &Path, er
             errors.not_found(&name, &mount.name);
         }
         if mount.mount_path.is_empty() {
-            errors.required(&place, "");
+            errors.required(&path_field, "");
         }
         if !seen.insert(&mount.mount_path) {
-            errors.invalid(&place, &mount.mount_path, "must be unique");
+            errors.invalid(&path_field, &mount.mount_path, "must be unique");
         }
         if names.contains(&mount.name) {
             errors.invalid(&name, &mount.name, "must not already exist in volumeDevices");
         }
         if device_paths.contains(&mount.mount_path) {
-            errors.invalid(&place, &mount.mount_path, "must not already exist as a path in volumeDevices");
+            errors.invalid(&path_field, &mount.mount_path, "must not already exist as a path in volumeDevices");
         }
-        validate_parts(mount, list, &path, errors);
+        validate_sub_paths(mount, list, &path, errors);
         validate_propagation(mount, container, list, errors);
     }
 }
@@ -51,7 +51,7 @@ fn last_of_each<'a>(pairs: impl Iterator<Item = (&'a String, &'a String)>) -> Ha
 }
 
 /// Validates `subPath` and `subPathExpr`. Kubernetes omits the list index in some of these errors.
-fn validate_parts(mount: &VolumeMount, list: &Path, path: &Path, errors: &mut Errors) {
+fn validate_sub_paths(mount: &VolumeMount, list: &Path, path: &Path, errors: &mut Errors) {
     if !mount.sub_path.is_empty() {
         paths::descending(&mount.sub_path, &list.child("subPath"), errors);
     }
@@ -96,7 +96,7 @@ fn validate_devices(container: &Container, volumes: &Volumes<'_>, list: &Path, e
     let (mut seen_names, mut seen_paths) = (HashSet::new(), HashSet::new());
     for (index, device) in container.volume_devices.iter().enumerate() {
         let path = list.index(index);
-        let (name, place) = (path.child("name"), path.child("devicePath"));
+        let (name, path_field) = (path.child("name"), path.child("devicePath"));
         if device.name.is_empty() {
             errors.required(&name, "");
         } else if !seen_names.insert(&device.name) {
@@ -104,13 +104,13 @@ fn validate_devices(container: &Container, volumes: &Volumes<'_>, list: &Path, e
         }
         validate_source(device, volumes, &name, errors);
         if device.device_path.is_empty() {
-            errors.required(&place, "");
+            errors.required(&path_field, "");
         }
         if seen_paths.contains(&device.device_path) {
-            errors.invalid(&place, &device.device_path, "must be unique");
+            errors.invalid(&path_field, &device.device_path, "must be unique");
         }
         if device.device_path.split('/').any(|part| part == "..") {
-            errors.invalid(&place, &device.device_path, "can not contain backsteps ('..')");
+            errors.invalid(&path_field, &device.device_path, "can not contain backsteps ('..')");
         } else {
             seen_paths.insert(&device.device_path);
         }
@@ -118,7 +118,7 @@ fn validate_devices(container: &Container, volumes: &Volumes<'_>, list: &Path, e
             errors.invalid(&name, &device.name, "must not already exist in volumeMounts");
         }
         if mount_paths.contains(&device.device_path) {
-            errors.invalid(&place, &device.device_path, "must not already exist as a path in volumeMounts");
+            errors.invalid(&path_field, &device.device_path, "must not already exist as a path in volumeMounts");
         }
     }
 }

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet, HashSet};
 use squall_proto::core::v1::{PodSpec, ResourceClaim, ResourceRequirements};
 use squall_proto::resource::Quantity;
 
-use super::totals::of_containers;
+use super::totals::container_totals;
 use crate::field::{Errors, Path};
 use crate::names;
 use crate::quantity::{self, Milli};
@@ -16,7 +16,7 @@ type NameRule = fn(&str, &Path, &mut Errors);
 
 const HUGE_PAGES: &str = "hugepages-";
 /// The standard unprefixed resource names, including those that containers cannot request.
-const STANDARD: [&str; 20] = [
+const STANDARD_RESOURCES: [&str; 20] = [
     "cpu",
     "memory",
     "ephemeral-storage",
@@ -73,7 +73,7 @@ pub(super) fn validate_pod(spec: &PodSpec, claims: &BTreeSet<&str>, path: &Path,
     if !resources.claims.is_empty() {
         errors.forbidden(&path.child("claims"), "claims may not be set for Resources at pod-level");
     }
-    validate_amounts(&resources.limits, &resources.requests, pod_name, &path, errors);
+    validate_amounts(&resources.limits, &resources.requests, pod_level_name, &path, errors);
     validate_claims(&resources.claims, claims, &path.child("claims"), errors);
     validate_sums(spec, resources, &path, errors);
 }
@@ -130,8 +130,8 @@ fn is_multiple(amount: i128, size: &str) -> bool {
 }
 
 fn compare(resource: &str, request: &Quantity, limit: &Quantity, path: &Path, errors: &mut Errors) {
-    let (Some(Milli(asked)), Some(Milli(most))) = (quantity::parse(request), quantity::parse(limit)) else { return };
-    let relation = match asked.cmp(&most) {
+    let (Some(Milli(requested)), Some(Milli(max))) = (quantity::parse(request), quantity::parse(limit)) else { return };
+    let relation = match requested.cmp(&max) {
         std::cmp::Ordering::Equal => return,
         _ if !may_overcommit(resource) => "equal to",
         std::cmp::Ordering::Greater => "less than or equal to",
@@ -162,7 +162,7 @@ pub fn may_overcommit(resource: &str) -> bool {
 pub fn resource_name(resource: &str, path: &Path, errors: &mut Errors) -> bool {
     let problems = names::qualified_name(resource);
     let is_known = resource.contains('/')
-        || STANDARD.contains(&resource)
+        || STANDARD_RESOURCES.contains(&resource)
         || [HUGE_PAGES, "requests.hugepages-"].iter().any(|prefix| resource.starts_with(prefix));
     if problems.is_empty() && !is_known {
         errors.invalid(path, &resource, "must be a standard resource type or fully qualified");
@@ -185,8 +185,8 @@ pub fn container_name(resource: &str, path: &Path, errors: &mut Errors) {
     }
 }
 
-fn pod_name(resource: &str, path: &Path, errors: &mut Errors) {
-    if resource_name(resource, path, errors) && !is_of_pods(resource) {
+fn pod_level_name(resource: &str, path: &Path, errors: &mut Errors) {
+    if resource_name(resource, path, errors) && !is_pod_level_resource(resource) {
         errors.not_supported(path, &resource, &["cpu", HUGE_PAGES, "memory"]);
     }
 }
@@ -230,28 +230,30 @@ fn validate_claims(claims: &[ResourceClaim], known: &BTreeSet<&str>, path: &Path
 /// Validates that pod-level requests cover the sum of the container requests, and that no container limit exceeds the
 /// pod-level limit.
 fn validate_sums(spec: &PodSpec, resources: &ResourceRequirements, path: &Path, errors: &mut Errors) {
-    let sums = of_containers(spec, |resources| &resources.requests, &[]);
+    let sums = container_totals(spec, |resources| &resources.requests, &[]);
     for (resource, amount) in &resources.requests {
         let sum = sums.get(resource.as_str()).copied().unwrap_or_default();
         if quantity::parse(amount).is_some_and(|amount| amount < sum) {
-            let detail =
-                format!("must be greater than or equal to aggregate container requests of {}", text(resource, sum));
+            let detail = format!(
+                "must be greater than or equal to aggregate container requests of {}",
+                format_amount(resource, sum)
+            );
             errors.invalid(&path.child("requests").key(resource), &amount.string, &detail);
         }
     }
     for (index, container) in spec.containers.iter().enumerate() {
         for (resource, amount) in &container.resources.limits {
-            let Some(most) = resources.limits.get(resource) else { continue };
-            if quantity::parse(amount) > quantity::parse(most) {
+            let Some(max) = resources.limits.get(resource) else { continue };
+            if quantity::parse(amount) > quantity::parse(max) {
                 let path = path.child("containers").index(index).key(resource).child("limits");
-                let detail = format!("must be less than or equal to pod limits of {}", most.string);
+                let detail = format!("must be less than or equal to pod limits of {}", max.string);
                 errors.invalid(&path, &amount.string, &detail);
             }
         }
     }
 }
 
-fn text(resource: &str, amount: Milli) -> String {
+fn format_amount(resource: &str, amount: Milli) -> String {
     if resource == "cpu" { quantity::decimal(amount) } else { quantity::binary(amount) }
 }
 
@@ -260,20 +262,20 @@ fn text(resource: &str, amount: Milli) -> String {
 pub(super) fn set_pod_defaults(spec: &mut PodSpec) {
     let Some(mut resources) = spec.resources.take() else { return };
     if !resources.limits.is_empty() || !resources.requests.is_empty() {
-        let sums = of_containers(spec, |each| &each.limits, &[]);
+        let sums = container_totals(spec, |each| &each.limits, &[]);
         for (name, sum) in sums.into_iter().filter(|(name, _)| name.starts_with(HUGE_PAGES)) {
             if !resources.requests.contains_key(name) && !resources.limits.contains_key(name) {
-                resources.limits.insert(name.to_owned(), Quantity { string: text(name, sum) });
+                resources.limits.insert(name.to_owned(), Quantity { string: format_amount(name, sum) });
             }
         }
     }
     if !resources.limits.is_empty() {
-        let sums = of_containers(spec, |each| &each.requests, &[]);
-        for (name, sum) in sums.into_iter().filter(|(name, _)| is_of_pods(name) && may_overcommit(name)) {
-            let requested = || Quantity { string: text(name, sum) };
+        let sums = container_totals(spec, |each| &each.requests, &[]);
+        for (name, sum) in sums.into_iter().filter(|(name, _)| is_pod_level_resource(name) && may_overcommit(name)) {
+            let requested = || Quantity { string: format_amount(name, sum) };
             resources.requests.entry(name.to_owned()).or_insert_with(requested);
         }
-        for (name, amount) in resources.limits.iter().filter(|(name, _)| is_of_pods(name)) {
+        for (name, amount) in resources.limits.iter().filter(|(name, _)| is_pod_level_resource(name)) {
             resources.requests.entry(name.clone()).or_insert_with(|| amount.clone());
         }
     }
@@ -281,6 +283,6 @@ pub(super) fn set_pod_defaults(spec: &mut PodSpec) {
 }
 
 /// Returns whether a resource can be set at the pod level.
-pub(super) fn is_of_pods(resource: &str) -> bool {
+pub(super) fn is_pod_level_resource(resource: &str) -> bool {
     ["cpu", "memory"].contains(&resource) || resource.starts_with(HUGE_PAGES)
 }

@@ -13,7 +13,7 @@ use super::{containers_of, paths, windows};
 use crate::field::{Errors, Path};
 
 const PROFILES: [&str; 3] = ["Localhost", "RuntimeDefault", "Unconfined"];
-const SYSCTL: &str = "^([a-z0-9]([-_a-z0-9]*[a-z0-9])?[\\./])*[a-z0-9]([-_a-z0-9]*[a-z0-9])?$";
+const SYSCTL_PATTERN: &str = "^([a-z0-9]([-_a-z0-9]*[a-z0-9])?[\\./])*[a-z0-9]([-_a-z0-9]*[a-z0-9])?$";
 const MAX_SYSCTL: usize = 253;
 
 /// Validates the security context of a pod.
@@ -87,7 +87,7 @@ fn validate_sysctls(sysctls: &[Sysctl], spec: &PodSpec, path: &Path, errors: &mu
         if name.is_empty() {
             errors.required(&path, "");
         } else if !is_sysctl(name) {
-            let detail = format!("must have at most {MAX_SYSCTL} characters and match regex {SYSCTL}");
+            let detail = format!("must have at most {MAX_SYSCTL} characters and match regex {SYSCTL_PATTERN}");
             errors.invalid(&path, &name, &detail);
         } else if !is_new {
             errors.duplicate(&path, &name);
@@ -95,14 +95,14 @@ fn validate_sysctls(sysctls: &[Sysctl], spec: &PodSpec, path: &Path, errors: &mu
         let normal = name.replace('/', ".");
         if spec.host_network && normal.starts_with("net.") {
             errors.invalid(&path, &name, "may not be specified when 'hostNetwork' is true");
-        } else if spec.host_ipc && is_of_ipc(&normal) {
+        } else if spec.host_ipc && is_ipc_sysctl(&normal) {
             errors.invalid(&path, &name, "may not be specified when 'hostIPC' is true");
         }
     }
 }
 
 /// The sysctls in the IPC namespace: message queues, semaphores and shared memory.
-const IPC: [&str; 10] = [
+const IPC_SYSCTLS: [&str; 10] = [
     "kernel.sem",
     "kernel.shmall",
     "kernel.shmmax",
@@ -115,8 +115,8 @@ const IPC: [&str; 10] = [
     "kernel.msg",
 ];
 
-fn is_of_ipc(sysctl: &str) -> bool {
-    IPC.contains(&sysctl) || sysctl.starts_with("fs.mqueue.")
+fn is_ipc_sysctl(sysctl: &str) -> bool {
+    IPC_SYSCTLS.contains(&sysctl) || sysctl.starts_with("fs.mqueue.")
 }
 
 fn is_sysctl(name: &str) -> bool {
@@ -150,12 +150,12 @@ pub(super) fn validate(context: &SecurityContext, host_users: bool, path: &Path,
 fn validate_escalation(context: &SecurityContext, path: &Path, errors: &mut Errors) {
     if context.privileged == Some(true) {
         let detail = "cannot set `allowPrivilegeEscalation` to false and `privileged` to true";
-        errors.invalid(path, &Printed::of(context), detail);
+        errors.invalid(path, &GoForm::of(context), detail);
     }
     let added = context.capabilities.iter().flat_map(|capabilities| &capabilities.add);
     if added.into_iter().any(|capability| capability == "CAP_SYS_ADMIN") {
         let detail = "cannot set `allowPrivilegeEscalation` to false and `capabilities.Add` CAP_SYS_ADMIN";
-        errors.invalid(path, &Printed::of(context), detail);
+        errors.invalid(path, &GoForm::of(context), detail);
     }
 }
 
@@ -170,8 +170,8 @@ fn validate_seccomp(profile: &SeccompProfile, path: &Path, errors: &mut Errors) 
         ("Localhost", None) => errors.required(&path, "must be set when seccomp type is Localhost"),
         ("Localhost", Some(file)) => paths::descending(file, &path, errors),
         (_, Some(_)) => {
-            let printed = PrintedProfile::of(profile);
-            errors.invalid(&path, &printed, "can only be set when seccomp type is Localhost");
+            let go_form = GoProfile::of(profile);
+            errors.invalid(&path, &go_form, "can only be set when seccomp type is Localhost");
         }
         (_, None) => {}
     }
@@ -216,7 +216,7 @@ pub(super) fn validate_host_users(spec: &PodSpec, path: &Path, errors: &mut Erro
 }
 
 /// Validates that the legacy seccomp and AppArmor annotations agree with the corresponding fields.
-pub(super) fn validate_annotated(
+pub(super) fn validate_profile_annotations(
     annotations: &BTreeMap<String, String>,
     spec: &PodSpec,
     path: &Path,
@@ -228,7 +228,7 @@ pub(super) fn validate_annotated(
     {
         let allowed = ["runtime/default", "docker/default"];
         let path = path.child("securityContext").child("seccompProfile");
-        validate_same(
+        validate_annotation_matches(
             ("seccomp", text),
             &profile.r#type,
             profile.localhost_profile.as_deref(),
@@ -245,7 +245,7 @@ pub(super) fn validate_annotated(
         if let (Some(profile), Some(text)) = (profile, text) {
             let (kind, file) = (&profile.r#type, profile.localhost_profile.as_deref());
             let allowed = ["runtime/default", "docker/default"];
-            validate_same(("seccomp", text), kind, file, &allowed, &path.child("seccompProfile"), errors);
+            validate_annotation_matches(("seccomp", text), kind, file, &allowed, &path.child("seccompProfile"), errors);
         }
         let inherited = context.and_then(|context| context.app_armor_profile.as_ref());
         let profile = own.and_then(|context| context.app_armor_profile.as_ref()).or(inherited);
@@ -255,13 +255,13 @@ pub(super) fn validate_annotated(
         {
             let (kind, file) = (&profile.r#type, profile.localhost_profile.as_deref());
             let path = path.child("appArmorProfile");
-            validate_same(("apparmor", text), kind, file, &["runtime/default"], &path, errors);
+            validate_annotation_matches(("apparmor", text), kind, file, &["runtime/default"], &path, errors);
         }
     }
 }
 
-fn validate_same(
-    (what, annotation): (&str, &str),
+fn validate_annotation_matches(
+    (mechanism, annotation): (&str, &str),
     kind: &str,
     file: Option<&str>,
     default: &[&str],
@@ -276,22 +276,22 @@ fn validate_same(
         _ => return,
     };
     if !is_same_kind {
-        errors.forbidden(&path.child("type"), &format!("{what} type in annotation and field must match"));
+        errors.forbidden(&path.child("type"), &format!("{mechanism} type in annotation and field must match"));
     } else if kind == "Localhost" && localhost != file {
         let path = path.child("localhostProfile");
-        errors.forbidden(&path, &format!("{what} profile in annotation and field must match"));
+        errors.forbidden(&path, &format!("{mechanism} profile in annotation and field must match"));
     }
 }
 
 /// A profile as Kubernetes prints it in messages.
 #[derive(Serialize)]
 #[serde(rename_all = "PascalCase")]
-struct PrintedProfile<'a> {
+struct GoProfile<'a> {
     r#type: &'a str,
     localhost_profile: Option<&'a str>,
 }
 
-impl<'a> PrintedProfile<'a> {
+impl<'a> GoProfile<'a> {
     fn of(profile: &'a SeccompProfile) -> Self {
         Self { r#type: &profile.r#type, localhost_profile: profile.localhost_profile.as_deref() }
     }
@@ -300,66 +300,62 @@ impl<'a> PrintedProfile<'a> {
 /// A security context as Kubernetes prints it in messages.
 #[derive(Serialize)]
 #[serde(rename_all = "PascalCase")]
-struct Printed<'a> {
-    capabilities: Option<PrintedCapabilities<'a>>,
+struct GoForm<'a> {
+    capabilities: Option<GoCapabilities<'a>>,
     privileged: Option<bool>,
     #[serde(rename = "SELinuxOptions")]
-    se_linux_options: Option<PrintedSeLinux<'a>>,
-    windows_options: Option<windows::Printed<'a>>,
+    se_linux_options: Option<GoSeLinux<'a>>,
+    windows_options: Option<windows::GoForm<'a>>,
     run_as_user: Option<i64>,
     run_as_group: Option<i64>,
     run_as_non_root: Option<bool>,
     read_only_root_filesystem: Option<bool>,
     allow_privilege_escalation: Option<bool>,
     proc_mount: Option<&'a str>,
-    seccomp_profile: Option<PrintedProfile<'a>>,
-    app_armor_profile: Option<PrintedProfile<'a>>,
+    seccomp_profile: Option<GoProfile<'a>>,
+    app_armor_profile: Option<GoProfile<'a>>,
 }
 
 #[derive(Serialize)]
 #[serde(rename_all = "PascalCase")]
-struct PrintedCapabilities<'a> {
+struct GoCapabilities<'a> {
     add: Option<&'a [String]>,
     drop: Option<&'a [String]>,
 }
 
 #[derive(Serialize)]
 #[serde(rename_all = "PascalCase")]
-struct PrintedSeLinux<'a> {
+struct GoSeLinux<'a> {
     user: &'a str,
     role: &'a str,
     r#type: &'a str,
     level: &'a str,
 }
 
-impl<'a> Printed<'a> {
+impl<'a> GoForm<'a> {
     fn of(context: &'a SecurityContext) -> Self {
         let list = |names: &'a [String]| (!names.is_empty()).then_some(names);
-        let profile = |profile: &'a AppArmorProfile| PrintedProfile {
+        let profile = |profile: &'a AppArmorProfile| GoProfile {
             r#type: &profile.r#type,
             localhost_profile: profile.localhost_profile.as_deref(),
         };
-        let se_linux = |SeLinuxOptions { user, role, r#type, level }: &'a SeLinuxOptions| PrintedSeLinux {
-            user,
-            role,
-            r#type,
-            level,
-        };
+        let se_linux =
+            |SeLinuxOptions { user, role, r#type, level }: &'a SeLinuxOptions| GoSeLinux { user, role, r#type, level };
         Self {
             capabilities: context
                 .capabilities
                 .as_ref()
-                .map(|c| PrintedCapabilities { add: list(&c.add), drop: list(&c.drop) }),
+                .map(|c| GoCapabilities { add: list(&c.add), drop: list(&c.drop) }),
             privileged: context.privileged,
             se_linux_options: context.se_linux_options.as_ref().map(se_linux),
-            windows_options: context.windows_options.as_ref().map(windows::Printed::of),
+            windows_options: context.windows_options.as_ref().map(windows::GoForm::of),
             run_as_user: context.run_as_user,
             run_as_group: context.run_as_group,
             run_as_non_root: context.run_as_non_root,
             read_only_root_filesystem: context.read_only_root_filesystem,
             allow_privilege_escalation: context.allow_privilege_escalation,
             proc_mount: context.proc_mount.as_deref(),
-            seccomp_profile: context.seccomp_profile.as_ref().map(PrintedProfile::of),
+            seccomp_profile: context.seccomp_profile.as_ref().map(GoProfile::of),
             app_armor_profile: context.app_armor_profile.as_ref().map(profile),
         }
     }

@@ -40,7 +40,7 @@ pub fn validate_template_spec(template: &PodTemplateSpec, path: &Path, errors: &
     annotations::validate_annotations(&metadata.annotations, spec, &annotated, errors);
     let spec_path = path.child("spec");
     validate_spec(spec, None, &spec_path, errors);
-    security::validate_annotated(&metadata.annotations, spec, &spec_path, errors);
+    security::validate_profile_annotations(&metadata.annotations, spec, &spec_path, errors);
     if !spec.ephemeral_containers.is_empty() {
         errors.forbidden(&spec_path.child("ephemeralContainers"), "ephemeral containers not allowed in pod template");
     }

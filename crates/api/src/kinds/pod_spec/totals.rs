@@ -16,8 +16,8 @@ type Side = fn(&ResourceRequirements) -> &BTreeMap<String, Quantity>;
 /// Returns the total requests of a pod (Kubernetes: `PodRequests`). `defaults` has the amounts to assume for a
 /// container that does not request a resource.
 #[must_use]
-pub fn pod_requests<'a>(spec: &'a PodSpec, missing: &[(&'a str, Milli)]) -> Totals<'a> {
-    let mut sum = without_overhead(spec, |resources| &resources.requests, missing);
+pub fn pod_requests<'a>(spec: &'a PodSpec, defaults: &[(&'a str, Milli)]) -> Totals<'a> {
+    let mut sum = without_overhead(spec, |resources| &resources.requests, defaults);
     add(&mut sum, amounts(&spec.overhead));
     sum
 }
@@ -37,25 +37,25 @@ pub fn pod_limits(spec: &PodSpec) -> Totals<'_> {
 /// Returns whether the pod has pod-level requests or limits (Kubernetes: `IsPodLevelResourcesSet`).
 #[must_use]
 pub fn has_resources(spec: &PodSpec) -> bool {
-    let mut names = spec.resources.iter().flat_map(|whole| whole.requests.keys().chain(whole.limits.keys()));
-    names.any(|name| resources::is_of_pods(name))
+    let mut names = spec.resources.iter().flat_map(|total| total.requests.keys().chain(total.limits.keys()));
+    names.any(|name| resources::is_pod_level_resource(name))
 }
 
 /// Returns the requests or limits of a pod as a LimitRange counts them. Pod-level resources override the container
 /// totals.
-pub fn without_overhead<'a>(spec: &'a PodSpec, side: Side, missing: &[(&'a str, Milli)]) -> Totals<'a> {
-    let mut sum = of_containers(spec, side, missing);
-    let whole = spec.resources.iter().flat_map(|resources| amounts(side(resources)));
-    sum.extend(whole.filter(|(name, _)| resources::is_of_pods(name)));
+pub fn without_overhead<'a>(spec: &'a PodSpec, side: Side, defaults: &[(&'a str, Milli)]) -> Totals<'a> {
+    let mut sum = container_totals(spec, side, defaults);
+    let total = spec.resources.iter().flat_map(|resources| amounts(side(resources)));
+    sum.extend(total.filter(|(name, _)| resources::is_pod_level_resource(name)));
     sum
 }
 
 /// Returns the peak total of the containers. Containers and sidecars run together, and each other init container runs
 /// only with the sidecars that started before it.
-pub(super) fn of_containers<'a>(spec: &'a PodSpec, side: Side, missing: &[(&'a str, Milli)]) -> Totals<'a> {
+pub(super) fn container_totals<'a>(spec: &'a PodSpec, side: Side, defaults: &[(&'a str, Milli)]) -> Totals<'a> {
     let needs = |resources: &'a ResourceRequirements| {
         let own = side(resources);
-        amounts(own).chain(missing.iter().copied().filter(move |(name, _)| !own.contains_key(*name)))
+        amounts(own).chain(defaults.iter().copied().filter(move |(name, _)| !own.contains_key(*name)))
     };
     let mut running = Totals::new();
     for container in &spec.containers {
@@ -70,13 +70,13 @@ pub(super) fn of_containers<'a>(spec: &'a PodSpec, side: Side, missing: &[(&'a s
                 sidecars.insert(name, now);
                 add(&mut running, [(name, amount)]);
             }
-            let most = starting.entry(name).or_default();
-            *most = now.max(*most);
+            let max = starting.entry(name).or_default();
+            *max = now.max(*max);
         }
     }
     for (name, amount) in starting {
-        let whole = running.entry(name).or_default();
-        *whole = amount.max(*whole);
+        let total = running.entry(name).or_default();
+        *total = amount.max(*total);
     }
     running
 }
@@ -87,8 +87,8 @@ fn amounts(list: &BTreeMap<String, Quantity>) -> impl Iterator<Item = (&str, Mil
 
 fn add<'a>(sum: &mut Totals<'a>, more: impl IntoIterator<Item = (&'a str, Milli)>) {
     for (name, amount) in more {
-        let whole = sum.entry(name).or_default();
-        *whole = whole.plus(amount);
+        let total = sum.entry(name).or_default();
+        *total = total.plus(amount);
     }
 }
 
@@ -110,9 +110,9 @@ mod tests {
     }
 
     #[test]
-    fn a_pod_needs_what_runs_at_a_time_and_what_it_says_as_a_whole() {
+    fn pod_totals_use_peak_usage_pod_level_resources_and_overhead() {
         let none = json!({});
-        let whole = |cpu: &str| json!({"resources": {"requests": {"cpu": cpu}, "limits": {"cpu": cpu}}});
+        let total = |cpu: &str| json!({"resources": {"requests": {"cpu": cpu}, "limits": {"cpu": cpu}}});
         let overhead = json!({"overhead": {"cpu": "250m", "memory": "1Mi"}});
         for (containers, init, more, requests, limits) in [
             (&[1, 2][..], &[][..], &none, 3_000, 3_000),
@@ -123,7 +123,7 @@ mod tests {
             (&[1], &[("sidecar", 2), ("first", 4)], &none, 6_000, 6_000),
             (&[1], &[("first", 4), ("sidecar", 2)], &none, 4_000, 4_000),
             (&[1], &[("sidecar", 2), ("first", 1), ("sidecar", 3)], &none, 6_000, 6_000),
-            (&[1], &[], &whole("9"), 9_000, 9_000),
+            (&[1], &[], &total("9"), 9_000, 9_000),
             (&[1], &[], &overhead, 1_250, 1_250),
         ] {
             let spec = spec(containers, init, more.clone());
@@ -135,7 +135,7 @@ mod tests {
     }
 
     #[test]
-    fn a_container_without_a_request_counts_with_a_given_one() {
+    fn container_without_request_uses_default() {
         let mut spec = spec(&[1, 2], &[], json!({}));
         spec.containers[0].resources.requests.clear();
         assert_eq!(pod_requests(&spec, &[("cpu", Milli(100))])["cpu"], Milli(2_100));

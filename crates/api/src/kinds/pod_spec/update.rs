@@ -31,12 +31,12 @@ pub fn validate_update(new: &Pod, old: &Pod, errors: &mut Errors) {
     }
     validate_tolerations(&new.spec.tolerations, &old.spec.tolerations, &path.child("tolerations"), errors);
     validate_gates(&new.spec, &old.spec, &path.child("schedulingGates"), errors);
-    let mut rest = new.spec.clone();
-    take_back(&mut rest, &old.spec);
+    let mut normalized = new.spec.clone();
+    reset_mutable_fields(&mut normalized, &old.spec);
     if !old.spec.scheduling_gates.is_empty() {
-        validate_gated(&mut rest, &old.spec, &path, errors);
+        validate_gated(&mut normalized, &old.spec, &path, errors);
     }
-    if rest != old.spec {
+    if normalized != old.spec {
         errors.forbidden(
             &path,
             "pod updates may not change fields other than `spec.containers[*].image`,`spec.initContainers[*].image`,\
@@ -88,11 +88,11 @@ fn validate_deadline(new: &PodSpec, old: &PodSpec, path: &Path, errors: &mut Err
 
 /// Validates that existing tolerations change only in their `tolerationSeconds`. New tolerations may be added.
 fn validate_tolerations(new: &[Toleration], old: &[Toleration], path: &Path, errors: &mut Errors) {
-    let timeless = |toleration: &Toleration| {
+    let without_seconds = |toleration: &Toleration| {
         (toleration.key.clone(), toleration.operator.clone(), toleration.value.clone(), toleration.effect.clone())
     };
-    let kept: HashSet<_> = new.iter().map(timeless).collect();
-    if !old.iter().all(|old| kept.contains(&timeless(old))) {
+    let present: HashSet<_> = new.iter().map(without_seconds).collect();
+    if !old.iter().all(|old| present.contains(&without_seconds(old))) {
         errors.forbidden(path, "existing toleration can not be modified except its tolerationSeconds");
     }
 }
@@ -107,41 +107,41 @@ fn validate_gates(new: &PodSpec, old: &PodSpec, path: &Path, errors: &mut Errors
 }
 
 /// Resets the mutable fields to their old values, so that the remaining fields can be compared.
-fn take_back(rest: &mut PodSpec, old: &PodSpec) {
-    rest.active_deadline_seconds = old.active_deadline_seconds;
-    rest.tolerations.clone_from(&old.tolerations);
-    rest.scheduling_gates.clone_from(&old.scheduling_gates);
-    take_images_back(&mut rest.containers, &old.containers);
-    take_images_back(&mut rest.init_containers, &old.init_containers);
+fn reset_mutable_fields(normalized: &mut PodSpec, old: &PodSpec) {
+    normalized.active_deadline_seconds = old.active_deadline_seconds;
+    normalized.tolerations.clone_from(&old.tolerations);
+    normalized.scheduling_gates.clone_from(&old.scheduling_gates);
+    reset_images(&mut normalized.containers, &old.containers);
+    reset_images(&mut normalized.init_containers, &old.init_containers);
     // Kubernetes allows a legacy negative grace period to become 1.
-    let was_below = old.termination_grace_period_seconds.is_some_and(|seconds| seconds < 0);
-    if was_below && rest.termination_grace_period_seconds == Some(1) {
-        rest.termination_grace_period_seconds = old.termination_grace_period_seconds;
+    let was_negative = old.termination_grace_period_seconds.is_some_and(|seconds| seconds < 0);
+    if was_negative && normalized.termination_grace_period_seconds == Some(1) {
+        normalized.termination_grace_period_seconds = old.termination_grace_period_seconds;
     }
 }
 
-fn take_images_back(containers: &mut [Container], old: &[Container]) {
+fn reset_images(containers: &mut [Container], old: &[Container]) {
     for (container, old) in containers.iter_mut().zip(old) {
         container.image.clone_from(&old.image);
     }
 }
 
 /// Validates the node selection of a pod with scheduling gates, which may only be narrowed.
-fn validate_gated(rest: &mut PodSpec, old: &PodSpec, path: &Path, errors: &mut Errors) {
-    if old.node_selector.iter().any(|(key, value)| rest.node_selector.get(key) != Some(value)) {
+fn validate_gated(normalized: &mut PodSpec, old: &PodSpec, path: &Path, errors: &mut Errors) {
+    if old.node_selector.iter().any(|(key, value)| normalized.node_selector.get(key) != Some(value)) {
         let detail = "only additions to spec.nodeSelector are allowed (no mutations or deletions)";
-        errors.invalid(&path.child("nodeSelector"), &rest.node_selector, detail);
+        errors.invalid(&path.child("nodeSelector"), &normalized.node_selector, detail);
     }
-    rest.node_selector.clone_from(&old.node_selector);
+    normalized.node_selector.clone_from(&old.node_selector);
     let node = |spec: &PodSpec| spec.affinity.as_ref().and_then(|affinity| affinity.node_affinity.clone());
-    let (now, before) = (node(rest), node(old));
+    let (now, before) = (node(normalized), node(old));
     if now == before {
         return;
     }
     validate_node_affinity(now.as_ref(), before.as_ref(), &path.child("affinity").child("nodeAffinity"), errors);
-    let mut affinity = rest.affinity.take().unwrap_or_default();
+    let mut affinity = normalized.affinity.take().unwrap_or_default();
     affinity.node_affinity = before;
-    rest.affinity = (*affinity != Affinity::default() || old.affinity.is_some()).then_some(affinity);
+    normalized.affinity = (*affinity != Affinity::default() || old.affinity.is_some()).then_some(affinity);
 }
 
 fn validate_node_affinity(new: Option<&NodeAffinity>, old: Option<&NodeAffinity>, path: &Path, errors: &mut Errors) {
@@ -179,7 +179,7 @@ mod tests {
     /// Other cases are in `tests/validation/pods.yaml`. This case is separate because Kubernetes appends a diff to the
     /// message.
     #[test]
-    fn most_of_a_pod_stays_as_it_was_created() {
+    fn pod_update_rejects_changes_to_immutable_fields() {
         let pod = |spec: &Value| serde_json::from_value::<Pod>(json!({"spec": spec})).unwrap();
         for (before, after, may_change) in [
             (json!({}), json!({"activeDeadlineSeconds": 5}), true),
@@ -205,10 +205,11 @@ mod tests {
         ] {
             let mut errors = Errors::default();
             validate_update(&pod(&after), &pod(&before), &mut errors);
-            let refused: Vec<String> = errors.iter().map(ToString::to_string).collect();
-            let is_refused = refused.iter().any(|text| text.starts_with("spec: Forbidden: pod updates may not change"));
-            assert_eq!(refused.is_empty(), may_change, "{before} to {after}: {refused:?}");
-            assert_eq!(is_refused, !may_change, "{before} to {after}: {refused:?}");
+            let rejected: Vec<String> = errors.iter().map(ToString::to_string).collect();
+            let is_rejected =
+                rejected.iter().any(|text| text.starts_with("spec: Forbidden: pod updates may not change"));
+            assert_eq!(rejected.is_empty(), may_change, "{before} to {after}: {rejected:?}");
+            assert_eq!(is_rejected, !may_change, "{before} to {after}: {rejected:?}");
         }
     }
 }

@@ -15,7 +15,7 @@ const FORBIDDEN: &str = "cannot be set for a windows pod";
 /// Options as Kubernetes prints them in messages.
 #[derive(Serialize)]
 #[serde(rename_all = "PascalCase")]
-pub(super) struct Printed<'a> {
+pub(super) struct GoForm<'a> {
     #[serde(rename = "GMSACredentialSpecName")]
     credential_name: Option<&'a str>,
     #[serde(rename = "GMSACredentialSpec")]
@@ -24,7 +24,7 @@ pub(super) struct Printed<'a> {
     host_process: Option<bool>,
 }
 
-impl<'a> Printed<'a> {
+impl<'a> GoForm<'a> {
     pub(super) fn of(options: &'a WindowsSecurityContextOptions) -> Self {
         Self {
             credential_name: options.gmsa_credential_spec_name.as_deref(),
@@ -107,11 +107,11 @@ fn is_dns(domain: &str) -> bool {
 /// Validates that if one container is a host process container, all containers are, and that the pod uses the host
 /// network.
 pub(super) fn validate_host_process(spec: &PodSpec, path: &Path, errors: &mut Errors) {
-    let of_pod = spec.security_context.as_ref().and_then(|c| c.windows_options.as_ref()?.host_process);
+    let pod_setting = spec.security_context.as_ref().and_then(|c| c.windows_options.as_ref()?.host_process);
     let (mut count, mut on_host) = (0_usize, 0_usize);
     for (container, path) in containers_of(spec, path) {
         let own = container.security_context.as_ref().and_then(|c| c.windows_options.as_ref()?.host_process);
-        if let (Some(pod), Some(own)) = (of_pod, own)
+        if let (Some(pod), Some(own)) = (pod_setting, own)
             && pod != own
         {
             let path = path.child("securityContext").child("windowsOptions").child("hostProcess");
@@ -119,7 +119,7 @@ pub(super) fn validate_host_process(spec: &PodSpec, path: &Path, errors: &mut Er
             errors.invalid(&path, &own, &detail);
         }
         count = count.saturating_add(1);
-        on_host = on_host.saturating_add(usize::from(own.or(of_pod) == Some(true)));
+        on_host = on_host.saturating_add(usize::from(own.or(pod_setting) == Some(true)));
     }
     if on_host == 0 {
         return;

@@ -19,7 +19,7 @@ use crate::quantity;
 use crate::warnings::Warnings;
 
 /// The annotations that no longer have any effect, each with its warning.
-const WITHOUT_FUNCTION: [(&str, &str); 3] = [
+const NON_FUNCTIONAL_ANNOTATIONS: [(&str, &str); 3] = [
     (
         "scheduler.alpha.kubernetes.io/critical-pod",
         "non-functional in v1.16+; use the \"priorityClassName\" field instead",
@@ -28,24 +28,24 @@ const WITHOUT_FUNCTION: [(&str, &str); 3] = [
     ("security.alpha.kubernetes.io/unsafe-sysctls", "non-functional in v1.11+; use the \"sysctls\" field instead"),
 ];
 /// The resources that are measured in whole bytes.
-const WHOLE: [&str; 2] = ["memory", "ephemeral-storage"];
+const BYTE_RESOURCES: [&str; 2] = ["memory", "ephemeral-storage"];
 
 /// Warns about a pod, or about the template at a path.
 pub fn warn(annotations: &BTreeMap<String, String>, spec: &PodSpec, path: &Path, warnings: &mut Warnings) {
     let spec_path = path.child("spec");
-    let notes = path.child("metadata").child("annotations");
-    scheduling::warn_of_nodes(spec, &spec_path, warnings);
-    for (key, reason) in WITHOUT_FUNCTION.iter().filter(|(key, _)| annotations.contains_key(*key)) {
-        warnings.at(&notes.key(key), reason);
+    let annotations_path = path.child("metadata").child("annotations");
+    scheduling::warn_node_selection(spec, &spec_path, warnings);
+    for (key, reason) in NON_FUNCTIONAL_ANNOTATIONS.iter().filter(|(key, _)| annotations.contains_key(*key)) {
+        warnings.at(&annotations_path.key(key), reason);
     }
     volumes::warn(&spec.volumes, &spec_path.child("volumes"), warnings);
-    warn_of_doubles(spec, &spec_path, warnings);
-    for resource in WHOLE {
-        warn_of_fraction(spec.overhead.get(resource), &spec_path.child("overhead").key(resource), warnings);
+    warn_duplicates(spec, &spec_path, warnings);
+    for resource in BYTE_RESOURCES {
+        warn_fractional_bytes(spec.overhead.get(resource), &spec_path.child("overhead").key(resource), warnings);
     }
     let has_profile = spec.security_context.as_ref().is_some_and(|context| context.seccomp_profile.is_some());
     if annotations.contains_key(SECCOMP_POD) && !has_profile {
-        warnings.at(&notes.key(SECCOMP_POD), SECCOMP);
+        warnings.at(&annotations_path.key(SECCOMP_POD), SECCOMP_WARNING);
     }
     containers::warn(annotations, spec, path, warnings);
     ports::warn(spec, &spec_path, warnings);
@@ -53,7 +53,7 @@ pub fn warn(annotations: &BTreeMap<String, String>, spec: &PodSpec, path: &Path,
         let text = "must be >= 0; negative values are invalid and will be treated as 1";
         warnings.at(&spec_path.child("terminationGracePeriodSeconds"), text);
     }
-    scheduling::warn_of_pods(spec, &spec_path, warnings);
+    scheduling::warn_pod_affinity(spec, &spec_path, warnings);
     for (index, server) in spec.dns_config.iter().flat_map(|config| &config.nameservers).enumerate() {
         warnings.of_address(&spec_path.child("dnsConfig").child("nameservers").index(index), server);
     }
@@ -63,14 +63,14 @@ pub fn warn(annotations: &BTreeMap<String, String>, spec: &PodSpec, path: &Path,
 }
 
 /// Adds warnings for a workload: about its name on create, and about its template when its spec changes.
-pub fn warn_of_workload(
+pub fn warn_workload(
     new: &ObjectMeta,
     template: Option<&PodTemplateSpec>,
     old: Option<&ObjectMeta>,
     warnings: &mut Warnings,
 ) {
     if old.is_none() {
-        warn_of_name(&new.name, "Pod names and hostnames", warnings);
+        warn_name(&new.name, "Pod names and hostnames", warnings);
     }
     if let Some(template) = template.filter(|_| old.is_none_or(|old| old.generation != new.generation)) {
         let path = Path::new("spec").child("template");
@@ -79,20 +79,20 @@ pub fn warn_of_workload(
 }
 
 /// Warns about a name that is not a DNS label.
-pub fn warn_of_name(name: &str, place: &str, warnings: &mut Warnings) {
+pub fn warn_name(name: &str, usage: &str, warnings: &mut Warnings) {
     let problems = names::dns1123_label(name);
     if !problems.is_empty() {
         let text = format!(
-            "this is used in {place}, which can result in surprising behavior; a DNS label is recommended: [{}]",
+            "this is used in {usage}, which can result in surprising behavior; a DNS label is recommended: [{}]",
             problems.join(" ")
         );
         warnings.at(&Path::new("metadata").child("name"), &text);
     }
 }
 
-const SECCOMP: &str = "non-functional in v1.27+; use the \"seccompProfile\" field instead";
+const SECCOMP_WARNING: &str = "non-functional in v1.27+; use the \"seccompProfile\" field instead";
 
-fn warn_of_doubles(spec: &PodSpec, path: &Path, warnings: &mut Warnings) {
+fn warn_duplicates(spec: &PodSpec, path: &Path, warnings: &mut Warnings) {
     let mut seen = HashSet::new();
     for (index, alias) in spec.host_aliases.iter().enumerate() {
         if !seen.insert(&alias.ip) {
@@ -112,7 +112,7 @@ fn warn_of_doubles(spec: &PodSpec, path: &Path, warnings: &mut Warnings) {
     }
 }
 
-fn warn_of_fraction(amount: Option<&Quantity>, path: &Path, warnings: &mut Warnings) {
+fn warn_fractional_bytes(amount: Option<&Quantity>, path: &Path, warnings: &mut Warnings) {
     if let Some(amount) = amount
         && quantity::parse(amount).is_some_and(|amount| amount.0 % 1_000 != 0)
     {

@@ -10,7 +10,7 @@ use crate::warnings::Warnings;
 
 /// The maximum number of earlier declarations that a port is compared with, which bounds the cost of thousands of
 /// duplicates.
-const COMPARED: usize = 64;
+const MAX_COMPARISONS: usize = 64;
 
 pub(super) fn warn(spec: &PodSpec, path: &Path, warnings: &mut Warnings) {
     let ports: Vec<(&ContainerPort, Path)> = containers_of(spec, path)
@@ -30,7 +30,7 @@ pub(super) fn warn(spec: &PodSpec, path: &Path, warnings: &mut Warnings) {
                 warnings.at(path, &format!("{clash} port definition with {other_path}"));
             }
         }
-        if others.len() < COMPARED {
+        if others.len() < MAX_COMPARISONS {
             others.push((port, path));
         }
     }

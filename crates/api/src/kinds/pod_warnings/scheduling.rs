@@ -7,7 +7,7 @@ use crate::names;
 use crate::warnings::Warnings;
 
 /// The deprecated node labels, each with its warning.
-const DEPRECATED: [(&str, &str); 8] = [
+const DEPRECATED_LABELS: [(&str, &str); 8] = [
     ("beta.kubernetes.io/arch", "deprecated since v1.14; use \"kubernetes.io/arch\" instead"),
     ("beta.kubernetes.io/os", "deprecated since v1.14; use \"kubernetes.io/os\" instead"),
     (
@@ -20,14 +20,14 @@ const DEPRECATED: [(&str, &str); 8] = [
     ("scheduler.alpha.kubernetes.io/preferAvoidPods", "deprecated since v1.22; use Taints and Tolerations instead"),
     ("node-role.kubernetes.io/master", "use \"node-role.kubernetes.io/control-plane\" instead"),
 ];
-const NO_POD: &str = "a null labelSelector results in matching no pod";
+const NULL_SELECTOR_WARNING: &str = "a null labelSelector results in matching no pod";
 
 fn deprecation(label: &str) -> Option<&'static str> {
-    DEPRECATED.iter().find(|(name, _)| *name == label).map(|(_, reason)| *reason)
+    DEPRECATED_LABELS.iter().find(|(name, _)| *name == label).map(|(_, reason)| *reason)
 }
 
 /// Warns about node selectors, node affinity and topology spread constraints.
-pub(super) fn warn_of_nodes(spec: &PodSpec, path: &Path, warnings: &mut Warnings) {
+pub(super) fn warn_node_selection(spec: &PodSpec, path: &Path, warnings: &mut Warnings) {
     for label in spec.node_selector.keys() {
         if let Some(reason) = deprecation(label) {
             warnings.at(&path.child("nodeSelector").key(label), reason);
@@ -38,11 +38,11 @@ pub(super) fn warn_of_nodes(spec: &PodSpec, path: &Path, warnings: &mut Warnings
         let required = affinity.required_during_scheduling_ignored_during_execution.as_ref();
         let terms = path.child("requiredDuringSchedulingIgnoredDuringExecution").child("nodeSelectorTerms");
         for (index, term) in required.iter().flat_map(|required| &required.node_selector_terms).enumerate() {
-            warn_of_term(term, false, &terms.index(index), warnings);
+            warn_node_term(term, false, &terms.index(index), warnings);
         }
         let terms = path.child("preferredDuringSchedulingIgnoredDuringExecution");
         for (index, term) in affinity.preferred_during_scheduling_ignored_during_execution.iter().enumerate() {
-            warn_of_term(&term.preference, true, &terms.index(index).child("preference"), warnings);
+            warn_node_term(&term.preference, true, &terms.index(index).child("preference"), warnings);
         }
     }
     for (index, spread) in spec.topology_spread_constraints.iter().enumerate() {
@@ -51,12 +51,12 @@ pub(super) fn warn_of_nodes(spec: &PodSpec, path: &Path, warnings: &mut Warnings
             warnings.at(&path.child("topologyKey"), &format!("{} is {reason}", spread.topology_key));
         }
         if spread.label_selector.is_none() {
-            warnings.at(&path.child("labelSelector"), NO_POD);
+            warnings.at(&path.child("labelSelector"), NULL_SELECTOR_WARNING);
         }
     }
 }
 
-fn warn_of_term(term: &NodeSelectorTerm, with_values: bool, path: &Path, warnings: &mut Warnings) {
+fn warn_node_term(term: &NodeSelectorTerm, with_values: bool, path: &Path, warnings: &mut Warnings) {
     for (index, expression) in term.match_expressions.iter().enumerate() {
         let path = path.child("matchExpressions").index(index);
         if let Some(reason) = deprecation(&expression.key) {
@@ -71,22 +71,22 @@ fn warn_of_term(term: &NodeSelectorTerm, with_values: bool, path: &Path, warning
 }
 
 /// Warns about pod affinity and anti-affinity.
-pub(super) fn warn_of_pods(spec: &PodSpec, path: &Path, warnings: &mut Warnings) {
+pub(super) fn warn_pod_affinity(spec: &PodSpec, path: &Path, warnings: &mut Warnings) {
     let Some(affinity) = &spec.affinity else { return };
     let path = path.child("affinity");
-    if let Some(wanted) = &affinity.pod_affinity {
-        let required = &wanted.required_during_scheduling_ignored_during_execution;
-        let preferred = &wanted.preferred_during_scheduling_ignored_during_execution;
-        warn_of_affinity(required, preferred, &path.child("podAffinity"), warnings);
+    if let Some(pod_affinity) = &affinity.pod_affinity {
+        let required = &pod_affinity.required_during_scheduling_ignored_during_execution;
+        let preferred = &pod_affinity.preferred_during_scheduling_ignored_during_execution;
+        warn_affinity_terms(required, preferred, &path.child("podAffinity"), warnings);
     }
-    if let Some(avoided) = &affinity.pod_anti_affinity {
-        let required = &avoided.required_during_scheduling_ignored_during_execution;
-        let preferred = &avoided.preferred_during_scheduling_ignored_during_execution;
-        warn_of_affinity(required, preferred, &path.child("podAntiAffinity"), warnings);
+    if let Some(anti_affinity) = &affinity.pod_anti_affinity {
+        let required = &anti_affinity.required_during_scheduling_ignored_during_execution;
+        let preferred = &anti_affinity.preferred_during_scheduling_ignored_during_execution;
+        warn_affinity_terms(required, preferred, &path.child("podAntiAffinity"), warnings);
     }
 }
 
-fn warn_of_affinity(
+fn warn_affinity_terms(
     required: &[PodAffinityTerm],
     preferred: &[WeightedPodAffinityTerm],
     path: &Path,
@@ -94,11 +94,11 @@ fn warn_of_affinity(
 ) {
     let list = path.child("requiredDuringSchedulingIgnoredDuringExecution");
     for (index, _) in required.iter().enumerate().filter(|(_, term)| term.label_selector.is_none()) {
-        warnings.at(&list.index(index).child("labelSelector"), NO_POD);
+        warnings.at(&list.index(index).child("labelSelector"), NULL_SELECTOR_WARNING);
     }
     let list = path.child("preferredDuringSchedulingIgnoredDuringExecution");
     let terms = preferred.iter().map(|weighted| &weighted.pod_affinity_term);
     for (index, _) in terms.enumerate().filter(|(_, term)| term.label_selector.is_none()) {
-        warnings.at(&list.index(index).child("podAffinityTerm").child("labelSelector"), NO_POD);
+        warnings.at(&list.index(index).child("podAffinityTerm").child("labelSelector"), NULL_SELECTOR_WARNING);
     }
 }

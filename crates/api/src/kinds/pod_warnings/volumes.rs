@@ -4,12 +4,12 @@ use std::fmt;
 
 use squall_proto::core::v1::{DownwardApiVolumeFile, KeyToPath, Volume, VolumeProjection, VolumeSource};
 
-use super::warn_of_fraction;
+use super::warn_fractional_bytes;
 use crate::field::Path;
 use crate::warnings::Warnings;
 
 /// The maximum number of earlier paths that a path is compared with, which bounds the cost of thousands of files.
-const COMPARED: usize = 256;
+const MAX_COMPARISONS: usize = 256;
 
 pub(super) fn warn(volumes: &[Volume], path: &Path, warnings: &mut Warnings) {
     for (index, volume) in volumes.iter().enumerate() {
@@ -20,11 +20,11 @@ pub(super) fn warn(volumes: &[Volume], path: &Path, warnings: &mut Warnings) {
         let template = source.ephemeral.as_ref().and_then(|ephemeral| ephemeral.volume_claim_template.as_ref());
         if let Some(resources) = template.map(|template| &template.spec.resources) {
             let path = path.child("ephemeral").child("volumeClaimTemplate").child("spec").child("resources");
-            warn_of_fraction(resources.requests.get("storage"), &path.child("requests").key("storage"), warnings);
-            warn_of_fraction(resources.limits.get("storage"), &path.child("limits").key("storage"), warnings);
+            warn_fractional_bytes(resources.requests.get("storage"), &path.child("requests").key("storage"), warnings);
+            warn_fractional_bytes(resources.limits.get("storage"), &path.child("limits").key("storage"), warnings);
         }
     }
-    volumes.iter().for_each(|volume| warn_of_overlaps(volume, warnings));
+    volumes.iter().for_each(|volume| warn_overlapping_paths(volume, warnings));
 }
 
 /// Returns the deprecated or removed sources that a volume uses, in Kubernetes' order.
@@ -44,7 +44,7 @@ fn deprecations(source: &VolumeSource) -> impl Iterator<Item = (&'static str, &'
         (source.cephfs.is_some(), "cephfs", "deprecated in v1.28, non-functional in v1.31+"),
         (source.rbd.is_some(), "rbd", "deprecated in v1.28, non-functional in v1.31+"),
     ];
-    all.into_iter().filter(|(is_there, ..)| *is_there).map(|(_, name, reason)| (name, reason))
+    all.into_iter().filter(|(is_set, ..)| *is_set).map(|(_, name, reason)| (name, reason))
 }
 
 /// A file in a volume, and its source.
@@ -63,11 +63,11 @@ impl fmt::Display for File<'_> {
     }
 }
 
-fn warn_of_overlaps(volume: &Volume, warnings: &mut Warnings) {
+fn warn_overlapping_paths(volume: &Volume, warnings: &mut Warnings) {
     let source = &volume.volume_source;
     let mut warn = |kind: &str, files: Vec<File<'_>>| {
         for overlap in overlaps(&files) {
-            warnings.say(format!("volume {:?} ({kind}): overlapping paths: {overlap}", volume.name));
+            warnings.push(format!("volume {:?} ({kind}): overlapping paths: {overlap}", volume.name));
         }
     };
     if let Some(map) = &source.config_map {
@@ -82,7 +82,7 @@ fn warn_of_overlaps(volume: &Volume, warnings: &mut Warnings) {
     if let Some(projected) = &source.projected {
         warn("Projected", projected.sources.iter().flat_map(of_projection).collect());
         for _ in projected.sources.iter().filter(|source| **source == VolumeProjection::default()) {
-            warnings.say(format!("volume {:?} (Projected) has no sources provided", volume.name));
+            warnings.push(format!("volume {:?} (Projected) has no sources provided", volume.name));
         }
     }
 }
@@ -132,7 +132,7 @@ fn overlaps(files: &[File<'_>]) -> Vec<String> {
         let file = File { path: file.path.trim_end_matches('/'), source: file.source.clone() };
         let clashes = earlier.iter().filter(|other| is_within(&file, other) || is_within(other, &file));
         found.extend(clashes.map(|other| format!("{file} with {other}")));
-        if earlier.len() < COMPARED && !file.path.is_empty() {
+        if earlier.len() < MAX_COMPARISONS && !file.path.is_empty() {
             earlier.push(file);
         }
     }

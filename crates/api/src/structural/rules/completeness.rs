@@ -6,7 +6,7 @@ use crate::field::{Errors, Path};
 
 /// The schema that defines a value, if it exists, and the path where it is expected.
 #[derive(Clone, Copy)]
-struct Defined<'a> {
+struct Definition<'a> {
     schema: Option<&'a JsonSchemaProps>,
     path: &'a Path,
 }
@@ -14,10 +14,10 @@ struct Defined<'a> {
 /// Checks that every field and list that the root's logical junctors restrict is defined. As in Kubernetes, junctors
 /// below the root are not checked.
 pub(super) fn check(schema: &JsonSchemaProps, path: &Path, errors: &mut Errors) {
-    check_logic(schema, Defined { schema: Some(schema), path }, path, errors);
+    check_logic(schema, Definition { schema: Some(schema), path }, path, errors);
 }
 
-fn check_logic(logic: &JsonSchemaProps, defined: Defined<'_>, path: &Path, errors: &mut Errors) {
+fn check_logic(logic: &JsonSchemaProps, defined: Definition<'_>, path: &Path, errors: &mut Errors) {
     if let Some(not) = logic.not.as_deref() {
         check_nested(not, defined, &path.child("not"), errors);
     }
@@ -28,19 +28,19 @@ fn check_logic(logic: &JsonSchemaProps, defined: Defined<'_>, path: &Path, error
     }
 }
 
-fn check_nested(logic: &JsonSchemaProps, defined: Defined<'_>, path: &Path, errors: &mut Errors) {
+fn check_nested(logic: &JsonSchemaProps, defined: Definition<'_>, path: &Path, errors: &mut Errors) {
     let Some(schema) = defined.schema else {
         return errors.required(defined.path, &format!("because it is defined in {path}"));
     };
     check_logic(logic, defined, path, errors);
     if let Some(items) = logic.items.as_ref().and_then(|items| items.schema.as_deref()) {
-        let of_schema = schema.items.as_ref().and_then(|items| items.schema.as_deref());
-        let place = defined.path.child("items");
-        check_nested(items, Defined { schema: of_schema, path: &place }, &path.child("items"), errors);
+        let item_schema = schema.items.as_ref().and_then(|items| items.schema.as_deref());
+        let definition_path = defined.path.child("items");
+        check_nested(items, Definition { schema: item_schema, path: &definition_path }, &path.child("items"), errors);
     }
     for (name, field) in &logic.properties {
-        let place = defined.path.child("properties").key(name);
-        let below = Defined { schema: schema.properties.get(name), path: &place };
+        let definition_path = defined.path.child("properties").key(name);
+        let below = Definition { schema: schema.properties.get(name), path: &definition_path };
         check_nested(field, below, &path.child("properties").key(name), errors);
     }
 }

@@ -8,37 +8,37 @@ use serde::Serialize;
 use squall_proto::apiextensions::v1::{JsonSchemaProps, ValidationRule};
 
 use super::super::Schema;
-use super::super::compile::form;
-use super::super::declaration::{MAX_REQUEST, declare};
-use super::super::expressions::{Rule, Wrong, declared_below};
+use super::super::compile::compile_without_rules;
+use super::super::declaration::{MAX_REQUEST_BYTES, declare};
+use super::super::expressions::{CompileError, Rule, nested_declaration};
 use super::Accepted;
 use crate::field::{Errors, Path};
 
 /// The limits on the estimated cost of one rule and of all rules together.
-const MOST_FOR_A_RULE: u64 = 10_000_000;
-const MOST_FOR_ALL: u64 = 100_000_000;
+const RULE_COST_LIMIT: u64 = 10_000_000;
+const TOTAL_COST_LIMIT: u64 = 100_000_000;
 /// When the total limit is exceeded, the errors name the most expensive rules that cost at least this much.
-const CONTRIBUTION: u64 = MOST_FOR_ALL / 100;
-const MOST_NAMED: usize = 4;
+const MIN_REPORTED_COST: u64 = TOTAL_COST_LIMIT / 100;
+const MAX_REPORTED_RULES: usize = 4;
 
 /// Validates the CEL rules of a structural schema.
 pub(super) fn check(props: &JsonSchemaProps, accepted: Accepted, path: &Path, errors: &mut Errors) {
     if !super::has_rules(props) {
         return;
     }
-    let Ok(schema) = form(props) else { return };
+    let Ok(schema) = compile_without_rules(props) else { return };
     let mut check = Check { accepted, cost: 0, contributors: Vec::new(), errors };
-    let place = Place { path: path.clone(), times: Some(1), uncorrelated: None };
-    check.value(props, &schema, declare(&schema, true).as_ref(), &place);
+    let location = Location { path: path.clone(), cardinality: Some(1), uncorrelated: None };
+    check.value(props, &schema, declare(&schema, true).as_ref(), &location);
     check.total(path);
 }
 
 /// The location of a schema.
 #[derive(Clone)]
-struct Place {
+struct Location {
     path: Path,
     /// The maximum number of values at this location, or `None` if an enclosing list or map is unbounded.
-    times: Option<u64>,
+    cardinality: Option<u64>,
     /// The outermost enclosing list whose items have no identity, and therefore no old values.
     uncorrelated: Option<Path>,
 }
@@ -52,39 +52,52 @@ struct Check<'a> {
 }
 
 impl Check<'_> {
-    fn value(&mut self, props: &JsonSchemaProps, schema: &Schema, data: Option<&Arc<Declaration>>, place: &Place) {
-        let times = place.times.zip(elements(props)).map(|(outside, inside)| outside.saturating_mul(inside));
-        let below = |path| Place { path, times, uncorrelated: place.uncorrelated.clone() };
+    fn value(
+        &mut self,
+        props: &JsonSchemaProps,
+        schema: &Schema,
+        data: Option<&Arc<Declaration>>,
+        location: &Location,
+    ) {
+        let cardinality =
+            location.cardinality.zip(max_children(props)).map(|(outside, inside)| outside.saturating_mul(inside));
+        let nested = |path| Location { path, cardinality, uncorrelated: location.uncorrelated.clone() };
         for (name, field) in &props.properties {
             let Some(schema) = schema.properties.get(name) else { continue };
-            let data = declared_below(schema, data.and_then(|data| data.field(name)));
-            self.value(field, schema, data.as_ref(), &below(place.path.child("properties").key(name)));
+            let data = nested_declaration(schema, data.and_then(|data| data.field(name)));
+            self.value(field, schema, data.as_ref(), &nested(location.path.child("properties").key(name)));
         }
         let element = data.and_then(|data| data.element());
         let more = props.additional_properties.as_ref().and_then(|more| more.schema.as_deref());
         if let Some((props, schema)) = more.zip(schema.additional.as_ref().and_then(|more| more.schema.as_deref())) {
-            let data = declared_below(schema, element);
-            self.value(props, schema, data.as_ref(), &below(place.path.child("additionalProperties")));
+            let data = nested_declaration(schema, element);
+            self.value(props, schema, data.as_ref(), &nested(location.path.child("additionalProperties")));
         }
         let items = props.items.as_ref().and_then(|items| items.schema.as_deref());
         if let Some((items, schema)) = items.zip(schema.items.as_deref()) {
-            let mut below = below(place.path.child("items"));
+            let mut nested = nested(location.path.child("items"));
             if props.x_kubernetes_list_type.as_deref() != Some("map") {
-                below.uncorrelated = below.uncorrelated.or_else(|| Some(place.path.clone()));
+                nested.uncorrelated = nested.uncorrelated.or_else(|| Some(location.path.clone()));
             }
-            let data = declared_below(schema, element);
-            self.value(items, schema, data.as_ref(), &below);
+            let data = nested_declaration(schema, element);
+            self.value(items, schema, data.as_ref(), &nested);
         }
-        self.rules(&props.x_kubernetes_validations, schema, data, place);
+        self.rules(&props.x_kubernetes_validations, schema, data, location);
     }
 
-    fn rules(&mut self, rules: &[ValidationRule], schema: &Schema, data: Option<&Arc<Declaration>>, place: &Place) {
-        let path = place.path.child("x-kubernetes-validations");
+    fn rules(
+        &mut self,
+        rules: &[ValidationRule],
+        schema: &Schema,
+        data: Option<&Arc<Declaration>>,
+        location: &Location,
+    ) {
+        let path = location.path.child("x-kubernetes-validations");
         match data {
             _ if rules.is_empty() => {}
             Some(data) => {
                 for (index, rule) in rules.iter().enumerate() {
-                    self.rule(rule, schema, data, &path.index(index), place);
+                    self.rule(rule, schema, data, &path.index(index), location);
                 }
             }
             None => self.errors.internal(
@@ -95,21 +108,28 @@ impl Check<'_> {
         }
     }
 
-    fn rule(&mut self, rule: &ValidationRule, schema: &Schema, data: &Arc<Declaration>, path: &Path, place: &Place) {
+    fn rule(
+        &mut self,
+        rule: &ValidationRule,
+        schema: &Schema,
+        data: &Arc<Declaration>,
+        path: &Path,
+        location: &Location,
+    ) {
         let compiled = self.compiled(rule, schema, data, path);
         if let Some(compiled) = &compiled {
             // If unbounded, assume as many values as fit into a request at their minimum size.
-            let room = MAX_REQUEST.checked_div(data.least_bytes.saturating_add(1)).unwrap_or(0);
-            let times = place.times.unwrap_or(room);
-            let cost = compiled.program.most_cost(data).saturating_mul(times);
+            let capacity = MAX_REQUEST_BYTES.checked_div(data.least_bytes.saturating_add(1)).unwrap_or(0);
+            let cardinality = location.cardinality.unwrap_or(capacity);
+            let cost = compiled.program.max_cost(data).saturating_mul(cardinality);
             self.spend("estimated rule cost", cost, path.child("rule"));
             if let Some(message) = &compiled.message {
-                let cost = message.most_cost(data);
+                let cost = message.max_cost(data);
                 self.spend("estimated messageExpression cost", cost, path.child("messageExpression"));
             }
         }
         let is_transition = compiled.is_some_and(|compiled| compiled.is_transition);
-        match (is_transition, &place.uncorrelated, rule.optional_old_self) {
+        match (is_transition, &location.uncorrelated, rule.optional_old_self) {
             (true, Some(list), _) => {
                 let detail =
                     format!("oldSelf cannot be used on the uncorrelatable portion of the schema within {list}");
@@ -134,44 +154,44 @@ impl Check<'_> {
     ) -> Option<Rule> {
         match Rule::of(rule, schema, data) {
             Ok(compiled) => Some(compiled),
-            Err(Wrong::Rule(detail)) => {
-                self.errors.invalid(&path.child("rule"), &Shown::from(rule), &detail);
+            Err(CompileError::Rule(detail)) => {
+                self.errors.invalid(&path.child("rule"), &DisplayedRule::from(rule), &detail);
                 None
             }
-            Err(Wrong::Message(detail)) => {
-                self.errors.invalid(&path.child("messageExpression"), &Shown::from(rule), &detail);
-                let silent = ValidationRule { message_expression: String::new(), ..rule.clone() };
-                Rule::of(&silent, schema, data).ok()
+            Err(CompileError::Message(detail)) => {
+                self.errors.invalid(&path.child("messageExpression"), &DisplayedRule::from(rule), &detail);
+                let without_message = ValidationRule { message_expression: String::new(), ..rule.clone() };
+                Rule::of(&without_message, schema, data).ok()
             }
         }
     }
 
     fn spend(&mut self, what: &str, cost: u64, path: Path) {
-        if cost > MOST_FOR_A_RULE && self.accepted == Accepted::No {
-            self.errors.forbidden(&path, &too_expensive(what, cost, MOST_FOR_A_RULE));
+        if cost > RULE_COST_LIMIT && self.accepted == Accepted::No {
+            self.errors.forbidden(&path, &too_expensive(what, cost, RULE_COST_LIMIT));
         }
         self.cost = self.cost.saturating_add(cost);
-        if cost >= CONTRIBUTION {
+        if cost >= MIN_REPORTED_COST {
             self.contributors.push((cost, path));
         }
     }
 
     fn total(mut self, path: &Path) {
-        if self.cost <= MOST_FOR_ALL {
+        if self.cost <= TOTAL_COST_LIMIT {
             return;
         }
         self.contributors.sort_by_key(|(cost, _)| Reverse(*cost));
-        for (_, path) in self.contributors.iter().take(MOST_NAMED) {
+        for (_, path) in self.contributors.iter().take(MAX_REPORTED_RULES) {
             let detail = "contributed to estimated rule cost total exceeding cost limit for entire OpenAPIv3 schema";
             self.errors.forbidden(path, detail);
         }
         let what = "x-kubernetes-validations estimated rule cost total for entire OpenAPIv3 schema";
-        self.errors.forbidden(path, &too_expensive(what, self.cost, MOST_FOR_ALL));
+        self.errors.forbidden(path, &too_expensive(what, self.cost, TOTAL_COST_LIMIT));
     }
 }
 
 /// Returns the maximum number of values directly within a schema, or `None` if it is unbounded.
-fn elements(props: &JsonSchemaProps) -> Option<u64> {
+fn max_children(props: &JsonSchemaProps) -> Option<u64> {
     let limit = match props.r#type.as_str() {
         "array" => props.max_items,
         "object" if props.additional_properties.is_some() => props.max_properties,
@@ -181,8 +201,8 @@ fn elements(props: &JsonSchemaProps) -> Option<u64> {
 }
 
 #[expect(clippy::cast_precision_loss, reason = "the factor is shown with one digit")]
-fn too_expensive(what: &str, cost: u64, most: u64) -> String {
-    let factor = cost as f64 / most as f64;
+fn too_expensive(what: &str, cost: u64, limit: u64) -> String {
+    let factor = cost as f64 / limit as f64;
     let factor = match factor {
         factor if factor > 100.0 => "more than 100x".to_owned(),
         factor if factor < 1.5 => format!("{factor:.6}x"),
@@ -197,7 +217,7 @@ fn too_expensive(what: &str, cost: u64, most: u64) -> String {
 /// A rule in the form that Kubernetes prints in errors.
 #[derive(Serialize)]
 #[serde(rename_all = "PascalCase")]
-struct Shown<'a> {
+struct DisplayedRule<'a> {
     rule: &'a str,
     message: &'a str,
     message_expression: &'a str,
@@ -206,7 +226,7 @@ struct Shown<'a> {
     optional_old_self: Option<bool>,
 }
 
-impl<'a> From<&'a ValidationRule> for Shown<'a> {
+impl<'a> From<&'a ValidationRule> for DisplayedRule<'a> {
     fn from(rule: &'a ValidationRule) -> Self {
         Self {
             rule: &rule.rule,
@@ -235,7 +255,7 @@ mod tests {
 
     /// A 3 MiB list holds at most 1,572,863 integers. `self.l.all(x, x + 1 > x)` costs 7 per item, plus 3.
     #[test]
-    fn a_rule_that_was_accepted_may_cost_more() {
+    fn previously_accepted_rule_may_exceed_rule_cost_limit() {
         let rule = json!({"rule": "self.l.all(x, x + 1 > x)"});
         let expensive = "s.x-kubernetes-validations[0].rule: Forbidden: estimated rule cost exceeds budget by factor of \
                          1.101004x (try simplifying the rule, or adding maxItems, maxProperties, and maxLength where arrays, \
@@ -245,7 +265,7 @@ mod tests {
     }
 
     #[test]
-    fn a_rule_with_a_wrong_message_counts() {
+    fn rule_with_invalid_message_still_counts_toward_cost() {
         let rule = json!({"rule": "self.l.all(x, x + 1 > x)", "messageExpression": "1"});
         let found = found(Accepted::No, &rule);
         assert!(found.len() == 2 && found.iter().any(|error| error.contains("exceeds budget")), "{found:?}");

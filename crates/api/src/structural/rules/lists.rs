@@ -9,26 +9,26 @@ use crate::field::{Errors, Path};
 /// Validates the list type, and checks that the item schema is compatible with it.
 pub(super) fn check(schema: &JsonSchemaProps, path: &Path, errors: &mut Errors) {
     let (list_type, keys) = (schema.x_kubernetes_list_type.as_deref(), &schema.x_kubernetes_list_map_keys);
-    let place = path.child("x-kubernetes-list-type");
+    let list_type_path = path.child("x-kubernetes-list-type");
     let element = schema.items.as_ref().and_then(|items| items.schema.as_deref());
     if list_type.is_some() && schema.r#type != "array" {
         let detail = "must be array if x-kubernetes-list-type is specified";
         match schema.r#type.as_str() {
             "" => errors.required(&path.child("type"), detail),
-            is => errors.invalid(&path.child("type"), &is, detail),
+            actual => errors.invalid(&path.child("type"), &actual, detail),
         }
     } else if list_type == Some("set") {
         check_set_element(element, &path.child("items"), errors);
     }
     if let Some(list_type) = list_type {
-        errors.one_of(&place, list_type, &["atomic", "set", "map"]);
+        errors.one_of(&list_type_path, list_type, &["atomic", "set", "map"]);
     }
     if !keys.is_empty() {
         let detail = "must be map if x-kubernetes-list-map-keys is non-empty";
         match list_type {
-            None => errors.required(&place, detail),
+            None => errors.required(&list_type_path, detail),
             Some("map") => {}
-            Some(other) => errors.invalid(&place, &other, detail),
+            Some(other) => errors.invalid(&list_type_path, &other, detail),
         }
     }
     if list_type == Some("map") {
@@ -58,9 +58,9 @@ fn check_set_element(element: Option<&JsonSchemaProps>, path: &Path, errors: &mu
 
 fn check_map(schema: &JsonSchemaProps, element: Option<&JsonSchemaProps>, path: &Path, errors: &mut Errors) {
     let keys = &schema.x_kubernetes_list_map_keys;
-    let place = path.child("x-kubernetes-list-map-keys");
+    let keys_path = path.child("x-kubernetes-list-map-keys");
     if keys.is_empty() {
-        errors.required(&place, "must not be empty if x-kubernetes-list-type is map");
+        errors.required(&keys_path, "must not be empty if x-kubernetes-list-type is map");
     }
     let Some(element) = element else {
         return errors.required(&path.child("items"), "must have a schema if x-kubernetes-list-type is map");
@@ -73,7 +73,7 @@ fn check_map(schema: &JsonSchemaProps, element: Option<&JsonSchemaProps>, path: 
     for key in keys {
         let field_path = path.child("items").child("properties").key(key);
         match element.properties.get(key) {
-            None => errors.invalid(&place, keys, "entries must all be names of item properties"),
+            None => errors.invalid(&keys_path, keys, "entries must all be names of item properties"),
             Some(field) => {
                 if matches!(field.r#type.as_str(), "array" | "object") {
                     let detail = "must be a scalar type if parent array's x-kubernetes-list-type is map";
@@ -94,7 +94,7 @@ fn check_map(schema: &JsonSchemaProps, element: Option<&JsonSchemaProps>, path: 
             }
         }
         if !seen.insert(key) {
-            errors.invalid(&place, keys, "must not contain duplicate entries");
+            errors.invalid(&keys_path, keys, "must not contain duplicate entries");
         }
     }
 }

@@ -49,7 +49,7 @@ pub fn validate(schema: &JsonSchemaProps, path: &Path, errors: &mut Errors) {
 /// Validates the schema of a CRD whose rules may have been accepted before.
 pub fn validate_again(schema: &JsonSchemaProps, accepted: Accepted, path: &Path, errors: &mut Errors) {
     let mut counts = Counts::default();
-    if !is_small(schema, 0, &mut counts) {
+    if !is_within_limits(schema, 0, &mut counts) {
         let detail = format!(
             "must have at most {MAX_SCHEMAS} schemas, at most {MAX_DEPTH} within each other, and {MAX_PATTERNS} patterns"
         );
@@ -116,12 +116,14 @@ struct Counts {
     patterns: usize,
 }
 
-fn is_small(schema: &JsonSchemaProps, depth: usize, counts: &mut Counts) -> bool {
+fn is_within_limits(schema: &JsonSchemaProps, depth: usize, counts: &mut Counts) -> bool {
     counts.schemas = counts.schemas.saturating_add(1);
     counts.patterns = counts.patterns.saturating_add(usize::from(!schema.pattern.is_empty()));
-    let mut small = depth <= MAX_DEPTH && counts.schemas <= MAX_SCHEMAS && counts.patterns <= MAX_PATTERNS;
-    each_child(schema, |child| small = small && is_small(child, depth.saturating_add(1), counts));
-    small
+    let mut within_limits = depth <= MAX_DEPTH && counts.schemas <= MAX_SCHEMAS && counts.patterns <= MAX_PATTERNS;
+    each_child(schema, |child| {
+        within_limits = within_limits && is_within_limits(child, depth.saturating_add(1), counts)
+    });
+    within_limits
 }
 
 #[cfg(test)]
@@ -165,7 +167,7 @@ mod tests {
     }
 
     #[test]
-    fn schemas_that_are_not_structural_are_told_as_kubernetes_does() {
+    fn non_structural_schemas_get_kubernetes_errors() {
         assert_eq!(found(json!({})), ["s.type: Required value: must not be empty at the root"]);
         assert_eq!(
             found(json!({"type": "array", "items": {"type": "string"}})),
@@ -213,14 +215,14 @@ mod tests {
     }
 
     #[test]
-    fn whatever_logic_at_the_root_restricts_is_defined() {
+    fn field_used_in_root_junctor_must_be_defined() {
         let expected = "s.properties[b]: Required value: because it is defined in s.anyOf[0].properties[b]";
         let schema = json!({"type": "object", "anyOf": [{"properties": {"b": {"minimum": 1}}}]});
         assert_eq!(found(schema), [expected]);
     }
 
     #[test]
-    fn a_pattern_that_explodes_or_a_schema_that_is_too_deep_is_refused() {
+    fn oversized_pattern_and_too_deep_schema_are_rejected() {
         let found_in = of_field(json!({"type": "string", "pattern": "((a{1000}){1000}){1000}"}));
         assert!(found_in[0].contains("must be a valid regular expression, but isn't"), "{found_in:?}");
         let mut deep = json!({"type": "object"});

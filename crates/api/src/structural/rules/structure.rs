@@ -34,7 +34,7 @@ pub(super) fn check(schema: &JsonSchemaProps, level: Level, path: &Path, errors:
     check_resource(schema, level, path, errors);
 }
 
-fn preserves(schema: &JsonSchemaProps) -> bool {
+fn preserves_unknown(schema: &JsonSchemaProps) -> bool {
     schema.x_kubernetes_preserve_unknown_fields == Some(true)
 }
 
@@ -43,7 +43,7 @@ fn check_extensions(schema: &JsonSchemaProps, path: &Path, errors: &mut Errors) 
         return;
     }
     let detail = "must be false if x-kubernetes-int-or-string is true";
-    if preserves(schema) {
+    if preserves_unknown(schema) {
         errors.invalid(&path.child("x-kubernetes-preserve-unknown-fields"), &true, detail);
     }
     if schema.x_kubernetes_embedded_resource {
@@ -52,23 +52,23 @@ fn check_extensions(schema: &JsonSchemaProps, path: &Path, errors: &mut Errors) 
 }
 
 fn check_type(schema: &JsonSchemaProps, level: Level, path: &Path, errors: &mut Errors) {
-    let (is, place) = (schema.r#type.as_str(), path.child("type"));
-    if schema.x_kubernetes_embedded_resource && is != "object" {
+    let (actual, type_path) = (schema.r#type.as_str(), path.child("type"));
+    if schema.x_kubernetes_embedded_resource && actual != "object" {
         let detail = "must be object if x-kubernetes-embedded-resource is true";
-        match is {
-            "" => errors.required(&place, detail),
-            is => errors.invalid(&place, &is, detail),
+        match actual {
+            "" => errors.required(&type_path, detail),
+            actual => errors.invalid(&type_path, &actual, detail),
         }
-    } else if is.is_empty() && !schema.x_kubernetes_int_or_string && !preserves(schema) {
-        let whose = match level {
+    } else if actual.is_empty() && !schema.x_kubernetes_int_or_string && !preserves_unknown(schema) {
+        let location = match level {
             Level::Root => "at the root",
             Level::Item => "for specified array items",
             Level::Field => "for specified object fields",
         };
-        errors.required(&place, &format!("must not be empty {whose}"));
+        errors.required(&type_path, &format!("must not be empty {location}"));
     }
-    if level == Level::Root && !matches!(is, "" | "object") {
-        errors.invalid(&place, &is, "must be object at the root");
+    if level == Level::Root && !matches!(actual, "" | "object") {
+        errors.invalid(&type_path, &actual, "must be object at the root");
     }
 }
 
@@ -78,7 +78,7 @@ fn check_resource(schema: &JsonSchemaProps, level: Level, path: &Path, errors: &
         let detail = "must not be used if x-kubernetes-embedded-resource is set";
         errors.forbidden(&path.child("additionalProperties"), detail);
     }
-    if is_resource && !preserves(schema) && schema.properties.is_empty() {
+    if is_resource && !preserves_unknown(schema) && schema.properties.is_empty() {
         let detail = "must not be empty if x-kubernetes-embedded-resource is true without \
                       x-kubernetes-preserve-unknown-fields";
         errors.required(&path.child("properties"), detail);
@@ -86,11 +86,11 @@ fn check_resource(schema: &JsonSchemaProps, level: Level, path: &Path, errors: &
     if level != Level::Root && !is_resource {
         return;
     }
-    for (name, wanted) in [("kind", "string"), ("apiVersion", "string"), ("metadata", "object")] {
+    for (name, expected) in [("kind", "string"), ("apiVersion", "string"), ("metadata", "object")] {
         let Some(field) = schema.properties.get(name) else { continue };
         let path = path.child("properties").key(name);
-        if field.r#type != wanted {
-            errors.invalid(&path.child("type"), &field.r#type, &format!("must be {wanted}"));
+        if field.r#type != expected {
+            errors.invalid(&path.child("type"), &field.r#type, &format!("must be {expected}"));
         }
         if name == "metadata" && level == Level::Root && !restricts_names_only(field) {
             let detail =
@@ -138,8 +138,8 @@ fn check_logic(schema: &JsonSchemaProps, path: &Path, errors: &mut Errors) {
 
 /// Returns whether `schemas` is exactly integer and string. This is the only `anyOf` in which Kubernetes allows types.
 fn is_integer_or_string(schemas: &[JsonSchemaProps]) -> bool {
-    let is = |name: &str| JsonSchemaProps { r#type: name.to_owned(), ..JsonSchemaProps::default() };
-    schemas == [is("integer"), is("string")]
+    let of_type = |name: &str| JsonSchemaProps { r#type: name.to_owned(), ..JsonSchemaProps::default() };
+    schemas == [of_type("integer"), of_type("string")]
 }
 
 fn check_each(schemas: &[JsonSchemaProps], path: &Path, errors: &mut Errors) {
@@ -176,7 +176,7 @@ fn forbidden_parts(schema: &JsonSchemaProps) -> [(&'static str, bool, &'static s
         ("title", !schema.title.is_empty(), "empty"),
         ("description", !schema.description.is_empty(), "empty"),
         ("nullable", schema.nullable, "false"),
-        ("x-kubernetes-preserve-unknown-fields", preserves(schema), "false"),
+        ("x-kubernetes-preserve-unknown-fields", preserves_unknown(schema), "false"),
         ("x-kubernetes-embedded-resource", schema.x_kubernetes_embedded_resource, "false"),
         ("x-kubernetes-int-or-string", schema.x_kubernetes_int_or_string, "false"),
         ("x-kubernetes-list-map-keys", !schema.x_kubernetes_list_map_keys.is_empty(), "empty"),

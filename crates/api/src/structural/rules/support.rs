@@ -2,7 +2,7 @@
 
 use squall_proto::apiextensions::v1::{JsonSchemaProps, ValidationRule};
 
-use super::super::compile::form;
+use super::super::compile::compile_without_rules;
 use super::super::field_path::field_path;
 use super::lists;
 use crate::field::{Errors, Path};
@@ -25,12 +25,12 @@ impl Context {
         Self { is_root: true, in_metadata: false, no_default: None }
     }
 
-    fn below(&self) -> Self {
+    fn nested(&self) -> Self {
         Self { is_root: false, ..self.clone() }
     }
 
-    fn without_default(self, why: &str) -> Self {
-        Self { no_default: Some(why.to_owned()), ..self }
+    fn without_default(self, reason: &str) -> Self {
+        Self { no_default: Some(reason.to_owned()), ..self }
     }
 }
 
@@ -43,58 +43,58 @@ pub(super) fn check(schema: &JsonSchemaProps, path: &Path, context: Context, err
         check_rule(rule, schema, &path.child("x-kubernetes-validations").index(index), errors);
     }
     if let Some(more) = &schema.additional_properties {
-        let place = path.child("additionalProperties");
+        let additional_path = path.child("additionalProperties");
         if !schema.properties.is_empty() && (!more.allows || more.schema.is_some()) {
-            errors.forbidden(&place, "additionalProperties and properties are mutual exclusive");
+            errors.forbidden(&additional_path, "additionalProperties and properties are mutual exclusive");
         }
         if let Some(more) = more.schema.as_deref() {
-            let below = context.below();
-            let below = match context.in_metadata {
-                true => below.without_default("inside additionalProperties applying to object metadata"),
-                false => below,
+            let nested = context.nested();
+            let nested = match context.in_metadata {
+                true => nested.without_default("inside additionalProperties applying to object metadata"),
+                false => nested,
             };
-            check(more, &place, below, errors);
+            check(more, &additional_path, nested, errors);
         }
     }
     for (name, field) in &schema.properties {
-        let mut below = context.below();
+        let mut nested = context.nested();
         let is_meta = matches!(name.as_str(), "apiVersion" | "kind" | "metadata");
         if is_meta && (context.is_root || schema.x_kubernetes_embedded_resource) {
-            below.in_metadata = true;
+            nested.in_metadata = true;
             if context.is_root {
-                below = below.without_default(&format!("in top-level {name}"));
+                nested = nested.without_default(&format!("in top-level {name}"));
             }
         }
-        check(field, &path.child("properties").key(name), below, errors);
+        check(field, &path.child("properties").key(name), nested, errors);
     }
     if let Some(items) = &schema.items {
         if let Some(one) = items.schema.as_deref() {
-            check(one, &path.child("items"), context.below(), errors);
+            check(one, &path.child("items"), context.nested(), errors);
         }
         for (index, one) in items.schemas.iter().enumerate() {
-            check(one, &path.child("items").index(index), context.below(), errors);
+            check(one, &path.child("items").index(index), context.nested(), errors);
         }
     }
     for (name, schemas) in [("allOf", &schema.all_of), ("oneOf", &schema.one_of), ("anyOf", &schema.any_of)] {
         for (index, one) in schemas.iter().enumerate() {
-            check(one, &path.child(name).index(index), context.below(), errors);
+            check(one, &path.child(name).index(index), context.nested(), errors);
         }
     }
     if let Some(not) = schema.not.as_deref() {
-        check(not, &path.child("not"), context.below(), errors);
+        check(not, &path.child("not"), context.nested(), errors);
     }
 }
 
 fn check_parts(schema: &JsonSchemaProps, path: &Path, context: &Context, errors: &mut Errors) {
-    let is = schema.r#type.as_str();
-    if !is.is_empty() {
-        errors.one_of(&path.child("type"), is, &TYPES);
+    let schema_type = schema.r#type.as_str();
+    if !schema_type.is_empty() {
+        errors.one_of(&path.child("type"), schema_type, &TYPES);
     }
-    if is == "null" {
+    if schema_type == "null" {
         errors.forbidden(&path.child("type"), "type cannot be set to null, use nullable as an alternative");
     }
-    if let Some(why) = context.no_default.as_ref().filter(|_| schema.default.is_some()) {
-        errors.forbidden(&path.child("default"), &format!("must not be set {why}"));
+    if let Some(reason) = context.no_default.as_ref().filter(|_| schema.default.is_some()) {
+        errors.forbidden(&path.child("default"), &format!("must not be set {reason}"));
     }
     for (name, is_set) in [
         ("id", !schema.id.is_empty()),
@@ -130,7 +130,7 @@ fn check_extensions(schema: &JsonSchemaProps, path: &Path, errors: &mut Errors) 
     match schema.r#type.as_str() {
         "object" => {}
         "" => errors.required(&path.child("type"), detail),
-        is => errors.invalid(&path.child("type"), &is, detail),
+        schema_type => errors.invalid(&path.child("type"), &schema_type, detail),
     }
     errors.one_of(&path.child("x-kubernetes-map-type"), map_type, &["atomic", "granular"]);
 }
@@ -160,7 +160,9 @@ fn check_rule(rule: &ValidationRule, schema: &JsonSchemaProps, path: &Path, erro
     if has_lines(&rule.field_path) {
         errors.invalid(&path.child("fieldPath"), &rule.field_path, "must not contain line breaks");
     }
-    if !rule.field_path.is_empty() && form(schema).is_ok_and(|schema| field_path(&rule.field_path, &schema).is_none()) {
+    if !rule.field_path.is_empty()
+        && compile_without_rules(schema).is_ok_and(|schema| field_path(&rule.field_path, &schema).is_none())
+    {
         errors.invalid(&path.child("fieldPath"), &rule.field_path, "must be a valid path");
     }
 }

@@ -65,11 +65,11 @@ mod tests {
     use super::*;
 
     #[test]
-    fn helm_gets_what_an_installation_would_give_it() {
+    fn helm_gets_the_same_capabilities_as_an_installation() {
         let helm = HelmOptions { api_versions: vec!["example.com/v1".to_owned()], ..HelmOptions::default() };
         let command = template(Path::new("-web"), "test", &Request { helm, ..Request::default() });
-        let words: Vec<_> = command.as_std().get_args().map(|word| word.to_string_lossy()).collect();
-        let line = words.join(" ");
+        let args: Vec<_> = command.as_std().get_args().map(|word| word.to_string_lossy()).collect();
+        let line = args.join(" ");
         for expected in [
             "--include-crds --skip-tests --namespace default --kube-version 1.",
             "--api-versions policy/v1 ",

@@ -27,7 +27,7 @@ pub fn reason_to_skip(output: &str, chart: &str, options: &HelmOptions) -> Optio
 }
 
 /// Whether a chart failed to render because it needs values, through `required`, `fail` or its schema.
-pub fn asks_for_values(output: &str, options: &HelmOptions) -> bool {
+pub fn needs_values(output: &str, options: &HelmOptions) -> bool {
     let has_values = !options.values.is_empty() || !options.set.is_empty();
     !has_values && (output.contains("execution error at") || output.contains("values don't meet the specifications"))
 }
@@ -60,11 +60,11 @@ mod tests {
     }
 
     #[test]
-    fn a_chart_asks_for_values_only_if_it_got_none() {
+    fn chart_needs_values_only_if_none_were_given() {
         let required = "Error: execution error at (web/templates/a.yaml:8:15): image.tag is required";
-        assert!(asks_for_values(required, &HelmOptions::default()));
-        assert!(!asks_for_values(required, &HelmOptions { set: vec!["a=b".to_owned()], ..HelmOptions::default() }));
-        assert!(!asks_for_values("Error: parse error at (web/templates/a.yaml:2)", &HelmOptions::default()));
+        assert!(needs_values(required, &HelmOptions::default()));
+        assert!(!needs_values(required, &HelmOptions { set: vec!["a=b".to_owned()], ..HelmOptions::default() }));
+        assert!(!needs_values("Error: parse error at (web/templates/a.yaml:2)", &HelmOptions::default()));
     }
 
     #[test]

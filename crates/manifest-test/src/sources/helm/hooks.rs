@@ -20,8 +20,7 @@ pub fn arrange(documents: &mut Vec<Document>) {
 
 fn phase(document: &Document) -> Option<Phase> {
     let events = document.text("/metadata/annotations/helm.sh~1hook");
-    let runs_on =
-        |wanted: &[&str]| events.split(',').any(|event| wanted.contains(&event.trim().to_lowercase().as_str()));
+    let runs_on = |names: &[&str]| events.split(',').any(|event| names.contains(&event.trim().to_lowercase().as_str()));
     let weight = document.text("/metadata/annotations/helm.sh~1hook-weight").trim().parse().unwrap_or(0);
     if events.is_empty() {
         Some(if document.kind() == "CustomResourceDefinition" { Phase::Definitions } else { Phase::Release })

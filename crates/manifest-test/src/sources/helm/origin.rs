@@ -3,8 +3,8 @@
 use std::collections::HashMap;
 use std::path::PathBuf;
 
+use squall_api::location::SourceLocation;
 use squall_api::manifest;
-use squall_api::place::Place;
 use squall_client::files;
 
 use super::failure::Position;
@@ -26,15 +26,15 @@ pub struct Origins {
 struct Template {
     file: String,
     by_kind: HashMap<String, Candidates>,
-    by_title: HashMap<String, Place>,
+    by_title: HashMap<String, SourceLocation>,
     /// The position of objects whose kind is not literal in the template.
-    fallback: Place,
+    fallback: SourceLocation,
 }
 
 /// The positions of the objects of one kind in a template.
 #[derive(Default)]
 struct Candidates {
-    places: Vec<Place>,
+    positions: Vec<SourceLocation>,
     used: usize,
 }
 
@@ -48,11 +48,11 @@ impl Origins {
     pub fn read(&mut self, output: &str, target: &mut Target) {
         for (number, chunk) in output.split(SOURCE_MARKER).enumerate() {
             let (source, text) = if number == 0 { ("", chunk) } else { chunk.split_once('\n').unwrap_or((chunk, "")) };
-            let (documents, errors) = manifest::placed_leniently(text);
+            let (documents, errors) = manifest::located_documents_lenient(text);
             let template = self.template(source);
             for (json, _) in documents {
                 let mut document = Document { json, file: template.file.clone(), ..Document::default() };
-                document.place = template.place_of(&document);
+                document.position = template.position_of(&document);
                 target.documents.push(document);
             }
             target.errors.extend(errors.into_iter().map(|error| ReadError {
@@ -86,7 +86,10 @@ impl Origins {
                     ["name", "alias"].iter().any(|key| template::top_level_value(line, key) == Some(subchart))
                 };
                 let line = (1..).zip(text.lines()).find(|(_, line)| declares(line)).map_or(1, |(number, _)| number);
-                Template { fallback: template::place_at(line), ..Template::new(paths::display(&self.definition), "") }
+                Template {
+                    fallback: template::position_at(line),
+                    ..Template::new(paths::display(&self.definition), "")
+                }
             }
         })
     }
@@ -96,20 +99,20 @@ impl Template {
     fn new(file: String, text: &str) -> Self {
         let outlines = template::outlines(text);
         let computed = outlines.iter().find(|outline| outline.kind == "x").or(outlines.first());
-        let fallback = computed.map_or_else(|| template::place_at(1), |outline| outline.place.clone());
+        let fallback = computed.map_or_else(|| template::position_at(1), |outline| outline.position.clone());
         let mut template = Self { file, by_kind: HashMap::new(), by_title: HashMap::new(), fallback };
         for outline in outlines {
-            template.by_title.entry(format!("{} {}", outline.kind, outline.name)).or_insert(outline.place.clone());
-            template.by_kind.entry(outline.kind).or_default().places.push(outline.place);
+            template.by_title.entry(format!("{} {}", outline.kind, outline.name)).or_insert(outline.position.clone());
+            template.by_kind.entry(outline.kind).or_default().positions.push(outline.position);
         }
         template
     }
 
     /// Returns the position that has the object's name, or else the next position of its kind. Positions are reused
     /// cyclically, for templates with loops.
-    fn place_of(&mut self, document: &Document) -> Place {
+    fn position_of(&mut self, document: &Document) -> SourceLocation {
         let Some(candidates) = self.by_kind.get_mut(document.kind()) else { return self.fallback.clone() };
-        let next = candidates.places.get(candidates.used % candidates.places.len().max(1));
+        let next = candidates.positions.get(candidates.used % candidates.positions.len().max(1));
         candidates.used += 1;
         self.by_title.get(&document.title()).or(next).unwrap_or(&self.fallback).clone()
     }

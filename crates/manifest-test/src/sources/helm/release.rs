@@ -11,7 +11,7 @@ const EXPRESSION: &str = "{{ .Release.Name }}";
 
 /// Sets [`Document::symbolic`] from the output of a rendering with the release name [`MARKER`].
 pub fn add_expressions(documents: &mut [Document], marked_output: &str) {
-    let (marked, _) = manifest::placed_leniently(marked_output);
+    let (marked, _) = manifest::located_documents_lenient(marked_output);
     if marked.len() != documents.len() {
         return;
     }

@@ -58,7 +58,7 @@ pub async fn render(chart: Entry, request: &Request) -> anyhow::Result<Rendered>
             Rendered::Target(background::run(read).await?)
         }
         // A chart that requires values works as intended, so this is an error only if the user named the chart.
-        Outcome::Failed(output) if !chart.is_named && failure::asks_for_values(&output, &request.helm) => {
+        Outcome::Failed(output) if !chart.is_named && failure::needs_values(&output, &request.helm) => {
             Rendered::Skipped(skipped(format!("it needs values; give them in squall.yaml or with --values. {output}")))
         }
         Outcome::Failed(output) => match failure::reason_to_skip(&output, &name, &request.helm) {

@@ -83,7 +83,7 @@ fn read(output: &str, overlay: &Overlay, location: &Location, target: &mut Targe
     // The whole output may be larger than the limit for one file.
     for section in output.split("\n---\n") {
         let (documents, errors) =
-            manifest::placed_leniently(&format!("{}\n", section.strip_suffix('\n').unwrap_or(section)));
+            manifest::located_documents_lenient(&format!("{}\n", section.strip_suffix('\n').unwrap_or(section)));
         target.documents.extend(documents.into_iter().map(|(json, _)| Document { json, ..Document::default() }));
         target.errors.extend(errors.into_iter().map(|error| ReadError {
             location: location.clone(),

@@ -106,7 +106,7 @@ impl Kustomization {
                     json: json!({"kind": kind, "metadata": {"name": generator["name"]}}),
                     symbolic: None,
                     file: config.file.clone(),
-                    place: template::place_at(config.place.line(&format!("/{field}/{number}"))),
+                    position: template::position_at(config.position.line(&format!("/{field}/{number}"))),
                 });
             }
         }
@@ -130,14 +130,14 @@ impl Kustomization {
 
     fn parse(&mut self, path: &Path) -> Vec<Document> {
         let file = paths::display(path);
-        let (documents, errors) = manifest::placed_leniently(&files::text(path).unwrap_or_default());
+        let (documents, errors) = manifest::located_documents_lenient(&files::text(path).unwrap_or_default());
         self.errors.extend(errors.into_iter().map(|error| ReadError {
             location: Location { file: file.clone(), line: error.line },
             message: error.message,
         }));
         documents
             .into_iter()
-            .map(|(json, place)| Document { json, symbolic: None, file: file.clone(), place })
+            .map(|(json, position)| Document { json, symbolic: None, file: file.clone(), position })
             .collect()
     }
 }

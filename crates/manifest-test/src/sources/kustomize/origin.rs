@@ -42,7 +42,8 @@ pub fn assign(overlay: &Overlay, documents: &mut [Document]) {
             by_own_name.insert(Key { kind: source.kind(), namespace: "", name: source.name().to_owned() }, source);
         }
     }
-    let fallback = Document { file: paths::display(&root.file), place: template::place_at(1), ..Document::default() };
+    let fallback =
+        Document { file: paths::display(&root.file), position: template::position_at(1), ..Document::default() };
     for document in documents {
         let key = |namespace, name: &str| Key { kind: document.kind(), namespace, name: name.to_owned() };
         let exact =
@@ -50,9 +51,9 @@ pub fn assign(overlay: &Overlay, documents: &mut [Document]) {
         // Generators append a hash, and components and transformers may add to names too.
         let partial = || parts(document.name()).into_iter().find_map(|part| by_own_name.get(&key("", part)));
         let source = exact.or_else(partial).copied().unwrap_or(&fallback);
-        let (file, place) = (source.file.clone(), source.place.clone());
+        let (file, position) = (source.file.clone(), source.position.clone());
         document.file = file;
-        document.place = place;
+        document.position = position;
     }
 }
 

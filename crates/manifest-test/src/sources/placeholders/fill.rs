@@ -137,7 +137,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_valid_is_left_alone() {
+    fn valid_strings_are_unchanged() {
         for text in [
             "command: [sh, -c, 'echo ${HOME}']",
             "env: [{name: A, value: '${GIVEN}'}]",

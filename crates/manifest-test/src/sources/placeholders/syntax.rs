@@ -3,8 +3,8 @@
 use std::ops::Range;
 
 use serde_json::Value;
+use squall_api::location::SourceLocation;
 use squall_api::manifest::{self, SyntaxError};
-use squall_api::place::Place;
 
 /// The maximum length of a placeholder, which keeps the search for its end linear.
 const MAX_BYTES: usize = 512;
@@ -61,8 +61,8 @@ fn at(text: &str, start: usize) -> Option<Placeholder<'_>> {
 }
 
 /// Parses a file that is valid YAML only after `envsubst`, such as one with `labels: {app: ${APP}}`.
-pub fn parse_with_placeholders(text: &str) -> (Vec<(Value, Place)>, Vec<SyntaxError>) {
-    let (documents, errors) = manifest::placed_leniently(text);
+pub fn parse_with_placeholders(text: &str) -> (Vec<(Value, SourceLocation)>, Vec<SyntaxError>) {
+    let (documents, errors) = manifest::located_documents_lenient(text);
     if errors.is_empty() || !text.contains("${") {
         return (documents, errors);
     }
@@ -74,7 +74,7 @@ pub fn parse_with_placeholders(text: &str) -> (Vec<(Value, Place)>, Vec<SyntaxEr
         masked.push_str(&text[range].replace('{', OPEN).replace('}', CLOSE));
     }
     masked.push_str(&text[position..]);
-    let (mut documents, errors) = manifest::placed_leniently(&masked);
+    let (mut documents, errors) = manifest::located_documents_lenient(&masked);
     documents.iter_mut().for_each(|(json, _)| unmask(json));
     (documents, errors)
 }

@@ -129,7 +129,7 @@ fn is_template(text: &str, objects: &[&Document], errors: &[SyntaxError]) -> boo
     };
     lines.iter().any(|line| ["{{", "{%", "<%"].iter().any(|marker| line.starts_with(marker)))
         || errors.iter().any(is_at_directive)
-        || !errors.is_empty() && manifest::placed_leniently(&template::without_directives(text)).1.is_empty()
+        || !errors.is_empty() && manifest::located_documents_lenient(&template::without_directives(text)).1.is_empty()
 }
 
 /// Returns whether objects are strategic merge patches. A workload that only lacks its selector is a broken manifest,
@@ -220,7 +220,7 @@ mod tests {
                 Class::Other,
             ),
         ] {
-            let (placed, errors) = manifest::placed_leniently(&text);
+            let (placed, errors) = manifest::located_documents_lenient(&text);
             let documents: Vec<_> =
                 placed.into_iter().map(|(json, _)| Document { json, ..Document::default() }).collect();
             assert_eq!(classify(Path::new(name), &text, &documents, &errors), expected, "{name}");

@@ -44,7 +44,7 @@ pub enum Content {
 /// Reads a file. Everything in a file that the user named counts as a manifest.
 pub fn read(entry: &Entry, request: &Request) -> Content {
     let file = if entry.path == Path::new(STDIN) { STDIN_NAME.to_owned() } else { entry.path.display().to_string() };
-    let text = match text_of(entry) {
+    let text = match read_text(entry) {
         Ok(text) => text,
         Err(error) => return unreadable(entry, file, &error),
     };
@@ -52,8 +52,10 @@ pub fn read(entry: &Entry, request: &Request) -> Content {
         return Content::Other;
     }
     let (placed, errors) = placeholders::parse_with_placeholders(&text);
-    let mut documents: Vec<Document> =
-        placed.into_iter().map(|(json, place)| Document { json, symbolic: None, file: file.clone(), place }).collect();
+    let mut documents: Vec<Document> = placed
+        .into_iter()
+        .map(|(json, position)| Document { json, symbolic: None, file: file.clone(), position })
+        .collect();
     if !entry.is_named {
         match classify::classify(&entry.path, &text, &documents, &errors) {
             Class::Manifest => documents.retain(|document| !classify::is_tool_configuration(document)),
@@ -74,7 +76,7 @@ pub fn read(entry: &Entry, request: &Request) -> Content {
     })
 }
 
-fn text_of(entry: &Entry) -> io::Result<String> {
+fn read_text(entry: &Entry) -> io::Result<String> {
     match entry.path.to_str().filter(|_| entry.is_named) {
         Some(STDIN) => files::text_of(io::stdin()),
         Some(url) if download::is_url(url) => download::text(url).map_err(io::Error::other),

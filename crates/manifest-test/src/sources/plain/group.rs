@@ -27,10 +27,12 @@ struct Groups<'a> {
 /// Groups units. The files that the user named are tested with the directories in `named_directories`.
 pub fn group<'a>(units: &'a [Unit], named_directories: &[PathBuf], namespace: &'a str) -> Vec<Group<'a>> {
     let identities = |unit: &'a Unit| unit.documents().filter_map(|document| Identity::of(document, namespace));
-    let alone =
+    let single_unit_group =
         |(index, unit)| Group { members: [index].into(), identities: identities(unit).collect(), ..Group::default() };
-    let mut all =
-        Groups { groups: units.iter().enumerate().map(alone).collect(), group_of: (0..units.len()).collect() };
+    let mut all = Groups {
+        groups: units.iter().enumerate().map(single_unit_group).collect(),
+        group_of: (0..units.len()).collect(),
+    };
     let links = links::find(units);
     for link in links.iter().filter(|link| !link.is_shared) {
         if !all.conflict(link.user, link.provider) {

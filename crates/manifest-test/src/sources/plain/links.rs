@@ -176,7 +176,7 @@ impl<'a> Linker<'a> {
         let mut first_sibling: HashMap<Option<&Path>, usize> = HashMap::new();
         for (unit, content) in self.units.iter().enumerate() {
             let name = content.path.file_name().unwrap_or_default().to_string_lossy().to_lowercase();
-            let Some(kind) = Kind::of_word(&name) else { continue };
+            let Some(kind) = Kind::from_user_name(&name) else { continue };
             if content.documents().all(|document| document.kind() == kind.info().kind) {
                 let first = *first_sibling.entry(content.path.parent()).or_insert(unit);
                 self.join(unit, Some(first));
@@ -196,8 +196,8 @@ impl<'a> Linker<'a> {
         let window = before[position.saturating_sub(WINDOW)..].iter().chain(after.iter().take(WINDOW));
         let mut units: Vec<usize> = window.filter(|it| matches(it.document)).map(|it| it.unit).collect();
         units.dedup();
-        let least = units.iter().map(|other| self.distance(unit, *other)).min();
-        units.retain(|other| Some(self.distance(unit, *other)) == least);
+        let min_distance = units.iter().map(|other| self.distance(unit, *other)).min();
+        units.retain(|other| Some(self.distance(unit, *other)) == min_distance);
         // Of equally near definitions, one without workloads of its own is more likely meant for others.
         units.sort_by_key(|other| (self.units[*other].has_workloads, self.units[*other].path.iter().count()));
         units

@@ -9,7 +9,7 @@ use super::{paths, required};
 use crate::field::{Errors, Path};
 use crate::kinds::pod_spec::environment::{FILE_FIELDS, validate_field, validate_resource};
 
-const HOST_PATHS: [&str; 8] =
+const HOST_PATH_TYPES: [&str; 8] =
     ["", "BlockDevice", "CharDevice", "Directory", "DirectoryOrCreate", "File", "FileOrCreate", "Socket"];
 
 /// Validates a `hostPath` volume.
@@ -20,7 +20,7 @@ pub fn host_path(source: &HostPathVolumeSource, path: &Path, errors: &mut Errors
     }
     paths::no_backsteps(&source.path, &path.child("path"), errors);
     if let Some(kind) = &source.r#type {
-        errors.one_of(&path.child("type"), kind, &HOST_PATHS);
+        errors.one_of(&path.child("type"), kind, &HOST_PATH_TYPES);
     }
 }
 

@@ -32,24 +32,24 @@ pub(super) fn validate<'a>(
     let mut valid = BTreeMap::new();
     for (index, volume) in volumes.iter().enumerate() {
         let path = path.index(index);
-        let mut own = Errors::default();
-        validate_source(volume, pod, &path, &mut own);
+        let mut volume_errors = Errors::default();
+        validate_source(volume, pod, &path, &mut volume_errors);
         if let Some(image) = volume.volume_source.image.as_ref().filter(|_| is_pod) {
             // As in Kubernetes, a template may omit the reference, because its controller may set it later.
-            required(&image.reference, "reference", &path.child("image"), &mut own);
+            required(&image.reference, "reference", &path.child("image"), &mut volume_errors);
         }
         if volume.name.is_empty() {
-            own.required(&path.child("name"), "");
+            volume_errors.required(&path.child("name"), "");
         } else {
-            own.named(&path.child("name"), &volume.name, names::dns1123_label);
+            volume_errors.named(&path.child("name"), &volume.name, names::dns1123_label);
         }
         if valid.contains_key(volume.name.as_str()) {
-            own.duplicate(&path.child("name"), &volume.name);
+            volume_errors.duplicate(&path.child("name"), &volume.name);
         }
-        if own.is_empty() {
+        if volume_errors.is_empty() {
             valid.insert(volume.name.as_str(), &volume.volume_source);
         }
-        errors.append(own);
+        errors.append(volume_errors);
         if let Some(claim) = &volume.volume_source.persistent_volume_claim
             && created.contains(&claim.claim_name)
         {

@@ -10,8 +10,8 @@ use super::{files, paths, required};
 use crate::field::{Errors, Path};
 
 /// The minimum and maximum lifetime of a token, in seconds.
-const MIN_TOKEN: i64 = 600;
-const MAX_TOKEN: i64 = 1 << 32;
+const MIN_TOKEN_SECONDS: i64 = 600;
+const MAX_TOKEN_SECONDS: i64 = 1 << 32;
 
 pub(super) fn validate(source: &ProjectedVolumeSource, path: &Path, errors: &mut Errors) {
     files::mode(source.default_mode, "defaultMode", path, errors);
@@ -54,7 +54,7 @@ impl<'a> Files<'a> {
     }
 
     /// Registers a file path. If another source already uses it, reports an error with `value`.
-    fn take(&mut self, file: &'a str, value: &str) {
+    fn register(&mut self, file: &'a str, value: &str) {
         if !file.is_empty() && !self.seen.insert(file) {
             self.errors.invalid(self.volume, &value, "conflicting duplicate paths");
         }
@@ -64,24 +64,24 @@ impl<'a> Files<'a> {
         required(name, "name", path, self.errors);
         files::keys(items, path, self.errors);
         for item in items {
-            self.take(&item.path, name);
+            self.register(&item.path, name);
         }
     }
 
     fn fields(&mut self, fields: &'a DownwardApiProjection, path: &Path) {
         for file in &fields.items {
             files::downward_file(file, path, self.errors);
-            self.take(&file.path, &file.path);
+            self.register(&file.path, &file.path);
         }
     }
 
     fn token(&mut self, token: &'a ServiceAccountTokenProjection, path: &Path) {
         let seconds = token.expiration_seconds.unwrap_or_default();
         let expiration = path.child("expirationSeconds");
-        if seconds < MIN_TOKEN {
+        if seconds < MIN_TOKEN_SECONDS {
             self.errors.invalid(&expiration, &seconds, "may not specify a duration less than 10 minutes");
         }
-        if seconds > MAX_TOKEN {
+        if seconds > MAX_TOKEN_SECONDS {
             self.errors.invalid(&expiration, &seconds, "may not specify a duration larger than 2^32 seconds");
         }
         if token.path.is_empty() {

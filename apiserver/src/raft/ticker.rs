@@ -1,0 +1,123 @@
+//! Wakes Raft only when something is due. By default, openraft ticks five times per heartbeat interval on every member.
+//! Here it only ticks while an election may be near.
+
+use std::time::Duration;
+
+use openraft::ServerState;
+use openraft::async_runtime::Instant;
+use openraft::async_runtime::watch::WatchReceiver;
+use openraft::error::Fatal;
+
+use super::types::{Raft, TypeConfig};
+
+/// The longest that a follower goes without a heartbeat, unless the heartbeat interval is longer.
+const MAX_IDLE: Duration = Duration::from_millis(250);
+
+/// The timing parameters of a group.
+pub struct Ticker {
+    /// The heartbeat interval for a follower that does not respond.
+    pub heartbeat: Duration,
+    /// The minimum and maximum election timeout. Before the timeout starts, a follower trusts its leader for the
+    /// maximum.
+    pub election: (Duration, Duration),
+}
+
+/// The part of a member's state that determines what is due.
+#[derive(Debug, Clone, Copy)]
+enum Observed {
+    /// The member is the leader. Holds the longest time since any follower responded.
+    Leader(Duration),
+    /// The member is a follower. Holds the time since the leader's last message.
+    Follower(Duration),
+    /// The member knows no leader.
+    Leaderless,
+}
+
+/// What the member does until it checks its state again.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Due {
+    /// Sleep for this long.
+    Sleep(Duration),
+    /// Send a heartbeat.
+    Heartbeat,
+    /// Enable ticks, so that openraft checks its election timeout.
+    Ticks,
+}
+
+impl Ticker {
+    /// Drives heartbeats and ticks until Raft stops. `Member::stopped` reports the reason.
+    pub async fn run(self, raft: Raft) -> Result<(), Fatal<TypeConfig>> {
+        let mut leadership = raft.server_metrics();
+        loop {
+            // Any change from here on ends the wait below.
+            let (is_leader, has_leader) = {
+                let current = leadership.borrow_and_update();
+                (
+                    current.state == ServerState::Leader,
+                    current.current_leader.is_some_and(|leader| leader != current.id),
+                )
+            };
+            let observed = match (is_leader, has_leader) {
+                (true, _) => Observed::Leader(longest_silence(&raft)),
+                (false, true) => {
+                    let last_contact = raft.with_raft_state(|state| state.vote_last_modified()).await?;
+                    Observed::Follower(last_contact.map_or(Duration::MAX, |at| at.elapsed()))
+                }
+                (false, false) => Observed::Leaderless,
+            };
+            let due = self.due(observed);
+            raft.runtime_config().tick(due == Due::Ticks);
+            if due == Due::Heartbeat {
+                raft.trigger().heartbeat().await?;
+            }
+            let delay = if let Due::Sleep(delay) = due { delay } else { self.heartbeat };
+            if let Ok(Err(_)) = tokio::time::timeout(delay, leadership.changed()).await {
+                return Ok(());
+            }
+        }
+    }
+
+    fn due(&self, observed: Observed) -> Due {
+        let (min, max) = self.election;
+        // Cap the interval, so that long election timeouts do not delay the leader's liveness data (see `membership`).
+        let min = min.min(MAX_IDLE.max(self.heartbeat));
+        match observed {
+            // An entry also serves as a heartbeat. A follower waits at least three times as long before it starts an
+            // election.
+            Observed::Leader(silence) if silence < min => Due::Sleep(min.saturating_sub(silence)),
+            Observed::Leader(_) => Due::Heartbeat,
+            Observed::Follower(silence) if silence < max => Due::Sleep(max.saturating_sub(silence)),
+            Observed::Follower(_) | Observed::Leaderless => Due::Ticks,
+        }
+    }
+}
+
+fn longest_silence(raft: &Raft) -> Duration {
+    let metrics = raft.metrics();
+    let metrics = metrics.borrow_watched();
+    let followers = metrics.heartbeat.iter().flatten().filter(|(id, _)| **id != metrics.id);
+    let silences = followers.map(|(_, last_contact)| last_contact.map_or(Duration::MAX, |at| at.elapsed()));
+    silences.max().unwrap_or_default()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn sleep_ends_before_election_timeout() {
+        let ms = Duration::from_millis;
+        let ticker = Ticker { heartbeat: ms(100), election: (ms(250), ms(500)) };
+        for (observed, due) in [
+            (Observed::Leader(ms(50)), Due::Sleep(ms(200))),
+            (Observed::Leader(ms(250)), Due::Heartbeat),
+            (Observed::Follower(ms(100)), Due::Sleep(ms(400))),
+            (Observed::Follower(ms(500)), Due::Ticks),
+            (Observed::Leaderless, Due::Ticks),
+        ] {
+            assert_eq!(ticker.due(observed), due, "{observed:?}");
+        }
+        let slow = Ticker { election: (ms(2_000), ms(4_000)), ..ticker };
+        assert_eq!(slow.due(Observed::Leader(ms(250))), Due::Heartbeat);
+    }
+}

@@ -1,0 +1,32 @@
+//! The annotations through which the binder, the scheduler and the provisioner communicate, and constructors for their
+//! events.
+
+use squall_api::event_record::{EventRecord, EventType, ObjectId};
+
+use crate::runtime::Action;
+
+/// Marks a claim whose binding has completed at least once.
+pub const BIND_COMPLETED: &str = "pv.kubernetes.io/bind-completed";
+/// Marks an object that was bound by the controller rather than by a user.
+pub const BOUND_BY_CONTROLLER: &str = "pv.kubernetes.io/bound-by-controller";
+/// Names the provisioner that created a volume.
+pub const PROVISIONED_BY: &str = "pv.kubernetes.io/provisioned-by";
+/// Names the node selected for the first pod that uses a claim.
+pub const SELECTED_NODE: &str = "volume.kubernetes.io/selected-node";
+/// Names the provisioner that must create a claim's volume. Some provisioners still read the beta annotation.
+pub const STORAGE_PROVISIONER_KEYS: [&str; 2] =
+    ["volume.beta.kubernetes.io/storage-provisioner", "volume.kubernetes.io/storage-provisioner"];
+/// The legacy way to set the StorageClass of a claim or volume. It takes precedence over the spec.
+pub const BETA_STORAGE_CLASS: &str = "volume.beta.kubernetes.io/storage-class";
+/// The value of a marker annotation.
+pub const YES: &str = "yes";
+
+/// Builds a `Normal` event.
+pub fn normal(object: ObjectId, reason: &'static str, message: impl Into<String>) -> EventRecord {
+    EventRecord { object, event_type: EventType::Normal, reason, message: message.into() }
+}
+
+/// Returns the action that records a `Warning` event.
+pub fn warn(object: ObjectId, reason: &'static str, message: impl Into<String>) -> Action {
+    Action::Record(EventRecord { event_type: EventType::Warning, ..normal(object, reason, message) })
+}

@@ -1,0 +1,58 @@
+//! A pod's scheduling requirements, extracted from its spec once because they are compared with many nodes.
+
+use squall_api::core::v1::Pod;
+use squall_api::kinds::pod_spec::{Totals, is_sidecar, pod_requests};
+use squall_api::quantity::Milli;
+
+use super::node_info::owner;
+use super::storage::Claims;
+
+/// The requests assumed for a container without requests when scoring nodes (Kubernetes: 100m, 200Mi).
+const DEFAULT_REQUESTS: [(&str, Milli); 2] = [("cpu", Milli(100)), ("memory", Milli(200 * 1024 * 1024 * 1_000))];
+
+/// A host port, as address, protocol and port number.
+pub type HostPort = (String, String, i32);
+
+/// A pod and its scheduling requirements.
+pub struct PodInfo<'a> {
+    pub pod: &'a Pod,
+    /// The UID of the pod's controller, or an empty string.
+    pub owner: &'a str,
+    pub requests: Totals<'a>,
+    /// The CPU and memory requests used for scoring, in milli-units. Includes the default requests.
+    pub scoring_requests: [i128; 2],
+    pub ports: Vec<HostPort>,
+    /// The pod's claims. Only set for a pod that is being scheduled.
+    pub claims: Claims,
+    /// Whether no scheduled pod has anti-affinity, in which case the search for anti-affinity terms is skipped.
+    pub skip_existing_anti_affinity: bool,
+}
+
+impl<'a> PodInfo<'a> {
+    /// Extracts the scheduling requirements of a pod.
+    pub fn new(pod: &'a Pod) -> Self {
+        let with_defaults = pod_requests(&pod.spec, &DEFAULT_REQUESTS);
+        let scoring_requests = ["cpu", "memory"].map(|name| with_defaults.get(name).map_or(0, |amount| amount.0));
+        let requests = pod_requests(&pod.spec, &[]);
+        Self {
+            pod,
+            owner: owner(pod),
+            requests,
+            scoring_requests,
+            ports: host_ports(pod).collect(),
+            claims: Claims::default(),
+            skip_existing_anti_affinity: false,
+        }
+    }
+}
+
+/// Returns the host ports of the pod's regular and sidecar containers.
+fn host_ports(pod: &Pod) -> impl Iterator<Item = HostPort> {
+    let sidecars = pod.spec.init_containers.iter().filter(|container| is_sidecar(container));
+    let ports = pod.spec.containers.iter().chain(sidecars).flat_map(|container| &container.ports);
+    ports.filter(|port| port.host_port > 0).map(|port| {
+        let address = if port.host_ip.is_empty() { "0.0.0.0" } else { &port.host_ip };
+        let protocol = if port.protocol.is_empty() { "TCP" } else { &port.protocol };
+        (address.to_owned(), protocol.to_owned(), port.host_port)
+    })
+}

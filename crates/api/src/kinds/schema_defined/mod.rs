@@ -1,0 +1,21 @@
+//! Schema-defined kinds: kinds that the apiserver stores, validates and prints from a declarative description instead
+//! of a Rust type. Squall's controllers use some of them through typed views (`typed.rs`). The others are stored for
+//! third-party controllers.
+//!
+//! A file in `proto/proto/kept` describes each kind's fields, defaults, subresources and columns. This module has the
+//! rules that cannot be expressed as data, organized by API group.
+
+mod cells;
+mod defaults;
+mod field_ref;
+mod go_form;
+mod kind;
+mod object;
+mod prepare;
+pub mod rules;
+mod summaries;
+mod typed;
+mod warnings;
+
+pub use kind::SchemaDefinedKind;
+pub use object::SchemaDefinedObject;

@@ -1,0 +1,97 @@
+//! Validates CertificateSigningRequests.
+
+use std::collections::BTreeSet;
+
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
+
+use super::super::field_ref::FieldRef;
+use super::super::object::SchemaDefinedObject;
+use super::checks::{max_length, required};
+use crate::field::Errors;
+use crate::names;
+
+const USAGES: [&str; 23] = [
+    "any",
+    "cert sign",
+    "client auth",
+    "code signing",
+    "content commitment",
+    "crl sign",
+    "data encipherment",
+    "decipher only",
+    "digital signature",
+    "email protection",
+    "encipher only",
+    "ipsec end system",
+    "ipsec tunnel",
+    "ipsec user",
+    "key agreement",
+    "key encipherment",
+    "microsoft sgc",
+    "netscape sgc",
+    "ocsp signing",
+    "s/mime",
+    "server auth",
+    "signing",
+    "timestamping",
+];
+/// The maximum length of each part of a signer name, in bytes.
+const MAX_SIGNER_PART_BYTES: usize = 253;
+const LEGACY_SIGNER: &str = "kubernetes.io/legacy-unknown";
+
+pub(super) fn request(new: &SchemaDefinedObject, old: Option<&SchemaDefinedObject>, errors: &mut Errors) {
+    if old.is_some() {
+        // The spec cannot change in an update.
+        return;
+    }
+    let spec = new.field("spec");
+    let request = spec.child("request");
+    let text = STANDARD.decode(request.text()).unwrap_or_default();
+    if !String::from_utf8_lossy(&text).contains("-----BEGIN CERTIFICATE REQUEST-----") {
+        errors.invalid(&request.path, request.value, "PEM block type must be CERTIFICATE REQUEST");
+    }
+    let usages = spec.child("usages");
+    required(&usages, "", errors);
+    usages.items().for_each(|usage| errors.one_of(&usage.path, usage.text(), &USAGES));
+    let mut seen = BTreeSet::new();
+    for usage in usages.items().filter(|usage| !seen.insert(usage.text())) {
+        errors.duplicate(&usage.path, usage.value);
+    }
+    signer(&spec.child("signerName"), errors);
+    let seconds = spec.child("expirationSeconds");
+    if seconds.is_set() && seconds.number() < 600 {
+        let detail = "may not specify a duration less than 600 seconds (10 minutes)";
+        errors.invalid(&seconds.path, seconds.value, detail);
+    }
+}
+
+/// Validates the name of a signer: `example.com/signer`.
+fn signer(name: &FieldRef<'_>, errors: &mut Errors) {
+    let path = &name.path;
+    if name.text() == LEGACY_SIGNER {
+        return errors.invalid(path, name.value, "the legacy signerName is not allowed via this API version");
+    }
+    if !required(name, "", errors) {
+        return;
+    }
+    let parts: Vec<&str> = name.text().split('/').collect();
+    let [domain, rest] = parts.as_slice() else {
+        let detail = "must be a fully qualified domain and path of the form 'example.com/signer-name'";
+        return errors.invalid(path, name.value, detail);
+    };
+    if domain.len() > MAX_SIGNER_PART_BYTES || rest.len() > MAX_SIGNER_PART_BYTES {
+        return max_length(path, domain.len().max(rest.len()), MAX_SIGNER_PART_BYTES, errors);
+    }
+    for (segment, rule) in [(domain, names::dns1123_label as names::Rule), (rest, names::dns1123_subdomain)] {
+        for label in segment.split('.') {
+            for problem in rule(label) {
+                errors.invalid(path, segment, &format!("validating label {label:?}: {problem}"));
+            }
+        }
+        if segment == domain && !domain.contains('.') {
+            let detail = "should be a domain with at least two segments separated by dots";
+            errors.invalid(path, domain, detail);
+        }
+    }
+}

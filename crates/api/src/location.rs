@@ -1,0 +1,103 @@
+//! The source locations of manifests and their fields.
+
+use std::collections::BTreeMap;
+use std::sync::{Arc, OnceLock};
+
+use crate::yaml;
+
+/// The location of a document in its file.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct SourceLocation {
+    /// The section of the file between two separators; empty if several documents share it.
+    section: Arc<Section>,
+    /// The 1-based line on which the section starts.
+    first: u64,
+    /// The JSON pointer of the document in the section, if it is the item of a list.
+    pointer: String,
+}
+
+/// The text of a section. The lines of its fields are computed on first use, once for all items of a list.
+#[derive(Debug, Default)]
+struct Section {
+    text: Box<str>,
+    lines: OnceLock<BTreeMap<String, u64>>,
+}
+
+impl PartialEq for Section {
+    fn eq(&self, other: &Self) -> bool {
+        self.text == other.text
+    }
+}
+
+impl Eq for Section {}
+
+impl SourceLocation {
+    /// Returns the location of a section that starts on line `first` and contains `documents` documents.
+    pub(crate) fn of(section: &str, first: u64, documents: usize) -> Self {
+        let text = if documents == 1 { section.into() } else { "".into() };
+        Self { section: Arc::new(Section { text, lines: OnceLock::new() }), first, pointer: String::new() }
+    }
+
+    /// Returns the location of an item of a list.
+    pub(crate) fn item(&self, number: usize) -> Self {
+        Self { pointer: format!("{}/items/{number}", self.pointer), ..self.clone() }
+    }
+
+    /// Returns the line of a field, given its JSON pointer in the document. For a missing field, returns the line of
+    /// its nearest ancestor.
+    #[must_use]
+    pub fn line(&self, field: &str) -> u64 {
+        let lines = self.section.lines.get_or_init(|| yaml::lines(&self.section.text));
+        let mut pointer = format!("{}{field}", self.pointer);
+        loop {
+            if let Some(line) = lines.get(&pointer) {
+                return self.first.saturating_add(*line).saturating_sub(1);
+            }
+            match pointer.rfind('/') {
+                Some(end) => pointer.truncate(end),
+                None => return self.start(lines),
+            }
+        }
+    }
+
+    /// Returns the line of the first field, skipping leading comments.
+    fn start(&self, lines: &BTreeMap<String, u64>) -> u64 {
+        let first = lines.values().min().copied().unwrap_or(1);
+        self.first.saturating_add(first).saturating_sub(1)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::manifest;
+
+    const FILE: &str = "# the shop\napiVersion: v1\nkind: Service\nmetadata: {name: web}\n---\n\n# comment\napiVersion: apps/v1\n\
+                        kind: Deployment\nmetadata:\n  name: web\nspec:\n  template:\n    spec:\n      containers:\n      - name: app\n        \
+                        image: web:1\n      - {name: side,\n         image: side:1}\n";
+
+    #[test]
+    fn line_finds_field_or_nearest_ancestor() {
+        let documents = manifest::located_documents(FILE).unwrap();
+        let lines = |number: usize, fields: &[&str]| -> Vec<u64> {
+            fields.iter().map(|field| documents[number].1.line(field)).collect()
+        };
+        assert_eq!(lines(0, &["", "/kind", "/metadata/name", "/spec/ports"]), [2, 3, 4, 2]);
+        let containers = "/spec/template/spec/containers";
+        let of = |rest: &str| documents[1].1.line(&format!("{containers}{rest}"));
+        assert_eq!(
+            [of(""), of("/0"), of("/0/image"), of("/0/lifecycle/preStop"), of("/1/image")],
+            [15, 16, 17, 16, 19]
+        );
+        assert_eq!(lines(1, &["/spec/minReadySeconds", "/metadata"]), [12, 10]);
+    }
+
+    #[test]
+    fn list_items_have_own_locations() {
+        let list = "apiVersion: v1\nkind: List\nitems:\n- kind: Pod\n  apiVersion: v1\n- kind: Secret\n  apiVersion: v1\n  data: {}\n";
+        let documents = manifest::located_documents(list).unwrap();
+        assert_eq!(documents.iter().map(|(_, location)| location.line("/data")).collect::<Vec<_>>(), [4, 8]);
+        // Concatenated JSON documents share the location of the first.
+        let row = manifest::located_documents("{\"kind\": \"A\"}\n{\"kind\": \"B\"}\n").unwrap();
+        assert_eq!(row[1].1.line("/kind"), 1);
+    }
+}

@@ -1,0 +1,216 @@
+//! The directory of a cluster: its description, its files and the names of its members. This module does not deal with
+//! processes.
+
+use std::path::{Path, PathBuf};
+
+use anyhow::{Context, bail, ensure};
+use squall_client::{ClusterEntry, Kubeconfig};
+use squall_process::flags::Founder;
+
+use crate::addresses::{Network, PORT};
+use crate::description::{DESCRIPTION, Description};
+use crate::guard::check_owner;
+use crate::lock::DirLock;
+use crate::member::{MULTI_NODE, MemberName, Role};
+use crate::options::Options;
+use crate::programs::own_name;
+
+/// A directory that contains a cluster.
+#[derive(Debug)]
+pub struct ClusterDir {
+    path: PathBuf,
+    pub description: Description,
+}
+
+impl ClusterDir {
+    /// Creates the value for a cluster directory without writing anything.
+    pub fn new(path: PathBuf, description: Description) -> Self {
+        Self { path, description }
+    }
+
+    /// Returns whether a directory contains a cluster.
+    pub fn exists(path: &Path) -> bool {
+        path.join(DESCRIPTION).is_file()
+    }
+
+    /// Opens a cluster directory.
+    pub fn open(path: &Path) -> anyhow::Result<Self> {
+        ensure!(
+            Self::exists(path),
+            "there is no cluster in {}; start one with \"{} cluster up\"",
+            path.display(),
+            own_name()
+        );
+        let path = path.canonicalize().with_context(|| format!("finding {}", path.display()))?;
+        check_owner(&path)?;
+        let description = Description::read(&path)?;
+        Ok(Self { path, description })
+    }
+
+    /// Takes the lock, so no other launcher starts or stops members, and reloads the description. Fails if the cluster
+    /// has been removed in the meantime.
+    pub fn lock(&mut self) -> anyhow::Result<DirLock> {
+        let lock = DirLock::acquire(&self.path);
+        ensure!(Self::exists(&self.path), "the cluster in {} was removed meanwhile", self.path.display());
+        self.description = Description::read(&self.path)?;
+        lock
+    }
+
+    /// Records that the Raft group has been running. The caller must hold the lock.
+    pub fn set_founded(&mut self) -> anyhow::Result<()> {
+        self.description.founded = true;
+        self.description.write(&self.path)
+    }
+
+    /// Changes the list of API servers, in memory and on disk. The caller must hold the lock.
+    pub fn set_apiservers(&mut self, change: impl FnOnce(&mut Vec<usize>)) -> anyhow::Result<()> {
+        self.description.set_apiservers(change);
+        self.description.write(&self.path)
+    }
+
+    /// Records that the API servers now have a shared address. The caller must hold the lock.
+    pub fn set_shared_address(&mut self) -> anyhow::Result<()> {
+        self.description.shared_address = true;
+        self.description.write(&self.path)
+    }
+
+    /// Returns the canonical path of the directory.
+    pub fn path(&self) -> &Path {
+        &self.path
+    }
+
+    /// Returns the current options of the cluster.
+    pub fn options(&self) -> &Options {
+        &self.description.options
+    }
+
+    /// Returns the path of the admin's kubeconfig.
+    pub fn kubeconfig(&self) -> PathBuf {
+        self.path.join("kubeconfig")
+    }
+
+    /// Returns the network of the cluster's addresses.
+    pub fn network(&self) -> Network {
+        self.description.network
+    }
+
+    /// Reads the admin's entry from the kubeconfig.
+    pub fn admin(&self) -> anyhow::Result<ClusterEntry> {
+        Ok(Kubeconfig::read(&self.kubeconfig())?.current()?)
+    }
+
+    /// Returns the members, in the order in which they are started.
+    pub fn members(&self) -> Vec<MemberName> {
+        let options = self.options();
+        let indices = |role| match role {
+            Role::Links => (0..usize::from(options.links)).collect(),
+            Role::Apiserver => self.description.apiservers.clone(),
+            Role::ControllerManager => (0..options.controller_managers).collect(),
+            Role::Runtime | Role::Kubelet if options.crowd => Vec::new(),
+            Role::Runtime | Role::Kubelet => (0..options.nodes).collect(),
+            Role::Crowd => (0..usize::from(options.crowd)).collect(),
+        };
+        let of_role = |role| indices(role).into_iter().map(move |index| MemberName { role, index });
+        Role::ALL.into_iter().flat_map(of_role).collect()
+    }
+
+    /// Returns whether the cluster has a member, either as its own process or inside the multi-node kubelet.
+    pub fn has(&self, member: MemberName) -> bool {
+        self.members().contains(&member) || self.is_in_multi_node(member)
+    }
+
+    /// Returns whether a kubelet or runtime runs inside the multi-node kubelet.
+    pub fn is_in_multi_node(&self, member: MemberName) -> bool {
+        let options = self.options();
+        options.crowd && matches!(member.role, Role::Runtime | Role::Kubelet) && member.index < options.nodes
+    }
+
+    /// Returns the addresses of a node and its pods.
+    pub fn node_range(&self, index: usize) -> String {
+        self.description.network.node(index, self.options().nodes)
+    }
+
+    /// Resolves a name to members. The name is a member name, or a node name such as `node-0` for a kubelet and its
+    /// runtime.
+    pub fn named(&self, word: &str) -> anyhow::Result<Vec<MemberName>> {
+        let names = match word.strip_prefix("node-").and_then(|index| index.parse().ok()) {
+            Some(index) => vec![MemberName { role: Role::Runtime, index }, MemberName { role: Role::Kubelet, index }],
+            None => vec![word.parse().map_err(anyhow::Error::msg)?],
+        };
+        match names.iter().find(|name| !self.has(**name)) {
+            Some(name) => bail!("this cluster has no member {name}"),
+            None => Ok(names),
+        }
+    }
+
+    /// Returns the URLs of the current apiservers.
+    pub fn apiserver_urls(&self) -> Vec<String> {
+        self.description.apiservers.iter().map(|index| self.apiserver_url(*index)).collect()
+    }
+
+    /// Returns the URL of the apiserver with this number.
+    pub fn apiserver_url(&self, index: usize) -> String {
+        format!("https://{}", self.description.network.apiserver(index))
+    }
+
+    /// Returns the shared URL at which any running API server responds, if there is one. Connections over links use
+    /// other ports.
+    pub fn shared_url(&self, port: u16) -> Option<String> {
+        self.description.shared_address.then(|| format!("https://{}", self.network().any_apiserver(port)))
+    }
+
+    /// Returns the URL for clients that accept only one server.
+    pub fn server(&self) -> String {
+        self.shared_url(PORT).or_else(|| self.apiserver_urls().into_iter().next()).unwrap_or_default()
+    }
+
+    /// Returns the founders of the Raft group.
+    pub fn founders(&self) -> Vec<Founder> {
+        let founder = |index| Founder { id: raft_id(index), url: self.apiserver_url(index) };
+        (0..self.description.founders).map(founder).collect()
+    }
+
+    /// Returns the path of a member's log.
+    pub fn log(&self, member: MemberName) -> PathBuf {
+        let member = if self.is_in_multi_node(member) { MULTI_NODE } else { member };
+        self.path.join(format!("logs/{member}.log"))
+    }
+
+    /// Returns the path of the file that records a member's process.
+    pub fn record(&self, member: MemberName) -> PathBuf {
+        self.path.join(format!("members/{member}.json"))
+    }
+
+    /// Returns the data directory of an API server.
+    pub fn data(&self, member: MemberName) -> PathBuf {
+        self.path.join(data(member))
+    }
+
+    /// Returns the directory with the certificates.
+    pub fn pki(&self) -> PathBuf {
+        self.path.join("pki")
+    }
+}
+
+/// Returns the Raft ID of the apiserver with this number; IDs start at 1.
+pub fn raft_id(index: usize) -> u64 {
+    index as u64 + 1
+}
+
+/// Returns the data directory of an API server, relative to the cluster directory.
+pub fn data(member: MemberName) -> String {
+    format!("data/{member}")
+}
+
+/// The socket over which API servers hand their shared address to each other, relative to the cluster directory.
+pub const HANDOVER: &str = "run/apiservers.sock";
+
+/// Returns a member's fault injection socket, relative to the cluster directory.
+pub fn faults_socket(member: MemberName) -> String {
+    format!("run/{member}.faults")
+}
+
+/// Returns the socket of a node's runtime, relative to the cluster directory.
+pub fn runtime_socket(node: usize) -> String {
+    format!("run/node-{node}.sock")
+}

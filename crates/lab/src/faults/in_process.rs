@@ -1,0 +1,185 @@
+//! Faults that a process injects into itself on request: disk, clock and watch faults in members, and link faults in
+//! the link proxy.
+
+use std::time::{Duration, Instant};
+
+use anyhow::ensure;
+use squall_cluster::{MemberName, ProcessState, Role};
+use squall_process::faults::{FaultClient, FaultClientError, What};
+use squall_referee::evidence::{Harm, Receipt};
+
+use super::harm::of_watches;
+use super::{FaultContext, NotRunning, Victim};
+
+/// How long to retry healing a fault in a process that does not respond.
+const HEAL_TIMEOUT: Duration = Duration::from_secs(20);
+/// How long to retry injecting a fault into a process that does not respond, because it may still be starting.
+const INJECT_TIMEOUT: Duration = Duration::from_secs(3);
+const RETRY_DELAY: Duration = Duration::from_millis(200);
+
+/// A fault that members inject into themselves.
+pub struct InProcessFault<'a> {
+    /// The members.
+    pub of: &'a Victim,
+    /// The fault.
+    pub what: What,
+    /// The unit of the count in the receipt, such as `fsyncs held up`.
+    pub unit: &'static str,
+    /// Whether a member is expected to survive the fault.
+    pub survival: Survival,
+}
+
+/// Whether a member is expected to survive a fault.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Survival {
+    /// The member must survive. An exit is a failure.
+    Expected,
+    /// The fault may make the member exit. Healing restarts the member.
+    MayExit,
+}
+
+/// The injections that make up one fault.
+#[derive(Default)]
+pub struct Injections {
+    /// One injection per member or link.
+    pub all: Vec<Injection>,
+    /// The unit of the receipt counts, or `None` to use the text that the process reports.
+    pub unit: Option<&'static str>,
+    /// Whether healing may have to restart members.
+    pub may_exit: bool,
+    /// How the fault affects requests to Services.
+    pub harm: Harm,
+}
+
+impl Injections {
+    /// Returns the names of the affected members or links.
+    pub fn victims(&self) -> Vec<String> {
+        self.all.iter().map(|injection| injection.of.clone()).collect()
+    }
+}
+
+/// A fault that a process has injected on request.
+pub struct Injection {
+    /// The client for the process's fault API.
+    pub switch: FaultClient,
+    /// The fault's name in that process.
+    pub name: String,
+    /// The name of the member or link.
+    pub of: String,
+    /// The member, or `None` for a link.
+    pub member: Option<MemberName>,
+}
+
+/// Injects the fault into each member. If one injection fails, the earlier injections are healed.
+pub async fn inject(fault: &InProcessFault<'_>, name: &str, context: &FaultContext<'_>) -> anyhow::Result<Injections> {
+    let InProcessFault { of, what, unit, survival } = fault;
+    let members = context.members(of).await?;
+    let harm = match what {
+        What::Watch(watch) => of_watches(watch, &members),
+        What::Link(_) | What::Disk(_) | What::Clock(_) | What::Node(_) => Harm::ControlPlane,
+    };
+    let may_exit = *survival == Survival::MayExit;
+    let mut injections = Injections { all: Vec::new(), unit: Some(unit), may_exit, harm };
+    // Only a node's kubelet has watches and a clock, so skip its runtime.
+    for member in members.into_iter().filter(|member| member.role != Role::Runtime) {
+        let switch = context.cluster.lock().await.switch(member)?;
+        let fault = squall_process::faults::Fault { name: name.to_owned(), what: Some(what.clone()) };
+        match inject_with_retry(member, &switch, fault, context).await {
+            Ok(()) => {
+                let of = member.to_string();
+                injections.all.push(Injection { switch, name: name.to_owned(), of, member: Some(member) });
+            }
+            // Another fault stopped this member. Continue with the others.
+            Err(error) if error.is::<NotRunning>() => {}
+            Err(error) => {
+                heal(injections, context, |_| true).await?;
+                return Err(error.context(member.to_string()));
+            }
+        }
+    }
+    ensure!(!injections.all.is_empty(), NotRunning(of.to_string()));
+    Ok(injections)
+}
+
+/// Injects the fault into one member, and retries while the member is starting.
+async fn inject_with_retry(
+    member: MemberName,
+    switch: &FaultClient,
+    fault: squall_process::faults::Fault,
+    context: &FaultContext<'_>,
+) -> anyhow::Result<()> {
+    let start = Instant::now();
+    loop {
+        match switch.inject(fault.clone()).await {
+            Ok(()) => return Ok(()),
+            Err(error @ (FaultClientError::Rejected(_) | FaultClientError::NoSuchFault(_))) => return Err(error.into()),
+            Err(error @ FaultClientError::NoResponse(_)) => {
+                let state = context.cluster.lock().await.state(member).0;
+                ensure!(state != ProcessState::Stopped, NotRunning(member.to_string()));
+                if start.elapsed() >= INJECT_TIMEOUT {
+                    return Err(error.into());
+                }
+            }
+        }
+        tokio::time::sleep(RETRY_DELAY).await;
+    }
+}
+
+/// Heals all injections. `took_effect` decides from the result of each injection whether the fault as a whole took
+/// effect.
+pub async fn heal(
+    injections: Injections,
+    context: &FaultContext<'_>,
+    took_effect: impl Fn(&[bool]) -> bool,
+) -> anyhow::Result<Receipt> {
+    let (mut texts, mut effects, mut failed) = (Vec::new(), Vec::new(), false);
+    for injection in &injections.all {
+        if injections.may_exit
+            && let Some(text) = restart_if_exited(injection, context).await?
+        {
+            effects.push(true);
+            texts.push(text);
+            continue;
+        }
+        let (had_effect, text) = match heal_with_retry(injection).await {
+            Ok(receipt) => (receipt.count > 0, describe_receipt(&receipt, injections.unit)),
+            Err(FaultClientError::NoSuchFault(_)) => (false, "the process restarted and lost its receipt".to_owned()),
+            Err(error) => {
+                failed = true;
+                (false, format!("no receipt: {error:#}"))
+            }
+        };
+        effects.push(had_effect);
+        texts.push(format!("{}: {text}", injection.of));
+    }
+    Ok(Receipt { took_effect: took_effect(&effects), failed, text: texts.join("; ") })
+}
+
+/// Describes the receipt of a process.
+pub fn describe_receipt(receipt: &squall_process::faults::Receipt, unit: Option<&str>) -> String {
+    unit.map_or_else(|| receipt.text.clone(), |unit| format!("{} {unit}", receipt.count))
+}
+
+/// Heals one injection. Retries while the process does not respond, because a frozen process responds once it resumes.
+async fn heal_with_retry(injection: &Injection) -> Result<squall_process::faults::Receipt, FaultClientError> {
+    let start = Instant::now();
+    loop {
+        match injection.switch.heal(&injection.name).await {
+            Err(FaultClientError::NoResponse(_)) if start.elapsed() < HEAL_TIMEOUT => {
+                tokio::time::sleep(RETRY_DELAY).await
+            }
+            result => return result,
+        }
+    }
+}
+
+/// Restarts the member if the fault made it exit, and returns the receipt text.
+async fn restart_if_exited(injection: &Injection, context: &FaultContext<'_>) -> anyhow::Result<Option<String>> {
+    let Some(member) = injection.member else { return Ok(None) };
+    let mut cluster = context.cluster.lock().await;
+    if cluster.state(member).0 != ProcessState::Stopped {
+        return Ok(None);
+    }
+    cluster.start(member)?;
+    Ok(Some(format!("{member}: exited and was restarted")))
+}

@@ -1,0 +1,459 @@
+//! Runs the steps of one arm in order.
+
+use std::collections::BTreeMap;
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use anyhow::{Context, anyhow, bail};
+use futures_util::future::join_all;
+use serde_json::{Value, json};
+use squall_checkers::traffic::Traffic;
+use squall_client::{TimedOut, WAIT_TIMEOUT};
+use squall_cluster::{Account, ClientCommand, ClientProcess, LOSSES};
+use squall_referee::evidence::{
+    ArmRecord, Basis, ExpectationResult, LoadRecord, Obstacle, Problem, Requests, StepRecord,
+};
+use squall_referee::history::World;
+use tokio::sync::{oneshot, watch};
+use tokio::task::JoinSet;
+
+use super::arm_state::{ArmState, MAX_RECORDING_LAG, OutOfTime, POLL_INTERVAL, Tolerated, Unmet, UserActivity};
+use super::blocked::{self, Blocked};
+use super::destination::{self, ResolvedService};
+use super::diagnosis::diagnose;
+use super::drain::{self, Scheduling};
+use super::faults::{self, Directive};
+use super::losses::Losses;
+use super::record::{NoteKind, summarize_requests};
+use super::state::Runner;
+use crate::faults::Commands;
+use crate::scenario::{
+    Apply, Arm, Await, Condition, Ctl, Drain, Exit, Expectation, FaultStep, Objects, Prospect, Run, StartLoad, Step,
+    Trigger,
+};
+
+/// The last line of a command whose time ran out.
+const OUT_OF_TIME: [&str; 4] = ["timed out", "deadline", "did not complete within", "no apiserver answered"];
+/// The lifetime of a program's token, which is longer than any run.
+const TOKEN_LIFETIME: Duration = Duration::from_secs(24 * 60 * 60);
+
+/// Runs one arm and holds its progress.
+pub struct ArmRunner {
+    state: Arc<ArmState>,
+    arm: Arc<Arm>,
+    /// The tasks of the faults that are pending or active.
+    fault_tasks: JoinSet<()>,
+    directives: BTreeMap<String, watch::Sender<Directive>>,
+    /// The drains that have not been healed yet.
+    drained: Vec<Drain>,
+    stopped: Option<Problem>,
+    /// The Service under load and the time when the load started.
+    loaded: Option<(String, Duration)>,
+    steps: Vec<StepRecord>,
+    commands: usize,
+    /// The obstacle that prevented the current step's condition from holding.
+    obstacle: Option<Obstacle>,
+}
+
+impl ArmRunner {
+    /// Creates the runner for an arm. The arm's namespace must exist.
+    pub fn new(runner: Arc<Runner>, arm: Arm, slot: usize) -> Self {
+        let programs =
+            arm.steps.iter().filter_map(|step| if let Step::Run(run) = step { Some(&run.name) } else { None });
+        let slots = programs.filter_map(|name| Some((name.clone(), runner.allocate_client_slot()?))).collect();
+        let (name, namespace) = (arm.name.clone(), arm.namespace().to_owned());
+        let (commands, wait_for_faults) = (Commands::with_slots(slots), watch::Sender::default());
+        let expected_exits = arm.commands_expected_to_exit();
+        let state =
+            Arc::new(ArmState { runner, name, namespace, commands, slot, healed: wait_for_faults, expected_exits });
+        let (fault_tasks, directives, steps) = (JoinSet::new(), BTreeMap::new(), Vec::new());
+        let (drained, stopped, loaded) = (Vec::new(), None, None);
+        Self {
+            state,
+            arm: Arc::new(arm),
+            fault_tasks,
+            directives,
+            drained,
+            stopped,
+            loaded,
+            steps,
+            commands: 0,
+            obstacle: None,
+        }
+    }
+
+    /// Runs the steps. An error in a step or in one of the arm's programs stops the arm, but not the scenario.
+    pub async fn run(&mut self) -> anyhow::Result<()> {
+        let (arm, state) = (self.arm.clone(), self.state.clone());
+        for step in &arm.steps {
+            let from = self.state.runner.now();
+            let result = tokio::select! {
+                biased;
+                result = self.run_step(step) => result,
+                failure = state.wait_for_program_failure() => Err(anyhow!(failure)),
+            };
+            let gave_up = |error: &anyhow::Error| error.is::<OutOfTime>() || error.is::<Blocked>();
+            let (missed, error) = match result {
+                Err(error) if error.is::<Tolerated>() || (step.is_optional() && gave_up(&error)) => {
+                    (Some(format!("{error:#}")), None)
+                }
+                result => (None, result.err()),
+            };
+            missed.iter().for_each(|missed| state.note(format!("continued: {missed}")));
+            let obstacle = self.obstacle.take();
+            self.steps.push(StepRecord { text: step.to_string(), from, to: state.runner.now(), missed, obstacle });
+            if let Some(error) = error {
+                self.stop_with_error(&error);
+                break;
+            }
+        }
+        state.runner.barriers.leave(&state.name);
+        Ok(())
+    }
+
+    /// Records the error that stopped the arm, and heals its faults immediately.
+    pub fn stop_with_error(&mut self, error: &anyhow::Error) {
+        if self.stopped.is_none() {
+            let step_limit = error.downcast_ref::<OutOfTime>().map(|timeout| timeout.limit);
+            let timed_out = step_limit.or_else(|| error.is::<TimedOut>().then_some(WAIT_TIMEOUT));
+            let problem = Problem { text: format!("{error:#}"), timed_out };
+            self.state.note(format!("stopped: {problem}"));
+            self.stopped = Some(problem);
+        }
+        self.direct_faults(Directive::Heal);
+    }
+
+    async fn run_step(&mut self, step: &Step) -> anyhow::Result<()> {
+        match step {
+            Step::Ctl(ctl) => self.command(ctl).await,
+            Step::Run(run) => self.program(run).await,
+            Step::Apply(apply) => self.apply(apply).await,
+            Step::Drain(drain) => self.drain(drain).await,
+            Step::Await(step) => self.wait(step).await,
+            Step::Sleep(sleep) => {
+                tokio::time::sleep(sleep.time).await;
+                Ok(())
+            }
+            Step::Barrier(barrier) => {
+                self.state.runner.barriers.wait(&barrier.name, &self.state.name).await;
+                Ok(())
+            }
+            Step::Load(start) => self.load(start).await,
+            Step::Fault(fault) => {
+                self.fault(fault).await;
+                Ok(())
+            }
+            Step::Heal(heal) => {
+                let name = &heal.fault;
+                if let Some(index) = self.drained.iter().position(|drain| drain.name == *name) {
+                    let drain = self.drained.remove(index);
+                    return self.undrain(&drain).await;
+                }
+                let direct_faults = self.directives.get(name).with_context(|| format!("no fault is named {name}"))?;
+                direct_faults.send_replace(Directive::Heal);
+                self.state.wait_until_healed(name).await;
+                Ok(())
+            }
+            Step::Resume(resume) => self.state.commands.resume(&resume.command),
+        }
+    }
+
+    async fn wait(&mut self, Await { condition, within, fail_fast, .. }: &Await) -> anyhow::Result<()> {
+        let blocked = async {
+            match condition {
+                Condition::RolledOut(rollout) if *fail_fast => blocked::confirmed(&self.state, rollout).await,
+                _ => std::future::pending().await,
+            }
+        };
+        let (reached, blocker) = tokio::select! {
+            reached = self.state.wait_until(condition, *within, UserActivity::Ongoing) => (reached, None),
+            blocker = blocked => (self.state.check(condition), Some(blocker)),
+        };
+        let Err(Unmet { actual, prospect }) = reached else { return Ok(()) };
+        let diagnosis = diagnose(&self.state, condition).await;
+        let why: String = diagnosis.iter().map(|why| format!("\n    {why}")).collect();
+        self.obstacle = Some(Obstacle { state: actual.clone(), diagnosis, blocker });
+        match prospect {
+            _ if blocker.is_some() => Err(Blocked(format!("the rollout is blocked: {actual}{why}")).into()),
+            Prospect::Open => {
+                Err(timeout_error(format!("waited {within:?} for: {condition}; last seen: {actual}{why}"), *within))
+            }
+            Prospect::NeedsChange | Prospect::Impossible => {
+                bail!("the condition can no longer hold: {condition}; {actual}{why}")
+            }
+        }
+    }
+
+    async fn command(&mut self, step: &Ctl) -> anyhow::Result<()> {
+        let Ctl { args, background, exit } = step;
+        self.commands += 1;
+        let runner = &self.state.runner;
+        let mut all = args.clone();
+        all.extend(["--namespace".to_owned(), self.state.namespace.clone()]);
+        let command = self.client_command(None, all);
+        let process = runner.cluster.lock().await.start_client(&command)?;
+        let line = format!("$ {}", step.command_line());
+        if let Some(name) = background {
+            self.state.note(format!("{line} &   # {name}"));
+            self.state.commands.add(name, process, None);
+            return Ok(());
+        }
+        self.state.note(line.clone());
+        wait_for_exit(process, &line, *exit).await
+    }
+
+    /// Writes the objects to a file and applies it, as a user would.
+    async fn apply(&mut self, step: &Apply) -> anyhow::Result<()> {
+        self.commands += 1;
+        let file = tempfile::Builder::new().suffix(".json").tempfile().context("creating a manifest file")?;
+        let list = json!({"apiVersion": "v1", "kind": "List", "items": step.objects});
+        let list = match &step.objects {
+            Objects::Many(_) => list,
+            Objects::One(object) => Value::Object(object.clone()),
+        };
+        serde_json::to_writer(file.as_file(), &list).context("writing a manifest")?;
+        let path = file.path().display().to_string();
+        let args = ["apply", "-f", &path, "--namespace", &self.state.namespace].map(str::to_owned).to_vec();
+        let process = self.state.runner.cluster.lock().await.start_client(&self.client_command(None, args))?;
+        let line = format!("$ {}", Step::Apply(step.clone()));
+        self.state.note(line.clone());
+        wait_for_exit(process, &line, Exit::Success).await
+    }
+
+    async fn drain(&mut self, step: &Drain) -> anyhow::Result<()> {
+        self.state.note(format!("$ {}", Step::Drain(step.clone())));
+        self.drained.push(step.clone());
+        let (client, node) = (&self.state.runner.client, &step.node);
+        match tokio::time::timeout(step.within, drain::drain(client, node, &self.state.namespace)).await {
+            Ok(evicted) => {
+                let evicted = evicted.with_context(|| format!("draining {node}"))?;
+                self.state.note(format!("drained: {node}, {evicted} pods evicted"));
+                Ok(())
+            }
+            Err(_) => {
+                let remaining = drain::evictable_pods(client, node, &self.state.namespace).await?;
+                let remaining: Vec<&str> = remaining.iter().map(|pod| pod.metadata.name.as_str()).collect();
+                let text = format!(
+                    "waited {:?} for {node} to be drained; remaining pods: {}",
+                    step.within,
+                    remaining.join(", ")
+                );
+                Err(timeout_error(text, step.within))
+            }
+        }
+    }
+
+    async fn undrain(&self, step: &Drain) -> anyhow::Result<()> {
+        drain::set_scheduling(&self.state.runner.client, &step.node, Scheduling::Allowed).await?;
+        self.state.note(format!("healed: drain {}", step.node));
+        Ok(())
+    }
+
+    fn client_command(&self, program: Option<PathBuf>, args: Vec<String>) -> ClientCommand {
+        let (slot, dir) = (self.state.slot, self.state.runner.dir.clone());
+        let log = format!("{}-{}.log", self.state.name, self.commands);
+        ClientCommand { program, words: args, slot, account: None, folder: dir, log }
+    }
+
+    async fn program(&mut self, Run { args, name, service_account }: &Run) -> anyhow::Result<()> {
+        self.commands += 1;
+        let (program, arguments) = args.split_first().context("`run` names no program")?;
+        // A path is relative to the scenario's directory.
+        let relative = self.state.runner.dir.join(program);
+        let program = if program.contains('/') { relative } else { PathBuf::from(program) };
+        let mut command = self.client_command(Some(program), arguments.to_vec());
+        command.slot = self.state.commands.slot(name).unwrap_or(command.slot);
+        if let Some(account) = service_account {
+            let (client, namespace) = (&self.state.runner.client, self.state.namespace.clone());
+            let token = client.token(&namespace, account, TOKEN_LIFETIME).await;
+            let token = token.with_context(|| format!("requesting a token for the service account {account}"))?;
+            command.account = Some(Account { namespace, name: account.clone(), token });
+        }
+        let process = self.state.runner.cluster.lock().await.start_client(&command)?;
+        self.state.note(format!("$ {} &   # {name}", args.join(" ")));
+        self.state.commands.add(name, process, Some(command));
+        Ok(())
+    }
+
+    async fn load(&mut self, StartLoad { load, within }: &StartLoad) -> anyhow::Result<()> {
+        let Ok(found) = tokio::time::timeout(*within, destination::find(&self.state, load)).await else {
+            return Err(timeout_error(format!("{load} did not respond within {within:?}"), *within));
+        };
+        let ResolvedService { service, to } = found?;
+        let text = format!("{} clients send requests to {load}", load.clients);
+        self.state.runner.note(&self.state.name, NoteKind::LoadStarted, text);
+        let traffic = Traffic::recorded(to, load.clients, load.pause);
+        self.loaded = Some((service, self.state.runner.now()));
+        self.state.runner.start_load(&self.state.name, traffic);
+        Ok(())
+    }
+
+    async fn fault(&mut self, step: &FaultStep) {
+        let (direct_faults, mut directives) = watch::channel(Directive::Continue);
+        self.directives.insert(step.name.clone(), direct_faults);
+        let (state, step) = (self.state.clone(), step.clone());
+        // The task keeps running if this future is dropped, because the fault must still be healed.
+        let (injected, on_injected) = oneshot::channel();
+        let is_now = step.trigger == Trigger::Now;
+        self.fault_tasks.spawn(async move {
+            if !faults::wait_for_trigger(&state, &step, &mut directives).await {
+                return faults::record_untriggered(&state, &step);
+            }
+            let active = faults::inject(&state, &step).await;
+            // The receiver is gone unless the fault is injected immediately.
+            injected.send(()).ok();
+            if let Some(active) = active {
+                faults::run_until_healed(state, step, active, directives).await;
+            }
+        });
+        if is_now {
+            on_injected.await.ok();
+        }
+    }
+
+    /// Sends `directive` to all faults of the arm.
+    pub fn direct_faults(&self, direct_faults: Directive) {
+        for directives in self.directives.values() {
+            // Never weaken a directive: once a fault is directed to heal, it must heal.
+            directives
+                .send_if_modified(|current| std::mem::replace(current, (*current).max(direct_faults)) != *current);
+        }
+    }
+
+    /// Waits until all faults are healed.
+    pub async fn wait_for_faults(&mut self) -> anyhow::Result<()> {
+        while let Some(ended) = self.fault_tasks.join_next().await {
+            ended.context("running a fault")?;
+        }
+        for drain in std::mem::take(&mut self.drained) {
+            self.undrain(&drain).await?;
+        }
+        Ok(())
+    }
+
+    /// Waits until no pod of the arm is terminating, because requests may still be routed to a terminating pod.
+    pub async fn wait_for_terminating_pods(&self, limit: Duration) {
+        let reader = &self.state.runner.state_reader;
+        let mut updates = reader.updates();
+        let none_terminating = |world: &World| {
+            let mut pods = world.pods().filter(|pod| pod.metadata.namespace == self.state.namespace);
+            !pods.any(|pod| pod.metadata.deletion_timestamp.is_some())
+        };
+        let all_gone = async {
+            while self.stopped.is_none() && !reader.with_state(none_terminating) {
+                if updates.changed().await.is_err() {
+                    return;
+                }
+            }
+        };
+        if tokio::time::timeout(limit, all_gone).await.is_err() {
+            self.state.note(format!("some pods are still terminating after {limit:?}"));
+        }
+    }
+
+    /// Returns whether any command or program of the arm is still running.
+    pub fn has_running_commands(&self) -> bool {
+        self.state.commands.any_alive()
+    }
+
+    /// Checks the expectations. An arm that was stopped has none.
+    pub async fn expectations(&self, user_activity: UserActivity) -> Vec<ExpectationResult> {
+        let expect = if self.stopped.is_none() { self.arm.expect.as_slice() } else { &[] };
+        join_all(expect.iter().map(|expectation| self.expectation(expectation, user_activity))).await
+    }
+
+    async fn expectation(
+        &self,
+        Expectation { condition, within, stays }: &Expectation,
+        user_activity: UserActivity,
+    ) -> ExpectationResult {
+        let reached = tokio::select! {
+            biased;
+            reached = self.state.wait_until(condition, *within, user_activity) => reached.map_err(|unmet| match unmet.prospect {
+                Prospect::Open => (format!("did not hold within {within:?}: {}", unmet.actual), Basis::Time(*within)),
+                Prospect::NeedsChange => (format!("no remaining step can make this true: {}", unmet.actual), Basis::Time(MAX_RECORDING_LAG)),
+                Prospect::Impossible => (format!("can no longer hold: {}", unmet.actual), basis_of(condition)),
+            }),
+            failure = self.state.wait_for_program_failure() => Err((failure, Basis::History)),
+        };
+        let held = match reached {
+            Ok(()) => self.state.check_stays_true(condition, *stays).await.map_err(|text| (text, Basis::Time(*stays))),
+            Err(unmet) => Err(unmet),
+        };
+        let text = condition.to_string();
+        match held {
+            Ok(()) => ExpectationResult { text, ..ExpectationResult::default() },
+            Err((instead, basis)) => {
+                ExpectationResult { text, instead: Some(instead), why: diagnose(&self.state, condition).await, basis }
+            }
+        }
+    }
+
+    /// Stops the background commands and the load, and returns the arm's record.
+    pub async fn finish(self, expected: Vec<ExpectationResult>) -> ArmRecord {
+        for (name, end) in self.state.commands.exited() {
+            self.state.note(format!("{name} {end}"));
+        }
+        let clients_may_fail = self.arm.clients_may_fail;
+        let requests = match self.state.runner.take_load(&self.state.name) {
+            Some(traffic) => {
+                let (tally, all) = traffic.stop_with_requests().await;
+                let dir = self.state.runner.cluster.lock().await.dir().to_owned();
+                summarize_requests(tally, all, self.state.runner.start, &Losses::read(&dir.join(LOSSES)))
+            }
+            None => Requests::default(),
+        };
+        let to = self.state.runner.now();
+        ArmRecord {
+            name: self.state.name.clone(),
+            namespace: self.arm.namespace.clone(),
+            stopped: self.stopped,
+            load: self.loaded.map(|(service, from)| LoadRecord { service, from, to }),
+            steps: self.steps,
+            expected,
+            requests,
+            clients_may_fail,
+            floors: self.arm.never_fewer.clone(),
+        }
+    }
+}
+
+/// Returns the basis for concluding that `condition` can no longer hold.
+fn basis_of(condition: &Condition) -> Basis {
+    if condition.counts_failed_requests() { Basis::FailedRequests } else { Basis::History }
+}
+
+/// Waits for a command to exit and checks its exit code.
+async fn wait_for_exit(mut process: ClientProcess, line: &str, expected: Exit) -> anyhow::Result<()> {
+    let start = Instant::now();
+    let code = loop {
+        match process.ended()? {
+            Some(code) => break code,
+            None => tokio::time::sleep(POLL_INTERVAL).await,
+        }
+    };
+    let is_expected = match expected {
+        Exit::Success => code == 0,
+        Exit::Failure => code != 0,
+        Exit::Any => code == 0,
+    };
+    if is_expected {
+        return Ok(());
+    }
+    let last = process.last_line();
+    let text = format!("{line} exited with {code}: {last}");
+    if expected == Exit::Any {
+        return Err(Tolerated(text).into());
+    }
+    if OUT_OF_TIME.iter().any(|args| last.contains(args)) {
+        Err(timeout_error(text, start.elapsed()))
+    } else {
+        bail!(text)
+    }
+}
+
+/// Returns the error for a step that timed out.
+fn timeout_error(text: String, limit: Duration) -> anyhow::Error {
+    OutOfTime { text, limit }.into()
+}

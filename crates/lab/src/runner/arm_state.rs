@@ -1,0 +1,172 @@
+//! The state that an arm shares with its fault tasks, and the evaluation of the arm's conditions.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use squall_checkers::traffic::Tally;
+use tokio::sync::watch;
+
+use super::record::NoteKind;
+use super::state::Runner;
+use crate::faults::{Commands, FaultContext};
+use crate::objects::Objects;
+use crate::scenario::{Condition, Observation, Prospect};
+
+/// How often to poll conditions whose changes produce no event.
+pub const POLL_INTERVAL: Duration = Duration::from_millis(20);
+/// How far the recorded state may lag behind a user's last change.
+pub const MAX_RECORDING_LAG: Duration = Duration::from_secs(3);
+
+/// The error for something that did not happen within a time limit.
+#[derive(Debug, thiserror::Error)]
+#[error("{text}")]
+pub struct OutOfTime {
+    /// The error message.
+    pub text: String,
+    /// The time limit.
+    pub limit: Duration,
+}
+
+/// The error for a command that failed in a step that accepts any exit code.
+#[derive(Debug, thiserror::Error)]
+#[error("{0}")]
+pub struct Tolerated(pub String);
+
+/// Whether users may still change objects while a condition is awaited.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum UserActivity {
+    /// Steps or programs may still change objects.
+    Ongoing,
+    /// Only the cluster itself changes objects.
+    Finished,
+}
+
+/// A condition that did not become true.
+pub struct Unmet {
+    /// The actual state.
+    pub actual: String,
+    /// Why the wait ended. [`Prospect::Open`] means that it timed out.
+    pub prospect: Prospect,
+}
+
+/// The state that an arm shares with its fault tasks.
+pub struct ArmState {
+    pub runner: Arc<Runner>,
+    /// The arm's name.
+    pub name: String,
+    /// The namespace of the arm's objects.
+    pub namespace: String,
+    pub commands: Commands,
+    /// The client slot of the arm, which identifies its links.
+    pub slot: usize,
+    /// The names of the faults that have ended.
+    pub healed: watch::Sender<BTreeSet<String>>,
+    /// The commands that the arm waits for to exit.
+    pub expected_exits: BTreeSet<String>,
+}
+
+impl ArmState {
+    pub fn note(&self, text: String) {
+        self.runner.note(&self.name, NoteKind::Other, text);
+    }
+
+    /// Returns the context for injecting the arm's faults.
+    pub fn fault_context(&self) -> FaultContext<'_> {
+        let (cluster, client) = (&self.runner.cluster, &self.runner.client);
+        FaultContext { cluster, client, commands: &self.commands, slot: self.slot }
+    }
+
+    /// Records that a fault has ended.
+    pub fn note_healed(&self, fault: &str) {
+        self.healed.send_modify(|healed| {
+            healed.insert(fault.to_owned());
+        });
+    }
+
+    /// Waits until a fault has ended.
+    pub async fn wait_until_healed(&self, fault: &str) {
+        // The sender is in `self`, so this cannot fail.
+        drop(self.healed.subscribe().wait_for(|healed| healed.contains(fault)).await);
+    }
+
+    /// Waits until one of the arm's programs has failed, and describes the failure.
+    pub async fn wait_for_program_failure(&self) -> String {
+        loop {
+            if let Some(failure) = self.commands.failure(&self.expected_exits) {
+                return failure;
+            }
+            tokio::time::sleep(POLL_INTERVAL).await;
+        }
+    }
+
+    /// Checks a condition against the current state.
+    pub fn check(&self, condition: &Condition) -> Result<(), Unmet> {
+        let Tally { by_version: responses, failed, .. } = self.runner.tally(&self.name);
+        let (commands, exited) = (self.commands.states(), self.commands.exited());
+        let (namespace, acknowledged) = (&self.namespace, self.runner.acknowledged());
+        let read = self.runner.objects.as_ref().map(Objects::read);
+        if let Some(failure) = read.as_ref().and_then(|read| read.failure.clone()) {
+            return Err(Unmet { actual: failure, prospect: Prospect::Impossible });
+        }
+        let objects = read.as_ref().filter(|read| read.revision > 0).map(|read| &read.state);
+        self.runner.state_reader.with_state(|world| {
+            let observation =
+                Observation { world, objects, namespace, commands, responses, failed, acknowledged, exited };
+            condition
+                .holds(&observation)
+                .map_err(|text| Unmet { actual: text, prospect: condition.prospect(&observation) })
+        })
+    }
+
+    /// Waits until a condition holds. Gives up after `limit`, or as soon as the condition can no longer become true.
+    pub async fn wait_until(
+        &self,
+        condition: &Condition,
+        limit: Duration,
+        user_activity: UserActivity,
+    ) -> Result<(), Unmet> {
+        let (start, mut updates) = (Instant::now(), self.runner.state_reader.updates());
+        let mut stuck_since = None;
+        loop {
+            updates.borrow_and_update();
+            let Err(unmet) = self.check(condition) else { return Ok(()) };
+            match (unmet.prospect, user_activity) {
+                (Prospect::Impossible, _) => return Err(unmet),
+                (Prospect::NeedsChange, UserActivity::Finished) => {
+                    if stuck_since.get_or_insert_with(Instant::now).elapsed() >= MAX_RECORDING_LAG {
+                        return Err(unmet);
+                    }
+                }
+                (Prospect::NeedsChange | Prospect::Open, _) => stuck_since = None,
+            }
+            if start.elapsed() >= limit {
+                return Err(Unmet { prospect: Prospect::Open, ..unmet });
+            }
+            tokio::select! {
+                _ = updates.changed() => {}
+                () = tokio::time::sleep(POLL_INTERVAL) => {}
+            }
+        }
+    }
+
+    /// Checks that a condition keeps holding for `time`. The error says when it became false.
+    pub async fn check_stays_true(&self, condition: &Condition, time: Duration) -> Result<(), String> {
+        let (start, mut updates) = (Instant::now(), self.runner.state_reader.updates());
+        while start.elapsed() < time {
+            updates.borrow_and_update();
+            self.check(condition).map_err(|unmet| {
+                format!(
+                    "held at first, but became false after {:.1} s: {}",
+                    start.elapsed().as_secs_f64(),
+                    unmet.actual
+                )
+            })?;
+            tokio::select! {
+                _ = updates.changed() => {}
+                () = tokio::time::sleep(POLL_INTERVAL) => {}
+            }
+        }
+        Ok(())
+    }
+}

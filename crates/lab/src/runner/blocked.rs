@@ -1,0 +1,85 @@
+//! Detects a rollout that cannot finish, so that a step can give up early.
+
+use std::time::{Duration, Instant};
+
+use squall_api::core::v1::{ContainerStatus, Pod};
+use squall_api::kinds::{is_pod_active, is_pod_ready};
+use squall_api::meta;
+use squall_api::metav1::v1::ObjectMeta;
+use squall_referee::evidence::Blocker;
+use squall_referee::history::World;
+
+use super::arm_state::ArmState;
+use crate::scenario::{Rollout, WorkloadKind};
+
+/// How long a blocker must persist. Brief blockers are normal while objects are being created.
+const CONFIRMATION_TIME: Duration = Duration::from_secs(3);
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
+/// The number of restarts at which a container counts as crash-looping.
+const CRASH_LOOP_RESTARTS: i32 = 2;
+/// The waiting reasons of a container that the kubelet could not start.
+const START_FAILURES: [&str; 6] = [
+    "CreateContainerConfigError",
+    "ErrImageNeverPull",
+    "ErrImagePull",
+    "ImagePullBackOff",
+    "InvalidImageName",
+    "RunContainerError",
+];
+
+/// A step gave up because its rollout is blocked.
+#[derive(Debug, thiserror::Error)]
+#[error("{0}")]
+pub struct Blocked(pub String);
+
+/// Returns the blocker once a rollout has been blocked for [`CONFIRMATION_TIME`].
+pub async fn confirmed(state: &ArmState, rollout: &Rollout) -> Blocker {
+    let mut since = None;
+    loop {
+        match state.runner.state_reader.with_state(|world| blocker(world, &state.namespace, rollout)) {
+            Some(blocker) if since.get_or_insert_with(Instant::now).elapsed() >= CONFIRMATION_TIME => return blocker,
+            Some(_) => {}
+            None => since = None,
+        }
+        tokio::time::sleep(POLL_INTERVAL).await;
+    }
+}
+
+fn blocker(world: &World, namespace: &str, rollout: &Rollout) -> Option<Blocker> {
+    let kind = rollout.of.kind().info().kind;
+    let belongs = |object: &ObjectMeta| {
+        object.namespace == namespace
+            && meta::controller_of(object).is_some_and(|owner| owner.kind == kind && owner.name == rollout.name)
+    };
+    let is_own = |pod: &&Pod| belongs(world.set_of(pod).map_or(&pod.metadata, |set| &set.metadata));
+    let pods: Vec<&Pod> = world.pods().filter(is_own).filter(|pod| is_pod_active(pod)).collect();
+    let is_rejected = if rollout.of == WorkloadKind::Deployment {
+        let sets = world.replica_sets().filter(|set| belongs(&set.metadata));
+        sets.flat_map(|set| &set.status.conditions).any(|condition| condition.r#type == "ReplicaFailure")
+    } else {
+        world.events().any(|event| {
+            let object = &event.involved_object;
+            event.reason == "FailedCreate" && object.namespace == namespace && object.name == rollout.name
+        })
+    };
+    // While a pod is starting, its rollout may still get past a quota.
+    let is_idle = pods.iter().all(|pod| is_pod_ready(pod));
+    pods.iter().find_map(|pod| pod_blocker(pod)).or((is_rejected && is_idle).then_some(Blocker::PodsRejected))
+}
+
+fn pod_blocker(pod: &Pod) -> Option<Blocker> {
+    let status = &pod.status;
+    if status.conditions.iter().any(|condition| condition.r#type == "PodScheduled" && condition.status == "False") {
+        return Some(Blocker::Unschedulable);
+    }
+    let fails = |container: &ContainerStatus| {
+        let cannot_start = container.state.waiting.as_ref().is_some_and(|wait| START_FAILURES.contains(&&*wait.reason));
+        cannot_start || container.restart_count >= CRASH_LOOP_RESTARTS
+    };
+    status
+        .init_container_statuses
+        .iter()
+        .chain(&status.container_statuses)
+        .any(fails)
+        .then_some(Blocker::ContainerFails)
+}

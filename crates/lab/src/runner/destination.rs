@@ -1,0 +1,155 @@
+//! Resolves the destination of a load: a Service, at the address that a client inside the cluster would use.
+
+use std::net::SocketAddr;
+use std::time::Duration;
+
+use squall_api::core::v1::{Service, ServicePort};
+use squall_api::{Kind, Object};
+use squall_checkers::service::{Frontend, frontend};
+use squall_checkers::{Destination, StateReader};
+use squall_client::{Api, ResourceRef, wait_for};
+use squall_referee::history::World;
+
+use super::arm_state::ArmState;
+use super::ingress::{self, Backend};
+use crate::scenario::Load;
+
+/// The DNS suffixes that may follow the name and namespace of a Service.
+const DOMAINS: [&str; 3] = ["", "svc", "svc.cluster.local"];
+
+/// The number of consecutive successful responses that is likely to cover every pod of a small Service.
+const CONSECUTIVE_SUCCESSES: usize = 12;
+/// The time limit for receiving those responses.
+const WARM_UP_TIMEOUT: Duration = Duration::from_secs(1);
+/// The delay after a failed request.
+const RETRY_DELAY: Duration = Duration::from_millis(10);
+
+/// A Service that responds.
+pub struct ResolvedService {
+    /// The Service's name.
+    pub service: String,
+    /// The destination of the requests.
+    pub to: Destination,
+}
+
+/// Waits until the Service of a load responds. Fails immediately on an error that waiting cannot fix.
+pub async fn find(state: &ArmState, load: &Load) -> anyhow::Result<ResolvedService> {
+    let found = wait_for("the service to respond", || async {
+        let Some(backend) = backend(state, load).await.map_err(|error| error.to_string())? else {
+            return Err(format!("no Service or Ingress matches {load}"));
+        };
+        let services: Api<Service> = Api::new(state.runner.client.clone(), &state.namespace);
+        let service = services.get(&backend.service).await.map_err(|error| error.to_string())?;
+        let port = Some(backend.port.as_str()).filter(|port| !port.is_empty());
+        let to = match frontend(&service, port) {
+            Ok(frontend) => destination(state, load, &service, frontend),
+            Err(problem) => return Ok(Err(problem)),
+        };
+        match to.get().await {
+            Ok(_) => Ok(Ok(ResolvedService { service: backend.service, to })),
+            Err(error) => Err(format!("{load}: {error:#}")),
+        }
+    });
+    let found = found.await?.map_err(anyhow::Error::msg)?;
+    warm_up(&found.to).await;
+    Ok(found)
+}
+
+/// Waits until a Service responds consistently. A pod without a readiness probe counts as ready before it listens, so
+/// one successful response is not enough.
+async fn warm_up(to: &Destination) {
+    let settled = async {
+        let mut responses = 0_usize;
+        while responses < CONSECUTIVE_SUCCESSES {
+            if to.get().await.is_ok() {
+                responses = responses.saturating_add(1);
+            } else {
+                responses = 0;
+                tokio::time::sleep(RETRY_DELAY).await;
+            }
+        }
+    };
+    // Ignore the timeout: a scenario may be about requests that keep failing.
+    drop(tokio::time::timeout(WARM_UP_TIMEOUT, settled).await);
+}
+
+/// Returns the Service that a load names directly, or that its host and path route to.
+async fn backend(state: &ArmState, load: &Load) -> Result<Option<Backend>, squall_client::Error> {
+    let port = load.port.as_ref().map(ToString::to_string).unwrap_or_default();
+    if !load.service.is_empty() {
+        return Ok(Some(Backend { service: load.service.clone(), port }));
+    }
+    if let Some(service) = service_name_of(&load.host, &state.namespace)
+        && state.runner.state_reader.with_state(|world| world.service(&state.namespace, service).is_some())
+    {
+        return Ok(Some(Backend { service: service.to_owned(), port }));
+    }
+    let is_ingress = |kind: &&Kind| (kind.info().kind, kind.info().group) == ("Ingress", "networking.k8s.io");
+    let Some(kind) = Kind::ALL.iter().find(is_ingress) else { return Ok(None) };
+    let ingresses = ResourceRef::collection(*kind, &state.namespace);
+    let (_, ingresses) = state.runner.client.list(&ingresses, "", "", "").await?;
+    let specs = ingresses.iter().filter_map(|object| match object {
+        Object::Kept(ingress) => ingress.at(".spec"),
+        _ => None,
+    });
+    Ok(ingress::backend(&specs.collect::<Vec<_>>(), &load.host, &load.path))
+}
+
+/// Returns the Service that `host` refers to in `namespace`, for names like `web`, `web.shop` and
+/// `web.shop.svc.cluster.local`.
+fn service_name_of<'a>(host: &'a str, namespace: &str) -> Option<&'a str> {
+    let mut parts = host.splitn(3, '.');
+    let (name, host_namespace, domain) =
+        (parts.next()?, parts.next().unwrap_or(namespace), parts.next().unwrap_or_default());
+    (host_namespace == namespace && DOMAINS.contains(&domain)).then_some(name)
+}
+
+fn destination(state: &ArmState, load: &Load, service: &Service, frontend: Frontend<'_>) -> Destination {
+    let name = service.metadata.name.clone();
+    let host = if load.host.is_empty() { name.clone() } else { load.host.clone() };
+    match frontend {
+        Frontend::Cluster(address) => Destination::new(move || Some(address), &host, &load.path),
+        Frontend::Endpoints(port) => {
+            let (reader, namespace, port) = (state.runner.state_reader.clone(), state.namespace.clone(), port.clone());
+            Destination::new(move || any_endpoint(&reader, &namespace, &name, &port), &host, &load.path)
+        }
+    }
+}
+
+/// Returns the address of a random ready pod, as cluster DNS would for a headless Service.
+fn any_endpoint(reader: &StateReader, namespace: &str, service: &str, port: &ServicePort) -> Option<SocketAddr> {
+    let addresses = reader.with_state(|world| endpoints(world, namespace, service, port));
+    fastrand::choice(addresses)
+}
+
+fn endpoints(world: &World, namespace: &str, service: &str, port: &ServicePort) -> Vec<SocketAddr> {
+    let slices = world.slices_of(namespace, service);
+    let found = slices.flat_map(|slice| {
+        let named_port = slice.ports.iter().find(|found| found.name.as_deref().unwrap_or_default() == port.name);
+        let number = named_port.and_then(|port| port.port);
+        let ready = slice.endpoints.iter().filter(|endpoint| endpoint.conditions.ready.unwrap_or(true));
+        let addresses = ready.flat_map(|endpoint| &endpoint.addresses);
+        addresses.filter_map(move |address| format!("{address}:{}", number?).parse().ok())
+    });
+    found.collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn service_name_of_accepts_cluster_dns_names() {
+        for (host, service) in [
+            ("web", Some("web")),
+            ("web.shop", Some("web")),
+            ("web.shop.svc", Some("web")),
+            ("web.shop.svc.cluster.local", Some("web")),
+            ("web.other", None),
+            ("shop.example.com", None),
+            ("web.shop.example.com", None),
+        ] {
+            assert_eq!(service_name_of(host, "shop"), service, "{host}");
+        }
+    }
+}

@@ -1,0 +1,79 @@
+//! Drains a node for one arm: cordons the node and evicts the arm's pods, except DaemonSet pods. The pods of other arms
+//! stay.
+
+use std::time::Duration;
+
+use anyhow::Context;
+use serde_json::json;
+use squall_api::core::v1::{Node, Pod};
+use squall_api::kinds::is_pod_terminal;
+use squall_api::{Kind, meta};
+use squall_client::{Api, Client, ResourceRef};
+
+use crate::scenario::ALL_NODES;
+
+/// The delay before retrying an eviction that a `PodDisruptionBudget` blocks. kubectl waits 5 s, which is 500 ms at
+/// `fast` timing.
+const EVICTION_RETRY_DELAY: Duration = Duration::from_millis(500);
+/// How often to check whether a pod is deleted.
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
+
+/// Cordons a node, evicts the pods of `namespace` from it, and waits until they are deleted. Returns the number of
+/// pods.
+pub async fn drain(client: &Client, node: &str, namespace: &str) -> anyhow::Result<usize> {
+    set_scheduling(client, node, Scheduling::Cordoned).await?;
+    let (pods, evictable) =
+        (Api::<Pod>::new(client.clone(), namespace), evictable_pods(client, node, namespace).await?);
+    let evictions = evictable.iter().map(async |pod| {
+        let name = &pod.metadata.name;
+        let evicted =
+            client.evict_when_allowed(&ResourceRef::object(Kind::Pod, namespace, name), EVICTION_RETRY_DELAY).await;
+        evicted.with_context(|| format!("evicting pod {name}"))
+    });
+    futures_util::future::try_join_all(evictions).await?;
+    for pod in &evictable {
+        while still_exists(&pods, pod).await? {
+            tokio::time::sleep(POLL_INTERVAL).await;
+        }
+    }
+    Ok(evictable.len())
+}
+
+/// Returns the pods of `namespace` that a drain evicts from `node`.
+pub async fn evictable_pods(client: &Client, node: &str, namespace: &str) -> anyhow::Result<Vec<Pod>> {
+    let pods: Api<Pod> = Api::new(client.clone(), namespace);
+    let fields = if node == ALL_NODES { "spec.nodeName!=".to_owned() } else { format!("spec.nodeName={node}") };
+    let mut evictable = pods.list("", &fields).await?;
+    // A DaemonSet would immediately recreate its pod on the same node.
+    let is_daemon = |pod: &Pod| meta::controller_of(&pod.metadata).is_some_and(|owner| owner.kind == "DaemonSet");
+    evictable.retain(|pod| !is_pod_terminal(pod) && !is_daemon(pod));
+    Ok(evictable)
+}
+
+/// Whether new pods may be scheduled on a node.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Scheduling {
+    /// The node is cordoned.
+    Cordoned,
+    /// The node is not cordoned.
+    Allowed,
+}
+
+/// Cordons or uncordons a node. Does nothing for [`ALL_NODES`], because the nodes then also stand in for their
+/// replacements and must accept pods.
+pub async fn set_scheduling(client: &Client, node: &str, scheduling: Scheduling) -> anyhow::Result<()> {
+    if node == ALL_NODES {
+        return Ok(());
+    }
+    let nodes: Api<Node> = Api::new(client.clone(), "");
+    let patch = json!({"spec": {"unschedulable": scheduling == Scheduling::Cordoned}});
+    nodes.patch(node, &patch).await.map(drop).with_context(|| format!("node {node}"))
+}
+
+async fn still_exists(pods: &Api<Pod>, pod: &Pod) -> anyhow::Result<bool> {
+    match pods.get(&pod.metadata.name).await {
+        Ok(now) => Ok(now.metadata.uid == pod.metadata.uid),
+        Err(error) if error.is_not_found() => Ok(false),
+        Err(error) => Err(error.into()),
+    }
+}

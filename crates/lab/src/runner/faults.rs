@@ -1,0 +1,142 @@
+//! Runs the lifecycle of a fault: waits for its trigger, injects it, and heals it.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use squall_referee::evidence::{FaultRecord, Harm, Receipt};
+use tokio::sync::watch;
+
+use super::arm_state::{ArmState, UserActivity};
+use crate::faults::{Active, NotRunning};
+use crate::scenario::{Condition, FaultStep, Healing, Trigger};
+
+/// An instruction from an arm to its faults.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Directive {
+    /// Run normally.
+    Continue,
+    /// The arm's steps have finished. A pending fault is skipped, and a fault without a fixed duration is healed.
+    StepsFinished,
+    /// Heal immediately.
+    Heal,
+}
+
+/// Waits for the fault's trigger. Returns `false` if the arm's steps finished first.
+pub async fn wait_for_trigger(
+    state: &Arc<ArmState>,
+    step: &FaultStep,
+    directive: &mut watch::Receiver<Directive>,
+) -> bool {
+    match &step.trigger {
+        Trigger::Now => true,
+        Trigger::After(time) => completes_before(directive, Directive::StepsFinished, tokio::time::sleep(*time)).await,
+        Trigger::When(condition, time) => {
+            let triggered = async {
+                wait_until(state, condition).await;
+                tokio::time::sleep(*time).await;
+            };
+            completes_before(directive, Directive::StepsFinished, triggered).await
+        }
+    }
+}
+
+/// Injects the fault. Returns `None` and records the error if that fails.
+pub async fn inject(state: &Arc<ArmState>, step: &FaultStep) -> Option<(Active, Duration)> {
+    let name = format!("{}/{}", state.name, step.name);
+    // The fault can take effect before `inject` returns.
+    let from = state.runner.now();
+    let active = step.fault.inject(&name, &state.fault_context()).await;
+    match active {
+        Ok(active) => {
+            state.note(format!("injected: {} ({})", step.fault, step.name));
+            Some((active, from))
+        }
+        Err(error) => {
+            let failed = !error.is::<NotRunning>();
+            let text = format!("could not be injected: {error:#}");
+            let never = ActivePeriod::never(from);
+            record(state, step, never, Receipt { took_effect: false, failed, text });
+            None
+        }
+    }
+}
+
+/// Keeps the fault active until it is due to be healed, and then heals it.
+pub async fn run_until_healed(
+    state: Arc<ArmState>,
+    step: FaultStep,
+    (mut active, from): (Active, Duration),
+    mut directive: watch::Receiver<Directive>,
+) {
+    let end = async {
+        match &step.healing {
+            // If the sender was dropped, the run is over too.
+            Healing::AtEnd => drop(directive.wait_for(|directive| *directive >= Directive::StepsFinished).await),
+            Healing::After(time) => {
+                completes_before(&mut directive, Directive::Heal, tokio::time::sleep(*time)).await;
+            }
+            Healing::When(condition) => {
+                completes_before(&mut directive, Directive::StepsFinished, wait_until(&state, condition)).await;
+            }
+        }
+    };
+    active.poll_during(&state.fault_context(), end).await;
+    let (victims, harm) = (active.victims(), active.harm());
+    let receipt = active.heal(&state.fault_context()).await;
+    let receipt = receipt.unwrap_or_else(|error| Receipt::failed(format!("could not be healed: {error:#}")));
+    let to = state.runner.now();
+    state.note(format!("healed: {} ({}): {}", step.fault, step.name, receipt.text));
+    record(&state, &step, ActivePeriod { victims, harm, from, to }, receipt);
+}
+
+/// Records a fault that was never triggered.
+pub fn record_untriggered(state: &ArmState, step: &FaultStep) {
+    let now = state.runner.now();
+    let text = match &step.trigger {
+        Trigger::When(condition, _) => format!("the trigger condition never held: {condition}"),
+        Trigger::Now | Trigger::After(_) => "the arm finished before the fault was due".to_owned(),
+    };
+    record(state, step, ActivePeriod::never(now), Receipt { took_effect: false, failed: false, text });
+}
+
+/// The victims of a fault and the period in which it was active.
+struct ActivePeriod {
+    victims: Vec<String>,
+    harm: Harm,
+    from: Duration,
+    to: Duration,
+}
+
+impl ActivePeriod {
+    fn never(now: Duration) -> Self {
+        Self { victims: Vec::new(), harm: Harm::default(), from: now, to: now }
+    }
+}
+
+fn record(state: &ArmState, step: &FaultStep, period: ActivePeriod, receipt: Receipt) {
+    let ActivePeriod { victims, harm, from, to } = period;
+    let (arm, name, text) = (state.name.clone(), step.name.clone(), step.fault.to_string());
+    state.note_healed(&step.name);
+    state.runner.record_fault(FaultRecord { arm, name, text, victims, from, to, receipt, harm });
+}
+
+/// Returns when the condition holds. Never returns if the condition can no longer hold.
+async fn wait_until(state: &ArmState, condition: &Condition) {
+    if state.wait_until(condition, Duration::MAX, UserActivity::Ongoing).await.is_err() {
+        std::future::pending::<()>().await;
+    }
+}
+
+/// Returns `true` if `other` completes before `directive` is received.
+async fn completes_before(
+    directives: &mut watch::Receiver<Directive>,
+    directive: Directive,
+    other: impl Future<Output = ()>,
+) -> bool {
+    tokio::select! {
+        // Check `other` first, so that a trigger that has fired counts even if it is noticed late.
+        biased;
+        () = other => true,
+        _ = directives.wait_for(|current| *current >= directive) => false,
+    }
+}

@@ -1,0 +1,153 @@
+//! Reads the files in which nodes record failed connections and program output. They show which pod failed a request
+//! and what the pod logged.
+
+use std::collections::HashMap;
+use std::net::{IpAddr, SocketAddr};
+use std::path::Path;
+use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
+
+use serde::{Deserialize, Serialize};
+use squall_checkers::traffic::Request;
+use squall_cluster::LOSSES;
+use squall_referee::evidence::FailedRequest;
+
+/// A failed request is shown with this many log lines, written up to [`LOG_WINDOW_AFTER_FAILURE`] after the failure.
+const LOG_LINES_PER_FAILURE: usize = 4;
+const LOG_WINDOW_AFTER_FAILURE: Duration = Duration::from_millis(50);
+
+/// A connection to which a pod did not respond, as recorded by a node.
+#[derive(Deserialize)]
+struct LostConnection {
+    /// Microseconds since the Unix epoch.
+    at: u64,
+    client: SocketAddr,
+    pod: SocketAddr,
+}
+
+/// The connections to which pods did not respond, by client address. A client address may be reused.
+#[derive(Default)]
+pub struct Losses {
+    by_client: HashMap<SocketAddr, Vec<(u64, IpAddr)>>,
+    /// The same instant on the monotonic clock and on the wall clock.
+    now: Option<(Instant, SystemTime)>,
+}
+
+impl Losses {
+    /// Reads the failed connections of a cluster. A missing file counts as empty.
+    pub fn read(path: &Path) -> Self {
+        let text = std::fs::read_to_string(path).unwrap_or_default();
+        let mut by_client: HashMap<SocketAddr, Vec<(u64, IpAddr)>> = HashMap::new();
+        // The last line may be truncated if a node was killed.
+        for entry in text.lines().filter_map(|line| serde_json::from_str::<LostConnection>(line).ok()) {
+            by_client.entry(entry.client).or_default().push((entry.at, entry.pod.ip()));
+        }
+        Self { by_client, now: Some((Instant::now(), SystemTime::now())) }
+    }
+
+    /// Returns the IP of the pod that did not respond to `request`. If no node proxied the connection, this is the IP
+    /// that the client connected to.
+    pub fn pod(&self, request: &Request) -> Option<IpAddr> {
+        let (client, to) = request.connection?;
+        let Some(entries) = self.by_client.get(&client) else { return Some(to.ip()) };
+        let (instant, time) = self.now?;
+        let ended = time.checked_sub(instant.saturating_duration_since(request.at + request.duration))?;
+        let ended = u64::try_from(ended.duration_since(UNIX_EPOCH).ok()?.as_micros()).ok()?;
+        entries.iter().min_by_key(|(at, _)| at.abs_diff(ended)).map(|(_, pod)| *pod)
+    }
+}
+
+/// The log of a real program in a pod, including its signals and exits.
+#[derive(Debug, Clone, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub struct ProgramLog {
+    /// The name of the pod.
+    pub pod: String,
+    /// The name of the container.
+    pub container: String,
+    /// The pod's IP address.
+    pub address: IpAddr,
+    /// The lines, oldest first.
+    pub lines: Vec<ProgramLine>,
+}
+
+/// One log line of a real program.
+#[derive(Debug, Clone, Serialize)]
+pub struct ProgramLine {
+    /// When the line was written, relative to the start of the recording.
+    #[serde(with = "squall_api::duration")]
+    pub at: Duration,
+    /// The text of the line.
+    pub text: String,
+}
+
+/// A log line as recorded by a node.
+#[derive(Deserialize)]
+struct RecordedLine {
+    at: u64,
+    pod: String,
+    container: String,
+    address: IpAddr,
+    text: String,
+}
+
+impl ProgramLog {
+    /// Reads the program logs of a cluster, ordered by their first lines. `elapsed` is the time since the recording
+    /// started.
+    pub(super) fn read(cluster: &Path, elapsed: Duration) -> Vec<Self> {
+        let start = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().saturating_sub(elapsed);
+        let text = std::fs::read_to_string(cluster.join(LOSSES).with_file_name("programs.jsonl")).unwrap_or_default();
+        let (mut logs, mut indexes) = (Vec::new(), HashMap::new());
+        for RecordedLine { at, pod, container, address, text } in
+            text.lines().filter_map(|line| serde_json::from_str(line).ok())
+        {
+            let index = *indexes.entry((address, pod.clone(), container.clone())).or_insert_with(|| {
+                logs.push(Self { pod, container, address, lines: Vec::new() });
+                logs.len() - 1
+            });
+            logs[index].lines.push(ProgramLine { at: Duration::from_micros(at).saturating_sub(start), text });
+        }
+        logs
+    }
+
+    /// Returns the last log lines of the pod that failed a request, up to just after the failure.
+    #[must_use]
+    pub fn lines_before(logs: &[Self], failure: &FailedRequest) -> Vec<String> {
+        let (end, mut lines) = (failure.at + failure.duration + LOG_WINDOW_AFTER_FAILURE, Vec::new());
+        let pod_logs = logs.iter().filter(|log| Some(log.address) == failure.pod_ip);
+        for log in pod_logs {
+            let mut written: Vec<_> = log.lines.iter().take_while(|line| line.at <= end).collect();
+            // A pod that starts listening late has not logged anything yet, so show its first line.
+            written.extend(log.lines.first().filter(|_| written.is_empty()));
+            let last = written.iter().skip(written.len().saturating_sub(LOG_LINES_PER_FAILURE));
+            lines.extend(last.map(|line| format!("{:.2} s {}: {}", line.at.as_secs_f64(), log.pod, line.text)));
+        }
+        lines
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn pod_is_found_by_client_address_and_time() {
+        let client: SocketAddr = "127.0.0.1:4000".parse().unwrap();
+        let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap();
+        let at = |ago: u64| (now - Duration::from_secs(ago)).as_micros();
+        let entry =
+            |ago, pod: &str| format!("{{\"at\": {}, \"client\": \"{client}\", \"pod\": \"{pod}:80\"}}\n", at(ago));
+        let path = tempfile::NamedTempFile::new().unwrap();
+        std::fs::write(path.path(), entry(100, "127.1.0.1") + &entry(20, "127.1.0.2") + "{\"at\": 1").unwrap();
+        let losses = Losses::read(path.path());
+        let request = |client: SocketAddr, ago| Request {
+            at: Instant::now().checked_sub(Duration::from_secs(ago)).unwrap(),
+            duration: Duration::from_millis(5),
+            response: Err("reset".to_owned()),
+            connection: Some((client, "127.90.0.1:80".parse().unwrap())),
+        };
+        let pod = |request| losses.pod(&request).map(|pod| pod.to_string()).unwrap();
+        assert_eq!([pod(request(client, 99)), pod(request(client, 19))], ["127.1.0.1", "127.1.0.2"]);
+        assert_eq!(pod(request("127.0.0.1:4001".parse().unwrap(), 19)), "127.90.0.1");
+        assert_eq!(losses.pod(&Request { connection: None, ..request(client, 1) }), None);
+    }
+}

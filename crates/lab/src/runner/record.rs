@@ -1,0 +1,120 @@
+//! The result of a scenario run, from which all reports are built.
+
+use std::path::PathBuf;
+use std::time::{Duration, Instant};
+
+use serde::Serialize;
+
+use squall_checkers::traffic::{Request, Tally, version_of};
+use squall_referee::evidence::{ArmRecord, FailedRequest, FaultRecord, Lane, Requests, TimedRequest};
+use squall_referee::history::History;
+use squall_referee::verdict::Verdict;
+
+use super::losses::{Losses, ProgramLog};
+
+/// The result of running a scenario.
+#[derive(Debug, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub struct Record {
+    /// The scenario's name.
+    pub scenario: String,
+    /// The scenario's one-sentence summary.
+    pub title: String,
+    /// The scenario's explanation.
+    pub explain: String,
+    /// Squall's version.
+    pub version: String,
+    /// The timing profile.
+    pub timing: String,
+    /// The mutant that was enabled.
+    pub mutant: Option<String>,
+    /// The time from the first process to a ready cluster, in seconds.
+    pub ready_seconds: f64,
+    /// The time from the first process to the verdict, in seconds.
+    pub seconds: f64,
+    /// The duration of the recording.
+    #[serde(with = "squall_api::duration")]
+    #[serde(rename = "played")]
+    pub duration: Duration,
+    /// The outcome with its reasons.
+    pub verdict: Verdict,
+    /// The results of each arm.
+    pub arms: Vec<ArmRecord>,
+    /// Every fault, ordered by start time.
+    pub faults: Vec<FaultRecord>,
+    /// The leaders over time.
+    pub lanes: Vec<Lane>,
+    /// The notes, in order.
+    pub notes: Vec<Note>,
+    /// The logs of real programs.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub logs: Vec<ProgramLog>,
+    /// The path of an apiserver's journal, if the cluster directory was kept.
+    pub journal: Option<PathBuf>,
+    /// Every recorded change of the store.
+    #[serde(skip)]
+    pub history: History,
+}
+
+/// An event during a run.
+#[derive(Debug, Clone, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub struct Note {
+    /// When the event happened, relative to the start of the recording.
+    #[serde(with = "squall_api::duration")]
+    pub at: Duration,
+    /// The arm in which the event happened.
+    pub arm: String,
+    /// A description for the user.
+    pub text: String,
+    /// The kind of event, for code that reacts to it.
+    #[serde(skip)]
+    pub kind: NoteKind,
+}
+
+/// The kinds of events that code reacts to.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub enum NoteKind {
+    /// The arm's Service responds, and its load has started.
+    LoadStarted,
+    /// Anything else.
+    #[default]
+    Other,
+}
+
+/// Summarizes the requests of a load, with times relative to `start`. The verdict later fills in the causes of
+/// failures.
+#[must_use]
+pub fn summarize_requests(tally: Tally, all: Vec<Request>, start: Instant, losses: &Losses) -> Requests {
+    let succeeded = all.iter().filter(|request| request.response.is_ok());
+    let mut times: Vec<Duration> = succeeded.map(|request| request.duration).collect();
+    times.sort_unstable();
+    let at =
+        |percentile: usize| times.get(times.len() * percentile / 100).or(times.last()).copied().unwrap_or_default();
+    let milliseconds = |time: Duration| time.as_secs_f64() * 1_000.0;
+    let failed = |request: &Request| {
+        let error = request.response.as_ref().err()?.clone();
+        let at = request.at.saturating_duration_since(start);
+        Some(FailedRequest {
+            at,
+            duration: request.duration,
+            error,
+            pod_ip: losses.pod(request),
+            ..FailedRequest::default()
+        })
+    };
+    let timed = |request: Request| TimedRequest {
+        at: request.at.saturating_duration_since(start),
+        duration: request.duration,
+        version: request.response.ok().map(|response| version_of(&response).to_owned()),
+    };
+    Requests {
+        slowest_ms: milliseconds(times.last().copied().unwrap_or_default()),
+        median_ms: milliseconds(at(50)),
+        p99_ms: milliseconds(at(99)),
+        failures: all.iter().filter_map(failed).collect(),
+        failed: tally.failed,
+        succeeded: tally.by_version,
+        all: all.into_iter().map(timed).collect(),
+    }
+}

@@ -1,0 +1,302 @@
+//! Drives a run from start to finish: starts the cluster and the observers, runs the arms, and reaches a verdict.
+
+use std::collections::BTreeSet;
+use std::ops::RangeInclusive;
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use anyhow::{Context, ensure};
+use futures_util::future::{LocalBoxFuture, join_all};
+use squall_api::core::v1::Namespace;
+use squall_checkers::agreement::{self, Comparison};
+use squall_checkers::{Checkers, Recorder, StateReader};
+use squall_client::{Api, Client, Reason, WAIT_TIMEOUT, wait_for};
+use squall_cluster::{CLIENTS, Cluster, Lifetime, Options, ProcessImages, TimingProfile, wait_until_ready};
+use squall_referee::evidence::{ArmRecord, CheckerResults, CpuSample, Lane, Problem};
+use squall_referee::history::{History, World};
+use squall_referee::invariants::{daemon_nodes, owners};
+use squall_referee::verdict::{self, Evidence};
+use tokio_util::sync::CancellationToken;
+
+use super::arm::ArmRunner;
+use super::arm_state::{OutOfTime, UserActivity};
+use super::faults::Directive;
+use super::losses::ProgramLog;
+use super::record::Record;
+use super::state::{Observer, Runner};
+use super::{cpu, lanes, zombies};
+use crate::scenario::{Arm, Scenario};
+
+/// The factor by which `fast` timing shortens durations.
+const FAST_TIMING_DIVISOR: u32 = 10;
+
+/// The options of a scenario run.
+#[derive(Debug, Clone)]
+pub struct RunOptions {
+    /// The timing profile.
+    pub timing: TimingProfile,
+    /// The mutant to enable.
+    pub mutant: Option<String>,
+    /// The directory for the cluster and the scenario's files.
+    pub dir: PathBuf,
+    /// When cancelled, ends the arms as if their steps had finished.
+    pub cancel: CancellationToken,
+    /// How pods run real programs.
+    pub process_images: ProcessImages,
+    /// The base directory for relative paths of real programs, or `None` for the working directory.
+    pub program_directory: Option<PathBuf>,
+}
+
+impl RunOptions {
+    /// Returns the options for running a scenario to completion in `dir`.
+    #[must_use]
+    pub fn new(timing: TimingProfile, mutant: Option<String>, dir: PathBuf) -> Self {
+        Self {
+            timing,
+            mutant,
+            dir,
+            cancel: CancellationToken::new(),
+            process_images: ProcessImages::default(),
+            program_directory: None,
+        }
+    }
+}
+
+/// Runs a scenario on its own cluster and judges the run. An error means that the scenario could not be run; the record
+/// says whether it passed.
+///
+/// The future is boxed so that it is compiled here, and not again in each crate that awaits it.
+pub fn run<'a>(
+    scenario: &'a Scenario,
+    options: &'a RunOptions,
+    observer: Observer,
+) -> LocalBoxFuture<'a, anyhow::Result<Record>> {
+    Box::pin(recorded(scenario, options, observer))
+}
+
+async fn recorded(scenario: &Scenario, options: &RunOptions, observer: Observer) -> anyhow::Result<Record> {
+    let started = Instant::now();
+    let (cluster, client) = start_cluster(scenario, options).await?;
+    let ready_seconds = started.elapsed().as_secs_f64();
+    let recorder = Recorder::start(client.clone()).await?;
+    let checkers = Checkers::new(scenario.cluster.checkers, scenario.cluster.others());
+    let acknowledged = checkers.acknowledged();
+    let runner = Arc::new(Runner::new(cluster, &client, &recorder, scenario, acknowledged, observer));
+    let mut observed = observe(scenario, options, &runner, (checkers, recorder)).await?;
+    let (notes, faults) = runner.take_records();
+    let unexpected_exit = runner.cluster.lock().await.first_failure();
+    let (verdict, history) = verdict::reach(Evidence {
+        arms: &mut observed.arms,
+        faults: &faults,
+        faults_may_miss: scenario.faults_may_miss,
+        agreed: observed.agreed,
+        checked: observed.checked,
+        recorded: observed.recorded,
+        zombies: observed.zombies,
+        unexpected_exit,
+        lanes: &observed.lanes,
+        cpu: &observed.cpu,
+    });
+    Ok(Record {
+        journal: None,
+        scenario: scenario.name.clone(),
+        title: scenario.title.clone(),
+        explain: scenario.explain.clone(),
+        version: env!("CARGO_PKG_VERSION").to_owned(),
+        timing: options.timing.as_str().to_owned(),
+        mutant: options.mutant.clone(),
+        ready_seconds,
+        seconds: started.elapsed().as_secs_f64(),
+        duration: runner.now(),
+        verdict,
+        arms: observed.arms,
+        faults,
+        lanes: observed.lanes,
+        notes,
+        logs: ProgramLog::read(&options.dir.join("cluster"), runner.now()),
+        history,
+    })
+}
+
+/// The observations of a run.
+struct Observations {
+    arms: Vec<ArmRecord>,
+    lanes: Vec<Lane>,
+    cpu: Vec<CpuSample>,
+    agreed: Result<(u64, u64), Problem>,
+    checked: Result<CheckerResults, Problem>,
+    recorded: Result<(RangeInclusive<u64>, History), String>,
+    zombies: Vec<String>,
+}
+
+/// Runs the arms and the checkers, and collects the observations and the final state.
+async fn observe(
+    scenario: &Scenario,
+    options: &RunOptions,
+    runner: &Arc<Runner>,
+    (checkers, mut recorder): (Checkers, Recorder),
+) -> anyhow::Result<Observations> {
+    let (lanes, meter) = (lanes::start(runner.clone()), cpu::measure(runner.clone()));
+    let arms_done = CancellationToken::new();
+    let arms = async {
+        let arms = run_arms(scenario, runner, options.cancel.clone()).await;
+        arms_done.cancel();
+        arms
+    };
+    let (arms, requests_result) = tokio::join!(arms, checkers.run(&runner.client, arms_done.clone()));
+    let arms = arms?;
+    wait_for_cleanup(&runner.state_reader, scenario.settle).await;
+    let agreed = agreed(&runner.client, scenario.settle).await;
+    let checked = match requests_result {
+        Ok(()) => checkers.verify(&runner.client).await,
+        Err(error) => Err(error),
+    };
+    // Without nodes there is no rollout to judge.
+    let recorded = match scenario.cluster.nodes {
+        0 => Ok((0..=0, History::default())),
+        _ => recorder.finish().await,
+    };
+    let ((lanes, samples), cpu) = (lanes.finish().await, meter.finish().await);
+    let time_divisor = if options.timing == TimingProfile::Fast { FAST_TIMING_DIVISOR } else { 1 };
+    let recorded =
+        recorded.map(|(range, history)| (range, History { time_divisor, revision_samples: samples, ..history }));
+    let zombies = match &recorded {
+        Ok((_, history)) => zombies::find(history, &recorder.latest()).await,
+        Err(_) => Vec::new(),
+    };
+    Ok(Observations {
+        arms,
+        lanes,
+        cpu,
+        agreed,
+        // An error here means that the check did not finish. A lost write is reported as a violation in `CheckerResults`
+        // instead.
+        checked: checked.map_err(|error| Problem::timeout(format!("{error:#}"), WAIT_TIMEOUT)),
+        recorded: recorded.map_err(|error| format!("{error:#}")),
+        zombies,
+    })
+}
+
+/// Waits until all apiservers have the same state, and returns its revision and hash.
+async fn agreed(client: &Client, limit: Duration) -> Result<(u64, u64), Problem> {
+    let error = match with_timeout(limit, wait_for("all members to agree", || agreement::check_agreement(client))).await
+    {
+        Ok(members) => return Ok(members.first().map_or((0, 0), |member| (member.revision, member.state_hash))),
+        Err(error) => format!("{error:#}"),
+    };
+    // A member that is behind may just be slow, but different states at the same revision are always a bug.
+    match agreement::compare(client).await {
+        Ok(Comparison::Different { .. }) => Err(Problem::definite(error)),
+        Ok(Comparison::Same { .. }) | Err(_) => Err(Problem::timeout(error, limit)),
+    }
+}
+
+/// Starts a cluster for a scenario and waits until it is ready.
+async fn start_cluster(scenario: &Scenario, run_options: &RunOptions) -> anyhow::Result<(Cluster, Client)> {
+    let config = &scenario.cluster;
+    ensure!(
+        !config.links || scenario.arms.len() <= CLIENTS,
+        "a scenario with links can have at most {CLIENTS} arms, because each arm needs its own client"
+    );
+    let options = Options {
+        apiservers: config.apiservers,
+        controller_managers: config.controller_managers,
+        nodes: config.nodes,
+        // Faults need a separate process for each node.
+        crowd: false,
+        timing: run_options.timing,
+        images: scenario.catalog(&run_options.dir)?,
+        links: config.links,
+        retry_backends: config.retry_backends,
+        late_services: config.late_services,
+        losses: true,
+        mutant: run_options.mutant.clone(),
+        process_images: run_options.process_images,
+        program_folder: run_options.program_directory.clone(),
+        ..Options::default()
+    };
+    let mut cluster = Cluster::create(&run_options.dir.join("cluster"), options, Lifetime::Attached)?;
+    cluster.start_all()?;
+    let client = cluster.client()?;
+    wait_until_ready(&mut cluster, &client, WAIT_TIMEOUT).await.context("waiting for the cluster")?;
+    Ok((cluster, client))
+}
+
+/// Runs all steps of all arms, heals all faults, and checks the expectations.
+async fn run_arms(
+    scenario: &Scenario,
+    runner: &Arc<Runner>,
+    cancel: CancellationToken,
+) -> anyhow::Result<Vec<ArmRecord>> {
+    let mut arms = Vec::new();
+    runner.reserve_client_slots(scenario.arms.len());
+    create_namespaces(&runner.client, &scenario.arms).await?;
+    for (slot, arm) in scenario.arms.iter().enumerate() {
+        arms.push(ArmRunner::new(runner.clone(), arm.clone(), slot));
+    }
+    let all = async {
+        let steps = join_all(arms.iter_mut().map(ArmRunner::run));
+        match cancel.run_until_cancelled(steps).await {
+            Some(ended) => ended.into_iter().collect::<anyhow::Result<()>>(),
+            None => Ok(()),
+        }
+    };
+    let ended = with_timeout(scenario.limit, all).await;
+    // Heal every fault, whatever the result of the steps. A fault with a fixed duration runs to its end unless the run
+    // timed out.
+    let directive = if ended.is_err() { Directive::Heal } else { Directive::StepsFinished };
+    arms.iter().for_each(|arm| arm.direct_faults(directive));
+    join_all(arms.iter_mut().map(ArmRunner::wait_for_faults)).await.into_iter().collect::<anyhow::Result<()>>()?;
+    if let Err(error) = ended {
+        for arm in &mut arms {
+            arm.stop_with_error(&error);
+        }
+    }
+    join_all(arms.iter().map(|arm| arm.wait_for_terminating_pods(scenario.settle))).await;
+    let user_activity =
+        if arms.iter().any(ArmRunner::has_running_commands) { UserActivity::Ongoing } else { UserActivity::Finished };
+    let expected = join_all(arms.iter().map(|arm| arm.expectations(user_activity))).await;
+    let finished = arms.into_iter().zip(expected).map(|(arm, expected)| arm.finish(expected));
+    Ok(join_all(finished).await)
+}
+
+/// Creates the namespaces of all arms, unless they exist.
+async fn create_namespaces(client: &Client, arms: &[Arm]) -> anyhow::Result<()> {
+    let names: BTreeSet<&str> = arms.iter().map(Arm::namespace).collect();
+    for name in names {
+        let mut namespace = Namespace::default();
+        name.clone_into(&mut namespace.metadata.name);
+        match Api::new(client.clone(), "").create(namespace).await {
+            Err(error) if !error.is(Reason::AlreadyExists) => return Err(error).context("creating a namespace"),
+            _ => {}
+        }
+    }
+    Ok(())
+}
+
+/// Waits until orphaned objects are garbage collected and each node has its DaemonSet pods. The referee reports
+/// anything that remains.
+async fn wait_for_cleanup(reader: &StateReader, limit: Duration) {
+    let mut updates = reader.updates();
+    let is_clean = |world: &World| owners::orphans(world).is_empty() && daemon_nodes::missing(world).is_empty();
+    let all_clean = async {
+        loop {
+            updates.borrow_and_update();
+            if reader.with_state(is_clean) || updates.changed().await.is_err() {
+                return;
+            }
+        }
+    };
+    drop(tokio::time::timeout(limit, all_clean).await);
+}
+
+async fn with_timeout<T, E: Into<anyhow::Error>>(
+    limit: Duration,
+    work: impl Future<Output = Result<T, E>>,
+) -> anyhow::Result<T> {
+    match tokio::time::timeout(limit, work).await {
+        Ok(result) => result.map_err(Into::into),
+        Err(_) => Err(OutOfTime { text: format!("timed out after {limit:?}"), limit }.into()),
+    }
+}

@@ -1,0 +1,231 @@
+//! The state that all arms of a run share.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
+use std::time::{Duration, Instant};
+
+use parking_lot::{Mutex, MutexGuard};
+use squall_checkers::traffic::{Tally, Traffic};
+use squall_checkers::{Recorder, StateReader};
+use squall_client::Client;
+use squall_cluster::{CLIENTS, Cluster};
+use squall_referee::evidence::FaultRecord;
+use tokio::sync::{Mutex as AsyncMutex, watch};
+
+use super::record::{Note, NoteKind};
+use super::view::{View, by_version};
+use crate::objects::Objects;
+use crate::scenario::{Arm, Condition, Scenario, Step};
+
+/// Callbacks that receive the progress of a run.
+pub struct Observer {
+    /// Receives each note.
+    pub note: Box<dyn Fn(&Note) + Send + Sync>,
+    /// Receives a snapshot of the run several times per second.
+    pub view: Option<Box<dyn Fn(View) + Send + Sync>>,
+}
+
+impl Observer {
+    /// Creates an observer that only receives notes.
+    pub fn for_notes(note: impl Fn(&Note) + Send + Sync + 'static) -> Self {
+        Self { note: Box::new(note), view: None }
+    }
+}
+
+/// The state that all arms of a run share.
+pub struct Runner {
+    pub cluster: AsyncMutex<Cluster>,
+    /// A client that no fault affects.
+    pub client: Client,
+    pub state_reader: StateReader,
+    /// The objects of every kind, if a condition needs them.
+    pub objects: Option<Objects>,
+    pub start: Instant,
+    /// The directory that contains the files used by commands.
+    pub dir: PathBuf,
+    /// The barriers at which arms wait for each other.
+    pub barriers: Barriers,
+    /// The number of client slots in use.
+    clients: AtomicUsize,
+    /// The number of acknowledged writes by the checkers.
+    acknowledged: Arc<AtomicU64>,
+    /// The load of each arm.
+    loads: Mutex<BTreeMap<String, Traffic>>,
+    faults: Mutex<Vec<FaultRecord>>,
+    notes: Mutex<Vec<Note>>,
+    observer: Observer,
+}
+
+fn locked<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock()
+}
+
+impl Runner {
+    /// Creates the state for a run of `scenario`.
+    pub fn new(
+        cluster: Cluster,
+        client: &Client,
+        recorder: &Recorder,
+        scenario: &Scenario,
+        acknowledged: Arc<AtomicU64>,
+        observer: Observer,
+    ) -> Self {
+        let mut conditions = scenario.arms.iter().flat_map(Arm::conditions);
+        Self {
+            objects: conditions.any(Condition::needs_all_objects).then(|| Objects::follow(client)),
+            cluster: AsyncMutex::new(cluster),
+            client: client.clone(),
+            state_reader: recorder.reader(),
+            start: recorder.start_time(),
+            dir: scenario.dir.clone(),
+            barriers: Barriers::of(&scenario.arms),
+            clients: AtomicUsize::default(),
+            acknowledged,
+            loads: Mutex::default(),
+            faults: Mutex::default(),
+            notes: Mutex::default(),
+            observer,
+        }
+    }
+
+    /// Reserves the first client slots for the arms.
+    pub fn reserve_client_slots(&self, arms: usize) {
+        self.clients.store(arms, Ordering::Relaxed);
+    }
+
+    /// Allocates a client slot with its own links for a program. Returns `None` if no slot is left.
+    pub fn allocate_client_slot(&self) -> Option<usize> {
+        Some(self.clients.fetch_add(1, Ordering::Relaxed)).filter(|client| *client < CLIENTS)
+    }
+
+    /// Returns the time since the start of the recording.
+    pub fn now(&self) -> Duration {
+        self.start.elapsed()
+    }
+
+    /// Records a note and passes it to the observer.
+    pub fn note(&self, arm: &str, kind: NoteKind, text: String) {
+        let note = Note { at: self.now(), arm: arm.to_owned(), text, kind };
+        (self.observer.note)(&note);
+        locked(&self.notes).push(note);
+    }
+
+    /// Records a fault that has ended.
+    pub fn record_fault(&self, fault: FaultRecord) {
+        locked(&self.faults).push(fault);
+    }
+
+    /// Removes and returns all notes and faults, in order.
+    pub fn take_records(&self) -> (Vec<Note>, Vec<FaultRecord>) {
+        let notes = std::mem::take(&mut *locked(&self.notes));
+        let mut faults = std::mem::take(&mut *locked(&self.faults));
+        faults.sort_by_key(|fault| fault.from);
+        (notes, faults)
+    }
+
+    /// Registers the running load of an arm.
+    pub fn start_load(&self, arm: &str, traffic: Traffic) {
+        locked(&self.loads).insert(arm.to_owned(), traffic);
+    }
+
+    /// Removes and returns the load of an arm, so that the caller can stop it.
+    pub fn take_load(&self, arm: &str) -> Option<Traffic> {
+        locked(&self.loads).remove(arm)
+    }
+
+    /// Returns the request counts of an arm so far. They are zero if the arm has no load.
+    pub fn tally(&self, arm: &str) -> Tally {
+        locked(&self.loads).get(arm).map(Traffic::tally).unwrap_or_default()
+    }
+
+    /// Returns the number of acknowledged writes by the checkers.
+    pub fn acknowledged(&self) -> u64 {
+        self.acknowledged.load(Ordering::Relaxed)
+    }
+
+    /// Sends a snapshot of the run to the observer, if it has a callback for snapshots.
+    pub fn publish_view(&self, raft_leader: &str, elected: &str) {
+        let Some(callback) = &self.observer.view else { return };
+        let mut view = View {
+            pods: self.state_reader.with_state(by_version),
+            raft_leader: raft_leader.to_owned(),
+            elected: elected.to_owned(),
+            ..View::default()
+        };
+        for tally in locked(&self.loads).values().map(Traffic::tally) {
+            view.failed += tally.failed;
+            for (version, count) in tally.by_version {
+                *view.requests.entry(version).or_default() += count;
+            }
+        }
+        callback(view);
+    }
+}
+
+/// A barrier name and the name of an arm that reaches the barrier.
+type Arrival = (String, String);
+
+/// Tracks which arms have reached which barriers.
+pub struct Barriers {
+    expected: BTreeSet<Arrival>,
+    arrived: watch::Sender<BTreeSet<Arrival>>,
+}
+
+impl Barriers {
+    /// Expects each arm at the barriers that its steps name.
+    pub fn of(arms: &[Arm]) -> Self {
+        let arrivals = arms.iter().flat_map(|arm| {
+            arm.steps.iter().filter_map(|step| match step {
+                Step::Barrier(barrier) => Some((barrier.name.clone(), arm.name.clone())),
+                _ => None,
+            })
+        });
+        Self { expected: arrivals.collect(), arrived: watch::Sender::default() }
+    }
+
+    /// Waits at `barrier` until every other expected arm has reached it or has finished.
+    pub async fn wait(&self, barrier: &str, arm: &str) {
+        self.arrived.send_modify(|arrived| {
+            arrived.insert((barrier.to_owned(), arm.to_owned()));
+        });
+        let all_arrived = |arrived: &BTreeSet<Arrival>| {
+            let mut expected = self.expected.iter().filter(|(at, _)| at == barrier);
+            expected.all(|arrival| arrived.contains(arrival))
+        };
+        // The sender is in `self`, so this cannot fail.
+        drop(self.arrived.subscribe().wait_for(all_arrived).await);
+    }
+
+    /// Marks a finished arm as having reached all its barriers.
+    pub fn leave(&self, arm: &str) {
+        let arrivals = self.expected.iter().filter(|(_, arm_name)| arm_name == arm);
+        self.arrived.send_modify(|arrived| arrived.extend(arrivals.cloned()));
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::scenario::Scenario;
+    use futures_util::FutureExt;
+    use std::path::Path;
+
+    #[tokio::test]
+    async fn barrier_waits_for_all_unfinished_arms() {
+        let arm = |name: &str, steps: &str| format!("- {{name: {name}, steps: [{steps}]}}\n");
+        let arms =
+            [arm("a", "{barrier: x}, {barrier: y}"), arm("b", "{barrier: x}, {barrier: y}"), arm("c", "{barrier: x}")]
+                .concat();
+        let text = format!("name: n\ntitle: t\nexplain: e\narms:\n{arms}");
+        let scenario = Scenario::read(&text, "x.yaml", Path::new(".")).unwrap();
+        let barriers = Barriers::of(&scenario.arms);
+        assert!(barriers.wait("x", "a").now_or_never().is_none());
+        assert!(barriers.wait("x", "b").now_or_never().is_none(), "c has not reached the barrier");
+        barriers.leave("c");
+        assert!(barriers.wait("x", "a").now_or_never().is_some());
+        assert!(barriers.wait("y", "a").now_or_never().is_none());
+        assert!(barriers.wait("y", "b").now_or_never().is_some());
+    }
+}

@@ -1,0 +1,43 @@
+//! A live snapshot of a run: its pods, leaders and requests.
+
+use std::collections::BTreeMap;
+
+use squall_api::kinds::{is_pod_active, is_pod_ready};
+use squall_referee::history::World;
+
+/// The pod counts of one version.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub struct VersionPods {
+    /// The number of ready pods.
+    pub ready: usize,
+    /// The number of pods that are not terminating.
+    pub all: usize,
+}
+
+/// A snapshot of a run.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub struct View {
+    /// The pod counts, by version.
+    pub pods: BTreeMap<String, VersionPods>,
+    /// The name of the Raft leader, or an empty string if there is none.
+    pub raft_leader: String,
+    /// The name of the leading controller-manager, or an empty string if it is unknown.
+    pub elected: String,
+    /// The number of successful requests of all arms, by version.
+    pub requests: BTreeMap<String, usize>,
+    /// The number of failed requests of all arms.
+    pub failed: usize,
+}
+
+/// Counts pods by the tag of their first image.
+pub fn by_version(world: &World) -> BTreeMap<String, VersionPods> {
+    let mut pods: BTreeMap<String, VersionPods> = BTreeMap::new();
+    for pod in world.pods().filter(|pod| is_pod_active(pod)) {
+        let image = pod.spec.containers.first().map_or("", |container| container.image.as_str());
+        let version = image.rsplit_once(':').map_or(image, |(_, tag)| tag);
+        let counts = pods.entry(version.to_owned()).or_default();
+        counts.all += 1;
+        counts.ready += usize::from(is_pod_ready(pod));
+    }
+    pods
+}

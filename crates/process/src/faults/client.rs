@@ -1,0 +1,99 @@
+//! A client that injects faults into a process and heals them.
+
+use std::fs::File;
+use std::os::fd::AsRawFd;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::time::Duration;
+
+use anyhow::Context;
+use hyper_util::rt::TokioIo;
+use squall_proto::squall::faults::v1::faults_client::FaultsClient;
+use squall_proto::squall::faults::v1::{Fault, HealRequest, InForce, InjectRequest, ListRequest, Receipt};
+use tokio::net::UnixStream;
+use tokio_stream::StreamExt;
+use tonic::transport::{Channel, Endpoint, Uri};
+use tonic::{Code, Response, Status};
+
+use crate::faults::taps::{Askers, Steps, TapHandle};
+
+/// The request timeout. A process that does not respond in time is probably frozen.
+const TIMEOUT: Duration = Duration::from_secs(5);
+
+/// Why a request to a process failed.
+#[derive(Debug, thiserror::Error)]
+pub enum FaultClientError {
+    /// No response: the process has exited, is still starting, or is frozen.
+    #[error("{0}")]
+    NoResponse(String),
+    /// The process has no such fault. It may have restarted, which removes all faults.
+    #[error("{0}")]
+    NoSuchFault(String),
+    /// The process does not support the fault.
+    #[error("{0}")]
+    Rejected(String),
+}
+
+/// A lazy connection to the faults service of a process.
+#[derive(Debug, Clone)]
+pub struct FaultClient {
+    client: FaultsClient<Channel>,
+}
+
+impl FaultClient {
+    /// Creates a client for the process that listens on `socket` in `dir`.
+    pub fn of(dir: &Path, socket: &str) -> anyhow::Result<Self> {
+        // Connect through the directory's file descriptor, because socket paths have a length limit.
+        let dir = File::open(dir).with_context(|| format!("opening {}", dir.display()))?;
+        let (dir, socket) = (Arc::new(dir), socket.to_owned());
+        // The address is a placeholder: the connector ignores it.
+        let channel = Endpoint::from_static("http://faults").timeout(TIMEOUT).connect_with_connector_lazy(
+            tower::service_fn(move |_: Uri| {
+                let (dir, socket) = (dir.clone(), socket.clone());
+                async move {
+                    let path = PathBuf::from(format!("/proc/self/fd/{}", dir.as_raw_fd())).join(socket);
+                    UnixStream::connect(path).await.map(TokioIo::new)
+                }
+            }),
+        );
+        Ok(Self { client: FaultsClient::new(channel) })
+    }
+
+    /// Activates a fault, replacing one of the same name.
+    pub async fn inject(&self, fault: Fault) -> Result<(), FaultClientError> {
+        let result = self.client.clone().inject(InjectRequest { fault: Some(fault) }).await;
+        convert_response(result).map(drop)
+    }
+
+    /// Removes a fault and returns its receipt.
+    pub async fn heal(&self, name: &str) -> Result<Receipt, FaultClientError> {
+        let result = self.client.clone().heal(HealRequest { name: name.to_owned() }).await;
+        convert_response(result)?
+            .receipt
+            .ok_or_else(|| FaultClientError::Rejected("the reply has no receipt".to_owned()))
+    }
+
+    /// Taps the requests of some apiserver clients. Returns once the tap is active, so that their steps wait for
+    /// rulings.
+    pub async fn tap(&self, filter: Askers) -> Result<(TapHandle, Steps), FaultClientError> {
+        let (handle, sent) = TapHandle::with_filter(filter);
+        let mut client = self.client.clone().max_decoding_message_size(usize::MAX);
+        Ok((handle, Box::pin(convert_response(client.tap(sent).await)?.map_while(Result::ok))))
+    }
+
+    /// Returns the active faults.
+    pub async fn list(&self) -> Result<Vec<InForce>, FaultClientError> {
+        Ok(convert_response(self.client.clone().list(ListRequest {}).await)?.faults)
+    }
+}
+
+fn convert_response<T>(result: Result<Response<T>, Status>) -> Result<T, FaultClientError> {
+    result.map(Response::into_inner).map_err(|status| {
+        let text = status.message().to_owned();
+        match status.code() {
+            Code::NotFound => FaultClientError::NoSuchFault(text),
+            Code::InvalidArgument => FaultClientError::Rejected(text),
+            _ => FaultClientError::NoResponse(text),
+        }
+    })
+}

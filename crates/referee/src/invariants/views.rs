@@ -1,0 +1,327 @@
+//! Computes the views that a pod controller may have had when it decided on a write: any state since its previous plan.
+//!
+//! All writes of one plan are based on what the controller observed before the first of them. These writes carry the
+//! same cache revisions, and the writes of the next plan carry different ones. A plan has observed all writes of the
+//! previous plan, and at least the cache revisions that it carries.
+
+use std::collections::BTreeMap;
+
+use squall_api::apps::v1::{DaemonSet, StatefulSet};
+use squall_api::author::{Author, Election, Shown};
+use squall_api::core::v1::Pod;
+use squall_api::kinds::{is_pod_ready, is_pod_terminal, pod_condition};
+use squall_api::meta;
+use squall_api::metav1::v1::ObjectMeta;
+
+use super::placement;
+use crate::history::{ChangeType, History, Subject, Transition, World};
+
+/// The pod label that holds the revision of the pod's template.
+const TEMPLATE_REVISION_LABEL: &str = "controller-revision-hash";
+
+/// The properties of a pod that the invariants use.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct PodState {
+    pub name: String,
+    /// The pod's node or, before it is bound, the node that its affinity selects.
+    pub node: String,
+    /// The revision of the pod's template.
+    pub template: String,
+    pub is_ready: bool,
+    /// Whether the pod has a deletion timestamp.
+    pub is_terminating: bool,
+    /// Whether the pod has succeeded or failed.
+    pub is_terminal: bool,
+}
+
+impl PodState {
+    pub fn of(pod: &Pod) -> Self {
+        let is_terminal = is_pod_terminal(pod);
+        Self {
+            name: pod.metadata.name.clone(),
+            node: placement::node_of(pod).to_owned(),
+            template: pod.metadata.labels.get(TEMPLATE_REVISION_LABEL).cloned().unwrap_or_default(),
+            is_ready: is_pod_ready(pod) && !is_terminal,
+            is_terminating: pod.metadata.deletion_timestamp.is_some(),
+            is_terminal,
+        }
+    }
+
+    /// Returns whether the pod is ready and not terminating.
+    pub fn is_serving(&self) -> bool {
+        self.is_ready && !self.is_terminating
+    }
+}
+
+/// The pods of one owner, by UID.
+pub type Pods = BTreeMap<String, PodState>;
+
+/// The change that a controller makes to a pod.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum PodAction {
+    /// The controller created the pod.
+    Created,
+    /// The controller requested the pod's deletion.
+    Deleted,
+}
+
+/// A write by a controller to one of its pods.
+pub struct PodWrite<'a, K> {
+    pub revision: u64,
+    pub action: PodAction,
+    pub uid: &'a str,
+    pub pod: PodState,
+    /// The versions of the owner that the controller may have acted on.
+    pub owners: Vec<&'a K>,
+    /// The views of the pods that the controller may have had. They include its earlier writes, but not this write.
+    pub views: Vec<Pods>,
+    /// The state after the write.
+    pub world: &'a World,
+}
+
+impl<K> PodWrite<'_, K> {
+    /// Checks the write against every combination of owner version and view. Returns `None` if any combination allows
+    /// the write, and otherwise the violation for the last combination.
+    pub fn violation_in_all_views<V>(&self, check: impl Fn(&K, &Pods) -> Option<V>) -> Option<V> {
+        let mut found = None;
+        for owner in &self.owners {
+            for view in &self.views {
+                found = Some(check(owner, view)?);
+            }
+        }
+        found
+    }
+}
+
+/// A kind whose controller manages pods directly.
+pub trait Owner: Clone + 'static {
+    /// Returns the object if it is of this kind.
+    fn of(object: &Subject) -> Option<&Self>;
+    /// Returns all objects of the kind.
+    fn all(world: &World) -> impl Iterator<Item = &Self>;
+    /// Returns the object's metadata.
+    fn meta(&self) -> &ObjectMeta;
+    /// Returns `status.observedGeneration`. The controller never acts on an older generation.
+    fn observed_generation(&self) -> i64;
+}
+
+impl Owner for StatefulSet {
+    fn of(object: &Subject) -> Option<&Self> {
+        if let Subject::StatefulSet(set) = object { Some(set) } else { None }
+    }
+
+    fn all(world: &World) -> impl Iterator<Item = &Self> {
+        world.stateful_sets()
+    }
+
+    fn meta(&self) -> &ObjectMeta {
+        &self.metadata
+    }
+
+    fn observed_generation(&self) -> i64 {
+        self.status.observed_generation
+    }
+}
+
+impl Owner for DaemonSet {
+    fn of(object: &Subject) -> Option<&Self> {
+        if let Subject::DaemonSet(set) = object { Some(set) } else { None }
+    }
+
+    fn all(world: &World) -> impl Iterator<Item = &Self> {
+        world.daemon_sets()
+    }
+
+    fn meta(&self) -> &ObjectMeta {
+        &self.metadata
+    }
+
+    fn observed_generation(&self) -> i64 {
+        self.status.observed_generation
+    }
+}
+
+/// Visits, in order, each write that the controller of kind `K` made to its pods.
+pub fn for_each_pod_write<K: Owner>(history: &History, mut visit: impl FnMut(&PodWrite<'_, K>)) {
+    let mut trackers: BTreeMap<String, ViewTracker<K>> = BTreeMap::new();
+    for owner in K::all(&history.start) {
+        let uid = &owner.meta().uid;
+        let now = history.start.pods_of(uid).map(|pod| (pod.metadata.uid.clone(), PodState::of(pod))).collect();
+        trackers.entry(uid.clone()).or_insert_with(|| ViewTracker::starting_with(now)).record_owner(owner);
+    }
+    history.walk(|step| {
+        if let Some(owner) = K::of(&step.change.object) {
+            let uid = &owner.meta().uid;
+            match step.change.change_type {
+                ChangeType::Stored => {
+                    trackers
+                        .entry(uid.clone())
+                        .or_insert_with(|| ViewTracker::starting_with(Pods::new()))
+                        .record_owner(owner);
+                }
+                ChangeType::Removed => drop(trackers.remove(uid)),
+            }
+        }
+        let Subject::Pod(pod) = &step.change.object else { return };
+        let (revision, uid) = (step.change.revision, pod.metadata.uid.as_str());
+        let owner = meta::controller_of(&pod.metadata).map(|owner| owner.uid.as_str()).unwrap_or_default();
+        // The pod may have been released by a previous owner.
+        for (_, other) in trackers.iter_mut().filter(|(known, other)| *known != owner && other.now.contains_key(uid)) {
+            other.record_pod(revision, uid, None);
+        }
+        let Some(tracker) = trackers.get_mut(owner) else { return };
+        let author = history.authors.get(&revision);
+        if let Some(action) = action(&step, pod).filter(|_| tracker.is_decided_by_controller(&step, pod, author)) {
+            tracker.start_write(revision, author);
+            visit(&PodWrite {
+                revision,
+                action,
+                uid,
+                pod: PodState::of(pod),
+                owners: tracker.versions.values().collect(),
+                // A controller deletes only pods that it has observed.
+                views: tracker
+                    .views()
+                    .into_iter()
+                    .filter(|pods| action == PodAction::Created || pods.contains_key(uid))
+                    .collect(),
+                world: step.world,
+            });
+            tracker.plan_writes.push((action, uid.to_owned(), PodState::of(pod)));
+        }
+        tracker.record_pod(
+            revision,
+            uid,
+            Some(PodState::of(pod)).filter(|_| step.change.change_type == ChangeType::Stored),
+        );
+    });
+}
+
+fn action(step: &Transition<'_>, pod: &Pod) -> Option<PodAction> {
+    let Some(Subject::Pod(before)) = &step.previous else {
+        return (step.change.change_type == ChangeType::Stored).then_some(PodAction::Created);
+    };
+    let ends = step.change.change_type == ChangeType::Removed || pod.metadata.deletion_timestamp.is_some();
+    (ends && before.metadata.deletion_timestamp.is_none()).then_some(PodAction::Deleted)
+}
+
+/// Tracks one owner and the states that its controller may have observed.
+struct ViewTracker<K> {
+    /// The versions of the owner that the controller may act on, by generation.
+    versions: BTreeMap<i64, K>,
+    now: Pods,
+    /// The states that the controller may have observed, each with the revision at which it started.
+    states: Vec<(u64, Pods)>,
+    /// The election and cache revisions that identify the writes of the latest plan.
+    plan: Option<(Option<Election>, Shown)>,
+    /// The revision of the last write of the latest plan.
+    last_write: u64,
+    /// The writes of the latest plan so far.
+    plan_writes: Vec<(PodAction, String, PodState)>,
+}
+
+impl<K: Owner> ViewTracker<K> {
+    fn starting_with(now: Pods) -> Self {
+        let states = vec![(0, now.clone())];
+        Self { versions: BTreeMap::new(), now, states, plan: None, last_write: 0, plan_writes: Vec::new() }
+    }
+
+    fn record_owner(&mut self, owner: &K) {
+        self.versions.insert(owner.meta().generation, owner.clone());
+        let observed_generation = owner.observed_generation();
+        self.versions.retain(|generation, _| *generation >= observed_generation);
+    }
+
+    /// Returns whether only the owner's controller can have made this write, rather than a user, an eviction or the
+    /// garbage collector.
+    fn is_decided_by_controller(&self, step: &Transition<'_>, pod: &Pod, author: Option<&Author>) -> bool {
+        let is_evicted = pod_condition(pod, "DisruptionTarget").is_some_and(|condition| condition.status == "True");
+        let is_owner_terminating = self.versions.values().any(|owner| owner.meta().deletion_timestamp.is_some());
+        author.is_none_or(|author| author.elected.is_some())
+            && !is_evicted
+            && !is_owner_terminating
+            && !step.world.is_namespace_terminating(&pod.metadata.namespace)
+    }
+
+    /// Records a write before it is checked. If the write starts a new plan, drops the states that are older than the
+    /// previous plan's writes or than the plan's own cache revision.
+    fn start_write(&mut self, revision: u64, author: Option<&Author>) {
+        let plan = author.and_then(|author| Some((author.elected.clone(), author.shown?)));
+        if plan.is_none() || plan != self.plan {
+            let known = plan.as_ref().map_or(0, |(_, shown)| shown.pods).max(self.last_write);
+            let seen = self.states.partition_point(|(since, _)| *since <= known);
+            self.states.drain(..seen.saturating_sub(1));
+            self.plan_writes.clear();
+            self.plan = plan;
+        }
+        self.last_write = revision;
+    }
+
+    fn record_pod(&mut self, revision: u64, uid: &str, pod: Option<PodState>) {
+        if self.now.get(uid) == pod.as_ref() {
+            return;
+        }
+        match pod {
+            Some(pod) => drop(self.now.insert(uid.to_owned(), pod)),
+            None => drop(self.now.remove(uid)),
+        }
+        self.states.push((revision, self.now.clone()));
+    }
+
+    /// Returns each state that the controller may have observed, with the writes of the current plan applied.
+    fn views(&self) -> Vec<Pods> {
+        let with_plan_writes = |(_, pods): &(u64, Pods)| {
+            let mut pods = pods.clone();
+            for (action, uid, pod) in &self.plan_writes {
+                match action {
+                    PodAction::Created => {
+                        pods.entry(uid.clone()).or_insert_with(|| pod.clone());
+                    }
+                    PodAction::Deleted => {
+                        if let Some(pod) = pods.get_mut(uid) {
+                            pod.is_terminating = true;
+                        }
+                    }
+                }
+            }
+            pods
+        };
+        self.states.iter().map(with_plan_writes).collect()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::invariants::fixtures::{history, leader, stateful_pod, stateful_set, terminating, unready};
+
+    /// Returns the number of ready pods in each view of the last write, which deletes a pod.
+    fn views(authors: &[(u64, u64)]) -> Vec<usize> {
+        let objects = vec![
+            stateful_set(3, |_| {}),
+            stateful_pod(0, |_| {}),
+            stateful_pod(1, |_| {}),
+            stateful_pod(2, |_| {}),
+            stateful_pod(0, unready),
+            stateful_pod(2, terminating),
+            stateful_pod(1, terminating),
+        ];
+        let mut history = history(objects);
+        history.authors = authors.iter().map(|(revision, shown)| (*revision, leader("managers", *shown))).collect();
+        let mut last = Vec::new();
+        for_each_pod_write::<StatefulSet>(&history, |write| {
+            last = write.views.iter().map(|pods| pods.values().filter(|pod| pod.is_serving()).count()).collect();
+        });
+        last
+    }
+
+    #[test]
+    fn plan_observes_writes_of_previous_plan() {
+        // Both deletions belong to one plan, which may or may not have seen pod 0 as ready.
+        assert_eq!(views(&[(2, 1), (3, 2), (4, 3), (6, 4), (7, 4)]), [2, 1, 1]);
+        // The second plan has observed the first deletion, and therefore also that pod 0 is not ready.
+        assert_eq!(views(&[(2, 1), (3, 2), (4, 3), (6, 4), (7, 6)]), [1]);
+        // The plan's cache revision shows that it has observed pod 0 as not ready.
+        assert_eq!(views(&[(2, 1), (3, 2), (4, 3), (6, 5), (7, 5)]), [1, 1]);
+    }
+}

@@ -1,0 +1,103 @@
+//! Decides whether the machine was too busy to schedule the lab's clients and processes promptly. On such a machine, a
+//! timeout says nothing about the system under test.
+
+use std::time::Duration;
+
+use crate::evidence::CpuSample;
+
+/// The minimum length of a period that counts as overload. Bursts are shorter, and client timeouts are longer.
+const MIN_PERIOD: Duration = Duration::from_secs(3);
+/// The total wait time, across all processes, that is negligible.
+const NEGLIGIBLE_WAIT: Duration = Duration::from_millis(300);
+/// The share of the CPUs above which the lab's processes only compete with each other.
+const EXCLUSIVE_CPU_SHARE: f64 = 0.75;
+/// An idle machine completes any operation that it can complete within this time.
+const SUFFICIENT_TIME: Duration = Duration::from_secs(15);
+
+/// Returns the period of at least `min_length` in which the wait time most exceeded the run time. For a shorter run,
+/// returns the whole run. Returns `None` if the run is shorter than [`MIN_PERIOD`].
+pub fn worst(samples: &[CpuSample], min_length: Duration) -> Option<CpuSample> {
+    let all = samples.last()?.to.saturating_sub(samples.first()?.from);
+    let min_length = min_length.min(all).max(MIN_PERIOD);
+    let spans = (0..samples.len()).filter_map(|first| span(samples.get(first..)?, min_length));
+    spans.max_by_key(|span| span.waited.saturating_sub(span.ran))
+}
+
+/// Merges the first samples until they cover `min_length`. Returns `None` if there are too few.
+fn span(samples: &[CpuSample], min_length: Duration) -> Option<CpuSample> {
+    let from = samples.first()?.from;
+    let count = samples.iter().position(|time| time.to.saturating_sub(from) >= min_length)? + 1;
+    let joined = samples.iter().take(count);
+    Some(joined.fold(CpuSample { from, ..CpuSample::default() }, |sum, time| CpuSample {
+        from,
+        to: time.to,
+        ran: sum.ran + time.ran,
+        waited: sum.waited + time.waited,
+        available: sum.available + time.available,
+    }))
+}
+
+/// Returns whether the lab's processes waited longer than they ran, because of other processes on the machine.
+fn is_too_busy(time: &CpuSample) -> bool {
+    time.waited > time.ran + NEGLIGIBLE_WAIT && time.ran < time.available.mul_f64(EXCLUSIVE_CPU_SHARE)
+}
+
+/// Returns the period in which the machine was too busy, if it explains why something did not happen within `limit`.
+pub fn explains_timeout(samples: &[CpuSample], limit: Duration) -> Option<CpuSample> {
+    let busy = worst(samples, limit).filter(is_too_busy)?;
+    let share = busy.ran.as_secs_f64() / (busy.ran + busy.waited).as_secs_f64();
+    (limit.mul_f64(share) < SUFFICIENT_TIME).then_some(busy)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Returns one-second samples of two CPUs, with these run and wait times in milliseconds.
+    fn samples(seconds: &[(u64, u64)]) -> Vec<CpuSample> {
+        let time = |(second, (ran, waited)): (u64, &(u64, u64))| CpuSample {
+            from: Duration::from_secs(second),
+            to: Duration::from_secs(second + 1),
+            ran: Duration::from_millis(*ran),
+            waited: Duration::from_millis(*waited),
+            available: Duration::from_secs(2),
+        };
+        (0..).zip(seconds).map(time).collect()
+    }
+
+    #[test]
+    fn machine_is_too_busy_when_wait_exceeds_run_time_for_min_period() {
+        for (case, seconds, too_busy) in [
+            ("idle", vec![(20, 30); 6], false),
+            ("at work", vec![(1_500, 900); 6], false),
+            ("for each other", vec![(1_900, 6_000); 6], false),
+            ("a burst", vec![(900, 100), (900, 100), (900, 2_000), (900, 100), (900, 100)], false),
+            ("beside two others", vec![(900, 100), (900, 100), (500, 2_000), (500, 2_000), (500, 1_500)], true),
+        ] {
+            assert_eq!(explains_timeout(&samples(&seconds), Duration::ZERO).is_some(), too_busy, "{case}");
+        }
+        assert_eq!(explains_timeout(&samples(&[(1, 9_000), (1, 9_000)]), Duration::ZERO), None, "too short to say");
+    }
+
+    #[test]
+    fn worst_returns_period_with_most_contention() {
+        let worst =
+            worst(&samples(&[(900, 100), (500, 2_000), (500, 2_000), (500, 1_500), (900, 0)]), MIN_PERIOD).unwrap();
+        let text = "between 1.0 s and 4.0 s, the lab's clients and processes used 1.5 s of 6.0 s of CPU time and \
+                    waited 5.5 s for a CPU";
+        assert_eq!(worst.to_string(), text);
+    }
+
+    #[test]
+    fn overload_does_not_explain_generous_timeout() {
+        // The processes ran for a quarter of the time.
+        let busy = samples(&[(500, 1_500); 80]);
+        for (limit, is_explained) in [(0, true), (2, true), (50, true), (70, false), (600, false)] {
+            assert_eq!(explains_timeout(&busy, Duration::from_secs(limit)).is_some(), is_explained, "{limit} s");
+        }
+        // The machine was busy for a few seconds only.
+        let seconds: Vec<_> = (0..80).map(|second| if second < 4 { (500, 1_500) } else { (500, 100) }).collect();
+        assert!(explains_timeout(&samples(&seconds), Duration::from_secs(2)).is_some());
+        assert!(explains_timeout(&samples(&seconds), Duration::from_secs(30)).is_none());
+    }
+}

@@ -1,0 +1,401 @@
+//! Finds the cause of a failed request: a pod that returned an error, a stopped node, a cut link, a frozen process, a
+//! pod that exited too early, or a user step.
+//!
+//! The client's error determines the candidates:
+//! - An error response identifies its pod.
+//! - A timeout comes from a frozen process or a cut link.
+//! - A refused or reset connection comes from something that stopped. A fault on a node with endpoints takes precedence
+//!   over a pod that exited at about the same time.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use super::cause::{self, Span, describe_fault, latest_fault};
+use super::listings::{Listing, listings};
+use super::outage::Outage;
+use super::pod_exits::{PodExit, pod_exits};
+use super::pod_lifetimes::{self, PodLifetime, pod_lifetimes};
+use crate::evidence::{ArmRecord, CauseKind, FailedRequest, FaultRecord, Harm};
+use crate::history::History;
+
+/// How long a node takes to learn that an endpoint was removed, when no fault delays it.
+const ENDPOINT_PROPAGATION: Duration = Duration::from_secs(1);
+/// How long nodes on a slow machine may keep routing requests to a pod that has exited.
+const SLOW_ENDPOINT_PROPAGATION: Duration = Duration::from_secs(3);
+/// How long a pod may still be starting after it became an endpoint.
+const MAX_STARTUP_TIME: Duration = Duration::from_secs(30);
+/// How long before the recorder sees it a pod may have exited. The kubelet reports the exit with its next status
+/// update.
+const STATUS_REPORT_DELAY: Duration = Duration::from_secs(1);
+/// How long a node takes to stop. The connections that it forwards break during this time.
+const NODE_STOP_TIME: Duration = Duration::from_millis(200);
+
+/// How a request failed.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum FailureMode {
+    /// The client received an error response.
+    ErrorResponse,
+    /// The client received no response in time.
+    Timeout,
+    /// The connection was refused, or closed before the response.
+    ConnectionError,
+}
+
+impl FailureMode {
+    fn of(error: &str) -> Self {
+        match error {
+            response if response.starts_with("HTTP ") => Self::ErrorResponse,
+            time_out if time_out.starts_with("no answer within ") => Self::Timeout,
+            _ => Self::ConnectionError,
+        }
+    }
+}
+
+/// The possible causes of the failed requests of one arm.
+pub struct CauseFinder<'a> {
+    arm: &'a ArmRecord,
+    faults: &'a [FaultRecord],
+    outages: Vec<&'a Outage>,
+    listings: Vec<Listing>,
+    exits: Vec<PodExit>,
+    lifetimes: Vec<PodLifetime>,
+}
+
+/// The cause of a failed request.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Cause {
+    /// A description of the cause.
+    pub text: String,
+    /// The category of the cause.
+    pub kind: CauseKind,
+    /// Whether a delayed process is enough to explain the failure, so that an overloaded machine may be the real cause.
+    pub may_be_overload: bool,
+}
+
+impl Cause {
+    fn certain(kind: CauseKind, text: String) -> Self {
+        Self { text, kind, may_be_overload: false }
+    }
+
+    fn fault(fault: &FaultRecord) -> Self {
+        Self::certain(CauseKind::Fault, describe_fault(fault))
+    }
+}
+
+impl<'a> CauseFinder<'a> {
+    /// Collects the possible causes for an arm from the history.
+    pub fn of(arm: &'a ArmRecord, faults: &'a [FaultRecord], outages: &'a [Outage], history: &History) -> Self {
+        let service = arm.load.as_ref().map_or("", |loaded| loaded.service.as_str());
+        Self {
+            arm,
+            faults,
+            outages: outages.iter().filter(|outage| outage.arm == arm.name).collect(),
+            listings: listings(history, arm.namespace(), service),
+            exits: pod_exits(history, arm.namespace()),
+            lifetimes: pod_lifetimes(history, arm.namespace()),
+        }
+    }
+
+    /// Returns the cause of a failed request.
+    pub fn find_cause(&self, failure: &FailedRequest) -> Cause {
+        let during = (failure.at, failure.at + failure.duration);
+        let found = match FailureMode::of(&failure.error) {
+            FailureMode::ErrorResponse => {
+                Some(Cause::certain(CauseKind::ErrorResponse, describe_error_response(&failure.error)))
+            }
+            FailureMode::Timeout => self.stalling_fault(during).or_else(|| self.node_fault(during)).map(Cause::fault),
+            FailureMode::ConnectionError => {
+                let known = || self.known_pod(failure, during);
+                let guessed = || self.node_fault(during).map(Cause::fault).or_else(|| self.exited_pod(during, None));
+                self.gap(during).or_else(known).or_else(guessed)
+            }
+        };
+        found.unwrap_or_else(|| {
+            let text = cause::fallback(Some(self.arm), self.faults, during);
+            Cause { text, kind: CauseKind::Unknown, may_be_overload: true }
+        })
+    }
+
+    /// Returns the outage during which the request failed, if any. Nodes learn of the end of an outage slightly later.
+    fn gap(&self, (from, to): Span) -> Option<Cause> {
+        let outage =
+            self.outages.iter().find(|outage| outage.from <= to && from <= outage.to + ENDPOINT_PROPAGATION)?;
+        let text =
+            format!("a gap in which {} had no ready endpoint, caused by {}", outage.service, outage.attributed_to);
+        Some(Cause::certain(CauseKind::Gap, text))
+    }
+
+    /// Returns the cause if a node recorded which pod received the request.
+    fn known_pod(&self, failure: &FailedRequest, during: Span) -> Option<Cause> {
+        let lifetime = pod_lifetimes::at(&self.lifetimes, &failure.pod_ip?.to_string(), during.1)?;
+        let affects_pod = |fault: &FaultRecord| match &fault.harm {
+            // A pod that started after the node recovered was not affected by the fault.
+            Harm::Stops(nodes) | Harm::Restarts(nodes) => {
+                nodes.contains(&lifetime.node) && lifetime.from <= fault.recovered_at()
+            }
+            Harm::Resets(_) => true,
+            Harm::ControlPlane | Harm::Stalls(_) | Harm::StaleEndpoints(_) => false,
+        };
+        if let Some(fault) = latest_fault(self.faults, during, affects_pod) {
+            return Some(Cause::fault(fault));
+        }
+        let is_new = |listing: &Listing| listing.pod == lifetime.pod && during.0 <= listing.from + MAX_STARTUP_TIME;
+        let starts = !lifetime.was_down(during) && self.listings.iter().any(is_new);
+        let early = || {
+            Cause::certain(
+                CauseKind::EarlyStart,
+                format!("the pod {}, which got requests before it listened", lifetime.pod),
+            )
+        };
+        // The pod was new and not yet terminating. A pod that never listened may also be deleted soon afterwards.
+        if starts && lifetime.terminating_since.is_some_and(|leaving| during.1 < leaving) {
+            return Some(early());
+        }
+        if lifetime.terminating_since.is_some_and(|leaving| leaving <= during.1 + STATUS_REPORT_DELAY) {
+            let late = || Cause {
+                may_be_overload: true,
+                ..Cause::certain(CauseKind::EarlyEnd, describe_early_exit(&lifetime.pod))
+            };
+            return Some(self.exited_pod(during, Some(&lifetime.pod)).unwrap_or_else(late));
+        }
+        let pod = &lifetime.pod;
+        if lifetime.was_down(during) {
+            return Some(Cause::certain(CauseKind::Crash, format!("the pod {pod}, whose program had exited")));
+        }
+        starts.then(early)
+    }
+
+    fn stalling_fault(&self, during: Span) -> Option<&FaultRecord> {
+        latest_fault(self.faults, during, |fault| matches!(fault.harm, Harm::Stalls(_)))
+    }
+
+    /// Returns a fault that stopped a node while requests were still routed to its pods or through it.
+    fn node_fault(&self, during: Span) -> Option<&FaultRecord> {
+        let (from, to) = during;
+        let ends = |fault: &FaultRecord| match &fault.harm {
+            Harm::Stops(nodes) | Harm::Restarts(nodes) => {
+                let was_in_flight = from <= fault.from + NODE_STOP_TIME && fault.from <= to;
+                was_in_flight || self.routed_to(nodes, during, fault.recovered_at())
+            }
+            Harm::Resets(_) => true,
+            Harm::ControlPlane | Harm::Stalls(_) | Harm::StaleEndpoints(_) => false,
+        };
+        latest_fault(self.faults, during, ends)
+    }
+
+    /// Returns whether requests were routed to pods on `nodes`. Pods that became endpoints after `healed` are healthy.
+    fn routed_to(&self, nodes: &BTreeSet<String>, (from, to): Span, healed: Duration) -> bool {
+        self.listings.iter().any(|listing| {
+            let in_time = listing.from <= to.min(healed) && from <= listing.until.saturating_add(ENDPOINT_PROPAGATION);
+            in_time && nodes.contains(&listing.node)
+        })
+    }
+
+    /// Returns the cause if a pod had exited while nodes still routed requests to it. Either the pod exited too early,
+    /// or a fault delayed the endpoint update. `pod` is the pod's name, if known.
+    fn exited_pod(&self, during: Span, pod: Option<&str>) -> Option<Cause> {
+        let (from, to) = during;
+        let is_candidate = |exit: &&PodExit| pod.is_none_or(|pod| pod == exit.pod);
+        let too_early = |timeout: Duration| {
+            let near = self.exited_before(to).filter(is_candidate).filter(|exit| from <= exit.announced_at + timeout);
+            let exit = near.max_by_key(|exit| exit.at)?;
+            // A pod that exits immediately fails requests even if no node is delayed.
+            let may_be_overload = exit.at > exit.announced_at + ENDPOINT_PROPAGATION;
+            Some(Cause { text: describe_early_exit(&exit.pod), kind: CauseKind::EarlyEnd, may_be_overload })
+        };
+        let delayed_update = |fault: &FaultRecord| {
+            self.exited_before(to).filter(is_candidate).any(|exit| self.delayed_endpoint_update(fault, exit, from))
+        };
+        let hidden = || latest_fault(self.faults, during, delayed_update).map(Cause::fault);
+        too_early(ENDPOINT_PROPAGATION).or_else(hidden).or_else(|| too_early(SLOW_ENDPOINT_PROPAGATION))
+    }
+
+    /// Returns the pods that had been endpoints and had exited by the time `to`.
+    fn exited_before(&self, to: Duration) -> impl Iterator<Item = &PodExit> {
+        let was_listed =
+            move |exit: &PodExit| self.listings.iter().any(|listing| listing.pod == exit.pod && listing.from <= to);
+        self.exits.iter().filter(move |exit| exit.at <= to + STATUS_REPORT_DELAY && was_listed(exit))
+    }
+
+    /// Returns whether `fault` kept nodes from learning of a pod's exit until a request failed at `failed_at`.
+    fn delayed_endpoint_update(&self, fault: &FaultRecord, exit: &PodExit, failed_at: Duration) -> bool {
+        let meanwhile = fault.from <= exit.at && exit.announced_at <= fault.to;
+        let stayed_listed = |listing: &Listing| {
+            let until = listing.until;
+            listing.pod == exit.pod
+                && until > exit.announced_at + ENDPOINT_PROPAGATION
+                && failed_at <= until.saturating_add(ENDPOINT_PROPAGATION)
+        };
+        meanwhile
+            && match fault.harm {
+                Harm::StaleEndpoints(_) | Harm::Stalls(_) => true,
+                Harm::ControlPlane => self.listings.iter().any(stayed_listed),
+                Harm::Stops(_) | Harm::Restarts(_) | Harm::Resets(_) => false,
+            }
+    }
+}
+
+fn describe_early_exit(pod: &str) -> String {
+    format!("the pod {pod}, which exited while nodes still sent it requests")
+}
+
+/// Describes the pod that returned an error. Simulated images include their pod name in the response: `... This is pod
+/// kubia-x`.
+fn describe_error_response(error: &str) -> String {
+    let name = error.split_once("pod ").and_then(|(_, rest)| rest.split_whitespace().next());
+    match name {
+        Some(name) => format!("the pod {name}, which responded with an error"),
+        None => "a pod that responded with an error".to_owned(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::fixtures::{PodState, arm, fault, history, nodes, pod, ready};
+    use super::super::outage::outages;
+    use super::*;
+    use crate::history::Subject;
+
+    const RESET: &str = "connection reset by peer";
+    const TIMED_OUT: &str = "no answer within 5s";
+
+    /// Returns a history with pods on three nodes from the first second, followed by the changes in `then`.
+    fn rollout(then: Vec<(u64, Subject)>) -> History {
+        let pods = [("a", "node-0"), ("b", "node-1"), ("c", "node-2")];
+        let mut stored: Vec<_> = pods.iter().map(|(name, node)| (500, pod(name, node, PodState::Running))).collect();
+        stored.push((900, ready(&pods)));
+        stored.extend(then);
+        history(stored)
+    }
+
+    /// Pod `a` is deleted at 10 s and exits almost immediately.
+    fn too_early() -> Vec<(u64, Subject)> {
+        vec![
+            (10_000, pod("a", "node-0", PodState::Terminating)),
+            (10_100, ready(&[("b", "node-1"), ("c", "node-2")])),
+            (10_300, pod("a", "node-0", PodState::Exited)),
+        ]
+    }
+
+    /// Pod `a` is deleted at 10 s and keeps serving for another 5 s.
+    fn in_time() -> Vec<(u64, Subject)> {
+        vec![
+            (10_000, pod("a", "node-0", PodState::Terminating)),
+            (10_100, ready(&[("b", "node-1"), ("c", "node-2")])),
+            (15_000, pod("a", "node-0", PodState::Exited)),
+        ]
+    }
+
+    /// The Service has no endpoints from 10 s to 12 s.
+    fn no_endpoints() -> Vec<(u64, Subject)> {
+        vec![(10_000, ready(&[])), (12_000, ready(&[("b", "node-1")]))]
+    }
+
+    fn kill(node: &str) -> FaultRecord {
+        fault("kill", (9, 19), Harm::Stops(nodes(&[node])))
+    }
+
+    fn cause_of(history: &History, faults: &[FaultRecord], at: u64, error: &str) -> String {
+        let arm = arm(&[("ctl set image deployment web web=web:v2", 9, 9)]);
+        let outages = outages(&arm, faults, history);
+        let (at, duration) = (Duration::from_millis(at), Duration::from_millis(2));
+        let failure = FailedRequest { at, duration, error: error.to_owned(), ..FailedRequest::default() };
+        CauseFinder::of(&arm, faults, &outages, history).find_cause(&failure).text
+    }
+
+    /// Tests each cause alone, and together with an unrelated event at about the same time.
+    #[test]
+    fn failed_request_is_attributed_to_its_cause() {
+        let apiserver = || fault("follower", (9, 19), Harm::ControlPlane);
+        let (pause, cut) = (Harm::Stalls(nodes(&["node-1"])), Harm::Resets(nodes(&["node-0", "node-1"])));
+        let (pause, cut) = (fault("pause", (9, 19), pause), fault("cut", (9, 19), cut));
+        let stale = || fault("hold", (9, 19), Harm::StaleEndpoints(nodes(&["node-1"])));
+        let bad = "HTTP 500 Internal Server Error: no! This is pod b";
+        let step = "the step \"ctl set image deployment web web=web:v2\"";
+        let gap = format!("a gap in which web had no ready endpoint, caused by {step}");
+        let (ended, describe_error_response) =
+            ("the pod a, which exited while", "the pod b, which responded with an error");
+        for (case, then, faults, at, error, cause) in [
+            ("an error response", vec![], vec![], 10_200, bad, describe_error_response),
+            ("and a dead node", too_early(), vec![kill("node-1")], 10_200, bad, describe_error_response),
+            ("a dead node", vec![], vec![kill("node-1")], 12_000, RESET, "the fault kill"),
+            ("and a pod that ended in time", in_time(), vec![kill("node-1")], 15_100, RESET, "the fault kill"),
+            ("and a pod that ended too early", too_early(), vec![kill("node-1")], 10_400, RESET, "the fault kill"),
+            ("a pod that ended too early", too_early(), vec![], 10_400, RESET, ended),
+            ("and a dead apiserver", too_early(), vec![apiserver()], 10_400, RESET, ended),
+            ("and a frozen node", too_early(), vec![pause.clone()], 10_400, RESET, ended),
+            ("and a dead node without pods", too_early(), vec![kill("node-7")], 10_400, RESET, ended),
+            ("a frozen node", vec![], vec![pause.clone()], 10_400, TIMED_OUT, "the fault pause"),
+            ("and a pod that ended too early", too_early(), vec![pause], 10_400, TIMED_OUT, "the fault pause"),
+            ("a cut link", vec![], vec![cut.clone()], 10_400, RESET, "the fault cut"),
+            ("and a pod that ended in time", in_time(), vec![cut], 15_100, RESET, "the fault cut"),
+            ("nodes with stale endpoints", in_time(), vec![stale()], 15_100, RESET, "the fault hold"),
+            ("and a dead apiserver", in_time(), vec![apiserver(), stale()], 15_100, RESET, "the fault hold"),
+            ("the user", vec![], vec![], 10_400, RESET, step),
+            ("and a dead apiserver", in_time(), vec![apiserver()], 15_100, RESET, step),
+            ("a gap", no_endpoints(), vec![], 11_000, RESET, gap.as_str()),
+            ("and a dead node", no_endpoints(), vec![kill("node-1")], 11_000, RESET, gap.as_str()),
+        ] {
+            let found = cause_of(&rollout(then), &faults, at, error);
+            assert!(found.starts_with(cause), "{case}: {found}");
+        }
+    }
+
+    /// A node has recorded which pod received the request: `a` has exited, and `c` is new or has crashed.
+    #[test]
+    fn known_pod_is_attributed_by_its_own_state() {
+        let addressed = |name: &str, node: &str, state: PodState| {
+            let Subject::Pod(mut pod) = pod(name, node, state) else { panic!("not a pod") };
+            pod.status.pod_ip = format!("127.0.0.{}", name.bytes().next().unwrap());
+            pod.status.container_statuses[0].restart_count = i32::from(state == PodState::Exited);
+            Subject::Pod(pod)
+        };
+        let then = vec![
+            (9_000, addressed("a", "node-0", PodState::Running)),
+            (9_000, addressed("c", "node-2", PodState::Running)),
+            (10_000, addressed("a", "node-0", PodState::Terminating)),
+            (10_200, addressed("a", "node-0", PodState::Exited)),
+        ];
+        let (leaving, starting) = ("the pod a, which exited while", "the pod c, which got requests before it listened");
+        let crash = (10_100, addressed("c", "node-2", PodState::Exited));
+        for (pod, crashes, faults, cause) in [
+            ("a", false, vec![], leaving),
+            ("c", false, vec![], starting),
+            ("c", true, vec![], "the pod c, whose program had exited"),
+            ("c", true, vec![kill("node-2")], "the fault kill"),
+            ("c", false, vec![kill("node-0")], starting),
+        ] {
+            let mut then = then.clone();
+            then.extend(crashes.then(|| crash.clone()));
+            let arm = arm(&[]);
+            let failure = FailedRequest {
+                at: Duration::from_millis(10_300),
+                error: RESET.to_owned(),
+                pod_ip: format!("127.0.0.{}", pod.bytes().next().unwrap()).parse().ok(),
+                ..FailedRequest::default()
+            };
+            let history = rollout(then);
+            let found = CauseFinder::of(&arm, &faults, &[], &history).find_cause(&failure).text;
+            assert!(found.starts_with(cause), "{pod}: {found}");
+        }
+    }
+
+    #[test]
+    fn stopped_node_is_not_cause_after_endpoint_removal_or_recovery() {
+        let no_endpoints = vec![(11_000, ready(&[("a", "node-0"), ("c", "node-2")]))];
+        let back = vec![(11_000, ready(&[("a", "node-0")])), (20_000, ready(&[("a", "node-0"), ("b", "node-1")]))];
+        for (then, at, is_cause) in
+            [(no_endpoints.clone(), 11_500, true), (no_endpoints, 13_000, false), (back, 21_000, false)]
+        {
+            let found = cause_of(&rollout(then), &[kill("node-1")], at, RESET);
+            assert_eq!(found.starts_with("the fault kill"), is_cause, "{at}: {found}");
+        }
+    }
+
+    #[test]
+    fn error_response_names_its_pod_if_possible() {
+        let error = "HTTP 500 Internal Server Error: Some internal error has occurred! This is pod kubia-x";
+        assert_eq!(describe_error_response(error), "the pod kubia-x, which responded with an error");
+        assert_eq!(describe_error_response("HTTP 500 Internal Server Error: no"), "a pod that responded with an error");
+    }
+}

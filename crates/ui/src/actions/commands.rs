@@ -1,0 +1,122 @@
+//! Runs the commands entered in the UI, each as a separate process.
+
+use std::path::PathBuf;
+
+use anyhow::{Context, ensure};
+use squall_cluster::{ClientCommand, ClientProcess, Cluster};
+use tempfile::TempDir;
+use uuid::Uuid;
+
+use crate::environment::Command;
+
+/// How many commands are retained, and how many can run at the same time.
+const MAX_RETAINED: usize = 20;
+const MAX_RUNNING: usize = 8;
+/// How many bytes from the end of a command's output are shown.
+const TAIL_BYTES: u64 = 16 << 10;
+
+/// The most recent commands.
+pub struct Commands {
+    /// The working directory of the commands.
+    dir: TempDir,
+    entries: Vec<Entry>,
+    /// Commands that were sent SIGTERM and may still be cleaning up.
+    terminating: Vec<Entry>,
+    count: u64,
+}
+
+struct Entry {
+    command: Command,
+    process: ClientProcess,
+    output: PathBuf,
+}
+
+impl Drop for Entry {
+    fn drop(&mut self) {
+        if let Err(error) = std::fs::remove_file(&self.output) {
+            tracing::debug!(%error, "failed to remove a command's output file");
+        }
+    }
+}
+
+impl Commands {
+    /// Creates a working directory that contains `files`.
+    pub fn with(files: &[(&str, String)]) -> anyhow::Result<Self> {
+        let dir = tempfile::tempdir().context("creating a directory for commands")?;
+        for (name, text) in files {
+            std::fs::write(dir.path().join(name), text)?;
+        }
+        Ok(Self { dir, entries: Vec::new(), terminating: Vec::new(), count: 0 })
+    }
+
+    /// Starts `squall` with `args`, and returns the command's ID. `line` is the command as the user typed it.
+    pub fn run(&mut self, cluster: &Cluster, line: String, mut args: Vec<String>) -> anyhow::Result<u64> {
+        let running = self.running().count();
+        ensure!(running < MAX_RUNNING, "{running} commands are running; kill one of them first");
+        if self.entries.len() >= MAX_RETAINED
+            && let Some(ended) = self.entries.iter().position(|entry| entry.command.code.is_some())
+        {
+            self.entries.remove(ended);
+        }
+        // These commands find the cluster by its directory, not through `KUBECONFIG`.
+        let subcommand = args.first().map(String::as_str);
+        if matches!(subcommand, Some("cluster" | "fault")) && !args.iter().any(|word| word.starts_with("--dir")) {
+            args.push(format!("--dir={}", cluster.dir().display()));
+        }
+        let (dir, log) = (self.dir.path().to_owned(), format!("ui-{}.log", Uuid::new_v4().simple()));
+        let output = cluster.dir().join("logs").join(&log);
+        let process = cluster.start_client(&ClientCommand {
+            program: None,
+            words: args,
+            slot: 0,
+            account: None,
+            folder: dir,
+            log,
+        })?;
+        self.count += 1;
+        self.entries.push(Entry {
+            command: Command { id: self.count, line, output: String::new(), code: None },
+            process,
+            output,
+        });
+        Ok(self.count)
+    }
+
+    /// Kills the first running command that matches, and returns its command line.
+    pub fn kill(&self, matches: impl Fn(&Command) -> bool) -> anyhow::Result<&str> {
+        let entry = self.running().find(|entry| matches(&entry.command)).context("the command has already ended")?;
+        entry.process.kill()?;
+        Ok(&entry.command.line)
+    }
+
+    /// Terminates the commands that start with `prefix`, and removes them from the list.
+    pub fn forget(&mut self, prefix: &str) {
+        for entry in self.entries.extract_if(.., |entry| entry.command.line.starts_with(prefix)) {
+            // The process may have exited already.
+            entry.process.terminate().ok();
+            self.terminating.push(entry);
+        }
+    }
+
+    /// Returns whether any command is running.
+    pub fn is_busy(&self) -> bool {
+        self.running().next().is_some()
+    }
+
+    fn running(&self) -> impl Iterator<Item = &Entry> {
+        self.entries.iter().filter(|entry| entry.command.code.is_none())
+    }
+
+    /// Updates the output and exit code of each command, and returns the commands, oldest first.
+    pub fn read(&mut self) -> Vec<Command> {
+        self.terminating.retain_mut(|entry| matches!(entry.process.ended(), Ok(None)));
+        for entry in self.entries.iter_mut().filter(|entry| entry.command.code.is_none()) {
+            // Check for exit before reading, so that the final output is not missed.
+            let ended = entry.process.ended().unwrap_or(Some(-1));
+            let output = entry.process.tail(TAIL_BYTES);
+            entry.command.output = output.unwrap_or_else(|error| format!("failed to read the output: {error}"));
+            entry.command.code = ended;
+        }
+        self.entries.iter().map(|entry| entry.command.clone()).collect()
+    }
+}

@@ -1,0 +1,201 @@
+//! The state outside the store: processes, active faults, commands that were run, and load.
+
+use std::collections::{BTreeMap, VecDeque};
+use std::path::Path;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use squall_client::Client;
+use squall_cluster::{Cluster, Lifetime, MULTI_NODE, MemberName, MemberReport, ProcessState, Role};
+use squall_lab::faults::manual::{InjectedFault, active_faults, base_name};
+use squall_why::Explanation;
+use tokio::sync::{Notify, watch};
+use tokio::time::sleep;
+
+use crate::load::Period;
+
+/// The interval between polls of the members after a recent change, and when idle.
+const ACTIVE_POLL_INTERVAL: Duration = Duration::from_millis(200);
+const IDLE_POLL_INTERVAL: Duration = Duration::from_secs(3);
+/// The interval between checks of the members' process states, which sends them no requests.
+const PROCESS_CHECK_INTERVAL: Duration = Duration::from_millis(500);
+/// How long after a change to keep polling at the short interval.
+const ACTIVE_PERIOD: Duration = Duration::from_secs(5);
+
+/// The explanations from `why` by workload UID, each with the workload's fingerprint at the time.
+pub type Explanations = Arc<BTreeMap<String, (u64, Explanation)>>;
+
+/// The state outside the store at one point in time.
+#[derive(Debug, Clone, Default)]
+pub struct Environment {
+    /// Every member.
+    pub members: Vec<MemberReport>,
+    /// Whether the links between members can be cut.
+    pub has_links: bool,
+    /// Every active fault.
+    pub faults: Vec<InjectedFault>,
+    /// The errors for the kinds that the user may not read in an external cluster.
+    pub left_out: Vec<String>,
+    /// The commands that were run from the UI, oldest first.
+    pub commands: Vec<Command>,
+    /// The requests to a service, if there are any.
+    pub load: Option<Load>,
+    /// The number of the lesson's current step; `None` if there is no lesson.
+    pub lesson: Option<usize>,
+    /// The current lesson, and what its step is waiting for.
+    pub course: (Course, Phase),
+    /// The explanations for stalled workloads.
+    pub explanations: Explanations,
+}
+
+/// Polls the members and publishes their state. Polls immediately when `poll_now` is notified.
+pub async fn poll_members(dir: &Path, client: &Client, publisher: &watch::Sender<Environment>, poll_now: &Notify) {
+    let mut last_change = Instant::now();
+    loop {
+        match Environment::of(dir, client).await {
+            Ok(found) => {
+                if !found.renders_same(&publisher.borrow()) {
+                    last_change = Instant::now();
+                }
+                publisher.send_replace(found);
+            }
+            Err(error) => tracing::warn!(error = format!("{error:#}"), "failed to poll the cluster"),
+        }
+        let delay = if last_change.elapsed() < ACTIVE_PERIOD { ACTIVE_POLL_INTERVAL } else { IDLE_POLL_INTERVAL };
+        tokio::select! {
+            () = poll_now.notified() => last_change = Instant::now(),
+            () = wait_for_process_change(dir, publisher) => {}
+            () = sleep(delay) => {}
+        }
+    }
+}
+
+/// Completes when a process is no longer in its last polled state.
+async fn wait_for_process_change(dir: &Path, publisher: &watch::Sender<Environment>) {
+    sleep(PROCESS_CHECK_INTERVAL).await;
+    // The next poll reports why the cluster cannot be opened.
+    let Ok(cluster) = Cluster::open(dir, Lifetime::Detached) else { return };
+    while publisher.borrow().members.iter().all(|standing| cluster.state(standing.member).0 == standing.state) {
+        sleep(PROCESS_CHECK_INTERVAL).await;
+    }
+}
+
+/// A command that was run from the UI.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Command {
+    /// The command's ID.
+    pub id: u64,
+    /// The arguments after `squall`, as the user typed them.
+    pub line: String,
+    /// The tail of the output.
+    pub output: String,
+    /// The exit code, or `None` while the command is running.
+    pub code: Option<i32>,
+}
+
+/// A lesson.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub enum Course {
+    /// Compares a client-driven update with a Deployment.
+    #[default]
+    Chapter,
+    /// Runs `squall test` on the user's manifests.
+    Manifests,
+}
+
+/// What a lesson step is waiting for. The variant names appear in the page as `data-phase`.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub enum Phase {
+    /// Waiting for the user to press the button.
+    #[default]
+    Reading,
+    /// Waiting for the cluster after the button was pressed.
+    Doing,
+    /// Waiting for the user, because the cluster has left the state that the step describes.
+    Astray,
+    /// Waiting for the cluster while the earlier steps are replayed.
+    SettingUp,
+}
+
+/// The requests that are sent to a Service.
+#[derive(Debug, Clone, Default)]
+pub struct Load {
+    /// `namespace/name` of the service.
+    pub service: String,
+    /// The latest periods, oldest first.
+    pub periods: VecDeque<Period>,
+}
+
+impl Environment {
+    /// Polls the members of the cluster in `dir`. The cluster is reopened each time, because it may have been scaled.
+    pub async fn of(dir: &Path, client: &Client) -> anyhow::Result<Self> {
+        let cluster = Cluster::open(dir, Lifetime::Detached)?;
+        let (members, faults) = tokio::join!(cluster.member_reports(client), active_faults(&cluster));
+        Ok(Self { members, faults, has_links: cluster.options().links, ..Self::default() })
+    }
+
+    /// Returns the running leader among the members of a role. An apiserver must also have a quorum.
+    #[must_use]
+    pub fn leader(&self, role: Role) -> Option<&MemberReport> {
+        let leads = |standing: &&MemberReport| {
+            let is_followed = standing.status.as_ref().is_none_or(|status| status.ready);
+            standing.role == "leader" && standing.state == ProcessState::Running && is_followed
+        };
+        self.of_role(role).filter(leads).max_by_key(|standing| standing.status.as_ref().map(|status| status.term))
+    }
+
+    /// Returns the fault that was injected under a name.
+    #[must_use]
+    pub fn fault(&self, name: &str) -> Option<&InjectedFault> {
+        self.faults.iter().find(|fault| base_name(&fault.name) == name)
+    }
+
+    pub(crate) fn of_role(&self, role: Role) -> impl Iterator<Item = &MemberReport> {
+        self.members.iter().filter(move |standing| standing.member.role == role)
+    }
+
+    /// Returns the processes that are stopped or frozen.
+    pub(crate) fn outages(&self) -> impl Iterator<Item = (MemberName, ProcessState)> {
+        let own = self.members.iter().map(|standing| (standing.member, standing.state));
+        // A node of a multi-node kubelet is not a member, so its outage appears only as a fault.
+        let is_shared = |fault: &&InjectedFault| {
+            fault.is_process_fault() && self.members.iter().all(|standing| standing.member != fault.member)
+        };
+        let shared = self.faults.iter().filter(is_shared).map(|fault| (fault.member, ProcessState::Stopped));
+        own.filter(|(_, state)| *state != ProcessState::Running).chain(shared)
+    }
+
+    /// Returns the state of a node's process with this role.
+    pub(crate) fn state_on(&self, node: &str, role: Role) -> ProcessState {
+        let index = node.strip_prefix("node-").and_then(|index| index.parse().ok());
+        let matches = |member: MemberName| member == MULTI_NODE || (member.role == role && Some(member.index) == index);
+        self.outages().find(|(member, _)| matches(*member)).map_or(ProcessState::Running, |(_, state)| state)
+    }
+
+    /// Returns whether a node's containers are stopped or frozen.
+    pub(crate) fn is_down(&self, node: &str) -> bool {
+        self.state_on(node, Role::Runtime) != ProcessState::Running
+    }
+
+    /// Returns whether the members and faults would be drawn the same as those of `other`.
+    pub(crate) fn renders_same(&self, other: &Self) -> bool {
+        let member = |standing: &MemberReport| {
+            (
+                standing.member,
+                standing.state,
+                standing.role,
+                standing.status.as_ref().map(|status| (status.term, status.ready)),
+            )
+        };
+        self.members.iter().map(member).eq(other.members.iter().map(member))
+            && self.faults.iter().map(|fault| &fault.name).eq(other.faults.iter().map(|fault| &fault.name))
+    }
+}
+
+/// Returns the display name of a member. A kubelet and its runtime are both shown as their node.
+pub fn display_name(member: MemberName) -> String {
+    match member.role {
+        Role::Kubelet | Role::Runtime => format!("node-{}", member.index),
+        Role::Links | Role::Apiserver | Role::ControllerManager | Role::Crowd => member.to_string(),
+    }
+}

@@ -1,0 +1,346 @@
+//! A one-line status for a workload, like "stuck: config map settings is missing".
+//!
+//! The status is based on the pods' states first. `why` is queried only when a workload has stalled, and its
+//! explanation is used only while the workload stays unchanged.
+
+use std::collections::BTreeMap;
+use std::time::{Duration, Instant};
+
+use jiff::Timestamp;
+use squall_client::Client;
+use squall_why::Explanation;
+use tokio::sync::watch;
+
+use crate::environment::{Environment, Explanations};
+use crate::language::{Language, Text, localize};
+use crate::load::Recent;
+use crate::timeline::Timeline;
+use crate::view::{App, ClusterView, PodState, WorkloadPhase};
+
+/// The minimum time between `why` queries, and the age at which an explanation is refreshed even if nothing changed.
+const MIN_QUERY_INTERVAL: Duration = Duration::from_secs(1);
+const MAX_EXPLANATION_AGE: Duration = Duration::from_secs(15);
+/// A query of a large cluster is slow, so wait this many times its duration before the next.
+const QUERY_BACKOFF_FACTOR: u32 = 10;
+
+/// The gates of `why` that do not resolve by themselves, with their descriptions.
+const CAUSES: [(&str, Text); 9] = [
+    ("Image", ["the image cannot be pulled", "이미지를 가져올 수 없음"]),
+    ("CrashLoop", ["a container keeps crashing", "컨테이너가 계속 비정상 종료됨"]),
+    ("Config", ["a container's configuration is missing", "컨테이너 설정이 없음"]),
+    ("Scheduling", ["a pod fits on no node", "파드를 배치할 노드가 없음"]),
+    ("SchedulingGates", ["a scheduling gate blocks a pod", "스케줄링 게이트에 막힘"]),
+    ("ReplicaFailure", ["its pods are rejected", "파드 생성이 거부됨"]),
+    ("Claim", ["a claim is missing", "PVC가 없음"]),
+    ("EarlierTemplate", ["a broken old pod is not replaced", "고장 난 이전 파드가 교체되지 않음"]),
+    ("NewTemplate", ["a new pod does not become ready", "새 파드가 준비되지 않음"]),
+];
+
+/// The severity of a status.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Severity {
+    /// The user needs to act.
+    Bad,
+    /// Waiting for the user, but nothing is broken.
+    Held,
+    /// In progress.
+    Moving,
+    /// Healthy.
+    Good,
+}
+
+impl Severity {
+    /// Returns the CSS class and the symbol.
+    pub const fn class_and_symbol(self) -> (&'static str, &'static str) {
+        match self {
+            Self::Bad => ("bad", "✕"),
+            Self::Held => ("held", "‖"),
+            Self::Moving => ("moving", "▲"),
+            Self::Good => ("good", "✓"),
+        }
+    }
+}
+
+/// The status of a workload as one line of text.
+#[derive(Debug)]
+pub struct StatusLine<'a> {
+    pub severity: Severity,
+    pub text: String,
+    /// The explanation from `why` for this state.
+    pub explanation: Option<&'a Explanation>,
+}
+
+impl<'a> StatusLine<'a> {
+    /// Describes a workload's status. `requests` are the recent requests to its pods, if any.
+    pub fn of(app: &App<'_>, env: &'a Environment, requests: Option<&Recent<'_>>, language: Language) -> Self {
+        let current = env.explanations.get(app.uid).filter(|(fingerprint, _)| *fingerprint == app.fingerprint());
+        let explanation = current.map(|(_, explanation)| explanation);
+        let (severity, text) = match cause(app, explanation, language) {
+            Some(cause) => (Severity::Bad, localize!(language, "stuck: {cause}", "멈춤: {cause}")),
+            None => progress(app, language),
+        };
+        let text = match explanation.and_then(|explanation| explanation.gate) {
+            Some("MinReadySeconds") => {
+                localize!(language, "{text}, held by minReadySeconds", "{text}, minReadySeconds 대기 중")
+            }
+            _ => text,
+        };
+        let Some(harm) = hidden_problem(app, env, requests, language) else {
+            return Self { severity, text, explanation };
+        };
+        let text = match severity {
+            Severity::Good if app.desired > 0 => localize!(language, "complete, but {harm}", "완료됐지만 {harm}"),
+            Severity::Bad => localize!(language, "{text}, and {harm}", "{text}, {harm}"),
+            Severity::Good | Severity::Held | Severity::Moving => {
+                localize!(language, "{text}, but {harm}", "{text}, 단 {harm}")
+            }
+        };
+        Self { severity: Severity::Bad, text, explanation }
+    }
+
+    /// Returns the explanation from `why` without its countdowns, which would go stale while it is displayed.
+    pub fn reason(&self) -> Option<&str> {
+        let explanation = self.explanation.filter(|explanation| explanation.gate != Some("MinReadySeconds"))?;
+        explanation.message.split("; its progress deadline is in ").next()
+    }
+
+    /// Returns the suggested fix, unless the workload may recover by itself.
+    pub fn remedy(&self) -> Option<String> {
+        self.explanation.filter(|_| self.severity <= Severity::Held)?.remedy()
+    }
+}
+
+/// Returns why a workload is stuck.
+fn cause(app: &App<'_>, explanation: Option<&Explanation>, language: Language) -> Option<String> {
+    if app.phase != WorkloadPhase::InProgress {
+        return None;
+    }
+    if let Some((kind, name)) = explanation.and_then(Explanation::missing_dependency) {
+        return Some(localize!(language, "{kind} {name} is missing", "{kind} {name} 없음"));
+    }
+    let known = CAUSES.iter().find(|(gate, _)| explanation.is_some_and(|explanation| explanation.gate == Some(gate)));
+    let failing = app.pods.iter().find(|pod| pod.state == PodState::Failing && pod.version == app.version());
+    match (known, failing) {
+        // A StatefulSet waits for every new pod, so this gate is a problem only if a pod is failing.
+        (Some((gate, text)), _) if *gate != "NewTemplate" || failing.is_some() => Some(language.of(*text).to_owned()),
+        (_, Some(pod)) if app.kind != "Job" => {
+            let status = &pod.status;
+            Some(localize!(language, "a pod has the status {status}", "파드 상태 {status}"))
+        }
+        _ if app.deployment.is_some_and(|one| one.is_overdue && one.is_observed) => {
+            Some(localize!(language, "no progress within its deadline", "기한 안에 진행되지 않음"))
+        }
+        _ => None,
+    }
+}
+
+fn progress(app: &App<'_>, language: Language) -> (Severity, String) {
+    let (done, desired, version) = (app.done, app.desired, app.version());
+    if let Some(all) = app.update_target {
+        let text = localize!(
+            language,
+            "{done} of {all}: only a client can finish this update",
+            "{all}개 중 {done}개: 클라이언트만 끝낼 수 있는 업데이트"
+        );
+        return (Severity::Held, text);
+    }
+    let is_unseen = app.deployment.is_some_and(|one| !one.is_observed);
+    match (app.phase, app.kind) {
+        (WorkloadPhase::Paused, "Job" | "CronJob") => (Severity::Held, localize!(language, "suspended", "일시 중단됨")),
+        (_, "CronJob") => (Severity::Good, localize!(language, "is scheduled", "스케줄 등록됨")),
+        (WorkloadPhase::Failed, _) => (
+            Severity::Bad,
+            localize!(language, "failed: {done} of {desired} done", "실패: {desired}개 중 {done}개 완료"),
+        ),
+        (WorkloadPhase::Complete, "Job") => {
+            (Severity::Good, localize!(language, "complete: {done} done", "완료: {done}개 성공"))
+        }
+        (WorkloadPhase::InProgress, "Job") => (
+            Severity::Moving,
+            localize!(language, "running: {done} of {desired} done", "실행 중: {desired}개 중 {done}개 완료"),
+        ),
+        (WorkloadPhase::Paused, _) => (
+            Severity::Held,
+            localize!(
+                language,
+                "paused: {done} of {desired} run {version}",
+                "일시 정지: {desired}개 중 {done}개가 {version} 실행 중"
+            ),
+        ),
+        (WorkloadPhase::Complete, _) if desired == 0 => {
+            (Severity::Good, localize!(language, "scaled to zero", "파드 0개로 설정됨"))
+        }
+        (WorkloadPhase::Complete, _) => (
+            Severity::Good,
+            localize!(
+                language,
+                "complete: {done} of {desired} run {version}",
+                "완료: {desired}개 중 {done}개가 {version} 실행 중"
+            ),
+        ),
+        (WorkloadPhase::InProgress, _) if is_unseen => (
+            Severity::Moving,
+            localize!(language, "changed, waiting for a controller", "변경됨, 컨트롤러를 기다리는 중"),
+        ),
+        (WorkloadPhase::InProgress, _) if app.is_rolling => (
+            Severity::Moving,
+            localize!(
+                language,
+                "rolling out {version}: {done} of {desired}",
+                "{version} 롤아웃 중: {desired}개 중 {done}개"
+            ),
+        ),
+        (WorkloadPhase::InProgress, _) => (
+            Severity::Moving,
+            localize!(language, "{done} of {desired} pods are ready", "파드 {desired}개 중 {done}개 준비됨"),
+        ),
+    }
+}
+
+/// Returns a problem that the workload's own status does not show.
+fn hidden_problem(
+    app: &App<'_>,
+    env: &Environment,
+    requests: Option<&Recent<'_>>,
+    language: Language,
+) -> Option<String> {
+    if let Some(recent) = requests.filter(|recent| recent.lost > 0) {
+        let is_broken = |version: &&&str| {
+            !recent.succeeded.contains_key(**version) && app.pods.iter().any(|pod| pod.version == **version)
+        };
+        return Some(match (recent.failed.keys().find(is_broken), recent.percent_lost()) {
+            (Some(version), _) => {
+                localize!(language, "every request to {version} fails", "{version} 파드로 가는 요청이 모두 실패")
+            }
+            (None, 100) => localize!(language, "every request fails", "요청이 모두 실패"),
+            (None, percent) => localize!(language, "{percent} % of requests fail", "요청의 {percent}%가 실패"),
+        });
+    }
+    let node = &app.pods.iter().find(|pod| pod.state == PodState::Ready && env.is_down(&pod.node))?.node;
+    Some(localize!(language, "a pod is on {node}, which is down", "다운된 노드 {node}에 파드가 있음"))
+}
+
+/// Queries `why` whenever a workload has stalled, and publishes the explanations.
+pub async fn explain_stalled(timeline: &Timeline, client: &Client, explanations: &watch::Sender<Explanations>) {
+    let (mut before, mut delay, mut last_checked) = (BTreeMap::new(), MIN_QUERY_INTERVAL, None);
+    let mut last_query: Option<(u64, Instant)> = None;
+    loop {
+        tokio::time::sleep(delay).await;
+        let revision_now = timeline.last_visible_revision();
+        if before.is_empty() && last_checked.replace(revision_now) == Some(revision_now) {
+            continue;
+        }
+        let incomplete = timeline.with_latest(incomplete_workloads);
+        let is_stalled = incomplete.iter().any(|(uid, fingerprint)| before.get(uid) == Some(fingerprint));
+        delay = MIN_QUERY_INTERVAL;
+        if is_stalled
+            && last_query
+                .is_none_or(|(revision, time)| revision != revision_now || time.elapsed() > MAX_EXPLANATION_AGE)
+        {
+            let start = Instant::now();
+            match squall_why::survey(client, "", Timestamp::now()).await {
+                Ok(stuck) => {
+                    let known = stuck.into_iter().filter_map(|(object, explanation)| {
+                        let (uid, fingerprint) = incomplete.get_key_value(&object.meta().uid)?;
+                        Some((uid.clone(), (*fingerprint, explanation)))
+                    });
+                    explanations.send_replace(Explanations::new(known.collect()));
+                }
+                Err(error) => tracing::debug!(%error, "failed to explain stalled workloads"),
+            }
+            (last_query, delay) =
+                (Some((revision_now, start)), MIN_QUERY_INTERVAL.max(start.elapsed() * QUERY_BACKOFF_FACTOR));
+        }
+        before = incomplete;
+    }
+}
+
+/// Returns the fingerprints of the incomplete workloads, by UID.
+fn incomplete_workloads(view: &ClusterView) -> BTreeMap<String, u64> {
+    let incomplete = view.apps().into_iter().filter(|app| app.phase != WorkloadPhase::Complete);
+    incomplete.map(|app| (app.uid.to_owned(), app.fingerprint())).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use prost::Message;
+    use serde_json::{Value, json};
+    use squall_api::apps::v1::{Deployment, ReplicaSet};
+    use squall_api::core::v1::Pod;
+
+    use super::*;
+
+    /// Returns a view of a three-pod Deployment that is updating to v2, with ready pods of these versions and this
+    /// status.
+    fn view(versions: &[u8], status: &Value) -> ClusterView {
+        let template = |version| json!({"spec": {"containers": [{"image": format!("a:v{version}")}]}});
+        let meta = |uid: &str, owner: &str, revision: u8| {
+            let annotations = json!({"deployment.kubernetes.io/revision": revision.to_string()});
+            json!({"name": uid, "uid": uid, "annotations": annotations, "ownerReferences": [{"uid": owner, "controller": true}]})
+        };
+        let mut view = ClusterView::default();
+        let mut put = |key: String, bytes: Vec<u8>| view.put(&key.into(), Some(&bytes));
+        let one =
+            json!({"metadata": meta("d", "", 2), "spec": {"replicas": 3, "template": template(2)}, "status": status});
+        put("deployments.apps/d".to_owned(), serde_json::from_value::<Deployment>(one).unwrap().encode_to_vec());
+        for version in [1, 2] {
+            let set = json!({"metadata": meta(&format!("s{version}"), "d", version), "spec": {"template": template(version)}});
+            put(
+                format!("replicasets.apps/{version}"),
+                serde_json::from_value::<ReplicaSet>(set).unwrap().encode_to_vec(),
+            );
+        }
+        for (number, version) in versions.iter().enumerate() {
+            let status = json!({"phase": "Running", "conditions": [{"type": "Ready", "status": "True"}]});
+            let meta = meta(&format!("p{number}"), &format!("s{version}"), 0);
+            let pod = json!({"metadata": meta, "spec": template(*version)["spec"], "status": status});
+            put(format!("pods/{number}"), serde_json::from_value::<Pod>(pod).unwrap().encode_to_vec());
+        }
+        view
+    }
+
+    fn status_text(view: &ClusterView, env: &Environment, requests: Option<&Recent<'_>>) -> String {
+        StatusLine::of(&view.apps()[0], env, requests, Language::English).text
+    }
+
+    #[test]
+    fn status_line_shows_progress_and_request_failures() {
+        let (complete, none) = (json!({"replicas": 3, "updatedReplicas": 3, "availableReplicas": 3}), json!({}));
+        let overdue = json!({"conditions": [{"type": "Progressing", "reason": "ProgressDeadlineExceeded"}]});
+        let requests = |succeeded: &[(&'static str, usize)], failed: &[(&'static str, usize)], lost| {
+            let (succeeded, failed) = (succeeded.iter().copied().collect(), failed.iter().copied().collect());
+            Some(Recent { succeeded, failed, lost, ..Recent::default() })
+        };
+        for (pods, status, requests, text) in [
+            (&[2, 2, 2][..], &complete, None, "complete: 3 of 3 run v2"),
+            (&[1, 1, 2, 2], &none, requests(&[("v1", 5)], &[], 0), "rolling out v2: 2 of 3"),
+            (&[2, 2], &complete, None, "2 of 3 pods are ready"),
+            (&[2], &none, None, "1 of 3 pods are ready"),
+            (&[1, 1, 1], &overdue, None, "stuck: no progress within its deadline"),
+            (&[2, 2, 2], &complete, requests(&[], &[("v2", 9)], 9), "complete, but every request to v2 fails"),
+            (&[2, 2, 2], &complete, requests(&[("v2", 3)], &[("v2", 1)], 1), "complete, but 25 % of requests fail"),
+            (
+                &[1, 1, 2],
+                &none,
+                requests(&[("v1", 6)], &[("v2", 3)], 3),
+                "rolling out v2: 1 of 3, but every request to v2 fails",
+            ),
+        ] {
+            assert_eq!(status_text(&view(pods, status), &Environment::default(), requests.as_ref()), text);
+        }
+    }
+
+    #[test]
+    fn explanation_applies_only_while_fingerprint_matches() {
+        let stuck = view(&[1, 1, 1], &json!({}));
+        let text = "has container c waiting: configmap \"settings\" not found".to_owned();
+        let explanation =
+            (stuck.apps()[0].fingerprint(), Explanation { gate: Some("Config"), message: text, evidence: Vec::new() });
+        let env = Environment {
+            explanations: Explanations::new([("d".to_owned(), explanation)].into()),
+            ..Environment::default()
+        };
+        assert_eq!(status_text(&stuck, &env, None), "stuck: config map settings is missing");
+        assert_eq!(status_text(&view(&[1, 1, 1, 2], &json!({})), &env, None), "rolling out v2: 1 of 3");
+    }
+}

@@ -1,0 +1,94 @@
+//! The web UI of a running cluster.
+
+use std::net::SocketAddr;
+use std::sync::Arc;
+
+use anyhow::ensure;
+use squall_cluster::Cluster;
+use tokio::net::TcpListener;
+use tokio::sync::{Notify, Semaphore, mpsc, watch};
+
+use crate::actions::{ActionRunner, SharedState};
+use crate::auth::Auth;
+use crate::environment::{Environment, Explanations, poll_members};
+use crate::server::{AppState, bind, serve};
+use crate::status_line::explain_stalled;
+use crate::timeline::{DEFAULT_MAX_BYTES, Timeline};
+
+/// The maximum number of queued actions.
+const MAX_QUEUED_ACTIONS: usize = 16;
+/// The maximum number of concurrent read-only browsers.
+const MAX_READ_ONLY_VIEWERS: usize = 64;
+
+/// The web UI of a cluster. It is bound to a port, and starts serving with [`Self::serve`].
+pub struct Ui {
+    listener: TcpListener,
+    /// The listener for read-only viewers on other machines.
+    shared: Option<TcpListener>,
+    /// The address in the read-only link.
+    read_only_address: SocketAddr,
+    auth: Auth,
+    cluster: Cluster,
+}
+
+impl Ui {
+    /// Binds a port on the loopback interface. Port 0 selects any free port.
+    pub async fn open(cluster: Cluster, port: u16) -> anyhow::Result<Self> {
+        let listener = bind(SocketAddr::from(([127, 0, 0, 1], port))).await?;
+        let read_only_address = listener.local_addr()?;
+        Ok(Self { listener, shared: None, read_only_address, auth: Auth::of(&read_only_address.to_string()), cluster })
+    }
+
+    /// Also serves the read-only view at `address`, and returns its link.
+    pub async fn share(&mut self, address: SocketAddr) -> anyhow::Result<String> {
+        ensure!(
+            !address.ip().is_unspecified(),
+            "cannot link to {address}: specify the address at which others can reach this machine"
+        );
+        self.read_only_address = self.shared.insert(bind(address).await?).local_addr()?;
+        Ok(self.read_only_link())
+    }
+
+    /// Returns the single-use link for the first browser.
+    #[must_use]
+    pub fn link(&self) -> String {
+        self.auth.link()
+    }
+
+    fn read_only_link(&self) -> String {
+        format!("http://{}{}", self.read_only_address, self.auth.read_only_path())
+    }
+
+    /// Serves the UI. Each time a link is used, calls `opened` with the next link. Returns only on error.
+    pub async fn serve(self, opened: impl Fn(&str) + Send + Sync + 'static) -> anyhow::Result<()> {
+        let (client, dir, read_only_link) =
+            (self.cluster.client()?, self.cluster.dir().to_owned(), self.read_only_link());
+        let (env_sender, env) = watch::channel(Environment::default());
+        let (processes_sender, processes) = watch::channel(Environment::default());
+        let (explanations_sender, explanations) = watch::channel(Explanations::default());
+        let ((actions, requests), poll_now) = (mpsc::channel(MAX_QUEUED_ACTIONS), Notify::new());
+        let state = Arc::new(AppState {
+            auth: self.auth,
+            read_only_link,
+            watchers: Arc::new(Semaphore::new(MAX_READ_ONLY_VIEWERS)),
+            timeline: Arc::new(Timeline::with_max_bytes(DEFAULT_MAX_BYTES)),
+            history: parking_lot::Mutex::default(),
+            env,
+            actions,
+            client: client.clone(),
+            opened: Box::new(opened),
+        });
+        let (timeline, history) = (&*state.timeline, &state.history);
+        let runner = ActionRunner::new(
+            self.cluster,
+            SharedState { timeline, history, processes, poll_now: &poll_now, explanations },
+        )?;
+        tokio::select! {
+            served = serve(self.listener, self.shared, state.clone()) => served,
+            error = timeline.follow(client.journal(0, true)) => Err(error.into()),
+            () = poll_members(&dir, &client, &processes_sender, &poll_now) => Ok(()),
+            () = explain_stalled(timeline, &client, &explanations_sender) => Ok(()),
+            () = runner.run_loop(requests, &env_sender) => Ok(()),
+        }
+    }
+}

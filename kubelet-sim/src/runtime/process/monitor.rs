@@ -1,0 +1,175 @@
+//! Monitors the resource usage of a real container and detects when it exceeds a limit. This polls instead of using a
+//! cgroup, which would need privileges that most users lack and would leak when its owner is killed.
+
+use std::fs;
+use std::os::unix::fs::MetadataExt;
+use std::path::PathBuf;
+use std::time::Duration;
+
+use tokio::time::{Instant, sleep};
+
+use crate::runtime::usage::Meter;
+
+/// The poll intervals for the processes of a container with and without a memory limit, and for its directories.
+const POLL_INTERVAL_WITH_LIMIT: Duration = Duration::from_millis(250);
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
+const DISK_POLL_INTERVAL: Duration = Duration::from_secs(2);
+/// The maximum number of processes in a container, unless Linux enforces a lower limit.
+const MAX_PROCESSES: usize = 2_048;
+/// The maximum total size and file count of a container's volumes on disk.
+const MAX_DISK_BYTES: u64 = 1 << 30;
+const MAX_FILES: u64 = 100_000;
+
+/// The limits of a container.
+pub struct Limits {
+    /// The memory limit in bytes, or 0 for none.
+    pub memory: u64,
+    /// The directories on disk that the container may write to.
+    pub dirs: Vec<PathBuf>,
+    /// Whether the container has its own `/proc`.
+    pub has_namespaces: bool,
+}
+
+/// The reason to kill a container.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum LimitExceeded {
+    /// The container exceeded its memory limit.
+    Memory,
+    /// The container exceeded a limit that applies to all containers.
+    Global(&'static str),
+}
+
+/// Meters the container whose main process is `pid`, until it exceeds a limit.
+pub async fn until_exceeded(pid: i32, limits: &Limits, meter: &Meter) -> LimitExceeded {
+    let process_check = async {
+        let mut counted = Duration::ZERO;
+        loop {
+            sleep(if limits.memory > 0 { POLL_INTERVAL_WITH_LIMIT } else { POLL_INTERVAL }).await;
+            let all = if limits.has_namespaces { container_processes(pid) } else { process_tree(pid) };
+            if all.len() > MAX_PROCESSES {
+                return LimitExceeded::Global("more than 2,048 processes");
+            }
+            let used: Vec<ProcessUsage> =
+                all.iter().map(|dir| ProcessUsage::read(&text(dir, "stat"), &text(dir, "status"))).collect();
+            let (time, memory) =
+                (used.iter().map(|usage| usage.time).sum::<Duration>(), sum(used.iter().map(|usage| usage.memory)));
+            meter.add(time.saturating_sub(counted), Instant::now());
+            meter.set_memory(memory);
+            counted = counted.max(time);
+            // Forked processes share most of their pages. Measuring the exact share is slow, so only do it when the
+            // estimate exceeds the limit.
+            let exact = || {
+                sum(all.iter().map(|dir| {
+                    let rollup = text(dir, "smaps_rollup");
+                    bytes(&rollup, "Pss_Anon:").saturating_add(bytes(&rollup, "Pss_Shmem:"))
+                }))
+            };
+            if (1..memory).contains(&limits.memory) && exact() > limits.memory {
+                return LimitExceeded::Memory;
+            }
+        }
+    };
+    let disk_check = async {
+        while !limits.dirs.is_empty() {
+            sleep(DISK_POLL_INTERVAL).await;
+            let dirs = limits.dirs.clone();
+            if tokio::task::spawn_blocking(|| exceeds_disk_limit(dirs)).await.unwrap_or(false) {
+                return LimitExceeded::Global("more than 1 GiB or 100,000 files in its volumes");
+            }
+        }
+        std::future::pending().await
+    };
+    tokio::select! { excess = process_check => excess, excess = disk_check => excess }
+}
+
+/// Returns the `/proc` directories of all processes in a container.
+fn container_processes(pid: i32) -> Vec<PathBuf> {
+    let entries = fs::read_dir(format!("/proc/{pid}/root/proc")).into_iter().flatten().flatten();
+    let numbered = entries.filter(|entry| entry.file_name().as_encoded_bytes().iter().all(u8::is_ascii_digit));
+    // Skip the processes of ephemeral containers, which have a different mount namespace.
+    let own = fs::read_link(format!("/proc/{pid}/ns/mnt")).ok();
+    let is_own = |dir: &PathBuf| fs::read_link(dir.join("ns/mnt")).ok().is_none_or(|mounts| Some(mounts) == own);
+    numbered.map(|entry| entry.path()).filter(is_own).take(MAX_PROCESSES.saturating_add(1)).collect()
+}
+
+/// Returns the `/proc` directories of a process and its descendants.
+fn process_tree(pid: i32) -> Vec<PathBuf> {
+    let (mut found, mut next) = (Vec::new(), vec![PathBuf::from(format!("/proc/{pid}"))]);
+    while let Some(dir) = next.pop().filter(|_| found.len() <= MAX_PROCESSES) {
+        for thread in fs::read_dir(dir.join("task")).into_iter().flatten().flatten() {
+            next.extend(
+                text(&thread.path(), "children").split_whitespace().map(|child| format!("/proc/{child}").into()),
+            );
+        }
+        found.push(dir);
+    }
+    found
+}
+
+/// Reads a `/proc` file. Returns an empty string if the process has just exited.
+fn text(dir: &std::path::Path, name: &str) -> String {
+    fs::read(dir.join(name)).map(|bytes| String::from_utf8_lossy(&bytes).into_owned()).unwrap_or_default()
+}
+
+fn exceeds_disk_limit(mut dirs: Vec<PathBuf>) -> bool {
+    let (mut files, mut bytes) = (0_u64, 0_u64);
+    while let Some(dir) = dirs.pop() {
+        for entry in fs::read_dir(dir).into_iter().flatten().flatten() {
+            let Ok(found) = entry.metadata() else { continue };
+            (files, bytes) = (files.saturating_add(1), bytes.saturating_add(found.blocks().saturating_mul(512)));
+            if files > MAX_FILES || bytes > MAX_DISK_BYTES {
+                return true;
+            }
+            dirs.extend(found.is_dir().then(|| entry.path()));
+        }
+    }
+    false
+}
+
+/// The resource usage of one process.
+#[derive(Debug, PartialEq, Eq)]
+struct ProcessUsage {
+    /// The CPU time, including that of reaped children.
+    time: Duration,
+    /// The memory usage, without file-backed pages, which Linux can drop.
+    memory: u64,
+}
+
+impl ProcessUsage {
+    fn read(stat: &str, status: &str) -> Self {
+        // The name is in parentheses and may contain any character. Times are in hundredths of a second.
+        let fields = stat.rsplit_once(") ").unwrap_or_default().1.split(' ');
+        let ticks = sum(fields.skip(11).take(4).filter_map(|field| field.parse().ok()));
+        let of = |name| bytes(status, name);
+        Self {
+            time: Duration::from_millis(ticks.saturating_mul(10)),
+            memory: of("RssAnon:").saturating_add(of("RssShmem:")),
+        }
+    }
+}
+
+/// Reads a line such as `RssAnon:   12 kB`.
+fn bytes(text: &str, name: &str) -> u64 {
+    let number = text.lines().find_map(|line| line.strip_prefix(name)?.split_whitespace().next()?.parse::<u64>().ok());
+    number.unwrap_or(0).saturating_mul(1_024)
+}
+
+fn sum(numbers: impl Iterator<Item = u64>) -> u64 {
+    numbers.fold(0, u64::saturating_add)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn usage_excludes_file_backed_pages() {
+        let stat = "7 (a) b) S 1 7 7 0 -1 4194304 90 0 0 0 11 22 3 4 20 0 1 0";
+        let status = "Name:\ta\nVmHWM:\t  900 kB\nRssAnon:\t 100 kB\nRssFile:\t 500 kB\nRssShmem:\t 1 kB\n";
+        assert_eq!(
+            ProcessUsage::read(stat, status),
+            ProcessUsage { time: Duration::from_millis(400), memory: 101 << 10 }
+        );
+        assert_eq!(ProcessUsage::read("", ""), ProcessUsage { time: Duration::ZERO, memory: 0 });
+    }
+}

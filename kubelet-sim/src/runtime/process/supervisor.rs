@@ -1,0 +1,260 @@
+//! The runtime's client for the sandbox supervisor. The supervisor is started with the first real container, so other
+//! clusters do not pay for it. All operations block, except waiting for an exit.
+
+use std::io;
+use std::net::{IpAddr, Ipv4Addr, Shutdown};
+use std::os::fd::{AsFd, BorrowedFd, OwnedFd};
+use std::os::unix::net::UnixStream;
+use std::os::unix::process::CommandExt;
+use std::process::Stdio;
+use std::sync::Arc;
+use std::time::Duration;
+
+use parking_lot::Mutex;
+use rustix::io::Errno;
+use rustix::process::Signal;
+use squall_process::flags::ProcessImages;
+use squall_proto::squall::cri::v1 as cri;
+use tokio::io::AsyncReadExt;
+
+use super::confinement::Confinement;
+use super::console::Streams;
+use crate::keeper::self_command;
+use crate::keeper::wire::{self, FileAccess, Isolation, Launch, PidMode, Request, Root, SandboxSpec};
+use crate::runtime::app::KILLED_EXIT_CODE;
+use crate::runtime::net_proxy::NetProxy;
+use crate::runtime::network::Network;
+
+/// How long the supervisor and a new process may take to respond.
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(60);
+
+/// Starts the supervisor of this process on demand.
+pub struct LazySupervisor {
+    mode: ProcessImages,
+    current: Mutex<Option<Arc<Supervisor>>>,
+}
+
+/// A running supervisor.
+pub struct Supervisor {
+    /// How the supervisor confines its programs.
+    pub confinement: Confinement,
+    control_socket: Mutex<UnixStream>,
+    process: Mutex<std::process::Child>,
+}
+
+/// The namespaces of a pod, and their connection to the cluster network.
+pub struct Sandbox {
+    /// The proxy to the cluster network.
+    pub net_proxy: NetProxy,
+    namespaces: Arc<[OwnedFd; 4]>,
+}
+
+/// A running program. Dropping this kills it.
+pub struct Child {
+    /// The PID on the host.
+    pub pid: i32,
+    /// A pidfd, which never refers to another process.
+    pub pidfd: Arc<OwnedFd>,
+    exit_socket: tokio::net::UnixStream,
+}
+
+impl LazySupervisor {
+    /// Creates the slot without starting a supervisor. Returns `None` if process images are disabled.
+    pub fn new(mode: ProcessImages) -> Option<Self> {
+        (mode != ProcessImages::Off).then(|| Self { mode, current: Mutex::default() })
+    }
+
+    /// Returns whether programs run in a sandbox instead of with all of the user's privileges.
+    pub fn confines_programs(&self) -> bool {
+        self.mode != ProcessImages::Plain
+    }
+
+    /// Returns the running supervisor, starting one if necessary.
+    pub fn get(&self) -> io::Result<Arc<Supervisor>> {
+        let mut current = self.current.lock();
+        if let Some(supervisor) =
+            current.as_ref().filter(|supervisor| matches!(supervisor.process.lock().try_wait(), Ok(None)))
+        {
+            return Ok(supervisor.clone());
+        }
+        let supervisor =
+            if self.confines_programs() { self.start_confined() } else { Supervisor::start(Confinement::Unconfined) };
+        Ok(current.insert(Arc::new(supervisor?)).clone())
+    }
+
+    /// Starts a supervisor with the strongest confinement that works on this host.
+    fn start_confined(&self) -> io::Result<Supervisor> {
+        let reason = match Supervisor::start(Confinement::Namespaces).and_then(Supervisor::check_namespaces) {
+            Err(error) if !is_transient(&error) => format!("Linux allows no namespaces here ({error})"),
+            result => return result,
+        };
+        tracing::warn!("{reason}");
+        if self.mode == ProcessImages::Isolated {
+            return Err(io::Error::new(io::ErrorKind::Unsupported, reason));
+        }
+        match Supervisor::start(Confinement::Landlock { reason: reason.clone() }).and_then(Supervisor::check_landlock) {
+            Err(error) if !is_transient(&error) => Err(io::Error::new(
+                io::ErrorKind::Unsupported,
+                format!(
+                    "the program cannot be confined, so it needs an explicit --process-images plain, which gives it all of your rights: {reason}, and Landlock is not available ({error})"
+                ),
+            )),
+            result => result,
+        }
+    }
+
+    /// Kills all programs and waits until they have exited.
+    pub fn shut_down(&self) {
+        self.current.lock().take().inspect(|supervisor| supervisor.shut_down());
+    }
+}
+
+impl Supervisor {
+    fn start(confinement: Confinement) -> io::Result<Self> {
+        let (control_socket, remote) = socket_pair()?;
+        // In its own process group, the supervisor survives a signal to the runtime's group and can clean up.
+        let process =
+            self_command("keeper").stdin(OwnedFd::from(remote)).stdout(Stdio::null()).process_group(0).spawn()?;
+        let supervisor = Self { confinement, control_socket: Mutex::new(control_socket), process: Mutex::new(process) };
+        wire::send(&supervisor.control_socket.lock(), &(supervisor.confinement == Confinement::Namespaces), &[])?;
+        wire::receive_response::<(), 0>(&supervisor.control_socket.lock())?;
+        Ok(supervisor)
+    }
+
+    /// Creates an empty container as a test, because a host may allow only some of the required steps.
+    fn check_namespaces(self) -> io::Result<Self> {
+        let spec =
+            SandboxSpec { address: Ipv4Addr::new(127, 64, 0, 2), host_name: "trial".to_owned(), sysctls: Vec::new() };
+        let ((), fds): (_, [OwnedFd; 8]) =
+            wire::receive_response(&self.send_request(&Request::CreateSandbox(spec), &[])?)?;
+        self.launch_empty(Isolation::NewContainer(Root::default()), &fds[..4])?;
+        tokio::task::spawn_blocking(move || drop(fds));
+        Ok(self)
+    }
+
+    /// Checks that a process can restrict itself with Landlock.
+    fn check_landlock(self) -> io::Result<Self> {
+        self.launch_empty(Isolation::Landlock(FileAccess::default()), &[])?;
+        Ok(self)
+    }
+
+    /// Starts a process that enters its sandbox and exits.
+    fn launch_empty(&self, isolation: Isolation, namespaces: &[OwnedFd]) -> io::Result<()> {
+        let launch =
+            Launch { args: Vec::new(), environment: Vec::new(), dir: "/".into(), is_terminal: false, isolation };
+        self.launch_in(&launch, Streams::open(false, false)?.1, namespaces, None).map(drop)
+    }
+
+    fn shut_down(&self) {
+        let result = self.control_socket.lock().shutdown(Shutdown::Both).and_then(|()| self.process.lock().wait());
+        if let Err(error) = result {
+            tracing::warn!(%error, "could not stop the sandbox supervisor");
+        }
+    }
+
+    /// Sends a request, and returns the socket on which the response arrives.
+    fn send_request(&self, request: &Request, fds: &[BorrowedFd<'_>]) -> io::Result<UnixStream> {
+        let (local, remote) = socket_pair()?;
+        wire::send(&self.control_socket.lock(), &(), &[remote.as_fd()])?;
+        drop(remote);
+        wire::send(&local, request, fds)?;
+        Ok(local)
+    }
+
+    /// Creates the sandbox of a pod.
+    pub fn create_sandbox(self: &Arc<Self>, settings: &cri::Process, network: Network) -> io::Result<Sandbox> {
+        let IpAddr::V4(address) = network.pod().address else { return Err(io::ErrorKind::Unsupported.into()) };
+        let sysctls = settings.sysctls.iter().map(|sysctl| (sysctl.name.clone(), sysctl.value.clone())).collect();
+        let spec = SandboxSpec { address, host_name: settings.host_name.clone(), sysctls };
+        let ((), [net, uts, ipc, mounts, sockets @ ..]): (_, [OwnedFd; 8]) =
+            wire::receive_response(&self.send_request(&Request::CreateSandbox(spec), &[])?)?;
+        let namespaces = Arc::new([net, uts, ipc, mounts]);
+        let (supervisor, opener_namespaces) = (self.clone(), namespaces.clone());
+        let opener = move || {
+            let ((), sockets) = wire::receive_response::<_, { wire::MAX_FDS }>(
+                &supervisor.send_request(&Request::Sockets, &[opener_namespaces[0].as_fd()])?,
+            )?;
+            Ok(sockets.into())
+        };
+        Ok(Sandbox { net_proxy: NetProxy::open(network, address, sockets, Arc::new(opener))?, namespaces })
+    }
+
+    /// Starts a program with the given streams. If `target` is given, the program joins the PID namespace of that
+    /// process.
+    pub fn launch(
+        &self,
+        launch: &Launch,
+        streams: [OwnedFd; 3],
+        sandbox: Option<&Sandbox>,
+        target: Option<&OwnedFd>,
+    ) -> io::Result<Child> {
+        let isolation_fds =
+            sandbox.map_or(target.map_or(&[][..], std::slice::from_ref), |sandbox| sandbox.namespaces.as_slice());
+        self.launch_in(launch, streams, isolation_fds, target)
+    }
+
+    fn launch_in(
+        &self,
+        launch: &Launch,
+        streams: [OwnedFd; 3],
+        isolation_fds: &[OwnedFd],
+        target: Option<&OwnedFd>,
+    ) -> io::Result<Child> {
+        let pid_mode = match (&launch.isolation, target) {
+            (Isolation::Plain | Isolation::Landlock(_), _) => PidMode::Host,
+            (Isolation::NewContainer(_) | Isolation::ExistingContainer, Some(_)) => PidMode::Shared,
+            (Isolation::NewContainer(_) | Isolation::ExistingContainer, None) => PidMode::Own,
+        };
+        let (launch_socket, remote) = socket_pair()?;
+        let fds: Vec<_> = [remote.as_fd()].into_iter().chain(target.map(AsFd::as_fd)).collect();
+        let exit_socket = self.send_request(&Request::Start(pid_mode), &fds)?;
+        drop(remote);
+        let (pid, [pidfd]) = wire::receive_response(&exit_socket)?;
+        exit_socket.set_nonblocking(true)?;
+        let child = Child { pid, pidfd: Arc::new(pidfd), exit_socket: tokio::net::UnixStream::from_std(exit_socket)? };
+        wire::send(&launch_socket, launch, &streams.iter().chain(isolation_fds).map(AsFd::as_fd).collect::<Vec<_>>())?;
+        match wire::receive_response::<(), 0>(&launch_socket) {
+            Err(error) if error.kind() != io::ErrorKind::UnexpectedEof => Err(error),
+            _ => Ok(child),
+        }
+    }
+}
+
+impl Drop for Supervisor {
+    fn drop(&mut self) {
+        self.shut_down();
+    }
+}
+
+/// Returns whether an error is a temporary resource shortage, as opposed to the host forbidding sandboxes. The
+/// supervisor's errors arrive as text, so this matches on the message.
+fn is_transient(error: &io::Error) -> bool {
+    let (text, shortages) = (error.to_string(), [Errno::AGAIN, Errno::NOMEM, Errno::MFILE, Errno::NFILE]);
+    text.contains("ulimit") || shortages.iter().any(|shortage| text.contains(&shortage.to_string()))
+}
+
+/// Creates a socket pair with timeouts on the first socket, which the runtime keeps.
+fn socket_pair() -> io::Result<(UnixStream, UnixStream)> {
+    let (local, remote) = UnixStream::pair()?;
+    local.set_read_timeout(Some(RESPONSE_TIMEOUT))?;
+    local.set_write_timeout(Some(RESPONSE_TIMEOUT))?;
+    Ok((local, remote))
+}
+
+impl Child {
+    /// Sends a signal, unless the program has exited.
+    pub fn signal(&self, signal: Signal) {
+        rustix::process::pidfd_send_signal(&*self.pidfd, signal).ok();
+    }
+
+    /// Waits for the exit code. If the supervisor has died, the program counts as killed.
+    pub async fn wait(&mut self) -> i32 {
+        self.exit_socket.read_u8().await.map_or(KILLED_EXIT_CODE, i32::from)
+    }
+}
+
+impl Drop for Child {
+    fn drop(&mut self) {
+        self.signal(Signal::KILL);
+    }
+}
