@@ -6,7 +6,7 @@
 use std::thread;
 
 use anyhow::Context;
-use squall_process::Guarded;
+use squall_server::Guarded;
 use tokio::runtime::{Builder, Handle};
 use tokio::sync::oneshot;
 use tokio::task::JoinSet;

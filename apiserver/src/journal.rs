@@ -12,7 +12,7 @@ use std::time::Duration;
 
 use bytes::{Bytes, BytesMut};
 use futures_util::stream::{self, BoxStream, StreamExt};
-use squall_process::journal::{Files, NewChange, Player, Position, Value, list};
+use squall_journal::{Files, NewChange, Player, Position, Value, list};
 use tokio::fs::File;
 use tokio::io::AsyncReadExt;
 use tokio::runtime::Handle;

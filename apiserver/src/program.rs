@@ -3,7 +3,7 @@
 use std::process::ExitCode;
 
 use clap::{Parser, Subcommand};
-use squall_process::flags::{ApiserverFlags, ProcessFlags, RestoreFlags};
+use squall_server::flags::{ApiserverFlags, ProcessFlags, RestoreFlags};
 
 use crate::restore::{self, ExtractArgs, SummaryArgs, TearArgs};
 use crate::server::serve;
@@ -40,7 +40,7 @@ enum Command {
 #[must_use]
 pub fn main() -> ExitCode {
     match Arguments::parse().command {
-        Command::Serve { server, process } => squall_process::run(&process, |stopping| serve(*server, stopping)),
+        Command::Serve { server, process } => squall_server::run(&process, |stopping| serve(*server, stopping)),
         Command::Summary(args) => restore::report(restore::summary(&args)),
         Command::Restore(flags) => restore::report(restore::restore(&flags)),
         Command::Extract(args) => restore::report(restore::extract(&args)),

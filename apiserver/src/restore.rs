@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use anyhow::{Context, ensure};
 use clap::Args;
-use squall_process::flags::{RestoreFlags, SnapshotSummary};
+use squall_server::flags::{RestoreFlags, SnapshotSummary};
 
 use crate::journal::replay;
 use crate::platform::LocalDisk;
@@ -49,7 +49,7 @@ pub struct ExtractArgs {
 /// Writes a snapshot of a journal's state at a revision, and summarizes it.
 pub fn extract(args: &ExtractArgs) -> anyhow::Result<SnapshotSummary> {
     let journal_path = || args.journal.display().to_string();
-    let files = squall_process::journal::list(&args.journal).with_context(journal_path)?;
+    let files = squall_journal::list(&args.journal).with_context(journal_path)?;
     ensure!(!files.is_empty(), "{} has no files of a journal", journal_path());
     let state = replay(&files, args.revision).with_context(journal_path)?;
     let missing = || format!("{} does not have revision {}", journal_path(), args.revision.unwrap_or_default());

@@ -7,10 +7,10 @@ use std::time::Duration;
 
 use anyhow::{Context, bail};
 use futures_util::{Stream, StreamExt, stream};
-use squall_process::flags::{ApiserverFlags, TlsFlags};
-use squall_process::identity::{self, Caller};
-use squall_process::tls::{self, ServerConfig};
-use squall_process::{Gateway, Work, accept_shared};
+use squall_server::flags::{ApiserverFlags, TlsFlags};
+use squall_server::identity::{self, Caller};
+use squall_server::tls::{self, ServerConfig};
+use squall_server::{Gateway, Work, accept_shared};
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::TcpListener;
 use tokio::runtime::Handle;
@@ -73,7 +73,7 @@ pub fn serve(flags: ApiserverFlags, stopping: CancellationToken) -> Work {
 
 async fn serve_locally(flags: ApiserverFlags, stopping: CancellationToken) -> anyhow::Result<()> {
     let listener = TcpListener::bind(flags.listen).await.with_context(|| format!("listening on {}", flags.listen))?;
-    squall_process::faults::init(&flags.faults)?;
+    squall_server::faults::init(&flags.faults)?;
     let origin = if flags.join || !flags.founder.is_empty() { Origin::New } else { Origin::Existing };
     let dir = DataDirectory::open(Arc::new(FaultyDisk::default()), &flags.data_dir, flags.id, origin)?;
     let heartbeat = flags.heartbeat_ms.map_or(DEFAULT_HEARTBEAT, Duration::from_millis);
@@ -114,7 +114,7 @@ async fn serve_locally(flags: ApiserverFlags, stopping: CancellationToken) -> an
         name: flags.name,
         member,
         service_range: Range::from_cidr(flags.service_cidr).map_err(anyhow::Error::msg)?,
-        clock: squall_process::faults::now,
+        clock: squall_server::faults::now,
         ca: Some(tls::ca_text(&flags.tls)?),
         journal_bytes: flags.journal_mib.saturating_mul(1 << 20),
         read_only: flags.read_only,

@@ -14,7 +14,7 @@ use serde_json::Value;
 use squall_api::apiextensions::v1::{ServiceReference, WebhookClientConfig};
 use squall_api::timing::later;
 use squall_api::{Kind, Object};
-use squall_process::tls;
+use squall_server::tls;
 use tokio::time::{Instant, timeout_at};
 
 use crate::keys;

@@ -6,10 +6,10 @@ use std::time::Duration;
 
 use anyhow::{Context, bail};
 use squall_client::{Client, Elector, ElectorConfig, Gate, IdleRenewal, Term, over_tls};
-use squall_process::faults::mutants::Mutant;
-use squall_process::faults::wait_for_delivery;
-use squall_process::flags::ControllerManagerFlags;
-use squall_process::{Timing, Work, tls};
+use squall_server::faults::mutants::Mutant;
+use squall_server::faults::wait_for_delivery;
+use squall_server::flags::ControllerManagerFlags;
+use squall_server::{Timing, Work, tls};
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
@@ -29,7 +29,7 @@ async fn run_manager(flags: ControllerManagerFlags, stopping: CancellationToken)
         Arc::new(|kind, namespace, name| Box::pin(wait_for_delivery(kind.info().kind, namespace, name)));
     let client =
         Client::connect(&flags.apiserver, connect).context("creating a client of the apiservers")?.gated(watch_filter);
-    squall_process::faults::init(&flags.faults)?;
+    squall_server::faults::init(&flags.faults)?;
     let caches = Caches::new();
     let config = ElectorConfig {
         namespace: "kube-system".to_owned(),
@@ -37,7 +37,7 @@ async fn run_manager(flags: ControllerManagerFlags, stopping: CancellationToken)
         identity: flags.name.clone(),
         duration: timing.leader_lease,
         retry: timing.leader_retry,
-        clock: squall_process::faults::now,
+        clock: squall_server::faults::now,
     };
     let (idle, is_idle) = watch::channel(false);
     let elector =

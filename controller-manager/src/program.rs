@@ -3,7 +3,7 @@
 use std::process::ExitCode;
 
 use clap::Parser;
-use squall_process::flags::{ControllerManagerFlags, ProcessFlags};
+use squall_server::flags::{ControllerManagerFlags, ProcessFlags};
 
 use crate::manager::run;
 
@@ -21,5 +21,5 @@ struct Arguments {
 #[must_use]
 pub fn main() -> ExitCode {
     let arguments = Arguments::parse();
-    squall_process::run(&arguments.process, |stopping| run(arguments.manager, stopping))
+    squall_server::run(&arguments.process, |stopping| run(arguments.manager, stopping))
 }

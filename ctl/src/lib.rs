@@ -65,7 +65,7 @@ pub fn main() -> ExitCode {
 
 /// Runs a command and exports its traces, if tracing is enabled.
 async fn traced(command: impl Future<Output = Result<(), failure::Failure>>) -> Result<(), failure::Failure> {
-    let traces = squall_process::traces::init("ctl");
+    let traces = squall_server::traces::init("ctl");
     output::warnings(&traces.warnings);
     let result = command.await;
     traces.finish().await;

@@ -2,7 +2,7 @@
 
 use jiff::{SignedDuration, Timestamp};
 use squall_client::Client;
-use squall_process::journal::Step;
+use squall_journal::Step;
 
 use crate::failure::Failure;
 

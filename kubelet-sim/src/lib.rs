@@ -15,7 +15,6 @@
 pub mod agent;
 pub mod catalog;
 mod environment;
-mod keeper;
 pub mod lifecycle;
 pub mod multi_node;
 mod node_link;

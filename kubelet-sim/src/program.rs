@@ -5,11 +5,10 @@ use std::path::PathBuf;
 use std::process::ExitCode;
 
 use clap::{Parser, Subcommand};
-use squall_process::flags::{KubeletFlags, ProcessFlags, RuntimeFlags};
+use squall_server::flags::{KubeletFlags, ProcessFlags, RuntimeFlags};
 
 use crate::agent::run_agent;
 use crate::catalog::Catalog;
-use crate::keeper;
 use crate::multi_node::run_multi_node;
 use crate::runtime::run_runtime;
 
@@ -54,14 +53,14 @@ enum Role {
 #[must_use]
 pub fn main() -> ExitCode {
     match Arguments::parse().role {
-        Role::Agent { agent, process } => squall_process::run(&process, |stopping| match agent.nodes.clone() {
+        Role::Agent { agent, process } => squall_server::run(&process, |stopping| match agent.nodes.clone() {
             Some(nodes) => run_multi_node(agent, nodes.0, stopping),
             None => run_agent(agent, stopping),
         }),
-        Role::Runtime { runtime, process } => squall_process::run(&process, |stopping| run_runtime(runtime, stopping)),
+        Role::Runtime { runtime, process } => squall_server::run(&process, |stopping| run_runtime(runtime, stopping)),
         Role::CheckImages { file } => exit_code(Catalog::load(Some(&file)).map(drop)),
-        Role::Supervisor => exit_code(keeper::run_supervisor()),
-        Role::Enter => exit_code(keeper::enter()),
+        Role::Supervisor => exit_code(squall_sandbox::run_supervisor()),
+        Role::Enter => exit_code(squall_sandbox::enter()),
     }
 }
 

@@ -7,6 +7,7 @@
 // This crate reads untrusted numbers.
 #![warn(clippy::arithmetic_side_effects)]
 
+mod compat;
 pub mod described;
 pub mod json;
 mod quantity;

@@ -79,7 +79,7 @@ fn crate_dependencies_match_architecture_doc() {
 
 /// The crates that do arithmetic on untrusted input.
 const CHECKED_ARITHMETIC_CRATES: [&str; 7] =
-    ["crates/api", "apiserver", "crates/client", "controller-manager", "crates/process", "kubelet-sim", "proto"];
+    ["crates/api", "apiserver", "crates/client", "controller-manager", "crates/server", "kubelet-sim", "proto"];
 
 #[test]
 fn crates_with_untrusted_input_lint_arithmetic() {

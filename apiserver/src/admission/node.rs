@@ -7,7 +7,7 @@ use prost_types::Any;
 use squall_api::config_source::config_sources;
 use squall_api::core::v1::Pod;
 use squall_api::{Error, Kind, Object};
-use squall_process::identity::Caller;
+use squall_server::identity::Caller;
 
 use crate::request::{ResourceRef, Subresource};
 

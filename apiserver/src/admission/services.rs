@@ -7,7 +7,7 @@ use std::ops::RangeInclusive;
 use squall_api::core::v1::Service;
 use squall_api::field::{Errors, Path};
 use squall_api::{Error, Kind};
-use squall_process::flags::Cidr;
+use squall_server::flags::Cidr;
 
 use crate::keys;
 

@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use squall_api::access::{self, break_down, compact, uncovered};
 use squall_api::rbac::v1::{PolicyRule, RoleRef};
 use squall_api::{Error, Kind, KindInfo, Object};
-use squall_process::identity::Caller;
+use squall_server::identity::Caller;
 
 use super::action::{Action, Target};
 use super::grants::Grants;

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, HashMap, HashSet};
 
 use squall_api::access;
 use squall_api::rbac::v1::{ClusterRole, ClusterRoleBinding, PolicyRule, Role, RoleBinding, RoleRef, Subject};
-use squall_process::identity::Caller;
+use squall_server::identity::Caller;
 
 use super::action::{Action, Target};
 

@@ -2,7 +2,7 @@
 
 use http::{HeaderMap, HeaderValue};
 use squall_api::Error;
-use squall_process::identity::Caller;
+use squall_server::identity::Caller;
 
 use super::{Action, SERVICE_ACCOUNT_PREFIX, Target, service_account_groups};
 use crate::request::percent_decode;

@@ -2,7 +2,7 @@
 //!
 //! `roles` has the built-in roles, and `grants` the roles and bindings that users store. `escalation` prevents callers
 //! from granting permissions that they do not hold. `impersonation` lets a caller act as another user.
-//! [`squall_process::identity`] determines the caller. [`crate::admission`] restricts which objects a node may change.
+//! [`squall_server::identity`] determines the caller. [`crate::admission`] restricts which objects a node may change.
 
 mod action;
 mod escalation;
@@ -10,7 +10,7 @@ mod grants;
 mod impersonation;
 mod roles;
 
-use squall_process::identity::{Caller, NODES};
+use squall_server::identity::{Caller, NODES};
 
 pub use action::{Action, Target, Verb};
 pub use escalation::confirm_no_escalation;

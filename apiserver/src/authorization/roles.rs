@@ -3,7 +3,7 @@
 use squall_api::Kind;
 use squall_api::metrics::GROUP as METRICS;
 use squall_api::rbac::v1::PolicyRule;
-use squall_process::identity::Caller;
+use squall_server::identity::Caller;
 
 use super::action::{Action, Target, Verb};
 

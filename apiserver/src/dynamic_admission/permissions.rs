@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use squall_api::cel::{AccessCheck, Authorizer, Value};
-use squall_process::identity::Caller;
+use squall_server::identity::Caller;
 
 use super::Admission;
 use crate::authorization::{Action, SERVICE_ACCOUNT_PREFIX, Target, service_account_groups};

@@ -3,7 +3,7 @@
 use http::Request;
 use http::header::AUTHORIZATION;
 use squall_api::Error;
-use squall_process::identity::Caller;
+use squall_server::identity::Caller;
 
 use crate::registry::{Registry, TokenError};
 use crate::tokens::ISSUER;

@@ -8,7 +8,7 @@ use std::task::{Context, Poll};
 use bytes::Bytes;
 use http::{Method, Request, Response};
 use squall_api::Error;
-use squall_process::identity::Caller;
+use squall_server::identity::Caller;
 use tonic::body::Body;
 use tower::{Service, ServiceExt};
 

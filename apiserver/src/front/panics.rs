@@ -10,7 +10,7 @@ use futures_util::future::BoxFuture;
 use http::{Request, Response};
 use prometheus_client::metrics::counter::Counter;
 use squall_api::Error;
-use squall_process::{Guarded, guarded};
+use squall_server::{Guarded, guarded};
 use tonic::body::Body;
 use tower::{Layer, Service};
 

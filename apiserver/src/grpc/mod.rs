@@ -6,7 +6,7 @@ mod objects;
 mod status;
 mod writes;
 
-use squall_process::identity::Caller;
+use squall_server::identity::Caller;
 use tonic::{Request, Status};
 
 use crate::handlers::Handlers;

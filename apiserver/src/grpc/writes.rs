@@ -7,11 +7,11 @@ use squall_api::Error;
 use squall_api::apply::OnConflict;
 use squall_api::author::Election;
 use squall_api::decode::FieldValidation;
-use squall_process::Guarded;
 use squall_proto::squall::api::v1 as proto;
 use squall_proto::squall::api::v1::manifest::Encoding;
 use squall_proto::squall::api::v1::operation::Write;
 use squall_proto::squall::api::v1::write_reply::Outcome;
+use squall_server::Guarded;
 use tonic::Status;
 
 use super::objects::resource_of;

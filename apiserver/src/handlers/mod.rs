@@ -18,7 +18,7 @@ mod write;
 use http::header::USER_AGENT;
 use http::{HeaderMap, HeaderValue};
 use squall_api::{Error, Kind};
-use squall_process::identity::Caller;
+use squall_server::identity::Caller;
 
 use crate::authorization::{Action, Target, Verb, effective_caller, impersonate};
 use crate::registry::Registry;

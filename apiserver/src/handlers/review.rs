@@ -1,7 +1,7 @@
 //! Access reviews: what a caller may do.
 
 use squall_api::rbac::v1::PolicyRule;
-use squall_process::identity::Caller;
+use squall_server::identity::Caller;
 
 use super::Handlers;
 use crate::authorization::{Action, builtin_rules};

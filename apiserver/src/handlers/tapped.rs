@@ -1,4 +1,4 @@
-//! Request interception by taps (`squall_process::faults::taps`). Each stage of a request is reported to the tap, and
+//! Request interception by taps (`squall_server::faults::taps`). Each stage of a request is reported to the tap, and
 //! the tap's verdict is applied. A client only sees behavior that a real apiserver could show.
 
 use std::collections::VecDeque;
@@ -9,8 +9,8 @@ use prost_types::Any;
 use squall_api::decode::FieldValidation;
 use squall_api::error::Reason;
 use squall_api::{Error, Object};
-use squall_process::faults::taps::{self, Call, Sighting, Stage, Step, Verdict};
-use squall_process::identity::Caller;
+use squall_server::faults::taps::{self, Call, Sighting, Stage, Step, Verdict};
+use squall_server::identity::Caller;
 
 use super::{Body, Handlers, ListQuery};
 use crate::authorization::Verb;

@@ -1,6 +1,6 @@
 //! Tracing spans for the writes that this apiserver serves.
 
-use squall_process::traces::{Hop, Span, tracer};
+use squall_server::traces::{Hop, Span, tracer};
 use uuid::Uuid;
 
 use crate::request::{ResourceRef, WriteOptions};

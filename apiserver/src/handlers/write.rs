@@ -322,7 +322,7 @@ impl Handlers {
     ) -> Result<Vec<Object>, Error> {
         // The request ID covers the whole request. If each delete used it, all but the first would look like retries.
         let options = WriteOptions { request_id: None, ..self.with_caller(options) };
-        let reader = Self::new(self.registry.clone(), squall_process::identity::Caller::server());
+        let reader = Self::new(self.registry.clone(), squall_server::identity::Caller::server());
         let listing = reader.list(resource, query, usize::MAX).await?;
         let mut deleted = Vec::new();
         for entry in &listing.entries {

@@ -1,12 +1,12 @@
-//! The local disk with fault injection: it can be made slow or full (`squall_process::faults`).
+//! The local disk with fault injection: it can be made slow or full (`squall_server::faults`).
 
 use std::io::{self, Read, Write};
 use std::path::{Path, PathBuf};
 use std::thread;
 use std::time::Duration;
 
-use squall_process::faults::mutants::Mutant;
-use squall_process::faults::{FaultMatch, What, process};
+use squall_server::faults::mutants::Mutant;
+use squall_server::faults::{FaultMatch, What, process};
 
 use super::disk::{Disk, InPlaceFile, Work, WritableFile};
 use super::local_disk::LocalDisk;

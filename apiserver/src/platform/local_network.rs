@@ -5,7 +5,7 @@ use std::io;
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
 use hyper_util::rt::TokioIo;
-use squall_process::Gateway;
+use squall_server::Gateway;
 use tokio::net::TcpStream;
 use tonic::codegen::http::Uri;
 use tonic::transport::{Channel, ClientTlsConfig, Endpoint, Error};

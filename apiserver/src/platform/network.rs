@@ -3,7 +3,7 @@
 use std::io;
 
 use futures_util::future::BoxFuture;
-use squall_process::Gateway;
+use squall_server::Gateway;
 use tonic::transport::{Channel, Endpoint, Error};
 
 /// Connects a member to the other members and to kubelets.

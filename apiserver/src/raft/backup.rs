@@ -13,7 +13,7 @@ use openraft::Membership;
 use openraft::async_runtime::watch::WatchReceiver;
 use openraft::impls::BasicNode;
 use squall_api::timing::later;
-use squall_process::flags::SnapshotSummary;
+use squall_server::flags::SnapshotSummary;
 use tokio::time::Instant;
 
 use super::data_dir::DataDirectory;

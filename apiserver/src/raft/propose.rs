@@ -6,8 +6,8 @@ use std::time::Duration;
 
 use openraft::async_runtime::watch::WatchReceiver;
 use openraft::error::{ClientWriteError, RaftError};
-use squall_process::batch::{Batcher, Bounds, Pending};
-use squall_process::traces::Hop;
+use squall_server::batch::{Batcher, Bounds, Pending};
+use squall_server::traces::Hop;
 use tokio::time::Instant;
 
 use super::codec;

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use openraft::async_runtime::watch::WatchReceiver;
 use openraft::error::{LinearizableReadError, RaftError};
 use openraft::raft::ReadPolicy;
-use squall_process::batch::{Batcher, Bounds, Pending};
+use squall_server::batch::{Batcher, Bounds, Pending};
 use tokio::time::{Instant, timeout_at};
 
 use super::member::{Member, ProposeError, wait_for_leader_change};

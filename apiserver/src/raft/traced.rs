@@ -1,6 +1,6 @@
 //! Tracing spans for the transactions that a member commits, logs and applies. Does nothing if tracing is off.
 
-use squall_process::traces::{Hop, Request, Span, tracer};
+use squall_server::traces::{Hop, Request, Span, tracer};
 
 use super::codec::decode_command;
 use super::types::Payload;

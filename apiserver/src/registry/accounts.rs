@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use squall_api::core::v1::Pod;
 use squall_api::{Error, Kind, Object};
-use squall_process::identity::Caller;
+use squall_server::identity::Caller;
 
 use super::{Freshness, Registry};
 use crate::keys;

@@ -14,7 +14,7 @@ use squall_api::discovery::v1::{Endpoint, EndpointConditions, EndpointPort, Endp
 use squall_api::error::Reason;
 use squall_api::intstr::IntOrString;
 use squall_api::{Error, Kind, Object};
-use squall_process::identity::Caller;
+use squall_server::identity::Caller;
 use tokio::sync::watch;
 
 use super::classes::{STORAGE, default_priority_classes, default_storage_class, list_schema_defined};

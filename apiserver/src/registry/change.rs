@@ -7,7 +7,7 @@ use std::sync::Arc;
 use jiff::Timestamp;
 use squall_api::decode::ExpectedKind;
 use squall_api::{Error, Object};
-use squall_process::faults::mutants::Mutant;
+use squall_server::faults::mutants::Mutant;
 use uuid::Uuid;
 
 use super::dedup::{Attempt, MAX_ATTEMPTS, PreviousResult};

@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 use squall_api::core::v1::Pod;
 use squall_api::kinds::SchemaDefinedObject;
 use squall_api::{Error, Kind, Object, Resource};
-use squall_process::identity::Caller;
+use squall_server::identity::Caller;
 
 use super::{Freshness, Registry, decode_stored};
 use crate::admission::{

@@ -10,7 +10,7 @@ use squall_api::decode::Decoded;
 use squall_api::error::Reason;
 use squall_api::kinds::has_condition;
 use squall_api::{Error, Kind, Object};
-use squall_process::identity::Caller;
+use squall_server::identity::Caller;
 
 use super::{Registry, decode_stored};
 use crate::admission::{self, DeleteOptions};

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use parking_lot::{Mutex, MutexGuard};
 use squall_api::{Error, Kind, Object};
-use squall_process::identity::Caller;
+use squall_server::identity::Caller;
 
 use super::{Freshness, Registry, decode_stored};
 use crate::authorization::{Action, Grants, allow_reason, confirm_no_escalation};

@@ -8,7 +8,7 @@ use squall_api::field_selector::FieldSelector;
 use squall_api::labels::Selector;
 use squall_api::timing::later;
 use squall_api::{Error, Object};
-use squall_process::faults::mutants::Mutant;
+use squall_server::faults::mutants::Mutant;
 use tokio::time::Instant;
 
 use super::freshness::{Freshness, VersionOptions};

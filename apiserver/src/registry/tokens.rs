@@ -6,7 +6,7 @@ use squall_api::authentication::v1::{BoundObjectReference, TokenRequest, TokenRe
 use squall_api::field::{Errors, Path};
 use squall_api::metav1::v1::Time;
 use squall_api::{Error, Kind, Object};
-use squall_process::identity::Caller;
+use squall_server::identity::Caller;
 
 use super::{Freshness, Registry, decode_stored};
 use crate::authorization::service_account_groups;

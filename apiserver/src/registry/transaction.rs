@@ -5,7 +5,7 @@ use prost::Message;
 use squall_api::author::Author;
 use squall_api::decode::ExpectedKind;
 use squall_api::{Error, Kind, Object};
-use squall_process::faults::mutants::Mutant;
+use squall_server::faults::mutants::Mutant;
 
 use super::dedup::Attempt;
 use super::{Registry, decode_stored, fence};

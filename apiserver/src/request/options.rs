@@ -3,7 +3,7 @@
 use squall_api::Error;
 use squall_api::author::{Election, Shown};
 use squall_api::decode::FieldValidation;
-use squall_process::identity::Caller;
+use squall_server::identity::Caller;
 use uuid::Uuid;
 
 use crate::store::RequestId;

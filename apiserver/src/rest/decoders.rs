@@ -6,7 +6,7 @@ use http::{HeaderMap, HeaderName, HeaderValue, Uri};
 use squall_api::Error;
 use squall_api::field_selector::FieldSelector;
 use squall_api::labels::Selector;
-use squall_process::identity::Caller;
+use squall_server::identity::Caller;
 
 use super::accept::Format;
 use super::path::{self, Target};

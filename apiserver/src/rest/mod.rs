@@ -35,7 +35,7 @@ use axum::response::{IntoResponse, Response};
 use axum::routing::get;
 use http::{Extensions, HeaderMap, Method};
 use squall_api::Error;
-use squall_process::identity::Caller;
+use squall_server::identity::Caller;
 
 use crate::authorization::Verb;
 use crate::handlers::Handlers;

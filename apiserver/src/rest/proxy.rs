@@ -15,7 +15,7 @@ use hyper_util::rt::{TokioExecutor, TokioIo};
 use squall_api::core::v1::{Pod, Service};
 use squall_api::discovery::v1::EndpointSlice;
 use squall_api::{Error, Kind, Object};
-use squall_process::Gateway;
+use squall_server::Gateway;
 
 use crate::authorization::Verb;
 use crate::handlers::{Handlers, ListQuery};
@@ -150,7 +150,7 @@ async fn service_address(handlers: &Handlers, service: &Service, port: &str) -> 
     let port_name = &known.ok_or_else(no_port)?.name;
     let collection = ResourceRef::collection(Kind::EndpointSlice, &meta.namespace);
     let query = ListQuery { labels: format!("{SERVICE_NAME}={}", meta.name), ..ListQuery::default() };
-    let trusted = Handlers::new(handlers.registry().clone(), squall_process::identity::Caller::server());
+    let trusted = Handlers::new(handlers.registry().clone(), squall_server::identity::Caller::server());
     let listing = trusted.list(&collection, &query, usize::MAX).await?;
     let mut ready = Vec::new();
     for entry in &listing.entries {

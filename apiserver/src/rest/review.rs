@@ -12,7 +12,7 @@ use squall_api::authorization::v1::{
     SelfSubjectAccessReview, SelfSubjectRulesReview, SubjectAccessReview, SubjectAccessReviewSpec,
     SubjectAccessReviewStatus, SubjectRulesReviewStatus,
 };
-use squall_process::identity::Caller;
+use squall_server::identity::Caller;
 
 use super::accept::{Encoding, Shape};
 use super::objects::RequestHead;

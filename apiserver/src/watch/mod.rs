@@ -9,7 +9,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use squall_api::Error;
 use squall_api::timing::later;
-use squall_process::traces::tracer;
+use squall_server::traces::tracer;
 use tokio::sync::watch;
 use tokio::time::Instant;
 

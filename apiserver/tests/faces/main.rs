@@ -14,12 +14,12 @@ use proptest::prelude::*;
 use prost::Message;
 use serde_json::{Value, json};
 use squall_api::Object;
-use squall_process::identity::Caller;
 use squall_proto::squall::api::v1 as proto;
 use squall_proto::squall::api::v1::manifest::Encoding;
 use squall_proto::squall::api::v1::objects_server::Objects;
 use squall_proto::squall::api::v1::operation::Write;
 use squall_proto::squall::api::v1::write_reply::Outcome;
+use squall_server::identity::Caller;
 
 use server::Server;
 

@@ -18,7 +18,7 @@ use squall_apiserver::platform::{LocalDisk, Network};
 use squall_apiserver::raft::{Config, DataDirectory, LogLimits, Member, Origin};
 use squall_apiserver::registry::Registry;
 use squall_apiserver::rest;
-use squall_process::identity::Caller;
+use squall_server::identity::Caller;
 use tempfile::TempDir;
 use tonic::transport::{Channel, Endpoint, Error};
 use tower::ServiceExt;

@@ -17,8 +17,8 @@ use squall_api::event_record::{EventRecord, EventType, ObjectId};
 use squall_api::hash::data_hash;
 use squall_api::kinds::{Meta, OneKind, SchemaDefinedObject, is_pod_terminal};
 use squall_api::{Kind, Object};
-use squall_process::Timing;
-use squall_process::faults::mutants::Mutant;
+use squall_server::Timing;
+use squall_server::faults::mutants::Mutant;
 
 use super::persistent_volume::pods;
 use super::persistent_volume::volume::Volume;

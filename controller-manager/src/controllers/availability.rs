@@ -12,7 +12,7 @@ use parking_lot::Mutex;
 use squall_api::core::v1::Pod;
 use squall_api::kinds::pod_condition;
 use squall_api::metav1::v1::Time;
-use squall_process::faults::mutants::Mutant;
+use squall_server::faults::mutants::Mutant;
 
 use crate::runtime::Key;
 

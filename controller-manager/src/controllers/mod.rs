@@ -29,7 +29,7 @@ mod volume_protection;
 mod volume_users;
 
 use squall_client::Client;
-use squall_process::Timing;
+use squall_server::Timing;
 
 use crate::runtime::{Caches, Handle, start};
 

@@ -5,7 +5,7 @@ use squall_api::batch::v1::{CronJob, Job};
 use squall_api::kinds::OneKind;
 use squall_api::timing::left;
 use squall_api::{Kind, meta};
-use squall_process::Timing;
+use squall_server::Timing;
 
 use super::cron_job::{finished_condition, scheduled_time};
 use crate::runtime::{Action, CachedKind, Caches, Controller, Key, ObjectChange, Plan};

@@ -17,7 +17,7 @@ use squall_api::policy::v1::PodDisruptionBudget;
 use squall_api::rbac::v1::{ClusterRole, ClusterRoleBinding, Role, RoleBinding};
 use squall_api::{Kind, KindInfo, Object};
 use squall_client::{Cache, Change, Client, Error, Selection, Shown};
-use squall_process::first_of;
+use squall_server::first_of;
 use tokio::sync::broadcast;
 
 use futures_util::future::{BoxFuture, FutureExt};

@@ -10,7 +10,7 @@ use squall_api::Kind;
 use squall_api::metav1::v1::ObjectMeta;
 use squall_client::events::Recorder;
 use squall_client::{Client, Error, Reason, Shown};
-use squall_process::faults::mutants::Mutant;
+use squall_server::faults::mutants::Mutant;
 use tokio::sync::broadcast::error::RecvError;
 use tokio::task::JoinSet;
 use tokio::time::Instant;
@@ -149,7 +149,7 @@ impl<C: Controller> Runner<C> {
         let revisions = self.caches.revisions();
         let observed = self.controller.observe(&self.caches, key, failure.as_deref());
         let Some(observed) = observed else { return (Attempt::Succeeded, Duration::ZERO) };
-        let plan = self.controller.plan(observed, squall_process::faults::now());
+        let plan = self.controller.plan(observed, squall_server::faults::now());
         if let Some(after) = plan.requeue_after {
             self.queue.add_after(key.clone(), after);
         }

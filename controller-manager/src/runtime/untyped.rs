@@ -9,7 +9,7 @@ use squall_api::kinds::{Meta, OneKind};
 use squall_api::metav1::v1::ObjectMeta;
 use squall_api::{Kind, Object};
 use squall_client::{Cache, Client, Error};
-use squall_process::first_of;
+use squall_server::first_of;
 
 use super::caches::{CachedKind, Caches};
 use super::queue::Key;

@@ -19,6 +19,9 @@ use crate::error::Error;
 use crate::kinds::{Kind, Object, Version};
 use crate::structural::{Root, prune};
 
+#[doc(hidden)]
+pub use crate::compat::decode::*;
+
 /// How to treat unknown fields (the API's `fieldValidation`).
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub enum FieldValidation {

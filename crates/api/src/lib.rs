@@ -14,7 +14,7 @@ mod annotations;
 pub mod apply;
 pub mod attachment;
 pub mod author;
-pub mod cel;
+mod compat;
 pub mod config_source;
 pub mod controller_revision;
 pub mod counts;
@@ -30,7 +30,6 @@ pub mod event_record;
 pub mod field;
 pub mod field_selector;
 mod finalizers;
-mod go_regex;
 pub mod hash;
 pub mod jsonpath;
 pub mod kinds;
@@ -40,7 +39,6 @@ pub mod location;
 pub mod manifest;
 pub mod meta;
 pub mod metrics;
-pub mod names;
 pub mod node_affinity;
 pub mod openapi;
 pub mod patch;
@@ -57,7 +55,12 @@ mod yaml;
 
 pub use error::Error;
 pub use kinds::{Kind, KindInfo, Object, Resource, Scope};
+pub use squall_cel as cel;
+pub use squall_names as names;
 pub use squall_proto::{
     apiextensions, apps, authentication, authorization, autoscaling, batch, coordination, core, discovery, intstr,
     meta as metav1, policy, rbac, resource, runtime, schema,
 };
+
+#[doc(hidden)]
+pub use compat::root::*;

@@ -5,6 +5,9 @@ use std::sync::{Arc, OnceLock};
 
 use crate::yaml;
 
+#[doc(hidden)]
+pub use crate::compat::location::*;
+
 /// The location of a document in its file.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct SourceLocation {

@@ -8,6 +8,9 @@ use serde_json::{Map, Value};
 use crate::location::SourceLocation;
 use crate::yaml;
 
+#[doc(hidden)]
+pub use crate::compat::manifest::*;
+
 /// The maximum file size. A bundle of large CRDs is about 4 MiB. Larger files are rejected without being parsed.
 const MAX_BYTES: usize = 16 << 20;
 

@@ -8,6 +8,9 @@ use crate::finalizers::AllowedNames;
 use crate::kinds::{Kind, OneKind, Scope};
 use crate::{annotations, finalizers, names};
 
+#[doc(hidden)]
+pub use crate::compat::meta::*;
+
 /// The API groups whose finalizers may have any name, as for custom kinds. Kubernetes validates these groups without
 /// its core rules.
 const ANY_FINALIZER_GROUPS: [&str; 2] = ["admissionregistration.k8s.io", "apiextensions.k8s.io"];

@@ -11,7 +11,7 @@ use bytes::Bytes;
 use http_body_util::{BodyExt, Empty};
 use hyper::Request;
 use hyper_util::rt::TokioIo;
-use squall_process::privileged_ports;
+use squall_server::privileged_ports;
 use tokio::net::{TcpSocket, TcpStream};
 
 /// The timeout of a request.

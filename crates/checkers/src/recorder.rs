@@ -10,7 +10,7 @@ use parking_lot::{Mutex, MutexGuard};
 use squall_api::author::{Author, election};
 use squall_api::{Kind, Object};
 use squall_client::{Client, Error, Journal};
-use squall_process::journal::{Change as JournalChange, Player, Step, Value};
+use squall_journal::{Change as JournalChange, Player, Step, Value};
 use squall_referee::history::{Change, ChangeType, History, Subject, World};
 use tokio::sync::watch;
 use tokio::task::JoinSet;

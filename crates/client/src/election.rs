@@ -10,8 +10,8 @@ use squall_api::coordination::v1::{Lease, LeaseSpec};
 use squall_api::meta::parse_resource_version;
 use squall_api::metav1::v1::MicroTime;
 use squall_api::timing::later;
-use squall_process::until_next_tick;
 use squall_proto::squall::api::v1::Fence;
+use squall_server::until_next_tick;
 use tokio::sync::watch;
 use tokio::time::Instant;
 

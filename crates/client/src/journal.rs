@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use squall_api::timing::later;
-use squall_process::journal::{Player, Step};
+use squall_journal::{Player, Step};
 use squall_proto::squall::admin::v1::admin_client::AdminClient;
 use squall_proto::squall::admin::v1::{JournalPiece, JournalRequest};
 use tokio::time::Instant;

@@ -19,6 +19,7 @@ mod api;
 mod bearer;
 mod cache;
 mod client;
+mod compat;
 mod correlate;
 mod election;
 mod endpoints;
@@ -58,3 +59,6 @@ pub use status::api_error;
 pub use trace::{Exchange, Observer, RequestBody};
 pub use wait::{TimedOut, WAIT_TIMEOUT, wait_for};
 pub use watch::{Event, Selection, Watch};
+
+#[doc(hidden)]
+pub use compat::root::*;

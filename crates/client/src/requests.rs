@@ -7,11 +7,11 @@ use squall_api::autoscaling::v1::Scale;
 use squall_api::error::Reason;
 use squall_api::metrics::{self, Metrics};
 use squall_api::{Object, patch};
-use squall_process::traces::{Hop, Span};
 use squall_proto::squall::api::v1 as proto;
 use squall_proto::squall::api::v1::manifest::Encoding;
 use squall_proto::squall::api::v1::objects_client::ObjectsClient;
 use squall_proto::squall::api::v1::operation::Write;
+use squall_server::traces::{Hop, Span};
 use tonic::{Request, Response, Status, Streaming};
 use uuid::Uuid;
 
@@ -347,7 +347,7 @@ impl Client {
     }
 }
 
-fn request_id(write: &Write) -> Option<squall_process::traces::Request> {
+fn request_id(write: &Write) -> Option<squall_server::traces::Request> {
     let options = match write {
         Write::Create(request) => &request.options,
         Write::Update(request) => &request.options,

@@ -8,11 +8,11 @@ use std::time::Duration;
 use bytes::Bytes;
 use parking_lot::Mutex;
 use prost::Message;
-use squall_process::batch::{Batcher, Bounds, Pending};
 use squall_proto::squall::api::v1 as proto;
 use squall_proto::squall::api::v1::objects_client::ObjectsClient;
 use squall_proto::squall::api::v1::operation::Write;
 use squall_proto::squall::api::v1::write_reply::Outcome;
+use squall_server::batch::{Batcher, Bounds, Pending};
 use tokio::sync::oneshot;
 use tonic::{Code, Request, Response, Status};
 

@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use squall_client::{ClusterEntry, Kubeconfig};
-use squall_process::identity::MEMBER;
+use squall_server::identity::MEMBER;
 
 use crate::addresses::PORT;
 use crate::cluster_dir::ClusterDir;

@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::Context;
 use squall_client::Client;
-use squall_process::privileged_ports::is_forbidden;
+use squall_server::privileged_ports::is_forbidden;
 
 use crate::certificates::{enable_shared_address, update_kubeconfig};
 use crate::cluster_dir::ClusterDir;

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, bail, ensure};
 use squall_client::{ClusterEntry, Kubeconfig};
-use squall_process::flags::Founder;
+use squall_server::flags::Founder;
 
 use crate::addresses::{Network, PORT};
 use crate::description::{DESCRIPTION, Description};

@@ -4,7 +4,7 @@ use std::net::SocketAddr;
 use std::process::Command;
 
 use anyhow::Context;
-use squall_process::flags::{
+use squall_server::flags::{
     ApiserverFlags, ArgList, ContainerFlags, ControllerManagerFlags, FaultFlags, KubeletFlags, LEASE, LinkProxyFlags,
     NodeRange, Part, ProcessFlags, RuntimeFlags, TlsFlags,
 };

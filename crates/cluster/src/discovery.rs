@@ -11,7 +11,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::ensure;
 use rustix::process::Signal;
-use squall_process::flags::{NAME, NODE, NODES, SOCKET};
+use squall_server::flags::{NAME, NODE, NODES, SOCKET};
 
 use crate::member::{MULTI_NODE, MemberName, Role};
 use crate::process::poll_sleep;

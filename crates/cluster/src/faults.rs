@@ -7,7 +7,7 @@ use std::sync::Arc;
 use anyhow::{Context, ensure};
 use rustix::process::Signal;
 use squall_client::{Client, ClusterEntry};
-use squall_process::faults::FaultClient;
+use squall_server::faults::FaultClient;
 
 use crate::cluster::Cluster;
 use crate::cluster_dir::{ClusterDir, faults_socket};

@@ -2,7 +2,7 @@
 
 use squall_api::coordination::v1::Lease;
 use squall_client::{Api, Client, MemberStatus};
-use squall_process::flags::LEASE;
+use squall_server::flags::LEASE;
 
 use crate::member::{MemberName, Role};
 

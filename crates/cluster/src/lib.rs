@@ -13,6 +13,7 @@ mod clients;
 mod cluster;
 mod cluster_dir;
 mod command;
+mod compat;
 mod creation;
 mod description;
 mod discovery;
@@ -56,5 +57,8 @@ pub use process::{ProcessState, ended};
 pub use programs::{Programs, own_name};
 pub use ready::{Failed, wait_until_ready, wait_until_usable};
 pub use snapshots::snapshot_summary;
-pub use squall_process::flags::{Part, ProcessImages, SnapshotSummary, TimingProfile};
+pub use squall_server::flags::{Part, ProcessImages, SnapshotSummary, TimingProfile};
 pub use usage::{ThreadTime, Usage};
+
+#[doc(hidden)]
+pub use compat::root::*;

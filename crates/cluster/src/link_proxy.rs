@@ -5,7 +5,7 @@ use std::process::ExitCode;
 use std::sync::Arc;
 
 use clap::Parser;
-use squall_process::flags::{LinkProxyFlags, ProcessFlags};
+use squall_server::flags::{LinkProxyFlags, ProcessFlags};
 use tokio::signal::unix::{SignalKind, signal};
 use tokio_util::sync::CancellationToken;
 
@@ -28,14 +28,14 @@ struct Arguments {
 #[must_use]
 pub fn main() -> ExitCode {
     let arguments = Arguments::parse();
-    squall_process::run(&arguments.process, |stopping| Box::pin(run(arguments.link_proxy, stopping)))
+    squall_server::run(&arguments.process, |stopping| Box::pin(run(arguments.link_proxy, stopping)))
 }
 
 async fn run(flags: LinkProxyFlags, stopping: CancellationToken) -> anyhow::Result<()> {
     let proxy = Arc::new(Proxy::default());
     // Register the handler first, because an API server may be added at any time.
     let mut reload = signal(SignalKind::hangup())?;
-    squall_process::faults::serve(&flags.faults, proxy.clone())?;
+    squall_server::faults::serve(&flags.faults, proxy.clone())?;
     tracing::info!(name = flags.name, "started");
     let connect = || Cluster::open(Path::new("."), Lifetime::Detached)?.connect_links(&proxy);
     connect()?;

@@ -3,7 +3,7 @@
 use std::thread;
 
 use anyhow::{Context, anyhow};
-use squall_process::faults::{Fault, FaultClient, FaultClientError, InForce, NodeFault, NodePart, What};
+use squall_server::faults::{Fault, FaultClient, FaultClientError, InForce, NodeFault, NodePart, What};
 use tokio::runtime::Builder;
 
 use crate::cluster_dir::{ClusterDir, faults_socket};

@@ -4,7 +4,7 @@ use std::net::SocketAddr;
 use std::path::PathBuf;
 
 use serde::{Deserialize, Serialize};
-use squall_process::flags::{Part, ProcessImages, TimingProfile};
+use squall_server::flags::{Part, ProcessImages, TimingProfile};
 
 /// The members of a cluster, and how they run.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

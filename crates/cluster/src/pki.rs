@@ -142,7 +142,7 @@ fn params(user: &str, group: &str) -> anyhow::Result<CertificateParams> {
 
 #[cfg(test)]
 mod tests {
-    use squall_process::identity::{Caller, is_valid_at};
+    use squall_server::identity::{Caller, is_valid_at};
 
     use super::*;
 

@@ -5,7 +5,7 @@ use std::path::Path;
 use std::process::Command;
 
 use anyhow::{Context, bail, ensure};
-use squall_process::flags::{RestoreFlags, SnapshotSummary};
+use squall_server::flags::{RestoreFlags, SnapshotSummary};
 
 use crate::addresses::Network;
 use crate::cluster::Cluster;

@@ -8,9 +8,7 @@
 //! - [`tap`] injects faults into individual requests, and [`objects`] watches objects of every kind.
 //! - [`help`] formats the examples in command help.
 
-pub mod bench;
 pub mod demo;
-pub mod explore;
 pub mod faults;
 pub mod help;
 pub mod objects;

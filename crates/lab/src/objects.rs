@@ -11,7 +11,7 @@ use serde_json::Value;
 use squall_api::kinds::CustomName;
 use squall_api::{Kind, Object};
 use squall_client::Client;
-use squall_process::journal::{self, Step};
+use squall_journal::{self as journal, Step};
 use tokio::task::JoinSet;
 
 use crate::tap::LEADER_ANNOTATION;

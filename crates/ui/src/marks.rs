@@ -3,7 +3,7 @@
 use std::collections::VecDeque;
 
 use squall_cluster::MemberName;
-use squall_process::journal::Change;
+use squall_journal::Change;
 
 use crate::language::{Language, localize};
 use crate::view::{ClusterView, tag};
@@ -146,7 +146,7 @@ mod tests {
     use serde_json::json;
     use squall_api::apps::v1::Deployment;
     use squall_api::author::Election;
-    use squall_process::journal::{Author, Value};
+    use squall_journal::{Author, Value};
 
     use super::*;
 

@@ -4,7 +4,7 @@ use serde_json::Value as Json;
 use squall_api::author::Author;
 use squall_api::difference::{Difference, differences};
 use squall_api::{Error, Kind, Object};
-use squall_process::journal::{Change, Value};
+use squall_journal::{Change, Value};
 
 /// The maximum displayed length of a value, in characters.
 const MAX_VALUE_LENGTH: usize = 60;

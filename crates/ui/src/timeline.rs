@@ -8,7 +8,7 @@ use std::time::Duration;
 use parking_lot::{Mutex, MutexGuard};
 use squall_api::author::Shown;
 use squall_client::{Error, Journal};
-use squall_process::journal::{Change, Player, Step};
+use squall_journal::{Change, Player, Step};
 use tokio::sync::watch;
 use tokio::time::timeout;
 
@@ -299,7 +299,7 @@ fn size(change: &Change) -> usize {
 mod tests {
     use prost::Message;
     use squall_api::core::v1::Node;
-    use squall_process::journal::{Author, Value};
+    use squall_journal::{Author, Value};
 
     use super::*;
 

@@ -4,9 +4,9 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::{Args, Subcommand};
-use squall_lab::bench::all::Benchmark;
-use squall_lab::bench::store::{Target, Workload};
-use squall_lab::bench::workloads;
+use squall_bench::all::Benchmark;
+use squall_bench::store::{Target, Workload};
+use squall_bench::workloads;
 use squall_lab::help::{examples, examples_below};
 
 use squall_cluster::TimingProfile;

@@ -6,7 +6,7 @@ use std::time::Duration;
 use clap::Args;
 use squall_api::duration;
 use squall_cluster::Part;
-use squall_lab::explore::{Plan, Shard};
+use squall_explore::{Plan, Shard};
 
 use super::lab::StatusOutput;
 

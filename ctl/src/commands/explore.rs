@@ -5,7 +5,9 @@ use std::path::{Path, PathBuf};
 use squall_api::manifest;
 use squall_client::files;
 use squall_cluster::own_name;
-use squall_lab::explore::{self, Document, MANIFEST_DIRS, ManifestSource, Options, Outcome, Progress, Project, Report};
+use squall_explore::{
+    self as explore, Document, MANIFEST_DIRS, ManifestSource, Options, Outcome, Progress, Project, Report,
+};
 
 use crate::cli::{ExploreArgs, Global};
 use crate::failure::{EXIT_USAGE, Failure};

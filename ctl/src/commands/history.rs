@@ -9,7 +9,7 @@ use serde_json::{Value as Json, json};
 use squall_api::Kind;
 use squall_api::author::Author;
 use squall_api::difference::Difference;
-use squall_process::journal::{Change, Step};
+use squall_journal::{Change, Step};
 use squall_ui::summary::{Summary, writer};
 
 use crate::cli::HistoryArgs;

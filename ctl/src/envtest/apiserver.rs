@@ -6,7 +6,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use squall_cluster::{Cluster, Lifetime, Options, Suite, wait_until_ready, write_private};
-use squall_process::flags::Cidr;
+use squall_server::flags::Cidr;
 
 use super::Shutdown;
 use super::flags::Flags;

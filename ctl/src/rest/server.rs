@@ -14,7 +14,7 @@ use serde_json::Value;
 use squall_api::Error;
 use squall_api::error::Reason;
 use squall_client::{ExternalCluster, Trust};
-use squall_process::tls::{CertificateListVerifier, InsecureVerifier};
+use squall_server::tls::{CertificateListVerifier, InsecureVerifier};
 use tokio_rustls::rustls::crypto::ring;
 use tokio_rustls::rustls::pki_types::pem::PemObject;
 use tokio_rustls::rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName};

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::net::Ipv4Addr;
 
-use squall_process::flags::Cidr;
+use squall_server::flags::Cidr;
 
 /// The address range of one node. The first address is the node's own; the others are for its pods.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

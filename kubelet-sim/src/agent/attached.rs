@@ -14,7 +14,7 @@ use squall_client::{Api, Client};
 use tokio::sync::Notify;
 use tokio::time::sleep;
 
-use crate::volumes::paths::safe_component;
+use squall_sim_shell::volumes::paths::safe_component;
 
 const MIN_POLL_INTERVAL: Duration = Duration::from_millis(20);
 const MAX_POLL_INTERVAL: Duration = Duration::from_millis(500);

@@ -3,10 +3,10 @@
 use std::net::{IpAddr, SocketAddr};
 
 use bytes::Bytes;
-use squall_process::privileged_ports;
 use squall_proto::squall::cri::v1 as cri;
 use squall_proto::squall::node::v1 as proto;
 use squall_proto::squall::node::v1::forward_input::Input;
+use squall_server::privileged_ports;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tokio::sync::mpsc;

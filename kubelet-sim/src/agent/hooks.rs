@@ -12,10 +12,10 @@ use hyper_util::rt::{TokioExecutor, TokioIo};
 use prost::Message;
 use squall_api::core::v1::{Container, ExecAction, GrpcAction, HttpGetAction, LifecycleHandler, TcpSocketAction};
 use squall_api::intstr::IntOrString;
-use squall_process::{Timing, privileged_ports, tls};
 use squall_proto::squall::cri::v1 as cri;
 use squall_proto::squall::cri::v1::exec_input::Input;
 use squall_proto::squall::cri::v1::exec_output::Output as Chunk;
+use squall_server::{Timing, privileged_ports, tls};
 use tokio::io::{AsyncRead, AsyncWrite};
 use tonic::Status;
 

@@ -4,7 +4,7 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 
 use anyhow::anyhow;
-use squall_process::tls::ServerConfig;
+use squall_server::tls::ServerConfig;
 
 use super::bound_pods::{BoundPods, ChangeReceiver};
 use super::node::NodeAgent;

@@ -33,9 +33,9 @@ use squall_api::Kind;
 use squall_api::timing::later;
 use squall_client::events::Recorder;
 use squall_client::{Cache, Client, Gate, Selection, over_tls};
-use squall_process::faults::wait_for_delivery;
-use squall_process::flags::KubeletFlags;
-use squall_process::{Timing, Work, tls, until_next_tick};
+use squall_server::faults::wait_for_delivery;
+use squall_server::flags::KubeletFlags;
+use squall_server::{Timing, Work, tls, until_next_tick};
 use tokio::time::Instant;
 
 use addresses::{AddressPool, PodRange};
@@ -69,7 +69,7 @@ async fn run(flags: KubeletFlags, stopping: CancellationToken) -> anyhow::Result
     let (name, socket) =
         flags.node.as_deref().zip(flags.runtime.as_deref()).context("--node and --runtime are required")?;
     let client = create_client(&flags)?;
-    squall_process::faults::init(&flags.faults)?;
+    squall_server::faults::init(&flags.faults)?;
     let runtime = runtime_client::connect(socket);
     let (recorder, recording) = Recorder::new(client.clone(), "kubelet", name);
     let bound_pods = Arc::new(BoundPods::new());

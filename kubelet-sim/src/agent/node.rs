@@ -14,7 +14,7 @@ use squall_api::resource::Quantity;
 use squall_api::timing;
 use squall_client::events::Recorder;
 use squall_client::{Api, Cache, Client, Error, Reason};
-use squall_process::Timing;
+use squall_server::Timing;
 use tokio::time::{Instant, MissedTickBehavior};
 
 use super::addresses::PodRange;
@@ -102,7 +102,7 @@ impl NodeAgent {
     /// Writes the node status, creating the Node first if it does not exist.
     async fn report(&self) -> Result<(), Error> {
         let nodes: Api<Node> = Api::new(self.client.clone(), "");
-        let now = squall_process::faults::now();
+        let now = squall_server::faults::now();
         let node = match nodes.get(&self.name).await {
             Ok(node) => node,
             Err(error) if error.is(Reason::NotFound) => nodes.create(self.new_node()).await?,
@@ -189,7 +189,7 @@ impl NodeAgent {
         // A slower renewal would be too late. This deadline leaves time to try another API server.
         let client = self.client.with_deadline(self.timing.node_renew.saturating_mul(2));
         let leases: Api<Lease> = Api::new(client, "kube-node-lease");
-        let now = MicroTime::from_timestamp(squall_process::faults::now());
+        let now = MicroTime::from_timestamp(squall_server::faults::now());
         let current = match last {
             Some(lease) => Some(lease),
             None => match leases.get(&self.name).await {

@@ -7,8 +7,8 @@ use std::time::Duration;
 
 use squall_api::core::v1::Pod;
 use squall_client::Change;
-use squall_process::faults::mutants::Mutant;
 use squall_proto::squall::cri::v1 as cri;
+use squall_server::faults::mutants::Mutant;
 use tokio::task::JoinHandle;
 
 use super::admission::{Rejection, rejection};

@@ -86,7 +86,7 @@ pub async fn run(
     mut report: impl FnMut(ProbeResult, Option<bool>),
 ) {
     let seconds = |seconds: i32| target.timing.seconds(seconds.into());
-    let running = Duration::try_from(squall_process::faults::now().duration_since(started_at)).unwrap_or_default();
+    let running = Duration::try_from(squall_server::faults::now().duration_since(started_at)).unwrap_or_default();
     let delay = seconds(probe.initial_delay_seconds).saturating_sub(running);
     let mut ticks = Ticks::new(seconds(probe.period_seconds), delay);
     // A real program does not run faster when cluster time is scaled, so it gets the full timeout.

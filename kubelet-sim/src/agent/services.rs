@@ -10,9 +10,9 @@ use squall_api::discovery::v1::EndpointSlice;
 use squall_api::event_record::{EventRecord, EventType};
 use squall_client::events::Recorder;
 use squall_client::{Cache, Client, Error, Selection};
-use squall_process::Timing;
-use squall_process::flags::KubeletFlags;
 use squall_proto::squall::cri::v1 as cri;
+use squall_server::Timing;
+use squall_server::flags::KubeletFlags;
 use tokio::time::Instant;
 
 use super::bound_pods::BoundPods;

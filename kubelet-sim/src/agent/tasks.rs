@@ -6,8 +6,8 @@ use std::time::Duration;
 use jiff::Timestamp;
 use squall_api::core::v1::{Container, HostAlias, LifecycleHandler, Pod};
 use squall_api::event_record::{EventRecord, EventType, ObjectId};
-use squall_process::faults::mutants::Mutant;
 use squall_proto::squall::cri::v1 as cri;
+use squall_server::faults::mutants::Mutant;
 use tokio::time::timeout;
 
 use super::hooks::Target;
@@ -183,7 +183,7 @@ impl ContainerTask {
 
     /// Asks the runtime to stop a container.
     async fn stop(&self, id: String, termination: Termination) {
-        let grace_period = termination.remaining_grace(&self.context.timing, squall_process::faults::now());
+        let grace_period = termination.remaining_grace(&self.context.timing, squall_server::faults::now());
         let grace_period_millis = i64::try_from(grace_period.as_millis()).unwrap_or(i64::MAX);
         if let Err(error) =
             self.context.runtime.clone().stop_container(cri::StopContainerRequest { id, grace_period_millis }).await

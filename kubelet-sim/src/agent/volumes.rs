@@ -17,12 +17,12 @@ use super::node;
 use super::tokens::Tokens;
 use crate::environment::Downward;
 use crate::lifecycle::StartError;
-use crate::volumes::bundle::FilledBy;
 use crate::volumes::mounts::{ContainerMounts, ReadyVolume, mounts, volumes};
-use crate::volumes::paths::{DataPaths, service_account_dir};
 use crate::volumes::payload::{File, Payload, VolumeInputs};
 use crate::volumes::sources::{Claim, Objects, Read, TokenSpec, attached, mounted, sources};
 use crate::volumes::writer;
+use squall_sim_shell::volumes::bundle::FilledBy;
+use squall_sim_shell::volumes::paths::{DataPaths, service_account_dir};
 
 /// The lifetime of the automatically mounted service account token. Kubernetes extends it to a year for old clients.
 const DEFAULT_TOKEN_SECONDS: i64 = 31_536_000;
@@ -78,7 +78,7 @@ impl Volumes {
         let filled = volumes.values().filter(|volume| volume.filled_by == FilledBy::Kubelet);
         let filled: Vec<(PathBuf, Payload)> =
             filled.map(|volume| (self.paths.path(&volume.dir), volume.payload.clone())).collect();
-        let now = squall_process::faults::now();
+        let now = squall_server::faults::now();
         let written =
             self.write(move || filled.iter().try_for_each(|(path, files)| writer::write(path, files, now).map(drop)));
         written.await.map_err(|error| format!("MountVolume.SetUp failed : {error}"))?;
@@ -120,7 +120,7 @@ impl Volumes {
         let token = token
             .inspect_err(|problem| tracing::debug!(pod = pod.metadata.name, problem, "could not get a token"))
             .ok();
-        let (ca, now) = (std::fs::read(&self.ca).ok(), squall_process::faults::now());
+        let (ca, now) = (std::fs::read(&self.ca).ok(), squall_server::faults::now());
         let namespace = pod.metadata.namespace.clone().into_bytes();
         let files = [("token", token.map(String::into_bytes)), ("ca.crt", ca), ("namespace", Some(namespace))];
         let files: Payload = files

@@ -11,9 +11,9 @@ use squall_api::meta::parse_resource_version;
 use squall_api::timing::later;
 use squall_client::events::Recorder;
 use squall_client::{Api, Cache, Client, DeleteParams, Reason};
-use squall_process::Timing;
-use squall_process::faults::mutants::Mutant;
 use squall_proto::squall::cri::v1 as cri;
+use squall_server::Timing;
+use squall_server::faults::mutants::Mutant;
 use tokio::sync::mpsc;
 use tokio::task::{JoinHandle, JoinSet};
 
@@ -177,7 +177,7 @@ impl Worker {
     }
 
     fn handle(&mut self, message: Message) {
-        let (timing, now) = (self.context.timing, squall_process::faults::now());
+        let (timing, now) = (self.context.timing, squall_server::faults::now());
         match message {
             Message::Pod(pod) => self.on_pod_change(pod),
             Message::Containers(containers) => {
@@ -321,7 +321,7 @@ impl Worker {
         if self.address.is_none() {
             self.address = self.context.addresses.lock().allocate();
         }
-        let now = squall_process::faults::now();
+        let now = squall_server::faults::now();
         let addresses =
             Addresses { pod_ip: self.address.as_deref().unwrap_or_default(), host_ip: &self.context.host_ip };
         let decision = decide(&self.pod, self.views.all(), addresses, &self.context.timing, now);

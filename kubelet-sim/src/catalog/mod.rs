@@ -13,7 +13,7 @@ use squall_api::{duration, manifest};
 use squall_client::files;
 
 pub use process::{PROCESS_PREFIX, Process, ResolvedProcess, SEARCH_PATH, path_and_tag};
-pub use project::{Project, SYSTEM_DIRECTORIES};
+pub use project::Project;
 
 /// The built-in images.
 const BUILT_IN: &str = include_str!("../../../examples/images.yaml");

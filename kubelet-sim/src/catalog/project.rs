@@ -2,10 +2,10 @@
 
 use std::path::{Path, PathBuf};
 
+use squall_sandbox::SYSTEM_DIRECTORIES;
+
 use super::process::search_directories;
 
-/// The directories that contain the host's programs and libraries.
-pub const SYSTEM_DIRECTORIES: [&str; 6] = ["/usr", "/bin", "/sbin", "/lib", "/lib32", "/lib64"];
 /// The default name of a cluster's directory.
 const CLUSTER_DIRECTORY: &str = ".squall";
 
@@ -70,7 +70,7 @@ mod tests {
     fn project(directory: &Path) -> Project {
         Project {
             directory: directory.to_owned(),
-            hidden: vec![directory.join("keeper")],
+            hidden: vec![directory.join("volumes")],
             home: Some("/home/me".into()),
         }
     }
@@ -88,6 +88,6 @@ mod tests {
         let check = |path: &str| project(&source).check_program(&source.join(path));
         assert_eq!((check("lib.rs"), check("/bin/sh")), (Ok(()), Ok(())));
         assert!(check("/etc/passwd").unwrap_err().contains("outside the project directory"));
-        assert!(check("keeper/mod.rs").unwrap_err().contains("directory of a cluster"));
+        assert!(check("volumes/mod.rs").unwrap_err().contains("directory of a cluster"));
     }
 }

@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use jiff::{SignedDuration, Timestamp};
-use squall_process::Timing;
 use squall_proto::squall::cri::v1 as cri;
+use squall_server::Timing;
 
 use super::ContainerView;
 

@@ -21,8 +21,8 @@ use squall_api::core::v1::{Container, ContainerState, ContainerStatus, Pod, PodS
 use squall_api::event_record::EventType;
 use squall_api::kinds::is_pod_terminal;
 use squall_api::kinds::pod_spec::as_container;
-use squall_process::Timing;
 use squall_proto::squall::cri::v1 as cri;
+use squall_server::Timing;
 
 pub use termination::{Termination, TerminationStage};
 pub use views::{HandlerError, PullFailure, StartError};

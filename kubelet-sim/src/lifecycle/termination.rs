@@ -6,8 +6,8 @@ use std::time::Duration;
 use jiff::Timestamp;
 use squall_api::event_record::EventType;
 use squall_api::timing;
-use squall_process::Timing;
 use squall_proto::squall::cri::v1 as cri;
+use squall_server::Timing;
 
 use super::backoff::after;
 use super::{Action, Planner, PodEvent, ProbeKind, Role, StartStep, Unhealthy};

@@ -6,7 +6,7 @@ use super::*;
 use serde_json::{Value, json};
 use squall_api::metav1::v1::Time;
 use squall_api::{Kind, Object};
-use squall_process::Timing;
+use squall_server::Timing;
 
 const ADDRESSES: Addresses<'static> = Addresses { pod_ip: "127.64.64.2", host_ip: "127.64.64.1" };
 

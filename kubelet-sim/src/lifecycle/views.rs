@@ -6,8 +6,8 @@ use squall_api::core::v1::{Container, Pod, Probe};
 use squall_api::event_record::EventType;
 use squall_api::kinds::is_pod_terminal;
 use squall_api::metav1::v1::Time;
-use squall_process::Timing;
 use squall_proto::squall::cri::v1 as cri;
+use squall_server::Timing;
 
 use super::backoff::{after, pull_wait};
 use super::status::{ID_SCHEME, container_id};
@@ -357,7 +357,7 @@ mod tests {
     use super::*;
     use serde_json::json;
     use squall_api::{Kind, Object};
-    use squall_process::Timing;
+    use squall_server::Timing;
 
     fn pod() -> Pod {
         let probe = json!({"httpGet": {"path": "/", "port": 8080}, "terminationGracePeriodSeconds": 7});

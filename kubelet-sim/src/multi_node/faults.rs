@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use parking_lot::{Mutex, MutexGuard};
-use squall_process::faults::{
+use squall_server::faults::{
     Fault, FaultRegistry, InForce, LinkFault, NodeFault, NodePart, Passage, Receipt, Target, What, process,
 };
 

@@ -10,10 +10,10 @@ use parking_lot::{Mutex, MutexGuard};
 use squall_api::core::v1::{Node, Pod};
 use squall_client::events::Recorder;
 use squall_client::{Cache, Change, Client, RequestGate};
-use squall_process::Timing;
-use squall_process::identity::NODES;
-use squall_process::tls::ServerConfig;
 use squall_proto::squall::cri::v1::runtime_client::RuntimeClient;
+use squall_server::Timing;
+use squall_server::identity::NODES;
+use squall_server::tls::ServerConfig;
 use tokio::task::AbortHandle;
 use tokio::time::Instant;
 

@@ -19,9 +19,9 @@ use squall_api::core::v1::Pod;
 use squall_api::timing::later;
 use squall_client::events::Recorder;
 use squall_client::{Cache, Change, Selection};
-use squall_process::flags::KubeletFlags;
-use squall_process::{Gateway, Timing, Work, raise_file_limit, tls, until_next_tick};
 use squall_proto::squall::cri::v1::runtime_client::RuntimeClient;
+use squall_server::flags::KubeletFlags;
+use squall_server::{Gateway, Timing, Work, raise_file_limit, tls, until_next_tick};
 use tokio::sync::Semaphore;
 use tokio::time::Instant;
 
@@ -112,7 +112,7 @@ async fn run(flags: KubeletFlags, nodes: Range<usize>, stopping: CancellationTok
         })
         .collect();
     let hosts = Arc::new(hosts);
-    squall_process::faults::init_with(&flags.faults, Arc::new(Faults::new(hosts.clone())))?;
+    squall_server::faults::init_with(&flags.faults, Arc::new(Faults::new(hosts.clone())))?;
     hosts.values().for_each(|host| host.start());
     tracing::info!(?nodes, ?timing, "started");
 

@@ -11,20 +11,23 @@ use jiff::Timestamp;
 use parking_lot::{Mutex, MutexGuard};
 use squall_proto::squall::cri::v1 as cri;
 use squall_proto::squall::cri::v1::exec_output::Output as Chunk;
+use squall_sim_shell::network::PodNetwork;
 use tokio::sync::{broadcast, mpsc, watch};
 use tokio::time::Instant;
 use tonic::Status;
 use uuid::Uuid;
 
 use super::RuntimeConfig;
-use super::app::{self, Control, Exit, KILLED_EXIT_CODE};
+use super::control::{Control, Exit, KILLED_EXIT_CODE};
 use super::log::Log;
-use super::network::{Network, PodIdentity};
+use super::network::Network;
 use super::process::{self, Process, ProcessSpec};
+use super::simulated::app;
 use super::simulated::{Simulated, port_warnings};
 use super::termination_message::TerminationMessageSource;
 use super::usage::Meter;
 use crate::catalog::{Image, PROCESS_PREFIX, ResolvedProcess};
+use squall_sim_shell::network::PodIdentity;
 
 /// The number of events that a kubelet may lag behind before it must resync.
 const EVENT_CAPACITY: usize = 256;
@@ -241,9 +244,15 @@ impl Containers {
             None => {
                 let (simulated, program, warnings) = Simulated::new(request, &info.id, image, (network, paths, second));
                 let (environment, log) = (simulated.environment.clone(), Arc::new(Log::new()));
-                let meter = environment.meter.clone();
-                let container =
-                    app::Container { program, environment, log: log.clone(), listeners: config.listeners.clone() };
+                let meter = simulated.meter.clone();
+                let container = app::Container {
+                    program,
+                    environment,
+                    image: simulated.image.clone(),
+                    meter: meter.clone(),
+                    log: log.clone(),
+                    listeners: config.listeners.clone(),
+                };
                 StartedContainer {
                     backend: Backend::Simulated(Box::new(simulated)),
                     log,

@@ -7,6 +7,7 @@ use futures_util::{Stream, StreamExt, stream};
 use jiff::Timestamp;
 use parking_lot::{Mutex, MutexGuard};
 use squall_proto::squall::cri::v1 as cri;
+use squall_sim_shell::streams::ContainerLog;
 use tokio::sync::watch;
 
 /// The maximum number of lines to keep for a simulated container and for a real one.
@@ -85,20 +86,6 @@ impl Log {
         self.count.send_modify(|count| count.lines = total);
     }
 
-    /// Appends text, which may end with an incomplete line.
-    pub fn print(&self, text: &str) {
-        let mut rest = text;
-        while let Some((line, after)) = rest.split_once('\n') {
-            let partial = std::mem::take(&mut self.lines().partial);
-            self.write(partial + line);
-            rest = after;
-        }
-        let mut lines = self.lines();
-        if lines.partial.len().saturating_add(rest.len()) <= MAX_BYTES {
-            lines.partial.push_str(rest);
-        }
-    }
-
     /// Marks the log as ended.
     pub fn end(&self) {
         let partial = std::mem::take(&mut self.lines().partial);
@@ -118,6 +105,22 @@ impl Log {
     /// Subscribes to the log's progress, which changes when the log grows or ends.
     pub fn subscribe(&self) -> watch::Receiver<LogProgress> {
         self.count.subscribe()
+    }
+}
+
+impl ContainerLog for Log {
+    /// Appends text, which may end with an incomplete line.
+    fn print(&self, text: &str) {
+        let mut rest = text;
+        while let Some((line, after)) = rest.split_once('\n') {
+            let partial = std::mem::take(&mut self.lines().partial);
+            self.write(partial + line);
+            rest = after;
+        }
+        let mut lines = self.lines();
+        if lines.partial.len().saturating_add(rest.len()) <= MAX_BYTES {
+            lines.partial.push_str(rest);
+        }
     }
 }
 

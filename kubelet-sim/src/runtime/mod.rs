@@ -1,57 +1,42 @@
 //! The container runtime of a node. It runs simulated and real containers and the Service data plane, and serves its
 //! API on a Unix socket.
+//!
+//! Each backend has a directory: [`simulated`] runs containers that are described by data, and [`process`] runs real
+//! programs. Both use [`network`], and [`containers`] chooses between them.
 
-mod agnhost;
-mod app;
-mod command;
 mod containers;
-mod dialer;
-mod environment;
-mod files;
-mod input;
+mod control;
 mod log;
-mod net_proxy;
 mod network;
-mod outlet;
 mod process;
-mod program;
-mod proxy;
-mod reviews;
 mod service;
-mod shell;
 mod simulated;
-mod site;
-mod streams;
-mod terminal;
 mod termination_message;
-mod tools;
 mod usage;
-mod value;
-mod variables;
 
 use std::path::Path;
 use std::sync::Arc;
 
 use anyhow::Context;
-use squall_process::flags::{ContainerFlags, RuntimeFlags};
-use squall_process::{Gateway, Work};
 use squall_proto::squall::cri::v1::runtime_server::RuntimeServer;
+use squall_server::flags::{ContainerFlags, RuntimeFlags};
+use squall_server::{Gateway, Work};
 use tokio::net::UnixListener;
 use tokio::sync::Semaphore;
 use tokio_stream::wrappers::UnixListenerStream;
 
 use crate::catalog::{Catalog, Project, UnknownImages};
-use crate::volumes::paths::DataPaths;
-use dialer::LossLog;
-use dialer::{Dialer, LinkLookup};
 use network::Services;
+use network::dialer::LossLog;
+use network::dialer::{Dialer, LinkLookup};
+use network::proxy::Retries;
 use process::LazySupervisor;
-use proxy::Retries;
 use service::RuntimeService;
+use squall_sim_shell::volumes::paths::DataPaths;
 use tokio_util::sync::CancellationToken;
 
-pub use command::SIMULATED_NOTICE;
 pub use service::InProcessRuntime;
+pub use simulated::command::SIMULATED_NOTICE;
 
 /// The configuration and shared state of a runtime.
 #[derive(Clone)]
@@ -107,7 +92,7 @@ pub fn run_runtime(flags: RuntimeFlags, stopping: CancellationToken) -> Work {
 }
 
 async fn run(flags: RuntimeFlags, stopping: CancellationToken) -> anyhow::Result<()> {
-    squall_process::faults::init(&flags.faults)?;
+    squall_server::faults::init(&flags.faults)?;
     let config = RuntimeConfig::from_flags(&flags.containers, Gateway::new(flags.gateway))?;
     // A runtime that was killed leaves its socket behind.
     match std::fs::remove_file(&flags.socket) {

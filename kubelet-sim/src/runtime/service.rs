@@ -19,7 +19,7 @@ use tower::{BoxError, Service};
 use super::RuntimeConfig;
 use super::containers::Containers;
 use super::network::Services;
-use super::proxy::Proxy;
+use super::network::proxy::Proxy;
 
 /// Serves one kubelet.
 pub struct RuntimeService {

@@ -35,6 +35,8 @@ fn tail(text: &str, max_bytes: usize) -> &str {
 
 #[cfg(test)]
 mod tests {
+    use squall_sim_shell::streams::ContainerLog;
+
     use super::*;
 
     #[test]

@@ -4,9 +4,7 @@
 //! container, which the kubelet writes into a `bundle` for the runtime. `paths` defines the directory layout, and
 //! `writer` updates a directory atomically.
 
-pub mod bundle;
 pub mod mounts;
-pub mod paths;
 pub mod payload;
 pub mod sources;
 pub mod writer;

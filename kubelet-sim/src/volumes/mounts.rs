@@ -4,11 +4,11 @@ use std::collections::BTreeMap;
 
 use squall_api::core::v1::{Container, Volume, VolumeMount};
 
-use super::bundle::{Bundle, FilledBy, Mount, canonical_mount_path, normalize_path};
-use super::paths;
 use super::payload::{Payload, VolumeInputs, sub_payload};
 use super::sources::{claim_of, mounted};
 use crate::environment::{expand_with, whole_units};
+use squall_sim_shell::volumes::bundle::{Bundle, FilledBy, Mount, canonical_mount_path, normalize_path};
+use squall_sim_shell::volumes::paths;
 
 /// A volume that is ready to be mounted.
 #[derive(Debug, Clone, PartialEq, Eq)]

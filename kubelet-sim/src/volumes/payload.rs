@@ -7,9 +7,9 @@ use squall_api::core::v1::{
     ConfigMap, DownwardApiVolumeFile, KeyToPath, Pod, Secret, ServiceAccountTokenProjection, Volume, VolumeProjection,
 };
 
-use super::bundle::normalize_path;
 use super::sources::{Objects, Read, TokenSpec};
 use crate::environment::{Downward, field_value, resource_value};
+use squall_sim_shell::volumes::bundle::normalize_path;
 
 /// The default lifetime of a projected token, in seconds.
 pub const DEFAULT_TOKEN_SECONDS: i64 = 3_600;

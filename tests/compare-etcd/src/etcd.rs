@@ -8,8 +8,8 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, bail};
 use pb::kv_client::KvClient;
 use pb::maintenance_client::MaintenanceClient;
+use squall_bench::load::{self, Load, Stats};
 use squall_cluster::{Authority, Subject, Usage};
-use squall_lab::bench::load::{self, Load, Stats};
 use tokio::process::{Child, Command};
 use tonic::transport::{Certificate, Channel, ClientTlsConfig, Endpoint, Identity};
 

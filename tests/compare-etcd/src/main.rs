@@ -16,8 +16,8 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::Parser;
-use squall_lab::bench::load::{Load, Stats, median};
-use squall_lab::bench::store::{Bench, Options, Target, Workload};
+use squall_bench::load::{Load, Stats, median};
+use squall_bench::store::{Bench, Options, Target, Workload};
 
 use etcd::Etcd;
 

@@ -16,9 +16,9 @@ use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
 use clap::Parser;
+use squall_bench::BenchCluster;
+use squall_bench::load::median;
 use squall_cluster::Options;
-use squall_lab::bench::BenchCluster;
-use squall_lab::bench::load::median;
 
 use kubernetes::Kubernetes;
 use processes::Processes;

@@ -10,7 +10,7 @@ use futures_util::future::BoxFuture;
 use futures_util::{FutureExt, Stream, stream};
 use hyper_util::rt::TokioIo;
 use squall_apiserver::platform::Network;
-use squall_process::identity::Caller;
+use squall_server::identity::Caller;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tonic::codegen::http::Uri;
 use tonic::transport::server::Connected;

@@ -6,7 +6,7 @@ use std::path::Path;
 use anyhow::{Context, bail, ensure};
 use rustix::process::Signal;
 use squall_client::{Client, ClusterEntry, Kubeconfig};
-use squall_process::journal::Step;
+use squall_journal::Step;
 use squall_tests::processes::send_signal;
 use squall_tests::{Ctl, Scratch, holds, wait_for};
 

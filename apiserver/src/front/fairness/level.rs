@@ -1,6 +1,6 @@
 //! The priority levels of callers, and their limits.
 
-use squall_process::identity::Caller;
+use squall_server::identity::Caller;
 
 /// A class of callers that share seats and a byte budget (Kubernetes: a priority level).
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -5,7 +5,7 @@ use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use parking_lot::Mutex;
-use squall_process::identity::Caller;
+use squall_server::identity::Caller;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 use super::level::{Level, Limit};

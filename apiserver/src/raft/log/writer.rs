@@ -7,7 +7,7 @@ use std::time::Instant;
 
 use openraft::storage::IOFlushed;
 use parking_lot::Mutex;
-use squall_process::traces::{Hop, Span};
+use squall_server::traces::{Hop, Span};
 use tokio::sync::{mpsc, oneshot};
 
 use super::dir::LogDirectory;

@@ -22,7 +22,7 @@ use squall_api::batch::v1::{CronJob, Job};
 use squall_api::kinds::{Meta, OneKind};
 use squall_api::metav1::v1::ObjectMeta;
 use squall_api::{Kind, meta};
-use squall_process::Timing;
+use squall_server::Timing;
 
 use schedules::ScheduleTracker;
 
@@ -97,7 +97,7 @@ impl Controller for CronJobController {
         jobs.sort_by(|one, other| one.metadata.name.cmp(&other.metadata.name));
         Some(Observed {
             taken_names: taken_names(caches, &cron_job),
-            schedule_changed_at: self.schedules.observe(key, &cron_job, squall_process::faults::now()),
+            schedule_changed_at: self.schedules.observe(key, &cron_job, squall_server::faults::now()),
             jobs,
             cron_job,
         })

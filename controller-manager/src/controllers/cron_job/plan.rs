@@ -8,8 +8,8 @@ use squall_api::batch::v1::{CronJob, CronJobStatus, Job};
 use squall_api::event_record::EventType::{self, Normal, Warning};
 use squall_api::metav1::v1::Time;
 use squall_api::schedule::Schedule;
-use squall_process::Timing;
-use squall_process::faults::mutants::Mutant;
+use squall_server::Timing;
+use squall_server::faults::mutants::Mutant;
 
 use super::{Observed, jobs, status};
 use crate::runtime::{Action, Plan};

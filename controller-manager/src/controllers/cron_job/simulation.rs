@@ -4,7 +4,7 @@
 use jiff::Timestamp;
 use squall_api::batch::v1::{CronJob, Job, JobCondition};
 use squall_api::metav1::v1::Time;
-use squall_process::Timing;
+use squall_server::Timing;
 
 use super::{Observed, plan};
 use crate::runtime::Action;

@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 
 use parking_lot::Mutex;
 use squall_api::core::v1::Pod;
-use squall_process::Timing;
+use squall_server::Timing;
 
 use super::pod;
 use crate::runtime::Key;

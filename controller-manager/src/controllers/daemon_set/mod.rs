@@ -30,8 +30,8 @@ use squall_api::kinds::{Meta, OneKind};
 use squall_api::labels::Selector;
 use squall_api::metav1::v1::ObjectMeta;
 use squall_api::{Kind, meta};
-use squall_process::Timing;
-use squall_process::faults::mutants::Mutant;
+use squall_server::Timing;
+use squall_server::faults::mutants::Mutant;
 
 use super::availability::ReadinessTracker;
 use crate::runtime::{CachedKind, Caches, Controller, Key, ObjectChange, Plan};

@@ -6,8 +6,8 @@ use jiff::Timestamp;
 use squall_api::core::v1::Pod;
 use squall_api::kinds::is_pod_terminal;
 use squall_api::meta;
-use squall_process::Timing;
-use squall_process::faults::mutants::Mutant;
+use squall_server::Timing;
+use squall_server::faults::mutants::Mutant;
 
 use super::Observed;
 use super::fit::{Fit, fit};

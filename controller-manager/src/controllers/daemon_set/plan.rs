@@ -9,8 +9,8 @@ use squall_api::controller_revision::REVISION_LABEL;
 use squall_api::counts::total;
 use squall_api::event_record::{EventRecord, EventType, ObjectId};
 use squall_api::labels::Selector;
-use squall_process::Timing;
-use squall_process::faults::mutants::Mutant;
+use squall_server::Timing;
+use squall_server::faults::mutants::Mutant;
 
 use super::Observed;
 use super::fit::Fit;

@@ -11,7 +11,7 @@ use squall_api::apps::v1::{ControllerRevision, DaemonSet};
 use squall_api::core::v1::{Node, Pod, PodCondition};
 use squall_api::kinds::{OneKind, is_pod_ready};
 use squall_api::metav1::v1::Time;
-use squall_process::Timing;
+use squall_server::Timing;
 
 use super::backoff::FailureBackoff;
 use super::{Observed, plan, pod};

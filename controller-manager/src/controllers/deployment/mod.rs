@@ -24,7 +24,7 @@ use jiff::Timestamp;
 use squall_api::apps::v1::{Deployment, ReplicaSet};
 use squall_api::labels::Selector;
 use squall_api::meta;
-use squall_process::Timing;
+use squall_server::Timing;
 
 use crate::runtime::{CachedKind, Caches, Controller, Key, ObjectChange, Plan};
 

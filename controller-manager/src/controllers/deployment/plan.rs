@@ -9,8 +9,8 @@ use squall_api::counts::total;
 use squall_api::event_record::{EventRecord, EventType, ObjectId};
 use squall_api::labels::Selector;
 use squall_api::revision::{DESIRED, MAX_REPLICAS, REVISION, find_new};
-use squall_process::Timing;
-use squall_process::faults::mutants::Mutant;
+use squall_server::Timing;
+use squall_server::faults::mutants::Mutant;
 
 use super::proportional::{self, ActiveSet};
 use super::rolling::{self, Limits, Sizes};

@@ -7,7 +7,7 @@ use squall_api::Object;
 use squall_api::apps::v1::{Deployment, ReplicaSet};
 use squall_api::intstr::IntOrString;
 use squall_api::kinds::Resource;
-use squall_process::Timing;
+use squall_server::Timing;
 
 use super::{Observed, plan};
 use crate::runtime::Action;

@@ -6,7 +6,7 @@ use jiff::{SignedDuration, Timestamp};
 use squall_api::apps::v1::{Deployment, DeploymentCondition, DeploymentStatus, ReplicaSet};
 use squall_api::counts::total;
 use squall_api::metav1::v1::Time;
-use squall_process::Timing;
+use squall_server::Timing;
 
 use super::rolling::Limits;
 

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use jiff::Timestamp;
 use squall_api::apps::v1::{Deployment, ReplicaSet};
-use squall_process::Timing;
+use squall_server::Timing;
 
 use super::simulation::Simulation;
 use super::{Observed, plan};

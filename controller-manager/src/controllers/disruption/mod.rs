@@ -15,7 +15,7 @@ use squall_api::event_record::{EventRecord, EventType, ObjectId};
 use squall_api::labels::Selector;
 use squall_api::metav1::v1::OwnerReference;
 use squall_api::policy::v1::PodDisruptionBudget;
-use squall_process::Timing;
+use squall_server::Timing;
 
 use crate::runtime::{Action, CachedKind, Caches, Controller, Key, ObjectChange, Plan};
 

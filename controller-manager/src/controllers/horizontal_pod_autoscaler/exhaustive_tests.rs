@@ -8,7 +8,7 @@ use std::time::Duration;
 use jiff::Timestamp;
 use squall_api::core::v1::{Container, Pod};
 use squall_api::quantity::Quantity;
-use squall_process::Timing;
+use squall_server::Timing;
 
 use super::replicas::{Load, Sample, Target, Tolerances};
 

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use jiff::Timestamp;
 use squall_api::autoscaling::v2::{HorizontalPodAutoscalerBehavior, HpaScalingPolicy, HpaScalingRules};
-use squall_process::Timing;
+use squall_server::Timing;
 
 use super::history::ScalingHistory;
 

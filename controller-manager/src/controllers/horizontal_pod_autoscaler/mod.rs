@@ -31,7 +31,7 @@ use squall_api::core::v1::Pod;
 use squall_api::kinds::OneKind;
 use squall_api::labels::Selector;
 use squall_client::{Client, ResourceRef};
-use squall_process::Timing;
+use squall_server::Timing;
 
 use history::ScalingHistory;
 use scale::Scale;

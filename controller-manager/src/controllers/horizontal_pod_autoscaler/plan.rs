@@ -11,7 +11,7 @@ use squall_api::event_record::EventType::{self, Normal, Warning};
 use squall_api::event_record::{EventRecord, ObjectId};
 use squall_api::metav1::v1::Time;
 use squall_api::quantity;
-use squall_process::Timing;
+use squall_server::Timing;
 
 use super::Observed;
 use super::history::ScalingHistory;

@@ -11,7 +11,7 @@ use jiff::Timestamp;
 use squall_api::core::v1::Pod;
 use squall_api::kinds::pod_condition;
 use squall_api::timing::left;
-use squall_process::Timing;
+use squall_server::Timing;
 
 use super::requests;
 

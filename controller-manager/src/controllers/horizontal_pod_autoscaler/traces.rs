@@ -12,7 +12,7 @@ use squall_api::core::v1::Pod;
 use squall_api::kinds::OneKind;
 use squall_api::metav1::v1::Time;
 use squall_api::{Kind, Object};
-use squall_process::Timing;
+use squall_server::Timing;
 
 use super::history::ScalingHistory;
 use super::scale::Scale;

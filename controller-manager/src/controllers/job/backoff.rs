@@ -7,7 +7,7 @@ use jiff::Timestamp;
 use squall_api::core::v1::Pod;
 use squall_api::kinds::pod_condition;
 use squall_api::timing::{left, shifted};
-use squall_process::Timing;
+use squall_server::Timing;
 
 /// The initial and maximum backoff.
 const INITIAL_BACKOFF_SECONDS: i64 = 10;

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use jiff::Timestamp;
 use squall_api::core::v1::Pod;
-use squall_process::Timing;
+use squall_server::Timing;
 
 use super::backoff::{Failures, finished_time};
 use super::failure_policy::{Effect, effect};

@@ -34,7 +34,7 @@ use squall_api::kinds::OneKind;
 use squall_api::labels::Selector;
 use squall_api::metav1::v1::ObjectMeta;
 use squall_api::{Kind, meta};
-use squall_process::Timing;
+use squall_server::Timing;
 
 use backoff::Failures;
 use job_state::JobTracker;
@@ -126,7 +126,7 @@ impl Controller for JobController {
             return None;
         };
         let mut pods = caches.pods.controlled_by(&job.metadata.uid);
-        let (failures, started_at) = self.tracker.observe(key, &job, &pods, squall_process::faults::now());
+        let (failures, started_at) = self.tracker.observe(key, &job, &pods, squall_server::faults::now());
         let orphans = caches.pods.controlled_by("");
         pods.extend(orphans.into_iter().filter(|pod| pod.metadata.namespace == key.namespace));
         Some(Observed::Job(Box::new(ObservedJob {

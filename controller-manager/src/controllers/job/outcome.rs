@@ -5,7 +5,7 @@ use std::time::Duration;
 use jiff::Timestamp;
 use squall_api::batch::v1::{JobStatus, SuccessPolicy};
 use squall_api::timing::left;
-use squall_process::Timing;
+use squall_server::Timing;
 
 use super::conditions::{FAILURE_TARGET, SUCCESS_CRITERIA_MET, find_true};
 use super::failure_policy::{Effect, effect};

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use jiff::Timestamp;
 use squall_api::kinds::pod_condition;
-use squall_process::Timing;
+use squall_server::Timing;
 
 use super::backoff::Failures;
 use super::index_failures;

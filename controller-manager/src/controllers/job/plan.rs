@@ -12,8 +12,8 @@ use squall_api::event_record::{EventRecord, EventType, ObjectId};
 use squall_api::labels::Selector;
 use squall_api::meta;
 use squall_api::metav1::v1::Time;
-use squall_process::Timing;
-use squall_process::faults::mutants::Mutant;
+use squall_server::Timing;
+use squall_server::faults::mutants::Mutant;
 
 use super::conditions::{COMPLETE, FAILED, SUSPENDED, find_true, set};
 use super::outcome::{self, Outcome};

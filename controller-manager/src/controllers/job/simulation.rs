@@ -11,7 +11,7 @@ use squall_api::core::v1::{ContainerState, ContainerStateTerminated, ContainerSt
 use squall_api::kinds::{OneKind, is_pod_active, is_pod_terminal};
 use squall_api::metav1::v1::Time;
 use squall_api::{Object, meta};
-use squall_process::Timing;
+use squall_server::Timing;
 
 use super::job_state::JobTracker;
 use super::pods::is_tracked;

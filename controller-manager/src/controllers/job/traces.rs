@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 use squall_api::batch::v1::Job;
 use squall_api::meta;
 use squall_api::metav1::v1::Time;
-use squall_process::Timing;
+use squall_server::Timing;
 
 use super::backoff::Failures;
 use super::pods::{COMPLETION_INDEX, TRACKING_FINALIZER};

@@ -9,7 +9,7 @@
 use std::collections::HashSet;
 
 use squall_api::batch::v1::JobStatus;
-use squall_process::faults::mutants::Mutant;
+use squall_server::faults::mutants::Mutant;
 
 use super::failure_policy::{Effect, effect};
 use super::outcome::Outcome;

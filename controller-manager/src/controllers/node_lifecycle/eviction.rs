@@ -9,7 +9,7 @@ use squall_api::core::v1::{Node, Pod, PodCondition, Taint, Toleration};
 use squall_api::event_record::{EventRecord, EventType, ObjectId};
 use squall_api::kinds::{covers, pod_condition, set_pod_condition};
 use squall_api::timing;
-use squall_process::Timing;
+use squall_server::Timing;
 
 use crate::runtime::{Action, Plan};
 

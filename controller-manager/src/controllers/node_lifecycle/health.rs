@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use squall_api::core::v1::Node;
-use squall_process::Timing;
+use squall_server::Timing;
 
 const ZONE: &str = "topology.kubernetes.io/zone";
 
@@ -143,7 +143,7 @@ impl ZoneSummary {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use squall_process::Timing;
+    use squall_server::Timing;
 
     fn disruption_of_first(zones: &[(&str, bool)]) -> Disruption {
         let nodes: Vec<(Node, bool)> = zones

@@ -17,7 +17,7 @@ use squall_api::core::v1::{Node, NodeCondition, Pod};
 use squall_api::event_record::{EventRecord, EventType, ObjectId};
 use squall_api::kinds::is_pod_ready;
 use squall_api::metav1::v1::Time;
-use squall_process::Timing;
+use squall_server::Timing;
 
 use crate::runtime::{Action, CachedKind, Caches, Controller, Key, ObjectChange, Plan};
 use health::{Disruption, HealthMonitor, ZoneSummary};
@@ -185,7 +185,7 @@ mod tests {
     use super::*;
     use squall_api::Resource;
     use squall_api::core::v1::{PodCondition, Taint, Toleration};
-    use squall_process::Timing;
+    use squall_server::Timing;
 
     fn observed(ready: &str, heartbeat_age: u64) -> Observed {
         let mut node = Node::default();

@@ -24,7 +24,7 @@ mod volumes;
 
 use jiff::Timestamp;
 use squall_api::Kind;
-use squall_process::Timing;
+use squall_server::Timing;
 
 use crate::runtime::{Caches, Controller, Key, ObjectChange, Plan};
 pub use provisioner::VolumeProvisioner;

@@ -9,7 +9,7 @@ use jiff::Timestamp;
 use parking_lot::Mutex;
 use squall_api::core::v1::{Node, Pod, PodCondition};
 use squall_api::kinds::{is_pod_terminal, set_pod_condition};
-use squall_process::Timing;
+use squall_server::Timing;
 
 use crate::runtime::{Action, Caches, Controller, Key, ObjectChange, Plan};
 

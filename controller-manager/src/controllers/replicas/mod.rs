@@ -15,7 +15,7 @@ use squall_api::event_record::ObjectId;
 use squall_api::labels::Selector;
 use squall_api::metav1::v1::{ObjectMeta, Time};
 use squall_api::{Kind, Object, Resource, meta};
-use squall_process::Timing;
+use squall_server::Timing;
 
 use super::availability::ReadinessTracker;
 use crate::runtime::{CachedKind, Caches, Controller, Key, ObjectChange, Plan};

@@ -8,7 +8,7 @@ use squall_api::core::v1::Pod;
 use squall_api::event_record::{EventRecord, EventType};
 use squall_api::kinds::{is_pod_active, is_pod_ready, is_pod_terminal};
 use squall_api::metav1::v1::Time;
-use squall_process::Timing;
+use squall_server::Timing;
 
 use super::ranking;
 use super::{Counts, Failure, Observed, Owner};
@@ -142,7 +142,7 @@ mod tests {
     use squall_api::Object;
     use squall_api::apps::v1::ReplicaSet;
     use squall_api::core::v1::PodCondition;
-    use squall_process::Timing;
+    use squall_server::Timing;
 
     fn set(replicas: i32, min_ready_seconds: i32) -> ReplicaSet {
         let mut set = ReplicaSet::default();

@@ -27,7 +27,7 @@ use squall_api::core::v1::{PersistentVolumeClaim, Pod};
 use squall_api::kinds::{Meta, OneKind};
 use squall_api::metav1::v1::ObjectMeta;
 use squall_api::{Kind, meta};
-use squall_process::Timing;
+use squall_server::Timing;
 
 use super::availability::ReadinessTracker;
 use super::revisions;

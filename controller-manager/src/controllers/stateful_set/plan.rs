@@ -7,8 +7,8 @@ use squall_api::apps::v1::{ControllerRevision, StatefulSet, StatefulSetStatus};
 use squall_api::controller_revision::template_of;
 use squall_api::core::v1::Pod;
 use squall_api::labels::Selector;
-use squall_process::Timing;
-use squall_process::faults::mutants::Mutant;
+use squall_server::Timing;
+use squall_server::faults::mutants::Mutant;
 
 use super::Observed;
 use super::actions::ActionBuilder;

@@ -10,7 +10,7 @@ use squall_api::apps::v1::{ControllerRevision, StatefulSet};
 use squall_api::core::v1::{PersistentVolumeClaim, Pod, PodCondition};
 use squall_api::kinds::OneKind;
 use squall_api::metav1::v1::Time;
-use squall_process::Timing;
+use squall_server::Timing;
 
 use super::{Observed, plan};
 use crate::runtime::{Action, Plan};

@@ -68,6 +68,9 @@ use crate::names::Rule;
 use crate::table::Column;
 use crate::warnings::Warnings;
 
+#[doc(hidden)]
+pub use crate::compat::kinds::*;
+
 /// The fixed properties of a kind.
 #[derive(Debug)]
 pub struct KindInfo {

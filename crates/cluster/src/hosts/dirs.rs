@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use anyhow::Context;
 use serde::{Deserialize, Serialize};
 use squall_client::{ClusterEntry, Kubeconfig};
-use squall_process::flags::{
+use squall_server::flags::{
     ApiserverFlags, ArgList, ContainerFlags, ControllerManagerFlags, FaultFlags, Founder, KubeletFlags, LEASE,
     RuntimeFlags,
 };

@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, ensure};
 use rustix::process::Signal;
 use squall_client::{Client, ClusterEntry};
-use squall_process::flags::ProcessFlags;
+use squall_server::flags::ProcessFlags;
 
 use super::dirs::{HOST_FILE, HostSpec, JoiningApiserver, MemberSpec, required_files};
 use crate::discovery::{stop, working_in};

@@ -7,7 +7,7 @@ use std::path::Path;
 
 use anyhow::{bail, ensure};
 use serde::{Deserialize, Serialize};
-use squall_process::flags::TimingProfile;
+use squall_server::flags::TimingProfile;
 
 use super::Step;
 use super::network::{MAX_NODES, Network};

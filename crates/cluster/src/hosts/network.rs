@@ -4,7 +4,7 @@ use std::fmt::{self, Display};
 use std::net::Ipv4Addr;
 
 use serde::{Deserialize, Serialize};
-use squall_process::flags::Cidr;
+use squall_server::flags::Cidr;
 
 /// The third byte of the first node's addresses.
 const FIRST_NODE: usize = 64;

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use squall_process::faults::{LinkFault, Passage};
+use squall_server::faults::{LinkFault, Passage};
 
 use super::direction::{Direction, End};
 use crate::member::{MemberName, Role};

@@ -5,7 +5,7 @@ use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 use std::time::Duration;
 
-use squall_process::{confirm_connected, destination};
+use squall_server::{confirm_connected, destination};
 use tokio::net::TcpStream;
 
 use super::direction::{Direction, End};
@@ -78,7 +78,7 @@ async fn relay(mut inbound: TcpStream, target: SocketAddr, lanes: &Lanes) -> io:
 
 async fn connect(target: SocketAddr, (forward, back): &Lanes) -> io::Result<TcpStream> {
     forward.wait_until_open(&forward.waiting, 1).await;
-    let outbound = squall_process::privileged_ports::connect(target).await?;
+    let outbound = squall_server::privileged_ports::connect(target).await?;
     // The handshake also needs the reverse direction.
     back.wait_until_open(&back.waiting, 1).await;
     Ok(outbound)
@@ -86,8 +86,8 @@ async fn connect(target: SocketAddr, (forward, back): &Lanes) -> io::Result<TcpS
 
 #[cfg(test)]
 mod tests {
-    use squall_process::Gateway;
-    use squall_process::faults::{Fault, LinkFault, Passage, Target, What};
+    use squall_server::Gateway;
+    use squall_server::faults::{Fault, LinkFault, Passage, Target, What};
     use tokio::io::{AsyncReadExt, AsyncWriteExt};
     use tokio::net::TcpListener;
 

@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use anyhow::Context;
 use parking_lot::{Mutex, MutexGuard};
-use squall_process::faults::{Fault, InForce, LinkFault, Passage, Receipt, Target, What};
+use squall_server::faults::{Fault, InForce, LinkFault, Passage, Receipt, Target, What};
 use tokio::net::{TcpListener, TcpStream};
 
 use super::condition::{Condition, affects, ends, is_link};

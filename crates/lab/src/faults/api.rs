@@ -11,8 +11,8 @@ use futures_util::future::join_all;
 use serde::{Deserialize, Serialize};
 use squall_api::duration;
 use squall_cluster::{MemberName, Role};
-use squall_process::faults::taps::Askers;
 use squall_referee::evidence::Receipt;
+use squall_server::faults::taps::Askers;
 
 use super::kind::{FaultKind, Injector, Track};
 use super::{Fault, FaultContext, Kill, Target, Victim};

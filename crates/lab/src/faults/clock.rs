@@ -9,7 +9,7 @@ use fastrand::Rng;
 use serde::{Deserialize, Serialize};
 use squall_api::duration;
 use squall_cluster::Role;
-use squall_process::faults::{ClockFault, What};
+use squall_server::faults::{ClockFault, What};
 
 use super::Victim;
 use super::in_process::{InProcessFault, Survival};

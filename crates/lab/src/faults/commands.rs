@@ -8,7 +8,7 @@ use anyhow::Context;
 use parking_lot::{Mutex, MutexGuard};
 use serde::{Deserialize, Serialize};
 use squall_cluster::{ClientCommand, ClientProcess, Cluster, ProcessState};
-use squall_process::faults::taps::Askers;
+use squall_server::faults::taps::Askers;
 
 /// How long to wait for a command to exit.
 const EXIT_TIMEOUT: Duration = Duration::from_secs(5);

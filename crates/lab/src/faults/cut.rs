@@ -5,7 +5,7 @@ use std::fmt::{self, Display};
 use clap::Args;
 use fastrand::Rng;
 use serde::{Deserialize, Serialize};
-use squall_process::faults::{LinkFault, Passage, What};
+use squall_server::faults::{LinkFault, Passage, What};
 
 use super::LinkEnd;
 use super::kind::{Effect, FaultKind, Injector, Track};

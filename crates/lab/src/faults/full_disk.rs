@@ -5,7 +5,7 @@ use std::fmt::{self, Display};
 use clap::Args;
 use fastrand::Rng;
 use serde::{Deserialize, Serialize};
-use squall_process::faults::{DiskFault, What};
+use squall_server::faults::{DiskFault, What};
 
 use super::Victim;
 use super::in_process::{InProcessFault, Survival};

@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 
 use squall_cluster::{End, MemberName, Role};
-use squall_process::faults::{LinkFault, Passage, WatchFault};
 use squall_referee::evidence::Harm;
+use squall_server::faults::{LinkFault, Passage, WatchFault};
 
 fn node(member: &MemberName) -> String {
     format!("node-{}", member.index)

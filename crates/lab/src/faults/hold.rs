@@ -7,7 +7,7 @@ use clap::Args;
 use fastrand::Rng;
 use serde::{Deserialize, Deserializer, Serialize, de};
 use squall_api::{Kind, duration};
-use squall_process::faults::{WatchFault, What};
+use squall_server::faults::{WatchFault, What};
 
 use super::Victim;
 use super::in_process::{InProcessFault, Survival};

@@ -5,8 +5,8 @@ use std::time::{Duration, Instant};
 
 use anyhow::ensure;
 use squall_cluster::{MemberName, ProcessState, Role};
-use squall_process::faults::{FaultClient, FaultClientError, What};
 use squall_referee::evidence::{Harm, Receipt};
+use squall_server::faults::{FaultClient, FaultClientError, What};
 
 use super::harm::of_watches;
 use super::{FaultContext, NotRunning, Victim};
@@ -83,7 +83,7 @@ pub async fn inject(fault: &InProcessFault<'_>, name: &str, context: &FaultConte
     // Only a node's kubelet has watches and a clock, so skip its runtime.
     for member in members.into_iter().filter(|member| member.role != Role::Runtime) {
         let switch = context.cluster.lock().await.switch(member)?;
-        let fault = squall_process::faults::Fault { name: name.to_owned(), what: Some(what.clone()) };
+        let fault = squall_server::faults::Fault { name: name.to_owned(), what: Some(what.clone()) };
         match inject_with_retry(member, &switch, fault, context).await {
             Ok(()) => {
                 let of = member.to_string();
@@ -105,7 +105,7 @@ pub async fn inject(fault: &InProcessFault<'_>, name: &str, context: &FaultConte
 async fn inject_with_retry(
     member: MemberName,
     switch: &FaultClient,
-    fault: squall_process::faults::Fault,
+    fault: squall_server::faults::Fault,
     context: &FaultContext<'_>,
 ) -> anyhow::Result<()> {
     let start = Instant::now();
@@ -156,12 +156,12 @@ pub async fn heal(
 }
 
 /// Describes the receipt of a process.
-pub fn describe_receipt(receipt: &squall_process::faults::Receipt, unit: Option<&str>) -> String {
+pub fn describe_receipt(receipt: &squall_server::faults::Receipt, unit: Option<&str>) -> String {
     unit.map_or_else(|| receipt.text.clone(), |unit| format!("{} {unit}", receipt.count))
 }
 
 /// Heals one injection. Retries while the process does not respond, because a frozen process responds once it resumes.
-async fn heal_with_retry(injection: &Injection) -> Result<squall_process::faults::Receipt, FaultClientError> {
+async fn heal_with_retry(injection: &Injection) -> Result<squall_server::faults::Receipt, FaultClientError> {
     let start = Instant::now();
     loop {
         match injection.switch.heal(&injection.name).await {

@@ -3,7 +3,7 @@
 use std::fmt::Display;
 
 use fastrand::Rng;
-use squall_process::faults::{LinkFault, What};
+use squall_server::faults::{LinkFault, What};
 
 use super::api::ApiFault;
 use super::in_process::InProcessFault;

@@ -1,7 +1,7 @@
 //! Injects link faults through the link proxy.
 
 use squall_cluster::End;
-use squall_process::faults::{LinkFault, What};
+use squall_server::faults::{LinkFault, What};
 
 use super::harm::of_links;
 use super::in_process::{Injection, Injections, heal};
@@ -43,7 +43,7 @@ pub async fn inject(
     for (from, to) in links {
         let name = format!("{name}/{}", injections.all.len());
         let link = LinkFault { from: text(from), to: text(to), ..link.clone() };
-        let fault = squall_process::faults::Fault { name: name.clone(), what: Some(What::Link(link)) };
+        let fault = squall_server::faults::Fault { name: name.clone(), what: Some(What::Link(link)) };
         if let Err(error) = switch.inject(fault).await {
             heal(injections, context, |_| true).await?;
             return Err(error.into());
@@ -56,7 +56,7 @@ pub async fn inject(
 
 #[cfg(test)]
 mod tests {
-    use squall_process::faults::Passage;
+    use squall_server::faults::Passage;
 
     use super::*;
     use crate::faults::recognize;

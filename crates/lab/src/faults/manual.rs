@@ -9,7 +9,7 @@ use std::time::Duration;
 use anyhow::Context;
 use serde::Serialize;
 use squall_cluster::{Cluster, MemberName, ProcessState, Role, member_of};
-use squall_process::faults::{InForce, LinkFault, What};
+use squall_server::faults::{InForce, LinkFault, What};
 
 use super::in_process::describe_receipt;
 use super::{Fault, recognize};

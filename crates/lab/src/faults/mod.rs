@@ -38,8 +38,8 @@ use std::time::Duration;
 use clap::Subcommand;
 use fastrand::Rng;
 use serde::{Deserialize, Serialize};
-use squall_process::faults::What;
 use squall_referee::evidence::{Harm, Receipt};
+use squall_server::faults::What;
 
 pub use commands::{CommandState, Commands};
 pub use context::FaultContext;

@@ -7,7 +7,7 @@ use clap::Args;
 use fastrand::Rng;
 use serde::{Deserialize, Serialize};
 use squall_api::duration;
-use squall_process::faults::{LinkFault, Passage, What};
+use squall_server::faults::{LinkFault, Passage, What};
 
 use super::LinkEnd;
 use super::kind::{Effect, FaultKind, Injector, Track, milliseconds};

@@ -8,7 +8,7 @@ use fastrand::Rng;
 use serde::{Deserialize, Serialize};
 use squall_api::duration;
 use squall_cluster::Role;
-use squall_process::faults::{DiskFault, What};
+use squall_server::faults::{DiskFault, What};
 
 use super::Victim;
 use super::in_process::{InProcessFault, Survival};

@@ -41,7 +41,7 @@ pub fn non_success(kind: NonSuccessKind, message: &str, body: &str) -> TestCaseS
 }
 
 /// Converts seconds from a result file. A negative or oversized number counts as zero.
-pub(crate) fn duration(seconds: f64) -> Duration {
+pub fn duration(seconds: f64) -> Duration {
     Duration::try_from_secs_f64(seconds).unwrap_or_default()
 }
 

@@ -6,8 +6,8 @@ use std::time::Duration;
 use serde::{Deserialize, Deserializer, de};
 use serde_saphyr::{Location, Spanned};
 use squall_api::{duration, manifest};
-use squall_process::faults::mutants::Mutant;
 use squall_referee::evidence::Floor;
+use squall_server::faults::mutants::Mutant;
 
 use super::check::StepValidator;
 use super::matrix::{Matrix, combinations, substitute};

@@ -8,8 +8,8 @@ use futures_util::StreamExt;
 use futures_util::future::join_all;
 use parking_lot::Mutex;
 use squall_cluster::{Cluster, Role};
-use squall_process::faults::FaultClient;
-use squall_process::faults::taps::{Askers, Step, Steps, TapHandle, Verdict};
+use squall_server::faults::FaultClient;
+use squall_server::faults::taps::{Askers, Step, Steps, TapHandle, Verdict};
 use tokio::task::JoinSet;
 use tokio_util::sync::CancellationToken;
 

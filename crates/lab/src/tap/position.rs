@@ -6,7 +6,7 @@ use std::str::FromStr;
 
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
-use squall_process::faults::taps::{Call, Stage, Step};
+use squall_server::faults::taps::{Call, Stage, Step};
 
 /// The annotation that marks a ConfigMap as a leader election record.
 pub const LEADER_ANNOTATION: &str = "control-plane.alpha.kubernetes.io/leader";

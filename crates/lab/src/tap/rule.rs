@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use clap::ValueEnum;
 use serde::{Deserialize, Serialize};
-use squall_process::faults::taps::{Call, Stage, Step, Verdict};
+use squall_server::faults::taps::{Call, Stage, Step, Verdict};
 
 use super::position::{EVENT, Position, is_bookkeeping, is_write, name_matches};
 
@@ -259,14 +259,14 @@ impl FaultRule {
 
 /// Returns whether a request can fail with a conflict. In Kubernetes, only a write that specifies a `resourceVersion`
 /// can.
-pub(crate) fn may_conflict(call: &Call) -> bool {
+pub fn may_conflict(call: &Call) -> bool {
     let names_version = String::from_utf8_lossy(&call.body).contains("\"resourceVersion\"");
     matches!(call.verb.as_str(), "update" | "patch") && names_version
 }
 
 #[cfg(test)]
 mod tests {
-    use squall_process::faults::taps::Sighting;
+    use squall_server::faults::taps::Sighting;
 
     use super::*;
 

@@ -21,7 +21,7 @@ mod write;
 use std::sync::Arc;
 
 use maud::{Markup, html};
-use squall_process::journal::Change;
+use squall_journal::Change;
 
 use crate::environment::Environment;
 use crate::language::{Language, Text};

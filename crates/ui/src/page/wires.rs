@@ -4,7 +4,7 @@
 use maud::{Markup, html};
 use squall_cluster::Role;
 use squall_lab::faults::manual::InjectedFault;
-use squall_process::faults::{LinkFault, Passage};
+use squall_server::faults::{LinkFault, Passage};
 
 use super::nodes::Scale;
 use super::region::Region;

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use maud::{Markup, html};
 use squall_api::Kind;
-use squall_process::journal::Change;
+use squall_journal::Change;
 
 use super::region::Region;
 use super::{Access, RenderContext, clock};

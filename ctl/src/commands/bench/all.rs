@@ -6,8 +6,8 @@ use std::path::Path;
 
 use anyhow::Context;
 use clap::ValueEnum;
-use squall_lab::bench::all::Benchmark;
-use squall_lab::bench::record::Record;
+use squall_bench::all::Benchmark;
+use squall_bench::record::Record;
 
 use super::baseline;
 use crate::cli::BenchAllArgs;

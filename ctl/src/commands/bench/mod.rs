@@ -8,11 +8,11 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 
 use serde::Serialize;
+use squall_bench::load::Load;
+use squall_bench::store::{self, Bench, Report};
+use squall_bench::workloads::{self, Workload};
+use squall_bench::{failover, rollout, startup};
 use squall_cluster::TimingProfile;
-use squall_lab::bench::load::Load;
-use squall_lab::bench::store::{self, Bench, Report};
-use squall_lab::bench::workloads::{self, Workload};
-use squall_lab::bench::{failover, rollout, startup};
 
 use super::demo::cluster_options;
 use crate::cli::{
@@ -230,7 +230,7 @@ async fn size(args: BenchSizeArgs, printer: &ReportPrinter) -> Result<(), Failur
     printer.show(&report, args.output, print_size)
 }
 
-fn print_size(report: &squall_lab::bench::size::SizeReport) {
+fn print_size(report: &squall_bench::size::SizeReport) {
     let memory: Vec<String> = report.resident_mib.iter().map(|mib| format!("{mib:.0} MiB")).collect();
     line(&format!(
         "created {} objects of {} bytes in {:.1} s",

@@ -3,7 +3,7 @@
 use std::cell::RefCell;
 use std::time::Instant;
 
-use squall_lab::bench::scale::{self, Progress, Report};
+use squall_bench::scale::{self, Progress, Report};
 
 use super::ReportPrinter;
 use crate::cli::BenchScaleArgs;

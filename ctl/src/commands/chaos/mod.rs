@@ -14,8 +14,8 @@ use squall_cluster::{check_images, own_name};
 use squall_lab::report::text;
 use squall_lab::runner::{self, Note, Observer, Record, RunOptions};
 use squall_lab::scenario::{Scenario, built_in};
-use squall_process::faults::mutants;
 use squall_referee::verdict::Outcome;
+use squall_server::faults::mutants;
 use tempfile::TempDir;
 
 use crate::cli::{ChaosCommand, ChaosListArgs, ChaosRunArgs};

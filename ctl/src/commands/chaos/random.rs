@@ -4,8 +4,8 @@ use squall_lab::random::{scenario, with_faults};
 use squall_lab::report::text;
 use squall_lab::runner::{Record, RunOptions};
 use squall_lab::scenario::{Scenario, built_in};
-use squall_process::faults::mutants;
 use squall_referee::verdict::Outcome;
+use squall_server::faults::mutants;
 
 use squall_cluster::{TimingProfile, own_name};
 

@@ -1,6 +1,6 @@
 //! The ways to confine a real program, and the event that tells the user which one is in force.
 
-use crate::keeper::landlock::unrestricted_operations;
+use squall_sandbox::landlock::unrestricted_operations;
 
 /// How a supervisor confines its programs.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -9,17 +9,18 @@ use std::os::fd::AsRawFd;
 use std::os::unix::fs::{PermissionsExt, symlink};
 use std::path::{Path, PathBuf};
 
-use squall_process::privileged_ports::{fallback, is_forbidden};
 use squall_proto::squall::cri::v1 as cri;
+use squall_server::privileged_ports::{fallback, is_forbidden};
+use squall_sim_shell::network::PodNetwork;
 
 use super::ProcessSpec;
 use super::confinement::Confinement;
 use crate::catalog::{Image, ResolvedProcess, SEARCH_PATH};
-use crate::keeper::open_volume;
-use crate::keeper::wire::{FileAccess, Isolation, Launch, Root, Volume};
 use crate::runtime::termination_message::MAX_MESSAGE_BYTES;
-use crate::volumes::bundle::{Bundle, FilledBy, SERVICE_ACCOUNT_DIR, canonical_mount_path};
-use crate::volumes::paths::service_account_dir;
+use squall_sandbox::open_volume;
+use squall_sandbox::wire::{FileAccess, Isolation, Launch, Root, Volume};
+use squall_sim_shell::volumes::bundle::{Bundle, FilledBy, SERVICE_ACCOUNT_DIR, canonical_mount_path};
+use squall_sim_shell::volumes::paths::service_account_dir;
 
 /// The name of the termination message file in the container's private directory.
 const MESSAGE_FILE: &str = "termination-log";

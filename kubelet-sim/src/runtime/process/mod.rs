@@ -7,6 +7,7 @@ mod confinement;
 mod console;
 mod launch_plan;
 mod monitor;
+mod net_proxy;
 mod supervisor;
 
 use std::io;
@@ -21,17 +22,17 @@ use squall_proto::squall::cri::v1 as cri;
 use squall_proto::squall::cri::v1::exec_output::Output as Chunk;
 use tokio::sync::{mpsc, watch::Receiver};
 
-use super::app::{Control, Exit};
+use super::control::{Control, Exit};
 use super::log::Log;
 use super::network::Network;
 use super::usage::Meter;
 use crate::catalog::{Project, ResolvedProcess};
-use crate::keeper::wire::{Isolation, Launch};
-use crate::volumes::paths::DataPaths;
 use confinement::Confinement;
 use console::{Console, Streams};
 use launch_plan::LaunchPlan;
 use monitor::{LimitExceeded, Limits};
+use squall_sandbox::wire::{Isolation, Launch};
+use squall_sim_shell::volumes::paths::DataPaths;
 pub use supervisor::LazySupervisor;
 use supervisor::{Child, Sandbox, Supervisor};
 
@@ -129,7 +130,7 @@ impl RunningProcess {
         };
         let Self { process, mut child, streams, limits, .. } = self;
         let net_proxy = process.sandbox.as_ref().map(|sandbox| &sandbox.net_proxy);
-        let guard = net_proxy.map(super::net_proxy::NetProxy::register_program);
+        let guard = net_proxy.map(net_proxy::NetProxy::register_program);
         let (mut output, mut is_output_closed) =
             (std::pin::pin!(process.console.forward_output(streams, &write)), false);
         let (mut watching, mut excess) = (std::pin::pin!(monitor::until_exceeded(child.pid, &limits, meter)), None);

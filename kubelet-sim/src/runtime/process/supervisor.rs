@@ -13,17 +13,18 @@ use std::time::Duration;
 use parking_lot::Mutex;
 use rustix::io::Errno;
 use rustix::process::Signal;
-use squall_process::flags::ProcessImages;
 use squall_proto::squall::cri::v1 as cri;
+use squall_server::flags::ProcessImages;
+use squall_sim_shell::network::PodNetwork;
 use tokio::io::AsyncReadExt;
 
 use super::confinement::Confinement;
 use super::console::Streams;
-use crate::keeper::self_command;
-use crate::keeper::wire::{self, FileAccess, Isolation, Launch, PidMode, Request, Root, SandboxSpec};
-use crate::runtime::app::KILLED_EXIT_CODE;
-use crate::runtime::net_proxy::NetProxy;
+use crate::runtime::control::KILLED_EXIT_CODE;
 use crate::runtime::network::Network;
+use crate::runtime::process::net_proxy::NetProxy;
+use squall_sandbox::self_command;
+use squall_sandbox::wire::{self, FileAccess, Isolation, Launch, PidMode, Request, Root, SandboxSpec};
 
 /// How long the supervisor and a new process may take to respond.
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(60);

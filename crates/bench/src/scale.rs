@@ -1,0 +1,309 @@
+//! Measures a large cluster. The benchmark fills the cluster with pods, rolls out one of its Deployments, drains a
+//! node, and kills both leaders during a rollout. A client writes throughout. Finally, standalone pods are started one
+//! by one.
+//!
+//! The results are compared with the Kubernetes scalability objectives: 99% of writes take less than a second, and 99%
+//! of pods start within five seconds, excluding the image pull.
+
+use std::cell::RefCell;
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::Path;
+use std::time::{Duration, Instant};
+
+use anyhow::Context;
+use futures_util::future::try_join_all;
+use serde::Serialize;
+use serde_json::json;
+use squall_api::core::v1::{ConfigMap, Container, Node, Pod};
+use squall_api::kinds::{is_pod_active, is_pod_ready};
+use squall_api::{Kind, Object};
+use squall_client::{Api, DeleteRequest, ResourceRef, wait_for};
+use squall_cluster::{Options, leaders};
+
+use crate::bench_cluster::{BenchCluster, completed_revision, watch_until};
+use crate::load::{Recorder, Stats};
+
+/// The number of pods in each Deployment.
+const PODS_PER_DEPLOYMENT: i32 = 1_000;
+/// The name of the Deployment that is rolled out.
+const ROLLED_DEPLOYMENT: &str = "rolled";
+/// The name of the ConfigMap that the background client writes.
+const WRITTEN_CONFIG_MAP: &str = "written";
+/// The interval between writes of the background client.
+const WRITE_INTERVAL: Duration = Duration::from_millis(50);
+/// The number of standalone pods that are started one by one.
+const STANDALONE_PODS: usize = 100;
+const POD_START_INTERVAL: Duration = Duration::from_millis(100);
+/// The delay before retrying an eviction that a `PodDisruptionBudget` blocks.
+const EVICTION_RETRY_DELAY: Duration = Duration::from_millis(500);
+/// The Kubernetes objectives for write latency and pod startup latency, in milliseconds.
+const WRITE_OBJECTIVE_MS: f64 = 1_000.0;
+const POD_START_OBJECTIVE_MS: f64 = 5_000.0;
+
+/// The results of the scale benchmark.
+#[derive(Debug, Clone, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub struct Report {
+    /// The number of pods.
+    pub pods: i32,
+    /// The number of nodes.
+    pub nodes: usize,
+    /// The steps: `start`, `fill`, `roll`, `drain` and `leaders`.
+    pub phases: Vec<Phase>,
+    /// The latencies of the background client's writes.
+    pub writes: Stats,
+    /// The startup latencies of standalone pods, from the request until the pod was observed running.
+    pub starts: Stats,
+    /// The memory of all processes of each role at the end, in MiB.
+    pub resident_mib: BTreeMap<String, f64>,
+    /// The memory of all processes after all pods were created and before any process was killed, in MiB.
+    pub filled_mib: f64,
+}
+
+/// One measured step.
+#[derive(Debug, Clone, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub struct Phase {
+    /// The name of the step.
+    pub name: &'static str,
+    /// The duration in seconds.
+    pub seconds: f64,
+    /// The CPU time of all processes of each role, in seconds.
+    pub cpu_seconds: BTreeMap<String, f64>,
+}
+
+/// The progress of a run, for display.
+#[derive(Debug, Clone)]
+pub struct Progress {
+    /// The current step.
+    pub phase: &'static str,
+    /// The number of completed units of work.
+    pub done: i32,
+    /// The total number of units of work.
+    pub total: i32,
+}
+
+impl Report {
+    /// Returns each objective: its name, the measured 99th percentile and the limit, in milliseconds.
+    #[must_use]
+    pub fn objectives(&self) -> [(&'static str, f64, f64); 2] {
+        [("write", self.writes.p99_ms, WRITE_OBJECTIVE_MS), ("pod start", self.starts.p99_ms, POD_START_OBJECTIVE_MS)]
+    }
+
+    /// Returns whether all objectives are met and no write failed.
+    #[must_use]
+    pub fn meets_objectives(&self) -> bool {
+        self.objectives().iter().all(|(_, measured, limit)| measured <= limit) && self.writes.errors == 0
+    }
+}
+
+/// Runs the benchmark in an empty directory. `report` receives progress updates.
+pub async fn run(dir: &Path, options: &Options, pods: i32, report: impl Fn(&Progress)) -> anyhow::Result<Report> {
+    report(&Progress { phase: "start", done: 0, total: 1 });
+    let start = Instant::now();
+    let bench_cluster = BenchCluster::start(dir, options).await?;
+    let first = Phase {
+        name: "start",
+        seconds: start.elapsed().as_secs_f64(),
+        cpu_seconds: bench_cluster.cpu_since(&BTreeMap::new()),
+    };
+    let (writes, started) = (RefCell::new(Recorder::new()?), Instant::now());
+    let client = bench_cluster.client.clone();
+    let writer = async {
+        let maps: Api<ConfigMap> = Api::new(client, "default");
+        let mut map = ConfigMap::default();
+        WRITTEN_CONFIG_MAP.clone_into(&mut map.metadata.name);
+        maps.create(map).await?;
+        let mut ticks = tokio::time::interval(WRITE_INTERVAL);
+        for number in 0_u64.. {
+            ticks.tick().await;
+            let start = Instant::now();
+            let written = maps.patch(WRITTEN_CONFIG_MAP, &json!({"data": {"number": number.to_string()}})).await;
+            writes.borrow_mut().record(written.map(drop).map_err(Into::into), start.elapsed());
+        }
+        anyhow::Ok(())
+    };
+    let mut scale = Scale { bench_cluster, pods, phases: vec![first], filled_mib: 0.0, progress: report };
+    let steps = tokio::select! {
+        steps = scale.steps() => steps,
+        ended = writer => ended.and(Err(anyhow::anyhow!("the background client stopped writing"))),
+    };
+    let starts = steps?;
+    let results = Report {
+        pods,
+        nodes: options.nodes,
+        phases: scale.phases,
+        writes: writes.into_inner().stats(started.elapsed().as_secs_f64()),
+        starts,
+        filled_mib: scale.filled_mib,
+        resident_mib: scale.bench_cluster.memory(),
+    };
+    scale.bench_cluster.cluster.down()?;
+    Ok(results)
+}
+
+struct Scale<T> {
+    bench_cluster: BenchCluster,
+    pods: i32,
+    phases: Vec<Phase>,
+    filled_mib: f64,
+    progress: T,
+}
+
+impl<T: Fn(&Progress)> Scale<T> {
+    /// Runs all steps. Returns the startup latencies of the standalone pods.
+    async fn steps(&mut self) -> anyhow::Result<Stats> {
+        let rolled_pods = self.pods.min(PODS_PER_DEPLOYMENT);
+        self.phase("fill", async |scale| scale.fill().await).await?;
+        self.filled_mib = self.bench_cluster.memory().values().sum();
+        self.phase("roll", async |scale| {
+            let from = scale.bench_cluster.set_image(ROLLED_DEPLOYMENT, "bench:v2").await?;
+            scale.wait_for_rollout("roll", rolled_pods, from).await
+        })
+        .await?;
+        self.phase("drain", async |scale| scale.drain("node-0").await).await?;
+        self.phase("leaders", async |scale| {
+            let from = scale.bench_cluster.set_image(ROLLED_DEPLOYMENT, "bench:v3").await?;
+            let client = scale.bench_cluster.client.clone();
+            let (store, _) = wait_for("a Raft leader", || leaders::raft_leader(&client)).await?;
+            let (controllers, _) = wait_for("an elected controller-manager", || leaders::elected(&client)).await?;
+            scale.bench_cluster.cluster.kill_all(&[store, controllers])?;
+            scale.wait_for_rollout("leaders", rolled_pods, from).await
+        })
+        .await?;
+        self.starts().await
+    }
+
+    async fn phase(
+        &mut self,
+        name: &'static str,
+        step: impl AsyncFnOnce(&mut Self) -> anyhow::Result<()>,
+    ) -> anyhow::Result<()> {
+        let (before, start) = (self.bench_cluster.cpu(), Instant::now());
+        step(self).await.with_context(|| format!("step {name:?}"))?;
+        let (seconds, cpu_seconds) = (start.elapsed().as_secs_f64(), self.bench_cluster.cpu_since(&before));
+        self.phases.push(Phase { name, seconds, cpu_seconds });
+        Ok(())
+    }
+
+    fn report(&self, phase: &'static str, done: i32, total: i32) {
+        (self.progress)(&Progress { phase, done, total });
+    }
+
+    /// Creates all Deployments at once, and waits until all their pods are available.
+    async fn fill(&mut self) -> anyhow::Result<()> {
+        let watch = self.bench_cluster.watch(Kind::Deployment);
+        let mut remaining = self.pods;
+        for number in 0.. {
+            let pods = remaining.min(PODS_PER_DEPLOYMENT);
+            if pods == 0 {
+                break;
+            }
+            let name = if number == 0 { ROLLED_DEPLOYMENT.to_owned() } else { format!("fill-{number}") };
+            self.bench_cluster.create(&name, pods).await?;
+            remaining -= pods;
+        }
+        let mut available: BTreeMap<String, i32> = BTreeMap::new();
+        watch_until(watch, |object| {
+            if let Object::Deployment(deployment) = object {
+                available.insert(deployment.metadata.name.clone(), deployment.status.available_replicas);
+            }
+            let done = available.values().sum();
+            self.report("fill", done, self.pods);
+            (done >= self.pods).then_some(())
+        })
+        .await
+    }
+
+    /// Waits until the rollout of the Deployment is complete.
+    async fn wait_for_rollout(&self, phase: &'static str, pods: i32, from: u64) -> anyhow::Result<()> {
+        let watch = self.bench_cluster.watch(Kind::Deployment);
+        watch_until(watch, |object| match object {
+            Object::Deployment(deployment) if deployment.metadata.name == ROLLED_DEPLOYMENT => {
+                self.report(phase, deployment.status.updated_replicas, pods);
+                completed_revision(deployment, pods, from).map(drop)
+            }
+            _ => None,
+        })
+        .await
+    }
+
+    /// Evicts all pods of a node and waits until their replacements are ready.
+    async fn drain(&self, name: &str) -> anyhow::Result<()> {
+        let (client, phase) = (&self.bench_cluster.client, "drain");
+        let nodes: Api<Node> = Api::new(client.clone(), "");
+        nodes.patch(name, &json!({"spec": {"unschedulable": true}})).await?;
+        let pods: Api<Pod> = Api::new(client.clone(), "default");
+        let pods = pods.list("", &format!("spec.nodeName={name}")).await?;
+        let total = i32::try_from(pods.len())?;
+        self.report(phase, 0, total);
+        let evictions = pods.iter().map(async |pod| {
+            client
+                .evict_when_allowed(
+                    &ResourceRef::object(Kind::Pod, "default", &pod.metadata.name),
+                    EVICTION_RETRY_DELAY,
+                )
+                .await
+        });
+        try_join_all(evictions).await?;
+        self.report(phase, total, total);
+        // Count the ready pods on other nodes, including the replacements of the evicted pods.
+        let (watch, mut elsewhere) = (self.bench_cluster.watch(Kind::Pod), BTreeSet::new());
+        watch_until(watch, |object| {
+            let Object::Pod(pod) = object else { return None };
+            if pod.spec.node_name != name && is_pod_active(pod) && is_pod_ready(pod) {
+                elsewhere.insert(pod.metadata.name.clone());
+            } else {
+                elsewhere.remove(&pod.metadata.name);
+            }
+            usize::try_from(self.pods).is_ok_and(|pods| elsewhere.len() >= pods).then_some(())
+        })
+        .await
+    }
+
+    /// Starts standalone pods one by one and measures the time until each is running.
+    async fn starts(&self) -> anyhow::Result<Stats> {
+        let (started, mut counts) = (Instant::now(), Recorder::new()?);
+        let requested_at: RefCell<BTreeMap<String, Instant>> = RefCell::default();
+        let watch = self.bench_cluster.watch(Kind::Pod);
+        let creating = async {
+            let pods: Api<Pod> = Api::new(self.bench_cluster.client.clone(), "default");
+            let mut ticks = tokio::time::interval(POD_START_INTERVAL);
+            for number in 0..STANDALONE_PODS {
+                ticks.tick().await;
+                let name = format!("start-{number}");
+                requested_at.borrow_mut().insert(name.clone(), Instant::now());
+                pods.create(standalone_pod(&name)).await?;
+            }
+            anyhow::Ok(())
+        };
+        let mut done = 0;
+        let running = watch_until(watch, |object| {
+            if let Object::Pod(pod) = object
+                && pod.status.phase == "Running"
+                && let Some(at) = requested_at.borrow_mut().remove(&pod.metadata.name)
+            {
+                counts.record(Ok(()), at.elapsed());
+                done += 1;
+                self.report("starts", done, i32::try_from(STANDALONE_PODS).unwrap_or(i32::MAX));
+            }
+            (usize::try_from(done).is_ok_and(|done| done == STANDALONE_PODS)).then_some(())
+        });
+        tokio::try_join!(creating, running)?;
+        // Delete the standalone pods, which the reported pod count does not include.
+        for number in 0..STANDALONE_PODS {
+            let pod = ResourceRef::object(Kind::Pod, "default", &format!("start-{number}"));
+            self.bench_cluster.client.delete(&pod, DeleteRequest::default()).await?;
+        }
+        Ok(counts.stats(started.elapsed().as_secs_f64()))
+    }
+}
+
+/// Returns a pod without a controller.
+fn standalone_pod(name: &str) -> Pod {
+    let mut pod = Pod::default();
+    name.clone_into(&mut pod.metadata.name);
+    let container = Container { name: "bench".to_owned(), image: "bench:v1".to_owned(), ..Container::default() };
+    pod.spec.containers.push(container);
+    pod
+}

@@ -1,0 +1,61 @@
+//! Constant folding: evaluates constant subexpressions once, at compile time. As in Kubernetes, they then cost nothing
+//! at run time.
+
+use crate::eval::Evaluator;
+use crate::patterns::Patterns;
+use crate::typed::{Checked, Typed};
+use crate::types::Type;
+use crate::value::Value;
+
+/// Conversions that are folded if their argument is constant.
+const CONVERSIONS: [&str; 10] =
+    ["bool", "bytes", "double", "duration", "dyn", "int", "string", "timestamp", "type", "uint"];
+
+/// Replaces constant lists, maps and conversions with their values. An expression that fails is kept, so that it fails
+/// at run time.
+pub fn fold(expr: &mut Checked) {
+    expr.for_each_child(&mut fold);
+    let is_foldable = match &expr.node {
+        Typed::List(items) => items.iter().all(|(item, is_optional)| is_constant(item) && !is_optional),
+        // An object of a named type is built in each evaluation.
+        Typed::Map(entries) if matches!(expr.kind, Type::Map(..)) => {
+            entries.iter().all(|(key, value, is_optional)| is_constant(key) && is_constant(value) && !is_optional)
+        }
+        Typed::Call { function, args, .. } => CONVERSIONS.contains(&function.as_str()) && args.iter().all(is_constant),
+        _ => false,
+    };
+    if is_foldable && let Some(value) = value(expr) {
+        let of = std::mem::replace(expr, Checked::error(expr.at));
+        let (at, kind, declaration) = (of.at, of.kind.clone(), of.declaration.clone());
+        *expr = Checked { at, kind, declaration, node: Typed::Constant { value, original: Box::new(of) } };
+    }
+}
+
+fn value(expr: &Checked) -> Option<Value> {
+    let mut patterns = Patterns::default();
+    Evaluator::new(Vec::new(), u64::MAX, &mut patterns).eval(expr).ok()
+}
+
+/// Returns whether an expression is a constant.
+pub fn is_constant(expr: &Checked) -> bool {
+    matches!(expr.node, Typed::Literal(_) | Typed::TypeName(_) | Typed::Constant { .. })
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::{Program, Value, Variable};
+
+    #[test]
+    fn constants_cost_nothing() {
+        for (expression, cost) in [
+            ("[[1], [2, 3]]", 0),
+            ("{'a': duration('1h')}", 0),
+            ("[x]", 11),
+            ("[?optional.of(1)]", 11),
+            ("int('x') + x", 1),
+        ] {
+            let program = Program::compile(expression, vec![Variable::any("x")]).unwrap();
+            assert_eq!(program.eval(vec![("x", Value::Int(1))], 1_000).1, cost, "{expression}");
+        }
+    }
+}

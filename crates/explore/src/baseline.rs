@@ -1,0 +1,65 @@
+//! Summarizes the baseline runs, which have no faults, so that runs with a fault can be compared with them.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use squall_server::faults::taps::Stage;
+
+use super::plan::{self, Plan};
+use super::project::Project;
+use super::rules::{self, Deletions, Violation};
+use super::state_diff::StateDiff;
+use super::trace::{self, Trace};
+use squall_lab::tap::TapEntry;
+
+/// The behavior of a controller without faults.
+pub struct Baseline {
+    /// The expected state at the end of each phase.
+    pub state_diff: StateDiff,
+    /// The fault plans to run.
+    pub plans: Vec<Plan>,
+    /// The peak number of concurrent child objects in each group.
+    pub peaks: BTreeMap<String, usize>,
+    /// The maximum number of deletions of each object.
+    pub deletions: Deletions,
+    /// The resources that the controller watches after startup.
+    pub watched: BTreeSet<String>,
+    /// The traces of the baseline runs.
+    pub traces: Vec<Trace>,
+}
+
+impl Baseline {
+    /// Builds the baseline from runs without faults.
+    pub fn of(traces: Vec<Trace>, project: &Project) -> Self {
+        let state_diff = StateDiff::of(&traces, &project.ignore);
+        let peaks = traces.iter().flat_map(|trace| rules::peaks(trace, &state_diff));
+        let peaks = max_by_key(peaks.map(|(purpose, peak)| (purpose, peak.children)));
+        let deletions = max_by_key(traces.iter().flat_map(|trace| rules::deletions(trace, &state_diff)));
+        let at_start = traces.iter().filter_map(|trace| Some(watched(trace.entries_of(trace.phases.first()?))));
+        let watched = at_start.reduce(|one, other| &one & &other).unwrap_or_default();
+        Self { plans: plan::all(&traces, &state_diff), state_diff, peaks, deletions, watched, traces }
+    }
+
+    /// Checks the intermediate behavior of a run against the baseline: duplicate children and unexpected deletions.
+    pub fn check(&self, trace: &Trace) -> Option<Violation> {
+        let duplicate = rules::second_child(rules::peaks(trace, &self.state_diff), &self.peaks);
+        duplicate.or_else(|| rules::destroys(rules::deletions(trace, &self.state_diff), &self.deletions))
+    }
+}
+
+/// Returns the maximum for each key.
+fn max_by_key<K: Ord>(numbers: impl Iterator<Item = (K, usize)>) -> BTreeMap<K, usize> {
+    let mut all = BTreeMap::new();
+    for (key, number) in numbers {
+        let max = all.entry(key).or_insert(0);
+        *max = number.max(*max);
+    }
+    all
+}
+
+/// Returns the resources for which watches were opened.
+pub fn watched(entries: &[TapEntry]) -> BTreeSet<String> {
+    trace::requests_at(entries, Stage::Done)
+        .filter(|(_, call)| call.verb == "watch")
+        .map(|(_, call)| call.plural.clone())
+        .collect()
+}

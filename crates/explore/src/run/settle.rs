@@ -1,0 +1,170 @@
+//! Polls a run and waits until the cluster has settled.
+
+use std::time::{Duration, Instant};
+
+use anyhow::bail;
+use squall_api::Kind;
+
+use super::{Clock, MAX_PHASE_IDLE_TIMEOUTS, POLL_INTERVAL, Run, SHORT_SETTLE_TIME};
+use crate::baseline::watched;
+use crate::project::Project;
+use crate::rules::{self, Violation};
+use crate::state_diff::Difference;
+use squall_lab::objects::Change;
+
+impl Run<'_> {
+    /// Waits until phase `number` has settled: the state matches the baseline and has not changed for `time`.
+    pub(super) async fn settle(&mut self, number: usize, time: Duration) -> anyhow::Result<Option<Violation>> {
+        let Project { settle_time, idle_timeout, .. } = *self.project;
+        let time = if self.baseline.is_some() { time } else { settle_time.saturating_mul(3) / 2 };
+        let hot = |run: &Self| {
+            rules::looping(&run.trace.entries, Instant::now(), settle_time).filter(|_| time > SHORT_SETTLE_TIME)
+        };
+        // Cache the comparison, so that each state is compared only once.
+        let mut compared = (usize::MAX, false);
+        let mut is_settled = |run: &Self| {
+            let is_still = run.clock.idle >= time && run.command.is_none() && run.has_started();
+            if is_still && compared.0 != run.trace.changes.len() {
+                compared = (run.trace.changes.len(), run.matches_baseline(number));
+            }
+            is_still && compared.1 && hot(run).is_none()
+        };
+        let limit = idle_timeout.saturating_mul(MAX_PHASE_IDLE_TIMEOUTS);
+        let immediate = self.poll_until(limit, |run| is_settled(run) || run.clock.idle >= idle_timeout).await?;
+        if immediate.is_some() || is_settled(self) {
+            return Ok(immediate);
+        }
+        if self.baseline.is_none() && !self.has_started() {
+            let hint = "check that it reads KUBECONFIG, or pass '$KUBECONFIG' to its kubeconfig flag";
+            bail!("{} made no API request within {idle_timeout:?}: {hint}", self.project.name());
+        }
+        if self.clock.idle < idle_timeout {
+            return Ok(rules::not_settled(self.trace.current_changes(), limit));
+        }
+        let hanging = self.command.take().map(|(_, line)| format!("{line} did not finish"));
+        let absent =
+            (!self.has_started()).then(|| format!("the controller did not resume its watches within {idle_timeout:?}"));
+        let other = absent.or(hanging).map(|text| Violation::new("same-end", &text, text.clone()));
+        let rejected = rules::repeated_rejection(&self.trace.entries, Instant::now(), idle_timeout);
+        Ok(rejected
+            .or_else(|| hot(self))
+            .or_else(|| rules::same_end(&self.differences(number), idle_timeout))
+            .or(other))
+    }
+
+    /// Returns whether the newest controller instance has sent a request and opened all the watches of the baseline.
+    fn has_started(&self) -> bool {
+        let entries = self.trace.entries.get(self.instance_start..).unwrap_or_default();
+        !entries.is_empty() && self.baseline.is_none_or(|baseline| baseline.watched.is_subset(&watched(entries)))
+    }
+
+    /// Returns how the current objects differ from the baseline at the end of phase `number`.
+    fn differences(&self, number: usize) -> Vec<Difference> {
+        self.baseline.map(|it| it.state_diff.compare(number, &self.trace, &self.state)).unwrap_or_default()
+    }
+
+    /// Returns whether the objects match the baseline at the end of phase `number`. In a baseline run, returns whether
+    /// no pod is pending and no object is terminating.
+    pub(super) fn matches_baseline(&self, number: usize) -> bool {
+        let is_busy = |it: &Change| {
+            it.kind == Kind::Pod && it.object["status"]["phase"] == "Pending"
+                || !it.meta("deletionTimestamp").is_empty()
+        };
+        if self.baseline.is_some() { self.differences(number).is_empty() } else { !self.state.values().any(is_busy) }
+    }
+
+    pub(super) fn revision(&self) -> u64 {
+        self.objects.read().revision
+    }
+
+    /// Waits until the user command has finished or is blocked on the controller, and then for `time`.
+    pub(super) async fn pause(&mut self, time: Duration) -> anyhow::Result<()> {
+        self.poll_until(self.project.idle_timeout, |run| {
+            run.command.is_none() || run.clock.idle >= run.project.settle_time
+        })
+        .await?;
+        self.poll_until(time, |_| false).await.map(drop)
+    }
+
+    /// Polls until `condition` holds, a rule is definitely violated, or `limit` has elapsed.
+    pub(super) async fn poll_until(
+        &mut self,
+        limit: Duration,
+        mut condition: impl FnMut(&Self) -> bool,
+    ) -> anyhow::Result<Option<Violation>> {
+        self.clock.waited = Duration::ZERO;
+        while self.clock.waited < limit {
+            let started = Instant::now();
+            tokio::time::sleep(POLL_INTERVAL).await;
+            let passed = started.elapsed().min(POLL_INTERVAL.saturating_mul(2));
+            self.clock = Clock { idle: self.clock.idle + passed, waited: self.clock.waited + passed };
+            if let Some(violation) = self.poll().await? {
+                return Ok(Some(violation));
+            }
+            if condition(self) {
+                break;
+            }
+        }
+        Ok(None)
+    }
+
+    /// Processes new changes and requests, performs due kills and restarts, and checks for immediate violations.
+    async fn poll(&mut self) -> anyhow::Result<Option<Violation>> {
+        let has_changes = self.read()?;
+        if let Some(pending_write) = self.tap.poll(0).await {
+            self.program.mark();
+            self.kill().await?;
+            self.tap.drop_response(pending_write).await;
+            self.start()?;
+        }
+        let rejected = rules::rights(self.trace.current_entries());
+        match self.program.poll_exit()? {
+            Some(exit_reason) if self.baseline.is_none() && rejected.is_none() => {
+                bail!(self.program.exit_error(&exit_reason))
+            }
+            None if self.program.is_restart_due() => self.kill().await.and_then(|()| self.start())?,
+            _ => {}
+        }
+        let endless = rules::endless_changes(&self.trace, if has_changes { self.trace.current_changes() } else { &[] });
+        Ok(rejected.or(endless).or(self.failed_command()?))
+    }
+
+    /// Reads the new changes and tap entries. Returns whether any object changed.
+    pub(super) fn read(&mut self) -> anyhow::Result<bool> {
+        let read = self.objects.read();
+        if let Some(failure) = &read.failure {
+            bail!("{failure}");
+        }
+        let (changes, entries) =
+            (read.changes.get(self.trace.changes.len()..).unwrap_or_default(), self.tap.take_entries());
+        // Node heartbeats do not count as changes.
+        let has_changes = changes.iter().any(|change| change.kind != Kind::Node || change.user == self.trace.user);
+        let instance_entries = self.trace.entries.get(self.instance_start..).unwrap_or_default();
+        let opened = watched(&entries);
+        let is_starting = instance_entries.is_empty() && !entries.is_empty()
+            || !opened.is_empty() && !opened.is_subset(&watched(instance_entries));
+        if has_changes || is_starting {
+            self.clock.idle = Duration::ZERO;
+        }
+        changes.iter().for_each(|change| change.apply(&mut self.state));
+        self.trace.changes.extend_from_slice(changes);
+        self.trace.entries.extend(entries);
+        Ok(has_changes)
+    }
+
+    /// Checks whether the user command has exited. A failed command is reported again on every poll.
+    pub(super) fn failed_command(&mut self) -> anyhow::Result<Option<Violation>> {
+        let Some((process, line)) = &mut self.command else { return Ok(None) };
+        match process.ended()? {
+            None => Ok(None),
+            Some(0) => {
+                (self.command, self.clock.idle) = (None, Duration::ZERO);
+                Ok(None)
+            }
+            Some(_) if self.baseline.is_none() => bail!("\"{line}\" failed: {}", process.last_line()),
+            Some(_) => {
+                Ok(Some(Violation::new("same-end", line, format!("\"{line}\" failed: {}", process.last_line()))))
+            }
+        }
+    }
+}

@@ -1,0 +1,369 @@
+//! Compares the objects of a run with the baseline runs. Ignores what differs between any two runs: generated names,
+//! UIDs, timestamps, addresses, and every field on which the baseline runs disagree. Does no I/O.
+
+use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::fmt::{self, Display};
+
+use serde_json::Value;
+
+use super::trace::Trace;
+use squall_lab::objects::{Change, State};
+use squall_lab::tap::name_pattern;
+
+/// Kinds that are not compared, because they record history or are split into objects arbitrarily.
+const HISTORY_KINDS: [&str; 5] =
+    ["ControllerRevision", "CustomResourceDefinition", "EndpointSlice", "IPAddress", "VolumeAttachment"];
+/// Kinds that intentionally outlive the objects that use them.
+pub const RETAINED_KINDS: [&str; 2] = ["PersistentVolumeClaim", "PersistentVolume"];
+/// Fields that record history, scheduler placement or the identity of the cluster.
+const INCIDENTAL_FIELDS: [&str; 13] = [
+    "ca.crt",
+    "collisionCount",
+    "deletionGracePeriodSeconds",
+    "deprecated.daemonset.template.generation",
+    "generation",
+    "kubectl.kubernetes.io/last-applied-configuration",
+    "message",
+    "nodeName",
+    "nodePort",
+    "observedGeneration",
+    "pod-template-generation",
+    "resourceVersion",
+    "volume.kubernetes.io/selected-node",
+];
+/// Name prefixes of further incidental fields and list items.
+const INCIDENTAL_PREFIXES: [&str; 2] = ["deployment.kubernetes.io/", "kube-api-access-"];
+/// The user names under which the apiservers write.
+const APISERVER_USERS: [&str; 3] = ["", "system:apiserver", "kube-apiserver"];
+/// The length of a UID and the maximum length of a name.
+const UID_LEN: usize = 36;
+const MAX_NAME_LEN: usize = 253;
+/// The maximum number of characters of a value in a message.
+const MAX_VALUE_CHARS: usize = 80;
+
+/// The flattened values of an object, by field path.
+type Fields = BTreeMap<String, String>;
+/// Flattened objects by normalized name, including kind and namespace. Objects with generated names share one entry.
+type Snapshot = BTreeMap<String, Vec<Fields>>;
+
+/// The settled state of each phase in the baseline runs, and the rules for comparing other runs with it.
+#[derive(Debug, Default)]
+pub struct StateDiff {
+    ignored: Vec<String>,
+    /// The kinds and names of the objects that exist in every baseline run.
+    stable: BTreeSet<(&'static str, String)>,
+    /// The kinds for which the controller invents names that differ between runs.
+    varying: BTreeSet<&'static str>,
+    /// The objects and field paths on which the baseline runs disagree. An empty path stands for the object count.
+    masked: BTreeSet<(String, String)>,
+    snapshots: BTreeMap<usize, Snapshot>,
+}
+
+/// A difference between a run and the baseline.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Difference {
+    /// The normalized name of the objects, such as `Pod default/web-*`.
+    pub object_name: String,
+    /// The field path, or an empty string if the object count differs.
+    pub path: String,
+    actual: String,
+    expected: String,
+}
+
+/// Maps the generated names and UIDs of a run to aliases that are the same in every run.
+#[derive(Default)]
+pub struct Aliases(HashMap<String, String>);
+
+impl StateDiff {
+    /// Builds the expected states from the baseline runs.
+    pub fn of(traces: &[Trace], ignored: &[String]) -> Self {
+        let mut state_diff = Self { ignored: ignored.to_vec(), ..Self::default() };
+        let names = |trace: &Trace| -> BTreeSet<(&'static str, String)> {
+            let aliases = state_diff.aliases(&trace.changes);
+            trace.changes.iter().map(|change| (change.kind.info().kind, aliases.of(change.meta("name")))).collect()
+        };
+        let names: Vec<_> = traces.iter().map(names).collect();
+        let (stable, others): (BTreeSet<_>, BTreeSet<_>) =
+            names.iter().flatten().cloned().partition(|name| names.iter().all(|all| all.contains(name)));
+        (state_diff.stable, state_diff.varying) = (stable, others.into_iter().map(|(kind, _)| kind).collect());
+        for trace in traces {
+            let aliases = state_diff.aliases(&trace.changes);
+            for (number, state) in trace.phases.iter().filter_map(|phase| Some((phase.number, phase.settled.as_ref()?)))
+            {
+                let snapshot = state_diff.snapshot(state, &aliases);
+                let first = state_diff.snapshots.entry(number).or_insert_with(|| snapshot.clone());
+                for Difference { object_name, path, actual, expected } in differences(&snapshot, first) {
+                    // A generated map key differs in every run, so mask the whole map.
+                    let is_generated_key = [actual, expected].iter().any(|value| value == UNSET);
+                    let parent =
+                        path.rsplit_once('.').filter(|_| is_generated_key).map(|(parent, _)| parent.to_owned());
+                    state_diff.masked.insert((object_name, parent.unwrap_or(path)));
+                }
+            }
+        }
+        state_diff
+    }
+
+    /// Returns how `state`, at the end of phase `number`, differs from the baseline.
+    pub fn compare(&self, number: usize, trace: &Trace, state: &State) -> Vec<Difference> {
+        let Some(expected) = self.snapshots.get(&number) else { return Vec::new() };
+        let mut found = differences(&self.snapshot(state, &self.aliases(&trace.changes)), expected);
+        found.retain(|it| {
+            !self.masked.iter().any(|(object_name, path)| *object_name == it.object_name && is_within(&it.path, path))
+        });
+        // If a step started before the previous step settled, a retained object may never have been needed.
+        if trace.phases.iter().any(|phase| phase.settled.is_none()) {
+            found.retain(|it| it.object_name.split(' ').next().is_none_or(|kind| !RETAINED_KINDS.contains(&kind)));
+        }
+        found
+    }
+
+    /// Returns the objects and fields that are not compared because they differ between baseline runs.
+    pub fn masked(&self) -> Vec<String> {
+        self.masked.iter().map(|(object_name, path)| format!("{object_name} {path}").trim_end().to_owned()).collect()
+    }
+
+    /// Returns whether the `ignore` list covers the whole kind of the changed object.
+    pub fn ignores(&self, change: &Change) -> bool {
+        self.ignored_paths(change).any(str::is_empty)
+    }
+
+    /// Returns the field paths that the `ignore` list names for the changed object. An empty path means the whole
+    /// object.
+    fn ignored_paths(&self, change: &Change) -> impl Iterator<Item = &str> {
+        let info = change.kind.info();
+        let parts = self.ignored.iter().map(|ignored| ignored.split_at(ignored.find('.').unwrap_or(ignored.len())));
+        parts.filter(|(kind, _)| kind.eq_ignore_ascii_case(info.kind) || *kind == info.plural).map(|(_, path)| path)
+    }
+
+    /// Returns the aliases of the objects created in `changes`.
+    pub fn aliases(&self, changes: &[Change]) -> Aliases {
+        let mut aliases = Aliases::default();
+        for change in changes.iter().filter(|change| change.is_new) {
+            let (kind, name) = (change.kind.info().kind, change.meta("name"));
+            let mut alias = aliases.of(&name_pattern(name, change.meta("generateName")));
+            if self.varying.contains(kind) && !alias.contains('*') && !self.stable.contains(&(kind, alias.clone())) {
+                alias = "*".to_owned();
+            }
+            aliases.0.extend((alias != name).then(|| (name.to_owned(), alias)));
+            aliases.0.insert(change.meta("uid").to_owned(), "*".to_owned());
+        }
+        aliases
+    }
+
+    fn snapshot(&self, state: &State, aliases: &Aliases) -> Snapshot {
+        let mut snapshot = Snapshot::new();
+        for change in state.values().filter(|change| is_compared(change) && !self.ignores(change)) {
+            let mut fields = Fields::new();
+            flatten(&normalize(change), "", aliases, &mut fields);
+            fields.retain(|path, _| !self.ignored_paths(change).any(|ignored| is_within(path, ignored)));
+            snapshot.entry(aliases.object_name(change)).or_default().push(fields);
+        }
+        snapshot
+    }
+}
+
+impl Aliases {
+    /// Returns a name for the object that is the same in every run, such as `Pod default/web-*`.
+    pub fn object_name(&self, change: &Change) -> String {
+        let qualified_name = [change.meta("namespace"), change.meta("name")].map(|name| self.of(name)).join("/");
+        format!("{} {}", change.kind.info().kind, qualified_name.trim_start_matches('/'))
+    }
+
+    /// Replaces the names and UIDs in `text` with their aliases, including where they start or end a longer word.
+    pub fn of(&self, text: &str) -> String {
+        let is_separator = |character: char| !character.is_ascii_alphanumeric() && character != '-';
+        let replaced = text.split_inclusive(is_separator).map(|piece| {
+            let (word, separator) = piece.split_at(piece.trim_end_matches(is_separator).len());
+            let ends =
+                word.match_indices('-').map(|(end, _)| end).chain([word.len()]).filter(|end| *end <= MAX_NAME_LEN);
+            let prefix_replaced = ends.rev().find_map(|end| Some(self.0.get(&word[..end])?.clone() + &word[end..]));
+            let suffix_replaced = || {
+                let (prefix, uid) = word.split_at(word.len().checked_sub(UID_LEN)?);
+                Some(format!("{prefix}{}", self.0.get(uid)?))
+            };
+            prefix_replaced.filter(|_| !word.is_empty()).or_else(suffix_replaced).unwrap_or_else(|| word.to_owned())
+                + separator
+        });
+        replaced.collect()
+    }
+}
+
+fn is_compared(change: &Change) -> bool {
+    let kind = change.kind.info().kind;
+    // A Deployment keeps an empty ReplicaSet for each version that it has seen.
+    let is_old_version = kind == "ReplicaSet" && change.object["spec"]["replicas"] == 0;
+    !HISTORY_KINDS.contains(&kind) && !is_old_version && !APISERVER_USERS.contains(&change.user.as_str())
+}
+
+/// Returns the object with its incidental fields reduced to their meaning, such as whether it is being deleted.
+fn normalize(change: &Change) -> Value {
+    let mut object = Value::clone(&change.object);
+    let (generation, status) = (object["metadata"]["generation"].clone(), object["status"].clone());
+    match change.kind.info().kind {
+        "Node" => object["status"] = Value::Null,
+        "Pod" => object["status"] = status["phase"].clone(),
+        _ if status["observedGeneration"].is_number() => {
+            object["status"]["isOfThisGeneration"] = (status["observedGeneration"] == generation).into();
+        }
+        _ => {}
+    }
+    object["metadata"]["isBeingDeleted"] = (!change.meta("deletionTimestamp").is_empty()).into();
+    object
+}
+
+/// Returns whether `path` equals `other` or is nested in it.
+fn is_within(path: &str, other: &str) -> bool {
+    path.strip_prefix(other).is_some_and(|rest| rest.is_empty() || rest.starts_with('.'))
+}
+
+fn is_incidental(path: &str, name: &str) -> bool {
+    // User data may have fields with these names too.
+    let is_content =
+        [".data", ".spec"].iter().any(|it| is_within(path, it)) && ["message", "generation"].contains(&name);
+    !is_content && INCIDENTAL_FIELDS.contains(&name)
+        || INCIDENTAL_PREFIXES.iter().any(|prefix| name.starts_with(prefix))
+}
+
+/// Replaces loopback addresses in `text`, because each cluster has its own address range.
+fn without_addresses(text: &str) -> String {
+    let pieces = text.split("127.").map(|piece| piece.trim_start_matches(|it: char| it.is_ascii_digit() || it == '.'));
+    let first = text.split("127.").next();
+    first.into_iter().chain(pieces.skip(1)).collect::<Vec<_>>().join("ADDRESS")
+}
+
+/// Returns whether `text` starts like a timestamp, such as `2026-01-31T`.
+fn is_time(text: &str) -> bool {
+    matches!(text.as_bytes(), [b'1' | b'2', _, _, _, b'-', _, _, b'-', _, _, b'T' | b' ', ..])
+}
+
+fn flatten(value: &Value, path: &str, aliases: &Aliases, fields: &mut Fields) {
+    let mut flatten_child = |name: &str, value: &Value| {
+        if !is_incidental(path, name) {
+            flatten(value, &format!("{path}.{}", aliases.of(name)), aliases, fields);
+        }
+    };
+    let key = |item: &Value| item["type"].as_str().or(item["name"].as_str()).map(str::to_owned);
+    let text = match value {
+        Value::Null => return,
+        Value::Object(all) => return all.iter().for_each(|(name, value)| flatten_child(name, value)),
+        Value::Array(items) => {
+            let keys: BTreeSet<String> = items.iter().filter_map(key).map(|key| aliases.of(&key)).collect();
+            if keys.len() == items.len() {
+                return items.iter().for_each(|item| flatten_child(&key(item).unwrap_or_default(), item));
+            }
+            // Sort the items, because their order only reflects timing.
+            let mut items: Vec<String> = items.iter().map(|item| joined(item, aliases)).collect();
+            items.sort();
+            format!("[{}]", items.join(", "))
+        }
+        Value::String(text) if is_time(text) => return,
+        Value::String(text) => aliases.of(&without_addresses(text)),
+        other => other.to_string(),
+    };
+    fields.insert(path.to_owned(), text);
+}
+
+fn joined(item: &Value, aliases: &Aliases) -> String {
+    let mut fields = Fields::new();
+    flatten(item, "", aliases, &mut fields);
+    let texts = fields.iter().map(|(path, text)| if path.is_empty() { text.clone() } else { format!("{path}={text}") });
+    texts.collect::<Vec<_>>().join(" ")
+}
+
+/// The placeholder for a missing field.
+const UNSET: &str = "unset";
+
+/// Returns the differences between two snapshots, with differences in object counts first.
+fn differences(actual: &Snapshot, expected: &Snapshot) -> Vec<Difference> {
+    let mut found = Vec::new();
+    for object_name in actual.keys().chain(expected.keys()).collect::<BTreeSet<_>>() {
+        let sides = [actual, expected].map(|snapshot| snapshot.get(object_name).map_or(&[][..], Vec::as_slice));
+        let mut record = |path: &str, [actual, expected]: [String; 2]| {
+            if actual != expected {
+                found.push(Difference { object_name: object_name.clone(), path: path.to_owned(), actual, expected });
+            }
+        };
+        if sides[0].len() != sides[1].len() {
+            record("", sides.map(|objects| objects.len().to_string()));
+            continue;
+        }
+        for path in sides.into_iter().flatten().flat_map(Fields::keys).collect::<BTreeSet<_>>() {
+            let values = |objects: &[Fields]| {
+                let mut values: Vec<&str> =
+                    objects.iter().map(|it| it.get(path).map_or(UNSET, String::as_str)).collect();
+                values.sort_unstable();
+                values.join(", ")
+            };
+            record(path, sides.map(values));
+        }
+    }
+    found.sort_by_key(|difference| !difference.path.is_empty());
+    found
+}
+
+impl Display for Difference {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Self { object_name, path, actual, expected } = self;
+        match (path.as_str(), actual.as_str(), expected.as_str()) {
+            ("", "0", "1") => write!(f, "{object_name} is missing"),
+            ("", "1", "0") => write!(f, "{object_name} exists, but not in the runs without faults"),
+            ("", ..) => write!(f, "found {actual} of {object_name}, expected {expected}"),
+            _ => {
+                let [actual, expected] = [actual, expected].map(|value| value.replace(char::is_control, " "));
+                write!(f, "{object_name}: {path} is {actual:.MAX_VALUE_CHARS$}, expected {expected:.MAX_VALUE_CHARS$}")
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    /// Returns a run in which the controller creates a pod with a generated name, a pod with an invented name, and a
+    /// pod that refers to both.
+    fn run(random: &str, edit: impl Fn(&mut Value)) -> Trace {
+        let (generated, uid) = (format!("web-{random}"), format!("{random}aaa-1111-2222-3333-444444444444"));
+        let mut last = json!({
+            "metadata": {"name": "list", "creationTimestamp": "2026-01-31T10:00:00Z", "labels": {random: "made up"}},
+            "spec": {"of": [format!("{generated}.default"), format!("pvc-{uid}"), format!("own{random}")], "secret": random, "size": 1},
+        });
+        edit(&mut last);
+        let mut trace = Trace::started();
+        trace.push_change("explored", json!({"metadata": {"name": generated, "generateName": "web-", "uid": uid}}));
+        trace
+            .push_change("explored", json!({"metadata": {"name": format!("own{random}")}}))
+            .push_change("explored", last)
+            .settle(1);
+        trace
+    }
+
+    fn compared(trace: &Trace, ignored: &[&str]) -> Vec<String> {
+        let ignored: Vec<String> = ignored.iter().map(|it| (*it).to_owned()).collect();
+        let state_diff = StateDiff::of(&[run("bcdfg", |_| {}), run("hjklm", |_| {})], &ignored);
+        state_diff.compare(1, trace, &trace.state()).iter().map(Difference::to_string).collect()
+    }
+
+    #[test]
+    fn compare_ignores_names_timestamps_and_order() {
+        let later = run("npqrs", |last| {
+            last["metadata"]["creationTimestamp"] = "2026-01-31T10:00:07Z".into();
+            last["spec"]["of"].as_array_mut().unwrap().reverse();
+        });
+        assert_eq!(compared(&later, &[]), [""; 0]);
+    }
+
+    #[test]
+    fn compare_reports_changed_value_and_object_count() {
+        let mut other = run("npqrs", |last| last["spec"]["size"] = 2.into());
+        assert_eq!(compared(&other, &[]), ["Pod list: .spec.size is 2, expected 1"]);
+        other.push_change("explored", json!({"metadata": {"name": "web-tvwxz", "generateName": "web-"}}));
+        assert_eq!(compared(&other, &["Pod.spec.size"]), ["found 2 of Pod web-*, expected 1"]);
+        assert_eq!([compared(&other, &["pods"]).len(), compared(&other, &["pod.spec.siz"]).len()], [0, 2]);
+        let with_message = run("npqrs", |last| last["spec"]["message"] = "at 127.64.0.9:80".into());
+        assert_eq!(compared(&with_message, &[]), ["Pod list: .spec.message is at ADDRESS:80, expected unset"]);
+    }
+}

@@ -1,0 +1,181 @@
+//! The messages between the runtime, its supervisor and a process that is about to execute a program. They are JSON
+//! over Unix sockets instead of gRPC, because they carry file descriptors.
+
+use std::io::{self, IoSlice, IoSliceMut, Read, Write};
+use std::mem::MaybeUninit;
+use std::net::Ipv4Addr;
+use std::os::fd::{AsFd, BorrowedFd, OwnedFd};
+use std::os::unix::net::UnixStream;
+use std::path::PathBuf;
+
+use rustix::net::{
+    RecvAncillaryBuffer, RecvAncillaryMessage, RecvFlags, SendAncillaryBuffer, SendAncillaryMessage, SendFlags,
+};
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
+
+/// The maximum number of file descriptors in one message.
+pub const MAX_FDS: usize = 8;
+/// The maximum message size. It exceeds the Linux limit for a program's arguments and environment.
+const MAX_MESSAGE_BYTES: u32 = 16 << 20;
+
+/// A request to the supervisor. Each request uses its own socket.
+#[derive(Debug, Serialize, Deserialize)]
+pub enum Request {
+    /// Create a sandbox. The response carries its descriptors.
+    CreateSandbox(SandboxSpec),
+    /// Open [`MAX_FDS`] TCP sockets in the network namespace attached to the request.
+    Sockets,
+    /// Start a process that reads a [`Launch`] from the socket attached to the request. The response carries the PID
+    /// and a pidfd. The exit code is sent later.
+    Start(PidMode),
+}
+
+/// The settings of a pod sandbox.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct SandboxSpec {
+    /// The address of the pod.
+    pub address: Ipv4Addr,
+    /// The host name.
+    pub host_name: String,
+    /// The names and values of the sysctls to set.
+    pub sysctls: Vec<(String, String)>,
+}
+
+/// The PID namespace of a new process.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub enum PidMode {
+    /// The host's namespace.
+    Host,
+    /// A new namespace, in which the process is PID 1.
+    Own,
+    /// The namespace of the process whose pidfd is attached to the request.
+    Shared,
+}
+
+/// The launch spec of a process. The message carries the three standard streams, followed by the descriptors that its
+/// [`Isolation`] requires.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct Launch {
+    /// The program and its arguments. If empty, the process exits as soon as its isolation is set up.
+    pub args: Vec<String>,
+    /// The complete environment.
+    pub environment: Vec<(String, String)>,
+    /// The working directory.
+    pub dir: PathBuf,
+    /// Whether the standard streams are a terminal.
+    pub is_terminal: bool,
+    /// How the process is isolated.
+    pub isolation: Isolation,
+}
+
+/// How a program is isolated from the host.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub enum Isolation {
+    /// On the host, with all of the user's privileges.
+    Plain,
+    /// On the host, restricted by Landlock.
+    Landlock(FileAccess),
+    /// In a new container. The sandbox's namespaces are attached to the launch spec.
+    NewContainer(Root),
+    /// In the container of the process whose pidfd is attached to the launch spec.
+    ExistingContainer,
+}
+
+/// The files that a program under Landlock may use, in addition to the system files.
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+pub struct FileAccess {
+    /// The files and directories that the program may read and execute.
+    pub readable: Vec<PathBuf>,
+    /// The canonical paths of directories that the program must not read, even inside a readable directory.
+    pub hidden: Vec<PathBuf>,
+    /// The directories that the program may write to.
+    pub writable: Vec<PathBuf>,
+    /// The volumes of the container.
+    pub volumes: Vec<Volume>,
+}
+
+/// The root file system and user of a container.
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+pub struct Root {
+    /// The image's root directory, or `None` to use the host's programs and libraries.
+    pub base: Option<PathBuf>,
+    /// The host files and directories that are mounted read-only, at their host paths.
+    pub host_paths: Vec<PathBuf>,
+    /// The directories to hide, even inside one of `host_paths`.
+    pub hidden: Vec<PathBuf>,
+    /// The volumes of the container.
+    pub volumes: Vec<Volume>,
+    /// The paths and contents of files to write.
+    pub texts: Vec<(String, String)>,
+    /// Whether only the volumes are writable.
+    pub is_read_only: bool,
+    /// The user ID and group ID.
+    pub user: (u32, u32),
+}
+
+/// A volume mount of a container.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Volume {
+    /// The volume's directory on the host.
+    pub dir: PathBuf,
+    /// The path inside the volume to mount, or empty for the whole volume.
+    pub sub_path: String,
+    /// Whether a missing `sub_path` is created as a file instead of a directory.
+    pub is_file: bool,
+    /// The mount path in the container.
+    pub mount_path: String,
+    /// Whether the mount is read-only.
+    pub is_read_only: bool,
+    /// The size in bytes, if the volume is memory-backed.
+    pub memory: Option<u64>,
+}
+
+/// Sends a message with file descriptors.
+pub fn send(mut socket: &UnixStream, message: &impl Serialize, fds: &[BorrowedFd<'_>]) -> io::Result<()> {
+    let body = serde_json::to_vec(message)?;
+    let length = u32::try_from(body.len()).map_err(io::Error::other)?.to_ne_bytes();
+    let mut space = [MaybeUninit::uninit(); rustix::cmsg_space!(ScmRights(MAX_FDS))];
+    let mut control = SendAncillaryBuffer::new(&mut space);
+    if !fds.is_empty() && !control.push(SendAncillaryMessage::ScmRights(fds)) {
+        return Err(io::Error::other("too many files for one message"));
+    }
+    let head = [IoSlice::new(&length)];
+    rustix::io::retry_on_intr(|| rustix::net::sendmsg(socket, &head, &mut control, SendFlags::NOSIGNAL))?;
+    socket.write_all(&body)
+}
+
+/// Receives a message and its file descriptors.
+pub fn receive<T: DeserializeOwned>(socket: &UnixStream) -> io::Result<(T, Vec<OwnedFd>)> {
+    let mut length = [0; 4];
+    let mut space = [MaybeUninit::uninit(); rustix::cmsg_space!(ScmRights(MAX_FDS))];
+    let mut control = RecvAncillaryBuffer::new(&mut space);
+    let (mut head, flags) = ([IoSliceMut::new(&mut length)], RecvFlags::CMSG_CLOEXEC | RecvFlags::WAITALL);
+    if rustix::io::retry_on_intr(|| rustix::net::recvmsg(socket, &mut head, &mut control, flags))?.bytes == 0 {
+        return Err(io::Error::new(io::ErrorKind::UnexpectedEof, "the other process has exited"));
+    }
+    let mut fds = Vec::new();
+    for message in control.drain() {
+        if let RecvAncillaryMessage::ScmRights(more) = message {
+            fds.extend(more);
+        }
+    }
+    let mut body = Vec::new();
+    socket.take(u32::from_ne_bytes(length).min(MAX_MESSAGE_BYTES).into()).read_to_end(&mut body)?;
+    Ok((serde_json::from_slice(&body)?, fds))
+}
+
+/// Sends the result of a request.
+pub fn respond<T: Serialize>(socket: &UnixStream, result: anyhow::Result<(T, Vec<OwnedFd>)>) -> io::Result<()> {
+    match result {
+        Ok((value, fds)) => send(socket, &Ok::<T, ()>(value), &fds.iter().map(AsFd::as_fd).collect::<Vec<_>>()),
+        Err(error) => send(socket, &Err::<(), _>(format!("{error:#}")), &[]),
+    }
+}
+
+/// Receives the result of a request, which must carry `N` file descriptors.
+pub fn receive_response<T: DeserializeOwned, const N: usize>(socket: &UnixStream) -> io::Result<(T, [OwnedFd; N])> {
+    let (result, fds): (Result<T, String>, _) = receive(socket)?;
+    let value = result.map_err(io::Error::other)?;
+    Ok((value, fds.try_into().map_err(|_| io::Error::other("too many files are open (ulimit -n)"))?))
+}

@@ -1,0 +1,26 @@
+//! The infrastructure shared by every long-running process of a cluster: process startup, flags, tracing, signals, TLS
+//! and caller identity, connections to nodes, batching, timing, the journal, and fault injection.
+
+// This crate does arithmetic on untrusted numbers. Tests are exempt from the lint.
+#![cfg_attr(not(test), warn(clippy::arithmetic_side_effects))]
+
+pub mod batch;
+pub mod faults;
+pub mod flags;
+mod gateway;
+mod huge_pages;
+pub mod identity;
+mod panics;
+pub mod privileged_ports;
+mod process;
+mod shared_listener;
+mod timing;
+pub mod tls;
+pub mod traces;
+mod trust;
+
+pub use gateway::{Gateway, confirm_connected, destination};
+pub use panics::{Guarded, guarded};
+pub use process::{Work, first_of, raise_file_limit, run};
+pub use shared_listener::accept_shared;
+pub use timing::{Timing, until_next_tick};

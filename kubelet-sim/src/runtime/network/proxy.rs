@@ -1,0 +1,246 @@
+//! The Service data plane, which forwards each connection to one of the Service's backends. The backend is random, or
+//! fixed per client with `sessionAffinity: ClientIP`. As with kube-proxy, the connection fails if the backend refuses
+//! it; only `--retry-backends` tries the next backend.
+
+use std::cmp::Reverse;
+use std::collections::HashMap;
+use std::net::{IpAddr, SocketAddr};
+use std::sync::Arc;
+use std::time::Duration;
+
+use arc_swap::ArcSwap;
+use squall_proto::squall::cri::v1 as cri;
+use squall_server::faults::mutants::Mutant;
+use squall_server::privileged_ports::{fallback, fallback_notice};
+use tokio::io::copy_bidirectional;
+use tokio::net::{TcpListener, TcpSocket, TcpStream};
+use tokio::task::AbortHandle;
+
+use super::backends::{rank, socket_address};
+use super::dialer::Dialer;
+
+const BACKLOG: u32 = 1_024;
+/// A backend that does not accept within this time is skipped, if there are others to try.
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(1);
+/// The connect timeout if there is only one backend to try. Most clients give up sooner.
+const SOLE_BACKEND_TIMEOUT: Duration = Duration::from_secs(30);
+
+/// How many backends are tried for a connection.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Retries {
+    /// One, as kube-proxy does.
+    None,
+    /// One after the other, until one accepts.
+    EachBackend,
+}
+
+type Backends = Arc<ArcSwap<Table>>;
+
+/// The backends of one frontend address.
+#[derive(Debug, Default, PartialEq, Eq)]
+struct Table {
+    backends: Vec<SocketAddr>,
+    client_affinity: bool,
+}
+
+impl Table {
+    /// Returns the backends in the order in which to try them for a client. With affinity, each client has its own
+    /// order. It is the same on every node, and changes for few clients when backends come and go (rendezvous hashing).
+    fn order(&self, client: IpAddr) -> Vec<SocketAddr> {
+        let mut order = self.backends.clone();
+        if self.client_affinity {
+            order.sort_by_key(|backend| Reverse(rank(client, *backend)));
+        } else {
+            fastrand::shuffle(&mut order);
+        }
+        order
+    }
+}
+
+/// The listeners of all services.
+pub struct Proxy {
+    frontends: HashMap<SocketAddr, Frontend>,
+    dialer: Dialer,
+    retries: Retries,
+}
+
+struct Frontend {
+    backends: Backends,
+    task: AbortHandle,
+}
+
+impl Drop for Frontend {
+    fn drop(&mut self) {
+        self.task.abort();
+    }
+}
+
+impl Proxy {
+    /// Creates a proxy without listeners.
+    pub fn new(dialer: Dialer, retries: Retries) -> Self {
+        let retries = if Mutant::OneBackend.is_on() { Retries::None } else { retries };
+        Self { frontends: HashMap::new(), dialer, retries }
+    }
+
+    /// Applies the table: listens on each address that has backends, and stops listening on all others. Returns the
+    /// addresses that could not be bound as requested, with the reason. Existing connections stay open.
+    pub fn set(&mut self, ports: &[cri::ServicePort]) -> Vec<cri::Unbound> {
+        let mut desired: HashMap<SocketAddr, (Table, &str)> = HashMap::new();
+        for port in ports.iter().filter(|port| !port.udp) {
+            let backends: Vec<SocketAddr> = port.backends.iter().filter_map(socket_address).collect();
+            for frontend in port.frontends.iter().filter_map(socket_address).filter(|_| !backends.is_empty()) {
+                let table = Table { backends: backends.clone(), client_affinity: port.client_affinity };
+                desired.insert(frontend, (table, &port.name));
+            }
+        }
+        self.frontends.retain(|address, _| desired.contains_key(address));
+        let mut unbound = Vec::new();
+        for (address, (table, name)) in desired {
+            let mut report_unbound = |reason| unbound.push(cri::Unbound { name: name.to_owned(), reason });
+            match self.frontends.get(&address) {
+                Some(frontend) => frontend.backends.store(Arc::new(table)),
+                None => match listen_or_substitute(address) {
+                    Ok((listener, problem)) => {
+                        problem.into_iter().for_each(&mut report_unbound);
+                        let backends: Backends = Arc::new(ArcSwap::from_pointee(table));
+                        let accepting = accept(listener, backends.clone(), self.dialer.clone(), self.retries);
+                        let task = tokio::spawn(accepting).abort_handle();
+                        self.frontends.insert(address, Frontend { backends, task });
+                    }
+                    Err(error) => report_unbound(format!("{address} is not served: {error}")),
+                },
+            }
+        }
+        unbound
+    }
+}
+
+/// Listens with `SO_REUSEPORT`: every node listens on the addresses of every service.
+fn listen(address: SocketAddr) -> std::io::Result<TcpListener> {
+    let socket = TcpSocket::new_v4()?;
+    socket.set_reuseaddr(true)?;
+    socket.set_reuseport(true)?;
+    socket.bind(address)?;
+    socket.listen(BACKLOG)
+}
+
+/// Listens on an address. If its port is privileged, listens on the substitute port instead and also returns a warning.
+fn listen_or_substitute(address: SocketAddr) -> std::io::Result<(TcpListener, Option<String>)> {
+    match (listen(address), fallback(address)) {
+        (Ok(listener), _) => Ok((listener, None)),
+        (Err(error), Some(carrier)) if error.kind() == std::io::ErrorKind::PermissionDenied => {
+            Ok((listen(carrier)?, Some(fallback_notice(address, carrier))))
+        }
+        (Err(error), _) => Err(error),
+    }
+}
+
+async fn accept(listener: TcpListener, backends: Backends, dialer: Dialer, retries: Retries) {
+    // A node port is at the address of its node.
+    let node_link = listener.local_addr().ok().and_then(|address| (dialer.links)(address.ip()));
+    loop {
+        if let Ok((client, from)) = listener.accept().await {
+            let mut order = backends.load().order(from.ip());
+            if retries == Retries::None {
+                order.truncate(1);
+            }
+            let (node_link, forwarding) = (node_link.clone(), forward((client, from), order, dialer.clone()));
+            tokio::spawn(async move {
+                match node_link {
+                    Some(link) => link.run_while_up(forwarding).await,
+                    None => forwarding.await,
+                }
+            });
+        }
+    }
+}
+
+/// Forwards a connection to the first backend that accepts it. If none does, the client sees a reset, which is the
+/// closest thing to refusing a connection that is already accepted.
+async fn forward((mut client, from): (TcpStream, SocketAddr), backends: Vec<SocketAddr>, dialer: Dialer) {
+    let limit = if backends.len() == 1 { SOLE_BACKEND_TIMEOUT } else { CONNECT_TIMEOUT };
+    for backend in backends {
+        if let Ok(Ok(mut server)) = tokio::time::timeout(limit, dialer.connect(backend)).await {
+            // Disable Nagle's algorithm to avoid delaying small messages. If either side disconnects, both connections
+            // close.
+            drop(client.set_nodelay(true).and_then(|()| server.set_nodelay(true)));
+            let copying = copy_bidirectional(&mut client, &mut server);
+            let copied = match (dialer.links)(backend.ip()) {
+                Some(link) => link.run_while_up(copying).await,
+                None => copying.await,
+            };
+            if !matches!(copied, Ok((_, received)) if received > 0) {
+                dialer.losses.record_connection(from, backend);
+            }
+            return;
+        }
+        dialer.losses.record_connection(from, backend);
+    }
+    // Best effort: if this fails, the client sees a normal close instead of a reset.
+    drop(client.set_zero_linger());
+}
+
+#[cfg(test)]
+mod tests {
+    use squall_server::Gateway;
+    use tokio::io::{AsyncReadExt, AsyncWriteExt};
+
+    use super::*;
+
+    fn table(backends: &[u8]) -> Table {
+        let backends = backends.iter().map(|last| SocketAddr::from(([127, 64, 64, *last], 8080)));
+        Table { backends: backends.collect(), client_affinity: true }
+    }
+
+    #[test]
+    fn affinity_is_stable_when_other_backends_change() {
+        let (before, after) = (table(&[1, 2, 3, 4]), table(&[4, 2, 1]));
+        let clients = (1..=100).map(|last| IpAddr::from([127, 0, 1, last]));
+        let (mut used, mut unchanged) = (std::collections::BTreeSet::new(), 0);
+        for client in clients {
+            let first = before.order(client)[0];
+            used.insert(first);
+            if after.backends.contains(&first) {
+                assert_eq!(after.order(client)[0], first);
+                unchanged += 1;
+            }
+        }
+        assert_eq!(used.len(), 4, "all backends have clients");
+        assert!(unchanged > 50, "only {unchanged} of 100 clients kept their backend");
+    }
+
+    /// Connects 40 times to a Service with one live and one dead backend, and returns the number of responses.
+    async fn count_responses(retries: Retries) -> usize {
+        let alive = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let dead = TcpListener::bind("127.0.0.1:0").await.unwrap().local_addr().unwrap();
+        let backends = vec![dead, alive.local_addr().unwrap()];
+        let table = Arc::new(ArcSwap::from_pointee(Table { backends, client_affinity: false }));
+        let frontend = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let address = frontend.local_addr().unwrap();
+        let dialer = Dialer { gateway: Gateway::default(), links: Arc::new(|_| None), losses: Default::default() };
+        tokio::spawn(accept(frontend, table, dialer, retries));
+        tokio::spawn(async move {
+            loop {
+                let (mut stream, _) = alive.accept().await.unwrap();
+                stream.write_all(b"hello").await.unwrap();
+            }
+        });
+        let mut responses = 0;
+        for _ in 0..40 {
+            let mut response = Vec::new();
+            let mut client = TcpStream::connect(address).await.unwrap();
+            // A refused backend connection reaches the client as a reset.
+            let result = client.read_to_end(&mut response).await;
+            assert_eq!(result.is_ok(), !response.is_empty());
+            responses += usize::from(!response.is_empty());
+        }
+        responses
+    }
+
+    #[tokio::test]
+    async fn only_retry_backends_tries_another_backend() {
+        let some = count_responses(Retries::None).await;
+        assert!((5..36).contains(&some), "{some} of 40 connections reached the live pod");
+        assert_eq!(count_responses(Retries::EachBackend).await, 40);
+    }
+}

@@ -1,0 +1,115 @@
+//! UDP relaying. For each UDP port of a program, the proxy binds the same port at the pod's address and forwards
+//! datagrams in both directions.
+
+use std::collections::{BTreeSet, HashMap};
+use std::net::{SocketAddr, SocketAddrV4};
+use std::sync::Arc;
+
+use parking_lot::Mutex;
+use squall_server::privileged_ports::fallback;
+use tokio::net::UdpSocket;
+use tokio::task::JoinSet;
+
+use super::inbound::MAX_PORTS;
+use super::packet::{Packet, datagram};
+use super::{Shared, bound_address, name_server};
+use crate::environment::NAME_SERVER;
+use squall_sandbox::netlink::Transport;
+
+/// The maximum number of destinations remembered per port.
+const MAX_ROUTES: usize = 1_024;
+
+/// Maps each destination of a program to the chosen pod and the address at which that pod is bound.
+type Routes = Arc<Mutex<HashMap<SocketAddrV4, (SocketAddr, SocketAddr)>>>;
+
+/// The UDP ports of a sandbox.
+pub struct Datagrams {
+    shared: Arc<Shared>,
+    ports: Mutex<HashMap<u16, Port>>,
+}
+
+struct Port {
+    socket: Arc<UdpSocket>,
+    routes: Routes,
+    _reading: JoinSet<()>,
+}
+
+impl Datagrams {
+    /// Creates a relay without ports.
+    pub fn new(shared: Arc<Shared>) -> Self {
+        Self { shared, ports: Mutex::default() }
+    }
+
+    /// Opens the given ports and closes all others.
+    pub fn sync_ports(&self, numbers: &BTreeSet<u16>) {
+        self.ports.lock().retain(|port, _| numbers.contains(port));
+        numbers.iter().for_each(|port| drop(self.port(*port)));
+    }
+
+    /// Forwards a datagram from a program. A datagram without a reachable destination is dropped.
+    pub fn handle(&self, packet: &Packet<'_>) {
+        let network = &self.shared.network;
+        if packet.to == NAME_SERVER {
+            let response = name_server::respond(packet.data(), &network.table().names, name_server::MAX_UDP_BYTES);
+            response.inspect(|response| self.shared.send(&datagram(packet.to, packet.from, response)));
+        } else if let Some((socket, routes)) = self.port(packet.from.port())
+            && let Some(to) = self.route(&routes, packet.to)
+            && !network.is_cut_from(to.ip())
+        {
+            rustix::net::sendto(&*socket, packet.data(), rustix::net::SendFlags::empty(), &to).ok();
+        }
+    }
+
+    /// Returns the destination of a datagram. As with kube-proxy, the same pod is used while it remains an endpoint of
+    /// the Service.
+    fn route(&self, routes: &Routes, destination: SocketAddrV4) -> Option<SocketAddr> {
+        let external = self.shared.aliases.lock().resolve(*destination.ip());
+        if let Some(client) = external {
+            return Some(client.into());
+        }
+        let (targets, mut routes) = (self.shared.network.targets(Transport::Udp, destination.into()), routes.lock());
+        if let Some((_, at)) = routes.get(&destination).filter(|(pod, _)| targets.contains(pod)) {
+            return Some(*at);
+        }
+        let pod = fastrand::choice(targets)?;
+        let at = bound_address(Transport::Udp, pod)?;
+        if routes.len() >= MAX_ROUTES {
+            routes.clear();
+        }
+        routes.insert(destination, (pod, at));
+        Some(at)
+    }
+
+    /// Returns the socket and routes of a port, opening the port if necessary.
+    fn port(&self, number: u16) -> Option<(Arc<UdpSocket>, Routes)> {
+        let mut ports = self.ports.lock();
+        if !ports.contains_key(&number) && ports.len() < MAX_PORTS {
+            let address = SocketAddr::from((self.shared.address, number));
+            let mut choices = [Some(address), fallback(address), Some((self.shared.address, 0).into())].into_iter();
+            let socket = choices.find_map(|at| std::net::UdpSocket::bind(at?).ok())?;
+            let socket = Arc::new(socket.set_nonblocking(true).and_then(|()| UdpSocket::from_std(socket)).ok()?);
+            let (routes, mut reading) = (Routes::default(), JoinSet::new());
+            reading.spawn(read(self.shared.clone(), socket.clone(), routes.clone(), number));
+            ports.insert(number, Port { socket, routes, _reading: reading });
+        }
+        ports.get(&number).map(|port| (port.socket.clone(), port.routes.clone()))
+    }
+}
+
+/// Injects the datagrams that arrive at a port into the sandbox. A response appears to come from the address that the
+/// program sent to.
+async fn read(shared: Arc<Shared>, socket: Arc<UdpSocket>, routes: Routes, port: u16) {
+    while socket.readable().await.is_ok() {
+        let mut data = Vec::with_capacity(1 << 16);
+        let Ok((_, SocketAddr::V4(from))) = socket.try_recv_buf_from(&mut data) else { continue };
+        let destination =
+            routes.lock().iter().find(|(_, (_, at))| *at == from.into()).map(|(destination, _)| *destination);
+        // A sender outside the cluster can only be replied to through an alias.
+        let alias = || SocketAddrV4::new(shared.aliases.lock().alias_for(from), from.port());
+        let source = destination
+            .or_else(|| Some(from).filter(|_| shared.network.is_in_node_network(*from.ip())))
+            .unwrap_or_else(alias);
+        shared.send(&datagram(source, SocketAddrV4::new(shared.address, port), &data));
+        tokio::task::coop::consume_budget().await;
+    }
+}

@@ -1,0 +1,118 @@
+//! Inbound connections to programs. The proxy listens at the pod's address only while a program listens in the sandbox,
+//! so earlier connections are refused. Linux has no notification for new listeners, so the proxy polls.
+
+use std::collections::hash_map::Entry;
+use std::collections::{BTreeSet, HashMap};
+use std::io;
+use std::net::SocketAddr;
+use std::os::fd::OwnedFd;
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+use std::time::Duration;
+
+use squall_server::privileged_ports::fallback;
+use tokio::net::{TcpListener, TcpSocket, TcpStream};
+use tokio::sync::mpsc;
+use tokio::task::{AbortHandle, JoinSet};
+use tokio::time::{Instant, timeout};
+
+use super::datagrams::Datagrams;
+use super::{Shared, copy_both_ways};
+use crate::runtime::network::bind_socket;
+use squall_sandbox::netlink::{self, Transport};
+
+/// The poll interval is the time since the last change divided by this number, clamped to the bounds below.
+const POLL_DIVISOR: u32 = 5;
+const POLL_INTERVAL_BOUNDS: (Duration, Duration) = (Duration::from_millis(5), Duration::from_secs(1));
+/// The maximum number of ports per pod and protocol.
+pub const MAX_PORTS: usize = 256;
+const BACKLOG: u32 = 1_024;
+
+/// Keeps the ports at the pod's address in sync with the ports in the sandbox.
+pub async fn mirror(shared: Arc<Shared>, sock_diag: OwnedFd, datagrams: Arc<Datagrams>) {
+    let (mut open, mut tasks, mut since) = (HashMap::<u16, AbortHandle>::new(), JoinSet::new(), Instant::now());
+    let ((connections, mut arrived), forwarder) = (mpsc::channel(1), shared.clone());
+    // Connections outlive their listener, as they do for a program that is draining.
+    tasks.spawn(async move {
+        let mut relays = JoinSet::new();
+        while let Some((client, port)) = arrived.recv().await {
+            while relays.try_join_next().is_some() {}
+            relays.spawn(forward(forwarder.clone(), client, port));
+        }
+    });
+    loop {
+        let listening = ports(&shared, &sock_diag, Transport::Tcp);
+        open.extract_if(|port, _| !listening.contains(port)).for_each(|(_, accepting)| accepting.abort());
+        for port in listening {
+            if let Entry::Vacant(free) = open.entry(port)
+                && let Some(listener) = listen(&shared, port)
+            {
+                free.insert(tasks.spawn(accept(listener, port, connections.clone())));
+                since = Instant::now();
+            }
+        }
+        datagrams.sync_ports(&ports(&shared, &sock_diag, Transport::Udp));
+        while tasks.try_join_next().is_some() {}
+        let is_empty = shared.programs.load(Ordering::Relaxed) == 0 && open.is_empty();
+        let interval = since
+            .elapsed()
+            .checked_div(POLL_DIVISOR)
+            .unwrap_or_default()
+            .clamp(POLL_INTERVAL_BOUNDS.0, POLL_INTERVAL_BOUNDS.1);
+        if timeout(if is_empty { Duration::MAX } else { interval }, shared.poll_soon.notified()).await.is_ok() {
+            since = Instant::now();
+        }
+    }
+}
+
+/// Returns the ports that are reachable from outside the pod, which excludes ports bound to `localhost`.
+fn ports(shared: &Shared, sock_diag: &OwnedFd, transport: Transport) -> BTreeSet<u16> {
+    let all = netlink::listeners(sock_diag, transport, 0)
+        .inspect_err(|error| tracing::warn!(%error, "could not list the sandbox's listening ports"));
+    let public = all.into_iter().flatten().filter(|at| at.ip().is_unspecified() || at.ip() == shared.address);
+    public.map(|at| at.port()).collect::<BTreeSet<_>>().into_iter().take(MAX_PORTS).collect()
+}
+
+/// Listens on a port at the pod's address. This fails if a host process uses the port; a pod event reports that, and
+/// the next poll tries again.
+fn listen(shared: &Shared, port: u16) -> Option<TcpListener> {
+    let address = SocketAddr::from((shared.address, port));
+    let socket = bind_socket(address).ok()?;
+    let is_found = socket.local_addr().is_ok_and(|bound| bound == address || Some(bound) == fallback(address));
+    is_found.then(|| socket.listen(BACKLOG).ok())?
+}
+
+async fn accept(listener: TcpListener, port: u16, connections: mpsc::Sender<(TcpStream, u16)>) {
+    loop {
+        match listener.accept().await {
+            // The receiver is only dropped together with this task.
+            Ok((client, _)) => drop(connections.send((client, port)).await),
+            // Too many files are open.
+            Err(_) => tokio::time::sleep(POLL_INTERVAL_BOUNDS.1).await,
+        }
+    }
+}
+
+async fn forward(shared: Arc<Shared>, client: TcpStream, port: u16) {
+    match connect(&shared, port).await {
+        Ok(server) => drop(copy_both_ways(client, server).await),
+        Err(_) => {
+            // The program has just stopped listening. The connection is already accepted, so a reset is the closest
+            // thing to refusing it.
+            shared.poll_soon.notify_one();
+            drop(client.set_zero_linger());
+        }
+    }
+}
+
+async fn connect(shared: &Shared, port: u16) -> io::Result<TcpStream> {
+    let socket = loop {
+        if let Some(socket) = shared.spare.lock().pop() {
+            break socket;
+        }
+        let opener = shared.opener.clone();
+        let more = tokio::task::spawn_blocking(move || opener()).await??;
+        shared.spare.lock().extend(more);
+    };
+    TcpSocket::from_std_stream(socket.into()).connect((shared.address, port).into()).await
+}

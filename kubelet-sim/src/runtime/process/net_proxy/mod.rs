@@ -1,0 +1,188 @@
+//! The sandbox network proxy, which connects a sandbox's network to the cluster network on the host's loopback
+//! interface. Real and simulated programs can therefore reach each other, and the same faults affect both.
+//!
+//! `inbound` listens at the pod's address on every port that its programs listen on. `outbound` opens connections on
+//! their behalf, `datagrams` relays UDP in both directions, and `name_server` responds to their DNS queries. `packet`
+//! parses and builds packets.
+
+mod datagrams;
+mod inbound;
+mod name_server;
+mod outbound;
+mod packet;
+
+use std::collections::HashMap;
+use std::io;
+use std::net::{Ipv4Addr, SocketAddr, SocketAddrV4};
+use std::os::fd::OwnedFd;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
+
+use parking_lot::Mutex;
+use rustix::net::SendFlags;
+use squall_server::privileged_ports::fallback;
+use tokio::io::copy_bidirectional;
+use tokio::net::{TcpListener, TcpStream, UdpSocket};
+use tokio::sync::Notify;
+use tokio::task::JoinSet;
+
+use crate::runtime::network::Network;
+use datagrams::Datagrams;
+use outbound::Outbound;
+use packet::Packet;
+use squall_sandbox::netlink::{self, Transport};
+
+/// The first alias address. Inside a sandbox, aliases represent external peers. RFC 2544 reserves this range, so no
+/// real host uses it.
+const ALIAS_BASE: Ipv4Addr = Ipv4Addr::new(198, 18, 0, 0);
+
+/// Opens a batch of TCP sockets in a sandbox. The call blocks.
+pub type Opener = Arc<dyn Fn() -> io::Result<Vec<OwnedFd>> + Send + Sync>;
+
+/// The network proxy of a sandbox. Dropping it stops its tasks and closes its connections.
+pub struct NetProxy {
+    shared: Arc<Shared>,
+    _tasks: JoinSet<()>,
+}
+
+/// Counts a program as running behind the proxy until this guard is dropped.
+pub struct ProgramGuard(Arc<Shared>);
+
+struct Shared {
+    network: Network,
+    address: Ipv4Addr,
+    /// The socket that injects packets into the sandbox.
+    incoming: OwnedFd,
+    opener: Opener,
+    /// Unused sockets in the sandbox's network namespace.
+    spare: Mutex<Vec<OwnedFd>>,
+    aliases: Mutex<Aliases>,
+    /// Notified when programs may soon start or stop listening.
+    poll_soon: Notify,
+    programs: AtomicUsize,
+}
+
+impl NetProxy {
+    /// Starts a proxy with the sockets of a sandbox, in the order in which the supervisor returns them.
+    pub fn open(network: Network, address: Ipv4Addr, sockets: [OwnedFd; 4], opener: Opener) -> io::Result<Self> {
+        let [outgoing, incoming, relay, sock_diag] = sockets;
+        let (spare, aliases, poll_soon, programs) = Default::default();
+        let shared = Arc::new(Shared { network, address, incoming, opener, spare, aliases, poll_soon, programs });
+        let (outgoing, relay) =
+            (CaptureSocket(Some(UdpSocket::from_std(outgoing.into())?)), TcpListener::from_std(relay.into())?);
+        let datagrams = Arc::new(Datagrams::new(shared.clone()));
+        let mut tasks = JoinSet::new();
+        tasks.spawn(inbound::mirror(shared.clone(), sock_diag, datagrams.clone()));
+        tasks.spawn(handle_outgoing(outgoing, relay, Outbound::new(shared.clone()), datagrams));
+        Ok(Self { shared, _tasks: tasks })
+    }
+
+    /// Registers a running program.
+    pub fn register_program(&self) -> ProgramGuard {
+        self.shared.programs.fetch_add(1, Ordering::Relaxed);
+        self.poll_soon();
+        ProgramGuard(self.shared.clone())
+    }
+
+    /// Makes the proxy poll for listening ports more often for a while.
+    pub fn poll_soon(&self) {
+        self.shared.poll_soon.notify_one();
+    }
+}
+
+impl Drop for ProgramGuard {
+    fn drop(&mut self) {
+        self.0.programs.fetch_sub(1, Ordering::Relaxed);
+        self.0.poll_soon.notify_one();
+    }
+}
+
+/// The socket that captures the packets leaving a sandbox. It is read like a UDP socket.
+struct CaptureSocket(Option<UdpSocket>);
+
+impl Drop for CaptureSocket {
+    fn drop(&mut self) {
+        // Closing the socket blocks in the kernel for several milliseconds.
+        if let Some((socket, runtime)) = self.0.take().zip(tokio::runtime::Handle::try_current().ok()) {
+            runtime.spawn_blocking(move || drop(socket));
+        }
+    }
+}
+
+/// Handles the packets that leave a sandbox, and the relay connections that result from them.
+async fn handle_outgoing(
+    outgoing: CaptureSocket,
+    relay: TcpListener,
+    mut outbound: Outbound,
+    datagrams: Arc<Datagrams>,
+) {
+    let Some(outgoing) = &outgoing.0 else { return };
+    // The buffer's pages are only touched if a pod sends that much at once.
+    let mut bytes = Vec::with_capacity(1 << 16);
+    loop {
+        bytes.clear();
+        tokio::select! {
+            _ = outgoing.recv_buf(&mut bytes) => {}
+            Ok((stream, SocketAddr::V4(from))) = relay.accept() => outbound.accepted(stream, from),
+        }
+        match Packet::read(&bytes) {
+            Some(packet) if packet.transport == Transport::Tcp => outbound.handle(&packet),
+            Some(packet) => datagrams.handle(&packet),
+            None => {}
+        }
+    }
+}
+
+impl Shared {
+    /// Injects a packet into the sandbox. Errors are ignored, because TCP retransmits and UDP is unreliable.
+    fn send(&self, packet: &[u8]) {
+        rustix::net::sendto(&self.incoming, packet, SendFlags::empty(), &SocketAddrV4::new(self.address, 0)).ok();
+    }
+}
+
+/// Returns the socket address at which a cluster address is actually served. Only exact binds count: a host process
+/// bound to the wildcard address would also respond at cluster addresses, and pods must not reach it.
+fn bound_address(transport: Transport, address: SocketAddr) -> Option<SocketAddr> {
+    if !address.ip().is_loopback() {
+        return Some(address);
+    }
+    let sock_diag = netlink::open_sock_diag().ok()?;
+    let is_bound =
+        |at: &SocketAddr| netlink::listeners(&sock_diag, transport, at.port()).is_ok_and(|all| all.contains(at));
+    [Some(address), fallback(address)].into_iter().flatten().find(is_bound)
+}
+
+/// Copies data in both directions, and propagates a reset from either side. Returns whether the server sent any data.
+async fn copy_both_ways(mut client: TcpStream, mut server: TcpStream) -> bool {
+    // Failing to set these options only affects latency.
+    drop(client.set_nodelay(true).and_then(|()| server.set_nodelay(true)));
+    let copied = copy_bidirectional(&mut client, &mut server).await;
+    if copied.is_err() {
+        drop((client.set_zero_linger(), server.set_zero_linger()));
+    }
+    matches!(copied, Ok((_, 1..)))
+}
+
+/// Maps external socket addresses to alias addresses. When all aliases are in use, the oldest is reused.
+#[derive(Default)]
+struct Aliases {
+    numbers: HashMap<SocketAddrV4, u16>,
+    external: HashMap<u16, SocketAddrV4>,
+    last: u16,
+}
+
+impl Aliases {
+    fn alias_for(&mut self, external: SocketAddrV4) -> Ipv4Addr {
+        let number = self.numbers.get(&external).copied().unwrap_or_else(|| {
+            self.last = self.last.wrapping_add(1);
+            self.external.insert(self.last, external).map(|before| self.numbers.remove(&before));
+            self.numbers.insert(external, self.last);
+            self.last
+        });
+        Ipv4Addr::from_bits(ALIAS_BASE.to_bits() | u32::from(number))
+    }
+
+    fn resolve(&self, alias: Ipv4Addr) -> Option<SocketAddrV4> {
+        self.external.get(&u16::try_from(alias.to_bits() ^ ALIAS_BASE.to_bits()).ok()?).copied()
+    }
+}

@@ -1,0 +1,142 @@
+//! Outbound connections from programs. The SYN is held until the destination accepts, so the program sees a refused
+//! connection or a timeout exactly as it would in a cluster. After that, packets are rewritten and injected back into
+//! the sandbox: they go to the relay and appear to come from an alias of their destination. The kernel therefore
+//! handles TCP on both ends.
+
+use std::collections::HashMap;
+use std::net::SocketAddrV4;
+use std::sync::Arc;
+use std::time::Duration;
+
+use parking_lot::Mutex;
+use tokio::net::TcpStream;
+use tokio::sync::oneshot;
+use tokio::task::JoinSet;
+use tokio::time::timeout;
+
+use super::packet::Packet;
+use super::{Shared, bound_address, copy_both_ways, name_server};
+use crate::environment::NAME_SERVER;
+use squall_sandbox::namespaces::RELAY;
+use squall_sandbox::netlink::Transport;
+
+/// The maximum number of outbound connections per pod. Further connections wait.
+const MAX_CONNECTIONS: usize = 4_096;
+/// How long Linux retries a SYN, and how long a program may take to complete the handshake once it is accepted.
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(130);
+const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(10);
+
+/// A connection that the relay has not accepted yet.
+enum PendingConnection {
+    /// The destination has not responded yet.
+    Dialing,
+    /// The destination has accepted. Waiting for the relay's end of the connection.
+    Accepted(oneshot::Sender<TcpStream>),
+}
+
+/// The pending connections, by the source address that the relay sees.
+type PendingConnections = Arc<Mutex<HashMap<SocketAddrV4, PendingConnection>>>;
+
+/// The outbound connections of a sandbox.
+pub struct Outbound {
+    shared: Arc<Shared>,
+    pending: PendingConnections,
+    connections: JoinSet<()>,
+}
+
+impl Outbound {
+    /// Creates a handler without connections.
+    pub fn new(shared: Arc<Shared>) -> Self {
+        Self { shared, pending: PendingConnections::default(), connections: JoinSet::new() }
+    }
+
+    /// Handles a packet from a program or from the relay.
+    pub fn handle(&mut self, packet: &Packet<'_>) {
+        let shared = &self.shared;
+        if packet.from == RELAY {
+            let outside = shared.aliases.lock().resolve(*packet.to.ip());
+            let program = SocketAddrV4::new(shared.address, packet.to.port());
+            return outside.into_iter().for_each(|outside| shared.send(&packet.readdressed(outside, program)));
+        }
+        let alias = SocketAddrV4::new(shared.aliases.lock().alias_for(packet.to), packet.from.port());
+        let relayed = packet.readdressed(alias, RELAY);
+        let mut pending = self.pending.lock();
+        while self.connections.try_join_next().is_some() {}
+        match (packet.is_syn(), pending.get(&alias)) {
+            (false, _) | (true, Some(PendingConnection::Accepted(_))) => shared.send(&relayed),
+            (true, None) if self.connections.len() < MAX_CONNECTIONS => {
+                pending.insert(alias, PendingConnection::Dialing);
+                let (shared, pending, reset) = (shared.clone(), self.pending.clone(), packet.reset());
+                let request = Request { shared, pending, from: packet.from, to: packet.to, alias, relayed, reset };
+                self.connections.spawn(request.serve());
+            }
+            (true, None | Some(PendingConnection::Dialing)) => {}
+        }
+    }
+
+    /// Handles a connection that the relay has accepted.
+    pub fn accepted(&self, stream: TcpStream, alias: SocketAddrV4) {
+        if let Some(PendingConnection::Accepted(waiting)) = self.pending.lock().remove(&alias) {
+            // If the handshake has timed out, the connection is closed.
+            drop(waiting.send(stream));
+        }
+    }
+}
+
+/// A connection request, with the prepared packets that accept or refuse it.
+struct Request {
+    shared: Arc<Shared>,
+    pending: PendingConnections,
+    from: SocketAddrV4,
+    to: SocketAddrV4,
+    alias: SocketAddrV4,
+    relayed: Vec<u8>,
+    reset: Vec<u8>,
+}
+
+impl Request {
+    async fn serve(self) {
+        let network = &self.shared.network;
+        if self.to == NAME_SERVER {
+            if let Some(stream) = self.complete_handshake().await {
+                // The session normally ends with an end-of-file error.
+                drop(name_server::serve_tcp(stream, network).await);
+            }
+            return;
+        }
+        let Some(pod) = fastrand::choice(network.targets(Transport::Tcp, self.to.into())) else {
+            return self.send_reset();
+        };
+        let dialing = async {
+            network.run_while_connected(pod.ip(), async {}).await;
+            network.dialer().connect(bound_address(Transport::Tcp, pod)?).await.ok()
+        };
+        let has_responded = match timeout(CONNECT_TIMEOUT, dialing).await {
+            Ok(Some(outside)) => match self.complete_handshake().await {
+                Some(inside) => network.run_while_connected(pod.ip(), copy_both_ways(inside, outside)).await,
+                None => return,
+            },
+            Ok(None) | Err(_) => {
+                self.send_reset();
+                false
+            }
+        };
+        if !has_responded && pod != self.to.into() {
+            network.dialer().losses.record_connection(self.from.into(), pod);
+        }
+    }
+
+    fn send_reset(&self) {
+        self.pending.lock().remove(&self.alias);
+        self.shared.send(&self.reset);
+    }
+
+    /// Completes the handshake and returns the relay's end of the connection, or `None` if the program has given up.
+    async fn complete_handshake(&self) -> Option<TcpStream> {
+        let (waiting, accepted) = oneshot::channel();
+        self.pending.lock().insert(self.alias, PendingConnection::Accepted(waiting));
+        self.shared.send(&self.relayed);
+        let accepted = timeout(HANDSHAKE_TIMEOUT, accepted).await;
+        accepted.inspect_err(|_| drop(self.pending.lock().remove(&self.alias))).ok()?.ok()
+    }
+}

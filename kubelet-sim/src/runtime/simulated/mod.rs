@@ -1,0 +1,168 @@
+//! Simulated containers: how they start, and how commands run in them.
+
+mod agnhost;
+pub mod app;
+pub mod command;
+mod program;
+mod reviews;
+mod site;
+mod terminal;
+
+use std::net::{IpAddr, SocketAddr};
+use std::sync::Arc;
+use std::time::Duration;
+
+use crate::runtime::network::bind_socket;
+use bytes::Bytes;
+use squall_proto::squall::cri::v1 as cri;
+use squall_proto::squall::cri::v1::exec_output::Output as Chunk;
+use squall_server::privileged_ports::{fallback, fallback_notice};
+use squall_sim_shell::environment::PredefinedCommands;
+use squall_sim_shell::network::PodNetwork;
+use tokio::sync::{mpsc, watch};
+use tokio::time::Instant;
+
+use super::control::Control;
+use super::log::Log;
+use super::network::Network;
+use super::usage::Meter;
+use crate::catalog::{Image, ProgramKind};
+use command::{Command, follow};
+use program::{Program, Read, Selection};
+use site::Site;
+use squall_sim_shell::environment::Environment;
+use squall_sim_shell::files::{Contents, Files};
+use squall_sim_shell::value::readable;
+use squall_sim_shell::volumes::paths::DataPaths;
+
+/// The warning about an unsimulated command that is expected to run to completion.
+const NOT_SIMULATED: &str = "is not simulated: it does nothing, and ends at once with exit code 0";
+
+/// A simulated container.
+#[derive(Clone)]
+pub struct Simulated {
+    /// The environment of the container's programs.
+    pub environment: Environment,
+    pub image: Arc<Image>,
+    /// Tracks the container's resource usage.
+    pub meter: Arc<Meter>,
+    /// Whether the main process is an interactive shell.
+    is_interactive: bool,
+}
+
+impl Simulated {
+    /// Creates a container. Also returns its program, and warnings about behavior that differs from the pod spec.
+    pub fn new(
+        mut request: cri::StartContainerRequest,
+        id: &str,
+        image: Image,
+        (network, paths, second): (Network, DataPaths, Duration),
+    ) -> (Self, Program, Vec<String>) {
+        // A container with a port is a server, regardless of its restart policy.
+        request.runs_once &= request.ports.is_empty();
+        let contents = if image.nature == ProgramKind::Server { Contents::Application } else { Contents::System };
+        let files = Files::new(paths, &request.pod_uid, &request.name, id, contents);
+        let read = |path: &str| files.text(path);
+        let chosen = program::choose(&image, &request, &read);
+        let warnings = warnings(&chosen, &image, &request, (network.pod().address, &read));
+        let declared = request.ports.first().and_then(|port| u16::try_from(*port).ok());
+        let fallback_port = image.port.is_none().then(|| declared.unwrap_or(Image::DEFAULT_PORT));
+        if matches!(&chosen.program, Program::Server(server) if server.site == Site::Image) {
+            // A real server could write any file. Only the files of agnhost are fully known.
+            files.mark_unknown_writes();
+        }
+        let image = Arc::new(image);
+        let meter = Arc::new(Meter::new(second, Instant::now()));
+        let environment = Environment {
+            image: image.clone(),
+            network: Arc::new(network.with_fallback_port(fallback_port)),
+            second,
+            variables: request.environment.into(),
+            files,
+            started_at: Instant::now(),
+            runs_once: request.runs_once,
+        };
+        (
+            Self { environment, image, meter, is_interactive: chosen.program == Program::Terminal },
+            chosen.program,
+            warnings,
+        )
+    }
+
+    /// Runs a command, or attaches to the container's process. Returns the exit code.
+    pub async fn exec(
+        self,
+        request: cri::ExecRequest,
+        (stdin, output): (mpsc::Receiver<Bytes>, &mpsc::Sender<Chunk>),
+        log: Arc<Log>,
+        control: watch::Sender<Control>,
+    ) -> i32 {
+        let attaches_to_shell = self.is_interactive && request.stdin && request.command.is_empty();
+        let args = if attaches_to_shell { vec!["sh".to_owned()] } else { request.command };
+        if args.is_empty() {
+            return follow(output, stdin, log, request.tty).await;
+        }
+        let command = Command { args, stdin: request.stdin.then_some(stdin), tty: request.tty, output: output.clone() };
+        let code = command.run(&self.environment).await;
+        if !attaches_to_shell {
+            return code;
+        }
+        control.send_replace(Control::Leave(code));
+        // As in Kubernetes, the exit code belongs to the container, and the attach itself succeeds.
+        0
+    }
+
+    /// Returns the termination message, and removes the container's private files.
+    pub fn take_message(&self, path: &str) -> String {
+        let written = self.environment.files.seen_from("/").read(path).map(|value| readable(&value.text).into_owned());
+        self.environment.files.clear();
+        written.unwrap_or_default()
+    }
+}
+
+impl PredefinedCommands for Image {
+    fn result(&self, command: &str, age: Duration) -> Option<(i32, &str)> {
+        self.exec(command, age)
+    }
+}
+
+/// Returns warnings about behavior that differs from the pod spec.
+fn warnings(
+    chosen: &Selection,
+    image: &Image,
+    request: &cri::StartContainerRequest,
+    (ip, read): (IpAddr, Read<'_>),
+) -> Vec<String> {
+    let ignored = chosen.ignored.as_ref().map(|command| match chosen.program {
+        Program::Command(..) if request.runs_once && !program::is_server(command) => {
+            format!("The command {command:?} {NOT_SIMULATED}")
+        }
+        _ => format!("The command {command:?} has no effect: simulated containers run as their image does"),
+    });
+    let hooks = request.hooks.iter().filter_map(|hook| program::unsimulated(&hook.command, image, read));
+    let hooks = hooks.map(|command| format!("The command {command:?} of a hook {NOT_SIMULATED}"));
+    let ports = match &chosen.program {
+        Program::Server(server) | Program::Command(_, Some(server)) => server.ports.as_slice(),
+        _ => &[],
+    };
+    ignored
+        .into_iter()
+        .chain(hooks)
+        .chain(port_warnings(ip, ports, "another one carries it, which the container's log names"))
+        .collect()
+}
+
+/// Returns a warning for each port that is served on a substitute port. `if_taken` describes the consequence of a port
+/// that is in use.
+pub fn port_warnings(ip: IpAddr, ports: &[u16], if_taken: &str) -> impl Iterator<Item = String> {
+    ports.iter().filter_map(move |port| {
+        let address = SocketAddr::new(ip, *port);
+        // The socket never listens, so the port is free again immediately.
+        let bound = bind_socket(address).and_then(|socket| socket.local_addr()).ok()?;
+        match fallback(address) {
+            _ if bound == address => None,
+            Some(carrier) if bound == carrier => Some(fallback_notice(address, carrier)),
+            _ => Some(format!("Port {port} is taken: {if_taken}")),
+        }
+    })
+}
