@@ -44,7 +44,8 @@ impl Journal {
     /// process exits.
     pub fn start(view: Arc<View>, dir: PathBuf, max_bytes: u64) -> io::Result<Self> {
         let (position_tx, written) = watch::channel(Position::default());
-        let (runtime, thread_dir) = (Handle::current(), dir.clone());
+        let runtime = Handle::current();
+        let thread_dir = dir.clone();
         let write = move || {
             while let Err(error) = write_changes(&view, &thread_dir, max_bytes, &position_tx, &runtime) {
                 tracing::error!(%error, "failed to write the journal; retrying");
@@ -85,7 +86,8 @@ impl Journal {
     ///
     /// The replay continues if the caller gives up, so a retry finds the result cached. Only one replay runs at a time.
     pub async fn state_at(&self, revision: Revision) -> io::Result<Option<Arc<State>>> {
-        let (dir, cached_state) = (self.dir.clone(), self.cached_state.clone());
+        let dir = self.dir.clone();
+        let cached_state = self.cached_state.clone();
         let found = tokio::spawn(async move {
             let mut cached = cached_state.clone().lock_owned().await;
             if let Some(state) = cached.as_ref().filter(|state| state.revision() == revision) {
@@ -136,7 +138,8 @@ pub fn replay(files: &[(u64, PathBuf)], revision: Option<Revision>) -> io::Resul
 fn state_of(player: &Player, revision: Revision) -> State {
     let mut state = State::at_revision(revision);
     for (key, Value { bytes, create_revision, mod_revision }) in player.values() {
-        let (create_revision, mod_revision) = (*create_revision, *mod_revision);
+        let create_revision = *create_revision;
+        let mod_revision = *mod_revision;
         state.restore_entry(key.clone(), Entry { value: bytes.clone(), create_revision, mod_revision });
     }
     state

@@ -21,9 +21,9 @@ mod suggest;
 use std::process::ExitCode;
 
 use clap::FromArgMatches;
+use tokio::runtime::Builder;
 
 use cli::{Cli, Command};
-use tokio::runtime::Builder;
 
 /// The number of worker threads for commands that run clients and recorders in the background.
 const WORKER_THREADS: usize = 3;

@@ -142,8 +142,10 @@ fn expand_glob(path: &Path) -> Vec<PathBuf> {
 }
 
 fn matches_glob(name: &str, pattern: &str) -> bool {
-    let (name, pattern): (Vec<char>, Vec<char>) = (name.chars().collect(), pattern.chars().collect());
-    let (mut at, mut next) = (0, 0);
+    let name: Vec<char> = name.chars().collect();
+    let pattern: Vec<char> = pattern.chars().collect();
+    let mut at = 0;
+    let mut next = 0;
     // The position of the last `*` in the pattern, and the position in the name at which the rest was last tried.
     let mut star = None;
     while let Some(letter) = name.get(at) {
@@ -204,7 +206,8 @@ fn collect(dir: &Path, depth: Depth, files: &mut Vec<PathBuf>) -> std::io::Resul
 
 async fn document(context: &Context, json: Value, file: &str) -> Result<Document, Failure> {
     let text = |field: &str| json.get(field).and_then(Value::as_str).unwrap_or_default().to_owned();
-    let (api_version, kind_name) = (text("apiVersion"), text("kind"));
+    let api_version = text("apiVersion");
+    let kind_name = text("kind");
     for (field, value) in [("kind", &kind_name), ("apiVersion", &api_version)] {
         if value.is_empty() {
             return Err(Failure::error(format!(

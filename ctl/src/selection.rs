@@ -287,7 +287,8 @@ pub async fn list(
     namespace: &str,
     (labels, fields): (Option<&str>, Option<&str>),
 ) -> Result<Vec<Object>, Failure> {
-    let (labels, fields) = (labels.unwrap_or_default(), fields.unwrap_or_default());
+    let labels = labels.unwrap_or_default();
+    let fields = fields.unwrap_or_default();
     let listed = context.client.list(&ResourceRef::collection(kind, namespace), labels, fields, "").await;
     let with_columns =
         |objects: Vec<Object>| objects.into_iter().map(|object| context.with_printer_columns(object)).collect();

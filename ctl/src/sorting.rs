@@ -81,13 +81,15 @@ impl Ord for Key {
 
 /// Compares texts so that `a2` comes before `a10`.
 fn natural_cmp(one: &str, other: &str) -> Ordering {
-    let (mut one, mut other) = (one, other);
+    let mut one = one;
+    let mut other = other;
     loop {
         let (Some(a), Some(b)) = (one.chars().next(), other.chars().next()) else {
             return one.len().cmp(&other.len());
         };
         if a.is_ascii_digit() && b.is_ascii_digit() {
-            let ((first, rest), (second, other_rest)) = (digits(one), digits(other));
+            let (first, rest) = digits(one);
+            let (second, other_rest) = digits(other);
             let order = first.len().cmp(&second.len()).then_with(|| first.cmp(second));
             if order.is_ne() {
                 return order;

@@ -35,7 +35,8 @@ pub struct Downward<'a> {
 /// Returns the fully qualified host name of a pod, if it has a subdomain (Kubernetes: `GeneratePodHostNameAndDomain`).
 #[must_use]
 pub fn fqdn(pod: &Pod) -> Option<String> {
-    let (spec, meta) = (&pod.spec, &pod.metadata);
+    let spec = &pod.spec;
+    let meta = &pod.metadata;
     let host = if spec.hostname.is_empty() { &meta.name } else { &spec.hostname };
     let has_domain = !spec.subdomain.is_empty() && !spec.host_network;
     has_domain.then(|| format!("{host}.{}.{}.svc.cluster.local", spec.subdomain, meta.namespace))
@@ -45,7 +46,9 @@ pub fn fqdn(pod: &Pod) -> Option<String> {
 /// only name server.
 #[must_use]
 pub fn resolv_conf(pod: &Pod) -> String {
-    let (mut servers, mut searches, mut options) = (Vec::new(), Vec::new(), BTreeMap::new());
+    let mut servers = Vec::new();
+    let mut searches = Vec::new();
+    let mut options = BTreeMap::new();
     if pod.spec.dns_policy != "None" {
         servers.push(NAME_SERVER.ip().to_string());
     }
@@ -131,7 +134,8 @@ pub fn expand(text: &str, variables: &[(String, String)]) -> String {
 
 /// Like [`expand`], but looks up the values with a function.
 pub fn expand_with(text: &str, value: &mut dyn FnMut(&str) -> Option<String>) -> String {
-    let (mut expanded, mut rest) = (String::with_capacity(text.len()), text);
+    let mut expanded = String::with_capacity(text.len());
+    let mut rest = text;
     // Remember when no `)` is left, so each further `$(` does not rescan the rest of the text.
     let mut may_close = true;
     while let Some((before, after)) = rest.split_once('$') {

@@ -82,7 +82,8 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn work_pauses_while_link_is_cut() {
-        let (link, start) = (NodeLink::new(), Instant::now());
+        let link = NodeLink::new();
+        let start = Instant::now();
         let cut = async {
             sleep(Duration::from_secs(1)).await;
             link.cut();

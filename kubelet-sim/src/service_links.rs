@@ -24,7 +24,8 @@ pub fn variables(services: &[Arc<Service>], pod: &Pod) -> Vec<(String, String)> 
 
 fn links(service: &Service) -> Vec<(String, String)> {
     let upper = |name: &str| name.replace('-', "_").to_ascii_uppercase();
-    let (name, ip) = (upper(&service.metadata.name), &service.spec.cluster_ip);
+    let name = upper(&service.metadata.name);
+    let ip = &service.spec.cluster_ip;
     let Some(first) = service.spec.ports.first() else { return Vec::new() };
     let mut links = vec![
         (format!("{name}_SERVICE_HOST"), ip.clone()),
@@ -35,7 +36,8 @@ fn links(service: &Service) -> Vec<(String, String)> {
         if !port.name.is_empty() {
             links.push((format!("{name}_SERVICE_PORT_{}", upper(&port.name)), port.port.to_string()));
         }
-        let (number, protocol) = (port.port, port.protocol.to_ascii_lowercase());
+        let number = port.port;
+        let protocol = port.protocol.to_ascii_lowercase();
         let prefix = format!("{name}_PORT_{number}_{}", port.protocol);
         links.extend([
             (prefix.clone(), format!("{protocol}://{ip}:{number}")),

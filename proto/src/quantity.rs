@@ -43,7 +43,8 @@ pub fn canonical(text: &str) -> Option<String> {
     if nano == 0 {
         return Some("0".to_owned());
     }
-    let (size, sign) = (nano.checked_abs()?, if nano < 0 { "-" } else { "" });
+    let size = nano.checked_abs()?;
+    let sign = if nano < 0 { "-" } else { "" };
     let whole = (size % 1_000_000_000 == 0).then_some(size / 1_000_000_000);
     let text = match (parts.format, whole) {
         // As in Kubernetes, a small or fractional binary amount is formatted as decimal to avoid rounding.

@@ -46,7 +46,8 @@ impl Hosts {
 
     /// Adds a host to the network.
     pub fn add(&mut self, name: &str) -> anyhow::Result<()> {
-        let (host, number) = (self.namespace(name), self.names.len() + 1);
+        let host = self.namespace(name);
+        let number = self.names.len() + 1;
         // Record the name first, so that a partly created host is also cleaned up.
         self.names.push(name.to_owned());
         ip(&format!("netns add {host}"))?;

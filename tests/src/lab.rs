@@ -109,7 +109,8 @@ impl Lab {
         let rollout = wait_for("the rollout to finish", || async {
             match self.deployments().get(name).await {
                 Ok(deployment) => {
-                    let (status, desired) = (&deployment.status, deployment.spec.replicas.unwrap_or(1));
+                    let status = &deployment.status;
+                    let desired = deployment.spec.replicas.unwrap_or(1);
                     let counts = [status.replicas, status.updated_replicas, status.available_replicas];
                     let observed = status.observed_generation == deployment.metadata.generation;
                     if observed && counts == [desired; 3] { Ok(deployment) } else { Err(format!("{status:?}")) }

@@ -73,8 +73,10 @@ fn expand_use_tree(prefix: &str, tree: &str, paths: &mut Vec<String>) {
         }
         return;
     };
-    let (head, body) = (&tree[..open], tree[open + 1..].trim_end().trim_end_matches('}'));
-    let (mut depth, mut start) = (0, 0);
+    let head = &tree[..open];
+    let body = tree[open + 1..].trim_end().trim_end_matches('}');
+    let mut depth = 0;
+    let mut start = 0;
     for (index, character) in body.char_indices().chain([(body.len(), ',')]) {
         match character {
             '{' => depth += 1,
@@ -130,7 +132,8 @@ impl Graph {
 
     /// Returns whether `from` imports `to`, directly or transitively.
     fn reaches(&self, from: &Path, to: &Path) -> bool {
-        let (mut seen, mut next) = (BTreeSet::new(), vec![from]);
+        let mut seen = BTreeSet::new();
+        let mut next = vec![from];
         while let Some(file) = next.pop() {
             for used in self.uses.get(file).into_iter().flatten() {
                 if used == to {

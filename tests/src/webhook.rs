@@ -49,7 +49,8 @@ impl Webhook {
         let handler: Arc<Handler> = Arc::new(handler);
         tokio::spawn(async move {
             while let Ok((stream, _)) = listener.accept().await {
-                let (acceptor, handler) = (acceptor.clone(), handler.clone());
+                let acceptor = acceptor.clone();
+                let handler = handler.clone();
                 tokio::spawn(async move {
                     let Ok(stream) = acceptor.accept(stream).await else { return };
                     let service = service_fn(|request| respond(request, handler.clone()));

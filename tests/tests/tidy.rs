@@ -159,8 +159,8 @@ fn each_fault_and_each_invariant_is_in_its_list() {
 
 #[test]
 fn each_controller_is_started_and_described() {
-    let (list, docs) =
-        (text("controller-manager/src/controllers/mod.rs"), text("docs/reference/compatibility/controllers.md"));
+    let list = text("controller-manager/src/controllers/mod.rs");
+    let docs = text("docs/reference/compatibility/controllers.md");
     let dirs = fs::read_dir(root().join("controller-manager/src/controllers")).unwrap().flatten();
     for dir in dirs.filter(|entry| entry.path().is_dir()) {
         let name = dir.file_name().to_string_lossy().into_owned();
@@ -176,7 +176,8 @@ fn each_controller_is_started_and_described() {
 /// arm, and that each variant has a help text.
 #[test]
 fn each_command_has_a_module_match_arm_and_help() {
-    let (list, cli) = (text("ctl/src/commands/mod.rs"), text("ctl/src/cli/mod.rs"));
+    let list = text("ctl/src/commands/mod.rs");
+    let cli = text("ctl/src/cli/mod.rs");
     let modules: BTreeSet<&str> =
         list.lines().filter_map(|line| line.strip_prefix("mod ")?.strip_suffix(';')).collect();
     let helpers = BTreeSet::from(["record"]);

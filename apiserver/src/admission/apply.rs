@@ -71,7 +71,8 @@ fn reject_type_errors(stored: &Object, problems: &[String]) -> Result<(), Error>
         [one] => one.clone(),
         many => format!("errors:\n  {}", many.join("\n  ")),
     };
-    let (meta, info) = (stored.meta(), stored.kind().info());
+    let meta = stored.meta();
+    let info = stored.kind().info();
     Err(Error::unexplained(format!(
         "failed to create typed patch object ({}/{}; {}, Kind={}): {list}",
         meta.namespace,

@@ -17,7 +17,8 @@ pub fn check_binding(pod: &ResourceRef, Binding { metadata, target }: &Binding) 
         let message = "the namespace of the provided object does not match the namespace sent on the request";
         return Err(Error::bad_request(message));
     }
-    let (mut errors, path) = (Errors::default(), Path::new("target"));
+    let mut errors = Errors::default();
+    let path = Path::new("target");
     if !["", "Node"].contains(&target.kind.as_str()) {
         errors.not_supported(&path.child("kind"), &target.kind, &["Node", "<empty>"]);
     }

@@ -127,7 +127,8 @@ mod tests {
                 "provisioner": "p"});
             class("storage.k8s.io", "storageclasses", json)
         };
-        let (old, new) = ("2020-01-01T00:00:00Z", "2021-01-01T00:00:00Z");
+        let old = "2020-01-01T00:00:00Z";
+        let new = "2021-01-01T00:00:00Z";
         let classes = vec![of("a", "true", old), of("b", "true", new), of("c", "true", new), of("d", "false", new)];
         assert_eq!(default_class(classes), Some("b".to_owned()));
         assert_eq!(default_class(vec![of("d", "false", new)]), None);

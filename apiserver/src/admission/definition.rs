@@ -89,7 +89,8 @@ impl<'a> UsedNames<'a> {
 
 /// Accepts the names of a CRD that are not in use. As in Kubernetes, only the last conflict is reported.
 fn accept_names(definition: &mut CustomResourceDefinition, others: &[&CustomResourceDefinition], now: Timestamp) {
-    let (desired, before) = (definition.spec.names.clone(), definition.status.accepted_names.clone());
+    let desired = definition.spec.names.clone();
+    let before = definition.status.accepted_names.clone();
     let taken = UsedNames::collect(others);
     let mut accepted = before.clone();
     let mut conflict = None;

@@ -39,7 +39,8 @@ impl Limits {
 
 /// Sets the default requests and limits on the containers of a new pod, and records them in an annotation.
 pub fn set_default_resources(pod: &mut Pod, limits: &[Limits]) {
-    let (mut default_requests, mut default_limits) = (ResourceList::new(), ResourceList::new());
+    let mut default_requests = ResourceList::new();
+    let mut default_limits = ResourceList::new();
     for item in limits.iter().filter(|item| item.r#type == CONTAINER) {
         default_requests.extend(item.default_request.clone());
         default_limits.extend(item.default.clone());
@@ -178,7 +179,8 @@ fn check_ratio(
     let text =
         |suffix: &str| Some(format!("{name} max limit to request ratio per {subject} is {}, but {suffix}", max.string));
     let amount = |list: &ResourceList| list.get(name).map(milli).unwrap_or_default().0;
-    let (request, limit) = (amount(requests), amount(limits));
+    let request = amount(requests);
+    let limit = amount(limits);
     if request == 0 {
         return text("no request is specified or request is 0");
     }

@@ -88,7 +88,8 @@ const MIRROR_ANNOTATION: &str = "kubernetes.io/config.mirror";
 
 /// Returns whether two versions of a pod are equal apart from deletion.
 fn equal_except_deletion(new: &Pod, old: &Pod) -> bool {
-    let (meta, before) = (&new.metadata, &old.metadata);
+    let meta = &new.metadata;
+    let before = &old.metadata;
     new.spec == old.spec
         && (&meta.labels, &meta.annotations) == (&before.labels, &before.annotations)
         && (&meta.owner_references, &meta.finalizers) == (&before.owner_references, &before.finalizers)
@@ -239,11 +240,12 @@ mod tests {
         let node = Caller::new("system:node:node-0", &["system:nodes"]);
         let mut pod = Pod::default();
         pod.spec.node_name = "node-1".to_owned();
-        let (other, mine) = (Object::from(pod), {
+        let other = Object::from(pod);
+        let mine = {
             let mut pod = Pod::default();
             pod.spec.node_name = "node-0".to_owned();
             Object::from(pod)
-        });
+        };
         let check = |resource: &ResourceRef, old: Option<&Object>| {
             restrict_node(&node, resource, old).map_err(|error| error.to_string())
         };

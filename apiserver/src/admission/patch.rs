@@ -30,7 +30,8 @@ pub fn patch(stored: &Object, patch: &Patch, validation: FieldValidation) -> Res
     let text = display_patch(patch, &json);
     let decoded =
         read(expected(stored), json, validation).map_err(|rejection| invalid_patch_result(patch, &text, &rejection))?;
-    let (new, old) = (decoded.object.meta(), stored.meta());
+    let new = decoded.object.meta();
+    let old = stored.meta();
     if new.name != old.name {
         let message =
             format!("the name of the object ({}) does not match the name on the URL ({})", new.name, old.name);

@@ -89,7 +89,8 @@ pub fn finalize(new: Object, old: &Object) -> Result<Object, Error> {
 /// Returns the stored pod with the ephemeral containers of `new`.
 pub fn add_ephemeral(new: Object, old: &Object) -> Result<Object, Error> {
     meta::validate_update(old.kind(), new.meta(), old.meta())?;
-    let (mut updated, mut errors) = (old.clone(), Errors::default());
+    let mut updated = old.clone();
+    let mut errors = Errors::default();
     if let (Object::Pod(updated), Object::Pod(new)) = (&mut updated, new) {
         pod_spec::add_ephemeral(updated, new.spec.ephemeral_containers, &mut errors);
     }

@@ -26,7 +26,8 @@ pub fn confirm_no_escalation(
     if caller.is_master() || caller.user() == "system:kube-controller-manager" {
         return Ok(());
     }
-    let (meta, info) = (new.meta(), new.kind().info());
+    let meta = new.meta();
+    let info = new.kind().info();
     let is_allowed = |verb: &str, resource: &str, name: &str| {
         let target =
             Target::Resource { group: info.group, resource, subresource: "", namespace: &meta.namespace, name };

@@ -11,7 +11,8 @@ use super::review::Review;
 
 /// Decodes the response to a review with a nil `uid` that converts the widgets `a` and `b` to `example.com/v2`.
 pub fn response(bytes: &[u8]) -> Result<Vec<Object>, Error> {
-    let (v1, v2) = (version("v1")?, version("v2")?);
+    let v1 = version("v1")?;
+    let v2 = version("v2")?;
     let named = |name: &str| {
         let json = json!({"metadata": {"name": name, "uid": name}, "spec": {"size": 1}});
         Object::from_json(Kind::Custom(v1.kind()), json).map_err(Error::internal)

@@ -62,7 +62,8 @@ pub async fn convert(registry: &Registry, objects: Vec<Object>, to: &ServedKind)
         let response = response.map_err(|problem| review.error(&problem))?;
         converted.extend(review.results(&response)?);
     }
-    let (mut unchanged, mut converted) = (unchanged.into_iter().map(apply_schema), converted.into_iter());
+    let mut unchanged = unchanged.into_iter().map(apply_schema);
+    let mut converted = converted.into_iter();
     Ok(is_unchanged
         .into_iter()
         .filter_map(|was_unchanged| if was_unchanged { unchanged.next() } else { converted.next() })

@@ -48,7 +48,8 @@ impl<'a> Review<'a> {
         }
         let converted = response["convertedObjects"].as_array().map(Vec::as_slice).unwrap_or_default();
         if converted.len() != self.objects.len() {
-            let (expected, found) = (self.objects.len(), converted.len());
+            let expected = self.objects.len();
+            let found = converted.len();
             return Err(self.error(&format!("webhook returned {found} objects, expected {expected}")));
         }
         self.objects.iter().zip(converted).map(|(old, new)| self.result(old, new)).collect()
@@ -63,11 +64,13 @@ impl<'a> Review<'a> {
         }
         let object = Object::from_json(Kind::Custom(self.to.kind()), new.clone());
         let mut object = object.map_err(|error| self.error(&error.to_string()))?;
-        let (before, after) = (old.meta(), object.meta());
+        let before = old.meta();
+        let after = object.meta();
         if (&after.name, &after.namespace, &after.uid) != (&before.name, &before.namespace, &before.uid) {
             return Err(self.error("invalid metadata: name, namespace and uid must not change"));
         }
-        let (labels, annotations) = (after.labels.clone(), after.annotations.clone());
+        let labels = after.labels.clone();
+        let annotations = after.annotations.clone();
         *object.meta_mut() = before.clone();
         object.meta_mut().labels = labels;
         object.meta_mut().annotations = annotations;
@@ -98,7 +101,8 @@ mod tests {
 
     #[test]
     fn invalid_conversion_responses_are_rejected() {
-        let (v1, v2) = (version("v1"), version("v2"));
+        let v1 = version("v1");
+        let v2 = version("v2");
         let json = json!({"metadata": {"name": "a", "uid": "1", "resourceVersion": "7"}, "spec": {"size": 1}});
         let objects = [Object::from_json(Kind::Custom(v1.kind()), json).unwrap()];
         let review = Review::new(&objects, &v2, Uuid::nil());

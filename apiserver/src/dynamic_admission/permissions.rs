@@ -11,7 +11,8 @@ use crate::authorization::{Action, SERVICE_ACCOUNT_PREFIX, Target, service_accou
 impl Admission<'_> {
     /// Returns the variables that let expressions check the permissions of the caller or of a service account.
     pub(super) fn authorizer_variables(&self) -> [(&'static str, Value); 2] {
-        let (registry, caller) = (self.registry.clone(), self.request.options.caller.clone());
+        let registry = self.registry.clone();
+        let caller = self.request.options.caller.clone();
         let authorizer: Authorizer = Arc::new(move |check| {
             let target = match &check.path {
                 Some(path) => Target::Path(path),

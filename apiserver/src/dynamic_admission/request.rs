@@ -57,7 +57,8 @@ impl Request<'_> {
 
     /// Returns the `AdmissionRequest` fields for an object in the `served` version.
     pub fn fields(&self, served: &ServedKind, object: Option<&Object>) -> Value {
-        let (info, requested) = (served.kind.info(), self.resource.kind.info());
+        let info = served.kind.info();
+        let requested = self.resource.kind.info();
         let caller = &self.options.caller;
         let name = object.map_or("", |object| &object.meta().name);
         let mut fields = json!({

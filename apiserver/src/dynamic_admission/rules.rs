@@ -162,7 +162,9 @@ mod tests {
             labels: [(key.to_owned(), value.to_owned())].into(),
             ..ObjectMeta::default()
         };
-        let (team, app, nothing) = (labelled("team", "a"), labelled("app", "b"), ObjectMeta::default());
+        let team = labelled("team", "a");
+        let app = labelled("app", "b");
+        let nothing = ObjectMeta::default();
         assert!(matcher.selects(Some(&team), [Some(&nothing), Some(&app)]));
         assert!(!matcher.selects(Some(&team), [Some(&nothing), None]));
         assert!(!matcher.selects(Some(&nothing), [Some(&app), None]));

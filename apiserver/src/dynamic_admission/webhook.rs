@@ -237,7 +237,8 @@ mod tests {
     #[test]
     fn only_v1_responses_require_type_and_uid() {
         let patch = BASE64_STANDARD.encode(r#"[{"op": "add", "path": "/a", "value": 1}]"#);
-        let (new, old) = ("admission.k8s.io/v1", "admission.k8s.io/v1beta1");
+        let new = "admission.k8s.io/v1";
+        let old = "admission.k8s.io/v1beta1";
         let expected = format!("expected webhook response of {new}, Kind=AdmissionReview, got");
         for (version, webhook_type, review, expected_text) in [
             ("v1", WebhookType::Mutating, json!({}), "webhook response was absent"),

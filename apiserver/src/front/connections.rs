@@ -98,7 +98,8 @@ where
 {
     let peer = connection.connect_info();
     let service = service_fn(move |request: Request<Incoming>| {
-        let (peer, context) = (peer.clone(), context.clone());
+        let peer = peer.clone();
+        let context = context.clone();
         async move { Ok::<_, Infallible>(handle_request(context, &peer, request).await) }
     });
     let mut server = Builder::new(TokioExecutor::new());

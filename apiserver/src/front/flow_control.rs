@@ -43,7 +43,8 @@ where
     }
     let level = Level::of(caller).filter(|_| !EXEMPT.contains(&request.uri().path()));
     let Some(level) = level else { return call_service(service, request).await };
-    let (rejection, is_read) = (rejection_for(&request), is_read(&request));
+    let rejection = rejection_for(&request);
+    let is_read = is_read(&request);
     let too_many = || Error::too_many_requests("too many requests, please try again later");
     let Some(seat) = fairness.acquire_seat(level, caller).await.map(Arc::new) else {
         return rejection.into_response(too_many());
@@ -219,12 +220,14 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn unread_large_watch_events_are_limited() {
-        let (fairness, ann) = (Fairness::default(), Caller::new("ann", &[]));
+        let fairness = Fairness::default();
+        let ann = Caller::new("ann", &[]);
         let send = async || {
             let request = Request::get("/watch").body(()).unwrap();
             call_with_limits(&fairness, &ann, tower::service_fn(watch), request).await.into_body()
         };
-        let (max, mut unread) = (Level::Users.per_caller().bytes >> 20, Vec::new());
+        let max = Level::Users.per_caller().bytes >> 20;
+        let mut unread = Vec::new();
         loop {
             let mut body = send().await;
             match body.frame().await.unwrap() {

@@ -62,7 +62,8 @@ fn address_of(node: &Node) -> Result<String, Error> {
 pub(super) fn resolve_container(pod: &Pod, requested: &str) -> Result<String, Error> {
     let name = &pod.metadata.name;
     let names = |list: &[Container]| list.iter().map(|c| c.name.clone()).collect::<Vec<_>>();
-    let (containers, init) = (names(&pod.spec.containers), names(&pod.spec.init_containers));
+    let containers = names(&pod.spec.containers);
+    let init = names(&pod.spec.init_containers);
     match (requested, containers.as_slice()) {
         ("", [only]) if init.is_empty() => Ok(only.clone()),
         ("", many) => Err(Error::bad_request(format!(

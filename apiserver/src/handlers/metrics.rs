@@ -41,7 +41,9 @@ impl Handlers {
     /// measurements are omitted.
     pub async fn metrics(&self, resource: &ResourceRef, labels: &str, fields: &str) -> Result<Vec<Metrics>, Error> {
         let verb = if resource.name.is_empty() { Verb::List } else { Verb::Get };
-        let (kind, namespace, name) = (resource.kind, resource.namespace.as_str(), resource.name.as_str());
+        let kind = resource.kind;
+        let namespace = resource.namespace.as_str();
+        let name = resource.name.as_str();
         let target = Target::Resource { group: GROUP, resource: kind.info().plural, subresource: "", namespace, name };
         self.authorize_action(&Action { verb: verb.as_str(), target })?;
         let objects = self.list_local(resource, labels, fields).await?;
@@ -78,7 +80,8 @@ impl Handlers {
         pods.iter().for_each(|pod| on_node.entry(&pod.spec.node_name).or_default().push(pod));
         let now = self.registry().now();
         let metrics = |node: &Node| {
-            let (name, reading) = (node.metadata.name.as_str(), readings.get(&node.metadata.name)?);
+            let name = node.metadata.name.as_str();
+            let reading = readings.get(&node.metadata.name)?;
             node_usage(node, on_node.get(name).into_iter().flatten().copied(), reading, now)
         };
         Ok(nodes.iter().filter_map(metrics).collect())

@@ -104,7 +104,9 @@ impl Handlers {
     pub(super) fn tap_watch(&self, watcher: Watcher, resource: &ResourceRef, query: &ListQuery) -> Watch {
         let mut call = self.call(Verb::Watch, resource);
         RequestPayload::Query(query).describe(resource, &mut call);
-        let (mut wakeups, caller, open) = (taps::prods(), self.caller.clone(), step(&call, Stage::Open));
+        let mut wakeups = taps::prods();
+        let caller = self.caller.clone();
+        let open = step(&call, Stage::Open);
         let agent = call.agent.clone();
         let termination = async move {
             while wakeups.changed().await.is_ok() {
@@ -116,7 +118,9 @@ impl Handlers {
             }
             std::future::pending().await
         };
-        let (start_revision, caller, resource) = (watcher.position(), self.caller.clone(), resource.clone());
+        let start_revision = watcher.position();
+        let caller = self.caller.clone();
+        let resource = resource.clone();
         let stream = Box::new(Stream { watcher, start_revision, caller, call, pending: VecDeque::new() });
         Watch { stream, resource, termination: termination.boxed() }
     }
@@ -273,7 +277,9 @@ impl RequestPayload<'_> {
 
 fn sighting(object: &Object) -> Sighting {
     let meta = object.meta();
-    let (namespace, name, uid) = (meta.namespace.clone(), meta.name.clone(), meta.uid.clone());
+    let namespace = meta.namespace.clone();
+    let name = meta.name.clone();
+    let uid = meta.uid.clone();
     Sighting { namespace, name, uid, revision: meta.resource_version.parse().unwrap_or(0), ..Sighting::default() }
 }
 

@@ -54,7 +54,8 @@ impl PodUsage {
             amounts.collect::<Amounts>()
         };
         let declared = |annotation: &str| parse_usage_annotation(pod, pod.metadata.annotations.get(annotation)?);
-        let (cpu, memory) = (declared(CPU_ANNOTATION), declared(MEMORY_ANNOTATION));
+        let cpu = declared(CPU_ANNOTATION);
+        let memory = declared(MEMORY_ANNOTATION);
         let (time, window) = match oldest {
             Some(oldest) if cpu.is_none() && memory.is_none() => (at(oldest.measured_at), nanos(oldest.window_nanos)),
             None if cpu.is_none() && memory.is_none() => return None,
@@ -277,7 +278,8 @@ mod tests {
 
     #[test]
     fn node_usage_is_sum_of_pod_usage() {
-        let (now, pods) = (Timestamp::UNIX_EPOCH, [pod(&["web"], json!({})), pod(&[], json!({CPU_ANNOTATION: "2"}))]);
+        let now = Timestamp::UNIX_EPOCH;
+        let pods = [pod(&["web"], json!({})), pod(&[], json!({CPU_ANNOTATION: "2"}))];
         let node = Node::default();
         let metrics = node_usage(&node, pods.iter(), &reading(&[("web", 30)]), now).unwrap();
         assert_eq!((metrics.usage["cpu"].string.as_str(), metrics.usage["memory"].string.as_str()), ("2030m", "1Mi"));

@@ -181,7 +181,8 @@ impl Handlers {
         }
         let creations = events.into_iter().enumerate().map(|(number, event)| {
             let options = WriteOptions { request_id: Some(derive_request_id(id, number)), ..WriteOptions::default() };
-            let (options, collection) = (self.with_caller(options), &collection);
+            let options = self.with_caller(options);
+            let collection = &collection;
             async move { self.create_object(collection, Body::Object(event), &options).await }.boxed()
         });
         let errors: Vec<Error> = join_all(creations).await.into_iter().filter_map(Result::err).collect();

@@ -85,7 +85,8 @@ pub fn from_proto(transaction: proto::Transaction) -> io::Result<Transaction> {
         .writes
         .into_iter()
         .map(|write| Write { key: write.key, value: write.value.map(|value| Bytes::copy_from_slice(&value)) });
-    let (compares, writes) = (compares.collect::<Result<_, _>>()?, writes.collect());
+    let compares = compares.collect::<Result<_, _>>()?;
+    let writes = writes.collect();
     Ok(Transaction { request_id, compares, writes, author: Bytes::copy_from_slice(&transaction.author) })
 }
 

@@ -86,7 +86,8 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn notice_is_dropped_only_when_superseded_promptly() {
-        let (short_gap, last_forward) = (Duration::from_millis(1), LastForward::default());
+        let short_gap = Duration::from_millis(1);
+        let last_forward = LastForward::default();
         assert_eq!(sent("EnEnEnEn", short_gap, last_forward.clone()).await, "EnEEEn");
         assert_eq!(sent("EnEnEnEn", COALESCE_WINDOW, last_forward.clone()).await, "EnEnEnEn");
         last_forward.record();

@@ -24,7 +24,8 @@ impl Compaction {
     /// Creates the tracker for member `id`, whose newest snapshot has `snapshot_bytes`. No snapshot is due below
     /// `min_bytes` of log.
     pub fn new(id: u64, snapshot_bytes: u64, min_bytes: u64) -> Self {
-        let (applied, due) = (AtomicU64::new(0), Notify::new());
+        let applied = AtomicU64::new(0);
+        let due = Notify::new();
         Self { min_bytes, stagger: id % STAGGERS, applied, snapshot: AtomicU64::new(snapshot_bytes), due }
     }
 

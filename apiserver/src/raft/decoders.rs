@@ -24,7 +24,9 @@ fn invalid_data(problem: impl ToString) -> io::Error {
 pub fn append(bytes: &[u8]) -> io::Result<()> {
     let request = wire::append_from_proto(proto::AppendRequest::decode(bytes)?)?;
     validate::append(&request).map_err(invalid_data)?;
-    let (mut state, mut requests, mut changes) = (State::default(), RecentRequests::default(), Vec::new());
+    let mut state = State::default();
+    let mut requests = RecentRequests::default();
+    let mut changes = Vec::new();
     for entry in request.entries {
         if let super::types::Payload::Normal(command) = entry.payload {
             let transactions = codec::decode_command(&command);

@@ -145,7 +145,8 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
                     let transactions = decode_command(&command)?;
                     let mut requests = self.view.requests();
                     for next in transactions {
-                        let (request, first_change) = (next.request_id, batch.changes.len());
+                        let request = next.request_id;
+                        let first_change = batch.changes.len();
                         outcomes.0.push(self.state.apply(next, &mut requests, &mut batch.changes));
                         batch.traced.record(request, batch.changes.get(first_change..).unwrap_or_default());
                         self.view.record_hash(&self.state);
@@ -167,7 +168,8 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
     }
 
     async fn get_snapshot_builder(&mut self) -> Builder {
-        let (state, requests) = (self.state.clone(), self.view.requests().clone());
+        let state = self.state.clone();
+        let requests = self.view.requests().clone();
         let changes = self.view.last_changes(self.history_bytes);
         Builder {
             contents: Contents { meta: self.meta(), state, requests, changes },
@@ -180,7 +182,8 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
     async fn install_snapshot(&mut self, meta: &SnapshotMeta, file: PathBuf) -> io::Result<()> {
         let disk = self.dir.disk().clone();
         let contents = {
-            let (disk, file) = (disk.clone(), file.clone());
+            let disk = disk.clone();
+            let file = file.clone();
             move || snapshot::read(disk.as_ref(), &file)
         };
         let contents = run_blocking(disk.as_ref(), Work::Foreground, contents).await?;
@@ -213,7 +216,8 @@ impl RaftSnapshotBuilder<TypeConfig> for Builder {
     type SnapshotData = PathBuf;
 
     async fn build_snapshot(&mut self) -> io::Result<FileSnapshot> {
-        let (meta, dir) = (self.contents.meta.clone(), self.dir.clone());
+        let meta = self.contents.meta.clone();
+        let dir = self.dir.clone();
         // Drop the contents on the background thread too: they may hold the last references to much of the state, which
         // is slow to free.
         let contents = std::mem::take(&mut self.contents);

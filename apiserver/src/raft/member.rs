@@ -104,7 +104,8 @@ impl Member {
             .context("reading the newest snapshot")?;
         consistency::check(log.vote(), log.purged(), machine.applied())
             .map_err(|detail| anyhow!("{}: {detail}; {CANNOT_RECOVER}", config.dir.path().display()))?;
-        let (view, compaction) = (machine.view(), machine.compaction());
+        let view = machine.view();
+        let compaction = machine.compaction();
         let peers = Peers::new(config.network.clone(), config.link_port);
         let links = Links::new(peers.clone(), disk);
         let raft = Raft::new(config.id, openraft, links, log.clone(), machine).await.context("starting raft")?;
@@ -121,7 +122,9 @@ impl Member {
         let ticker = Ticker { heartbeat: config.heartbeat, election: config.election };
         tokio::spawn(ticker.run(raft.clone()));
         tokio::spawn(tasks::count_leader_changes(raft.clone(), metrics.leader_changes.clone()));
-        let (in_flight, proposals, dir) = (InFlight::new(), propose::new_proposals(), config.dir);
+        let in_flight = InFlight::new();
+        let proposals = propose::new_proposals();
+        let dir = config.dir;
         let inner =
             Inner { raft, view, peers, snapshots, in_flight, proposals, reads: reads::new_reads(), metrics, dir };
         Ok(Self { inner: Arc::new(inner) })
@@ -141,7 +144,8 @@ impl Member {
 
     /// Formats the metrics as text.
     pub fn metrics_text(&self) -> anyhow::Result<String> {
-        let (status, state) = (self.status(), self.view().state());
+        let status = self.status();
+        let state = self.view().state();
         let values = GaugeValues {
             term: status.term,
             is_leader: status.leader == Some(status.id),

@@ -85,7 +85,8 @@ impl Member {
     }
 
     async fn propose_once(&self, transaction: Transaction, deadline: Instant) -> ProposalResult {
-        let (member, bytes) = (self.clone(), bytes_of(&transaction));
+        let member = self.clone();
+        let bytes = bytes_of(&transaction);
         let send = move |batch| member.clone().propose_batch(batch);
         self.proposals().rounds.wait_for_next().await;
         let submitted = self.proposals().waiting.submit((transaction, deadline), bytes, send);

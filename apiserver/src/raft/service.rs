@@ -196,7 +196,8 @@ impl RaftService {
             let write_chunk = move || file.write_all(&chunk.data).and_then(|()| file.sync()).map(|()| file);
             file = run_blocking(disk.as_ref(), Work::Foreground, write_chunk).await.map_err(internal_error)?;
         }
-        let (reader_disk, reader_path) = (disk.clone(), path.clone());
+        let reader_disk = disk.clone();
+        let reader_path = path.clone();
         let contents = run_blocking(disk.as_ref(), Work::Foreground, move || {
             let contents = snapshot::read(reader_disk.as_ref(), &reader_path)?;
             contents.check().map(|()| contents)

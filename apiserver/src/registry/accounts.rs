@@ -26,7 +26,8 @@ impl Registry {
     }
 
     async fn check_account(&self, pod: &Pod) -> Result<(), Error> {
-        let (namespace, name) = (&pod.metadata.namespace, pod.spec.service_account_name.as_str());
+        let namespace = &pod.metadata.namespace;
+        let name = pod.spec.service_account_name.as_str();
         let name = match (name, pod.spec.service_account.as_str()) {
             ("", "") => DEFAULT_ACCOUNT,
             ("", deprecated) => deprecated,

@@ -62,7 +62,8 @@ async fn run_bootstrap(registry: &Registry) -> Infallible {
 
 /// Returns a future that resolves when an object or the membership changes after this call.
 fn changed(registry: &Registry) -> impl Future<Output = ()> + use<> {
-    let (mut activity, group_changed) = (registry.member().view().watch_activity(), registry.member().group_changed());
+    let mut activity = registry.member().view().watch_activity();
+    let group_changed = registry.member().group_changed();
     async move {
         tokio::select! {
             Ok(()) = activity.changed() => {}

@@ -170,7 +170,8 @@ impl Registry {
         {
             return Ok(changed);
         }
-        let (first, freshness) = (usize::from(try_local), Freshness::for_get(request.version)?);
+        let first = usize::from(try_local);
+        let freshness = Freshness::for_get(request.version)?;
         for number in first..MAX_ATTEMPTS {
             let round = Round { id, number, freshness, check_retry: number == first };
             let prepared = match self.prepare(request, round, &mut decide).await? {

@@ -38,7 +38,8 @@ impl Default for Contact {
 impl Registry {
     /// Checks repeatedly whether a quorum is reachable.
     pub async fn monitor_quorum(&self) -> Infallible {
-        let (mut failures, mut applied) = (0_u32, self.member().view().watch_applied());
+        let mut failures = 0_u32;
+        let mut applied = self.member().view().watch_applied();
         loop {
             for _ in 0..if failures == 0 { PERIODS_PER_CHECK } else { 0 } {
                 applied.mark_unchanged();

@@ -117,7 +117,8 @@ impl Registry {
     /// Returns the schema of a kind in `state`. A retried request may carry an older schema than its first attempt
     /// used. If the CRD is gone, returns `known`.
     pub(super) fn schema_in(&self, state: &State, kind: Kind, known: Option<&Arc<Version>>) -> Option<Arc<Version>> {
-        let (known, info) = (known?, kind.info());
+        let known = known?;
+        let info = kind.info();
         let definition = self.definition(state, info.group, info.plural);
         definition.and_then(|definition| definition.version(info.version).cloned()).or_else(|| Some(known.clone()))
     }

@@ -93,7 +93,8 @@ impl Registry {
 
     /// Deletes the objects of a custom kind. Returns whether any remain, for example because of finalizers.
     async fn remove_objects(&self, state: &State, definition: &CustomResourceDefinition) -> Result<bool, Error> {
-        let (group, plural) = (&definition.spec.group, &definition.spec.names.plural);
+        let group = &definition.spec.group;
+        let plural = &definition.spec.names.plural;
         let Some(version) = self.definition(state, group, plural).and_then(|compiled| compiled.storage().cloned())
         else {
             return Err(Error::internal("cannot read the objects of the CRD"));

@@ -63,7 +63,8 @@ struct ExpiredEvent {
 /// Scans one batch of events from key `start`. Returns the expired events and the next start key, or `None` at the end.
 fn scan_batch(state: &State, start: &str, now: Timestamp) -> Option<(Vec<ExpiredEvent>, String)> {
     let events = keys::collection(Kind::Event, "");
-    let (mut expired, mut last) = (Vec::new(), None);
+    let mut expired = Vec::new();
+    let mut last = None;
     for (key, entry) in state.range_from(&events, start).take(BATCH_SIZE) {
         last = Some(key);
         match decode_stored(Kind::Event, entry) {

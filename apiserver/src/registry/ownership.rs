@@ -17,7 +17,8 @@ pub(super) fn record_owner(
     match options.ownership {
         Ownership::AlreadyRecorded => {}
         Ownership::Changed => {
-            let (name, subresource) = (options.field_manager.as_str(), resource.subresource.as_str());
+            let name = options.field_manager.as_str();
+            let subresource = resource.subresource.as_str();
             let manager = apply::Manager { name, subresource, now: Time::from_timestamp(now) };
             apply::updated(old, new, &manager);
         }

@@ -60,7 +60,8 @@ mod tests {
             large
                 .restore_entry(key.to_string().into(), Entry { value: "".into(), create_revision: 1, mod_revision: 1 });
         }
-        let (pinned, start) = (PinnedStates::default(), Instant::now());
+        let pinned = PinnedStates::default();
+        let start = Instant::now();
         let pinned_revisions = || (1..=6).filter(|revision| pinned.get(*revision).is_some()).collect::<Vec<_>>();
         for (second, revision) in (0..).zip([1, 2, 3, 4, 1, 5]) {
             pinned.pin(&Arc::new(large.before(revision, &[])), start + Duration::from_secs(second));

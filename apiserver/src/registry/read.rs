@@ -250,7 +250,8 @@ impl Registry {
         let mut range = selection.candidates(&state, &start);
         let mut last = "";
         // Take a turn only now, because getting the state may have waited for a quorum.
-        let (mut turn, mut scanned) = (acquire_turn().await, 0usize);
+        let mut turn = acquire_turn().await;
+        let mut scanned = 0usize;
         while let Some((key, entry)) = range.next() {
             scanned = scanned.saturating_add(1);
             if scanned.is_multiple_of(ENTRIES_PER_TURN) {
@@ -403,7 +404,8 @@ mod tests {
             write(&mut store, &pod(number, number), true);
         }
         check(&store.state);
-        let (revision, count) = (store.state.revision(), store.changes.len());
+        let revision = store.state.revision();
+        let count = store.changes.len();
         // Every pod changes within its namespace, and some are removed.
         for number in 0..72 {
             write(&mut store, &pod(number, number * 10 + number % 2), number % 5 > 0);

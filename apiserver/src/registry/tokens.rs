@@ -47,7 +47,8 @@ impl Registry {
         mut request: TokenRequest,
         node: Option<&str>,
     ) -> Result<TokenRequest, Error> {
-        let (namespace, name) = (resource.namespace.as_str(), resource.name.as_str());
+        let namespace = resource.namespace.as_str();
+        let name = resource.name.as_str();
         let spec = &mut request.spec;
         let seconds = *spec.expiration_seconds.get_or_insert(DEFAULT_EXPIRATION_SECONDS);
         validate(seconds)?;
@@ -77,7 +78,8 @@ impl Registry {
 
     /// Authenticates a token, and returns its service account as a caller together with its claims.
     pub async fn authenticate_token(&self, token: &str, audiences: &[&str]) -> Result<(Caller, Claims), TokenError> {
-        let (tokens, now) = (self.tokens().map_err(TokenError::Failed)?, self.now());
+        let tokens = self.tokens().map_err(TokenError::Failed)?;
+        let now = self.now();
         let claims = tokens.verify(token, audiences, now).map_err(TokenError::Invalid)?;
         let local = self.member().view().state();
         if !is_alive(&local, &claims, now) {

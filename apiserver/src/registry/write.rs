@@ -89,7 +89,8 @@ impl Registry {
         options: &WriteOptions,
     ) -> Result<Reply, Error> {
         let mut new = decoded;
-        let (object, mut warnings) = (&mut new.object, Vec::new());
+        let object = &mut new.object;
+        let mut warnings = Vec::new();
         default_name_and_namespace(object, resource)?;
         let version = object.meta().resource_version.clone();
         let request = ChangeRequest { resource, options, read_from: ReadFrom::Local, version: &version };
@@ -227,7 +228,8 @@ impl Registry {
 
     /// Checks that the object's namespace exists and is not being deleted.
     async fn check_namespace(&self, object: &Object) -> Result<(), Error> {
-        let (kind, meta) = (object.kind(), object.meta());
+        let kind = object.kind();
+        let meta = object.meta();
         if !kind.info().is_namespaced() {
             return Ok(());
         }

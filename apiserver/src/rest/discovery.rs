@@ -226,7 +226,8 @@ impl Catalog {
 }
 
 fn virtual_resources_in(group: &str, version: &str) -> impl Iterator<Item = &'static VirtualResource> {
-    let (group, version) = (group.to_owned(), version.to_owned());
+    let group = group.to_owned();
+    let version = version.to_owned();
     VIRTUAL_RESOURCES.iter().filter(move |resource| resource.group == group && resource.version == version)
 }
 

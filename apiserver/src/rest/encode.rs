@@ -193,7 +193,10 @@ pub fn envelope_head(length: usize, kind: &str, api_version: &str) -> Vec<u8> {
 /// Indents JSON with two spaces per level. The input must be valid.
 pub fn indent_json(json: &[u8]) -> Vec<u8> {
     let mut out = Vec::with_capacity(json.len().saturating_mul(2));
-    let (mut depth, mut quoted, mut escaped, mut opened) = (0_usize, false, false, false);
+    let mut depth = 0_usize;
+    let mut quoted = false;
+    let mut escaped = false;
+    let mut opened = false;
     let line = |out: &mut Vec<u8>, depth: usize| {
         out.push(b'\n');
         out.extend(std::iter::repeat_n(b' ', depth.saturating_mul(2)));

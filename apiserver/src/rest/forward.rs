@@ -62,7 +62,8 @@ impl PendingStreams {
     /// Adds a stream. Returns the pair once both streams are open.
     fn add(&mut self, id: StreamId, headers: &Headers) -> Option<StreamPair> {
         let text = |name: &str| headers.get(name).map_or("", String::as_str);
-        let (is_data, port) = (text("streamtype") == "data", parse_port(text("port")).ok()?);
+        let is_data = text("streamtype") == "data";
+        let port = parse_port(text("port")).ok()?;
         let request = match text("requestid") {
             // Kubernetes: old clients send no request ID, and open the error stream directly before the data stream.
             "" => id.saturating_sub(if is_data { 2 } else { 0 }).into(),
@@ -83,7 +84,8 @@ impl PendingStreams {
 /// Relays connections until the client disconnects.
 async fn relay(ports: Ports, streams: Streams, fixed_ports: Vec<u16>) {
     let Streams { mut received, sent } = streams;
-    let (mut tasks, mut pending) = (JoinSet::new(), PendingStreams::default());
+    let mut tasks = JoinSet::new();
+    let mut pending = PendingStreams::default();
     let is_fixed = !fixed_ports.is_empty();
     let mut inputs: BTreeMap<StreamId, mpsc::Sender<Bytes>> = BTreeMap::new();
     for (channel_id, port) in (0_u32..).step_by(2).zip(fixed_ports) {
@@ -134,7 +136,8 @@ fn connect(
     sent: &mpsc::Sender<OutboundEvent>,
 ) -> mpsc::Sender<Bytes> {
     let (input, reading) = mpsc::channel(QUEUE_CAPACITY);
-    let (ports, sent) = (ports.clone(), sent.clone());
+    let ports = ports.clone();
+    let sent = sent.clone();
     tasks.spawn(async move {
         let mut output = match ports.connect(pair.port, reading).await {
             Ok(output) => output,

@@ -96,7 +96,8 @@ fn json_frame(served: &ServedKind, meta: &ListMeta, shape: Shape) -> Result<(Vec
     let meta = serde_json::to_value(meta).map_err(Error::internal)?;
     let head = match shape {
         Shape::Objects => {
-            let (kind, version) = (served.list_kind(), info.api_version());
+            let kind = served.list_kind();
+            let version = info.api_version();
             format!("{{\"kind\":{kind:?},\"apiVersion\":{version:?},\"metadata\":{meta},\"items\":[")
         }
         Shape::Metadata => format!(

@@ -28,7 +28,8 @@ pub async fn serve(handlers: Handlers, resource: ResourceRef, request: Request) 
     if head.query.flag("watch") {
         return Err(Error::method_not_allowed("watch", &format!("{}.{GROUP}", resource.kind.info().plural)));
     }
-    let (labels, fields) = (head.query.text("labelSelector"), head.query.text("fieldSelector"));
+    let labels = head.query.text("labelSelector");
+    let fields = head.query.text("fieldSelector");
     let metrics = handlers.metrics(&resource, labels, fields).await?;
     let kind = format!("{}Metrics", resource.kind.info().kind);
     let body = match (head.writer.format.shape, metrics.as_slice()) {

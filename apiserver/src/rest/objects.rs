@@ -88,7 +88,8 @@ fn body_timeout_error() -> Error {
 }
 
 async fn collect(mut body: axum::body::Body) -> Result<Bytes, Error> {
-    let (mut bytes, mut length) = (BytesMut::new(), 0_usize);
+    let mut bytes = BytesMut::new();
+    let mut length = 0_usize;
     while let Some(frame) = tokio::time::timeout(CHUNK_TIMEOUT, body.frame()).await.map_err(|_| body_timeout_error())? {
         let frame = frame.map_err(|error| Error::bad_request(format!("reading the request body: {error}")))?;
         let Ok(data) = frame.into_data() else { continue };

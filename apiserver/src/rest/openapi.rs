@@ -137,7 +137,8 @@ pub(super) async fn v3_document(
         Some((_, _, text)) => text.clone(),
         None => {
             let kinds = rest.custom_documents().remove(&path).ok_or_else(Error::no_such_path)?;
-            let (hash, builder) = (hash_of(&kinds), rest.clone());
+            let hash = hash_of(&kinds);
+            let builder = rest.clone();
             let build = move || builder.custom_document(&kinds).to_string();
             rest.documents.get(&path, hash, rest.registry.heavy(), build).await?
         }

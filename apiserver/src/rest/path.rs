@@ -88,7 +88,8 @@ pub fn parse(path: &str, kinds: &impl KindResolver) -> Option<Target> {
     if !is_scope_valid || (name.is_empty() && segments.len() > 1) {
         return None;
     }
-    let (namespace, name) = (namespace.to_owned(), name.to_owned());
+    let namespace = namespace.to_owned();
+    let name = name.to_owned();
     Some(Target::Objects(ResourceRef { kind, namespace, name, subresource, version }))
 }
 

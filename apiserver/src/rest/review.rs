@@ -85,7 +85,8 @@ fn authorize_review(handlers: &Handlers, review: &Review) -> Result<(), Error> {
 }
 
 fn review_self_access(handlers: &Handlers, mut requested: SelfSubjectAccessReview) -> SelfSubjectAccessReview {
-    let (resource, path) = (&requested.spec.resource_attributes, &requested.spec.non_resource_attributes);
+    let resource = &requested.spec.resource_attributes;
+    let path = &requested.spec.non_resource_attributes;
     requested.status = access(handlers, handlers.caller(), resource.as_ref(), path.as_ref());
     requested
 }
@@ -95,7 +96,8 @@ fn review_subject_access(
     handlers: &Handlers,
     spec: &SubjectAccessReviewSpec,
 ) -> Result<SubjectAccessReviewStatus, Error> {
-    let (resource, path) = (spec.resource_attributes.as_ref(), spec.non_resource_attributes.as_ref());
+    let resource = spec.resource_attributes.as_ref();
+    let path = spec.non_resource_attributes.as_ref();
     if resource.is_some() == path.is_some() {
         return Err(Error::bad_request(
             "spec: exactly one of `resourceAttributes` and `nonResourceAttributes` must be specified",

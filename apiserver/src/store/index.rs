@@ -54,7 +54,8 @@ impl Index {
     /// Updates the index after a change of the value at a key.
     pub(super) fn update(&mut self, key: &Arc<str>, old: Option<&[u8]>, new: Option<&[u8]>) {
         let Some((collection, kind)) = collection_of(key) else { return };
-        let (old, new) = (term_sources(collection, kind, old), term_sources(collection, kind, new));
+        let old = term_sources(collection, kind, old);
+        let new = term_sources(collection, kind, new);
         if old == new {
             return;
         }

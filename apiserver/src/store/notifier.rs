@@ -77,7 +77,8 @@ mod tests {
     #[test]
     fn change_wakes_only_subscribers_of_its_collection() {
         let notifier = CollectionNotifier::default();
-        let (mut pods, mut nodes) = (notifier.subscribe("pods/a/", || 3), notifier.subscribe("nodes/", || 3));
+        let mut pods = notifier.subscribe("pods/a/", || 3);
+        let mut nodes = notifier.subscribe("nodes/", || 3);
         assert_eq!((*pods.borrow_and_update(), *nodes.borrow_and_update()), (3, 3));
         notifier.notify(&[change("pods/a/x", 4), change("leases/b/y", 5)]);
         assert!(pods.has_changed().unwrap() && !nodes.has_changed().unwrap());

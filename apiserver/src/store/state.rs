@@ -255,7 +255,8 @@ mod tests {
 
     #[test]
     fn hash_depends_on_contents_only() {
-        let (mut one, mut two) = (Store::default(), Store::default());
+        let mut one = Store::default();
+        let mut two = Store::default();
         one.apply(put(1, "a", "1", Vec::new()));
         two.apply(put(1, "a", "1", Vec::new()));
         assert_eq!(one.state.hash(), two.state.hash());

@@ -35,7 +35,8 @@ impl FrameHeader {
     pub fn read(bytes: [u8; HEADER_LEN]) -> Result<Self, Malformed> {
         let [a, b, c, d, flags, x, y, z] = bytes;
         let length = usize::try_from(u32::from_be_bytes([0, x, y, z])).map_err(|_| Malformed("length"))?;
-        let (first, is_last) = (u32::from_be_bytes([a, b, c, d]), flags & FLAG_FIN != 0);
+        let first = u32::from_be_bytes([a, b, c, d]);
+        let is_last = flags & FLAG_FIN != 0;
         if first & CONTROL_BIT == 0 {
             return Ok(Self::Data { stream: first, is_last, length });
         }
@@ -64,7 +65,8 @@ pub fn end(stream: StreamId) -> Bytes {
 
 /// Encodes a control frame.
 pub fn control(kind: u16, body: &[u8]) -> Bytes {
-    let ([a, b], [c, d]) = ((VERSION | 0x8000).to_be_bytes(), kind.to_be_bytes());
+    let [a, b] = (VERSION | 0x8000).to_be_bytes();
+    let [c, d] = kind.to_be_bytes();
     frame([a, b, c, d], 0, body)
 }
 

@@ -152,7 +152,8 @@ mod tests {
 
     #[test]
     fn consecutive_header_blocks_decompress() {
-        let (mut client, mut reader) = (client(), Reader::new());
+        let mut client = client();
+        let mut reader = Reader::new();
         for port in ["80", "8080", "80"] {
             let block = block(&mut client, &[("Streamtype", "data"), ("port", port)]);
             let headers = reader.read(&block).unwrap();
@@ -162,7 +163,8 @@ mod tests {
 
     #[test]
     fn reply_header_blocks_are_empty() {
-        let (mut writer, mut reader) = (Writer::default(), Reader::new());
+        let mut writer = Writer::default();
+        let mut reader = Reader::new();
         for _ in 0..3 {
             assert!(reader.read(&writer.empty_block()).unwrap().is_empty());
         }

@@ -51,7 +51,8 @@ where
 /// Decodes the bytes of a connection. This is a fuzzing entry point.
 pub fn decode(mut bytes: &[u8]) -> io::Result<()> {
     // The receivers are dropped, so sending never blocks.
-    let (received, replies) = (mpsc::channel(1).0, mpsc::channel(1).0);
+    let received = mpsc::channel(1).0;
+    let replies = mpsc::channel(1).0;
     read(&mut bytes, received, replies).now_or_never().unwrap_or(Ok(()))
 }
 
@@ -60,7 +61,8 @@ async fn read(
     received: mpsc::Sender<InboundEvent>,
     replies: mpsc::Sender<Bytes>,
 ) -> io::Result<()> {
-    let (mut headers, mut header_writer) = (headers::Reader::new(), headers::Writer::default());
+    let mut headers = headers::Reader::new();
+    let mut header_writer = headers::Writer::default();
     loop {
         let mut head = [0; frame::HEADER_LEN];
         match reader.read_exact(&mut head).await {

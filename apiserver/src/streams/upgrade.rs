@@ -90,7 +90,9 @@ impl Upgrade {
     {
         let (receiving, received) = mpsc::channel(QUEUE_CAPACITY);
         let (sending, sent) = mpsc::channel(QUEUE_CAPACITY);
-        let (session, protocol, share) = (session(Streams { received, sent: sending }), self.protocol, self.share);
+        let session = session(Streams { received, sent: sending });
+        let protocol = self.protocol;
+        let share = self.share;
         match self.transport {
             Transport::WebSocket(upgrade) => upgrade.on_upgrade(move |socket| async move {
                 let _share = share;

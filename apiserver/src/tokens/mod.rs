@@ -99,7 +99,8 @@ mod tests {
 
     #[test]
     fn forged_or_malformed_token_is_rejected() {
-        let (ours, theirs) = (tokens(), tokens());
+        let ours = tokens();
+        let theirs = tokens();
         let token = theirs.sign(&claims()).unwrap();
         assert!(ours.verify(&token, &[ISSUER], at(1_500)).is_err());
         let good = ours.sign(&claims()).unwrap();

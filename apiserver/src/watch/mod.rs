@@ -111,7 +111,8 @@ impl Watcher {
         if registry.member().metrics().watchers.get() >= MAX_WATCHES {
             return Err(Error::too_many_requests("too many watches are open, please try again later"));
         }
-        let (view, lost) = (registry.member().view(), registry.contact_lost());
+        let view = registry.member().view();
+        let lost = registry.contact_lost();
         // A custom kind must also see changes to its CRD, which is in another collection.
         let relevant = match &selection.served.version {
             Some(_) => view.watch_activity(),
@@ -337,7 +338,8 @@ impl Watcher {
             return Ok(None);
         }
         let previous = change.previous.as_ref().map(|entry| &entry.value);
-        let (before, after) = (self.matches(previous).await?, self.matches(change.value.as_ref()).await?);
+        let before = self.matches(previous).await?;
+        let after = self.matches(change.value.as_ref()).await?;
         let (event_type, value) = match (before, after) {
             (false, false) => return Ok(None),
             (false, true) => (EventType::Added, change.value.as_ref()),

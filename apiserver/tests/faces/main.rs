@@ -84,7 +84,8 @@ impl Call {
                 grpc.update(as_server(proto::UpdateRequest { resource: resource(NAME), manifest, options })).await
             }
             Self::Patch(content_type, patch) => {
-                let (content_type, patch) = (content_type.to_owned(), patch.into_bytes().into());
+                let content_type = content_type.to_owned();
+                let patch = patch.into_bytes().into();
                 let request =
                     proto::PatchRequest { resource: resource(NAME), content_type, patch, options, force: false };
                 grpc.patch(as_server(request)).await
@@ -189,17 +190,15 @@ fn grpc_and_rest_give_the_same_result() {
     let server = runtime.block_on(Server::start());
     let config = ProptestConfig { cases: 60, failure_persistence: None, ..ProptestConfig::default() };
     proptest!(config, |(calls in prop::collection::vec(call(), 1..12))| {
-        runtime.block_on(async {
-            for call in &calls {
-                let (grpc, rest) = (
-                    comparable(call.over_grpc(&server, "deployments").await),
-                    comparable(call.over_rest(&server, "deployments").await),
-                );
-                prop_assert_eq!(grpc, rest, "{:?}", call);
-            }
-            Ok(())
-        })?;
-    });
+            runtime.block_on(async {
+                for call in &calls {
+                    let grpc = comparable(call.over_grpc(&server, "deployments").await);
+    let rest = comparable(call.over_rest(&server, "deployments").await);
+                    prop_assert_eq!(grpc, rest, "{:?}", call);
+                }
+                Ok(())
+            })?;
+        });
 }
 
 #[tokio::test]
@@ -253,7 +252,8 @@ async fn paginated_list_has_one_revision() {
     }
     let (_, whole) = server.http("GET", path, "", Body::empty()).await;
     let revision = whole["metadata"]["resourceVersion"].as_str().unwrap().to_owned();
-    let (mut names, mut token) = (Vec::new(), String::new());
+    let mut names = Vec::new();
+    let mut token = String::new();
     loop {
         let (_, page) = server.http("GET", &format!("{path}?limit=3&continue={token}"), "", Body::empty()).await;
         assert_eq!(page["metadata"]["resourceVersion"], revision.as_str());
@@ -336,7 +336,8 @@ async fn batched_writes_have_individual_outcomes() {
 
     // A multi-node kubelet with two nodes may only write for those nodes.
     let node = |name: &str| {
-        let (user, groups) = (format!("system:node:{name}"), vec!["system:nodes".to_owned()]);
+        let user = format!("system:node:{name}");
+        let groups = vec!["system:nodes".to_owned()];
         proto::Operation { impersonation: Some(proto::Impersonation { user, groups }), ..create("nodes", name) }
     };
     let multi_node = || Caller::new("system:node-crowd:0..2", &["system:node-crowds"]);

@@ -68,7 +68,8 @@ impl Server {
         while registry.bootstrap().await.is_err() {
             tokio::task::yield_now().await;
         }
-        let (rest, grpc) = (rest::router(registry.clone()), ObjectsService::new(registry.clone()));
+        let rest = rest::router(registry.clone());
+        let grpc = ObjectsService::new(registry.clone());
         let server = Self { registry, rest, grpc, _dir: dir };
         for name in ["grpc", "rest"] {
             let namespace = json!({"metadata": {"name": name}});

@@ -96,7 +96,8 @@ impl AttachDetachController {
 
 impl State {
     fn add_attachment(&mut self, attachment: &Untyped) {
-        let (volume, node) = (volume_of(attachment), text(attachment, "spec.nodeName"));
+        let volume = volume_of(attachment);
+        let node = text(attachment, "spec.nodeName");
         self.users.add(IndexKey::Node(node.to_owned()), &volume);
         self.users.add(IndexKey::Volume(volume), &attachment.meta().name);
     }
@@ -156,7 +157,8 @@ impl Controller for AttachDetachController {
     }
 
     fn all_keys(&self, caches: &Caches) -> Vec<Key> {
-        let (pods, attached) = (caches.pods.all(), all_attachments(caches));
+        let pods = caches.pods.all();
+        let attached = all_attachments(caches);
         {
             let mut state = self.state.lock();
             state.users = VolumeIndex::default();
@@ -284,7 +286,8 @@ fn observe(caches: &Caches, users: &mut VolumeIndex, name: &str) -> Option<Obser
 
 /// Returns the scheduled, unterminated pods that use a volume.
 fn pods_of(caches: &Caches, users: &mut VolumeIndex, volume: &Untyped) -> Vec<Arc<Pod>> {
-    let (namespace, claim) = (text(volume, "spec.claimRef.namespace"), text(volume, "spec.claimRef.name"));
+    let namespace = text(volume, "spec.claimRef.namespace");
+    let claim = text(volume, "spec.claimRef.name");
     if bound_volume(caches, namespace, claim).as_deref() != Some(volume.meta().name.as_str()) {
         return Vec::new();
     }
@@ -345,7 +348,8 @@ fn multi_attach_event(observed: &Observed, pod: &Pod, holder: Option<&VolumeNode
         format!("used by pod(s) {}", names.join(", "))
     };
     let message = format!("Multi-Attach error for volume {:?} Volume is already {cause}", observed.volume);
-    let (object, event_type) = (ObjectId::of(pod), EventType::Warning);
+    let object = ObjectId::of(pod);
+    let event_type = EventType::Warning;
     Action::Record(EventRecord { object, event_type, reason: "FailedAttachVolume", message })
 }
 
@@ -388,7 +392,8 @@ impl VolumeNode {
 
     /// Creates the attachment or, once it is attached, adds the volume to the node's status for the kubelet.
     fn attach(&self, observed: &Observed, unique_name: &str) -> Option<Action> {
-        let (volume, node) = (&observed.volume, self.node.as_ref()?);
+        let volume = &observed.volume;
+        let node = self.node.as_ref()?;
         let Some(attachment) = &self.attachment else {
             let name = attachment_name(volume, &self.name);
             let source = json!({"persistentVolumeName": volume});
@@ -407,7 +412,8 @@ impl VolumeNode {
         node.status.volumes_attached.push(AttachedVolume { name: unique_name.to_owned(), ..AttachedVolume::default() });
         let event = |pod: &Arc<Pod>| {
             let message = format!("AttachVolume.Attach succeeded for volume {volume:?}");
-            let (object, event_type) = (ObjectId::of(pod.as_ref()), EventType::Normal);
+            let object = ObjectId::of(pod.as_ref());
+            let event_type = EventType::Normal;
             Action::Record(EventRecord { object, event_type, reason: "SuccessfulAttachVolume", message })
         };
         let steps = std::iter::once(Action::UpdateStatus(Box::new(node.into()))).chain(self.pods.iter().map(event));
@@ -475,7 +481,8 @@ mod tests {
 
     #[test]
     fn volume_moves_after_old_node_unmounts() {
-        let (create, wait) = (vec!["create b"], vec!["FailedAttachVolume"]);
+        let create = vec!["create b"];
+        let wait = vec!["FailedAttachVolume"];
         let other = |is_mounted, ready, pods: &[&str]| volume_node("a", true, is_mounted, ready, pods);
         for (is_shared, other, expected) in [
             (false, volume_node("a", false, false, "True", &[]), create.clone()),
@@ -509,7 +516,8 @@ mod tests {
 
     #[test]
     fn volume_on_down_node_is_detached_after_timeout() {
-        let (start, mut waits) = (Instant::now(), VolumeWaits::default());
+        let start = Instant::now();
+        let mut waits = VolumeWaits::default();
         let down = || observed(false, vec![volume_node("a", true, true, "Unknown", &[])]);
         let first = plan(&down(), &mut waits, start, FORCE_DETACH_TIMEOUT);
         assert_eq!((steps(&first), first.requeue_after), (vec![], Some(FORCE_DETACH_TIMEOUT)));
@@ -595,7 +603,8 @@ mod tests {
                 found.push(next);
             };
             for node in 0..2 {
-                let (state, runs) = (self.nodes[node], self.runs[node]);
+                let state = self.nodes[node];
+                let runs = self.runs[node];
                 // A pod is created or force-deleted. Its kubelet finds out later.
                 add(&|next| next.nodes[node].has_pod = !state.has_pod);
                 if !runs {
@@ -641,7 +650,8 @@ mod tests {
 
     #[test]
     fn exclusive_volume_is_never_used_by_two_nodes() {
-        let (mut known, mut plans) = (HashSet::from([Model::default()]), HashMap::new());
+        let mut known = HashSet::from([Model::default()]);
+        let mut plans = HashMap::new();
         let mut open = vec![Model::default()];
         while let Some(model) = open.pop() {
             assert_ne!(model.runs, [true, true], "{model:?}");

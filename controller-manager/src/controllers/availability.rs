@@ -120,7 +120,8 @@ mod tests {
 
     #[test]
     fn observed_transition_uses_controller_clock() {
-        let (tracker, owner) = (ReadinessTracker::default(), Key::new("default", "kubia"));
+        let tracker = ReadinessTracker::default();
+        let owner = Key::new("default", "kubia");
         let observe = |ready| tracker.observe(&owner, std::iter::once(&pod(ready))).get("p").copied();
         assert_eq!(observe(None), None);
         let first = observe(Some(1)).unwrap();
@@ -132,7 +133,8 @@ mod tests {
 
     #[test]
     fn unobserved_transition_uses_node_timestamp() {
-        let (tracker, owner) = (ReadinessTracker::default(), Key::new("default", "kubia"));
+        let tracker = ReadinessTracker::default();
+        let owner = Key::new("default", "kubia");
         let observe = |ready| tracker.observe(&owner, std::iter::once(&pod(ready))).get("p").copied();
         assert_eq!(observe(Some(1)), None);
         assert_eq!(observe(Some(1)), None);

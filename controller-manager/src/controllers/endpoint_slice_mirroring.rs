@@ -149,7 +149,8 @@ fn slices(endpoints: &Endpoints) -> Vec<EndpointSlice> {
 
 fn empty_slice(endpoints: &Endpoints, family: &str) -> EndpointSlice {
     let mut slice = EndpointSlice { address_type: family.to_owned(), ..EndpointSlice::default() };
-    let (meta, from) = (&mut slice.metadata, &endpoints.metadata);
+    let meta = &mut slice.metadata;
+    let from = &endpoints.metadata;
     meta.generate_name = format!("{}-", from.name);
     meta.namespace.clone_from(&from.namespace);
     meta.labels.clone_from(&from.labels);

@@ -279,7 +279,8 @@ mod tests {
         let selector = Selector::parse("app=db").unwrap();
         let set = set("a");
         let own = current_revision(&set, &[], &[]).revision;
-        let (mut orphan, mut foreign) = (own.clone(), own.clone());
+        let mut orphan = own.clone();
+        let mut foreign = own.clone();
         orphan.metadata.owner_references.clear();
         foreign.metadata.owner_references[0].uid = "other".to_owned();
         let (owned_revisions, adopted) = owned(&set, &selector, &[orphan, foreign, own.clone()]);

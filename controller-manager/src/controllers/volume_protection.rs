@@ -55,7 +55,8 @@ impl Controller for ClaimProtection {
 
     fn keys(&self, change: &ObjectChange, caches: &Caches) -> Vec<Key> {
         let kind = PersistentVolumeClaim::kind();
-        let (old, new) = (change.old.as_deref(), change.new.as_deref());
+        let old = change.old.as_deref();
+        let new = change.new.as_deref();
         if change.kind == CachedKind::Untyped(kind) {
             return new.map(|meta| Key::new(&meta.namespace, &meta.name)).into_iter().collect();
         }
@@ -179,7 +180,8 @@ mod tests {
 
     #[test]
     fn finalizer_is_removed_after_last_use() {
-        let (none, own) = (json!([]), json!([PVC_PROTECTION]));
+        let none = json!([]);
+        let own = json!([PVC_PROTECTION]);
         for (is_terminating, finalizers, usage, expected) in [
             (false, &none, Usage::InUse, "added"),
             (false, &own, Usage::InUse, ""),

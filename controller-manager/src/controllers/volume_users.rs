@@ -63,7 +63,8 @@ mod tests {
 
     #[test]
     fn deleted_objects_are_removed_on_lookup() {
-        let (mut index, volume) = (VolumeIndex::default(), IndexKey::Volume("v".to_owned()));
+        let mut index = VolumeIndex::default();
+        let volume = IndexKey::Volume("v".to_owned());
         ["a", "b"].iter().for_each(|name| index.add(volume.clone(), name));
         assert_eq!(index.lookup(&volume, |name| (name != "a").then(|| name.to_owned())), ["b"]);
         assert_eq!(index.lookup(&volume, |name| Some(name.to_owned())), ["b"]);

@@ -226,7 +226,8 @@ fn strip_to_metadata<K: Meta + Default>(mut full: K) -> K {
 /// Strips the fields of a pod that only its kubelet reads. The status is kept in full, because controllers write it
 /// back. The executor updates the other fields with a patch.
 fn strip_pod(mut pod: Pod) -> Pod {
-    let (spec, status) = (&mut pod.spec, &mut pod.status);
+    let spec = &mut pod.spec;
+    let status = &mut pod.status;
     for container in spec.containers.iter_mut().chain(&mut spec.init_containers) {
         let Container { name, image, mut ports, resources, restart_policy, .. } = std::mem::take(container);
         ports.shrink_to_fit();

@@ -78,7 +78,9 @@ impl Caches {
         }
         for kind in desired {
             if let Entry::Vacant(entry) = running.entry(kind) {
-                let (cache, caches, client) = (Cache::new(), self.clone(), client.clone());
+                let cache = Cache::new();
+                let caches = self.clone();
+                let client = client.clone();
                 self.untyped.write().insert(kind, cache.clone());
                 let task = async move {
                     loop {

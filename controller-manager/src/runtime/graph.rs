@@ -161,7 +161,8 @@ mod tests {
     #[test]
     fn owner_is_found_deleted_or_unseen() {
         let graph = Graph::default();
-        let (owner, pod) = (meta("a", &[]), meta("p", &["a-uid"]));
+        let owner = meta("a", &[]);
+        let pod = meta("p", &["a-uid"]);
         graph.record_change(CachedKind::Pod, None, Some(&pod));
         assert_eq!(graph.find("a-uid"), Lookup::Unseen);
         graph.record_change(CachedKind::ReplicaSet, None, Some(&owner));
@@ -180,7 +181,8 @@ mod tests {
     #[test]
     fn recreated_object_has_distinct_identity() {
         let graph = Graph::default();
-        let (first, second) = (meta("a", &[]), ObjectMeta { uid: "second".to_owned(), ..meta("a", &[]) });
+        let first = meta("a", &[]);
+        let second = ObjectMeta { uid: "second".to_owned(), ..meta("a", &[]) };
         graph.record_change(CachedKind::ReplicaSet, None, Some(&first));
         graph.record_change(CachedKind::ReplicaSet, Some(&first), Some(&second));
         assert_eq!(graph.find("a-uid"), Lookup::Deleted);

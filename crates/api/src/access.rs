@@ -139,7 +139,8 @@ fn covers(held: &PolicyRule, requested: &PolicyRule) -> bool {
 #[must_use]
 pub fn compact(single: Vec<PolicyRule>) -> Vec<PolicyRule> {
     let mut joined: Vec<PolicyRule> = Vec::new();
-    let (mut indexes, mut seen) = (HashMap::new(), HashSet::new());
+    let mut indexes = HashMap::new();
+    let mut seen = HashSet::new();
     for rule in single {
         if !rule.non_resource_urls.is_empty() {
             joined.push(rule);
@@ -273,7 +274,8 @@ mod tests {
     #[test]
     fn oversized_role_is_not_compared() {
         let entries = |count: usize| (0..count).map(|n| n.to_string()).collect::<Vec<_>>().join(" ");
-        let (some, many) = (entries(400), entries(20_000));
+        let some = entries(400);
+        let many = entries(20_000);
         assert!(break_down(&[rule(&some, &some, &some, "", "")]).is_none());
         assert!(break_down(&[rule(&many, "", "", "", &many)]).is_none(), "paths too");
         let single = break_down(&[rule(&entries(9_000), "-", "pods", "", "")]).unwrap();

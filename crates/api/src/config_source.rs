@@ -59,7 +59,8 @@ fn volume_sources<'a>(pod: &'a Pod, container: &'a Container) -> Vec<ConfigSourc
         let mut add = |is_secret, name: &'a str, keys: Vec<&'a str>, optional: Option<bool>| {
             // Without keys, the source itself must still exist.
             let keys = if keys.is_empty() { vec![""] } else { keys };
-            let (volume, is_optional) = (volume.name.as_str(), optional == Some(true));
+            let volume = volume.name.as_str();
+            let is_optional = optional == Some(true);
             sources.extend(keys.into_iter().map(|key| ConfigSource { is_secret, name, key, volume, is_optional }));
         };
         if let Some(map) = &source.config_map {

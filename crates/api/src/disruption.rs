@@ -152,7 +152,9 @@ pub fn expected_scale<'a>(
     pods: impl Iterator<Item = &'a Pod>,
     mut find: impl FnMut(&str, &OwnerReference) -> Result<Option<Scale>, String>,
 ) -> Result<ExpectedScale, String> {
-    let (mut scales, mut known, mut has_unmanaged) = (BTreeMap::new(), HashSet::new(), false);
+    let mut scales = BTreeMap::new();
+    let mut known = HashSet::new();
+    let mut has_unmanaged = false;
     for pod in pods {
         let Some(owner) = controller_of(&pod.metadata) else {
             has_unmanaged = true;
@@ -203,7 +205,9 @@ pub fn budget<'a>(
     expected: i32,
     now: Timestamp,
 ) -> Budget {
-    let (mut count, mut healthy, mut disrupted) = (0_usize, 0_usize, BTreeMap::new());
+    let mut count = 0_usize;
+    let mut healthy = 0_usize;
+    let mut disrupted = BTreeMap::new();
     for pod in pods {
         count = count.saturating_add(1);
         if pod.metadata.deletion_timestamp.is_some() {
@@ -253,7 +257,8 @@ pub fn evict(
     pod: &Pod,
     now: Timestamp,
 ) -> Result<Option<PodDisruptionBudgetStatus>, Error> {
-    let (name, status) = (&budget.metadata.name, &budget.status);
+    let name = &budget.metadata.name;
+    let status = &budget.status;
     if !is_pod_ready(pod) {
         // An unhealthy pod may be evicted while enough other pods are healthy, or always under the `AlwaysAllow`
         // policy.
@@ -288,7 +293,8 @@ pub fn evict(
 
 /// Returns the reason that a budget allows no disruptions.
 fn rejection_cause(name: &str, status: &PodDisruptionBudgetStatus) -> String {
-    let (desired, healthy) = (status.desired_healthy, status.current_healthy);
+    let desired = status.desired_healthy;
+    let healthy = status.current_healthy;
     let condition = status.conditions.iter().find(|condition| condition.r#type == DISRUPTION_ALLOWED);
     match condition.filter(|condition| condition.status == "False" && !condition.message.is_empty()) {
         Some(Condition { reason, message, .. }) if reason == SYNC_FAILED => {

@@ -142,7 +142,9 @@ mod tests {
     /// With a long key at each level, formatting a path for every duplicate would take gigabytes.
     #[test]
     fn many_duplicates_below_long_keys_are_cheap() {
-        let (key, depth, count) = ("k".repeat(4_000), 100, 20_000);
+        let key = "k".repeat(4_000);
+        let depth = 100;
+        let count = 20_000;
         let fields = vec!["\"a\":1"; count].join(",");
         let mut text = format!("{{{fields}}}");
         for _ in 0..depth {

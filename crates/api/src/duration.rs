@@ -55,7 +55,9 @@ pub fn format(duration: Duration) -> String {
     if millis < 1_000 {
         return if millis == 0 { "0s".to_owned() } else { format!("{millis}ms") };
     }
-    let (hours, minutes, rest) = (millis / 3_600_000, millis / 60_000 % 60, millis % 60_000);
+    let hours = millis / 3_600_000;
+    let minutes = millis / 60_000 % 60;
+    let rest = millis % 60_000;
     let mut seconds = format!("{}.{:03}", rest / 1_000, rest % 1_000);
     seconds.truncate(seconds.trim_end_matches('0').trim_end_matches('.').len());
     match (hours, minutes) {

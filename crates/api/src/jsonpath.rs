@@ -52,7 +52,9 @@ impl Path {
 /// results.
 #[must_use]
 pub fn is_simple(text: &str) -> bool {
-    let (mut depth, mut filters, mut parentheses) = (0usize, 0usize, 0usize);
+    let mut depth = 0usize;
+    let mut filters = 0usize;
+    let mut parentheses = 0usize;
     for (at, character) in outside_quotes(text) {
         match character {
             '[' => depth = depth.saturating_add(1),
@@ -138,7 +140,8 @@ fn quoted(name: &str) -> String {
 
 /// Returns the position of the bracket that closes the leading bracket.
 fn closing_bracket(text: &str) -> Option<usize> {
-    let (mut depth, mut quote) = (0usize, None);
+    let mut depth = 0usize;
+    let mut quote = None;
     for (at, character) in text.char_indices() {
         match (quote, character) {
             (Some(open), _) if open == character => quote = None,

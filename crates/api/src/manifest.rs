@@ -48,7 +48,8 @@ pub fn located_documents_lenient(text: &str) -> (Vec<(Value, SourceLocation)>, V
     if text.len() > MAX_BYTES {
         return (Vec::new(), vec![SyntaxError { line: 1, message: too_large() }]);
     }
-    let (mut documents, mut errors) = (Vec::new(), Vec::new());
+    let mut documents = Vec::new();
+    let mut errors = Vec::new();
     for section in sections(text) {
         match section.and_then(|section| section.parse().map_err(|message| section.locate(message))) {
             Ok(parsed) => documents.extend(parsed),
@@ -237,7 +238,9 @@ pub fn to_yaml(value: &Value) -> String {
 /// Splits a file at the lines that start with `---`. A separator line with other content yields an error.
 fn sections(text: &str) -> Vec<Result<Section<'_>, SyntaxError>> {
     let mut sections = Vec::new();
-    let (mut start, mut position, mut first_line) = (0_usize, 0_usize, 1_u64);
+    let mut start = 0_usize;
+    let mut position = 0_usize;
+    let mut first_line = 1_u64;
     for (number, line) in (1_u64..).zip(text.split_inclusive('\n')) {
         let end = position.saturating_add(line.len());
         if let Some(rest) = line.strip_prefix("---").map(str::trim) {
@@ -265,7 +268,8 @@ fn flatten(
         return Err("error converting YAML to JSON: the document is not an object".to_owned());
     };
     let str_field = |field: &str| fields.get(field).and_then(Value::as_str).unwrap_or_default().to_owned();
-    let (api_version, kind) = (str_field("apiVersion"), str_field("kind"));
+    let api_version = str_field("apiVersion");
+    let kind = str_field("kind");
     match (kind.strip_suffix("List"), fields.remove("items")) {
         (Some(kind), Some(Value::Array(items))) => (0..).zip(items).try_for_each(|(number, item)| {
             flatten(with_list_kind(item, &api_version, kind), &location.item(number), documents)

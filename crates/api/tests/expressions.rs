@@ -53,7 +53,8 @@ fn expand(case: &Value, common: &Value) -> Value {
 fn evaluate(case: &Value) -> (Vec<String>, Vec<String>) {
     let props = serde_json::from_value(case["schema"].clone()).unwrap();
     let path = Path::new("spec").child("validation").child("openAPIV3Schema");
-    let (mut definition, mut errors) = (Errors::default(), Errors::default());
+    let mut definition = Errors::default();
+    let mut errors = Errors::default();
     validate(&props, &path, &mut definition);
     if definition.is_empty()
         && let Some(new) = case.get("new")
@@ -72,8 +73,8 @@ fn cel_rules_match_kubernetes() {
     for line in lines {
         let case = expand(&serde_json::from_str(line).unwrap(), &common);
         count += 1;
-        let (actual, expected) =
-            (evaluate(&case), (expected_errors(&case["definition"]), expected_errors(&case["errors"])));
+        let actual = evaluate(&case);
+        let expected = (expected_errors(&case["definition"]), expected_errors(&case["errors"]));
         if actual != expected {
             mismatches.push(format!("{line}\nours:   {actual:#?}\ntheirs: {expected:#?}\n"));
         }

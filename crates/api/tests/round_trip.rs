@@ -199,7 +199,8 @@ fn every_field(kind: Kind) -> Value {
 
 #[test]
 fn null_is_accepted_everywhere_and_errors_name_field() {
-    let (mut checked, mut errors) = (0, 0);
+    let mut checked = 0;
+    let mut errors = 0;
     for kind in Kind::ALL {
         let document = every_field(*kind);
         let mut all = Vec::new();

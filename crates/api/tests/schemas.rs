@@ -79,7 +79,8 @@ fn validate_value(case: &Value) -> (Value, Vec<String>, Vec<String>) {
     };
     let (mut value, unknown) = prepared(&case["value"]);
     let old = case.get("old").map(|old| prepared(old).0);
-    let (mut errors, mut before) = (Errors::default(), Errors::default());
+    let mut errors = Errors::default();
+    let mut before = Errors::default();
     check_change(&value, old.as_ref(), &schema, &Path::default(), &mut errors);
     if let Some(old) = &old {
         check_lists(old, &schema, &Path::default(), &mut before);

@@ -83,7 +83,8 @@ fn compare(kind: Kind, case: &Map<String, Value>) -> Option<String> {
 #[test]
 fn validation_cases_match_kubernetes() {
     let dir = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../tests/validation");
-    let (mut count, mut mismatches) = (0, Vec::new());
+    let mut count = 0;
+    let mut mismatches = Vec::new();
     for entry in std::fs::read_dir(dir).unwrap() {
         let text = std::fs::read_to_string(entry.unwrap().path()).unwrap();
         for table in manifest::documents(&text).unwrap() {

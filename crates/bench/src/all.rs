@@ -76,7 +76,9 @@ impl Benchmark {
 /// pointers.
 fn reference_seconds() -> f64 {
     let time_once = |_| {
-        let (start, mut random, mut map) = (Instant::now(), fastrand::Rng::with_seed(1), BTreeMap::new());
+        let start = Instant::now();
+        let mut random = fastrand::Rng::with_seed(1);
+        let mut map = BTreeMap::new();
         for number in 0..100_000_u32 {
             map.insert(random.u64(..).to_string(), number);
         }
@@ -161,7 +163,8 @@ async fn measure_rollout(table: &mut Table) -> anyhow::Result<()> {
 }
 
 async fn measure_workloads(table: &mut Table) -> anyhow::Result<()> {
-    let (options, all) = (cluster_options(1_000, TimingProfile::K8s), workloads::Workload::value_variants());
+    let options = cluster_options(1_000, TimingProfile::K8s);
+    let all = workloads::Workload::value_variants();
     let report = workloads::run(tempdir()?.path(), &options, 1_000, all, |_, _| ()).await?;
     for cost in report.workloads.iter().filter(|cost| cost.workload != workloads::Workload::Deployment) {
         table.record(&format!("{:?}: time", cost.workload), "of a Deployment's", cost.time_ratio);

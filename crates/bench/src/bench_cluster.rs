@@ -76,7 +76,9 @@ impl BenchCluster {
 
     /// Waits until all pods are deleted.
     pub async fn wait_for_no_pods(&self) -> anyhow::Result<()> {
-        let (mut watch, mut remaining, mut is_complete) = (self.watch(Kind::Pod), BTreeSet::<String>::new(), false);
+        let mut watch = self.watch(Kind::Pod);
+        let mut remaining = BTreeSet::<String>::new();
+        let mut is_complete = false;
         let gone = async {
             while !is_complete || !remaining.is_empty() {
                 match watch.next().await? {

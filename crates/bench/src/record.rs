@@ -54,7 +54,8 @@ impl Record {
             } else {
                 current.value() / previous.value()
             };
-            let (name, noise) = (&current.name, spread(&table.reference_seconds));
+            let name = &current.name;
+            let noise = spread(&table.reference_seconds);
             (cost > REGRESSION_THRESHOLD)
                 .then(|| format!("{name}: {}, baseline {} (machine noise: {noise})", current.text(), previous.text()))
         });
@@ -97,7 +98,8 @@ impl Table {
     /// Returns `page` with this table replacing its previous version, or appended if the page has none.
     #[must_use]
     pub fn replace_in_page(&self, page: &str) -> String {
-        let (header, table) = (format!("| {} | measured |", self.name), self.markdown(None));
+        let header = format!("| {} | measured |", self.name);
+        let table = self.markdown(None);
         let table = if page.contains("\r\n") { table.replace('\n', "\r\n") } else { table };
         let lines: Vec<&str> = page.split_inclusive('\n').collect();
         let Some(start) = lines.iter().position(|line| line.starts_with(&header)) else {
@@ -156,7 +158,8 @@ mod tests {
 
     #[test]
     fn replace_in_page_changes_only_own_table() {
-        let (old, new) = (&record(&[2.0], 1.0).tables[0], &record(&[2.5, 3.0, 2.0], 12.34).tables[0]);
+        let old = &record(&[2.0], 1.0).tables[0];
+        let new = &record(&[2.5, 3.0, 2.0], 12.34).tables[0];
         assert!(
             new.markdown(None).ends_with("| a list | 2.50 s | ±20 % | ±10 % |\n| puts | 12.3 a second | - | ±10 % |\n")
         );

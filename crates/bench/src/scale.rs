@@ -107,7 +107,8 @@ pub async fn run(dir: &Path, options: &Options, pods: i32, report: impl Fn(&Prog
         seconds: start.elapsed().as_secs_f64(),
         cpu_seconds: bench_cluster.cpu_since(&BTreeMap::new()),
     };
-    let (writes, started) = (RefCell::new(Recorder::new()?), Instant::now());
+    let writes = RefCell::new(Recorder::new()?);
+    let started = Instant::now();
     let client = bench_cluster.client.clone();
     let writer = async {
         let maps: Api<ConfigMap> = Api::new(client, "default");
@@ -179,9 +180,11 @@ impl<T: Fn(&Progress)> Scale<T> {
         name: &'static str,
         step: impl AsyncFnOnce(&mut Self) -> anyhow::Result<()>,
     ) -> anyhow::Result<()> {
-        let (before, start) = (self.bench_cluster.cpu(), Instant::now());
+        let before = self.bench_cluster.cpu();
+        let start = Instant::now();
         step(self).await.with_context(|| format!("step {name:?}"))?;
-        let (seconds, cpu_seconds) = (start.elapsed().as_secs_f64(), self.bench_cluster.cpu_since(&before));
+        let seconds = start.elapsed().as_secs_f64();
+        let cpu_seconds = self.bench_cluster.cpu_since(&before);
         self.phases.push(Phase { name, seconds, cpu_seconds });
         Ok(())
     }
@@ -230,7 +233,8 @@ impl<T: Fn(&Progress)> Scale<T> {
 
     /// Evicts all pods of a node and waits until their replacements are ready.
     async fn drain(&self, name: &str) -> anyhow::Result<()> {
-        let (client, phase) = (&self.bench_cluster.client, "drain");
+        let client = &self.bench_cluster.client;
+        let phase = "drain";
         let nodes: Api<Node> = Api::new(client.clone(), "");
         nodes.patch(name, &json!({"spec": {"unschedulable": true}})).await?;
         let pods: Api<Pod> = Api::new(client.clone(), "default");
@@ -248,7 +252,8 @@ impl<T: Fn(&Progress)> Scale<T> {
         try_join_all(evictions).await?;
         self.report(phase, total, total);
         // Count the ready pods on other nodes, including the replacements of the evicted pods.
-        let (watch, mut elsewhere) = (self.bench_cluster.watch(Kind::Pod), BTreeSet::new());
+        let watch = self.bench_cluster.watch(Kind::Pod);
+        let mut elsewhere = BTreeSet::new();
         watch_until(watch, |object| {
             let Object::Pod(pod) = object else { return None };
             if pod.spec.node_name != name && is_pod_active(pod) && is_pod_ready(pod) {
@@ -263,7 +268,8 @@ impl<T: Fn(&Progress)> Scale<T> {
 
     /// Starts standalone pods one by one and measures the time until each is running.
     async fn starts(&self) -> anyhow::Result<Stats> {
-        let (started, mut counts) = (Instant::now(), Recorder::new()?);
+        let started = Instant::now();
+        let mut counts = Recorder::new()?;
         let requested_at: RefCell<BTreeMap<String, Instant>> = RefCell::default();
         let watch = self.bench_cluster.watch(Kind::Pod);
         let creating = async {

@@ -48,7 +48,8 @@ pub async fn run(
     idle: Duration,
     mut on_progress: impl FnMut(String),
 ) -> anyhow::Result<Report> {
-    let (mut ready_seconds, mut ready_cpu_seconds) = (Vec::new(), Vec::new());
+    let mut ready_seconds = Vec::new();
+    let mut ready_cpu_seconds = Vec::new();
     let mut members = Vec::new();
     let mut idle_seconds = 0.0;
     for run in 1..=runs {
@@ -75,9 +76,11 @@ pub async fn run(
 
 async fn measure_idle(cluster: &Cluster, idle: Duration) -> anyhow::Result<(f64, Vec<IdleUsage>)> {
     tokio::time::sleep(SETTLE_TIME).await;
-    let (start, before) = (Instant::now(), cpu_usage(cluster)?);
+    let start = Instant::now();
+    let before = cpu_usage(cluster)?;
     tokio::time::sleep(idle).await;
-    let (seconds, after) = (start.elapsed().as_secs_f64(), cpu_usage(cluster)?);
+    let seconds = start.elapsed().as_secs_f64();
+    let after = cpu_usage(cluster)?;
     let members = before.iter().zip(&after).map(|(before, after)| {
         Some(IdleUsage {
             member: after.member,

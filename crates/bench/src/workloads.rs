@@ -103,7 +103,9 @@ pub async fn run(
 async fn sample(bench_cluster: &BenchCluster, workload: Workload, pods: i32) -> anyhow::Result<Sample> {
     let kind = workload.kind();
     let object = Object::from_json(kind, workload.manifest(pods))?;
-    let (before, watch, start) = (bench_cluster.cpu(), bench_cluster.watch(kind), Instant::now());
+    let before = bench_cluster.cpu();
+    let watch = bench_cluster.watch(kind);
+    let start = Instant::now();
     let collection = ResourceRef::collection(kind, "default");
     let created = bench_cluster.client.create(&collection, manifest(&object), Default::default()).await?.object()?;
     let to = watch_until(watch, |object| {

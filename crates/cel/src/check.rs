@@ -3,14 +3,13 @@
 use std::sync::Arc;
 
 use crate::ast::{Call, Element, Entry, Expr, Literal, Message, Node, Select};
-use crate::constants;
 use crate::error::Problem;
 use crate::functions::{self, Overload};
-use crate::literals;
 use crate::substitution::Substitution;
 use crate::typed::{Checked, Typed};
 use crate::types::{Declaration, Shape, Type, escape};
 use crate::variable::{MESSAGES, Variable};
+use crate::{constants, literals};
 
 /// Type-checks an expression. On failure, returns at least one problem.
 pub fn check(expr: Expr, variables: Vec<Variable>) -> Result<Checked, Vec<Problem>> {
@@ -66,7 +65,8 @@ impl Checker {
 
     fn ident(&mut self, at: usize, name: String) -> Checked {
         if let Some(variable) = self.scope.iter().rev().find(|variable| variable.name == name) {
-            let (kind, declaration) = (variable.kind.clone(), variable.declaration.clone());
+            let kind = variable.kind.clone();
+            let declaration = variable.declaration.clone();
             return Checked { at, kind, declaration, node: Typed::Ident(name) };
         }
         if let Some(kind) = type_named(&name) {
@@ -293,7 +293,8 @@ impl Checker {
     }
 
     fn map(&mut self, at: usize, entries: Vec<Entry>) -> Checked {
-        let (mut keys, mut values) = (None, None);
+        let mut keys = None;
+        let mut values = None;
         let mut checked = Vec::new();
         for Entry { key, value } in entries {
             let key = self.expr(key);

@@ -50,11 +50,13 @@ impl Checker {
             return Checked::error(at);
         };
         let value = self.expr(value);
-        let (kind, declaration) = (value.kind.clone(), value.declaration.clone());
+        let kind = value.kind.clone();
+        let declaration = value.declaration.clone();
         self.scope.push(Variable { name: name.clone(), kind, declaration });
         let body = self.expr(body);
         self.scope.pop();
-        let (kind, declaration) = (body.kind.clone(), body.declaration.clone());
+        let kind = body.kind.clone();
+        let declaration = body.declaration.clone();
         let node = Typed::Macro {
             kind: MacroKind::Bind,
             range: Box::new(value),

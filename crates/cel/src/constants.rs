@@ -26,7 +26,9 @@ pub fn fold(expr: &mut Checked) {
     };
     if is_foldable && let Some(value) = value(expr) {
         let of = std::mem::replace(expr, Checked::error(expr.at));
-        let (at, kind, declaration) = (of.at, of.kind.clone(), of.declaration.clone());
+        let at = of.at;
+        let kind = of.kind.clone();
+        let declaration = of.declaration.clone();
         *expr = Checked { at, kind, declaration, node: Typed::Constant { value, original: Box::new(of) } };
     }
 }

@@ -153,7 +153,8 @@ impl<'a> Estimator<'a> {
             _ => {}
         }
         let sizes: Vec<Arg> = args.iter().zip(&found).map(|(arg, found)| self.arg(arg, found)).collect();
-        let (mut cost, mut size) = (None, None);
+        let mut cost = None;
+        let mut size = None;
         for overload in overloads {
             let overload_cost = call_cost(function, overload.text, &sizes);
             cost = Some(cost.map_or(overload_cost.cost, |before: Range| before.union(overload_cost.cost)));
@@ -200,7 +201,8 @@ impl<'a> Estimator<'a> {
     }
 
     fn list(&mut self, elements: &'a [(Checked, bool)]) -> Estimate<'a> {
-        let (mut cost, mut value) = (NEW_LIST, None);
+        let mut cost = NEW_LIST;
+        let mut value = None;
         for (element, _) in elements {
             let found = self.estimate(element);
             cost = cost.plus(found.cost);
@@ -211,9 +213,12 @@ impl<'a> Estimator<'a> {
     }
 
     fn map(&mut self, entries: &'a [(Checked, Checked, bool)], base: Range) -> Estimate<'a> {
-        let (mut cost, mut keys, mut values) = (base, None, None);
+        let mut cost = base;
+        let mut keys = None;
+        let mut values = None;
         for (key, value, _) in entries {
-            let (key, value) = (self.estimate(key), self.estimate(value));
+            let key = self.estimate(key);
+            let value = self.estimate(value);
             cost = cost.plus(key.cost).plus(value.cost);
             keys = widen(keys, key.size);
             values = widen(values, value.size);
@@ -305,7 +310,8 @@ impl<'a> Estimator<'a> {
             let list = Arg { size, element, is_collection: true, library: None, literal: None };
             call_cost("@sortByAssociatedKeys", "", &[list])
         };
-        let (plain, text) = (sorting(None), sorting(Some(Range::UNKNOWN)));
+        let plain = sorting(None);
+        let text = sorting(Some(Range::UNKNOWN));
         let sort_cost = match key.kind {
             Type::String | Type::Bytes => text.cost,
             _ if key.kind.is_dyn() => plain.cost.union(text.cost),

@@ -144,7 +144,8 @@ impl<'a, 'p> Evaluator<'a, 'p> {
         self.spend(cost)?;
         let mut map = BTreeMap::new();
         for (key, value, is_optional) in entries {
-            let (key, value) = (self.eval(key)?, self.eval(value)?);
+            let key = self.eval(key)?;
+            let value = self.eval(value)?;
             let Some(value) = present(value, *is_optional) else { continue };
             insert(&mut map, &key, value)?;
         }

@@ -118,7 +118,8 @@ impl Lexer {
         let start = self.at;
         let letters: String = (0..prefix).filter_map(|ahead| self.peek(ahead)).collect::<String>().to_lowercase();
         self.skip(prefix);
-        let (is_raw, is_bytes) = (letters.contains('r'), letters.contains('b'));
+        let is_raw = letters.contains('r');
+        let is_bytes = letters.contains('b');
         let quote = self.peek(0).unwrap_or('"');
         let is_triple_quoted = (0..3).all(|ahead| self.peek(ahead) == Some(quote));
         let length = if is_triple_quoted { 3 } else { 1 };

@@ -3,11 +3,10 @@
 
 use crate::ast::Literal;
 use crate::error::{MAX_SHOWN, Problem};
-use crate::go_regex;
 use crate::patterns::MAX_PROGRAM;
 use crate::typed::{Checked, Typed};
 use crate::types::Type;
-use crate::{library, time};
+use crate::{go_regex, library, time};
 
 /// Returns the problems with the literals of an expression.
 pub fn problems(expr: &Checked) -> Vec<Problem> {

@@ -36,7 +36,8 @@ impl Evaluator<'_, '_> {
         let value = match &local.value {
             Binding::Evaluated(value) => return value.clone(),
             Binding::Uncharged(value, cost) => {
-                let (value, cost) = (value.clone(), *cost);
+                let value = value.clone();
+                let cost = *cost;
                 self.spend(cost)?;
                 Ok(value)
             }

@@ -158,7 +158,8 @@ impl OperationLog {
         by_end.sort_by_key(|read| read.ended);
         let mut by_start: Vec<&Read> = self.reads.iter().collect();
         by_start.sort_by_key(|read| read.started);
-        let (mut ended, mut highest) = (by_end.into_iter().peekable(), 0);
+        let mut ended = by_end.into_iter().peekable();
+        let mut highest = 0;
         for read in by_start {
             while let Some(before) = ended.next_if(|before| before.ended < read.started) {
                 highest = highest.max(before.value);

@@ -149,7 +149,8 @@ impl CrdClient {
     /// Creates an object through one random member and reads it through another.
     async fn create_and_read(&mut self) -> Option<String> {
         self.created += 1;
-        let (oldest, name) = (self.acknowledged, format!("it-{}", self.created));
+        let oldest = self.acknowledged;
+        let name = format!("it-{}", self.created);
         let object = Object::from_json(self.kind, json!({"metadata": {"name": name}, "spec": {}})).ok()?;
         let all = ResourceRef::collection(self.kind, "default");
         let created = self.client().create(&all, manifest(&object), WriteOptions::default()).await;

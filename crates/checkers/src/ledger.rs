@@ -232,7 +232,8 @@ mod tests {
     #[test]
     fn watch_must_deliver_each_change_once_and_in_order() {
         for (revisions, expected) in [(vec![6, 7, 9], 0), (vec![6, 6], 1), (vec![7, 6], 1), (vec![5], 1)] {
-            let (mut ledger, mut segment) = (Ledger::new(1), Segment::starting_at(5));
+            let mut ledger = Ledger::new(1);
+            let mut segment = Segment::starting_at(5);
             revisions.iter().for_each(|revision| segment.event(*revision, 0, *revision));
             ledger.watched_segment(segment);
             ledger.check_watches();

@@ -141,7 +141,8 @@ impl Recorded {
 
     /// Returns the history of a range of revisions. Earlier changes become part of its initial state.
     fn history(&mut self, range: RangeInclusive<u64>) -> History {
-        let (start, authors) = (std::mem::take(&mut self.start), std::mem::take(&mut self.authors));
+        let start = std::mem::take(&mut self.start);
+        let authors = std::mem::take(&mut self.authors);
         let mut history = History { start, authors, ..History::default() };
         for (revision, change) in std::mem::take(&mut self.changes) {
             if revision <= *range.start() {
@@ -164,7 +165,8 @@ impl Recorder {
     /// Starts recording.
     pub async fn start(client: Client) -> anyhow::Result<Self> {
         let shared = Arc::new(Shared { recorded: Mutex::default(), updates: watch::Sender::new(0) });
-        let (start, mut task) = (Instant::now(), JoinSet::new());
+        let start = Instant::now();
+        let mut task = JoinSet::new();
         task.spawn(record(client.journal(u64::MAX, true), shared.clone(), start));
         let start_revision = mark(&client).await?;
         let mut recorder = Self { client, shared, task, start, start_revision };

@@ -22,7 +22,8 @@ pub enum Frontend<'a> {
 /// # Errors
 /// Returns an error if there is no such port, or if the Service is of type `ExternalName`.
 pub fn frontend<'a>(service: &'a Service, port: Option<&str>) -> Result<Frontend<'a>, String> {
-    let (name, spec) = (&service.metadata.name, &service.spec);
+    let name = &service.metadata.name;
+    let spec = &service.spec;
     if spec.r#type == "ExternalName" {
         return Err(format!("the service {name} is an alias for {}, which is outside the cluster", spec.external_name));
     }
@@ -32,7 +33,8 @@ pub fn frontend<'a>(service: &'a Service, port: Option<&str>) -> Result<Frontend
     };
     let Some(found) = spec.ports.iter().find(is_selected) else {
         let ports = spec.ports.iter().map(|port| format!("{} {}", port.port, port.name).trim_end().to_owned());
-        let (requested, ports) = (port.unwrap_or("for TCP"), ports.collect::<Vec<_>>().join(", "));
+        let requested = port.unwrap_or("for TCP");
+        let ports = ports.collect::<Vec<_>>().join(", ");
         return Err(format!("the service {name} has no port {requested}; it has: {ports}"));
     };
     match spec.cluster_ip.as_str() {
@@ -71,7 +73,8 @@ mod tests {
         cluster_ip.clone_into(&mut service.spec.cluster_ip);
         "example.com".clone_into(&mut service.spec.external_name);
         for (port, name, protocol) in [(53, "dns", "UDP"), (80, "http", "TCP"), (9_090, "metrics", "TCP")] {
-            let (name, protocol) = (name.to_owned(), protocol.to_owned());
+            let name = name.to_owned();
+            let protocol = protocol.to_owned();
             service.spec.ports.push(ServicePort { name, port, protocol, ..ServicePort::default() });
         }
         service

@@ -104,7 +104,9 @@ impl Traffic {
         let log = Arc::new(Mutex::new(log));
         let mut tasks = JoinSet::new();
         for _ in 0..clients {
-            let (to, read, write) = (to.clone(), log.clone(), log.clone());
+            let to = to.clone();
+            let read = log.clone();
+            let write = log.clone();
             tasks.spawn(closed_loop(
                 to,
                 pause,

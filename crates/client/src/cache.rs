@@ -69,7 +69,8 @@ impl<K: Meta> Objects<K> {
     /// Replaces an object in place if its index keys are unchanged, which is the common case. Otherwise returns `None`.
     fn replace(&mut self, key: &Key, object: &Arc<K>) -> Option<Arc<K>> {
         let stored = self.by_key.get_mut(key)?;
-        let (owner, group) = (owner(object.as_ref()), (self.group_of)(object));
+        let owner = owner(object.as_ref());
+        let group = (self.group_of)(object);
         if owner != self::owner(stored.as_ref()) || group != (self.group_of)(stored) {
             return None;
         }
@@ -318,7 +319,8 @@ mod tests {
     #[test]
     fn relist_removes_deleted_objects() {
         let cache = Cache::<Pod>::new();
-        let (mut seen, changes) = (None, std::cell::RefCell::new(Vec::new()));
+        let mut seen = None;
+        let changes = std::cell::RefCell::new(Vec::new());
         let mut take = |event| {
             cache
                 .apply_event(event, &mut seen, &|change: Change<Pod>| {

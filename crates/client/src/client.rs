@@ -334,7 +334,8 @@ impl Client {
     where
         F: Future<Output = Result<Response<A>, Status>>,
     {
-        let (mut refused, mut lagging) = (0_usize, 0_usize);
+        let mut refused = 0_usize;
+        let mut lagging = 0_usize;
         for attempt in 1.. {
             // Wait outside the attempt's timeout, so that the delay does not count against the apiserver.
             self.wait_at_request_gate(deadline).await?;

@@ -181,7 +181,8 @@ impl Elector {
     pub async fn hold(&mut self, term: &Term) {
         // Kubernetes: renewDeadline is two thirds of the lease.
         let deadline_of = |duration: Duration| later(Instant::now(), duration.mul_f64(2.0 / 3.0));
-        let (mut deadline, mut last) = (deadline_of(self.config.duration), None);
+        let mut deadline = deadline_of(self.config.duration);
+        let mut last = None;
         loop {
             let duration = self.next_renewal(last.as_ref()).await;
             // A renewal whose response is lost may still have shortened the Lease.
@@ -269,7 +270,8 @@ mod tests {
     fn lease_expires_after_holders_duration() {
         // Columns: the candidate's duration, the record's holder and seconds, and the milliseconds until the Lease may
         // be acquired.
-        let (fast, slow) = (Duration::from_millis(1_500), Duration::from_secs(15));
+        let fast = Duration::from_millis(1_500);
+        let slow = Duration::from_secs(15);
         for (own, holder, lease_seconds, until) in [
             (fast, "other", Some(15), Some(15_000)),
             (slow, "other", Some(1), Some(1_000)),

@@ -75,7 +75,8 @@ impl Recorder {
 /// Creates the queued events in batches. A repeated event increments the count of the earlier event.
 async fn record_all(client: Client, component: &'static str, mut receiver: mpsc::Receiver<QueuedEvent>) {
     let mut recorded = Events::new();
-    let (mut correlator, mut batch) = (Correlator::default(), Vec::new());
+    let mut correlator = Correlator::default();
+    let mut batch = Vec::new();
     while receiver.recv_many(&mut batch, MAX_BATCH_SIZE).await > 0 {
         let mut new = Events::with_capacity(batch.len());
         for (record, host, at) in batch.drain(..) {

@@ -305,7 +305,8 @@ impl Client {
 
     /// Returns the resource usage of the named pod or node, or of all that match the selectors.
     pub async fn usage(&self, target: &ResourceRef, labels: &str, fields: &str) -> Result<Vec<Metrics>, Error> {
-        let (group, version) = (metrics::GROUP.to_owned(), metrics::VERSION.to_owned());
+        let group = metrics::GROUP.to_owned();
+        let version = metrics::VERSION.to_owned();
         let request = proto::MetricsRequest {
             resource: Some(proto::Resource { group, version, ..target.to_proto() }),
             label_selector: labels.to_owned(),

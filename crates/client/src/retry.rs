@@ -81,7 +81,8 @@ mod tests {
             (11, 5, 5, false),
             (1, 1, 1, false),
         ] {
-            let (count, started) = (Cell::new(0), Instant::now());
+            let count = Cell::new(0);
+            let started = Instant::now();
             let response = with_retries(started + Duration::from_secs(timeout_seconds), || {
                 count.set(count.get() + 1);
                 let is_rejected = count.get() <= rejections;

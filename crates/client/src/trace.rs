@@ -93,7 +93,8 @@ impl Client {
     ) -> Result<T, Error> {
         let response = Box::pin(response);
         let Some(observer) = &self.observer else { return response.await };
-        let (info, started) = (info(), Instant::now());
+        let info = info();
+        let started = Instant::now();
         let result = response.await;
         observer(&Exchange {
             verb: info.verb,

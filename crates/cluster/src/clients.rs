@@ -100,7 +100,8 @@ impl Cluster {
         let kubeconfig = match &command.account {
             Some(account) => self.account_kubeconfig(command.slot, account)?,
             None if command.program.is_some() && Authority::has_key(&self.dir.pki()) => {
-                let ([user, namespace], environment) = (["admin", "default"].map(str::to_owned), Vec::new());
+                let [user, namespace] = ["admin", "default"].map(str::to_owned);
+                let environment = Vec::new();
                 let groups = ["system:masters".to_owned(), command.group()];
                 return self.start_guest(command, &Guest { user, groups, namespace, environment });
             }
@@ -114,7 +115,9 @@ impl Cluster {
         let Guest { user, groups: [group, unique_group], namespace, .. } = guest;
         let subject = Subject { user, group, addresses: &[], server_name: None };
         let (certificate, key) = Authority::open(&self.dir.pki())?.issue_with_group(&subject, unique_group)?;
-        let (certificate, key, namespace) = (certificate.into_bytes(), key.into_bytes(), namespace.clone());
+        let certificate = certificate.into_bytes();
+        let key = key.into_bytes();
+        let namespace = namespace.clone();
         let config = self.client_config(command.slot)?;
         let entry = ClusterEntry { certificate, key, namespace, ..config.current()? };
         let path = self.dir().join(format!("run/{}.kubeconfig", command.log));

@@ -57,10 +57,12 @@ fn links(member: MemberName) -> LinkProxyFlags {
 }
 
 fn apiserver(dir: &ClusterDir, member: MemberName) -> anyhow::Result<ApiserverFlags> {
-    let (options, description) = (dir.options(), &dir.description);
+    let options = dir.options();
+    let description = &dir.description;
     let is_founder = member.index < description.founders;
     let is_founding = is_founder && !description.founded;
-    let (network, is_shared) = (description.network, description.shared_address);
+    let network = description.network;
+    let is_shared = description.shared_address;
     let suite = options.suite.as_ref();
     let services = suite.and_then(|suite| suite.services.clone()).unwrap_or_else(|| network.services());
     Ok(ApiserverFlags {

@@ -94,7 +94,8 @@ pub fn remove_files(path: &Path) -> anyhow::Result<()> {
 
 fn check(options: &Options) -> anyhow::Result<()> {
     let check_count = |count: usize, range: RangeInclusive<usize>, what: &str| {
-        let (min, max) = (range.start(), range.end());
+        let min = range.start();
+        let max = range.end();
         ensure!(range.contains(&count), "a cluster has {min} to {max} {what}, not {count}");
         Ok(())
     };

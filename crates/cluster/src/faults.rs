@@ -88,7 +88,8 @@ impl Cluster {
         }
         for client in (0..CLIENTS).map(End::Client) {
             if let Some(port) = client.port() {
-                let (listen_address, dir) = (self.dir.network().any_apiserver(port), self.dir().to_owned());
+                let listen_address = self.dir.network().any_apiserver(port);
+                let dir = self.dir().to_owned();
                 proxy.balance(client, listen_address, move || backends(&dir))?;
             }
         }

@@ -42,7 +42,9 @@ impl Cluster {
         let members: Vec<_> = self.members().into_iter().map(|member| (member, self.state(member))).collect();
         for (member, (state, _)) in &members {
             if member.role == Role::Apiserver && *state == ProcessState::Running {
-                let (client, endpoint, member) = (client.clone(), self.apiserver_url(member.index), *member);
+                let client = client.clone();
+                let endpoint = self.apiserver_url(member.index);
+                let member = *member;
                 requests.spawn(async move { Some((member, client.member_status(&endpoint).await.ok()?)) });
             }
         }

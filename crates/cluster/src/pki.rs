@@ -45,7 +45,8 @@ pub struct Subject<'a> {
 impl Authority {
     /// Creates a CA and writes it to a directory.
     pub fn create(dir: &Path) -> anyhow::Result<Self> {
-        let (params, key) = (ca_params()?, KeyPair::generate()?);
+        let params = ca_params()?;
+        let key = KeyPair::generate()?;
         let certificate = params.self_signed(&key)?.pem();
         write_private(&dir.join(CERTIFICATE), certificate.as_bytes())?;
         write_private(&dir.join(KEY), key.serialize_pem().as_bytes())?;

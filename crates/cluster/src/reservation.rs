@@ -230,7 +230,8 @@ mod tests {
 
     #[test]
     fn stopped_cluster_owns_its_network() {
-        let (machine, network) = (Machine::new(), private_network());
+        let machine = Machine::new();
+        let network = private_network();
         let directory = machine.directory("cluster");
         assert!(!machine.has_owner(network));
         drop(machine.registry().reserve(network, 3, &directory).unwrap());
@@ -244,8 +245,10 @@ mod tests {
     #[test]
     fn moved_cluster_keeps_its_network() {
         for creator_is_running in [false, true] {
-            let (machine, network) = (Machine::new(), private_network());
-            let (old, new) = (machine.cluster("old", network), machine.0.path().join("new"));
+            let machine = Machine::new();
+            let network = private_network();
+            let old = machine.cluster("old", network);
+            let new = machine.0.path().join("new");
             let _reservation = creator_is_running.then_some(machine.registry().reserve(network, 3, &old).unwrap());
             std::fs::rename(&old, &new).unwrap();
             assert!(!machine.has_owner(network), "nothing is at the old path");
@@ -256,8 +259,10 @@ mod tests {
 
     #[test]
     fn network_reserved_for_another_cluster_is_rejected() {
-        let (machine, network) = (Machine::new(), private_network());
-        let (creating, stopped) = (machine.directory("creating"), machine.cluster("stopped", network));
+        let machine = Machine::new();
+        let network = private_network();
+        let creating = machine.directory("creating");
+        let stopped = machine.cluster("stopped", network);
         let _reservation = machine.registry().reserve(network, 3, &creating).unwrap();
         let error = machine.registry().renew(network, &stopped).unwrap_err().to_string();
         assert!(error.contains(&format!("in use by the cluster in {}", creating.display())), "{error}");
@@ -267,7 +272,8 @@ mod tests {
 
     #[test]
     fn launchers_wait_for_one_that_only_inspects_the_network() {
-        let (machine, network) = (Machine::new(), private_network());
+        let machine = Machine::new();
+        let network = private_network();
         let owner = machine.cluster("cluster", network);
         let inspector = machine.registry();
         let inspected = inspector.open(network).unwrap();
@@ -287,7 +293,8 @@ mod tests {
 
     #[test]
     fn inherited_descriptor_does_not_keep_the_lock() {
-        let (machine, network) = (Machine::new(), private_network());
+        let machine = Machine::new();
+        let network = private_network();
         let file = machine.registry().open(network).unwrap();
         assert!(file.try_lock().unwrap());
         // A duplicate shares the lock, as the descriptor of a forked child does.

@@ -64,7 +64,8 @@ impl Cluster {
         issue_certificate(&self.dir, authority, member)?;
         self.reload_links()?;
         self.launcher.start(&self.dir, member)?;
-        let (id, url) = (raft_id(member.index), self.apiserver_url(member.index));
+        let id = raft_id(member.index);
+        let url = self.apiserver_url(member.index);
         let client = client.with_deadline(CATCH_UP_TIMEOUT);
         let exited = async {
             loop {

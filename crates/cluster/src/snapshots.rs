@@ -58,7 +58,8 @@ impl Cluster {
     /// file.
     pub fn replay(path: &Path, journal: &Path, revision: Option<u64>) -> anyhow::Result<(Self, SnapshotSummary)> {
         let scratch = tempfile::tempdir().context("creating a temporary directory")?;
-        let (files, snapshot) = (scratch.path().join("journal"), scratch.path().join("snapshot"));
+        let files = scratch.path().join("journal");
+        let snapshot = scratch.path().join("snapshot");
         copy_journal(journal, &files)?;
         let mut command = Programs::find()?.command("apiserver")?;
         command

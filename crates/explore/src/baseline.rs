@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use squall_lab::tap::TapEntry;
 use squall_server::faults::taps::Stage;
 
 use super::plan::{self, Plan};
@@ -9,7 +10,6 @@ use super::project::Project;
 use super::rules::{self, Deletions, Violation};
 use super::state_diff::StateDiff;
 use super::trace::{self, Trace};
-use squall_lab::tap::TapEntry;
 
 /// The behavior of a controller without faults.
 pub struct Baseline {

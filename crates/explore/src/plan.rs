@@ -6,11 +6,11 @@ use std::fmt::{self, Display};
 use std::str::FromStr;
 use std::time::Duration;
 
+use squall_lab::tap::{Action, CrashSide, EVENT, Position, TapEntry, may_conflict};
 use squall_server::faults::taps::Stage;
 
 use super::state_diff::StateDiff;
 use super::trace::{self, STEP_USER, Trace};
-use squall_lab::tap::{Action, CrashSide, EVENT, Position, TapEntry, may_conflict};
 
 /// The fault that a plan injects. The variants that find the most bugs come first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -145,7 +145,8 @@ pub fn all(traces: &[Trace], state_diff: &StateDiff) -> Vec<Plan> {
     let mut plans = BTreeSet::new();
     for (phase_index, phase) in first.phases.iter().enumerate() {
         let mut add = |fault, at| plans.insert(Plan { fault, phase: phase.number, at });
-        let (entries, overwritten) = (first.entries_of(phase), overwritten(first, phase_index));
+        let entries = first.entries_of(phase);
+        let overwritten = overwritten(first, phase_index);
         let writes: Vec<_> =
             trace::writes(entries).filter_map(|(entry, call)| Some((generalize(entry)?, call))).collect();
         for write in writes.iter().map(|(write, _)| write).collect::<BTreeSet<_>>() {

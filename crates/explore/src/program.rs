@@ -53,7 +53,8 @@ impl<'a> Program<'a> {
             self.logs = vec![cluster.log(BUILT_IN_CONTROLLERS)];
             return cluster.start(BUILT_IN_CONTROLLERS);
         };
-        let (instance, dir) = (self.logs.len(), self.project.dir.clone());
+        let instance = self.logs.len();
+        let dir = self.project.dir.clone();
         let program = Some(if program.contains('/') { dir.join(program) } else { program.into() });
         let log = format!("program-{instance}.log");
         self.logs.push(cluster.dir().join("logs").join(&log));

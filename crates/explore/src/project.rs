@@ -10,7 +10,6 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use squall_api::{duration, manifest};
 use squall_cluster::Part;
-
 use squall_lab::scenario::{Expression, command_line};
 
 /// The maximum numbers of steps and nodes.

@@ -5,7 +5,6 @@ use std::fmt::Write as _;
 
 use quick_junit::{NonSuccessKind, TestCase, TestCaseStatus, TestSuite};
 use serde::{Deserialize, Serialize};
-
 use squall_lab::report::junit;
 
 /// The maximum number of items that are printed from a list.

@@ -6,13 +6,13 @@ use std::time::{Duration, Instant};
 
 use serde_json::{Value, json};
 use squall_api::cel;
+use squall_lab::objects::{Change, State};
+use squall_lab::tap::{Position, TapEntry, is_bookkeeping, is_write};
 use squall_server::faults::taps::{Call, Stage};
 
 use super::project::{Project, Rule};
 use super::state_diff::{Difference, RETAINED_KINDS, StateDiff};
 use super::trace::{self, STEP_USER, Trace};
-use squall_lab::objects::{Change, State};
-use squall_lab::tap::{Position, TapEntry, is_bookkeeping, is_write};
 
 /// A controller that exceeds this request rate while nothing changes is in a hot loop.
 const MAX_IDLE_REQUESTS_PER_SECOND: f64 = 10.0;
@@ -102,8 +102,8 @@ pub fn looping(entries: &[TapEntry], now: Instant, settle_time: Duration) -> Opt
 /// Rule `rests`: the controller does not keep changing one object, and stays within the size limits of a run.
 pub fn endless_changes(trace: &Trace, changes: &[Change]) -> Option<Violation> {
     if trace.entries.len() > MAX_TAP_ENTRIES || changes.len() > MAX_TAP_ENTRIES / 10 {
-        let (requests, changes) =
-            (trace::requests_at(&trace.entries, Stage::Asked).count(), trace.current_changes().len());
+        let requests = trace::requests_at(&trace.entries, Stage::Asked).count();
+        let changes = trace.current_changes().len();
         return Some(Violation::new(
             "rests",
             "",
@@ -151,7 +151,8 @@ pub fn peaks(trace: &Trace, state_diff: &StateDiff) -> BTreeMap<String, Peak> {
     let mut alive_by_group: HashMap<(String, String), BTreeSet<&str>> = HashMap::new();
     let mut peaks: BTreeMap<String, Peak> = BTreeMap::new();
     for change in trace.changes.iter().filter(|change| !state_diff.ignores(change)) {
-        let (object_name, meta) = (aliases.object_name(change), &change.object["metadata"]);
+        let object_name = aliases.object_name(change);
+        let meta = &change.object["metadata"];
         if change.is_new && change.user == trace.user && object_name.contains('*') {
             // The pods of a DaemonSet differ only in their node affinity.
             let identity =
@@ -191,13 +192,15 @@ pub type Deletions = BTreeMap<(usize, String), usize>;
 /// that did not settle, because the run diverges from the baseline there.
 pub fn deletions(trace: &Trace, state_diff: &StateDiff) -> Deletions {
     let aliases = state_diff.aliases(&trace.changes);
-    let (mut uids, mut counts) = (BTreeMap::<String, BTreeSet<&str>>::new(), Deletions::new());
+    let mut uids = BTreeMap::<String, BTreeSet<&str>>::new();
+    let mut counts = Deletions::new();
     let mut terminating = BTreeSet::new();
     for phase in trace.phases.iter().take_while(|phase| phase.settled.is_some()) {
         for change in
             trace.changes_of(phase).iter().filter(|it| it.is_deleted || !it.meta("deletionTimestamp").is_empty())
         {
-            let (object_name, uid) = (aliases.object_name(change), change.meta("uid"));
+            let object_name = aliases.object_name(change);
+            let uid = change.meta("uid");
             if terminating.insert(uid)
                 && change.user == trace.user
                 && !object_name.contains('*')
@@ -277,7 +280,8 @@ pub fn shown(entries: &[TapEntry]) -> Option<Violation> {
 
 impl Observed<'_> {
     fn contradiction(&self, entry: &TapEntry, call: &Call) -> Option<String> {
-        let (object, request) = (entry.step.objects.first()?, Position::of(&entry.step)?);
+        let object = entry.step.objects.first()?;
+        let request = Position::of(&entry.step)?;
         match call.verb.as_str() {
             "create" => {
                 let created: Value = serde_json::from_slice(&object.json).ok()?;
@@ -304,7 +308,8 @@ impl Observed<'_> {
 
 /// Rule `left-over`: after users delete their objects, these objects and everything created for them are removed.
 pub fn left_over(trace: &Trace, state_diff: &StateDiff) -> Option<Violation> {
-    let (state, aliases) = (trace.phases.last()?.settled.as_ref()?, state_diff.aliases(&trace.changes));
+    let state = trace.phases.last()?.settled.as_ref()?;
+    let aliases = state_diff.aliases(&trace.changes);
     let created =
         trace.after_start().iter().filter(|it| it.is_new && [STEP_USER, &trace.user].contains(&it.user.as_str()));
     let mut remaining =
@@ -329,7 +334,9 @@ pub fn custom_rules(trace: &Trace, project: &Project) -> Option<Violation> {
     let start = trace.phases.first().filter(|_| !project.rules.is_empty())?.changes.end;
     let settled_at: BTreeSet<usize> =
         trace.phases.iter().filter(|it| it.settled.is_some()).map(|it| it.changes.end).collect();
-    let (mut state, mut values, mut history) = (State::new(), BTreeMap::new(), Vec::new());
+    let mut state = State::new();
+    let mut values = BTreeMap::new();
+    let mut history = Vec::new();
     for (change, count) in trace.changes.iter().zip(1..) {
         let old = state.get(&change.key).map_or(Value::Null, |old| Value::clone(&old.object));
         change.apply(&mut state);
@@ -340,7 +347,9 @@ pub fn custom_rules(trace: &Trace, project: &Project) -> Option<Violation> {
         if count <= start {
             continue;
         }
-        let (revision, user, object) = (change.revision, &change.user, &*change.object);
+        let revision = change.revision;
+        let user = &change.user;
+        let object = &*change.object;
         history.push(cel::Value::from(
             &json!({"revision": revision, "user": user, "object": object, "deleted": change.is_deleted}),
         ));

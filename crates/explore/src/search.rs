@@ -10,6 +10,8 @@ use anyhow::Context;
 use futures_util::future::{self, LocalBoxFuture};
 use futures_util::stream::{self, StreamExt, TryStreamExt};
 use squall_api::manifest;
+use squall_lab::scenario::command_line;
+use squall_lab::tap::Position;
 use tokio_util::sync::CancellationToken;
 
 use super::baseline::Baseline;
@@ -19,8 +21,6 @@ use super::report::{Finding, Outcome, PlanResult, Report};
 use super::rules::{self, Violation};
 use super::run::{self, RunResult};
 use super::trace::{self, Trace};
-use squall_lab::scenario::command_line;
-use squall_lab::tap::Position;
 
 /// The number of baseline runs. Comparing them shows which fields differ between any two runs.
 const BASELINE_RUNS: usize = 3;

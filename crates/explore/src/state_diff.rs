@@ -5,10 +5,10 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::fmt::{self, Display};
 
 use serde_json::Value;
-
-use super::trace::Trace;
 use squall_lab::objects::{Change, State};
 use squall_lab::tap::name_pattern;
+
+use super::trace::Trace;
 
 /// Kinds that are not compared, because they record history or are split into objects arbitrarily.
 const HISTORY_KINDS: [&str; 5] =
@@ -140,7 +140,8 @@ impl StateDiff {
     pub fn aliases(&self, changes: &[Change]) -> Aliases {
         let mut aliases = Aliases::default();
         for change in changes.iter().filter(|change| change.is_new) {
-            let (kind, name) = (change.kind.info().kind, change.meta("name"));
+            let kind = change.kind.info().kind;
+            let name = change.meta("name");
             let mut alias = aliases.of(&name_pattern(name, change.meta("generateName")));
             if self.varying.contains(kind) && !alias.contains('*') && !self.stable.contains(&(kind, alias.clone())) {
                 alias = "*".to_owned();
@@ -199,7 +200,8 @@ fn is_compared(change: &Change) -> bool {
 /// Returns the object with its incidental fields reduced to their meaning, such as whether it is being deleted.
 fn normalize(change: &Change) -> Value {
     let mut object = Value::clone(&change.object);
-    let (generation, status) = (object["metadata"]["generation"].clone(), object["status"].clone());
+    let generation = object["metadata"]["generation"].clone();
+    let status = object["status"].clone();
     match change.kind.info().kind {
         "Node" => object["status"] = Value::Null,
         "Pod" => object["status"] = status["phase"].clone(),
@@ -326,7 +328,8 @@ mod tests {
     /// Returns a run in which the controller creates a pod with a generated name, a pod with an invented name, and a
     /// pod that refers to both.
     fn run(random: &str, edit: impl Fn(&mut Value)) -> Trace {
-        let (generated, uid) = (format!("web-{random}"), format!("{random}aaa-1111-2222-3333-444444444444"));
+        let generated = format!("web-{random}");
+        let uid = format!("{random}aaa-1111-2222-3333-444444444444");
         let mut last = json!({
             "metadata": {"name": "list", "creationTimestamp": "2026-01-31T10:00:00Z", "labels": {random: "made up"}},
             "spec": {"of": [format!("{generated}.default"), format!("pvc-{uid}"), format!("own{random}")], "secret": random, "size": 1},

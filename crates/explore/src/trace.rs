@@ -2,10 +2,9 @@
 
 use std::ops::Range;
 
-use squall_server::faults::taps::{Call, Stage};
-
 use squall_lab::objects::{Change, State};
 use squall_lab::tap::{TapEntry, is_bookkeeping, is_election, is_write};
+use squall_server::faults::taps::{Call, Stage};
 
 /// The user that runs the steps.
 pub const STEP_USER: &str = "admin";
@@ -127,8 +126,11 @@ pub mod fixtures {
         pub fn push_change(&mut self, user: &str, object: Value) -> &mut Self {
             let key: Arc<str> = format!("pods/default/{}", object["metadata"]["name"].as_str().unwrap()).into();
             let is_new = self.changes.iter().all(|change| change.key != key);
-            let (revision, at, object) = (self.changes.len() as u64 + 1, Instant::now(), Arc::new(object));
-            let (kind, user) = (Kind::Pod, user.to_owned());
+            let revision = self.changes.len() as u64 + 1;
+            let at = Instant::now();
+            let object = Arc::new(object);
+            let kind = Kind::Pod;
+            let user = user.to_owned();
             self.changes.push(Change { revision, at, key, kind, object, is_deleted: false, is_new, user });
             self
         }
@@ -136,7 +138,8 @@ pub mod fixtures {
         /// Records that a request of a controller instance reached `stage`.
         pub fn push_request(&mut self, instance: usize, stage: Stage, verb: &str, object: &Value) -> &mut TapEntry {
             let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
-            let (kind, meta) = (text(&object["kind"]), &object["metadata"]);
+            let kind = text(&object["kind"]);
+            let meta = &object["metadata"];
             let call = Call {
                 groups: vec![format!("{INSTANCE_GROUP_PREFIX}{instance}")],
                 verb: verb.to_owned(),
@@ -147,7 +150,9 @@ pub mod fixtures {
                 body: object.to_string().into(),
                 ..Call::default()
             };
-            let (name, uid, json) = (call.name.clone(), text(&meta["uid"]), call.body.clone());
+            let name = call.name.clone();
+            let uid = text(&meta["uid"]);
+            let json = call.body.clone();
             let objects =
                 vec![Sighting { name, uid, json, revision: self.entries.len() as u64, ..Sighting::default() }];
             let step = Step { call: Some(call), stage: stage.into(), code: 200, objects, ..Step::default() };

@@ -205,7 +205,8 @@ fn write_state<'a>(
 ) -> io::Result<u64> {
     let file = OpenOptions::new().write(true).create(true).truncate(true).mode(0o600).open(path)?;
     let mut out = BufWriter::with_capacity(BUFFER_BYTES, file);
-    let (mut len, mut unsynced) = (0u64, 0u64);
+    let mut len = 0u64;
+    let mut unsynced = 0u64;
     let mut write = |kind: RecordKind| {
         let mut bytes = Vec::new();
         frame::append(&mut bytes, &Record::of(kind));
@@ -236,7 +237,8 @@ fn write_state<'a>(
 /// incomplete, and any corruption found.
 fn resume(first_revision: u64, path: &Path) -> io::Result<(Option<Newest>, Option<Damage>)> {
     let mut input = File::open(path)?;
-    let (mut buffer, mut chunk) = (BytesMut::new(), vec![0; BUFFER_BYTES]);
+    let mut buffer = BytesMut::new();
+    let mut chunk = vec![0; BUFFER_BYTES];
     let mut scan = Scan { len: 0, state: 0, remaining: None, revision: first_revision };
     let mut damage = None;
     while damage.is_none() {
@@ -321,7 +323,8 @@ mod tests {
 
     /// Replays the journal, and returns the store's contents at each revision.
     fn replay(dir: &Path, chunk: usize) -> (Vec<(u64, Values)>, Player) {
-        let (mut player, mut states) = (Player::default(), Vec::new());
+        let mut player = Player::default();
+        let mut states = Vec::new();
         for (_, path) in list(dir).unwrap() {
             for bytes in fs::read(path).unwrap().chunks(chunk) {
                 player.feed(bytes);
@@ -336,34 +339,36 @@ mod tests {
     }
 
     proptest! {
-        #[test]
-        fn replay_yields_contents_at_each_revision(
-            changes in prop::collection::vec((0u8..5, prop::option::weighted(0.8, "[a-c]{0,200}"), 0u8..8), 1..40),
-            chunk in 1usize..5_000,
-        ) {
-            let dir = tempfile::tempdir().unwrap();
-            let (mut values, mut revision) = (Values::new(), 3);
-            let mut files = Files::open(dir.path(), u64::MAX).unwrap();
-            start(&mut files, revision, &values);
-            let mut expected = vec![(revision, values.clone())];
-            for (key, value, event) in changes {
-                revision += 1;
-                let (key, value) = (format!("pods/default/{key}"), value.as_deref().map(str::as_bytes));
-                let previous = change(&mut values, revision, &key, value);
-                append_change(&mut files, revision, &key, previous.as_ref(), value);
-                expected.push((revision, values.clone()));
-                match event {
-                    // Reopen the journal, or start a new file.
-                    0 => files = Files::open(dir.path(), u64::MAX).unwrap(),
-                    1 => start(&mut files, revision, &values),
-                    _ => {}
+            #[test]
+            fn replay_yields_contents_at_each_revision(
+                changes in prop::collection::vec((0u8..5, prop::option::weighted(0.8, "[a-c]{0,200}"), 0u8..8), 1..40),
+                chunk in 1usize..5_000,
+            ) {
+                let dir = tempfile::tempdir().unwrap();
+                let mut values = Values::new();
+    let mut revision = 3;
+                let mut files = Files::open(dir.path(), u64::MAX).unwrap();
+                start(&mut files, revision, &values);
+                let mut expected = vec![(revision, values.clone())];
+                for (key, value, event) in changes {
+                    revision += 1;
+                    let key = format!("pods/default/{key}");
+    let value = value.as_deref().map(str::as_bytes);
+                    let previous = change(&mut values, revision, &key, value);
+                    append_change(&mut files, revision, &key, previous.as_ref(), value);
+                    expected.push((revision, values.clone()));
+                    match event {
+                        // Reopen the journal, or start a new file.
+                        0 => files = Files::open(dir.path(), u64::MAX).unwrap(),
+                        1 => start(&mut files, revision, &values),
+                        _ => {}
+                    }
                 }
+                let (states, player) = replay(dir.path(), chunk);
+                prop_assert_eq!(states, expected);
+                prop_assert!(player.is_complete());
             }
-            let (states, player) = replay(dir.path(), chunk);
-            prop_assert_eq!(states, expected);
-            prop_assert!(player.is_complete());
         }
-    }
 
     #[test]
     fn partial_record_is_truncated_and_rewritten() {

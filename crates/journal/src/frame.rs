@@ -40,7 +40,8 @@ fn read_header(buffer: &[u8]) -> Result<Option<(usize, u32)>, Damage> {
     let (Some((len, rest)), true) = (buffer.split_first_chunk::<4>(), buffer.len() >= HEADER_LEN) else {
         return Ok(None);
     };
-    let (len, checksum) = (u32::from_le_bytes(*len), rest.first_chunk::<4>().copied().unwrap_or_default());
+    let len = u32::from_le_bytes(*len);
+    let checksum = rest.first_chunk::<4>().copied().unwrap_or_default();
     // A zero length is what a power failure leaves in a part of the file that was never written.
     match usize::try_from(len).ok().filter(|len| (1..=MAX_RECORD_LEN).contains(len)) {
         Some(len) => Ok(Some((len, u32::from_le_bytes(checksum)))),

@@ -38,9 +38,11 @@ impl Packed {
     /// Encodes `value` relative to `previous`, which is empty for a new key.
     pub fn of(value: &[u8], previous: &[u8]) -> Self {
         let prefix = zip(value, previous).take_while(|(new, old)| new == old).count();
-        let (value, previous) = (value.get(prefix..).unwrap_or_default(), previous.get(prefix..).unwrap_or_default());
+        let value = value.get(prefix..).unwrap_or_default();
+        let previous = previous.get(prefix..).unwrap_or_default();
         let suffix = zip(value.iter().rev(), previous.iter().rev()).take_while(|(new, old)| new == old).count();
-        let (middle, dictionary) = (without_end(value, suffix), without_end(previous, suffix));
+        let middle = without_end(value, suffix);
+        let dictionary = without_end(previous, suffix);
         let ends = |len: usize| u32::try_from(len).unwrap_or(u32::MAX);
         let (middle, len) = packed(middle, dictionary).unwrap_or_else(|| (Bytes::copy_from_slice(middle), 0));
         Self { middle, len, prefix: ends(prefix), suffix: ends(suffix) }

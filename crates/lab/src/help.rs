@@ -5,7 +5,8 @@ use squall_cluster::own_name;
 /// Formats examples under a heading. Each line holds the arguments after the binary's name.
 #[must_use]
 pub fn examples(lines: &[&str]) -> String {
-    let (heading, name) = (if lines.len() == 1 { "Example:" } else { "Examples:" }, own_name());
+    let heading = if lines.len() == 1 { "Example:" } else { "Examples:" };
+    let name = own_name();
     let lines: String = lines.iter().map(|line| format!("\n  {name} {line}")).collect();
     heading.to_owned() + &lines
 }

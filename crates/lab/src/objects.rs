@@ -84,7 +84,9 @@ impl Objects {
     /// Starts reading the journal from the beginning.
     #[must_use]
     pub fn follow(client: &Client) -> Self {
-        let (read, mut task, client) = (Arc::<Mutex<ObjectLog>>::default(), JoinSet::new(), client.clone());
+        let read = Arc::<Mutex<ObjectLog>>::default();
+        let mut task = JoinSet::new();
+        let client = client.clone();
         let shared = read.clone();
         task.spawn(async move {
             let Err(error) = follow(&client, &shared).await;
@@ -109,7 +111,9 @@ async fn follow(client: &Client, read: &Mutex<ObjectLog>) -> anyhow::Result<std:
             Step::Missing(_) => {}
             Step::State => {
                 for (key, value) in journal.player().values() {
-                    let (key, value, author) = (key.clone(), Some(value.clone()), Default::default());
+                    let key = key.clone();
+                    let value = Some(value.clone());
+                    let author = Default::default();
                     read.record(journal::Change { revision: 0, key, previous: None, value, author })?;
                 }
             }
@@ -124,7 +128,8 @@ impl ObjectLog {
         &mut self,
         journal::Change { revision, key, previous, value, author }: journal::Change,
     ) -> anyhow::Result<()> {
-        let (is_deleted, is_new) = (value.is_none(), previous.is_none());
+        let is_deleted = value.is_none();
+        let is_new = previous.is_none();
         let (Some(kind), Some(stored)) = (self.kind_of(&key), value.or(previous)) else { return Ok(()) };
         let mut object = Object::decode(kind, &stored.bytes).with_context(|| key.to_string())?;
         if object.meta().annotations.contains_key(LEADER_ANNOTATION) {
@@ -132,7 +137,8 @@ impl ObjectLog {
         }
         object.meta_mut().managed_fields.clear();
         if let Object::CustomResourceDefinition(definition) = &object {
-            let (spec, names) = (&definition.spec, &definition.spec.names);
+            let spec = &definition.spec;
+            let names = &definition.spec.names;
             let stored = spec.versions.iter().find(|version| version.storage);
             let kind = Kind::of_custom(&CustomName {
                 group: spec.group.clone(),
@@ -144,7 +150,9 @@ impl ObjectLog {
             });
             self.custom_kinds.extend(kind.map(|kind| (definition.metadata.name.clone(), kind)));
         }
-        let (at, object, user) = (Instant::now(), Arc::new(object.to_json()), author.user);
+        let at = Instant::now();
+        let object = Arc::new(object.to_json());
+        let user = author.user;
         let change = Change { revision, at, key, kind, object, is_deleted, is_new, user };
         change.apply(&mut self.state);
         self.changes.push(change);

@@ -34,7 +34,8 @@ pub fn scenario(seed: u64, duration: Duration) -> Scenario {
         steps.extend(named.map(|fault| Step::Fault(Box::new(fault))));
     }
     steps.extend(user_actions(&mut random, duration));
-    let (image, replicas) = (VERSIONS[random.usize(..VERSIONS.len())], random.i64(2..7));
+    let image = VERSIONS[random.usize(..VERSIONS.len())];
+    let replicas = random.i64(2..7);
     steps.push(Step::ctl(&format!("rollout resume deployment {DEPLOYMENT}"), Exit::Any));
     steps.push(Step::sleep(Duration::from_millis(FAULT_DURATION_MS.end)));
     steps.push(Step::ctl(&format!("scale deployment {DEPLOYMENT} --replicas={replicas}"), Exit::Success));
@@ -91,7 +92,8 @@ fn expectation(condition: Condition) -> Expectation {
 }
 
 fn rollout_complete(image: Option<&str>) -> Condition {
-    let (name, image) = (DEPLOYMENT.to_owned(), image.map(str::to_owned));
+    let name = DEPLOYMENT.to_owned();
+    let image = image.map(str::to_owned);
     Condition::RolledOut(Rollout { of: WorkloadKind::Deployment, name, image })
 }
 
@@ -111,8 +113,8 @@ fn faults(random: &mut Rng, duration: Duration, track: Track) -> impl Iterator<I
         if at >= end {
             break;
         }
-        let (trigger, healing) =
-            (Trigger::After(Duration::from_millis(at)), Healing::After(Duration::from_millis(fault_ms)));
+        let trigger = Trigger::After(Duration::from_millis(at));
+        let healing = Healing::After(Duration::from_millis(fault_ms));
         steps.push(FaultStep { name: String::new(), fault: generate(random, &fault_types), trigger, healing });
         at += fault_ms;
     }

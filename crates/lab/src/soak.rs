@@ -139,7 +139,8 @@ fn fault(number: u64, random: &mut Rng, apiservers: usize) -> Vec<Step> {
     let name = format!("{kind}-{number}");
     let mut steps = vec![Step::sleep(Duration::from_millis(random.u64(PAUSE_MS)))];
     let fault = generate(random, apiservers);
-    let (trigger, healing) = (Trigger::Now, Healing::AtEnd);
+    let trigger = Trigger::Now;
+    let healing = Healing::AtEnd;
     steps.push(Step::Fault(Box::new(FaultStep { name: name.clone(), fault, trigger, healing })));
     if duration == FaultDuration::Random {
         steps.push(Step::sleep(Duration::from_millis(random.u64(FAULT_DURATION_MS))));

@@ -53,7 +53,8 @@ const INTERPRETER_PREFIXES: [&str; 3] = ["java", "perl", "python"];
 ///
 /// Fails if the kernel does not enforce Landlock.
 pub fn restrict(access: &FileAccess, terminal: Option<BorrowedFd<'_>>) -> anyhow::Result<()> {
-    let (read, all) = (AccessFs::from_read(NEWEST_ABI), AccessFs::from_all(NEWEST_ABI));
+    let read = AccessFs::from_read(NEWEST_ABI);
+    let all = AccessFs::from_all(NEWEST_ABI);
     let write = all & !(AccessFs::MakeChar | AccessFs::MakeBlock);
     let mut rules = Ruleset::default().handle_access(all)?.scope(Scope::from_all(NEWEST_ABI))?.create()?;
     // A path that does not exist needs no rule.

@@ -153,7 +153,8 @@ fn image(base: Option<&Path>) -> anyhow::Result<(Vec<DetachedMount>, Links)> {
     if let Some(base) = base {
         return Ok((vec![DetachedMount::from_path(base, "/".into())?], Links::new()));
     }
-    let (mut layers, mut links) = (Vec::new(), Vec::new());
+    let mut layers = Vec::new();
+    let mut links = Vec::new();
     for path in SYSTEM_DIRECTORIES.iter().map(PathBuf::from).filter(|path| path.exists()) {
         match fs::read_link(&path) {
             Ok(target) => links.push((path, target)),

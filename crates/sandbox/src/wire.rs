@@ -150,7 +150,8 @@ pub fn receive<T: DeserializeOwned>(socket: &UnixStream) -> io::Result<(T, Vec<O
     let mut length = [0; 4];
     let mut space = [MaybeUninit::uninit(); rustix::cmsg_space!(ScmRights(MAX_FDS))];
     let mut control = RecvAncillaryBuffer::new(&mut space);
-    let (mut head, flags) = ([IoSliceMut::new(&mut length)], RecvFlags::CMSG_CLOEXEC | RecvFlags::WAITALL);
+    let mut head = [IoSliceMut::new(&mut length)];
+    let flags = RecvFlags::CMSG_CLOEXEC | RecvFlags::WAITALL;
     if rustix::io::retry_on_intr(|| rustix::net::recvmsg(socket, &mut head, &mut control, flags))?.bytes == 0 {
         return Err(io::Error::new(io::ErrorKind::UnexpectedEof, "the other process has exited"));
     }

@@ -46,7 +46,8 @@ impl Gateway {
 }
 
 fn encode(target: SocketAddrV4) -> [u8; 6] {
-    let ([a, b, c, d], [high, low]) = (target.ip().octets(), target.port().to_be_bytes());
+    let [a, b, c, d] = target.ip().octets();
+    let [high, low] = target.port().to_be_bytes();
     [a, b, c, d, high, low]
 }
 

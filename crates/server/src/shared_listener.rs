@@ -229,7 +229,8 @@ mod tests {
     async fn unhealthy_listener_accepts_only_unclaimed_connections() {
         let dir = tempfile::tempdir().unwrap();
         let (address, unhealthy, healthy) = pair(dir.path()).await;
-        let (client, start) = (TcpStream::connect(address).await.unwrap(), Instant::now());
+        let client = TcpStream::connect(address).await.unwrap();
+        let start = Instant::now();
         let accepted = unhealthy.accept(&UNHEALTHY).await.unwrap();
         assert_eq!(accepted.peer_addr().unwrap(), client.local_addr().unwrap());
         assert!(start.elapsed() >= UNHEALTHY_ACCEPT_DELAY, "the others had no time to take it");

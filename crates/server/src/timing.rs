@@ -92,7 +92,8 @@ mod tests {
 
     #[test]
     fn fast_profile_keeps_ratios() {
-        let (fast, slow) = (Timing::of(TimingProfile::Fast), Timing::of(TimingProfile::K8s));
+        let fast = Timing::of(TimingProfile::Fast);
+        let slow = Timing::of(TimingProfile::K8s);
         assert_eq!(fast.leader_lease * 10, slow.leader_lease);
         assert_eq!(fast.node_grace * 10, slow.node_grace);
         assert_eq!(fast.seconds(30), Duration::from_secs(3));

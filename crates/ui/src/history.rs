@@ -182,7 +182,8 @@ mod tests {
 
     #[test]
     fn request_counts_in_period_it_was_sent() {
-        let (mut history, view) = (History::default(), ClusterView::default());
+        let mut history = History::default();
+        let view = ClusterView::default();
         let load = Some(Load { service: "default/web".to_owned(), ..Load::default() });
         history.record(0, &Environment { load, ..Environment::default() });
         let mut count = |records| history.count(records, &Backends::of(&view, "default/web"), None);

@@ -183,8 +183,10 @@ pub struct LoadGenerator {
 impl LoadGenerator {
     /// Starts sending requests to a Service.
     pub fn start(service: String, address: SocketAddr) -> Self {
-        let (address, records) = (Arc::new(Mutex::new(Some(address))), Arc::default());
-        let (known, host) = (address.clone(), service.rsplit('/').next().unwrap_or_default());
+        let address = Arc::new(Mutex::new(Some(address)));
+        let records = Arc::default();
+        let known = address.clone();
+        let host = service.rsplit('/').next().unwrap_or_default();
         let mut sending = JoinSet::new();
         sending.spawn(send(Destination::new(move || *known.lock(), host, "/"), Arc::clone(&records)));
         Self { service, address, records, _sending: sending }
@@ -199,12 +201,15 @@ impl LoadGenerator {
 
 /// Sends requests forever. The request timeout bounds the number in flight.
 async fn send(to: Destination, records: Arc<Mutex<Vec<RequestRecord>>>) {
-    let (mut tick, mut requests) = (interval(Duration::from_secs(1) / RATE), JoinSet::new());
+    let mut tick = interval(Duration::from_secs(1) / RATE);
+    let mut requests = JoinSet::new();
     tick.set_missed_tick_behavior(MissedTickBehavior::Skip);
     loop {
         tick.tick().await;
         while requests.try_join_next().is_some() {}
-        let (sent, to, records) = (Timestamp::now().as_millisecond(), to.clone(), records.clone());
+        let sent = Timestamp::now().as_millisecond();
+        let to = to.clone();
+        let records = records.clone();
         records.lock().push((sent, None));
         requests.spawn(async move {
             let response = to.get().await.map_err(|lost| lost.to_string());

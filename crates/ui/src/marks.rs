@@ -152,7 +152,8 @@ mod tests {
 
     #[test]
     fn journal_changes_mark_rollouts_and_leader_changes() {
-        let (mut marks, mut view) = (Marks::default(), ClusterView::default());
+        let mut marks = Marks::default();
+        let mut view = ClusterView::default();
         let writes = [(1, "v1", 0), (1, "v2", 0), (2, "v2", 0), (2, "v2", 1), (2, "v2", 1), (3, "v1", 1)];
         for (revision, (number, version, manager)) in (1..).zip(writes) {
             let annotations = json!({"deployment.kubernetes.io/revision": number.to_string()});
@@ -161,7 +162,8 @@ mod tests {
             let bytes = serde_json::from_value::<Deployment>(item).unwrap().encode_to_vec().into();
             let elected = Some(Election { holder: format!("controller-manager-{manager}"), ..Election::default() });
             let value = Some(Value { bytes, create_revision: 1, mod_revision: revision });
-            let (key, author) = ("deployments.apps/default/web".into(), Author { elected, ..Author::default() });
+            let key = "deployments.apps/default/web".into();
+            let author = Author { elected, ..Author::default() };
             marks.apply(&Change { revision, key, previous: None, value, author }, &mut view);
         }
         // Polling observes the same leader change a little later.

@@ -28,7 +28,8 @@ const MAX_FRAMES: usize = 1_200;
 /// Renders the recording. This can be slow.
 pub fn record(timeline: &Timeline, history: &Mutex<History>, language: Language) -> String {
     let options = ViewOptions { language, access: Access::ReadOnly };
-    let (marks, mut client) = (timeline.marks(), ClientState::default());
+    let marks = timeline.marks();
+    let mut client = ClientState::default();
     let mut times = timeline.times();
     times.extend(history.lock().times());
     let frame = |time| {

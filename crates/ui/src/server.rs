@@ -200,9 +200,13 @@ async fn past(Path(revision): Path<u64>, (State(state), Extension(access), Query
         }
     };
     run_blocking(move || {
-        let (range, marks, options) = (state.timeline.range(), state.timeline.marks(), ViewOptions { language: query.lang, access });
+        let range = state.timeline.range();
+let marks = state.timeline.marks();
+let options = ViewOptions { language: query.lang, access };
         state.render_at(target.unwrap_or(revision), query.time, options, |ctx, revision, time| {
-            let (first, last, parts) = (range.start(), range.end(), ClientState::default().diff(ctx.regions(&marks)));
+            let first = range.start();
+let last = range.end();
+let parts = ClientState::default().diff(ctx.regions(&marks));
             Json(json!({"revision": revision, "time": time, "first": first, "last": last, "isEnd": target.is_none(), "parts": parts}))
         })
     })
@@ -251,7 +255,8 @@ impl AppState {
     ) -> T {
         self.timeline.with_revision(revision, |view, change| {
             let time = time.or(change.map(|change| change.author.time_ms)).unwrap_or(0);
-            let (env, unseen) = (self.history.lock().at(time), self.timeline.unseen(view.revision));
+            let env = self.history.lock().at(time);
+            let unseen = self.timeline.unseen(view.revision);
             render(
                 &RenderContext::of(view, &env, Moment::Past(change, unseen.as_deref()), options),
                 view.revision,

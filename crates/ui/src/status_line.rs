@@ -135,7 +135,9 @@ fn cause(app: &App<'_>, explanation: Option<&Explanation>, language: Language) -
 }
 
 fn progress(app: &App<'_>, language: Language) -> (Severity, String) {
-    let (done, desired, version) = (app.done, app.desired, app.version());
+    let done = app.done;
+    let desired = app.desired;
+    let version = app.version();
     if let Some(all) = app.update_target {
         let text = localize!(
             language,
@@ -222,7 +224,9 @@ fn hidden_problem(
 
 /// Queries `why` whenever a workload has stalled, and publishes the explanations.
 pub async fn explain_stalled(timeline: &Timeline, client: &Client, explanations: &watch::Sender<Explanations>) {
-    let (mut before, mut delay, mut last_checked) = (BTreeMap::new(), MIN_QUERY_INTERVAL, None);
+    let mut before = BTreeMap::new();
+    let mut delay = MIN_QUERY_INTERVAL;
+    let mut last_checked = None;
     let mut last_query: Option<(u64, Instant)> = None;
     loop {
         tokio::time::sleep(delay).await;
@@ -305,10 +309,12 @@ mod tests {
 
     #[test]
     fn status_line_shows_progress_and_request_failures() {
-        let (complete, none) = (json!({"replicas": 3, "updatedReplicas": 3, "availableReplicas": 3}), json!({}));
+        let complete = json!({"replicas": 3, "updatedReplicas": 3, "availableReplicas": 3});
+        let none = json!({});
         let overdue = json!({"conditions": [{"type": "Progressing", "reason": "ProgressDeadlineExceeded"}]});
         let requests = |succeeded: &[(&'static str, usize)], failed: &[(&'static str, usize)], lost| {
-            let (succeeded, failed) = (succeeded.iter().copied().collect(), failed.iter().copied().collect());
+            let succeeded = succeeded.iter().copied().collect();
+            let failed = failed.iter().copied().collect();
             Some(Recent { succeeded, failed, lost, ..Recent::default() })
         };
         for (pods, status, requests, text) in [

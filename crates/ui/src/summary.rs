@@ -29,7 +29,8 @@ impl Summary {
             (Some(kind), Some(value)) => Ok(Some(Object::decode(kind, &value.bytes)?.to_json())),
             _ => Ok::<_, Error>(None),
         };
-        let (before, after) = (json(&change.previous)?, json(&change.value)?);
+        let before = json(&change.previous)?;
+        let after = json(&change.value)?;
         let fields = match (&before, &after) {
             (Some(before), Some(after)) => differences(before, after),
             _ => Vec::new(),

@@ -259,7 +259,8 @@ impl ChangeLog {
     }
 
     fn replay(&self, from: u64, to: u64) -> Replay {
-        let (start, end) = (self.count_until(from), self.count_until(to));
+        let start = self.count_until(from);
+        let end = self.count_until(to);
         let changes = match start <= end {
             true => self.changes.range(start..end).cloned().collect(),
             false => self.changes.range(end..start).rev().cloned().collect(),
@@ -337,7 +338,8 @@ mod tests {
     #[test]
     fn any_revision_can_be_reached_from_any_other() {
         let timeline = Timeline::with_max_bytes(DEFAULT_MAX_BYTES);
-        let (mut values, mut seen) = (std::collections::BTreeMap::new(), Vec::new());
+        let mut values = std::collections::BTreeMap::new();
+        let mut seen = Vec::new();
         let steps =
             [("a", Some(true)), ("b", Some(false)), ("a", Some(false)), ("b", None), ("b", Some(true)), ("a", None)];
         for (revision, (name, state)) in (1..).zip(steps) {

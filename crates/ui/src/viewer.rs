@@ -78,7 +78,8 @@ impl Viewer {
             let regions = self
                 .timeline
                 .with_latest(|view| RenderContext::of(view, &env, Moment::Now, self.options).regions(&marks));
-            let (parts, range) = (self.client.diff(regions), self.timeline.range());
+            let parts = self.client.diff(regions);
+            let range = self.timeline.range();
             self.render_time = Some(start.elapsed());
             if !parts.is_empty() || *range.end() > self.last + MAX_SLIDER_LAG {
                 self.last = *range.end();

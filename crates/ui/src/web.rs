@@ -61,12 +61,14 @@ impl Ui {
 
     /// Serves the UI. Each time a link is used, calls `opened` with the next link. Returns only on error.
     pub async fn serve(self, opened: impl Fn(&str) + Send + Sync + 'static) -> anyhow::Result<()> {
-        let (client, dir, read_only_link) =
-            (self.cluster.client()?, self.cluster.dir().to_owned(), self.read_only_link());
+        let client = self.cluster.client()?;
+        let dir = self.cluster.dir().to_owned();
+        let read_only_link = self.read_only_link();
         let (env_sender, env) = watch::channel(Environment::default());
         let (processes_sender, processes) = watch::channel(Environment::default());
         let (explanations_sender, explanations) = watch::channel(Explanations::default());
-        let ((actions, requests), poll_now) = (mpsc::channel(MAX_QUEUED_ACTIONS), Notify::new());
+        let (actions, requests) = mpsc::channel(MAX_QUEUED_ACTIONS);
+        let poll_now = Notify::new();
         let state = Arc::new(AppState {
             auth: self.auth,
             read_only_link,
@@ -78,7 +80,8 @@ impl Ui {
             client: client.clone(),
             opened: Box::new(opened),
         });
-        let (timeline, history) = (&*state.timeline, &state.history);
+        let timeline = &*state.timeline;
+        let history = &state.history;
         let runner = ActionRunner::new(
             self.cluster,
             SharedState { timeline, history, processes, poll_now: &poll_now, explanations },

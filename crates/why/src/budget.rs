@@ -7,8 +7,10 @@ use crate::{Evidence, Explanation};
 /// Explains whether pods may be evicted, and if not, why.
 pub fn of(budget: &PodDisruptionBudget) -> Explanation {
     let status = &budget.status;
-    let (allowed, pods) = (status.disruptions_allowed, status.expected_pods);
-    let (healthy, needed) = (status.current_healthy, status.desired_healthy);
+    let allowed = status.disruptions_allowed;
+    let pods = status.expected_pods;
+    let healthy = status.current_healthy;
+    let needed = status.desired_healthy;
     let evidence = Evidence::of(budget.clone(), format!("{healthy} of {pods} pods healthy, at least {needed} needed"));
     let failure = status.conditions.iter().find(|condition| condition.reason == "SyncFailed");
     let explanation = if budget.metadata.generation > status.observed_generation {

@@ -12,7 +12,8 @@ use crate::{Evidence, Explanation, job};
 
 /// Explains the state of a CronJob.
 pub fn of(cron_job: &CronJob, facts: &Facts, now: Timestamp) -> Explanation {
-    let (spec, status) = (&cron_job.spec, &cron_job.status);
+    let spec = &cron_job.spec;
+    let status = &cron_job.status;
     let last = status.last_schedule_time.map(|time| time.timestamp());
     let started = last.map_or_else(|| "no start yet".to_owned(), |last| format!("last start {last}"));
     let evidence = Evidence::of(cron_job.clone(), format!("schedule {:?}, {started}", spec.schedule));
@@ -28,7 +29,8 @@ pub fn of(cron_job: &CronJob, facts: &Facts, now: Timestamp) -> Explanation {
 
 /// Parses the schedule in its time zone. The error explains why the schedule is invalid.
 fn schedule(cron_job: &CronJob) -> Result<Schedule, Explanation> {
-    let (text, zone) = (&cron_job.spec.schedule, &cron_job.spec.time_zone);
+    let text = &cron_job.spec.schedule;
+    let zone = &cron_job.spec.time_zone;
     let schedule = Schedule::parse(text)
         .map_err(|problem| Explanation::blocked("Schedule", format!("has an invalid schedule {text:?}: {problem}")))?;
     let zone = match zone {

@@ -17,7 +17,8 @@ const BUILT_IN_TAINT_PREFIX: &str = "node.kubernetes.io/";
 pub fn of(set: &DaemonSet, facts: &Facts, now: Timestamp) -> Explanation {
     let status = &set.status;
     if set.metadata.generation > status.observed_generation {
-        let (generation, observed) = (set.metadata.generation, status.observed_generation);
+        let generation = set.metadata.generation;
+        let observed = status.observed_generation;
         let message = format!(
             "has a change that its controller has not seen (generation {generation}, seen {observed}): is a controller-manager \
              elected?"
@@ -52,7 +53,8 @@ pub fn of(set: &DaemonSet, facts: &Facts, now: Timestamp) -> Explanation {
 
 /// Explains why no node is eligible: a missing label, or a taint that the pods do not tolerate.
 fn no_eligible_node(set: &DaemonSet, nodes: &[Node]) -> Explanation {
-    let (spec, count) = (&set.spec.template.spec, nodes.len());
+    let spec = &set.spec.template.spec;
+    let count = nodes.len();
     let evidence = Evidence::of(set.clone(), format!("desired on 0 of {count} nodes"));
     let matching: Vec<&Node> = nodes.iter().filter(|node| node_affinity::allows(spec, node)).collect();
     let labels: Vec<String> = spec.node_selector.iter().map(|(key, value)| format!("{key}={value}")).collect();
@@ -96,7 +98,8 @@ mod tests {
 
     #[test]
     fn daemon_set_without_eligible_node_reports_reason() {
-        let (labels, taints) = (Some("NodeLabels"), Some("Taints"));
+        let labels = Some("NodeLabels");
+        let taints = Some("Taints");
         let message = "fits none of the 1 nodes: none has the labels disk=ssd";
         assert_eq!(explain(json!({"nodeSelector": {"disk": "ssd"}}), json!({})), (labels, message.to_owned()));
         let message = "fits none of the 1 nodes: its pods do not tolerate the taint gpu=yes:NoSchedule of node-0";

@@ -34,7 +34,8 @@ fn parts(image: &str) -> (&str, &str) {
 /// Returns the likely correction of a misspelled image, like `nginx:1.27` for `ngnix:1.27`.
 #[must_use]
 pub fn correct_image_name(image: &str) -> Option<String> {
-    let ((repository, tag), known) = (parts(image), known());
+    let (repository, tag) = parts(image);
+    let known = known();
     if known.contains_key(repository) {
         return None;
     }

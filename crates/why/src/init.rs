@@ -19,7 +19,8 @@ pub fn of(pod: &Pod, now: Timestamp) -> Option<Explanation> {
         let running = status.state.running.as_ref().filter(|_| !is_started_sidecar)?;
         Some((container, running.started_at.timestamp()))
     })?;
-    let (name, time) = (&container.name, format_duration(now.duration_since(since)));
+    let name = &container.name;
+    let time = format_duration(now.duration_since(since));
     let message = if is_sidecar(container) {
         format!("is waiting for its sidecar {name} to start, which has been running for {time}")
     } else {
@@ -72,7 +73,8 @@ mod tests {
         let ended = json!({"terminated": {"exitCode": 0}});
         let status =
             |name: &str, state: &Value, started: bool| json!({"name": name, "state": state, "started": started});
-        let (first, last) = (status("rights", &ended, false), status("wait", &running, true));
+        let first = status("rights", &ended, false);
+        let last = status("wait", &running, true);
         let since = "(pod/p init container wait running since 1970-01-01T00:01:30Z)";
         assert_eq!(
             explain(&containers, &json!([first, status("proxy", &running, true), last])).unwrap(),

@@ -17,7 +17,8 @@ const MAX_BACKOFF_SECONDS: i64 = 600;
 
 /// Explains the state of a Job.
 pub fn of(job: &Job, facts: &Facts, now: Timestamp) -> Explanation {
-    let (spec, status) = (&job.spec, &job.status);
+    let spec = &job.spec;
+    let status = &job.status;
     let desired = spec.completions.or(spec.parallelism).unwrap_or(1);
     let mut counts = format!("{} of {desired} pods succeeded", status.succeeded);
     if status.failed > 0 {

@@ -134,7 +134,8 @@ fn word_after<'a>(text: &'a str, before: &str) -> Option<&'a str> {
 fn missing_dependency_remedy(message: &str) -> Option<String> {
     if let Some((_, rest)) = message.split_once("couldn't find key ") {
         let mut parts = rest.split([' ', ';']);
-        let (key, name) = (parts.next()?, parts.nth(2)?.rsplit('/').next()?);
+        let key = parts.next()?;
+        let name = parts.nth(2)?.rsplit('/').next()?;
         let kind = if rest.contains(" in Secret ") { "secret" } else { "config map" };
         return Some(format!("add the key {key} to the {kind} {name}, or remove it from the pod"));
     }

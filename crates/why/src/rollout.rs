@@ -61,7 +61,8 @@ pub fn of_replicas(object: &Object, replicas: &Replicas, facts: &Facts, now: Tim
 
 /// Explains the state of a Deployment.
 pub fn of_deployment(deployment: &Deployment, facts: &Facts, now: Timestamp) -> Explanation {
-    let (status, limits) = (&deployment.status, Limits::of(deployment));
+    let status = &deployment.status;
+    let limits = Limits::of(deployment);
     let own_evidence = Evidence::of(
         deployment.clone(),
         format!(
@@ -103,7 +104,8 @@ fn explain_progress(deployment: &Deployment, limits: &Limits, facts: &Facts, now
         return Explanation::blocked("Paused", message);
     }
     if !observed {
-        let (generation, observed_generation) = (deployment.metadata.generation, status.observed_generation);
+        let generation = deployment.metadata.generation;
+        let observed_generation = status.observed_generation;
         let message = format!(
             "has a change that its controller has not seen (generation {generation}, seen {observed_generation}): is a controller-manager \
              elected?"

@@ -15,7 +15,8 @@ const REVISION_LABEL: &str = "controller-revision-hash";
 
 /// Explains the state of a StatefulSet.
 pub fn of(set: &StatefulSet, facts: &Facts, now: Timestamp) -> Explanation {
-    let (status, desired) = (&set.status, set.spec.replicas.unwrap_or(1));
+    let status = &set.status;
+    let desired = set.spec.replicas.unwrap_or(1);
     let own_evidence = Evidence::of(
         set.clone(),
         format!(
@@ -29,7 +30,8 @@ pub fn of(set: &StatefulSet, facts: &Facts, now: Timestamp) -> Explanation {
 fn explain_set(set: &StatefulSet, desired: i32, facts: &Facts, now: Timestamp) -> Explanation {
     let status = &set.status;
     if set.metadata.generation > status.observed_generation {
-        let (generation, observed) = (set.metadata.generation, status.observed_generation);
+        let generation = set.metadata.generation;
+        let observed = status.observed_generation;
         let message = format!(
             "has a change that its controller has not seen (generation {generation}, seen {observed}): is a controller-manager \
              elected?"
@@ -88,7 +90,8 @@ fn explain_blocked(
     pod: &Pod,
     explanation: Explanation,
 ) -> Explanation {
-    let (status, name) = (&set.status, &pod.metadata.name);
+    let status = &set.status;
+    let name = &pod.metadata.name;
     let template = pod.metadata.labels.get(REVISION_LABEL).map(String::as_str).unwrap_or_default();
     let is_stuck = is_pod_active(pod) && !matches!(explanation.gate, Some("Starting" | "MinReadySeconds" | "Init"));
     let Explanation { gate, message, evidence } = explanation;

@@ -132,7 +132,8 @@ impl Index {
     /// Returns the facts for one object.
     fn facts_for(&self, object: &Object) -> Facts {
         let uid = &object.meta().uid;
-        let (node, storage) = (self.nodes.first().cloned(), self.storage.clone());
+        let node = self.nodes.first().cloned();
+        let storage = self.storage.clone();
         let mut facts = Facts { node, storage, ..Facts::default() };
         match object {
             Object::Pod(pod) => facts.pods = vec![pod.as_ref().clone()],

@@ -7,9 +7,8 @@ use clap::{Args, Subcommand};
 use squall_bench::all::Benchmark;
 use squall_bench::store::{Target, Workload};
 use squall_bench::workloads;
-use squall_lab::help::{examples, examples_below};
-
 use squall_cluster::TimingProfile;
+use squall_lab::help::{examples, examples_below};
 
 use super::lab::{LabArgs, StatusOutput};
 

@@ -5,9 +5,8 @@ use std::str::FromStr;
 use std::time::Duration;
 
 use clap::{Args, Subcommand};
-use squall_lab::help::{examples, examples_below};
-
 use squall_cluster::TimingProfile;
+use squall_lab::help::{examples, examples_below};
 
 use super::lab::StatusOutput;
 

@@ -49,7 +49,8 @@ fn earlier_release_commands_and_flags_are_accepted() {
         list_flags(&current, "", &mut lines);
         std::fs::write(Path::new(FIXTURES_DIR).join(release + ".flags"), lines.join("\n") + "\n").unwrap();
     }
-    let (mut rejected, mut releases) = (Vec::new(), 0);
+    let mut rejected = Vec::new();
+    let mut releases = 0;
     for entry in std::fs::read_dir(FIXTURES_DIR).unwrap() {
         let path = entry.unwrap().path();
         if path.extension().is_none_or(|extension| extension != "flags") {

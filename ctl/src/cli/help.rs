@@ -56,7 +56,8 @@ pub fn command() -> Command {
 
 fn template(command: &Command) -> String {
     let styles = command.get_styles();
-    let (header, literal) = (styles.get_header(), styles.get_literal());
+    let header = styles.get_header();
+    let literal = styles.get_literal();
     let width = GROUPS.iter().flat_map(|(_, names)| *names).map(|name| name.len()).max().unwrap_or(0);
     let mut text = format!("{{about-with-newline}}\n{header}Getting started:{header:#}\n");
     for (line, about) in GETTING_STARTED {

@@ -69,7 +69,8 @@ pub fn with_hint(mut error: clap::Error, args: &[String]) -> clap::Error {
 
 /// Returns the parent command of the `unknown` argument, and the full command path, like `create secret`.
 fn parent<'a>(root: &'a Command, args: &[String], unknown: &str) -> (&'a Command, String) {
-    let (mut parent, mut path) = (root, String::new());
+    let mut parent = root;
+    let mut path = String::new();
     for word in args.iter().take_while(|word| *word != unknown) {
         if let Some(next) = parent.find_subcommand(word) {
             parent = next;

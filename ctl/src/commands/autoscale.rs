@@ -11,7 +11,8 @@ use crate::failure::Failure;
 use crate::selection::{self, Query};
 
 pub async fn run(context: &Context, args: AutoscaleArgs) -> Result<(), Failure> {
-    let (min, max) = (args.min, args.max);
+    let min = args.min;
+    let max = args.max;
     if max < 1 {
         return Err(Failure::error(format!("--max=MAXPODS is required and must be at least 1, max: {max}")));
     }
@@ -27,7 +28,8 @@ pub async fn run(context: &Context, args: AutoscaleArgs) -> Result<(), Failure> 
     let query = Query { resource: &args.resource, files: Some(&args.files), ..Query::default() };
     let selected = selection::select(context, query, &mut failures).await?;
     for object in selection::fetch_selected(context, selected, &mut failures).await? {
-        let (info, target) = (object.kind().info(), &object.meta().name);
+        let info = object.kind().info();
+        let target = &object.meta().name;
         let has_scale =
             object.version().map_or_else(|| object.kind().has_subresource("scale"), |v| v.scale().is_some());
         if !has_scale {

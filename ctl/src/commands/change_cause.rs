@@ -90,7 +90,8 @@ pub fn record_change_in_manifest(kind: Kind, json: &mut Value, cause: Cause) {
 fn canonical(arguments: impl Iterator<Item = String>) -> String {
     let root = Cli::command();
     let mut command = &root;
-    let (mut positional, mut flags) = (vec![own_name().to_owned()], Vec::new());
+    let mut positional = vec![own_name().to_owned()];
+    let mut flags = Vec::new();
     let mut arguments = arguments.peekable();
     while let Some(argument) = arguments.next() {
         if argument == "--" {

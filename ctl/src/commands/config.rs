@@ -86,7 +86,8 @@ fn print_contexts(config: &Value) {
     let mut rows = vec![["CURRENT", "NAME", "CLUSTER", "AUTHINFO", "NAMESPACE"].map(str::to_owned).to_vec()];
     let text = |value: &Value, key: &str| value.get(key).and_then(Value::as_str).unwrap_or_default().to_owned();
     for context in config.get("contexts").and_then(Value::as_array).into_iter().flatten() {
-        let (name, inner) = (text(context, "name"), context.get("context").cloned().unwrap_or_default());
+        let name = text(context, "name");
+        let inner = context.get("context").cloned().unwrap_or_default();
         let mark = if current(config).is_ok_and(|current| current == name) { "*" } else { "" };
         rows.push(vec![
             mark.to_owned(),

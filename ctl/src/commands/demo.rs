@@ -3,10 +3,9 @@
 use std::path::PathBuf;
 use std::time::Instant;
 
+use squall_cluster::TimingProfile;
 use squall_lab::demo::{self, Summary, View};
 use tokio::sync::watch;
-
-use squall_cluster::TimingProfile;
 
 use crate::cli::{LabArgs, StatusOutput};
 use crate::failure::Failure;
@@ -64,7 +63,8 @@ fn keep_logs(dir: tempfile::TempDir) {
 
 /// Shows each update of the view. Never returns.
 async fn show(mut views: watch::Receiver<View>) {
-    let (start, mut live) = (Instant::now(), Live::new());
+    let start = Instant::now();
+    let mut live = Live::new();
     loop {
         let (state, lines) = {
             let view = views.borrow_and_update();
@@ -133,7 +133,8 @@ fn report(summary: &Summary, nodes: usize) {
         format!("never fewer than {} ready, never more than {} at once", extremes.min_ready, extremes.max_active),
     );
     if let Some(verdict) = &summary.verdict {
-        let (revisions, invariants) = (&verdict.revisions, verdict.invariants.len());
+        let revisions = &verdict.revisions;
+        let invariants = verdict.invariants.len();
         row(
             "referee",
             format!(

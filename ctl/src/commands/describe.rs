@@ -30,7 +30,8 @@ pub async fn run(context: &Context, args: DescribeArgs) -> Result<(), Failure> {
             objects.extend(find(context, target, &args, &mut failures).await?);
         }
     } else {
-        let (selector, resource) = (args.select.selector.as_deref(), &args.select.resource);
+        let selector = args.select.selector.as_deref();
+        let resource = &args.select.resource;
         let query = Query { resource, files: Some(&args.files), selector, ..Query::default() };
         let selected = selection::select(context, query, &mut failures).await?;
         objects = selection::fetch_selected(context, selected, &mut failures).await?;
@@ -131,7 +132,8 @@ fn as_schema_defined(object: Object) -> Option<SchemaDefinedObject> {
 
 /// Fetches the events of this object, but not those of an earlier one with the same name.
 async fn events_of(context: &Context, object: &Object) -> Result<Vec<Event>, Error> {
-    let (meta, kind) = (object.meta(), object.kind());
+    let meta = object.meta();
+    let kind = object.kind();
     let mut fields = format!("involvedObject.name={},involvedObject.kind={}", meta.name, kind.info().kind);
     // In Kubernetes, a kubelet's events about its own node carry the node's name instead of its UID.
     if kind != Kind::Node {

@@ -77,7 +77,8 @@ enum SaveOutcome {
 
 impl Session<'_> {
     async fn edit(&mut self) -> Result<(), Failure> {
-        let (mut body, mut problems): (String, Vec<String>) = (self.text(), Vec::new());
+        let mut body: String = self.text();
+        let mut problems: Vec<String> = Vec::new();
         loop {
             let shown = with_header(&problems, &body);
             let prefix = format!("{}-edit-", own_name());

@@ -40,7 +40,9 @@ async fn inject(fault: &Fault, flags: FaultFlags) -> Result<(), Failure> {
     if cluster.options().links {
         cluster.client_kubeconfig(0)?;
     }
-    let (client, commands, cluster) = (cluster.client()?, Commands::default(), Mutex::new(cluster));
+    let client = cluster.client()?;
+    let commands = Commands::default();
+    let cluster = Mutex::new(cluster);
     let target = FaultContext { cluster: &cluster, client: &client, commands: &commands, slot: 0 };
     let mut active = fault.inject(&name, &target).await?;
     line(&format!("{name}: {fault}"));

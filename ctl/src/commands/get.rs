@@ -43,7 +43,8 @@ pub async fn run(context: &Context, args: GetArgs) -> Result<(), Failure> {
         groups.push((target.kind, objects));
     }
     if from_files {
-        let (selector, resource) = (args.select.selector.as_deref(), &args.select.resource);
+        let selector = args.select.selector.as_deref();
+        let resource = &args.select.resource;
         let query = Query { resource, files: Some(&args.files), selector, ..Query::default() };
         let selected = selection::select(context, query, &mut failures).await?;
         let objects = selection::fetch_selected(context, selected, &mut failures).await?;

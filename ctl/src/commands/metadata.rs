@@ -196,10 +196,8 @@ mod tests {
     #[test]
     fn existing_value_is_replaced_only_with_overwrite() {
         let mut entries = BTreeMap::from([("a".to_owned(), "1".to_owned())]);
-        let (same, other) = (
-            parse_updates(&args("a=1"), MetadataField::Label).unwrap(),
-            parse_updates(&args("a=2"), MetadataField::Label).unwrap(),
-        );
+        let same = parse_updates(&args("a=1"), MetadataField::Label).unwrap();
+        let other = parse_updates(&args("a=2"), MetadataField::Label).unwrap();
         let mut missing = Vec::new();
         assert!(change(&mut entries, &same, OnExisting::Fail, MetadataField::Label, &mut missing).is_ok());
         assert!(change(&mut entries, &other, OnExisting::Fail, MetadataField::Label, &mut missing).is_err());

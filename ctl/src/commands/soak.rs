@@ -1,9 +1,8 @@
 //! `squall soak`: tests the store under faults, for any length of time.
 
+use squall_cluster::{TimingProfile, own_name};
 use squall_lab::runner::{self, Observer, RunOptions};
 use squall_lab::soak::{self, Length, Plan, Report};
-
-use squall_cluster::{TimingProfile, own_name};
 
 use super::chaos::print_note;
 use super::demo::DEFAULT_APISERVERS;

@@ -36,7 +36,8 @@ async fn pods(context: &Context, args: TopPodArgs) -> Result<(), Failure> {
         Some(_) => return Err(Failure::error("--output accepts only wide")),
     };
     let namespace = if args.all_namespaces { "" } else { context.namespace.as_str() };
-    let (labels, fields) = (args.selector.as_deref().unwrap_or(""), args.field_selector.as_deref().unwrap_or(""));
+    let labels = args.selector.as_deref().unwrap_or("");
+    let fields = args.field_selector.as_deref().unwrap_or("");
     let resource = ResourceRef::object(Kind::Pod, namespace, args.name.as_deref().unwrap_or(""));
     let metrics = context.client.usage(&resource, labels, fields).await?;
     if !metrics.is_empty() && !with_nodes {
@@ -57,7 +58,8 @@ async fn pods(context: &Context, args: TopPodArgs) -> Result<(), Failure> {
 }
 
 async fn nodes(context: &Context, args: TopNodeArgs) -> Result<(), Failure> {
-    let (name, labels) = (args.name.as_deref().unwrap_or(""), args.selector.as_deref().unwrap_or(""));
+    let name = args.name.as_deref().unwrap_or("");
+    let labels = args.selector.as_deref().unwrap_or("");
     let metrics = context.client.usage(&ResourceRef::object(Kind::Node, "", name), labels, "").await?;
     if metrics.is_empty() {
         return Err(Failure::error("metrics not available yet"));
@@ -115,7 +117,8 @@ fn pod_rows(mut metrics: Vec<Metrics>, args: &TopPodArgs, nodes: Option<&PodNode
     }
     let mut sum = Amounts::default();
     for item in &metrics {
-        let (namespace, name) = (item.metadata.namespace.as_str(), item.metadata.name.as_str());
+        let namespace = item.metadata.namespace.as_str();
+        let name = item.metadata.name.as_str();
         let node = nodes.map(|nodes| nodes.get(&(namespace.to_owned(), name.to_owned())).map_or("", String::as_str));
         let mut add = |pod: Option<&str>, name: &str, amounts: Amounts| {
             let [cpu, memory] = format_usage(amounts);
@@ -164,7 +167,8 @@ fn node_rows(mut metrics: Vec<Metrics>, nodes: &[Node], args: &TopNodeArgs) -> V
         format!("{}%", percentage.unwrap_or(0))
     };
     for item in &metrics {
-        let (name, (cpu, memory)) = (item.metadata.name.as_str(), usage(item));
+        let name = item.metadata.name.as_str();
+        let (cpu, memory) = usage(item);
         let texts = format_usage((cpu, memory));
         rows.push(row([
             name,

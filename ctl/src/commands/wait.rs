@@ -137,7 +137,8 @@ async fn watch(
         fields: format!("metadata.name={}", resource.name),
     };
     let mut watch = Watch::new(context.client.clone(), selection);
-    let (mut exists, mut seen) = (false, false);
+    let mut exists = false;
+    let mut seen = false;
     loop {
         let event = watch.next().await;
         match &event {

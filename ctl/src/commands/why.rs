@@ -50,7 +50,8 @@ async fn fetch_objects(context: &Context, args: &[String]) -> Result<Vec<Object>
         Err(failure) if args.iter().any(|arg| arg.contains('/')) => return Err(failure),
         Err(_) => return by_name(context, args).await,
     };
-    let (mut objects, is_single) = (Vec::new(), targets.len() == 1);
+    let mut objects = Vec::new();
+    let is_single = targets.len() == 1;
     for Target { kind, names } in targets {
         // When several kinds are selected, as with `all`, skip those that cannot be explained.
         if !is_single && names.is_empty() && !squall_why::explains(kind) {

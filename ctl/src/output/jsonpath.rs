@@ -169,8 +169,9 @@ pub fn text_of(value: &Value) -> String {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use serde_json::json;
+
+    use super::*;
 
     fn render(template: &str) -> String {
         let value = json!({"items": [

@@ -77,7 +77,8 @@ pub async fn run(context: &Context, args: &HistoryArgs) -> Result<(), Failure> {
 
 /// Returns the history entries derived from an object's metadata and events.
 fn entries_for(object: &Object, events: &[Event]) -> Vec<Entry> {
-    let (meta, name) = (object.meta(), named(object));
+    let meta = object.meta();
+    let name = named(object);
     let new_entry = |time: Option<Timestamp>, text: String, fields| Entry { time, object: name.clone(), text, fields };
     let created = new_entry(Some(meta.creation_timestamp.timestamp()), "created".to_owned(), Vec::new());
     let writes = meta.managed_fields.iter().map(|entry| {

@@ -20,7 +20,8 @@ pub struct Rejection {
 impl Rejection {
     /// Returns the event that reports the rejection.
     pub fn event(&self) -> PodEvent {
-        let (event_type, message) = (EventType::Warning, self.message.clone());
+        let event_type = EventType::Warning;
+        let message = self.message.clone();
         PodEvent { container: None, event_type, reason: self.reason, message }
     }
 

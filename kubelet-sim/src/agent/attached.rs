@@ -11,10 +11,9 @@ use std::time::Duration;
 use parking_lot::Mutex;
 use squall_api::core::v1::{Node, Pod};
 use squall_client::{Api, Client};
+use squall_sim_shell::volumes::paths::safe_component;
 use tokio::sync::Notify;
 use tokio::time::sleep;
-
-use squall_sim_shell::volumes::paths::safe_component;
 
 const MIN_POLL_INTERVAL: Duration = Duration::from_millis(20);
 const MAX_POLL_INTERVAL: Duration = Duration::from_millis(500);
@@ -75,8 +74,8 @@ impl AttachedVolumes {
         let written = fs::create_dir_all(&self.dir).and_then(|()| fs::write(file, text.join("\n")));
         written.map_err(|error| format!("MountVolume.SetUp failed : {error}"))?;
         self.changed.notify_one();
-        let (nodes, pods) =
-            (Api::<Node>::new(client.clone(), ""), Api::<Pod>::new(client.clone(), &pod.metadata.namespace));
+        let nodes = Api::<Node>::new(client.clone(), "");
+        let pods = Api::<Pod>::new(client.clone(), &pod.metadata.namespace);
         let mut interval = MIN_POLL_INTERVAL;
         while !nodes
             .get(&self.node)

@@ -56,7 +56,8 @@ impl BoundPods {
 
     fn update_host_ports(&self, change: &Change<Pod>) {
         let has_ports = |pod: &&Arc<Pod>| routes::has_host_ports(pod);
-        let (old, new) = (change.old.as_ref().filter(has_ports), change.new.as_ref().filter(has_ports));
+        let old = change.old.as_ref().filter(has_ports);
+        let new = change.new.as_ref().filter(has_ports);
         let mut pods = self.with_host_ports.lock();
         match (old, new) {
             (_, Some(new)) => drop(pods.insert(new.metadata.uid.clone(), new.clone())),

@@ -31,7 +31,8 @@ pub fn hook_commands(container: &Container) -> Vec<cri::Hook> {
 
 /// Returns the process settings of a container that runs a real program. `variables` is its environment.
 pub fn process_settings(pod: &Pod, container: &Container, variables: &[(String, String)]) -> cri::Process {
-    let (container_level, pod_level) = (container.security_context.as_deref(), pod.spec.security_context.as_ref());
+    let container_level = container.security_context.as_deref();
+    let pod_level = pod.spec.security_context.as_ref();
     let id = |container_level: Option<i64>, pod_level: Option<i64>| {
         container_level.or(pod_level).and_then(|id| u32::try_from(id).ok())
     };

@@ -37,18 +37,17 @@ use squall_server::faults::wait_for_delivery;
 use squall_server::flags::KubeletFlags;
 use squall_server::{Timing, Work, tls, until_next_tick};
 use tokio::time::Instant;
+use tokio_util::sync::CancellationToken;
 
+use crate::node_link::NodeLink;
 use addresses::{AddressPool, PodRange};
 use bound_pods::BoundPods;
 use kubelet::Kubelet;
 use node::NodeAgent;
 use routes::ServedNode;
 use status_permits::StatusPermits;
-use tokio_util::sync::CancellationToken;
 use volumes::Volumes;
 use worker::WorkerContext;
-
-use crate::node_link::NodeLink;
 
 /// Runs the kubelet until `stopping` is cancelled. The pods keep running afterwards.
 pub fn run_agent(flags: KubeletFlags, stopping: CancellationToken) -> Work {
@@ -75,8 +74,8 @@ async fn run(flags: KubeletFlags, stopping: CancellationToken) -> anyhow::Result
     let bound_pods = Arc::new(BoundPods::new());
     let (sender, changes) = bound_pods::channel();
     let volumes = Arc::new(Volumes::new(name, flags.tls.ca.clone()));
-    let (nodes, own_node) =
-        (Cache::new(), Selection { fields: format!("metadata.name={name}"), ..Selection::all(Kind::Node) });
+    let nodes = Cache::new();
+    let own_node = Selection { fields: format!("metadata.name={name}"), ..Selection::all(Kind::Node) };
     let kubelet = Kubelet {
         agent: NodeAgent {
             name: name.to_owned(),

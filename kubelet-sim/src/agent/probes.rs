@@ -92,7 +92,8 @@ pub async fn run(
     // A real program does not run faster when cluster time is scaled, so it gets the full timeout.
     let min_timeout =
         if target.is_process { Duration::from_secs(probe.timeout_seconds.unsigned_abs().into()) } else { MIN_PERIOD };
-    let (mut counter, limit) = (Counter::new(&probe), seconds(probe.timeout_seconds).max(min_timeout));
+    let mut counter = Counter::new(&probe);
+    let limit = seconds(probe.timeout_seconds).max(min_timeout);
     loop {
         ticks.next().await;
         let result = with_timeout(limit, attempt(&probe, &target)).await;
@@ -131,7 +132,8 @@ mod tests {
             (1, 20, [1, 1, 1, 1], [20, 21, 22, 23]),
         ] {
             let seconds = Duration::from_secs;
-            let (start, mut ticks) = (Instant::now(), Ticks::new(seconds(period), seconds(delay)));
+            let start = Instant::now();
+            let mut ticks = Ticks::new(seconds(period), seconds(delay));
             let mut actual = Vec::new();
             for attempt in attempts {
                 ticks.next().await;
@@ -155,7 +157,8 @@ mod tests {
     #[test]
     fn probe_errors_are_not_counted() {
         let mut counter = Counter::new(&Probe { success_threshold: 1, failure_threshold: 2, ..Probe::default() });
-        let (failure, error) = (Err(HandlerError::Failed(String::new())), Err(HandlerError::Error(String::new())));
+        let failure = Err(HandlerError::Failed(String::new()));
+        let error = Err(HandlerError::Error(String::new()));
         assert_eq!([&failure, &error, &failure].map(|result| counter.count(result)), [None, None, Some(false)]);
     }
 }

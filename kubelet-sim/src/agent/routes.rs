@@ -71,7 +71,8 @@ pub fn service_routes(services: &[Arc<Service>], slices: &[Arc<EndpointSlice>], 
         by_service.entry((&slice.metadata.namespace, name)).or_default().push(slice);
     }
     for service in services.iter().filter(|service| !matches!(service.spec.cluster_ip.as_str(), "" | "None")) {
-        let (namespace, name) = (service.metadata.namespace.as_str(), service.metadata.name.as_str());
+        let namespace = service.metadata.namespace.as_str();
+        let name = service.metadata.name.as_str();
         let slices = by_service.get(&(namespace, name)).map_or(&[][..], Vec::as_slice);
         for port in &service.spec.ports {
             let paths = paths(service, port, slices, nodes).into_iter().filter(|(frontends, _)| !frontends.is_empty());
@@ -105,7 +106,8 @@ fn paths(
     let cluster = endpoint(&spec.cluster_ip, port.port);
     let external = service.status.load_balancer.ingress.iter().map(|ingress| endpoint(&ingress.ip, port.port));
     let node_ports = nodes.iter().filter(|_| port.node_port != 0).map(|node| (node, node.endpoint(port.node_port)));
-    let (mut shared, mut paths) = (Vec::new(), Vec::new());
+    let mut shared = Vec::new();
+    let mut paths = Vec::new();
     if spec.internal_traffic_policy.as_deref() == Some("Local") {
         let mut local_backends = local_backends();
         if local_backends.is_empty() && !all_backends.is_empty() {
@@ -198,8 +200,9 @@ fn ports(service: &Service) -> BTreeMap<String, u32> {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use squall_api::discovery::v1::{EndpointConditions, EndpointPort};
+
+    use super::*;
 
     fn slice(endpoints: &[(&str, bool, bool)]) -> Arc<EndpointSlice> {
         let mut slice = EndpointSlice::default();
@@ -246,7 +249,8 @@ mod tests {
                 vec![EndpointPort { name: Some(name.to_owned()), port: Some(port), ..EndpointPort::default() }];
             Arc::new(slice)
         };
-        let (http, admin) = (slice("a", "http", 8080), slice("b", "admin", 9090));
+        let http = slice("a", "http", 8080);
+        let admin = slice("b", "admin", 9090);
         let found = |name| -> Vec<(String, u32)> {
             backends(&[&http, &admin], name, None).into_iter().map(|backend| (backend.address, backend.port)).collect()
         };
@@ -305,7 +309,9 @@ mod tests {
                     "ports": [{{"port": 80, "nodePort": 30080}}]}}}}"#
             )
         };
-        let (one, two, three) = ("127.64.64.1", "127.64.65.1", "127.64.66.1");
+        let one = "127.64.64.1";
+        let two = "127.64.65.1";
+        let three = "127.64.66.1";
         let all = ["one", "two", "three"];
         for (internal, external, port, address, served, expected) in [
             ("Cluster", "Cluster", 30_080, three, &all[..], &["a:8080"][..]),

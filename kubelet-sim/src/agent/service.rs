@@ -42,7 +42,8 @@ impl KubeletService {
         &self,
         response: impl Stream<Item = T> + Send + 'static,
     ) -> BoxStream<'static, T> {
-        let (mut kubelet, link) = (self.kubelet.clone(), self.context.link.clone());
+        let mut kubelet = self.kubelet.clone();
+        let link = self.context.link.clone();
         let stopped = async move { while kubelet.changed().await.is_ok() {} };
         let gated = response.then(move |chunk| {
             let link = link.clone();
@@ -164,12 +165,14 @@ struct ContainerRef<'a> {
 
 impl<'a> ContainerRef<'a> {
     fn from_logs_request(request: &'a proto::LogsRequest) -> Self {
-        let (namespace, pod) = (&request.pod_namespace, &request.pod_name);
+        let namespace = &request.pod_namespace;
+        let pod = &request.pod_name;
         Self { namespace, pod, name: &request.container, previous: request.previous }
     }
 
     fn from_exec_request(request: &'a proto::ExecRequest) -> Self {
-        let (namespace, pod) = (&request.pod_namespace, &request.pod_name);
+        let namespace = &request.pod_namespace;
+        let pod = &request.pod_name;
         Self { namespace, pod, name: &request.container, previous: false }
     }
 }

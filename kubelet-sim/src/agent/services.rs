@@ -83,7 +83,8 @@ impl RouteSources<'_> {
     async fn sync(&self, runtime: &Runtime) -> Infallible {
         self.services.wait_for(1).await;
         self.slices.wait_for(1).await;
-        let (mut reported, mut sent) = (Vec::new(), Vec::new());
+        let mut reported = Vec::new();
+        let mut sent = Vec::new();
         loop {
             if !self.delay.is_zero() && loses_endpoints(&sent, &self.routes()) {
                 tokio::time::sleep(self.delay).await;

@@ -68,7 +68,8 @@ mod tests {
 
     #[tokio::test]
     async fn permits_are_fifo_and_released_on_partition() {
-        let (permits, link) = (StatusPermits(Arc::new(Semaphore::new(1))), NodeLink::new());
+        let permits = StatusPermits(Arc::new(Semaphore::new(1)));
+        let link = NodeLink::new();
         let [mut first, mut second, mut third] = [(); 3].map(|()| Ticket::default());
         let mut report =
             Box::pin(with_permit(first.try_acquire(&permits).unwrap(), &link, std::future::pending::<()>()));

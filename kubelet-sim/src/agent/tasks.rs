@@ -101,7 +101,8 @@ impl ContainerTask {
         request: cri::StartContainerRequest,
         pod: &Pod,
     ) -> Result<cri::StartContainerRequest, StartError> {
-        let (client, container) = (&self.context.client, &self.container);
+        let client = &self.context.client;
+        let container = &self.container;
         let addresses = PodAddresses { pod_ip: &self.pod_ip, host_ip: &self.context.host_ip };
         let volumes = self.context.volumes.set_up(client, pod, addresses).await.map_err(StartError::Volume)?;
         config::check(client, pod, container).await?;
@@ -118,7 +119,8 @@ impl ContainerTask {
         let process = self.is_process.then(|| commands::process_settings(pod, container, &variables));
         self.context.volumes.write_bundle(pod, container, &volumes, &variables).await?;
         let expanded = |parts: &[String]| parts.iter().map(|part| environment::expand(part, &variables)).collect();
-        let (command, args) = (expanded(&container.command), expanded(&container.args));
+        let command = expanded(&container.command);
+        let args = expanded(&container.args);
         let environment = variables.into_iter().map(|(name, value)| cri::Variable { name, value }).collect();
         Ok(cri::StartContainerRequest { command, args, environment, process, ..request })
     }
@@ -221,7 +223,9 @@ pub fn refresh(inbox: &Inbox, context: WorkerContext, pod: Arc<Pod>, pod_ip: Str
         let addresses = PodAddresses { pod_ip: &pod_ip, host_ip: &context.host_ip };
         if let Err(message) = context.volumes.set_up(&context.client, &pod, addresses).await {
             // The existing files are left unchanged.
-            let (object, event_type, reason) = (ObjectId::of(pod.as_ref()), EventType::Warning, "FailedMount");
+            let object = ObjectId::of(pod.as_ref());
+            let event_type = EventType::Warning;
+            let reason = "FailedMount";
             context.recorder.record(EventRecord { object, event_type, reason, message });
         }
     });
@@ -230,7 +234,8 @@ pub fn refresh(inbox: &Inbox, context: WorkerContext, pod: Arc<Pod>, pod_ip: Str
 /// Runs `work` in a task that is cancelled when the worker stops, so a stopped kubelet has no further effects.
 fn spawn(inbox: &Inbox, work: impl Future<Output = ()> + Send + 'static) {
     // Box the future, or the task would reserve space for it twice.
-    let (inbox, work) = (inbox.clone(), Box::pin(work));
+    let inbox = inbox.clone();
+    let work = Box::pin(work);
     tokio::spawn(async move {
         tokio::select! {
             () = inbox.closed() => {}

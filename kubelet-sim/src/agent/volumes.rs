@@ -11,6 +11,8 @@ use squall_api::core::v1::{ConfigMap, Container, Pod, Secret};
 use squall_api::kinds::SchemaDefinedObject;
 use squall_api::{Kind, Object, Resource};
 use squall_client::{Api, Client, Error, ResourceRef};
+use squall_sim_shell::volumes::bundle::FilledBy;
+use squall_sim_shell::volumes::paths::{DataPaths, service_account_dir};
 
 use super::attached::AttachedVolumes;
 use super::node;
@@ -21,8 +23,6 @@ use crate::volumes::mounts::{ContainerMounts, ReadyVolume, mounts, volumes};
 use crate::volumes::payload::{File, Payload, VolumeInputs};
 use crate::volumes::sources::{Claim, Objects, Read, TokenSpec, attached, mounted, sources};
 use crate::volumes::writer;
-use squall_sim_shell::volumes::bundle::FilledBy;
-use squall_sim_shell::volumes::paths::{DataPaths, service_account_dir};
 
 /// The lifetime of the automatically mounted service account token. Kubernetes extends it to a year for old clients.
 const DEFAULT_TOKEN_SECONDS: i64 = 31_536_000;
@@ -120,7 +120,8 @@ impl Volumes {
         let token = token
             .inspect_err(|problem| tracing::debug!(pod = pod.metadata.name, problem, "could not get a token"))
             .ok();
-        let (ca, now) = (std::fs::read(&self.ca).ok(), squall_server::faults::now());
+        let ca = std::fs::read(&self.ca).ok();
+        let now = squall_server::faults::now();
         let namespace = pod.metadata.namespace.clone().into_bytes();
         let files = [("token", token.map(String::into_bytes)), ("ca.crt", ca), ("namespace", Some(namespace))];
         let files: Payload = files
@@ -155,7 +156,8 @@ impl Volumes {
     }
 
     async fn read(&self, client: &Client, pod: &Pod) -> Objects {
-        let (required, namespace) = (sources(pod), pod.metadata.namespace.as_str());
+        let required = sources(pod);
+        let namespace = pod.metadata.namespace.as_str();
         let mut objects = Objects::default();
         for name in required.config_maps {
             objects.config_maps.insert(name.to_owned(), get::<ConfigMap>(client, namespace, name).await);

@@ -87,7 +87,9 @@ pub fn start(context: WorkerContext, pod: Arc<Pod>, rejection: Option<Rejection>
     let rule = if Mutant::NoReadiness.is_on() { ReadinessRule::Assumed } else { ReadinessRule::Probed };
     let views = Views::new(&pod, rule);
     let refresh_at = next_refresh(&context.timing, &pod);
-    let (inbox, recorded, ticket) = (sender.clone(), Vec::new(), Ticket::default());
+    let inbox = sender.clone();
+    let recorded = Vec::new();
+    let ticket = Ticket::default();
     let worker = Worker {
         context,
         pod,
@@ -177,7 +179,8 @@ impl Worker {
     }
 
     fn handle(&mut self, message: Message) {
-        let (timing, now) = (self.context.timing, squall_server::faults::now());
+        let timing = self.context.timing;
+        let now = squall_server::faults::now();
         match message {
             Message::Pod(pod) => self.on_pod_change(pod),
             Message::Containers(containers) => {
@@ -204,7 +207,8 @@ impl Worker {
             }
             Message::PreStopped(index, id) => self.views.pre_stopped(index, &id),
             Message::Probed(report) => {
-                let (index, has_verdict) = (report.index, report.verdict.is_some());
+                let index = report.index;
+                let has_verdict = report.verdict.is_some();
                 let event = self.views.probed(&self.pod, report);
                 event.into_iter().for_each(|event| self.record(event));
                 if has_verdict {
@@ -218,7 +222,8 @@ impl Worker {
     fn on_pod_change(&mut self, pod: Arc<Pod>) {
         let version = |pod: &Pod| parse_resource_version(&pod.metadata.resource_version).unwrap_or(0);
         if version(&pod) >= version(&self.pod) {
-            let (new, old) = (&pod.metadata, &self.pod.metadata);
+            let new = &pod.metadata;
+            let old = &self.pod.metadata;
             let is_changed = (&new.labels, &new.annotations) != (&old.labels, &old.annotations);
             if self.refresh_at.is_some() && is_changed {
                 // As in Kubernetes, a change to the pod refreshes all of its volumes.
@@ -278,7 +283,9 @@ impl Worker {
                 continue;
             }
             let Some(task) = self.task(index) else { return };
-            let (inbox, target, container) = (self.inbox.clone(), task.target(&id), id.clone());
+            let inbox = self.inbox.clone();
+            let target = task.target(&id);
+            let container = id.clone();
             // If the queue is full, the result is dropped; the next one follows.
             let report = move |outcome, verdict| {
                 let report = ProbeReport { index, container: container.clone(), kind, outcome, verdict };

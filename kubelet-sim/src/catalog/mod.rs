@@ -355,7 +355,8 @@ fn entry_matches(entry: &str, image: &str) -> bool {
         let (repository, tag) = name.split_at(tag.unwrap_or(name.len()));
         (repository.to_owned(), if tag.is_empty() { ":latest".to_owned() } else { tag.to_owned() })
     };
-    let ((entry, tag), (image, other)) = (parts(entry), parts(image));
+    let (entry, tag) = parts(entry);
+    let (image, other) = parts(image);
     entry == image && (tag == other || tag == ":*")
 }
 

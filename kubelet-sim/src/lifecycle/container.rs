@@ -130,12 +130,15 @@ impl Planner<'_> {
     }
 
     fn crash_loop(&mut self, index: usize, wait: Duration) -> ContainerState {
-        let (name, meta) = (&self.slots[index].1.name, &self.pod.metadata);
+        let name = &self.slots[index].1.name;
+        let meta = &self.pod.metadata;
         let pod = format!("{}_{}({})", meta.name, meta.namespace, meta.uid);
         let text = duration::format(wait);
         if !self.shows(index, CRASH_LOOP) {
             let message = format!("Back-off restarting failed container {name} in pod {pod}");
-            let (container, event_type, reason) = (Some(index), EventType::Warning, "BackOff");
+            let container = Some(index);
+            let event_type = EventType::Warning;
+            let reason = "BackOff";
             self.events.push(PodEvent { container, event_type, reason, message });
         }
         waiting(CRASH_LOOP, &format!("back-off {text} restarting failed container={name} pod={pod}"))

@@ -278,7 +278,8 @@ pub fn decide(
     now: Timestamp,
 ) -> Decision {
     let slots = all_containers(pod).zip(views).map(|((role, container), view)| (role, container, view)).collect();
-    let (actions, events) = (Vec::new(), Vec::new());
+    let actions = Vec::new();
+    let events = Vec::new();
     let mut planner = Planner { pod, slots, timing, now, expired: false, actions, events, wake_at: None };
     planner.check_deadline();
     let states: Vec<ContainerState> = (0..planner.slots.len()).map(|index| planner.state(index)).collect();
@@ -331,7 +332,8 @@ impl Planner<'_> {
         let is_finished = matches!(status.phase.as_str(), "Succeeded" | "Failed") && !is_reported;
         self.expired = !is_finished && self.now >= due;
         if self.expired && !is_reported {
-            let (reason, message) = (DEADLINE_EXCEEDED.0, DEADLINE_EXCEEDED.1.to_owned());
+            let reason = DEADLINE_EXCEEDED.0;
+            let message = DEADLINE_EXCEEDED.1.to_owned();
             self.events.push(PodEvent { container: None, event_type: EventType::Normal, reason, message });
         } else if !is_finished && !self.expired {
             self.wake(due);

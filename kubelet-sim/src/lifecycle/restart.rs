@@ -135,7 +135,8 @@ mod tests {
             "containers": [{"name": "a", "image": "x"},
                 {"name": "b", "image": "x", "restartPolicy": "Never", "restartPolicyRules": rules}]}));
         let restarting = |decision: &Decision| condition(decision, "AllContainersRestarting").0 == "True";
-        let (done, running) = (with(attempt(0, Some((0, 2)))), with(attempt(0, None)));
+        let done = with(attempt(0, Some((0, 2))));
+        let running = with(attempt(0, None));
         let other = at(&pod, &[done.clone(), running.clone(), with(attempt(0, Some((1, 9))))], 9);
         assert_eq!((other.actions.len(), other.status.phase.as_str(), restarting(&other)), (0, "Running", false));
         let triggering = with(attempt(0, Some((42, 9))));

@@ -64,7 +64,9 @@ pub fn status(planner: &Planner<'_>, states: Vec<ContainerState>, addresses: Add
     let phase = phase(planner, &statuses);
     let address = addresses.pod_ip.to_owned();
     let conditions = conditions(planner, &statuses, phase, !address.is_empty());
-    let (mut init, mut main, mut ephemeral) = (Vec::new(), Vec::new(), Vec::new());
+    let mut init = Vec::new();
+    let mut main = Vec::new();
+    let mut ephemeral = Vec::new();
     for (role, status) in statuses {
         match role {
             Role::Init | Role::Sidecar => init.push(status),

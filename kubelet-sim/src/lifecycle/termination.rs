@@ -57,7 +57,9 @@ impl Planner<'_> {
         let before = self.slots[index].2.termination;
         let next = self.next_stage(index, self.timing.seconds(seconds));
         if before.is_none() {
-            let (container, event_type, reason) = (Some(index), EventType::Normal, "Killing");
+            let container = Some(index);
+            let event_type = EventType::Normal;
+            let reason = "Killing";
             self.events.push(PodEvent { container, event_type, reason, message });
         }
         if next.stage != TerminationStage::Signalled {
@@ -157,7 +159,8 @@ mod tests {
             "initContainers": [container(a, Some("Always")), container(b, Some("Always"))]}));
         let pod = deleted(pod, grace);
         let mut views = [with(attempt(0, None)), with(attempt(0, None)), with(attempt(0, None))];
-        let (mut exits, mut log) = ([i64::MAX; 3], Vec::new());
+        let mut exits = [i64::MAX; 3];
+        let mut log = Vec::new();
         for second in 100..300 {
             for (index, (name, hook, _)) in containers.into_iter().enumerate() {
                 if exits[index] == second {

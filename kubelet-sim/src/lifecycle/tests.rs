@@ -2,11 +2,12 @@
 
 use std::time::Duration;
 
-use super::*;
 use serde_json::{Value, json};
 use squall_api::metav1::v1::Time;
 use squall_api::{Kind, Object};
 use squall_server::Timing;
+
+use super::*;
 
 const ADDRESSES: Addresses<'static> = Addresses { pod_ip: "127.64.64.2", host_ip: "127.64.64.1" };
 
@@ -321,7 +322,8 @@ fn failed_init_container_restarts_or_fails_pod() {
 #[test]
 fn pod_succeeds_only_after_sidecars_exit() {
     let done = with(attempt(0, Some((0, 2))));
-    let (side, exited) = (with(attempt(0, None)), with(attempt(0, Some((0, 6)))));
+    let side = with(attempt(0, None));
+    let exited = with(attempt(0, Some((0, 6))));
     let completed = at(&pod_with_sidecar("Never"), &[done.clone(), side, exited.clone()], 7);
     assert_eq!(signalled(&completed, 7), [(1, 30)], "the application has completed on its own");
     assert_eq!(completed.status.phase, "Running");

@@ -354,10 +354,11 @@ pub enum StartError {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use serde_json::json;
     use squall_api::{Kind, Object};
     use squall_server::Timing;
+
+    use super::*;
 
     fn pod() -> Pod {
         let probe = json!({"httpGet": {"path": "/", "port": 8080}, "terminationGracePeriodSeconds": 7});
@@ -480,7 +481,8 @@ mod tests {
 
     #[test]
     fn failed_liveness_probe_does_not_restart_deleted_pod() {
-        let (mut views, mut pod) = (running(), pod());
+        let mut views = running();
+        let mut pod = pod();
         pod.metadata.deletion_timestamp = Some(Time { seconds: 1, nanos: 0 });
         assert!(views.probed(&pod, report("a", ProbeKind::Liveness, false, true)).is_some());
         assert_eq!(views.all()[1].unhealthy, None);
@@ -488,7 +490,8 @@ mod tests {
 
     #[test]
     fn active_probes_depend_on_startup_and_deletion() {
-        let (mut pod, mut views) = (pod(), running());
+        let mut pod = pod();
+        let mut views = running();
         let kinds = |views: &Views, pod: &Pod| -> Vec<ProbeKind> {
             views.probes(pod, 1).into_iter().map(|(kind, _)| kind).collect()
         };
@@ -538,7 +541,8 @@ mod tests {
 
     #[test]
     fn pull_backoff_resets_on_image_change() {
-        let (mut views, timing) = (running(), Timing::KUBERNETES);
+        let mut views = running();
+        let timing = Timing::KUBERNETES;
         let failed = || Err(PullFailure { reason: "ErrImagePull", message: "no".to_owned() });
         let mut waits = Vec::new();
         for _ in 0..3 {

@@ -24,6 +24,7 @@ use squall_server::flags::KubeletFlags;
 use squall_server::{Gateway, Timing, Work, raise_file_limit, tls, until_next_tick};
 use tokio::sync::Semaphore;
 use tokio::time::Instant;
+use tokio_util::sync::CancellationToken;
 
 use crate::agent::addresses::PodRange;
 use crate::agent::bound_pods::BoundPods;
@@ -34,7 +35,6 @@ use crate::node_link::NodeLink;
 use crate::runtime::{InProcessRuntime, RuntimeConfig};
 use faults::Faults;
 use host::{Host, Shared};
-use tokio_util::sync::CancellationToken;
 
 /// The number of file descriptors that a node needs: one per pod, plus a few of its own.
 const FDS_PER_NODE: u64 = 120;

@@ -11,7 +11,7 @@ use jiff::Timestamp;
 use parking_lot::{Mutex, MutexGuard};
 use squall_proto::squall::cri::v1 as cri;
 use squall_proto::squall::cri::v1::exec_output::Output as Chunk;
-use squall_sim_shell::network::PodNetwork;
+use squall_sim_shell::network::{PodIdentity, PodNetwork};
 use tokio::sync::{broadcast, mpsc, watch};
 use tokio::time::Instant;
 use tonic::Status;
@@ -22,12 +22,10 @@ use super::control::{Control, Exit, KILLED_EXIT_CODE};
 use super::log::Log;
 use super::network::Network;
 use super::process::{self, Process, ProcessSpec};
-use super::simulated::app;
-use super::simulated::{Simulated, port_warnings};
+use super::simulated::{Simulated, app, port_warnings};
 use super::termination_message::TerminationMessageSource;
 use super::usage::Meter;
 use crate::catalog::{Image, PROCESS_PREFIX, ResolvedProcess};
-use squall_sim_shell::network::PodIdentity;
 
 /// The number of events that a kubelet may lag behind before it must resync.
 const EVENT_CAPACITY: usize = 256;
@@ -114,7 +112,8 @@ impl Containers {
 
     /// Returns the recent resource usage of the running containers, except those that are too new to have a sample.
     pub fn usage(&self) -> cri::UsageReply {
-        let (state, now) = (self.state(), Instant::now());
+        let state = self.state();
+        let now = Instant::now();
         let running = state.containers.values().filter(|running| running.info.exit.is_none());
         cri::UsageReply { containers: running.filter_map(|entry| entry.meter.usage(&entry.info, now)).collect() }
     }
@@ -177,11 +176,14 @@ impl Containers {
         let state = self.state();
         let running = state.containers.get(&request.id).filter(|running| running.info.exit.is_none());
         let running = running.ok_or_else(|| Status::failed_precondition("container not running"))?;
-        let (backend, log, control) = (running.backend.clone(), running.log.clone(), running.control.clone());
+        let backend = running.backend.clone();
+        let log = running.log.clone();
+        let control = running.control.clone();
         drop(state);
         let (output, chunks) = mpsc::channel(MAX_BUFFERED_CHUNKS);
         tokio::spawn(async move {
-            let (mut progress, is_command) = (log.subscribe(), !request.command.is_empty());
+            let mut progress = log.subscribe();
+            let is_command = !request.command.is_empty();
             let running = async {
                 match backend {
                     Backend::Simulated(simulated) => simulated.exec(request, (stdin, &output), log, control).await,
@@ -203,7 +205,8 @@ impl Containers {
     /// Starts a container, without waiting for it to listen. A repeated request for the same attempt returns the
     /// existing container.
     pub async fn start(&self, mut request: cri::StartContainerRequest) -> Result<cri::StartContainerReply, Status> {
-        let (config, (image, program)) = (&self.inner.config, self.image(&request.image)?);
+        let config = &self.inner.config;
+        let (image, program) = self.image(&request.image)?;
         let same = |info: &cri::Container| {
             info.pod_uid == request.pod_uid && info.name == request.name && info.attempt == request.attempt
         };
@@ -243,7 +246,8 @@ impl Containers {
             }
             None => {
                 let (simulated, program, warnings) = Simulated::new(request, &info.id, image, (network, paths, second));
-                let (environment, log) = (simulated.environment.clone(), Arc::new(Log::new()));
+                let environment = simulated.environment.clone();
+                let log = Arc::new(Log::new());
                 let meter = simulated.meter.clone();
                 let container = app::Container {
                     program,
@@ -262,7 +266,9 @@ impl Containers {
                 }
             }
         };
-        let (containers, id, mut state) = (self.clone(), info.id.clone(), self.state());
+        let containers = self.clone();
+        let id = info.id.clone();
+        let mut state = self.state();
         let task = Some(tokio::spawn(async move { containers.record_exit(&id, run.await) }).abort_handle());
         state.containers.insert(
             info.id.clone(),
@@ -314,11 +320,14 @@ impl Containers {
             process::start(supervisors.as_deref().ok_or(std::io::ErrorKind::Unsupported)?, &spec)
         });
         let started = starting.await.map_err(std::io::Error::other).flatten();
-        let (log, meter) = (Arc::new(Log::for_process()), Arc::new(Meter::new(second, Instant::now())));
+        let log = Arc::new(Log::for_process());
+        let meter = Arc::new(Meter::new(second, Instant::now()));
         let (backend, run) = match started {
             Ok(mut started) => {
                 warnings.append(&mut started.warnings);
-                let (log, meter, backend) = (log.clone(), meter.clone(), Backend::Real(started.process.clone()));
+                let log = log.clone();
+                let meter = meter.clone();
+                let backend = Backend::Real(started.process.clone());
                 let losses = self.inner.config.dialer.losses.clone();
                 (
                     backend,
@@ -343,7 +352,8 @@ impl Containers {
             running.control.send_replace(Control::Terminate);
         }
         // The runtime may be dropped before the grace period expires.
-        let (runtime, id) = (Arc::downgrade(&self.inner), id.to_owned());
+        let runtime = Arc::downgrade(&self.inner);
+        let id = id.to_owned();
         tokio::spawn(async move {
             tokio::time::sleep(grace).await;
             if let Some(inner) = runtime.upgrade() {

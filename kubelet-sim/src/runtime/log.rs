@@ -152,8 +152,9 @@ fn to_log_line(line: Line) -> cri::LogLine {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use std::time::Duration;
+
+    use super::*;
 
     #[test]
     fn oldest_lines_are_dropped() {

@@ -21,19 +21,18 @@ use anyhow::Context;
 use squall_proto::squall::cri::v1::runtime_server::RuntimeServer;
 use squall_server::flags::{ContainerFlags, RuntimeFlags};
 use squall_server::{Gateway, Work};
+use squall_sim_shell::volumes::paths::DataPaths;
 use tokio::net::UnixListener;
 use tokio::sync::Semaphore;
 use tokio_stream::wrappers::UnixListenerStream;
+use tokio_util::sync::CancellationToken;
 
 use crate::catalog::{Catalog, Project, UnknownImages};
 use network::Services;
-use network::dialer::LossLog;
-use network::dialer::{Dialer, LinkLookup};
+use network::dialer::{Dialer, LinkLookup, LossLog};
 use network::proxy::Retries;
 use process::LazySupervisor;
 use service::RuntimeService;
-use squall_sim_shell::volumes::paths::DataPaths;
-use tokio_util::sync::CancellationToken;
 
 pub use service::InProcessRuntime;
 pub use simulated::command::SIMULATED_NOTICE;
@@ -64,7 +63,8 @@ impl RuntimeConfig {
         let catalog = Arc::new(Catalog::load(flags.images.as_deref())?.with_unknown_images(unknown_images));
         let listeners = Arc::new(Semaphore::new(Semaphore::MAX_PERMITS));
         let dialer = Dialer { gateway, links: Arc::new(|_| None), losses: LossLog::open(flags.losses.as_deref())? };
-        let (services, paths) = (Services::default(), DataPaths::for_cluster());
+        let services = Services::default();
+        let paths = DataPaths::for_cluster();
         let supervisors = LazySupervisor::new(flags.process_images).map(Arc::new);
         let project = Arc::new(Project::at(flags.program_dir.as_deref().unwrap_or(Path::new("."))));
         Ok(Self { catalog, dialer, retries, services, listeners, paths, supervisors, project })

@@ -76,7 +76,8 @@ impl Meter {
     /// Returns the usage in the last complete window, or `None` if there is none yet.
     pub fn usage(&self, container: &cri::Container, now: Instant) -> Option<cri::ContainerUsage> {
         let counted = self.counted(now);
-        let (number, used) = (counted.number, counted.previous);
+        let number = counted.number;
+        let used = counted.previous;
         drop(counted);
         let window = self.window.as_nanos();
         let of_requests = used.as_nanos().saturating_mul(1_000_000_000).checked_div(window)?;
@@ -100,7 +101,8 @@ mod tests {
     /// Counts requests of 30 ms at the given tenths of a second, in a cluster where a second lasts 100 ms. Returns the
     /// end of the measurement in tenths of a second, and the usage in millicores.
     fn used(requests: &[u64], at: u64) -> Option<(i64, i64)> {
-        let (start, second) = (Instant::now(), Duration::from_millis(100));
+        let start = Instant::now();
+        let second = Duration::from_millis(100);
         let meter = Meter::new(second, start);
         let instant = |tenths: u64| start + Duration::from_millis(100 * tenths);
         requests.iter().for_each(|tenths| meter.add(Duration::from_millis(30), instant(*tenths)));

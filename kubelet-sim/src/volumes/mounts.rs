@@ -3,12 +3,12 @@
 use std::collections::BTreeMap;
 
 use squall_api::core::v1::{Container, Volume, VolumeMount};
+use squall_sim_shell::volumes::bundle::{Bundle, FilledBy, Mount, canonical_mount_path, normalize_path};
+use squall_sim_shell::volumes::paths;
 
 use super::payload::{Payload, VolumeInputs, sub_payload};
 use super::sources::{claim_of, mounted};
 use crate::environment::{expand_with, whole_units};
-use squall_sim_shell::volumes::bundle::{Bundle, FilledBy, Mount, canonical_mount_path, normalize_path};
-use squall_sim_shell::volumes::paths;
 
 /// A volume that is ready to be mounted.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -61,7 +61,8 @@ pub fn volumes(inputs: VolumeInputs<'_>, node: &str) -> Result<BTreeMap<String, 
 
 /// Returns a volume whose files the kubelet does not write.
 fn external_volume(inputs: VolumeInputs<'_>, volume: &Volume, node: &str) -> Result<ReadyVolume, String> {
-    let (pod, source) = (inputs.pod, &volume.volume_source);
+    let pod = inputs.pod;
+    let source = &volume.volume_source;
     let pod_dir = || paths::pod_volume_dir(&pod.metadata.uid, &volume.name);
     if let Some(name) = claim_of(pod, volume) {
         let is_read_only = source.persistent_volume_claim.as_ref().is_some_and(|claim| claim.read_only);
@@ -100,7 +101,8 @@ fn is_temporary(path: &str) -> bool {
 }
 
 fn ready(dir: String, filled_by: FilledBy) -> ReadyVolume {
-    let (sub_path, payload) = (String::new(), Payload::new());
+    let sub_path = String::new();
+    let payload = Payload::new();
     ReadyVolume {
         dir,
         sub_path,
@@ -151,8 +153,8 @@ pub fn mounts(
         let sub_path = resolve_sub_path(mount, variables)?;
         let is_part = !sub_path.is_empty() && volume.filled_by == FilledBy::Kubelet;
         let (dir, sub_path) = if is_part {
-            let (dir, files) =
-                (paths::sub_path_dir(uid, &container.name, index), sub_payload(&volume.payload, &sub_path));
+            let dir = paths::sub_path_dir(uid, &container.name, index);
+            let files = sub_payload(&volume.payload, &sub_path);
             // A single file is mounted as a file.
             let name = sub_path.rsplit('/').next().unwrap_or_default().to_owned();
             let is_file = volume.payload.contains_key(normalize_path(&sub_path).trim_start_matches('/'));

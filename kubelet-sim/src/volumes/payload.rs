@@ -6,10 +6,10 @@ use std::collections::BTreeMap;
 use squall_api::core::v1::{
     ConfigMap, DownwardApiVolumeFile, KeyToPath, Pod, Secret, ServiceAccountTokenProjection, Volume, VolumeProjection,
 };
+use squall_sim_shell::volumes::bundle::normalize_path;
 
 use super::sources::{Objects, Read, TokenSpec};
 use crate::environment::{Downward, field_value, resource_value};
-use squall_sim_shell::volumes::bundle::normalize_path;
 
 /// The default lifetime of a projected token, in seconds.
 pub const DEFAULT_TOKEN_SECONDS: i64 = 3_600;
@@ -60,7 +60,8 @@ impl VolumeInputs<'_> {
 
     /// Combines the sources of a projected volume. A later file replaces an earlier one with the same name.
     fn projected(&self, sources: &[VolumeProjection], mode: Option<i32>) -> Result<Payload, String> {
-        let (mut payload, mut problems) = (Payload::new(), Vec::new());
+        let mut payload = Payload::new();
+        let mut problems = Vec::new();
         for source in sources {
             let files = if let Some(secret) = &source.secret {
                 self.secret(

@@ -87,7 +87,8 @@ fn is_same(contents: &BTreeMap<String, Vec<u8>>, payload: &Payload) -> bool {
 
 /// Reads all files below a directory.
 fn contents(dir: &Path) -> io::Result<BTreeMap<String, Vec<u8>>> {
-    let (mut found, mut dirs) = (BTreeMap::new(), vec![dir.to_owned()]);
+    let mut found = BTreeMap::new();
+    let mut dirs = vec![dir.to_owned()];
     while let Some(next) = dirs.pop() {
         for entry in fs::read_dir(&next)? {
             let path = entry?.path();

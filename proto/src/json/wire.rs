@@ -91,7 +91,8 @@ fn add<'a>(
 /// Returns the key and value of a map entry. A missing key or value is empty.
 pub fn entry<'a>(kind: Kind, entry: Wire<'a>) -> Result<(&'a str, Wire<'a>), String> {
     let Wire::Bytes(mut entry) = entry else { return Err("expected a map entry, found a number".to_owned()) };
-    let (mut key, mut value) = ("", Wire::zero(kind));
+    let mut key = "";
+    let mut value = Wire::zero(kind);
     while !entry.is_empty() {
         let (number, wire) = decode_key(&mut entry).map_err(text)?;
         match (number, Wire::next(number, wire, &mut entry)?) {

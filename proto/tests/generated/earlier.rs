@@ -26,7 +26,8 @@ fn field(field: &FieldDescriptor) -> String {
 
 fn call(method: &MethodDescriptor) -> Vec<String> {
     let streamed = |is_stream: bool| is_stream.then(|| "stream".to_owned());
-    let (input, output) = (method.input().name().to_owned(), method.output().name().to_owned());
+    let input = method.input().name().to_owned();
+    let output = method.output().name().to_owned();
     let tokens = streamed(method.is_client_streaming()).into_iter().chain([input]);
     tokens.chain(streamed(method.is_server_streaming())).chain([output]).collect()
 }

@@ -110,7 +110,8 @@ fn files(dir: &Path) -> BTreeMap<String, String> {
 fn generated_code_is_up_to_date() {
     let dir = tempfile::tempdir().unwrap();
     generate(dir.path()).unwrap();
-    let (new, checked_in) = (files(dir.path()), Path::new("src/generated"));
+    let new = files(dir.path());
+    let checked_in = Path::new("src/generated");
     if std::env::var_os("UPDATE_EXPECT").is_some() {
         std::fs::remove_dir_all(checked_in).unwrap_or_default();
         std::fs::create_dir_all(checked_in).unwrap();

@@ -18,7 +18,8 @@ pub struct Rules {
 impl Rules {
     pub fn of(field: &FieldDescriptor) -> Self {
         let options = Options(extension(field.options(), "squall.options.field"));
-        let (strategy, merge_key) = (options.texts("patch_strategy"), options.text("patch_merge_key"));
+        let strategy = options.texts("patch_strategy");
+        let merge_key = options.text("patch_merge_key");
         let merges_values = strategy.iter().any(|item| item == "merge") && merge_key.is_empty();
         Self {
             inline: options.flag("inline"),

@@ -122,8 +122,10 @@ impl Schema {
         let mut columns = String::new();
         for column in options.list("columns") {
             let column = Options(column.as_message().cloned());
-            let (name, cell) = (column.text("name"), column.text("cell"));
-            let (wide, integer) = (column.flag("wide"), column.flag("integer"));
+            let name = column.text("name");
+            let cell = column.text("cell");
+            let wide = column.flag("wide");
+            let integer = column.flag("integer");
             write!(columns, "Column {{ name: {name:?}, cell: {cell:?}, wide: {wide}, integer: {integer} }},")
                 .expect("writing to a String cannot fail");
         }

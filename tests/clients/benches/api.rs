@@ -93,24 +93,28 @@ async fn create(lab: &Lab, rest: &kube::Client) {
     let rest_pods: KubeApi<KubePod> = KubeApi::namespaced(rest.clone(), "kube-public");
     let before = memory(lab);
     let by_grpc = rate(PODS, |number| {
-        let (api, pod) = (grpc_pods.clone(), from_json(pod(&format!("pod-{number}"), number % 1_000 == 0)));
+        let api = grpc_pods.clone();
+        let pod = from_json(pod(&format!("pod-{number}"), number % 1_000 == 0));
         async move { drop(api.create(pod).await.unwrap()) }
     })
     .await;
     let after = memory(lab);
     let by_rest = rate(PODS / 5, |number| {
-        let (api, pod) = (rest_pods.clone(), from_json(pod(&format!("pod-{number}"), false)));
+        let api = rest_pods.clone();
+        let pod = from_json(pod(&format!("pod-{number}"), false));
         async move { drop(api.create(&PostParams::default(), &pod).await.unwrap()) }
     })
     .await;
     print_row(&format!("create, {CONCURRENT} clients"), by_grpc / 1e3, by_rest / 1e3, "k/s");
     let single_grpc = median_latency(300, |number| {
-        let (api, pod) = (grpc_pods.clone(), from_json(pod(&format!("single-{number}"), false)));
+        let api = grpc_pods.clone();
+        let pod = from_json(pod(&format!("single-{number}"), false));
         async move { drop(api.create(pod).await.unwrap()) }
     })
     .await;
     let single_rest = median_latency(300, |number| {
-        let (api, pod) = (rest_pods.clone(), from_json(pod(&format!("single-{number}"), false)));
+        let api = rest_pods.clone();
+        let pod = from_json(pod(&format!("single-{number}"), false));
         async move { drop(api.create(&PostParams::default(), &pod).await.unwrap()) }
     })
     .await;

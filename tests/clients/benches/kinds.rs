@@ -100,7 +100,8 @@ impl Comparison<'_> {
     /// Alternately creates custom objects and ConfigMaps of the same size.
     async fn compare_writes(&self) {
         println!("{:<44} {:>14} {:>14} {:>8}", "", "custom", "config map", "ratio");
-        let (mut custom, mut built_in) = (Vec::new(), Vec::new());
+        let mut custom = Vec::new();
+        let mut built_in = Vec::new();
         for number in 0..500 {
             let started = Instant::now();
             self.0.create(&collection_path(1), &object(1, &format!("single-{number}"))).await;
@@ -110,8 +111,10 @@ impl Comparison<'_> {
             built_in.push(started.elapsed());
         }
         print_row("a create of 2 KiB, one client, median", median(custom), median(built_in), "ms");
-        let (mut custom, mut built_in) = (Duration::ZERO, Duration::ZERO);
-        let (rounds, per_round) = (10, 1_000);
+        let mut custom = Duration::ZERO;
+        let mut built_in = Duration::ZERO;
+        let rounds = 10;
+        let per_round = 1_000;
         for round in 0..rounds {
             let started = Instant::now();
             let name = |number: usize| format!("many-{round}-{number}");
@@ -141,7 +144,8 @@ impl Comparison<'_> {
             }
             println!("{label}: {:.2} ms, {} KiB", median(times), bytes >> 10);
         }
-        let (mut custom, mut built_in) = (Vec::new(), Vec::new());
+        let mut custom = Vec::new();
+        let mut built_in = Vec::new();
         for _ in 0..ROUNDS {
             custom.push(Duration::from_secs_f64(self.0.get(&collection_path(0)).await.1 / 1e3));
             built_in.push(Duration::from_secs_f64(self.0.get(CONFIG_MAPS).await.1 / 1e3));

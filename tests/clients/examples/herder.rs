@@ -95,8 +95,8 @@ impl Herder {
 #[tokio::main(flavor = "current_thread")]
 async fn main() -> kube::Result<()> {
     let client = Client::try_default().await?;
-    let (herds, maps): (Api<Herd>, Api<ConfigMap>) =
-        (Api::default_namespaced(client.clone()), Api::default_namespaced(client));
+    let herds: Api<Herd> = Api::default_namespaced(client.clone());
+    let maps: Api<ConfigMap> = Api::default_namespaced(client);
     let (cache, writer) = reflector::store();
     let changes = watcher(maps.clone(), watcher::Config::default()).default_backoff().reflect(writer);
     tokio::spawn(changes.for_each(|_| std::future::ready(())));

@@ -59,7 +59,8 @@ impl Rest {
     pub async fn create(&self, path: &str, object: &Value) {
         let request = Request::post(path).header("content-type", "application/json");
         let response = self.0.send(request.body(object.to_string().into_bytes().into()).unwrap()).await.unwrap();
-        let (status, body) = (response.status(), response.into_body().collect().await.unwrap().to_bytes());
+        let status = response.status();
+        let body = response.into_body().collect().await.unwrap().to_bytes();
         assert!(status.is_success(), "{path}: {status} {}", String::from_utf8_lossy(&body));
     }
 

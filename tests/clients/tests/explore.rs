@@ -79,7 +79,8 @@ impl Project {
 
 #[tokio::test]
 async fn each_bug_is_found_by_its_plan_and_fixed_operator_passes() {
-    let (_serial, project) = (SERIAL.lock().await, Project::new("plans"));
+    let _serial = SERIAL.lock().await;
+    let project = Project::new("plans");
     for (bug, plan, rule) in PLANS {
         project.write("explore.yaml", &format!("run: ./herder {bug}{STEPS}"));
         let (code, report) = project.explore(&["--plan", plan]).await;
@@ -96,7 +97,8 @@ async fn each_bug_is_found_by_its_plan_and_fixed_operator_passes() {
 
 #[tokio::test]
 async fn explore_works_without_config_and_shrinks_failures() {
-    let (_serial, project) = (SERIAL.lock().await, Project::new("found"));
+    let _serial = SERIAL.lock().await;
+    let project = Project::new("found");
     let (code, report) = project.explore(&["./herder", "no-owner", "--plans", "2"]).await;
     assert!(code == 1 && report["findings"][0]["rule"] == "left-over", "{report:#}");
     assert!(report["tried"].as_array().unwrap().len() == 2 && report["untried"].as_u64() > Some(20), "{report:#}");
@@ -113,7 +115,8 @@ async fn explore_works_without_config_and_shrinks_failures() {
 
 #[tokio::test]
 async fn shard_reports_merge_into_one_report() {
-    let (_serial, project) = (SERIAL.lock().await, Project::new("shards"));
+    let _serial = SERIAL.lock().await;
+    let project = Project::new("shards");
     project.ctl.succeed("explore ./herder records-late --quiet 600ms --patience 2s --new").await.unwrap();
     let mut plans = Vec::new();
     for shard in [1, 2] {
@@ -130,7 +133,8 @@ async fn shard_reports_merge_into_one_report() {
 
 #[tokio::test]
 async fn controller_that_fails_lacks_permission_or_never_settles_gets_clear_error() {
-    let (_serial, project) = (SERIAL.lock().await, Project::new("lines"));
+    let _serial = SERIAL.lock().await;
+    let project = Project::new("lines");
     for (args, expected) in [
         (&["./missing"][..], "starting \""),
         (&["--", "sh", "-c", "echo no luck; exit 3"], "exited with code 3; last log lines:\\n  no luck"),
@@ -173,7 +177,8 @@ arms:
 
 #[tokio::test]
 async fn scenario_injects_faults_into_single_requests_of_any_client() {
-    let (_serial, project) = (SERIAL.lock().await, Project::new("scenario"));
+    let _serial = SERIAL.lock().await;
+    let project = Project::new("scenario");
     project.write("api.yaml", SCENARIO);
     let output = project.ctl.succeed("chaos run api.yaml").await.unwrap();
     let output = output.stdout + &output.stderr;

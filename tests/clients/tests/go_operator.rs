@@ -53,7 +53,8 @@ impl Operator {
         for cluster in config.clusters.iter_mut().filter_map(|named| named.cluster.as_mut()) {
             cluster.server = Some(lab.cluster.apiserver_url(member));
         }
-        let (kubeconfig, log) = (dir.join("go.kubeconfig"), dir.join("go-operator.log"));
+        let kubeconfig = dir.join("go.kubeconfig");
+        let log = dir.join("go-operator.log");
         std::fs::write(&kubeconfig, serde_json::to_string(&config).unwrap()).unwrap();
         let process = tokio::process::Command::new(program)
             .env("KUBECONFIG", kubeconfig)
@@ -92,7 +93,8 @@ async fn go_operator_reconciles_with_own_rbac_across_leader_crash() {
     let mut lab = Lab::with_size(3, 2, 0).await.unwrap();
     let leader = lab.raft_leader().await.unwrap();
     let survivor = (leader.index + 1) % 3;
-    let (ctl, rest) = (lab.ctl().unwrap(), Rest::for_member(&lab, survivor).unwrap());
+    let ctl = lab.ctl().unwrap();
+    let rest = Rest::for_member(&lab, survivor).unwrap();
     let dir = lab.cluster.dir().parent().unwrap();
     let install = Path::new(env!("CARGO_MANIFEST_DIR")).join("../go/operator/install.yaml");
     std::fs::copy(install, dir.join("install.yaml")).unwrap();

@@ -177,7 +177,9 @@ impl Certificates {
         let subject = Subject { user: "etcd", group: "etcd", addresses: &addresses, server_name: None };
         authority.issue_to(dir, "etcd", &subject)?;
         let read = |name: &str| fs::read_to_string(dir.join(name));
-        let (ca, certificate, key) = (read("ca.crt")?, read("etcd.crt")?, read("etcd.key")?);
+        let ca = read("ca.crt")?;
+        let certificate = read("etcd.crt")?;
+        let key = read("etcd.key")?;
         Ok(Self { dir: dir.to_owned(), ca, certificate, key })
     }
 

@@ -79,7 +79,8 @@ async fn compare(arguments: &Arguments) -> anyhow::Result<()> {
     let mut peak_mib: f64 = 0.0;
     for (name, workload, clients) in loads {
         let load = Load { clients, warm_up: Duration::from_secs(1), duration: Duration::from_secs(arguments.seconds) };
-        let (mut ours, mut theirs) = (Vec::new(), Vec::new());
+        let mut ours = Vec::new();
+        let mut theirs = Vec::new();
         for round in 1..=arguments.rounds {
             eprintln!("{name}, {clients} clients, round {round} of {}", arguments.rounds);
             let report = squall

@@ -70,7 +70,8 @@ async fn compare(arguments: &Arguments) -> anyhow::Result<()> {
     let mut memory = Vec::new();
     for pods in &arguments.pods {
         let nodes = pods.div_ceil(arguments.pods_per_node.into());
-        let (mut ours, mut theirs) = (Vec::new(), Vec::new());
+        let mut ours = Vec::new();
+        let mut theirs = Vec::new();
         for round in 1..=arguments.rounds {
             eprintln!("{pods} pods on {nodes} nodes, round {round} of {}", arguments.rounds);
             ours.push(on_squall(&arguments.kubectl, nodes, *pods).await?);
@@ -110,7 +111,8 @@ async fn measure(kubectl: &Kubectl, processes: &Processes, pods: usize) -> anyho
 
 /// Runs a command and waits until the Deployment is complete.
 async fn step(kubectl: &Kubectl, processes: &Processes, command: &[&str]) -> anyhow::Result<Step> {
-    let (start, cpu) = (Instant::now(), processes.cpu());
+    let start = Instant::now();
+    let cpu = processes.cpu();
     kubectl.run(command).await?;
     kubectl.run(&["rollout", "status", "deployment/web"]).await?;
     let seconds = |duration: Duration| duration.as_secs_f64();

@@ -55,7 +55,8 @@ pub fn export(dir: &Path, name: &str, inputs: &[Vec<u8>]) -> anyhow::Result<()> 
 
 /// The inverse of `escape_ascii`.
 fn unescape(line: &str) -> Option<Vec<u8>> {
-    let (mut bytes, mut rest) = (Vec::new(), line.bytes());
+    let mut bytes = Vec::new();
+    let mut rest = line.bytes();
     while let Some(byte) = rest.next() {
         bytes.push(match byte {
             b'\\' => match rest.next()? {

@@ -54,7 +54,8 @@ pub fn feed(name: &str, bytes: &[u8]) {
 /// Splits bytes at each line that consists of three dashes.
 fn split(bytes: &[u8]) -> Vec<&[u8]> {
     const SEPARATOR: &[u8] = b"\n---\n";
-    let (mut parts, mut rest) = (Vec::new(), bytes);
+    let mut parts = Vec::new();
+    let mut rest = bytes;
     while let Some(at) = rest.windows(SEPARATOR.len()).position(|window| window == SEPARATOR) {
         parts.push(&rest[..at]);
         rest = &rest[at + SEPARATOR.len()..];

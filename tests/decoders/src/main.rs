@@ -77,7 +77,8 @@ fn main() -> anyhow::Result<ExitCode> {
 
 /// Fuzzes the decoders in parallel, one per CPU. Returns whether all of them passed.
 fn fuzz_in_parallel(args: &Args, chosen: &[&Decoder]) -> anyhow::Result<bool> {
-    let (next, passed) = (AtomicUsize::new(0), AtomicBool::new(true));
+    let next = AtomicUsize::new(0);
+    let passed = AtomicBool::new(true);
     let work = || -> anyhow::Result<()> {
         while let Some(decoder) = chosen.get(next.fetch_add(1, Ordering::Relaxed)) {
             if fuzz_one(args, decoder)? == run::Outcome::Failed {

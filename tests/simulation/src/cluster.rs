@@ -73,7 +73,8 @@ pub fn start(sim: &mut Sim<'_>, lying_disks: bool) -> Vec<Machine> {
         .collect();
     let initial_members: BTreeMap<u64, String> = (1..).zip(machines.iter().map(Machine::url)).collect();
     for (id, machine) in (1..).zip(&machines) {
-        let (this_machine, initial_members) = (machine.clone(), initial_members.clone());
+        let this_machine = machine.clone();
+        let initial_members = initial_members.clone();
         sim.host(machine.name.as_str(), move || member(id, this_machine.clone(), initial_members.clone()));
     }
     machines

@@ -355,7 +355,8 @@ mod tests {
 
     #[test]
     fn power_loss_keeps_synced_data_and_may_lose_unsynced() {
-        let (mut lost, mut torn) = (0, 0);
+        let mut lost = 0;
+        let mut torn = 0;
         for seed in 0..100 {
             let disk = SimulatedDisk::new(seed, false);
             let mut file = disk.create(Path::new("/a/synced")).unwrap();

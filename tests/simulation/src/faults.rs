@@ -126,7 +126,8 @@ impl Faults {
 
     fn inject(&mut self, fault: Fault, now: Duration, sim: &mut Sim<'_>, machines: &[Machine]) {
         let index = fastrand::usize(..machines.len());
-        let (machine, until) = (&machines[index], now + random(DURATION_MILLIS));
+        let machine = &machines[index];
+        let until = now + random(DURATION_MILLIS);
         let others = (0..machines.len()).filter(|other| *other != index);
         tracing::info!(?fault, name = machine.name, until = ?until, "injecting fault");
         match fault {

@@ -35,7 +35,8 @@ fn cpu_time_used() -> anyhow::Result<Duration> {
 
 /// Runs seeds with the given `arguments`. Starts no new seed once the runs have used `time` of CPU time.
 pub fn run(seeds: Range<u64>, time: Duration, arguments: &[String]) -> anyhow::Result<Totals> {
-    let (next, totals) = (AtomicU64::new(seeds.start), Mutex::new(Totals::default()));
+    let next = AtomicU64::new(seeds.start);
+    let totals = Mutex::new(Totals::default());
     let workers = thread::available_parallelism().map_or(1, usize::from);
     thread::scope(|scope| {
         let worker = || -> anyhow::Result<()> {

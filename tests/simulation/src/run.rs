@@ -91,7 +91,8 @@ pub fn run(plan: Plan) -> anyhow::Result<Report> {
     let machines = cluster::start(&mut sim, plan.lying_disks);
     let urls = machines.iter().map(Machine::url).collect();
     let ledger = Rc::new(RefCell::new(Ledger::new(plan.writers * KEYS_PER_WRITER)));
-    let (phase, stop) = (Rc::new(RefCell::new(Phase::Preparing)), CancellationToken::new());
+    let phase = Rc::new(RefCell::new(Phase::Preparing));
+    let stop = CancellationToken::new();
     let state = Rc::new(RefCell::new((0, 0)));
     // In every other run, a CRD is created, changed and deleted.
     let kind = Rc::new(RefCell::new(CrdStats::default()));
@@ -100,7 +101,8 @@ pub fn run(plan: Plan) -> anyhow::Result<Report> {
         run_clients(urls, plan.writers, ledger.clone(), phase.clone(), stop.clone(), state.clone(), changing);
     sim.client("clients", async { workload.await.map_err(Into::into) });
 
-    let (mut faults, mut healed_at) = (None, None);
+    let mut faults = None;
+    let mut healed_at = None;
     while !sim.step().map_err(|error| anyhow::anyhow!("{error}"))? {
         if *phase.borrow() == Phase::Preparing {
             continue;

@@ -23,7 +23,8 @@ fn env_number(variable: &str, default: u64) -> u64 {
 
 #[test]
 fn simulated_members_keep_acknowledged_writes_for_all_seeds() {
-    let (first, seconds) = (env_number("SQUALL_DAY", 0) * 100_000, env_number("SQUALL_SHARE", 60));
+    let first = env_number("SQUALL_DAY", 0) * 100_000;
+    let seconds = env_number("SQUALL_SHARE", 60);
     let output = simulate(&format!("--seed {first} --count 100000 --seconds {seconds}"));
     assert!(output.status.success(), "{}{}", text(&output.stderr), text(&output.stdout));
     let seeds = text(&output.stdout).strip_suffix(" seeds, 0 failed\n").and_then(|count| count.parse::<u64>().ok());
@@ -32,7 +33,8 @@ fn simulated_members_keep_acknowledged_writes_for_all_seeds() {
 
 #[test]
 fn simulated_runs_are_deterministic_per_seed() {
-    let (first, second) = (simulate("--seed 7"), simulate("--seed 7"));
+    let first = simulate("--seed 7");
+    let second = simulate("--seed 7");
     assert!(first.status.success(), "{}", text(&first.stdout));
     assert_eq!(text(&first.stdout), text(&second.stdout));
     assert_ne!(text(&first.stdout), text(&simulate("--seed 8").stdout));

@@ -60,7 +60,8 @@ async fn cluster_up_reuses_detached_members() {
 
 #[tokio::test]
 async fn two_clusters_run_side_by_side() {
-    let (one, other) = (Lab::with_size(1, 1, 1).await.unwrap(), Lab::with_size(1, 1, 1).await.unwrap());
+    let one = Lab::with_size(1, 1, 1).await.unwrap();
+    let other = Lab::with_size(1, 1, 1).await.unwrap();
     for lab in [&one, &other] {
         lab.create(KUBIA).await.unwrap();
         lab.wait_for_rollout("kubia").await.unwrap();

@@ -26,7 +26,8 @@ async fn concurrent_launchers_create_one_cluster() {
 
     // A start that races with a delete yields a cluster or an error, but never leaks a process.
     let (down, up) = tokio::join!(ctl.run("cluster down --delete"), ctl.run(UP));
-    let (down, up) = (down.unwrap(), up.unwrap());
+    let down = down.unwrap();
+    let up = up.unwrap();
     assert_eq!(down.code, 0, "{down:?}");
     if dir.path().join(".squall").exists() {
         ctl.succeed("cluster down --delete").await.unwrap();
@@ -132,7 +133,8 @@ async fn processes_without_member_records_are_rediscovered() {
 #[tokio::test]
 async fn cluster_identity_follows_a_moved_directory() {
     let (dir, ctl) = Scratch::new().unwrap();
-    let (moved, copied) = (dir.path().join("moved"), dir.path().join("copied"));
+    let moved = dir.path().join("moved");
+    let copied = dir.path().join("copied");
     ctl.succeed(UP).await.unwrap();
     let before = running_members(&ctl).await.unwrap();
     fs::rename(dir.path().join(".squall"), &moved).unwrap();

@@ -97,7 +97,8 @@ async fn shared_flag_shares_one_process_and_idle_leader_extends_its_lease() {
     assert_eq!(running_members(&ctl).await.unwrap().keys().collect::<Vec<_>>(), processes);
 
     let lease = |field| format!("get leases -n kube-system -o jsonpath={{.items[0].spec.{field}}}");
-    let (seconds, holder) = (lease("leaseDurationSeconds"), lease("holderIdentity"));
+    let seconds = lease("leaseDurationSeconds");
+    let holder = lease("holderIdentity");
     wait_for_output(&ctl, &seconds, |seconds| seconds == "3").await.unwrap();
     ctl.succeed("create deployment web --image=luksa/kubia:v1").await.unwrap();
     wait_for_output(&ctl, &seconds, |seconds| seconds == "1").await.unwrap();

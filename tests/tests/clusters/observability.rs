@@ -81,7 +81,9 @@ async fn write_is_traced_from_client_through_disks_to_watches() {
     complete.unwrap();
 
     let only = |name: &str| &hops[name][0].1;
-    let (write, serve, commit) = (only("write"), only("serve"), only("commit"));
+    let write = only("write");
+    let serve = only("serve");
+    let commit = only("commit");
     assert!(write.parent_span_id.is_empty(), "{write:?}");
     assert_eq!([&serve.parent_span_id, &commit.parent_span_id], [&write.span_id, &serve.span_id]);
     for [outer, inner] in [[write, serve], [serve, commit]] {

@@ -27,8 +27,8 @@ fn version(object: &Object) -> String {
 async fn every_verb_is_applied_once() {
     let lab = Lab::with_size(3, 1, 0).await.unwrap();
     let client = &lab.client;
-    let (collection, object) =
-        (ResourceRef::collection(Kind::ConfigMap, "default"), ResourceRef::object(Kind::ConfigMap, "default", "a"));
+    let collection = ResourceRef::collection(Kind::ConfigMap, "default");
+    let object = ResourceRef::object(Kind::ConfigMap, "default", "a");
 
     let create = async || {
         client.create(&collection, manifest(&config_map("a").into()), options(1)).await.unwrap().object().unwrap()
@@ -55,7 +55,8 @@ async fn every_verb_is_applied_once() {
         let request = DeleteRequest { options: Some(options(4)), ..DeleteRequest::default() };
         client.delete(&object, request).await.unwrap()
     };
-    let (first, again) = (delete().await, delete().await);
+    let first = delete().await;
+    let again = delete().await;
     assert!(first.deleted && again.deleted);
     assert_eq!(version(&again.object().unwrap()), version(&first.object().unwrap()));
     assert_eq!(again.object().unwrap().meta().uid, created.meta().uid);

@@ -71,12 +71,14 @@ impl Harness {
 
     /// Runs a pattern and asserts that the limits hold.
     async fn run(&self, name: &str, pattern: impl Future<Output = ()>) {
-        let (before, term) = (self.resident_mib(), self.term().await);
+        let before = self.resident_mib();
+        let term = self.term().await;
         let done = Arc::new(AtomicBool::new(false));
         let monitor = async {
             let (memory, stall, slowest_write) = tokio::join!(
                 async {
-                    let (mut peak, mut ticker) = (before, interval(POLL_INTERVAL));
+                    let mut peak = before;
+                    let mut ticker = interval(POLL_INTERVAL);
                     while !done.load(Ordering::Relaxed) {
                         peak = peak.max(self.resident_mib());
                         ticker.tick().await;
@@ -107,7 +109,9 @@ impl Harness {
     /// Writes from another client until `done` is set, and returns the highest latency.
     async fn slowest_write(&self, done: &AtomicBool) -> Duration {
         let maps: Api<ConfigMap> = Api::new(self.lab.cluster.client().unwrap(), "default");
-        let (mut slowest, mut number, mut ticker) = (Duration::ZERO, 0, interval(POLL_INTERVAL));
+        let mut slowest = Duration::ZERO;
+        let mut number = 0;
+        let mut ticker = interval(POLL_INTERVAL);
         while !done.load(Ordering::Relaxed) {
             let started = Instant::now();
             maps.patch("content-0", &json!({"data": {"number": number.to_string()}})).await.unwrap();
@@ -135,7 +139,8 @@ impl Harness {
 
 /// Polls `/livez` on new connections, as a kubelet does, and returns the highest latency.
 async fn longest_stall(raw: RawClient, done: Arc<AtomicBool>) -> Duration {
-    let (mut longest, mut ticker) = (Duration::ZERO, interval(POLL_INTERVAL));
+    let mut longest = Duration::ZERO;
+    let mut ticker = interval(POLL_INTERVAL);
     while !done.load(Ordering::Relaxed) {
         let started = Instant::now();
         let (code, _) = raw.request(Identity::Anonymous, "GET", "/livez", "", b"").await.unwrap();
@@ -293,7 +298,8 @@ async fn unread_responses_and_watches_use_bounded_memory() {
         harness
             .run(name, async {
                 let mut unread = Vec::new();
-                let (mut served, mut rejected) = (0, 0);
+                let mut served = 0;
+                let mut rejected = 0;
                 for _ in 0..requests / 500 {
                     let (mut sender, _connection) = connect_http2(&harness.raw, Identity::User).await;
                     for _ in 0..500 {
@@ -328,7 +334,8 @@ async fn unread_watches_of_a_large_object_use_bounded_memory() {
     maps.patch("content-1", &json!({"data": {"value": "a".repeat(900_000)}})).await.unwrap();
     harness
         .run("unread watches of a large object", async {
-            let (mut unread, mut connections) = (Vec::new(), Vec::new());
+            let mut unread = Vec::new();
+            let mut connections = Vec::new();
             for _ in 0..WATCHES / 150 {
                 let (mut sender, connection) = connect_http2(&harness.raw, Identity::User).await;
                 for _ in 0..150 {

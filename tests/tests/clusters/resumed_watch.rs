@@ -78,7 +78,8 @@ async fn watch_resumes_without_gaps_when_its_member_crashes() {
     // The watcher connects to the member that will be killed; the writers connect to another member.
     let watcher = lab.client.with_first_endpoint(1);
     let mut watch = Watch::new(watcher.clone(), Selection::all(Kind::ConfigMap));
-    let (mut listed, mut events) = (0, EventLog::default());
+    let mut listed = 0;
+    let mut events = EventLog::default();
     loop {
         match watch.next().await.unwrap() {
             Event::Applied(..) => listed += 1,

@@ -32,7 +32,8 @@ async fn all_apiservers_are_replaced_under_load() {
     let mut lab = Lab::start().await.unwrap();
     lab.create(KUBIA).await.unwrap();
     lab.wait_for_rollout("kubia").await.unwrap();
-    let (stop, written) = (Arc::new(AtomicBool::new(false)), Arc::new(AtomicU64::new(0)));
+    let stop = Arc::new(AtomicBool::new(false));
+    let written = Arc::new(AtomicU64::new(0));
     let follower = lab.cluster.client().unwrap();
     let following = {
         let follower = follower.clone();

@@ -191,14 +191,16 @@ async fn missing_or_stopped_cluster_gets_clear_error() {
 async fn commands_find_the_cluster_from_a_subdirectory() {
     let (dir, ctl) = Scratch::new().unwrap();
     fs::create_dir_all(dir.path().join("a/b")).unwrap();
-    let (up, sub) = ("cluster up --detach --apiservers 1 --controller-managers 1 --nodes 0", ctl.in_subdir("a/b"));
+    let up = "cluster up --detach --apiservers 1 --controller-managers 1 --nodes 0";
+    let sub = ctl.in_subdir("a/b");
     ctl.succeed(up).await.unwrap();
     let cluster_dir = dir.path().canonicalize().unwrap().join(".squall");
     let cluster_dir = cluster_dir.display();
     let found = sub.run(up).await.unwrap();
     assert!(found.stdout.starts_with(&format!("found a cluster in {cluster_dir}\n")), "{found:?}");
     for command in ["get ns -o name", "fault list", "config view"] {
-        let (in_parent, in_subdir) = (ctl.run(command).await.unwrap(), sub.run(command).await.unwrap());
+        let in_parent = ctl.run(command).await.unwrap();
+        let in_subdir = sub.run(command).await.unwrap();
         assert_eq!((in_parent.code, in_parent.stdout), (in_subdir.code, in_subdir.stdout), "{command}");
     }
     assert_eq!(running_members(&ctl).await.unwrap(), running_members(&sub).await.unwrap());

@@ -41,7 +41,8 @@ fn assert_same(name: &str, expected: &str, printed: &str, full_output: &str) {
 
 #[tokio::test]
 async fn tour_output_matches_docs() {
-    let (lab, scratch) = (Lab::start().await.unwrap(), dir_with_manifests());
+    let lab = Lab::start().await.unwrap();
+    let scratch = dir_with_manifests();
     let shell = Ctl::in_dir(scratch.path()).unwrap().squall_shell(&lab.cluster.kubeconfig());
     let curl = shell.run("command -v curl").await.unwrap();
     assert_eq!(curl.code, 0, "the tour needs curl, which is not installed here");
@@ -60,13 +61,15 @@ async fn tour_output_matches_docs() {
 #[test]
 fn korean_tour_matches_english_tour() {
     let read = |name: &str| Page::parse(&std::fs::read_to_string(root().join("docs").join(name)).unwrap());
-    let (english, korean) = (read("tour.md"), read("tour.ko.md"));
+    let english = read("tour.md");
+    let korean = read("tour.ko.md");
     assert_eq!(english.commands(), korean.commands());
     assert_eq!(english.outputs(), korean.outputs());
 }
 
 async fn check_transcript(name: &str) {
-    let (lab, scratch) = (Lab::start().await.unwrap(), dir_with_manifests());
+    let lab = Lab::start().await.unwrap();
+    let scratch = dir_with_manifests();
     let file = root().join("tests/ctl").join(name);
     let expected = std::fs::read_to_string(&file).unwrap();
     let printed = Transcript::parse(&expected).run(&shell(&lab, scratch.path())).await.unwrap();

@@ -60,7 +60,8 @@ async fn every_version_can_be_read_written_and_watched() {
     let should_fail = Arc::new(AtomicBool::new(false));
     let shared = should_fail.clone();
     let webhook = Webhook::start(&lab, move |review| Some(handle_review(review, shared.load(Ordering::Relaxed))));
-    let (rest, webhook) = (Rest::new(&lab).unwrap(), webhook.await.unwrap());
+    let rest = Rest::new(&lab).unwrap();
+    let webhook = webhook.await.unwrap();
     let send = async |method: &str, path: &str, content_type: &str, body: &Value| {
         rest.send(method, path, content_type, body).await.unwrap()
     };

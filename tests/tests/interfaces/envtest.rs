@@ -53,7 +53,8 @@ impl Suite {
         let files = dir.path().join("certs");
         std::fs::create_dir(&files).unwrap();
         write_certificates(&files);
-        let (etcd_port, port) = (free_port(), free_port());
+        let etcd_port = free_port();
+        let port = free_port();
         let line = format!(
             "assets/etcd --listen-client-urls=http://127.0.0.1:{etcd_port} --data-dir=etcd --unsafe-no-fsync=true &
              assets/kube-apiserver --bind-address=127.0.0.1 --secure-port={port} --cert-dir=certs \

@@ -37,7 +37,9 @@ fn cases() -> Vec<Case> {
             spec["x-kubernetes-validations"] = json!([rule]);
             schema = json!({"type": "object", "properties": {"spec": spec}});
         }
-        let (group, plural, kind) = ("example.com", format!("cases{number}"), format!("Case{number}"));
+        let group = "example.com";
+        let plural = format!("cases{number}");
+        let kind = format!("Case{number}");
         let definition = json!({"metadata": {"name": format!("{plural}.{group}")}, "spec": {"group": group,
             "scope": "Cluster", "names": {"plural": plural, "singular": kind.to_lowercase(), "kind": kind},
             "versions": [{"name": "v1", "served": true, "storage": true, "schema": {"openAPIV3Schema": schema}}]}});
@@ -96,7 +98,8 @@ fn legacy_path(field: &str) -> String {
 async fn cel_rules_are_evaluated_over_rest_and_grpc() {
     let lab = Lab::with_size(1, 1, 0).await.unwrap();
     let rest = Rest::new(&lab).unwrap();
-    let (mut mismatches, mut served) = (Vec::new(), Vec::new());
+    let mut mismatches = Vec::new();
+    let mut served = Vec::new();
     for case in cases() {
         let (code, response) = rest.send("POST", CRDS, "application/json", &case.definition).await.unwrap();
         let rejected = case.errors.iter().any(|error| error.starts_with("spec.validation"));

@@ -37,7 +37,8 @@ async fn check_transcript(name: &str) {
     let Some(kubectl) = Kubectl::installed().into_iter().find(|kubectl| kubectl.version == WRITTEN_WITH) else {
         return skipped(&format!("kubectl {WRITTEN_WITH} is not installed here"));
     };
-    let (lab, scratch) = (Lab::start().await.unwrap(), dir_with_manifests());
+    let lab = Lab::start().await.unwrap();
+    let scratch = dir_with_manifests();
     let file = root().join("tests/kubectl").join(name);
     let expected = std::fs::read_to_string(&file).unwrap();
     let transcript = Transcript::parse(&expected);
@@ -70,7 +71,8 @@ async fn every_installed_kubectl_works() {
     if installed.is_empty() {
         return skipped("kubectl is not installed here");
     }
-    let (lab, scratch) = (Lab::start().await.unwrap(), dir_with_manifests());
+    let lab = Lab::start().await.unwrap();
+    let scratch = dir_with_manifests();
     let kubeconfig = lab.cluster.kubeconfig();
     for kubectl in installed {
         for command in [

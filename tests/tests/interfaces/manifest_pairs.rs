@@ -142,10 +142,12 @@ async fn compare(shell: &Shell, dir: &Path, method: &str, seed: u64, count: usiz
             kubectl(shell, &format!("replace -f second.json -n {method}")).await;
         }
     }
-    let (found, expected) = (stored(shell, method).await, stored(shell, &reference).await);
+    let found = stored(shell, method).await;
+    let expected = stored(shell, &reference).await;
     for (number, pair) in pairs.iter().enumerate() {
         let name = format!("m-{number}");
-        let (found, expected) = (content(&found[&name]), content(&expected[&name]));
+        let found = content(&found[&name]);
+        let expected = content(&expected[&name]);
         if found != expected {
             panic!(
                 "{method}, seed {seed}, {name}: first\n{}\nsecond\n{}\nstored\n{found}\nexpected\n{expected}",

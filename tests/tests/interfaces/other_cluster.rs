@@ -59,7 +59,8 @@ async fn foreign_cluster_is_explained_but_never_written() {
     let dir = tempfile::tempdir().unwrap();
     let file = dir.path().join("config");
     std::fs::write(&file, config.to_string()).unwrap();
-    let (ctl, flag) = (lab.ctl().unwrap(), format!("--kubeconfig {}", file.display()));
+    let ctl = lab.ctl().unwrap();
+    let flag = format!("--kubeconfig {}", file.display());
     ctl.succeed("create deployment web --image=nginx:missing").await.unwrap();
     wait_for("`why` to report the image pull error", || async {
         let why = ctl.run(&format!("why {flag}")).await.unwrap();

@@ -15,7 +15,8 @@ fn project() -> PathBuf {
 /// Runs a command that must succeed, and returns its standard output.
 fn run(command: &mut Command) -> String {
     let output = command.output().unwrap();
-    let (stdout, stderr) = (String::from_utf8_lossy(&output.stdout), String::from_utf8_lossy(&output.stderr));
+    let stdout = String::from_utf8_lossy(&output.stdout);
+    let stderr = String::from_utf8_lossy(&output.stderr);
     assert!(output.status.success(), "{command:?}: {stderr}{stdout}");
     stdout.into_owned()
 }
@@ -48,7 +49,9 @@ fn debian_package_installs_and_purges() {
         return;
     }
     let scratch = tempfile::tempdir().unwrap();
-    let (files, out, root) = (scratch.path().join("files"), scratch.path().join("out"), scratch.path().join("root"));
+    let files = scratch.path().join("files");
+    let out = scratch.path().join("out");
+    let root = scratch.path().join("root");
     [&files, &out].iter().for_each(|dir| fs::create_dir(dir).unwrap());
     write_release_files(&files);
     let mut debian = Command::new(project().join("packaging/debian"));

@@ -97,13 +97,14 @@ async fn kubectl_and_ctl_print_the_same_output() {
         // always shows them.
         let command = command.replace("describe ", "describe --show-events=true ");
         // An age can change between the two commands.
-        let (one, other) =
-            (ctl.run(&format!("ctl {command}")).await.unwrap(), real.run(&format!("kubectl {command}")).await.unwrap());
+        let one = ctl.run(&format!("ctl {command}")).await.unwrap();
+        let other = real.run(&format!("kubectl {command}")).await.unwrap();
         let text = |output: &squall_tests::Output| {
             let stdout = without_version_differences(&masked(&output.stdout).unwrap());
             (output.code, stdout, output.stderr.replace("kubectl", "ctl"))
         };
-        let (ours, theirs) = (text(&one), text(&other));
+        let ours = text(&one);
+        let theirs = text(&other);
         if ours != theirs {
             let first = ours.1.lines().zip(theirs.1.lines()).find(|(one, other)| one != other);
             differences.push(format!("{command}: first in {first:#?}\nctl: {ours:#?}\nkubectl: {theirs:#?}"));

@@ -28,7 +28,8 @@ fn lines_match(expected: &[&str], printed: &[&str]) -> bool {
 
 async fn check_readme(user: Option<u32>) {
     let (scratch, ctl) = Scratch::new().unwrap();
-    let (home, bin_dir) = (scratch.path().join("home"), scratch.path().join("programs"));
+    let home = scratch.path().join("home");
+    let bin_dir = scratch.path().join("programs");
     fs::create_dir(&home).unwrap();
     fs::create_dir(&bin_dir).unwrap();
     // Mimic an installation: a single binary that all users can access.
@@ -55,9 +56,10 @@ async fn check_readme(user: Option<u32>) {
             shell.uid(user).gid(user).env("HOME", &home);
         }
         let output = shell.kill_on_drop(true).output().await.unwrap();
-        let (expected, printed) =
-            (masked(expected).unwrap(), masked(&String::from_utf8_lossy(&output.stdout)).unwrap());
-        let (expected, printed): (Vec<_>, Vec<_>) = (expected.lines().collect(), printed.lines().collect());
+        let expected = masked(expected).unwrap();
+        let printed = masked(&String::from_utf8_lossy(&output.stdout)).unwrap();
+        let expected: Vec<_> = expected.lines().collect();
+        let printed: Vec<_> = printed.lines().collect();
         assert!(
             output.status.success() && lines_match(&expected, &printed),
             "{command} printed {printed:#?}, not {expected:#?}"

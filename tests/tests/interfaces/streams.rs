@@ -160,7 +160,8 @@ async fn every_installed_kubectl_runs_commands_and_forwards_ports() {
     if installed.is_empty() {
         return skipped("kubectl is not installed here");
     }
-    let (lab, (scratch, _)) = (lab_with_pod().await, Scratch::new().unwrap());
+    let lab = lab_with_pod().await;
+    let (scratch, _) = Scratch::new().unwrap();
     // Truncate the file first: it may still contain the port of the previous kubectl.
     let forwarded = "
         : >ports

@@ -38,7 +38,8 @@ async fn succeed(ctl: &Ctl, args: &str) -> String {
 #[tokio::test]
 async fn token_grants_account_rights_on_every_member() {
     let lab = Lab::with_size(3, 1, 0).await.unwrap();
-    let (ctl, raw) = (lab.ctl().unwrap(), raw(&lab));
+    let ctl = lab.ctl().unwrap();
+    let raw = raw(&lab);
     succeed(&ctl, "create sa robot").await;
     succeed(&ctl, "create role reader --verb=get,list --resource=configmaps").await;
     succeed(&ctl, "create rolebinding readers --role=reader --serviceaccount=default:robot").await;
@@ -86,7 +87,8 @@ async fn token_grants_account_rights_on_every_member() {
 #[tokio::test]
 async fn invalid_token_is_rejected_not_treated_as_anonymous() {
     let lab = Lab::with_size(1, 1, 0).await.unwrap();
-    let (ctl, raw) = (lab.ctl().unwrap(), raw(&lab));
+    let ctl = lab.ctl().unwrap();
+    let raw = raw(&lab);
     succeed(&ctl, "create sa robot").await;
     let token = succeed(&ctl, "create token robot").await;
     let (head, tail) = token.trim().rsplit_once('.').unwrap();
@@ -102,7 +104,8 @@ async fn invalid_token_is_rejected_not_treated_as_anonymous() {
 #[tokio::test]
 async fn token_request_and_token_review_match_kubernetes() {
     let lab = Lab::with_size(1, 1, 1).await.unwrap();
-    let (ctl, raw) = (lab.ctl().unwrap(), raw(&lab));
+    let ctl = lab.ctl().unwrap();
+    let raw = raw(&lab);
     succeed(&ctl, "create sa robot").await;
     let review = async |token: &str, audiences: &[&str]| {
         post(&raw, REVIEWS, &json!({"spec": {"token": token, "audiences": audiences}})).await.1["status"].clone()

@@ -319,7 +319,8 @@ async fn unauthenticated_and_cross_origin_requests_are_rejected() {
     assert!(has_status(&stolen, "403") && stolen.contains("it works once"), "{stolen}");
     assert_ne!(server.link().await.unwrap(), link, "each browser gets a new link");
 
-    let (cookie, page) = (cookie(&redirect), header(&redirect, "location: /"));
+    let cookie = cookie(&redirect);
+    let page = header(&redirect, "location: /");
     assert!(has_status(&raw(host, &get(&page, &cookie)).await.unwrap(), "200"));
     for path in [page.clone(), format!("{page}live"), format!("{page}at/1"), format!("{page}page.js")] {
         assert!(has_status(&raw(host, &get(&path, "")).await.unwrap(), "403"), "{path} without the cookie");

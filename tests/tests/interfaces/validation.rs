@@ -33,7 +33,8 @@ impl Case {
             let texts = case.get(key).and_then(Value::as_array).into_iter().flatten();
             texts.map(|text| text.as_str().unwrap().to_owned()).collect()
         };
-        let (errors, warnings) = (texts("errors"), texts("warnings"));
+        let errors = texts("errors");
+        let warnings = texts("warnings");
         Self { kind, name: case["case"].to_string(), object, errors, warnings }
     }
 
@@ -169,7 +170,8 @@ async fn invalid_objects_get_kubernetes_errors_over_rest_and_grpc() {
         })
         .collect();
     let invalid = cases.iter().filter_map(|case| Some((case, case.message()?)));
-    let (mut count, mut mismatches) = (0, Vec::new());
+    let mut count = 0;
+    let mut mismatches = Vec::new();
     for (case, message) in invalid {
         count += 1;
         let (code, response) = raw

@@ -23,7 +23,8 @@ fn allowed(review: &Value, extra: Value) -> String {
 /// warning to every other request.
 fn validate(review: &Value) -> Option<String> {
     let request = &review["request"];
-    let (object, operation) = (&request["object"], request["operation"].as_str().unwrap());
+    let object = &request["object"];
+    let operation = request["operation"].as_str().unwrap();
     let deny =
         |message: &str| Some(allowed(review, json!({"allowed": false, "status": {"code": 403, "message": message}})));
     if operation == "DELETE" && request["oldObject"]["metadata"]["labels"]["keep"] == "yes" {

@@ -407,7 +407,8 @@ async fn sharded_runs_merge_into_one_report() {
     let merged = ctl.run("chaos merge 1-2 2-2 --junit all.xml --report all.html").await.unwrap();
     assert_eq!(merged.code == 0, worst == 0, "{merged:?}");
     let read = |name: &str| std::fs::read_to_string(scratch.path().join(name)).unwrap();
-    let (junit, report) = (read("all.xml"), read("all.html"));
+    let junit = read("all.xml");
+    let report = read("all.html");
     assert_eq!(junit.matches("<testcase ").count(), 2, "{junit}");
     for seed in ["random-3", "random-4"] {
         assert!(merged.stdout.contains(seed) && junit.contains(seed) && report.contains(seed), "{seed}: {merged:?}");

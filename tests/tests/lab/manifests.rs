@@ -129,7 +129,8 @@ async fn invalid_yaml_file_fails_the_run() {
 #[tokio::test]
 async fn real_process_is_tested_and_its_log_is_shown_with_lost_requests() {
     let _serial = SERIAL.lock().await;
-    let (dir, examples) = (tempfile::tempdir().unwrap(), concat!(env!("CARGO_MANIFEST_DIR"), "/../examples/processes"));
+    let dir = tempfile::tempdir().unwrap();
+    let examples = concat!(env!("CARGO_MANIFEST_DIR"), "/../examples/processes");
     let built = std::process::Command::new("clippy-driver")
         .args(["--edition=2024", "-Dwarnings", "-o", "web", &format!("{examples}/server.rs")])
         // The example is not part of the workspace, so use clippy's default configuration.

@@ -70,7 +70,8 @@ async fn run(text: &str) -> Run {
     let verdict = &records[0]["verdict"];
     let reasons = verdict["reasons"].as_array().unwrap().iter();
     let reasons: Vec<&str> = reasons.filter_map(|reason| reason["text"].as_str()).collect();
-    let (outcome, reasons) = (verdict["outcome"].as_str().unwrap().to_owned(), reasons.join("\n"));
+    let outcome = verdict["outcome"].as_str().unwrap().to_owned();
+    let reasons = reasons.join("\n");
     Run { outcome, reasons, output, _dir: dir }
 }
 
@@ -264,14 +265,16 @@ impl Tapped {
         let fault: Fault = serde_json::from_value(json!({"api": fault})).unwrap();
         let scene =
             FaultContext { cluster: &self.cluster, client: &self.lab.client, commands: &self.commands, slot: 0 };
-        let (mut active, mut result) = (fault.inject("api", &scene).await.unwrap(), None);
+        let mut active = fault.inject("api", &scene).await.unwrap();
+        let mut result = None;
         active.poll_during(&scene, async { result = Some(work.await) }).await;
         (result.unwrap(), active.heal(&scene).await.unwrap().took_effect)
     }
 
     /// Creates a ConfigMap through one apiserver. Returns the status code, or 0 if there is no response.
     async fn create(&self, member: usize, name: &str) -> u16 {
-        let (rest, map) = (Rest::for_member(&self.lab, member).unwrap(), json!({"metadata": {"name": name}}));
+        let rest = Rest::for_member(&self.lab, member).unwrap();
+        let map = json!({"metadata": {"name": name}});
         rest.send("POST", CONFIG_MAPS, "application/json", &map).await.map_or(0, |(code, _)| code)
     }
 

@@ -300,7 +300,8 @@ async fn disruption_budget_and_endpoints_track_replicas() {
     let services: Api<Service> = Api::new(lab.client.clone(), "default");
     services.delete("kubia", DeleteParams::default()).await.unwrap();
     wait_for("the endpoints of the deleted Service to be removed", || async {
-        let (slices, remaining) = (lab.list(Kind::EndpointSlice).await.unwrap(), endpoints.list("", "").await.unwrap());
+        let slices = lab.list(Kind::EndpointSlice).await.unwrap();
+        let remaining = endpoints.list("", "").await.unwrap();
         let kubia_slices = slices.iter().filter(|slice| slice.meta().name.starts_with("kubia")).count();
         holds(kubia_slices == 0 && remaining.iter().all(|one| one.metadata.name != "kubia"), kubia_slices)
     })

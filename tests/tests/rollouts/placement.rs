@@ -81,8 +81,8 @@ const PODS: &str = "
 #[tokio::test]
 async fn pod_gets_topology_labels_of_its_node_and_node_name_is_immutable() {
     let lab = Lab::start().await.unwrap();
-    let (nodes, pods): (Api<Node>, Api<Pod>) =
-        (Api::new(lab.client.clone(), ""), Api::new(lab.client.clone(), "default"));
+    let nodes: Api<Node> = Api::new(lab.client.clone(), "");
+    let pods: Api<Pod> = Api::new(lab.client.clone(), "default");
     let topology = json!({"metadata": {"labels":
         {"topology.kubernetes.io/zone": "west", "topology.kubernetes.io/region": "eu", "topology.kubernetes.io/rack": "3"}}});
     nodes.patch("node-1", &topology).await.unwrap();

@@ -220,7 +220,8 @@ async fn sandboxed_process_sees_its_volumes_but_not_the_host() {
         .await;
     cluster.wait_for_output("logs closed -c main", "up").await;
     let listener = TcpListener::bind("0.0.0.0:0").unwrap();
-    let (port, dir) = (listener.local_addr().unwrap().port(), cluster.scratch.path().display());
+    let port = listener.local_addr().unwrap().port();
+    let dir = cluster.scratch.path().display();
     for (script, expected) in [
         ("cat /usr/share/squall/color; id -u; hostname", "red1234\nclosed\n"),
         ("(echo blue > /usr/share/squall/color) 2>&1 | grep -c Read-only", "1\n"),
@@ -287,7 +288,8 @@ curl -s --cacert $A/ca.crt -H \"Authorization: Bearer $(cat $A/token)\" https://
 async fn processes_are_killed_with_their_runtime_supervisor_or_cluster() {
     let Some(cluster) = TestCluster::with_sandboxes("").await else { return };
     let marker = format!("1000.{}2", std::process::id());
-    let (script, sleeper) = (format!("trap '' TERM; setsid sleep {marker} & wait"), format!("sleep\0{marker}"));
+    let script = format!("trap '' TERM; setsid sleep {marker} & wait");
+    let sleeper = format!("sleep\0{marker}");
     cluster.create_pod("stubborn", &script, json!({}), json!({"nodeName": "node-0"})).await;
     wait_for_process_count(&sleeper, 1).await;
     let kill = |pid: i64| send_signal(u32::try_from(pid).ok(), Signal::KILL).unwrap();

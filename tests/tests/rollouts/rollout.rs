@@ -27,7 +27,8 @@ async fn rollout_loses_no_request_when_both_leaders_are_killed() {
     })
     .await
     .unwrap();
-    let (store, manager) = (lab.raft_leader().await.unwrap(), lab.controller_leader().await.unwrap());
+    let store = lab.raft_leader().await.unwrap();
+    let manager = lab.controller_leader().await.unwrap();
     lab.cluster.kill(store).unwrap();
     lab.cluster.kill(manager).unwrap();
     lab.wait_for_rollout("kubia").await.unwrap();
@@ -119,8 +120,10 @@ async fn pods_keep_serving_across_kubelet_restart_and_delete_cleans_up() {
     let background = DeleteParams { propagation: "Background".to_owned(), ..DeleteParams::default() };
     lab.deployments().delete("kubia", background).await.unwrap();
     wait_for("everything to be gone", || async {
-        let (sets, pods) = (lab.list(Kind::ReplicaSet).await, lab.list(Kind::Pod).await);
-        let (sets, pods) = (sets.map_err(|e| e.to_string())?, pods.map_err(|e| e.to_string())?);
+        let sets = lab.list(Kind::ReplicaSet).await;
+        let pods = lab.list(Kind::Pod).await;
+        let sets = sets.map_err(|e| e.to_string())?;
+        let pods = pods.map_err(|e| e.to_string())?;
         holds(sets.is_empty() && pods.is_empty(), format!("{} and {}", sets.len(), pods.len()))
     })
     .await

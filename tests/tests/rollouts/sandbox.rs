@@ -46,7 +46,8 @@ struct Cluster {
 
 impl Cluster {
     async fn up(kernel: Kernel, flags: &[&str]) -> Self {
-        let ((project, ctl), outside) = (Scratch::new().unwrap(), tempfile::tempdir().unwrap());
+        let (project, ctl) = Scratch::new().unwrap();
+        let outside = tempfile::tempdir().unwrap();
         write_executable(&outside.path().join("secret"), &format!("#!/bin/sh\necho {SECRET}\n"));
         write_executable(&outside.path().join("listed"), "#!/bin/sh\necho listed\n");
         let listed = json!({"name": "listed", "process": {"command": outside.path().join("listed")}});
@@ -143,7 +144,8 @@ async fn landlock_allows_only_project_system_and_volumes() {
     let cluster = Cluster::up(Kernel::LandlockOnly, &[]).await;
     fs::write(cluster.project.path().join("greeting.py"), "print('hello')").unwrap();
     symlink(cluster.outside("secret"), cluster.project.path().join("link")).unwrap();
-    let (project, outside) = (cluster.project.path().display(), cluster.outside.path().display());
+    let project = cluster.project.path().display();
+    let outside = cluster.outside.path().display();
     cluster.ctl.succeed("create configmap settings --from-literal=color=red").await.unwrap();
     let data = json!({"name": "data", "mountPath": "/data"});
     let mounts = json!([

@@ -75,7 +75,8 @@ async fn wait_for_output(ctl: &Ctl, command: &str, expected: &str) {
 #[tokio::test]
 async fn stateful_set_keeps_order_and_identity() {
     let lab = Lab::with_size(1, 1, 3).await.unwrap();
-    let (ctl, mut pods) = (lab.ctl().unwrap(), PodWatch::new(&lab));
+    let ctl = lab.ctl().unwrap();
+    let mut pods = PodWatch::new(&lab);
     apply(&ctl).await;
     assert_eq!(pods.next(3).await, "+0 +1 +2");
     let status = ctl.succeed("rollout status statefulset/db").await.unwrap();
@@ -108,7 +109,8 @@ async fn stateful_set_keeps_order_and_identity() {
 #[tokio::test]
 async fn broken_update_is_stuck_until_its_pod_is_deleted() {
     let mut lab = Lab::with_size(1, 2, 3).await.unwrap();
-    let (ctl, mut pods) = (lab.ctl().unwrap(), PodWatch::new(&lab));
+    let ctl = lab.ctl().unwrap();
+    let mut pods = PodWatch::new(&lab);
     apply(&ctl).await;
     assert_eq!(pods.next(3).await, "+0 +1 +2");
     ctl.succeed("rollout status statefulset/db").await.unwrap();

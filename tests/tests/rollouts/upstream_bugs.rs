@@ -70,8 +70,8 @@ async fn kubernetes_59848_list_is_never_stale() {
     let leader = lab.raft_leader().await.unwrap();
     let lagging = MemberName { role: Role::Apiserver, index: (leader.index + 1) % 3 };
     let other = lab.client.with_first_endpoint(leader.index);
-    let (maps, lagging_maps): (Api<ConfigMap>, Api<ConfigMap>) =
-        (Api::new(other, "default"), Api::new(lab.client.with_first_endpoint(lagging.index), "default"));
+    let maps: Api<ConfigMap> = Api::new(other, "default");
+    let lagging_maps: Api<ConfigMap> = Api::new(lab.client.with_first_endpoint(lagging.index), "default");
     for round in 0..20 {
         lab.cluster.pause(lagging).unwrap();
         let mut map = ConfigMap::default();

@@ -114,7 +114,8 @@ fn require_specified_resources(quota: &ResourceQuota, new: &Object) -> Result<()
 }
 
 fn check_hard_limits(quota: &ResourceQuota, new: &Object, deltas: &Amounts) -> Result<(), Error> {
-    let (hard, used) = (&quota.status.hard, &quota.status.used);
+    let hard = &quota.status.hard;
+    let used = &quota.status.used;
     let exceeded: Vec<&String> = deltas
         .iter()
         .filter(|(name, delta)| delta.0 > 0 && quantity_in(used, name).plus(**delta) > quantity_in(hard, name))

@@ -52,7 +52,8 @@ fn has_class(requirement: &ScopedResourceSelectorRequirement, class: &str) -> bo
 }
 
 fn has_cross_namespace_term(affinity: &Affinity) -> bool {
-    let (pod_affinity, anti_affinity) = (affinity.pod_affinity.iter(), affinity.pod_anti_affinity.iter());
+    let pod_affinity = affinity.pod_affinity.iter();
+    let anti_affinity = affinity.pod_anti_affinity.iter();
     let required = pod_affinity
         .clone()
         .flat_map(|pod_affinity| &pod_affinity.required_during_scheduling_ignored_during_execution)

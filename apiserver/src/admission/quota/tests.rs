@@ -77,7 +77,8 @@ fn error_lists_only_exceeded_resources() {
 fn decrease_is_allowed_over_quota() {
     let mut over = quota(&[("cpu", "1")]);
     over.status.used = quantities(&[("cpu", "3")]);
-    let (before, after) = (pod(&[("cpu", "2")], &[]), pod(&[("cpu", "1500m")], &[]));
+    let before = pod(&[("cpu", "2")], &[]);
+    let after = pod(&[("cpu", "1500m")], &[]);
     let less = charge(&over, Some(&before), Some(&after), NOW).unwrap().unwrap();
     assert_eq!(used(&less), [("cpu", "2500m")]);
 }

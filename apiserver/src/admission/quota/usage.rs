@@ -119,7 +119,8 @@ pub fn unspecified<'a>(pod: &Pod, limited: impl Iterator<Item = &'a String>) -> 
         return missing;
     }
     for container in pod.spec.containers.iter().chain(&pod.spec.init_containers) {
-        let (requests, limits) = (amounts(&container.resources.requests), amounts(&container.resources.limits));
+        let requests = amounts(&container.resources.requests);
+        let limits = amounts(&container.resources.limits);
         let mut given = Amounts::new();
         add_requirements(requests, limits, &mut given);
         for resource in required.iter().filter(|resource| !given.contains_key(resource.as_str())) {

@@ -123,7 +123,8 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn seats_are_limited_per_caller() {
         let fairness = Fairness::default();
-        let (ann, bob) = (Caller::new("ann", &[]), Caller::new("bob", &[]));
+        let ann = Caller::new("ann", &[]);
+        let bob = Caller::new("bob", &[]);
         let mut seats = Vec::new();
         for _ in 0..Level::Users.per_caller().seats {
             seats.push(fairness.acquire_seat(Level::Users, &ann).await.unwrap());

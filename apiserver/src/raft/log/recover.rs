@@ -215,7 +215,8 @@ mod tests {
         let dir = log_dir(dir);
         let mut files = Vec::new();
         for first in [0u64, 6] {
-            let (mut bytes, mut starts) = (header(1).to_vec(), Vec::new());
+            let mut bytes = header(1).to_vec();
+            let mut starts = Vec::new();
             for number in first..first + 6 {
                 starts.push(bytes.len());
                 frame::write(number, &append(number), &mut bytes);

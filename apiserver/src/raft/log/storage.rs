@@ -278,7 +278,8 @@ mod tests {
     async fn failed_fsync_closes_log_and_keeps_acknowledged_data() {
         let dir = tempfile::tempdir().unwrap();
         let disk = FailingDisk::default();
-        let (limits, fsync) = (LogLimits::default(), Metrics::new().fsync.clone());
+        let limits = LogLimits::default();
+        let fsync = Metrics::new().fsync.clone();
         let log_dir = LogDirectory {
             disk: Arc::new(disk.clone()),
             path: dir.path().to_owned(),

@@ -172,7 +172,8 @@ impl Window {
     /// Looks up a range of entries. Stops at `max_bytes`, but returns at least one entry if the range has any.
     pub fn find(&self, range: Range<u64>, max_bytes: usize) -> Vec<EntryLookup> {
         let clamped = |index| self.position(index).min(self.slots.len());
-        let (start, end) = (clamped(range.start), clamped(range.end));
+        let start = clamped(range.start);
+        let end = clamped(range.end);
         let mut bytes = 0usize;
         let within = self.slots.range(start..end.max(start)).take_while(|slot| {
             let first = bytes == 0;

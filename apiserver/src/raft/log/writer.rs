@@ -72,7 +72,8 @@ pub fn start(
 ) -> io::Result<(mpsc::Sender<Job>, Arc<Mutex<Window>>)> {
     let (sender, receiver) = mpsc::channel(QUEUE_CAPACITY);
     let Recovered { window, segments, next_frame } = recovered;
-    let (vote, purged) = (window.vote, window.purged);
+    let vote = window.vote;
+    let purged = window.purged;
     let window = Arc::new(Mutex::new(window));
     let disk = dir.disk.clone();
     let mut writer = Writer {

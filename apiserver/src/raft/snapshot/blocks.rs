@@ -74,7 +74,8 @@ pub fn read_items(mut input: impl Read, mut on_item: impl FnMut(&[u8]) -> io::Re
     }
     let mut blocks = 0;
     loop {
-        let (len, checksum) = (read_u32(&mut input)?, read_u32(&mut input)?);
+        let len = read_u32(&mut input)?;
+        let checksum = read_u32(&mut input)?;
         if len == 0 {
             let is_complete = checksum == blocks && input.read(&mut [0])? == 0;
             return if is_complete { Ok(()) } else { Err(damaged(offset, "the trailer does not match the blocks")) };

@@ -261,7 +261,9 @@ mod tests {
 
     /// Returns a state of 500 entries of 1,000 bytes, and the 1,000 requests and changes that made it.
     fn filled() -> Contents {
-        let (mut state, mut requests, mut changes) = (State::default(), RecentRequests::default(), Vec::new());
+        let mut state = State::default();
+        let mut requests = RecentRequests::default();
+        let mut changes = Vec::new();
         for number in 0..1_000u32 {
             let key = format!("pods/default/p{number}");
             let mut request_id = [0; 16];

@@ -109,7 +109,8 @@ impl Controller for CronJobController {
 }
 
 fn taken_names(caches: &Caches, cron_job: &CronJob) -> Vec<String> {
-    let (own, prefix) = (&cron_job.metadata, format!("{}-", cron_job.metadata.name));
+    let own = &cron_job.metadata;
+    let prefix = format!("{}-", cron_job.metadata.name);
     let is_other = |job: &ObjectMeta| {
         job.name.starts_with(&prefix) && meta::controller_of(job).is_none_or(|owner| owner.uid != own.uid)
     };

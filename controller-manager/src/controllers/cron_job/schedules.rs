@@ -29,7 +29,8 @@ impl ScheduleTracker {
     /// Records the schedule of a CronJob. Returns when it last changed, or `None` if it has not changed since it was
     /// first observed.
     pub fn observe(&self, key: &Key, cron_job: &CronJob, now: Timestamp) -> Option<Timestamp> {
-        let (uid, spec) = (&cron_job.metadata.uid, &cron_job.spec);
+        let uid = &cron_job.metadata.uid;
+        let spec = &cron_job.spec;
         let mut known = self.known.lock();
         let before = known.get(key).filter(|known| known.uid == *uid);
         let changed = match before {
@@ -39,7 +40,8 @@ impl ScheduleTracker {
             }
             Some(_) => Some(now),
         };
-        let (schedule, time_zone) = (spec.schedule.clone(), spec.time_zone.clone());
+        let schedule = spec.schedule.clone();
+        let time_zone = spec.time_zone.clone();
         known.insert(key.clone(), ObservedSchedule { uid: uid.clone(), schedule, time_zone, changed });
         changed
     }
@@ -56,7 +58,8 @@ mod tests {
 
     #[test]
     fn schedule_change_time_is_tracked() {
-        let (schedules, key) = (ScheduleTracker::default(), Key::new("default", "tick"));
+        let schedules = ScheduleTracker::default();
+        let key = Key::new("default", "tick");
         let mut cron_job = CronJob::default();
         let observe = |cron_job: &CronJob, second| {
             schedules.observe(&key, cron_job, Timestamp::from_second(second).unwrap()).map(Timestamp::as_second)

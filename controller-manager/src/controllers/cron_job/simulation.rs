@@ -53,11 +53,13 @@ impl Simulation {
 
     /// Reconciles once, and crashes after at most `max_writes` writes.
     pub fn reconcile(&mut self, second: i64, max_writes: usize) -> Vec<String> {
-        let (cron_job, jobs) = (self.cron_job.clone(), self.jobs.clone());
+        let cron_job = self.cron_job.clone();
+        let jobs = self.jobs.clone();
         let observed =
             Observed { cron_job, jobs, taken_names: Vec::new(), schedule_changed_at: self.schedule_changed_at };
         let actions = plan::plan(&observed, &Timing::KUBERNETES, at(second)).actions;
-        let (mut done, mut written) = (Vec::new(), 0);
+        let mut done = Vec::new();
+        let mut written = 0;
         for action in actions {
             let action = match action {
                 Action::WithEvent { action, .. } => *action,

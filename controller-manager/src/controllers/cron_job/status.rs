@@ -57,7 +57,8 @@ fn later(one: Option<Time>, other: Option<Time>) -> Option<Time> {
 }
 
 fn reference(job: &Job) -> ObjectReference {
-    let (info, metadata) = (Job::kind().info(), &job.metadata);
+    let info = Job::kind().info();
+    let metadata = &job.metadata;
     ObjectReference {
         kind: info.kind.to_owned(),
         api_version: info.api_version(),

@@ -57,7 +57,8 @@ impl FailureBackoff {
         owner.nodes.retain(|_, last| now.duration_since(last.at) <= max_delay.saturating_mul(2));
         let mut waits = HashMap::new();
         for pod in failed {
-            let (uid, node) = (&pod.metadata.uid, pod::node_of(pod).unwrap_or_default());
+            let uid = &pod.metadata.uid;
+            let node = pod::node_of(pod).unwrap_or_default();
             let wait = match owner.nodes.get(node) {
                 Some(last) if last.uid != *uid => last.delay.saturating_sub(now.duration_since(last.at)),
                 _ => Duration::ZERO,
@@ -84,7 +85,9 @@ mod tests {
 
     #[test]
     fn backoff_doubles_with_each_failure_on_node() {
-        let (backoff, owner, start) = (FailureBackoff::default(), Key::new("default", "agent"), Instant::now());
+        let backoff = FailureBackoff::default();
+        let owner = Key::new("default", "agent");
+        let start = Instant::now();
         let wait = |uid: &str, generation: i64, seconds: u64| {
             let mut pod = Pod::default();
             pod.metadata.uid = uid.to_owned();

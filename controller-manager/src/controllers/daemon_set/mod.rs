@@ -117,7 +117,8 @@ impl Controller for DaemonSetController {
         let ready_for = self.readiness.observe(key, pods.iter().map(AsRef::as_ref));
         let orphans = caches.pods.controlled_by("");
         pods.extend(orphans.into_iter().filter(|pod| pod.metadata.namespace == key.namespace));
-        let (nodes, revisions) = (caches.nodes.all(), revisions(caches, &set));
+        let nodes = caches.nodes.all();
+        let revisions = revisions(caches, &set);
         Some(Observed { set, nodes, pods, revisions, ready_for, failure_backoff })
     }
 

@@ -51,7 +51,8 @@ pub fn plan(observed: &Observed, timing: &Timing, now: Timestamp) -> Plan {
     if !ownership_actions.is_empty() {
         return Plan::of(ownership_actions);
     }
-    let (template, collisions) = (&set.spec.template, set.status.collision_count);
+    let template = &set.spec.template;
+    let collisions = set.status.collision_count;
     let snapshot = Snapshot { owner: set, template, naming: Naming::ByTemplate, collisions };
     let current = snapshot.current_revision(&own, &observed.revisions);
     reconcile(observed, &own, current, timing, now)
@@ -116,7 +117,8 @@ fn terminal_pod_events(observed: &Observed, nodes: &[NodePods], changes: &Change
                 Health::Succeeded => (EventType::Normal, "SucceededDaemonPod", "succeeded", "delete"),
                 Health::Unready | Health::Ready(_) | Health::Available => continue,
             };
-            let (pod, node) = (&pod.metadata, &node.metadata.name);
+            let pod = &pod.metadata;
+            let node = &node.metadata.name;
             let message = format!(
                 "Found {outcome} daemon pod {}/{} on node {node}, will try to {verb} it",
                 pod.namespace, pod.name

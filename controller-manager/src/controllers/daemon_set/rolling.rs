@@ -93,8 +93,10 @@ fn delete_then_create(nodes: &[NodePods], max_unavailable: usize) -> Changes {
 
 fn create_then_delete(nodes: &[NodePods], max_surge: usize) -> Changes {
     let mut changes = Changes::default();
-    let (mut surging, mut available) = (0_usize, 0_usize);
-    let (mut candidates, mut removable) = (Vec::new(), Vec::new());
+    let mut surging = 0_usize;
+    let mut available = 0_usize;
+    let mut candidates = Vec::new();
+    let mut removable = Vec::new();
     for node in nodes.iter().filter(|node| node.fit != Fit::NodeDeleted) {
         let Some((new, old)) = pair(node) else {
             surging = surging.saturating_add(1);

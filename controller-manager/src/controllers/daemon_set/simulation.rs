@@ -91,7 +91,8 @@ impl Simulation {
     pub fn step(&mut self) -> bool {
         let now = self.start + Duration::from_secs(self.seconds.unsigned_abs());
         let failed = self.pods.iter().filter(|pod| pod.status.phase == "Failed");
-        let (key, generation) = (Key::new("default", "agent"), self.set.status.observed_generation);
+        let key = Key::new("default", "agent");
+        let generation = self.set.status.observed_generation;
         let observed = Observed {
             set: self.set.clone(),
             nodes: self.nodes.iter().cloned().map(Arc::new).collect(),

@@ -69,7 +69,8 @@ fn fraction(set: &ActiveSet, allowed: i32) -> i32 {
     if set.max_before == 0 {
         return 0;
     }
-    let (numerator, denominator) = (i64::from(set.spec).saturating_mul(allowed.into()), i64::from(set.max_before));
+    let numerator = i64::from(set.spec).saturating_mul(allowed.into());
+    let denominator = i64::from(set.max_before);
     let doubled = numerator.saturating_mul(2).saturating_add(denominator);
     let rounded = doubled.checked_div(denominator.saturating_mul(2)).unwrap_or(0);
     i32::try_from(rounded).unwrap_or(i32::MAX).saturating_sub(set.spec)

@@ -93,14 +93,16 @@ mod tests {
     #[test]
     fn replicas_pending_deletion_do_not_count_as_available() {
         // The old ReplicaSet requests 3 replicas, but its status still includes 2 that are being deleted.
-        let (new, old) = (Sizes::of(4, 3), Sizes::of(3, 5));
+        let new = Sizes::of(4, 3);
+        let old = Sizes::of(3, 5);
         assert_eq!(old_sizes(&limits(6, "25%", "25%"), new, &[old]), [2], "3 new and 2 old replicas are 6 minus 1");
     }
 
     #[test]
     fn unavailable_new_version_blocks_rollout() {
         let limits = limits(10, "25%", "25%");
-        let (new, old) = (Sizes { spec: 5, available: 0 }, Sizes { spec: 8, available: 8 });
+        let new = Sizes { spec: 5, available: 0 };
+        let old = Sizes { spec: 8, available: 8 };
         assert_eq!(old_sizes(&limits, new, &[old]), [8]);
         assert_eq!(
             old_sizes(&limits, old, &[Sizes { spec: 5, available: 0 }]),

@@ -71,7 +71,8 @@ impl Controller for DisruptionController {
     }
 
     fn all_keys(&self, caches: &Caches) -> Vec<Key> {
-        let (budgets, pods) = (caches.disruption_budgets.all(), caches.pods.all());
+        let budgets = caches.disruption_budgets.all();
+        let pods = caches.pods.all();
         let budgets = budgets.iter().map(|budget| Key::new(&budget.metadata.namespace, &budget.metadata.name));
         budgets
             .chain(pods.iter().filter(|pod| stale::disruption_condition(pod).is_some()).map(|pod| key_of(pod)))

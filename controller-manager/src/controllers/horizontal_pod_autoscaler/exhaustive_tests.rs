@@ -71,7 +71,8 @@ fn check(states: &[State], target: Target, target_usage: i64) {
         assert!(used.is_empty(), "{states:?}");
         return;
     };
-    let (sum, target_sum) = (used.iter().sum::<i64>(), target_usage * i64::try_from(used.len()).unwrap());
+    let sum = used.iter().sum::<i64>();
+    let target_sum = target_usage * i64::try_from(used.len()).unwrap();
     let size = i32::try_from(states.len()).unwrap();
     assert!(sum < target_sum || replicas >= size, "{states:?} for {target:?} became {replicas}");
     assert!(sum > target_sum || replicas <= size, "{states:?} for {target:?} became {replicas}");

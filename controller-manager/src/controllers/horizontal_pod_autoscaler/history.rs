@@ -58,7 +58,8 @@ mod tests {
 
     #[test]
     fn change_counts_only_after_it_is_observed() {
-        let (mut history, at) = (ScalingHistory::default(), |second| Timestamp::from_second(second).unwrap());
+        let mut history = ScalingHistory::default();
+        let at = |second| Timestamp::from_second(second).unwrap();
         let minute = Duration::from_secs(60);
         history.observe_size(2, at(0));
         history.request_change(2, 6, at(0));

@@ -51,16 +51,19 @@ pub fn read(spec: &MetricSpec, observed: &Observed, load: &Load<'_>) -> Result<R
         };
     }
     if let Some(source) = &spec.container_resource {
-        let (resource, container) = (source.name.as_str(), source.container.as_str());
+        let resource = source.name.as_str();
+        let container = source.container.as_str();
         return match read_resource_metric(
             &source.target,
             observed,
             Load { resource, container: Some(container), ..without_samples(load) },
         ) {
             Ok((replicas, name, current)) => {
-                let (resource_name, container) = (resource.to_owned(), container.to_owned());
+                let resource_name = resource.to_owned();
+                let container = container.to_owned();
                 let status = ContainerResourceMetricStatus { name: resource_name, container, current };
-                let (r#type, container_resource) = (spec.r#type.clone(), Some(status));
+                let r#type = spec.r#type.clone();
+                let container_resource = Some(status);
                 let status = MetricStatus { r#type, container_resource, ..Default::default() };
                 Ok(Reading { replicas, name, status })
             }
@@ -163,7 +166,8 @@ fn unsupported_metric(spec: &MetricSpec, namespace: &str) -> Failure {
 }
 
 fn object_metric_failure(source: &ObjectMetricSource, namespace: &str) -> Failure {
-    let (name, object) = (&source.metric.name, &source.described_object);
+    let name = &source.metric.name;
+    let object = &source.described_object;
     let message =
         format!("unable to get metric {name} on {} {namespace}/{}: {NO_CUSTOM_METRICS_API}", object.kind, object.name);
     let part =

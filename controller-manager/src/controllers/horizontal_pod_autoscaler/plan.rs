@@ -94,8 +94,10 @@ impl Reconciliation<'_> {
     fn scale(&mut self, scale: &Scale) -> Option<Action> {
         let message = "the HPA controller was able to get the target's current scale";
         self.set_condition(ABLE_TO_SCALE, true, "SucceededGetScale", message.to_owned());
-        let (spec, current) = (&self.observed.autoscaler.spec, scale.replicas);
-        let (min, max) = (spec.min_replicas.unwrap_or(1), spec.max_replicas);
+        let spec = &self.observed.autoscaler.spec;
+        let current = scale.replicas;
+        let min = spec.min_replicas.unwrap_or(1);
+        let max = spec.max_replicas;
         self.history.observe_size(current, self.now);
         self.status.current_replicas = current;
         let bound = |replicas, which| {
@@ -178,7 +180,8 @@ impl Reconciliation<'_> {
         }
         if let Some(conflicting) = self.observed.conflicting_autoscalers.first() {
             let metadata = &self.observed.autoscaler.metadata;
-            let (selector, namespace) = (&scale.selector, &metadata.namespace);
+            let selector = &scale.selector;
+            let namespace = &metadata.namespace;
             let which = format!("[{{{} {namespace}}} {{{conflicting} {namespace}}}]", metadata.name);
             let problem = format!("pods by selector {selector} are controlled by more than one HPA (e.g. {which})");
             self.record(Warning, "AmbiguousSelector", problem.clone());
@@ -204,7 +207,9 @@ impl Reconciliation<'_> {
             timing: self.timing,
             now: self.now,
         };
-        let (mut largest, mut statuses, mut failures) = (None::<(i32, String)>, Vec::new(), Vec::new());
+        let mut largest = None::<(i32, String)>;
+        let mut statuses = Vec::new();
+        let mut failures = Vec::new();
         for spec in specs {
             match metrics::read(spec, observed, &load) {
                 Ok(reading) => {
@@ -224,7 +229,8 @@ impl Reconciliation<'_> {
         if let (None, Some(Failure { reason, message, summary })) = (&largest, failures.first()) {
             let message = format!("the HPA was unable to compute the replica count: {message}");
             self.set_condition(SCALING_ACTIVE, false, reason, message);
-            let (failed, all) = (failures.len(), specs.len());
+            let failed = failures.len();
+            let all = specs.len();
             let summary = format!("invalid metrics ({failed} invalid out of {all}), first error is: {summary}");
             self.record(Warning, "FailedComputeMetricsReplicas", summary);
             self.status.current_metrics = statuses;

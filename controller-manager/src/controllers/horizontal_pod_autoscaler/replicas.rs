@@ -102,8 +102,8 @@ impl Load<'_> {
         let classes: Vec<(&str, PodClass)> =
             self.pods.iter().map(|pod| (pod.metadata.name.as_str(), self.classify(pod))).collect();
         let pods_in = |classify| classes.iter().filter(move |(_, other)| *other == classify).map(|(name, _)| *name);
-        let (unready, unmeasured): (Vec<&str>, Vec<&str>) =
-            (pods_in(PodClass::Unready).collect(), pods_in(PodClass::Unmeasured).collect());
+        let unready: Vec<&str> = pods_in(PodClass::Unready).collect();
+        let unmeasured: Vec<&str> = pods_in(PodClass::Unmeasured).collect();
         let value = |name: &str| self.samples.get(name).map_or(0, |sample| sample.value);
         let mut values: Values<'_> = pods_in(PodClass::Measured).map(|name| (name, value(name))).collect();
         if values.is_empty() {
@@ -167,7 +167,8 @@ impl Load<'_> {
     /// Returns whether the pod's CPU usage may be caused by initialization.
     fn is_initializing(&self, pod: &Pod, sample: &Sample) -> bool {
         let (Some(ready), Some(start)) = (pod_condition(pod, "Ready"), pod.status.start_time) else { return true };
-        let (is_unready, since) = (ready.status == "False", ready.last_transition_time.timestamp());
+        let is_unready = ready.status == "False";
+        let since = ready.last_transition_time.timestamp();
         let seconds = |seconds| self.timing.seconds(seconds);
         if left(seconds(CPU_INITIALIZATION_SECONDS), start.timestamp(), self.now).is_zero() {
             // The pod has never been ready.

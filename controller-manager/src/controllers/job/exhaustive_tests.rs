@@ -83,7 +83,8 @@ fn cases() -> impl Iterator<Item = Case> {
 fn each_pod_is_counted_once_despite_controller_crashes() {
     for case in cases() {
         let sim = run(case, |_, _| {});
-        let (status, context) = (&sim.job.status, format!("{case:?}: {:?}", sim.trace));
+        let status = &sim.job.status;
+        let context = format!("{case:?}: {:?}", sim.trace);
         let counted = usize::try_from(status.succeeded + status.failed).unwrap();
         assert_eq!(counted, sim.created, "{context}");
         let done = Indexes::parse(&status.completed_indexes, case.completions);

@@ -34,7 +34,8 @@ pub fn effect(policy: Option<&PodFailurePolicy>, pod: &Pod) -> Effect {
 
 /// Describes what a rule matches in the pod, or returns `None` if the rule does not match.
 fn cause(rule: &PodFailurePolicyRule, pod: &Pod) -> Option<String> {
-    let (namespace, name) = (&pod.metadata.namespace, &pod.metadata.name);
+    let namespace = &pod.metadata.namespace;
+    let name = &pod.metadata.name;
     if let Some(requirement) = &rule.on_exit_codes {
         let (container, code) = failed_container(requirement, pod)?;
         return Some(format!("Container {container} for pod {namespace}/{name} failed with exit code {code}"));

@@ -59,7 +59,8 @@ pub fn remaining_backoff(failed: &JobPod<'_>, timing: &Timing, now: Timestamp) -
 
 /// Annotates a new pod with the failure counts of its index. `replaced` is the last failed pod of that index.
 pub fn annotate(pod: &mut Pod, replaced: Option<&JobPod<'_>>, rules: &Rules<'_>) {
-    let (mut failed, mut ignored) = (0_usize, 0_usize);
+    let mut failed = 0_usize;
+    let mut ignored = 0_usize;
     if let Some(JobPod { pod: before, .. }) = replaced {
         let is_ignored = effect(rules.failure_policy, before) == Effect::Ignore;
         failed = count(before, FAILURE_COUNT_ANNOTATION).saturating_add(usize::from(!is_ignored));

@@ -14,7 +14,8 @@ impl Indexes {
     pub fn parse(text: &str, end: usize) -> Self {
         let interval = |part: &str| {
             let (first, last) = part.split_once('-').unwrap_or((part, part));
-            let (first, last): (usize, usize) = (first.parse().ok()?, last.parse().ok()?);
+            let first: usize = first.parse().ok()?;
+            let last: usize = last.parse().ok()?;
             let last = last.min(end.checked_sub(1)?);
             (first <= last).then_some((first, last))
         };

@@ -91,7 +91,8 @@ mod tests {
             let json = json!({"metadata": {"uid": uid, "finalizers": finalizers}, "status": {"phase": phase}});
             Arc::new(serde_json::from_value::<Pod>(json).unwrap())
         };
-        let (tracker, key) = (JobTracker::default(), Key::new("default", "j"));
+        let tracker = JobTracker::default();
+        let key = Key::new("default", "j");
         let mut job = Job::default();
         let count = |job: &Job, pods: &[Arc<Pod>]| tracker.observe(&key, job, pods, Timestamp::UNIX_EPOCH).0.count;
         assert_eq!(
@@ -109,7 +110,8 @@ mod tests {
 
     #[test]
     fn start_time_is_refined_by_first_observation() {
-        let (tracker, key) = (JobTracker::default(), Key::new("default", "j"));
+        let tracker = JobTracker::default();
+        let key = Key::new("default", "j");
         let at = |millis| Timestamp::from_millisecond(millis).unwrap();
         for (stored, seen, expected) in [
             (None, 5_000, None),

@@ -93,7 +93,8 @@ fn restarted_too_often(snapshot: &Snapshot<'_>) -> bool {
 }
 
 fn by_indexes(snapshot: &Snapshot<'_>) -> Option<Outcome> {
-    let (failed, succeeded) = (snapshot.failed_indexes.total(), snapshot.succeeded);
+    let failed = snapshot.failed_indexes.total();
+    let succeeded = snapshot.succeeded;
     if snapshot.rules.max_failed_indexes.is_some_and(|max| failed > max) {
         let message = "Job has exceeded the specified maximal number of failed indexes";
         return Some(Outcome::failure("MaxFailedIndexesExceeded", message));

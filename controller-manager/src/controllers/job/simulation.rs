@@ -42,7 +42,9 @@ impl Simulation {
         let mut object = Object::from_json(Job::kind(), json).unwrap();
         object.set_defaults();
         object.prepare_create();
-        let (pods, trace, tracker) = (Vec::new(), Vec::new(), JobTracker::default());
+        let pods = Vec::new();
+        let trace = Vec::new();
+        let tracker = JobTracker::default();
         let job = Job::try_from(object).unwrap();
         Self { job, pods, second: 100, trace, created: 0, wake_after: None, tracker }
     }
@@ -136,8 +138,8 @@ impl Simulation {
             0 => counted.to_string(),
             more => format!("{counted}+{more}"),
         };
-        let (succeeded, failed) =
-            (count(status.succeeded, &uncounted.succeeded), count(status.failed, &uncounted.failed));
+        let succeeded = count(status.succeeded, &uncounted.succeeded);
+        let failed = count(status.failed, &uncounted.failed);
         let conditions = status.conditions.iter().filter(|condition| condition.status == "True");
         let conditions: String = conditions.map(|condition| format!(",{}", condition.r#type)).collect();
         format!("{}/{succeeded}/{failed}{conditions}", status.active)

@@ -34,7 +34,8 @@ impl<'a> Snapshot<'a> {
         let rules = Rules::of(job);
         let pods: Vec<JobPod<'a>> = pods.map(|pod| JobPod::of(pod, &rules)).collect();
         let (succeeded, failed) = count_finished(job, &rules, &pods);
-        let (succeeded_indexes, failed_indexes) = (Indexes::default(), Indexes::default());
+        let succeeded_indexes = Indexes::default();
+        let failed_indexes = Indexes::default();
         let to_replace = BTreeMap::new();
         let mut snapshot = Self { job, rules, pods, succeeded, failed, succeeded_indexes, failed_indexes, to_replace };
         if snapshot.rules.is_indexed {
@@ -44,7 +45,8 @@ impl<'a> Snapshot<'a> {
     }
 
     fn add_indexes(&mut self) {
-        let (rules, status) = (&self.rules, &self.job.status);
+        let rules = &self.rules;
+        let status = &self.job.status;
         let recorded = status.uncounted_terminated_pods.iter().flat_map(|uncounted| &uncounted.failed);
         let recorded: HashSet<&str> = recorded.map(String::as_str).collect();
         let new_pods =

@@ -14,7 +14,8 @@ const COMPLETION_INDEX_ENV: &str = "JOB_COMPLETION_INDEX";
 
 /// Returns the action that creates a pod, with a completion index if given.
 pub fn create(snapshot: &Snapshot<'_>, index: Option<usize>) -> Action {
-    let (job, template) = (snapshot.job, &snapshot.job.spec.template);
+    let job = snapshot.job;
+    let template = &snapshot.job.spec.template;
     let mut pod = Pod { spec: template.spec.clone(), ..Pod::default() };
     pod.metadata.generate_name = name_prefix(&job.metadata.name, index);
     pod.metadata.namespace.clone_from(&job.metadata.namespace);

@@ -201,7 +201,8 @@ mod tests {
             };
             actions.iter().filter_map(kind).collect()
         };
-        let (mut pod, map) = (Pod::default(), ConfigMap::default());
+        let mut pod = Pod::default();
+        let map = ConfigMap::default();
         assert_eq!(kinds(vec![map.clone().into(), pod.clone().into()]), [Kind::Pod]);
         pod.metadata.deletion_timestamp = DELETED_AT;
         assert_eq!(kinds(vec![map.clone().into(), pod.into()]), []);

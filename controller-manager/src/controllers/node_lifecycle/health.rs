@@ -182,7 +182,9 @@ mod tests {
 
     #[test]
     fn evictions_are_rate_limited() {
-        let (mut health, timing, node) = (HealthMonitor::default(), Timing::KUBERNETES, Node::default());
+        let mut health = HealthMonitor::default();
+        let timing = Timing::KUBERNETES;
+        let node = Node::default();
         assert!(!health.try_start_eviction(&node, Disruption::Full, &timing));
         assert!(!health.try_start_eviction(&node, Disruption::Partial { large: false }, &timing));
         assert!(health.try_start_eviction(&node, Disruption::Normal, &timing));

@@ -80,7 +80,8 @@ fn bind_to_any(observed: &Observed, now: Timestamp) -> Plan {
 
 /// Requests a volume from the provisioner of the claim's StorageClass.
 fn request_provisioning(claim: &PersistentVolumeClaim, class: &StorageClass) -> Plan {
-    let (object, provisioner) = (ObjectId::of(claim), &class.provisioner);
+    let object = ObjectId::of(claim);
+    let provisioner = &class.provisioner;
     if !class.can_provision() {
         let message = format!("no volume plugin matched name: {NO_PROVISIONER}");
         return Plan::of(vec![warn(object, "ProvisioningFailed", message)]);
@@ -97,7 +98,8 @@ fn request_provisioning(claim: &PersistentVolumeClaim, class: &StorageClass) -> 
          administrator. If volume creation is delayed, please verify that the provisioner is running and correctly \
          registered."
     );
-    let (action, done) = (Action::Update(Box::new(changed.into())), normal(object, "ExternalProvisioning", message));
+    let action = Action::Update(Box::new(changed.into()));
+    let done = normal(object, "ExternalProvisioning", message);
     Plan::of(vec![Action::WithEvent { action: Box::new(action), done, failed: None }])
 }
 

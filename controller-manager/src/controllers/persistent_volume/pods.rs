@@ -34,7 +34,8 @@ pub fn check_owner(pod: &Pod, claim: &PersistentVolumeClaim) -> Result<(), Strin
     match controller_of(&claim.metadata) {
         Some(owner) if owner.uid == pod.metadata.uid => Ok(()),
         _ => {
-            let (pod, claim) = (&pod.metadata, &claim.metadata);
+            let pod = &pod.metadata;
+            let claim = &claim.metadata;
             let names = [&claim.namespace, &claim.name, &pod.namespace, &pod.name];
             let [claim_namespace, claim, pod_namespace, pod] = names;
             Err(format!(

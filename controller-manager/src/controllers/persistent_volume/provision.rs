@@ -93,7 +93,8 @@ fn volume(
     class: &StorageClass,
     affinity_terms: Vec<NodeSelectorTerm>,
 ) -> Option<Object> {
-    let (name, meta) = (volume_name(claim), &claim.metadata);
+    let name = volume_name(claim);
+    let meta = &claim.metadata;
     let info = PersistentVolumeClaim::kind().info();
     let mut spec = json!({
         "capacity": {"storage": claim.spec.resources.requests.get("storage")},

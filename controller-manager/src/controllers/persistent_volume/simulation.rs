@@ -49,7 +49,8 @@ pub struct Simulation {
 
 impl Simulation {
     pub fn new(classes: Vec<StorageClass>) -> Self {
-        let (claims, volumes) = (BTreeMap::new(), BTreeMap::new());
+        let claims = BTreeMap::new();
+        let volumes = BTreeMap::new();
         Self { claims, volumes, classes, nodes: Vec::new(), trace: Vec::new(), events: Vec::new(), version: 0 }
     }
 
@@ -204,7 +205,8 @@ impl Simulation {
             return ActionResult::Conflict;
         }
         new.meta_mut().resource_version = self.next_version();
-        let (mut json, old) = (new.to_json(), old.to_json());
+        let mut json = new.to_json();
+        let old = old.to_json();
         let other = if part == "spec" { "status" } else { "spec" };
         json[other] = old[other].clone();
         let stored = Object::from_json(new.kind(), json).unwrap();

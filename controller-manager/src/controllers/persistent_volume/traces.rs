@@ -7,7 +7,8 @@ use super::class::StorageClass;
 use super::simulation::Simulation;
 
 fn class(name: &str, provisioner: &str, waits_for_consumer: bool) -> StorageClass {
-    let (name, provisioner) = (name.to_owned(), provisioner.to_owned());
+    let name = name.to_owned();
+    let provisioner = provisioner.to_owned();
     StorageClass {
         name,
         provisioner,

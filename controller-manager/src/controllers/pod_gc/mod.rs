@@ -73,7 +73,8 @@ impl Controller for PodGarbageCollector {
         let nodes: HashMap<String, Arc<Node>> =
             caches.nodes.all().into_iter().map(|node| (node.metadata.name.clone(), node)).collect();
         self.missing.lock().retain(|node, _| !nodes.contains_key(node));
-        let (mut orphaned, mut terminated) = (Vec::new(), Vec::new());
+        let mut orphaned = Vec::new();
+        let mut terminated = Vec::new();
         for pod in pods {
             let node = &pod.spec.node_name;
             let reason = orphan_reason(&pod, nodes.get(node).map(AsRef::as_ref));

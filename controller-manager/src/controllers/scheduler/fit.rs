@@ -41,7 +41,9 @@ pub fn choose(
     storage: &Storage,
     offset: usize,
 ) -> Result<usize, FitError> {
-    let (mut reasons, mut feasible, mut preemption_candidates) = (Vec::new(), Vec::new(), Vec::new());
+    let mut reasons = Vec::new();
+    let mut feasible = Vec::new();
+    let mut preemption_candidates = Vec::new();
     let filter = Filter::new(node_infos, pod_info, storage);
     if let Some(index) = best_named(node_infos, pod_info, &filter) {
         return Ok(index);
@@ -135,7 +137,8 @@ impl<'r, 'a> Filter<'r, 'a> {
     /// Returns why the pod cannot run on a node, or `None` if it can. Filters run in Kubernetes' order, and the first
     /// filter that rejects the node provides the reasons.
     pub fn check(&self, node_info: &NodeInfo<'_>) -> Option<Rejection> {
-        let (pod, spec) = (self.pod_info.pod, &node_info.node.spec);
+        let pod = self.pod_info.pod;
+        let spec = &node_info.node.spec;
         if spec.unschedulable && !tolerates(&pod.spec.tolerations, &unschedulable_taint()) {
             return Rejection::unresolvable("node(s) were unschedulable");
         }

@@ -96,7 +96,8 @@ impl Controller for Scheduler {
         scheduled.retain(|pod| !pod.spec.node_name.is_empty() && !is_pod_terminal(pod));
         let namespaces = caches.namespaces.all();
         waiting.iter_mut().chain(&mut scheduled).for_each(|pod| affinity::resolve_namespaces(pod, &namespaces));
-        let (nodes, budgets) = (caches.nodes.all(), caches.disruption_budgets.all());
+        let nodes = caches.nodes.all();
+        let budgets = caches.disruption_budgets.all();
         Some(Observed { nodes, scheduled, storage: Storage::of(&waiting, caches), waiting, budgets, storage_unsynced })
     }
 

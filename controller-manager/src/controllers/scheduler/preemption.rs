@@ -100,7 +100,8 @@ fn select_victims_on_node<'a>(
     }
     lower.sort_by_key(|pod| (Reverse(priority(pod)), start_time(pod)));
     let (protected, unprotected) = split_by_budget(&lower, budgets);
-    let (mut pods, mut violations) = (Vec::new(), 0_usize);
+    let mut pods = Vec::new();
+    let mut violations = 0_usize;
     // Spare as many pods as possible: first the pods that a PodDisruptionBudget protects, then the rest, each in order
     // of importance.
     for (pod, is_protected) in
@@ -226,7 +227,9 @@ mod tests {
         let (scheduled, waiting) = pods.into_iter().partition(|pod| !pod.spec.node_name.is_empty());
         let budgets = budgets.into_iter().map(|budget| Arc::new(serde_json::from_value(budget).unwrap())).collect();
         let observed = Observed { nodes, scheduled, waiting, budgets, ..Observed::default() };
-        let (mut evicted, mut nominated, mut bound) = (Vec::new(), None, 0);
+        let mut evicted = Vec::new();
+        let mut nominated = None;
+        let mut bound = 0;
         for action in plan(observed, Timestamp::UNIX_EPOCH).actions {
             match action {
                 Action::UpdateStatus(pod) => {

@@ -48,8 +48,11 @@ impl<'a> Round<'a> {
         budgets: &'a [Arc<PodDisruptionBudget>],
         lowest_priority: Option<i32>,
     ) -> Self {
-        let (evicted, preemption_failed) = (HashSet::new(), HashSet::new());
-        let (reports, evictions, bindings) = (Vec::new(), Vec::new(), Vec::new());
+        let evicted = HashSet::new();
+        let preemption_failed = HashSet::new();
+        let reports = Vec::new();
+        let evictions = Vec::new();
+        let bindings = Vec::new();
         let no_anti_affinity = node_infos.iter().all(|node_info| node_info.pods_with_anti_affinity.is_empty());
         Self {
             node_infos,

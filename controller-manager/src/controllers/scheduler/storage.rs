@@ -104,7 +104,8 @@ impl Storage {
     }
 
     fn add(&mut self, claim: PersistentVolumeClaim, caches: &Caches) {
-        let (volume, class) = (claim.spec.volume_name.as_str(), class_of(&claim));
+        let volume = claim.spec.volume_name.as_str();
+        let class = class_of(&claim);
         if let Some(volume) = find_volume(caches, volume) {
             self.volumes.insert(volume.name().to_owned(), volume);
         }
@@ -118,7 +119,8 @@ impl Storage {
 
     /// Returns the claims of a pod. Fails, in Kubernetes' wording, if the claims prevent scheduling on any node.
     pub fn claims(&self, pod: &Pod) -> Result<Claims, String> {
-        let (mut claims, mut has_unbound) = (Claims::default(), false);
+        let mut claims = Claims::default();
+        let mut has_unbound = false;
         for pods::PodClaim { name, is_ephemeral } in pods::claims(pod) {
             let Some(claim) = self.claims.get(&(pod.metadata.namespace.clone(), name.clone())) else {
                 let missing = format!("persistentvolumeclaim {name:?}");
@@ -209,7 +211,9 @@ impl Storage {
 
     /// Assigns volumes to a pod's claims for the chosen node. Returns the writes that trigger the binder.
     pub fn assign(&mut self, claims: &Claims, node: &Node) -> Vec<Action> {
-        let (mut actions, mut assigned_volumes, mut selected_nodes) = (Vec::new(), Vec::new(), Vec::new());
+        let mut actions = Vec::new();
+        let mut assigned_volumes = Vec::new();
+        let mut selected_nodes = Vec::new();
         for (claim, source) in self.volume_sources(&claims.delayed, node).unwrap_or_default() {
             match source {
                 VolumeSource::InProgress => continue,
@@ -286,7 +290,8 @@ mod tests {
     /// Returns the planned writes, and the reason why a pod is unschedulable.
     fn planned(storage: Storage, waiting: Vec<Arc<Pod>>) -> (Vec<Action>, String) {
         let observed = Observed { nodes: plain_nodes(&["a", "b"]), waiting, storage, ..Observed::default() };
-        let (mut writes, mut cause) = (Vec::new(), String::new());
+        let mut writes = Vec::new();
+        let mut cause = String::new();
         for action in plan(observed, Timestamp::UNIX_EPOCH).actions {
             match action {
                 Action::Concurrent(actions) => writes.extend(actions),

@@ -141,7 +141,9 @@ impl ActionBuilder<'_> {
                 if let Some(owners) = owners.corrected(&claim) {
                     claim.metadata.owner_references = owners;
                 }
-                let (claim_name, pod, set) = (&claim.metadata.name, &pod.metadata.name, &self.set.metadata.name);
+                let claim_name = &claim.metadata.name;
+                let pod = &pod.metadata.name;
+                let set = &self.set.metadata.name;
                 let done = format!("Create Claim {claim_name} Pod {pod} in StatefulSet {set} success");
                 let failed = format!("Create Claim {claim_name} for Pod {pod} in StatefulSet {set} failed error: ");
                 Action::WithEvent {
@@ -155,7 +157,8 @@ impl ActionBuilder<'_> {
 
     /// Returns the existing claims of the pod with this ordinal.
     fn existing_claims(&self, ordinal: i32) -> impl Iterator<Item = &PersistentVolumeClaim> {
-        let (set, templates) = (&self.set.metadata.name, &self.set.spec.volume_claim_templates);
+        let set = &self.set.metadata.name;
+        let templates = &self.set.spec.volume_claim_templates;
         let name = move |template: &PersistentVolumeClaim| claim_name(&template.metadata.name, set, ordinal);
         templates.iter().filter_map(move |template| self.claims.get(&name(template)))
     }
@@ -173,7 +176,8 @@ impl ActionBuilder<'_> {
 
     /// Runs a pod's actions in order, and records an event for the result.
     fn with_events(&self, step_action: &Operation, pod: &Pod, actions: Vec<Action>) -> Action {
-        let (pod_name, set) = (&pod.metadata.name, &self.set.metadata.name);
+        let pod_name = &pod.metadata.name;
+        let set = &self.set.metadata.name;
         let done = format!("{} Pod {pod_name} in StatefulSet {set} successful", step_action.verb);
         Action::WithEvent {
             action: Box::new(Action::Sequential(actions)),

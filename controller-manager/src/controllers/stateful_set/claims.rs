@@ -45,8 +45,10 @@ impl ClaimOwners {
     /// Returns the owners for the claims of a pod. The pod does not need to exist yet.
     pub fn of(set: &StatefulSet, pod: &Pod, membership: Membership) -> Self {
         let policy = set.spec.persistent_volume_claim_retention_policy.clone().unwrap_or_default();
-        let (deletes_when_scaled, deletes_when_deleted) = (policy.when_scaled == DELETE, policy.when_deleted == DELETE);
-        let (set, pod) = (meta::controller_reference(set), meta::controller_reference(pod));
+        let deletes_when_scaled = policy.when_scaled == DELETE;
+        let deletes_when_deleted = policy.when_deleted == DELETE;
+        let set = meta::controller_reference(set);
+        let pod = meta::controller_reference(pod);
         let desired = match membership {
             Membership::Surplus if deletes_when_scaled => Some(pod.clone()),
             _ => deletes_when_deleted.then(|| set.clone()),

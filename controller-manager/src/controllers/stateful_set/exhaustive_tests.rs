@@ -83,7 +83,8 @@ impl Case {
 
     /// Returns whether the ordering rules allow acting on this ordinal.
     fn is_next(&self, pods: &[Member], ordinal: i32) -> bool {
-        let (desired, is_parallel) = (&self.desired, self.desired.is_parallel);
+        let desired = &self.desired;
+        let is_parallel = self.desired.is_parallel;
         let is_complete = is_parallel || are_available(pods, 0..desired.replicas);
         match find(pods, ordinal) {
             Some(_) if !desired.includes(ordinal) => {

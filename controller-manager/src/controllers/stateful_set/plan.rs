@@ -85,7 +85,8 @@ fn reconcile(observed: &Observed, own: &[ControllerRevision], replicas: &[Replic
     };
     let CurrentRevision { revision: newest, collisions, action } = snapshot.current_revision(own, &observed.revisions);
     let current = own.iter().find(|revision| revision.metadata.name == set.status.current_revision).unwrap_or(&newest);
-    let (current_name, newest_name) = (&current.metadata.name, &newest.metadata.name);
+    let current_name = &current.metadata.name;
+    let newest_name = &newest.metadata.name;
 
     let mut status = compute_status(set, replicas, current_name, newest_name);
     status.collision_count = Some(collisions.unwrap_or(0));

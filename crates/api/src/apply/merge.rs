@@ -60,7 +60,8 @@ fn merge_list(
     combine: impl Fn(&Value, &Value) -> Value,
 ) -> Vec<Value> {
     let elements = |list: &[Value]| list.iter().map(&element_for).collect::<Vec<PathElement>>();
-    let (before, after) = (elements(old), elements(new));
+    let before = elements(old);
+    let after = elements(new);
     let indexes: BTreeMap<&PathElement, usize> =
         before.iter().enumerate().rev().map(|(indexes, element_for)| (element_for, indexes)).collect();
     let value = |item| match item {

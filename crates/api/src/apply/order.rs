@@ -17,12 +17,14 @@ pub(super) enum Item {
 
 /// Returns the items of two lists in their merged order, each once.
 pub(super) fn merged(old: &[PathElement], new: &[PathElement]) -> Vec<Item> {
-    let (in_old, in_new): (BTreeSet<&PathElement>, BTreeSet<&PathElement>) =
-        (old.iter().collect(), new.iter().collect());
+    let in_old: BTreeSet<&PathElement> = old.iter().collect();
+    let in_new: BTreeSet<&PathElement> = new.iter().collect();
     let mut shared = new.iter().filter(|element| in_old.contains(element));
     let mut next_shared = shared.next();
     let mut taken: BTreeSet<&PathElement> = BTreeSet::new();
-    let (mut items, mut left, mut right) = (Vec::new(), 0, 0);
+    let mut items = Vec::new();
+    let mut left = 0;
+    let mut right = 0;
     while left < old.len() || right < new.len() {
         if let (Some(one), Some(other)) = (old.get(left), new.get(right)) {
             if one == other {
@@ -76,7 +78,8 @@ mod tests {
     }
 
     fn order(old: &str, new: &str) -> String {
-        let (left, right) = (elements(old), elements(new));
+        let left = elements(old);
+        let right = elements(new);
         let name = |item| match item {
             Item::Old(index) => old.chars().nth(index).unwrap(),
             Item::New(index) => new.chars().nth(index).unwrap(),
@@ -103,21 +106,22 @@ mod tests {
     }
 
     proptest! {
-        #[test]
-        fn merged_list_has_each_item_once(old in "[a-h]{0,8}", new in "[a-h]{0,8}") {
-            let unique = |text: &str| {
-                let mut seen = BTreeSet::new();
-                text.chars().filter(|name| seen.insert(*name)).collect::<String>()
-            };
-            let (old, new) = (unique(&old), unique(&new));
-            let found = order(&old, &new);
-            let all: BTreeSet<char> = old.chars().chain(new.chars()).collect();
-            prop_assert_eq!(found.chars().count(), all.len());
-            prop_assert_eq!(found.chars().collect::<BTreeSet<char>>(), all);
-            let applied: String = found.chars().filter(|name| new.contains(*name)).collect();
-            prop_assert_eq!(&applied, &new);
-            let rest = |text: &str| text.chars().filter(|name| !new.contains(*name)).collect::<String>();
-            prop_assert_eq!(rest(&found), rest(&old));
+            #[test]
+            fn merged_list_has_each_item_once(old in "[a-h]{0,8}", new in "[a-h]{0,8}") {
+                let unique = |text: &str| {
+                    let mut seen = BTreeSet::new();
+                    text.chars().filter(|name| seen.insert(*name)).collect::<String>()
+                };
+                let old = unique(&old);
+    let new = unique(&new);
+                let found = order(&old, &new);
+                let all: BTreeSet<char> = old.chars().chain(new.chars()).collect();
+                prop_assert_eq!(found.chars().count(), all.len());
+                prop_assert_eq!(found.chars().collect::<BTreeSet<char>>(), all);
+                let applied: String = found.chars().filter(|name| new.contains(*name)).collect();
+                prop_assert_eq!(&applied, &new);
+                let rest = |text: &str| text.chars().filter(|name| !new.contains(*name)).collect::<String>();
+                prop_assert_eq!(rest(&found), rest(&old));
+            }
         }
-    }
 }

@@ -132,7 +132,8 @@ pub fn applied(
 ) -> Result<Value, Vec<Conflict>> {
     let kind = live.kind();
     let version = live.version().map(AsRef::as_ref);
-    let (schema, api_version) = (Schema::of(kind, version), kind.info().api_version());
+    let schema = Schema::of(kind, version);
+    let api_version = kind.info().api_version();
     let full_config = config;
     let config = strip_reset_fields(
         strip_server_fields(config.as_object().cloned().unwrap_or_default()),
@@ -181,7 +182,8 @@ pub fn applied(
 /// Returns the `before-first-apply` owner, which Kubernetes assigns to all fields of an existing object without
 /// `managedFields`.
 fn before_first_apply_owner(live: &Object, before: &Map<String, Value>, manager: &Manager<'_>) -> Option<Owner> {
-    let (meta, kind) = (live.meta(), live.kind());
+    let meta = live.meta();
+    let kind = live.kind();
     let exists = !meta.uid.is_empty() && meta.managed_fields.is_empty();
     let before = strip_reset_fields(before.clone(), kind, "");
     let earlier = Manager { name: "before-first-apply", subresource: "", ..*manager };

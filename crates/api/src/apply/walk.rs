@@ -200,7 +200,8 @@ fn difference_in(old: &Value, new: &Value, field: FieldSchema<'_>) -> Difference
         }
         (Form::Values, Value::Array(old), Value::Array(new)) => {
             let mut found = Difference::default();
-            let (before, after): (HashSet<&Value>, HashSet<&Value>) = (old.iter().collect(), new.iter().collect());
+            let before: HashSet<&Value> = old.iter().collect();
+            let after: HashSet<&Value> = new.iter().collect();
             after.difference(&before).for_each(|item| found.set.put(value_of(item), FieldSet::leaf()));
             before.difference(&after).for_each(|item| found.removed.put(value_of(item), FieldSet::leaf()));
             found
@@ -211,7 +212,8 @@ fn difference_in(old: &Value, new: &Value, field: FieldSchema<'_>) -> Difference
 
 fn list_difference(old: &[Value], new: &[Value], keys: &[&str], schema: Schema<'_>) -> Difference {
     let mut found = Difference::default();
-    let (before, after) = (by_element(old, keys, schema), by_element(new, keys, schema));
+    let before = by_element(old, keys, schema);
+    let after = by_element(new, keys, schema);
     for item in new {
         let element = element_of(keys, schema, item);
         match before.get(&element) {

@@ -18,7 +18,8 @@ pub fn describe_role(layout: &mut Layout, meta: &ObjectMeta, rules: &[PolicyRule
     compact.sort_by_key(|rule| (rule.verbs.clone(), rule.api_groups.clone(), rule.resources.clone()));
     for rule in &compact {
         let list = |items: &[String]| format!("[{}]", items.join(" "));
-        let (urls, names) = (list(&rule.non_resource_urls), list(&rule.resource_names));
+        let urls = list(&rule.non_resource_urls);
+        let names = list(&rule.resource_names);
         layout.line(format_args!("  {}\t{urls}\t{names}\t{}", access::resource_text(rule), list(&rule.verbs)));
     }
 }

@@ -10,7 +10,9 @@ use super::layout::{Layout, format_time};
 const UNKNOWN: &str = "<unknown>";
 
 pub fn describe(layout: &mut Layout, scaler: &HorizontalPodAutoscaler) {
-    let (meta, spec, status) = (&scaler.metadata, &scaler.spec, &scaler.status);
+    let meta = &scaler.metadata;
+    let spec = &scaler.spec;
+    let status = &scaler.status;
     layout.head(meta);
     layout.field("CreationTimestamp", format_time(&meta.creation_timestamp));
     let target = &spec.scale_target_ref;
@@ -26,14 +28,17 @@ pub fn describe(layout: &mut Layout, scaler: &HorizontalPodAutoscaler) {
         describe_rules(layout, "Scale Up", behavior.scale_up.as_ref());
         describe_rules(layout, "Scale Down", behavior.scale_down.as_ref());
     }
-    let (current, desired) = (status.current_replicas, status.desired_replicas);
+    let current = status.current_replicas;
+    let desired = status.desired_replicas;
     layout.field(&format!("{} pods", target.kind), format_args!("{current} current / {desired} desired"));
     if !status.conditions.is_empty() {
         layout.line("Conditions:");
         layout.line("  Type\tStatus\tReason\tMessage");
         layout.line("  ----\t------\t------\t-------");
         for condition in &status.conditions {
-            let (kind, status, reason) = (&condition.r#type, &condition.status, &condition.reason);
+            let kind = &condition.r#type;
+            let status = &condition.status;
+            let reason = &condition.reason;
             layout.line(format_args!("  {kind}\t{status}\t{reason}\t{}", condition.message));
         }
     }
@@ -49,7 +54,9 @@ fn describe_rules(layout: &mut Layout, direction: &str, rules: Option<&HpaScalin
         layout.line(format_args!("    Select Policy: {}", rules.select_policy.as_deref().unwrap_or("Max")));
         layout.line("    Policies:");
         for policy in &rules.policies {
-            let (kind, value, period) = (&policy.r#type, policy.value, policy.period_seconds);
+            let kind = &policy.r#type;
+            let value = policy.value;
+            let period = policy.period_seconds;
             layout.line(format_args!("      - Type: {kind}\tValue: {value}\tPeriod: {period} seconds"));
         }
     }

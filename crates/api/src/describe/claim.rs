@@ -19,7 +19,9 @@ pub fn class(claim: &PersistentVolumeClaim) -> &str {
 }
 
 pub fn describe(layout: &mut Layout, claim: &PersistentVolumeClaim, pods: &[Pod], now: Timestamp) {
-    let (meta, spec, status) = (&claim.metadata, &claim.spec, &claim.status);
+    let meta = &claim.metadata;
+    let spec = &claim.spec;
+    let status = &claim.status;
     layout.identity(meta);
     layout.field("StorageClass", class(claim));
     match &meta.deletion_timestamp {

@@ -9,7 +9,9 @@ use crate::labels::Selector;
 use crate::table::pairs;
 
 pub fn describe(layout: &mut Layout, set: &DaemonSet, pods: &[Pod]) {
-    let (meta, spec, status) = (&set.metadata, &set.spec, &set.status);
+    let meta = &set.metadata;
+    let spec = &set.spec;
+    let status = &set.status;
     layout.identity(meta);
     layout.field("Selector", Selector::from_label_selector(spec.selector.as_ref()).unwrap_or_default());
     layout.field("Node-Selector", pairs(&spec.template.spec.node_selector));

@@ -9,7 +9,9 @@ use crate::revision;
 use crate::table::or_none;
 
 pub fn describe(layout: &mut Layout, deployment: &Deployment, sets: &[ReplicaSet]) {
-    let (meta, spec, status) = (&deployment.metadata, &deployment.spec, &deployment.status);
+    let meta = &deployment.metadata;
+    let spec = &deployment.spec;
+    let status = &deployment.status;
     layout.identity(meta);
     layout.field("CreationTimestamp", format_time(&meta.creation_timestamp));
     layout.pairs("Labels", &meta.labels);
@@ -31,7 +33,8 @@ pub fn describe(layout: &mut Layout, deployment: &Deployment, sets: &[ReplicaSet
     layout.field("MinReadySeconds", spec.min_ready_seconds);
     if let Some(rolling) = &spec.strategy.rolling_update {
         let text = |limit: &Option<_>| limit.as_ref().map_or_else(|| "0".to_owned(), ToString::to_string);
-        let (unavailable, surge) = (text(&rolling.max_unavailable), text(&rolling.max_surge));
+        let unavailable = text(&rolling.max_unavailable);
+        let surge = text(&rolling.max_surge);
         layout.field("RollingUpdateStrategy", format_args!("{unavailable} max unavailable, {surge} max surge"));
     }
     template::describe(layout, &spec.template);
@@ -50,7 +53,8 @@ fn describe_sets(layout: &mut Layout, deployment: &Deployment, sets: &[ReplicaSe
     let mut owned: Vec<&ReplicaSet> = sets.iter().filter(|set| revision::is_owned(set, deployment)).collect();
     let new = revision::find_new(deployment, &mut owned).map(|index| owned.remove(index));
     let text = |set: &&ReplicaSet| {
-        let (actual, desired) = (set.status.replicas, set.spec.replicas.unwrap_or(1));
+        let actual = set.status.replicas;
+        let desired = set.spec.replicas.unwrap_or(1);
         format!("{} ({actual}/{desired} replicas created)", set.metadata.name)
     };
     let old: Vec<String> = owned.iter().map(text).collect();

@@ -41,7 +41,8 @@ pub fn describe_slice(layout: &mut Layout, slice: &EndpointSlice) {
     }
     for port in &slice.ports {
         let number = port.port.map_or_else(|| UNSET.to_owned(), |number| number.to_string());
-        let (name, protocol) = (port.name.as_deref().unwrap_or_default(), port.protocol.as_deref().unwrap_or_default());
+        let name = port.name.as_deref().unwrap_or_default();
+        let protocol = port.protocol.as_deref().unwrap_or_default();
         layout.line(format_args!("  {}\t{number}\t{protocol}", or_unset(name)));
     }
     layout.line(if slice.endpoints.is_empty() { "Endpoints: <none>" } else { "Endpoints:" });

@@ -22,7 +22,9 @@ pub fn describe(layout: &mut Layout, events: &[Event], now: Timestamp) {
     });
     for event in sorted {
         let from = if event.source.component.is_empty() { &event.reporting_component } else { &event.source.component };
-        let (kind, reason, age) = (&event.r#type, &event.reason, interval(event, now));
+        let kind = &event.r#type;
+        let reason = &event.reason;
+        let age = interval(event, now);
         // An event about a container is prefixed with the container's field path.
         let part = match event.involved_object.field_path.as_str() {
             "" => String::new(),

@@ -16,7 +16,9 @@ const UNSET: &str = "<unset>";
 const MAX_INDEXES_LEN: usize = 50;
 
 pub fn describe(layout: &mut Layout, job: &Job) {
-    let (meta, spec, status) = (&job.metadata, &job.spec, &job.status);
+    let meta = &job.metadata;
+    let spec = &job.spec;
+    let status = &job.status;
     layout.identity(meta);
     layout.field("Selector", selector_text(spec.selector.as_ref()));
     layout.pairs("Labels", &meta.labels);
@@ -35,7 +37,9 @@ pub fn describe(layout: &mut Layout, job: &Job) {
     }
     if_some(layout, "Active Deadline Seconds", spec.active_deadline_seconds.map(|seconds| format!("{seconds}s")));
     let ready = status.ready.map(|ready| format!(" ({ready} Ready)")).unwrap_or_default();
-    let (active, succeeded, failed) = (status.active, status.succeeded, status.failed);
+    let active = status.active;
+    let succeeded = status.succeeded;
+    let failed = status.failed;
     layout.field("Pods Statuses", format_args!("{active} Active{ready} / {succeeded} Succeeded / {failed} Failed"));
     if spec.completion_mode.as_deref() == Some("Indexed") {
         layout.field("Completed Indexes", shortened(&status.completed_indexes));
@@ -44,7 +48,8 @@ pub fn describe(layout: &mut Layout, job: &Job) {
 }
 
 pub fn describe_cron_job(layout: &mut Layout, job: &CronJob) {
-    let (spec, status) = (&job.spec, &job.status);
+    let spec = &job.spec;
+    let status = &job.status;
     layout.head(&job.metadata);
     layout.field("Schedule", &spec.schedule);
     layout.field("Concurrency Policy", &spec.concurrency_policy);

@@ -67,8 +67,8 @@ fn describe_conditions(layout: &mut Layout, node: &Node) {
     layout.line("  Type\tStatus\tLastHeartbeatTime\tLastTransitionTime\tReason\tMessage");
     layout.line("  ----\t------\t-----------------\t------------------\t------\t-------");
     for condition in &node.status.conditions {
-        let (heartbeat, transition) =
-            (format_time(&condition.last_heartbeat_time), format_time(&condition.last_transition_time));
+        let heartbeat = format_time(&condition.last_heartbeat_time);
+        let transition = format_time(&condition.last_transition_time);
         layout.line(format_args!(
             "  {} \t{} \t{heartbeat} \t{transition} \t{} \t{}",
             condition.r#type, condition.status, condition.reason, condition.message

@@ -9,7 +9,9 @@ use crate::age;
 use crate::kinds::{is_pod_terminal, pod_condition};
 
 pub fn describe(layout: &mut Layout, pod: &Pod, now: Timestamp) {
-    let (meta, spec, status) = (&pod.metadata, &pod.spec, &pod.status);
+    let meta = &pod.metadata;
+    let spec = &pod.spec;
+    let status = &pod.status;
     layout.identity(meta);
     if let Some(priority) = spec.priority {
         layout.field("Priority", priority);

@@ -10,7 +10,8 @@ use crate::table::or_none;
 
 pub fn describe_budget(layout: &mut Layout, budget: &PodDisruptionBudget) {
     layout.identity(&budget.metadata);
-    let (spec, status) = (&budget.spec, &budget.status);
+    let spec = &budget.spec;
+    let status = &budget.status;
     match (&spec.min_available, &spec.max_unavailable) {
         (Some(min), _) => layout.field("Min available", min),
         (None, Some(max)) => layout.field("Max unavailable", max),

@@ -8,7 +8,8 @@ use super::{claim, replicas, template};
 use crate::labels::Selector;
 
 pub fn describe(layout: &mut Layout, set: &StatefulSet, pods: &[Pod]) {
-    let (meta, spec) = (&set.metadata, &set.spec);
+    let meta = &set.metadata;
+    let spec = &set.spec;
     layout.identity(meta);
     layout.field("CreationTimestamp", format_time(&meta.creation_timestamp));
     layout.field("Selector", Selector::from_label_selector(spec.selector.as_ref()).unwrap_or_default());

@@ -11,7 +11,8 @@ use crate::field::{Errors, Path};
 pub(super) fn validate_conversion(conversion: &CustomResourceConversion, path: &Path, errors: &mut Errors) {
     errors.required_one_of(&path.child("strategy"), &conversion.strategy, &["None", "Webhook"]);
     // Kubernetes reports the field names of its internal type.
-    let (client, versions) = (path.child("webhookClientConfig"), path.child("conversionReviewVersions"));
+    let client = path.child("webhookClientConfig");
+    let versions = path.child("conversionReviewVersions");
     let webhook = conversion.webhook.as_ref();
     if conversion.strategy != "Webhook" {
         let detail = "should not be set when strategy is not set to Webhook";

@@ -236,7 +236,8 @@ impl CustomObject {
         if self.lacks_defaults {
             return errors.invalid(&Path::default(), &"", &format!("the defaults take more than {MAX_FILLED} bytes"));
         }
-        let (value, old) = (self.to_json_value(), old.map(Self::to_json_value));
+        let value = self.to_json_value();
+        let old = old.map(Self::to_json_value);
         check_change(&value, old.as_ref(), version.schema(), &Path::default(), errors);
         let mut duplicates = Errors::default();
         check_lists(&value, version.schema(), &Path::default(), &mut duplicates);
@@ -436,7 +437,9 @@ mod tests {
 
     #[test]
     fn object_is_read_in_stored_version() {
-        let (host, address, empty) = (json!({"host": "a"}), json!({"address": "a:80"}), json!({}));
+        let host = json!({"host": "a"});
+        let address = json!({"address": "a:80"});
+        let empty = json!({});
         let both = ["v1", "v2"];
         // Columns: the stored object, the version in which it is read, its spec there, and whether a write migrates it.
         let table: [(Stored<'_>, &str, &Value, bool); 8] = [

@@ -124,7 +124,8 @@ impl Definition {
                 singular: spec.names.singular.clone(),
                 is_namespaced: spec.scope == "Namespaced",
             };
-            let (webhook, list_kind) = (webhook.clone(), spec.names.list_kind.clone());
+            let webhook = webhook.clone();
+            let list_kind = spec.names.list_kind.clone();
             Version::of(version, &name, revision, is_terminating).map(|version| Version {
                 webhook,
                 list_kind,

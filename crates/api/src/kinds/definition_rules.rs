@@ -36,7 +36,8 @@ pub(super) fn validate(
     old: Option<&CustomResourceDefinition>,
     errors: &mut Errors,
 ) {
-    let (spec, path) = (&definition.spec, Path::new("spec"));
+    let spec = &definition.spec;
+    let path = Path::new("spec");
     let expected_name = format!("{}.{}", spec.names.plural, spec.group);
     if definition.metadata.name != expected_name {
         let detail = "must be spec.names.plural+\".\"+spec.group";
@@ -65,7 +66,9 @@ pub(super) fn validate_update(
     update: Update,
     errors: &mut Errors,
 ) {
-    let (spec, before, path) = (&new.spec, &old.spec, Path::new("spec"));
+    let spec = &new.spec;
+    let before = &old.spec;
+    let path = Path::new("spec");
     let mut immutable = vec![
         (path.child("group"), &spec.group, &before.group),
         (path.child("names").child("plural"), &spec.names.plural, &before.names.plural),
@@ -186,7 +189,8 @@ struct SettingPath {
 
 impl ErrorPaths {
     fn of(spec: &CustomResourceDefinitionSpec, index: usize) -> Self {
-        let (spec_path, version) = (Path::new("spec"), Path::new("spec").child("versions").index(index));
+        let spec_path = Path::new("spec");
+        let version = Path::new("spec").child("versions").index(index);
         let setting_path = |name: &str, shared: &str, is_shared: bool| SettingPath {
             path: if is_shared { spec_path.child(shared) } else { version.child(name) },
             is_shared,
@@ -341,7 +345,8 @@ fn validate_selectable(
 ) {
     let mut seen = BTreeSet::new();
     for (index, field) in fields.iter().enumerate() {
-        let (text, path) = (field.json_path.as_str(), path.index(index).child("jsonPath"));
+        let text = field.json_path.as_str();
+        let path = path.index(index).child("jsonPath");
         let names: Vec<&str> = text.trim_start_matches('.').split('.').collect();
         let found = schema.and_then(|schema| schema.at(&names));
         if text.is_empty() {

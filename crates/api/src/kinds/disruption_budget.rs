@@ -47,7 +47,8 @@ impl Resource for PodDisruptionBudget {
     ];
 
     fn validate(&self, errors: &mut Errors) {
-        let (spec, path) = (&self.spec, Path::new("spec"));
+        let spec = &self.spec;
+        let path = Path::new("spec");
         if spec.min_available.is_some() && spec.max_unavailable.is_some() {
             let go_spec = GoSpec {
                 min_available: spec.min_available.as_ref(),

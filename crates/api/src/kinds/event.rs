@@ -128,7 +128,8 @@ fn occurrences(event: &Event) -> i32 {
 /// Formats the age of an event: `4s`, or `4s (x3 over 10s)` if it has occurred several times.
 #[must_use]
 pub fn interval(event: &Event, now: Timestamp) -> String {
-    let (first, count) = (age::since(&first_seen(event), now), occurrences(event));
+    let first = age::since(&first_seen(event), now);
+    let count = occurrences(event);
     if count == 1 && event.series.is_none() {
         return first;
     }

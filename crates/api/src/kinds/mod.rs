@@ -155,7 +155,8 @@ impl Kind {
     #[must_use]
     pub fn key(self, namespace: &str, name: &str) -> String {
         let KindInfo { plural, group, .. } = *self.info();
-        let (dot, slash) = (if group.is_empty() { "" } else { "." }, if namespace.is_empty() { "" } else { "/" });
+        let dot = if group.is_empty() { "" } else { "." };
+        let slash = if namespace.is_empty() { "" } else { "/" };
         [plural, dot, group, "/", namespace, slash, name].concat()
     }
 

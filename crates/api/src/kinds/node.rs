@@ -166,7 +166,8 @@ mod tests {
     #[test]
     fn kernel_column_includes_architecture() {
         let of = |version: &str, architecture: &str| {
-            let (kernel_version, architecture) = (version.to_owned(), architecture.to_owned());
+            let kernel_version = version.to_owned();
+            let architecture = architecture.to_owned();
             kernel(&NodeSystemInfo { kernel_version, architecture, ..NodeSystemInfo::default() })
         };
         assert_eq!([of("6.1.0", "amd64"), of("6.1.0", ""), of("", "")], ["6.1.0 (amd64)", "6.1.0", "<unknown>"]);

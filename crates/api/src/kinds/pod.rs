@@ -48,7 +48,8 @@ impl Resource for Pod {
     }
 
     fn validate(&self, errors: &mut Errors) {
-        let (metadata, spec) = (&self.metadata, &self.spec);
+        let metadata = &self.metadata;
+        let spec = &self.spec;
         pod_spec::validate_annotations(
             &metadata.annotations,
             spec,

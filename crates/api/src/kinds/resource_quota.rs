@@ -39,7 +39,8 @@ impl Resource for ResourceQuota {
     }
 
     fn validate_update(&self, old: &Self, errors: &mut Errors) {
-        let (new, old) = (sorted(&self.spec.scopes), sorted(&old.spec.scopes));
+        let new = sorted(&self.spec.scopes);
+        let old = sorted(&old.spec.scopes);
         if new != old {
             errors.invalid(&Path::new("spec").child("scopes"), &self.spec.scopes, "field is immutable");
         }
@@ -65,7 +66,8 @@ impl Resource for ResourceQuota {
     }
 
     fn row(&self, now: Timestamp) -> Vec<String> {
-        let (mut requests, mut limits) = (Vec::new(), Vec::new());
+        let mut requests = Vec::new();
+        let mut limits = Vec::new();
         for (resource, hard) in &self.status.hard {
             let used = self.status.used.get(resource).map_or("0", |used| &used.string);
             let list = if resource.starts_with("limits.") { &mut limits } else { &mut requests };
@@ -188,13 +190,15 @@ fn sorted(scopes: &[String]) -> Vec<&String> {
 /// Warns if a request quota exceeds the corresponding limit quota.
 fn warn_requests_above_limits(hard: &BTreeMap<String, Quantity>, warnings: &mut Warnings) {
     for resource in ["cpu", "memory", "storage", "ephemeral-storage"] {
-        let (name, bare) = (format!("requests.{resource}"), ["cpu", "memory"].contains(&resource));
+        let name = format!("requests.{resource}");
+        let bare = ["cpu", "memory"].contains(&resource);
         let request = hard.get_key_value(&name).or_else(|| hard.get_key_value(resource).filter(|_| bare));
         let limit = hard.get_key_value(&format!("limits.{resource}"));
         if let (Some((request, request_amount)), Some((limit, limit_amount))) = (request, limit)
             && quantity::parse(request_amount) > quantity::parse(limit_amount)
         {
-            let (request_amount, limit_amount) = (&request_amount.string, &limit_amount.string);
+            let request_amount = &request_amount.string;
+            let limit_amount = &limit_amount.string;
             warnings.push(format!(
                 "ResourceQuota {request} ({request_amount}) should be less than {limit} ({limit_amount})"
             ));

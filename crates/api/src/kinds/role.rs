@@ -91,7 +91,8 @@ fn validate_rule(rule: &PolicyRule, scope: Scope, path: &Path, errors: &mut Erro
     if rule.verbs.is_empty() {
         errors.required(&path.child("verbs"), "verbs must contain at least one value");
     }
-    let (paths, urls) = (path.child("nonResourceURLs"), &rule.non_resource_urls);
+    let paths = path.child("nonResourceURLs");
+    let urls = &rule.non_resource_urls;
     if !urls.is_empty() {
         if scope == Scope::Namespaced {
             errors.invalid(&paths, urls, "namespaced rules cannot apply to non-resource URLs");

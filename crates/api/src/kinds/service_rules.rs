@@ -22,7 +22,8 @@ const TOPOLOGY_HINTS: &str = "service.kubernetes.io/topology-aware-hints";
 
 /// Validates a service.
 pub(super) fn validate(service: &Service, errors: &mut Errors) {
-    let (spec, path) = (&service.spec, Path::new("spec"));
+    let spec = &service.spec;
+    let path = Path::new("spec");
     let annotations = &service.metadata.annotations;
     if let (Some(mode), Some(hints)) = (annotations.get(TOPOLOGY_MODE), annotations.get(TOPOLOGY_HINTS))
         && mode != hints
@@ -297,8 +298,8 @@ pub(super) fn warn(service: &Service, warnings: &mut Warnings) {
     if service.metadata.annotations.contains_key(TOPOLOGY_HINTS) {
         warnings.push(format!("annotation {TOPOLOGY_HINTS} is deprecated, please use {TOPOLOGY_MODE} instead"));
     }
-    let (is_headless, is_external_name) =
-        (spec.r#type == "ClusterIP" && spec.cluster_ip == "None", spec.r#type == "ExternalName");
+    let is_headless = spec.r#type == "ClusterIP" && spec.cluster_ip == "None";
+    let is_external_name = spec.r#type == "ExternalName";
     let mut ignored = |field: &str, case: &str| warnings.push(format!("{field} is ignored {case}"));
     if is_headless {
         let case = "for headless services";

@@ -41,9 +41,13 @@ fn keep_node_ports(new: &mut [ServicePort], old: &[ServicePort]) {
 /// `dropTypeDependentFields`).
 pub fn drop_unused(new: &mut Service, old: &Service) {
     let dropped = |needs: fn(&Service) -> bool| needs(old) && !needs(new);
-    let (ips, node_ports, health) = (dropped(needs_cluster_ip), dropped(needs_node_ports), dropped(needs_health_port));
-    let (load_balancer, policy) = (dropped(is_load_balancer), dropped(is_external));
-    let (from, to) = (&old.spec, &mut new.spec);
+    let ips = dropped(needs_cluster_ip);
+    let node_ports = dropped(needs_node_ports);
+    let health = dropped(needs_health_port);
+    let load_balancer = dropped(is_load_balancer);
+    let policy = dropped(is_external);
+    let from = &old.spec;
+    let to = &mut new.spec;
     if ips {
         if to.cluster_ip == from.cluster_ip && to.cluster_ips == from.cluster_ips {
             to.cluster_ip.clear();

@@ -7,7 +7,8 @@ use super::{TITLE, VERSION};
 /// Builds the OpenAPI 2 document from the OpenAPI 3 documents of all groups.
 #[must_use]
 pub fn document<'a>(documents: impl Iterator<Item = &'a Value>) -> Value {
-    let (mut paths, mut definitions) = (Map::new(), Map::new());
+    let mut paths = Map::new();
+    let mut definitions = Map::new();
     for document in documents {
         for (path, item) in document["paths"].as_object().into_iter().flatten() {
             paths.insert(path.clone(), path_item(item));

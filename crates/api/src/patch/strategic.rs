@@ -200,7 +200,9 @@ fn merge_objects(
     field: Option<&'static Field>,
 ) -> Result<Vec<Value>, Problem> {
     let merging = ListMerge::ByKey(key);
-    let (mut kept, mut deleted, mut replaced) = (Vec::new(), HashSet::new(), false);
+    let mut kept = Vec::new();
+    let mut deleted = HashSet::new();
+    let mut replaced = false;
     for item in new {
         match item.get(PATCH).map(|directive| directive.as_str().unwrap_or_default().to_owned()) {
             None => kept.push(item),
@@ -244,7 +246,8 @@ fn merge_objects(
 /// Orders a merged list like Kubernetes: the elements in the patch follow the patch's order, and the others keep their
 /// order from the server.
 fn ordered(merged: Vec<Value>, order: &[Value], server: &[Value], merging: ListMerge) -> Vec<Value> {
-    let (order, server) = (indexes(order, merging), indexes(server, merging));
+    let order = indexes(order, merging);
+    let server = indexes(server, merging);
     let index_of = |positions: &HashMap<&Value, usize>, item: &Value| positions.get(identity(item, merging)?).copied();
     let (mut named, mut others): (Vec<Value>, Vec<Value>) =
         merged.into_iter().partition(|item| index_of(&order, item).is_some());
@@ -254,7 +257,8 @@ fn ordered(merged: Vec<Value>, order: &[Value], server: &[Value], merging: ListM
         (Some(left), Some(right)) => left < right,
         _ => false,
     };
-    let (mut named, mut others) = (named.into_iter().peekable(), others.into_iter().peekable());
+    let mut named = named.into_iter().peekable();
+    let mut others = others.into_iter().peekable();
     let mut all = Vec::new();
     loop {
         let next = match (others.peek(), named.peek()) {

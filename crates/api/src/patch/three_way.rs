@@ -217,7 +217,8 @@ mod tests {
     #[test]
     fn atomic_list_is_unchanged_only_if_applied_before() {
         let tolerations = |list: Value| pod(json!({"tolerations": list}));
-        let (long, short) = (json!([{"key": "x", "operator": "Exists"}]), json!([{"key": "x"}]));
+        let long = json!([{"key": "x", "operator": "Exists"}]);
+        let short = json!([{"key": "x"}]);
         let (patch, _) = applied(&tolerations(short.clone()), &tolerations(short.clone()), &tolerations(long.clone()));
         assert_eq!(patch, json!({}), "the server's default");
         let (_, result) = applied(&tolerations(long.clone()), &tolerations(short.clone()), &tolerations(long));
@@ -279,32 +280,35 @@ mod tests {
     }
 
     proptest! {
-        #[test]
-        fn apply_sets_all_fields_and_preserves_others(
-            original in containers(), modified in containers(), current in containers(),
-        ) {
-            let spec = |list: &Value| pod(json!({"containers": list}));
-            let (_, result) = applied(&spec(&original), &spec(&modified), &spec(&current));
-            let list = &result["spec"]["template"]["spec"]["containers"];
-            let (original, desired, live, result) = (by_name(&original), by_name(&modified), by_name(&current), by_name(list));
-            for (name, container) in &desired {
-                let found = &result[name];
-                if let Some(image) = container.get("image") {
-                    prop_assert_eq!(&found["image"], image);
-                } else if original.get(name).is_some_and(|before| before.get("image").is_some()) {
-                    prop_assert_eq!(found.get("image"), None);
+            #[test]
+            fn apply_sets_all_fields_and_preserves_others(
+                original in containers(), modified in containers(), current in containers(),
+            ) {
+                let spec = |list: &Value| pod(json!({"containers": list}));
+                let (_, result) = applied(&spec(&original), &spec(&modified), &spec(&current));
+                let list = &result["spec"]["template"]["spec"]["containers"];
+                let original = by_name(&original);
+    let desired = by_name(&modified);
+    let live = by_name(&current);
+    let result = by_name(list);
+                for (name, container) in &desired {
+                    let found = &result[name];
+                    if let Some(image) = container.get("image") {
+                        prop_assert_eq!(&found["image"], image);
+                    } else if original.get(name).is_some_and(|before| before.get("image").is_some()) {
+                        prop_assert_eq!(found.get("image"), None);
+                    }
+                    let env = by_name(&found["env"]);
+                    prop_assert!(by_name(&container["env"]).keys().all(|variable| env.contains_key(variable)));
                 }
-                let env = by_name(&found["env"]);
-                prop_assert!(by_name(&container["env"]).keys().all(|variable| env.contains_key(variable)));
+                for name in live.keys().filter(|name| !desired.contains_key(*name)) {
+                    prop_assert_eq!(result.contains_key(name), !original.contains_key(name), "{}", name);
+                }
+                let names = |list: &Value| list.as_array().unwrap().iter().map(|item| item["name"].clone()).collect::<Vec<_>>();
+                let kept: Vec<Value> = names(list).into_iter().filter(|name| names(&modified).contains(name)).collect();
+                prop_assert_eq!(kept, names(&modified), "the order is that of the manifest");
+                let again = three_way(Kind::Deployment, &spec(&modified), &spec(&modified), &spec(list));
+                prop_assert_eq!(again, json!({}), "applying twice changes nothing");
             }
-            for name in live.keys().filter(|name| !desired.contains_key(*name)) {
-                prop_assert_eq!(result.contains_key(name), !original.contains_key(name), "{}", name);
-            }
-            let names = |list: &Value| list.as_array().unwrap().iter().map(|item| item["name"].clone()).collect::<Vec<_>>();
-            let kept: Vec<Value> = names(list).into_iter().filter(|name| names(&modified).contains(name)).collect();
-            prop_assert_eq!(kept, names(&modified), "the order is that of the manifest");
-            let again = three_way(Kind::Deployment, &spec(&modified), &spec(&modified), &spec(list));
-            prop_assert_eq!(again, json!({}), "applying twice changes nothing");
         }
-    }
 }

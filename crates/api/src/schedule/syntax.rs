@@ -56,8 +56,10 @@ fn starts(text: &str) -> Result<Starts, String> {
     let [minutes, hours, days, months, weekdays] = fields.as_slice() else {
         return Err(format!("expected exactly 5 fields, found {}: [{}]", fields.len(), fields.join(" ")));
     };
-    let (minutes, hours) = (Field::parse(minutes, MINUTES)?, Field::parse(hours, HOURS)?);
-    let (days, months) = (Field::parse(days, DAYS)?, Field::parse(months, MONTHS)?);
+    let minutes = Field::parse(minutes, MINUTES)?;
+    let hours = Field::parse(hours, HOURS)?;
+    let days = Field::parse(days, DAYS)?;
+    let months = Field::parse(months, MONTHS)?;
     let weekdays = Field::parse(weekdays, WEEKDAYS)?;
     Ok(Starts::At(Fields {
         minutes: minutes.values,

@@ -64,7 +64,8 @@ impl Schedule {
         if !comes_after(after) {
             return None;
         }
-        let (mut before, mut from) = (after.as_second(), until.as_second());
+        let mut before = after.as_second();
+        let mut from = until.as_second();
         if let Starts::Every(seconds) = self.starts {
             let rest = from.saturating_sub(before).checked_rem(seconds)?;
             return Timestamp::from_second(from.saturating_sub(rest)).ok();
@@ -184,7 +185,8 @@ mod tests {
     fn compare(schedule: &Schedule, minutes: &[(Timestamp, DateTime)], is_start: &dyn Fn(DateTime) -> bool) {
         let found: Vec<Timestamp> =
             minutes.iter().filter(|(_, local)| is_start(*local)).map(|(time, _)| *time).collect();
-        let (first, last) = (minutes[0].0, minutes[minutes.len() - 1].0);
+        let first = minutes[0].0;
+        let last = minutes[minutes.len() - 1].0;
         for (after, _) in minutes.iter().step_by(97) {
             let expected = found.iter().find(|start| *start > after);
             let next = schedule.next(*after);
@@ -254,7 +256,8 @@ mod tests {
     #[test]
     fn interval_counts_from_last_start() {
         let schedule = Schedule::parse("@every 7m").unwrap();
-        let (last, now) = (at("2026-01-01T00:00:30Z"), at("2026-01-01T01:00:00Z"));
+        let last = at("2026-01-01T00:00:30Z");
+        let now = at("2026-01-01T01:00:00Z");
         assert_eq!(schedule.latest(last, now), Some(at("2026-01-01T00:56:30Z")));
         assert_eq!(schedule.latest(last, at("2026-01-01T00:07:29Z")), None);
         assert_eq!(schedule.latest(last, at("2026-01-01T00:07:30Z")), Some(at("2026-01-01T00:07:30Z")));

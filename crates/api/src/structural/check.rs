@@ -263,8 +263,9 @@ impl Validator {
             };
             schemas.iter().map(attempt).collect()
         };
-        let (any, one, all) =
-            (validate_each(&limits.any_of), validate_each(&limits.one_of), validate_each(&limits.all_of));
+        let any = validate_each(&limits.any_of);
+        let one = validate_each(&limits.one_of);
+        let all = validate_each(&limits.all_of);
         let not = limits.not.as_deref().map(|schema| validate_each(std::slice::from_ref(schema)));
         let name = self.name.trim_start_matches('.').to_owned();
         let valid = |validate_each: &[Vec<Finding>]| validate_each.iter().filter(|found| found.is_empty()).count();

@@ -2,11 +2,11 @@
 
 use regex::Regex;
 use serde_json::Value;
+use squall_cel::go_regex;
 use squall_proto::apiextensions::v1::{Json, JsonSchemaProps};
 
 use super::expressions::attach;
 use super::{Additional, Bound, Limits, ListType, Pattern, Schema, Type};
-use squall_cel::go_regex;
 
 /// The maximum length of a pattern and the maximum size of its compiled program, in bytes.
 const MAX_PATTERN_LEN: usize = 4096;

@@ -4,9 +4,8 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use crate::cel::{Declaration, Field, ListKind, Shape, escape};
-
 use super::{ListType, Schema, Type};
+use crate::cel::{Declaration, Field, ListKind, Shape, escape};
 
 /// The maximum request size in Kubernetes, in bytes. It bounds the size of every value.
 pub(super) const MAX_REQUEST_BYTES: u64 = 3 * 1024 * 1024;

@@ -3,11 +3,11 @@
 
 use std::sync::Arc;
 
-use crate::cel::{Failure, PER_CALL_COST_LIMIT, Patterns, Value};
 use serde_json::Value as Json;
 
 use super::expressions::{OLD_SELF, Rule, Rules, SELF};
 use super::{OldItems, Schema, Type};
+use crate::cel::{Failure, PER_CALL_COST_LIMIT, Patterns, Value};
 use crate::field::{Errors, Path};
 
 /// The cost budget for all rules of one object, about one second. Kubernetes calls it `RuntimeCELCostBudget`.

@@ -2,12 +2,12 @@
 
 use std::sync::Arc;
 
-use crate::cel::{Declaration, Program, Variable};
 use squall_proto::apiextensions::v1::{JsonSchemaProps, ValidationRule};
 
 use super::Schema;
 use super::declaration::declare;
 use super::field_path::field_path;
+use crate::cel::{Declaration, Program, Variable};
 
 /// The variable names of the new value and the old value.
 pub(super) const SELF: &str = "self";

@@ -5,7 +5,9 @@ use super::Schema;
 /// Returns the path as shown in errors, or `None` if it does not name a field of the schema. A path cannot refer to
 /// list items.
 pub(super) fn field_path(path: &str, schema: &Schema) -> Option<String> {
-    let (mut rest, mut schema, mut formatted) = (path, schema, String::new());
+    let mut rest = path;
+    let mut schema = schema;
+    let mut formatted = String::new();
     while !rest.is_empty() {
         let (name, after) = match rest.strip_prefix("['") {
             Some(quoted) => unquoted(quoted)?,

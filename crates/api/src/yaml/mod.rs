@@ -45,7 +45,8 @@ fn budget(text: &str) -> Budget {
 
 /// Converts a document to JSON. If a key is duplicated, the last value wins.
 pub fn to_json(text: &str) -> Result<Value, serde_saphyr::Error> {
-    let (mut text, mut tries) = (Cow::Borrowed(text), MAX_TOO_LARGE);
+    let mut text = Cow::Borrowed(text);
+    let mut tries = MAX_TOO_LARGE;
     loop {
         let mut options = options(&text, DuplicateKeyPolicy::LastWins);
         options.merge_keys = MergeKeyPolicy::AsOrdinary;

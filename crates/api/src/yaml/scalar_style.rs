@@ -129,7 +129,8 @@ fn is_time(text: &str) -> bool {
 fn is_date(text: &str) -> bool {
     let mut parts = text.split('-');
     let year = parts.next().filter(|year| year.len() == 4 && year.bytes().all(|byte| byte.is_ascii_digit()));
-    let (month, day) = (parts.next().and_then(up_to_two_digits), parts.next().and_then(up_to_two_digits));
+    let month = parts.next().and_then(up_to_two_digits);
+    let day = parts.next().and_then(up_to_two_digits);
     match (year.and_then(|year| year.parse().ok()), month, day, parts.next()) {
         (Some(year), Some(month), Some(day), None) => Date::new(year, month, day).is_ok(),
         _ => false,

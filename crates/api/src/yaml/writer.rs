@@ -104,7 +104,8 @@ impl Writer {
             ScalarStyle::Plain => None,
         };
         quote.into_iter().for_each(|quote| self.push(quote));
-        let (mut last, mut characters) = (' ', text.chars().peekable());
+        let mut last = ' ';
+        let mut characters = text.chars().peekable();
         while let Some(character) = characters.next() {
             let next = characters.peek().copied();
             // Only in double quotes can a line begin with a space.

@@ -41,7 +41,8 @@ pub fn expand<E: From<String>>(
     count: usize,
     mut write: impl FnMut(Clause, usize) -> Result<String, E>,
 ) -> Result<(String, usize), E> {
-    let (mut text, mut used) = (String::new(), 0_usize);
+    let mut text = String::new();
+    let mut used = 0_usize;
     let mut rest = format;
     while let Some((before, after)) = rest.split_once('%') {
         text.push_str(before);

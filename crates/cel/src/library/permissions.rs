@@ -2,10 +2,11 @@
 
 use std::sync::Arc;
 
+use squall_names as names;
+
 use crate::library::Outcome;
 use crate::library_types::{Access, CheckState, LibraryValue};
 use crate::value::Value;
-use squall_names as names;
 
 /// Calls a method of an authorization check, or returns `None` if there is no such method.
 pub fn call_method(access: &Access, function: &str, args: &[Value]) -> Option<Outcome> {

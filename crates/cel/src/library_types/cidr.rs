@@ -118,7 +118,8 @@ mod tests {
             ("2001:db8::/32", "2001:db8:1::/48", true),
             ("2001:db8::/33", "2001:db8:8000::/48", false),
         ] {
-            let (whole, part) = (Cidr::parse(whole).unwrap(), Cidr::parse(part).unwrap());
+            let whole = Cidr::parse(whole).unwrap();
+            let part = Cidr::parse(part).unwrap();
             assert_eq!(whole.covers(part), expected, "{whole} {part}");
             assert!(!expected || whole.contains(part.address), "{whole} {part}");
         }

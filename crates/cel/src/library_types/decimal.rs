@@ -171,7 +171,8 @@ mod tests {
         let numbers = [0, 1, -1, 9, 10, 99, -100, 101, 12_345, -99_999, 1_000_000, i64::MAX / 4, i64::MIN / 4];
         for one in numbers {
             for other in numbers {
-                let (left, right) = (Decimal::scaled(one, 3), Decimal::scaled(other, 3));
+                let left = Decimal::scaled(one, 3);
+                let right = Decimal::scaled(other, 3);
                 assert_eq!(left.plus(&right), Some(Decimal::scaled(one + other, 3)), "{one} {other}");
                 assert_eq!(left.cmp(&right), one.cmp(&other), "{one} {other}");
             }

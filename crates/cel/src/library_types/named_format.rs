@@ -1,9 +1,9 @@
 //! Validators for Kubernetes' named string formats.
 
 use jiff::civil::Date;
+use squall_names as names;
 
 use crate::library_types::url;
-use squall_names as names;
 
 /// A named string format.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]

@@ -302,7 +302,8 @@ mod tests {
             ("1234567890123456789", "1234567890123456789.0", false),
             ("+1", "1", true),
         ] {
-            let (one, other) = (parse(text).unwrap(), parse(equal).unwrap());
+            let one = parse(text).unwrap();
+            let other = parse(equal).unwrap();
             assert_eq!(one.number(), other.number(), "{text}");
             assert_eq!(one.integer().is_some(), is_integer, "{text}");
         }

@@ -485,7 +485,8 @@ contexts: [{name: a, context: {cluster: a, user: me}}, {name: b, context: {clust
     #[test]
     fn nearest_dir_finds_closest_ancestor() {
         let dir = tempfile::tempdir().unwrap();
-        let (outer, inner) = (dir.path().join("a"), dir.path().join("a/b"));
+        let outer = dir.path().join("a");
+        let inner = dir.path().join("a/b");
         std::fs::create_dir_all(outer.join(DIR)).unwrap();
         std::fs::create_dir_all(&inner).unwrap();
         assert_eq!(nearest_dir(&inner), Some(outer.join(DIR)));

@@ -147,7 +147,8 @@ impl Joined {
                 continue;
             };
             let Some(slot) = self.running.get(index) else { continue };
-            let (member_spec, since) = (slot.member_spec.clone(), slot.since);
+            let member_spec = slot.member_spec.clone();
+            let since = slot.since;
             tokio::time::sleep(RESTART_DELAY.saturating_sub(since.elapsed())).await;
             let member = member_spec.name;
             let restarted = self.run(member_spec)?;

@@ -220,7 +220,8 @@ fn check(file: &HostsFile) -> anyhow::Result<()> {
             "controlPlaneEndpoint is {endpoint:?}; it must be like 192.0.2.9:6443 or squall.example"
         );
     }
-    let (mut names, mut addresses) = (BTreeSet::new(), BTreeSet::new());
+    let mut names = BTreeSet::new();
+    let mut addresses = BTreeSet::new();
     for host in &file.hosts {
         ensure!(
             is_name(&host.name),

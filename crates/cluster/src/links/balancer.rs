@@ -51,7 +51,8 @@ impl Proxy {
         }
         let proxy = self.clone();
         accept_loop(listen_address, move |stream| {
-            let (proxy, backends) = (proxy.clone(), backends.clone());
+            let proxy = proxy.clone();
+            let backends = backends.clone();
             async move {
                 let (all, client) = backends().map_err(io::Error::other)?;
                 proxy.forward_to_healthiest(stream, from, all, &client).await

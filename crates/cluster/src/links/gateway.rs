@@ -66,7 +66,8 @@ async fn relay(mut inbound: TcpStream, target: SocketAddr, lanes: &Lanes) -> io:
         confirm_connected(&mut inbound).await?;
         outbound.set_nodelay(true)?;
         inbound.set_nodelay(true)?;
-        let ((near_read, near_write), (far_read, far_write)) = (inbound.into_split(), outbound.into_split());
+        let (near_read, near_write) = inbound.into_split();
+        let (far_read, far_write) = outbound.into_split();
         tokio::try_join!(forward.forward(near_read, far_write), back.forward(far_read, near_write)).map(drop)
     };
     tokio::select! {
@@ -125,7 +126,9 @@ mod tests {
     }
 
     fn fault(from: &str, to: &str, passage: Passage) -> Fault {
-        let (from, to, passage) = (from.to_owned(), to.to_owned(), passage.into());
+        let from = from.to_owned();
+        let to = to.to_owned();
+        let passage = passage.into();
         let link = LinkFault { from, to, passage, one_way: true, ..LinkFault::default() };
         Fault { name: "fault".to_owned(), what: Some(What::Link(link)) }
     }

@@ -257,7 +257,8 @@ pub(super) async fn relay(inbound: TcpStream, target: SocketAddr, (forward, back
         let outbound = TcpStream::connect(target).await?;
         outbound.set_nodelay(true)?;
         inbound.set_nodelay(true)?;
-        let ((near_read, near_write), (far_read, far_write)) = (inbound.into_split(), outbound.into_split());
+        let (near_read, near_write) = inbound.into_split();
+        let (far_read, far_write) = outbound.into_split();
         // When one direction ends, the other has nothing left to send, because TLS sends its close notification before
         // closing.
         tokio::select! {
@@ -306,7 +307,8 @@ mod tests {
 
     #[tokio::test]
     async fn link_holds_releases_and_resets_with_receipts() {
-        let (proxy, target) = (Proxy::default(), echo().await);
+        let proxy = Proxy::default();
+        let target = echo().await;
         let direction = Direction { from: "client-0".parse().unwrap(), to: "apiserver-0".parse().unwrap() };
         // Find a free address.
         let listen_address = TcpListener::bind("127.0.0.1:0").await.unwrap().local_addr().unwrap();
@@ -334,7 +336,8 @@ mod tests {
 
     #[tokio::test]
     async fn delay_and_throttle_slow_down_bytes() {
-        let (proxy, target) = (Proxy::default(), echo().await);
+        let proxy = Proxy::default();
+        let target = echo().await;
         let direction = Direction { from: "kubelet-0".parse().unwrap(), to: "apiserver-0".parse().unwrap() };
         let listen_address = TcpListener::bind("127.0.0.1:0").await.unwrap().local_addr().unwrap();
         proxy.connect(direction, listen_address, target).unwrap();

@@ -14,6 +14,8 @@ use serde_json::json;
 use squall_api::Kind;
 use squall_client::{Client, DeleteRequest, ResourceRef, WAIT_TIMEOUT};
 use squall_cluster::{ClientCommand, ClientProcess, Cluster, Lifetime, Options, wait_until_ready};
+use squall_lab::objects::{Change, Objects, State};
+use squall_lab::tap::{Action, FaultRule, Tap, Target};
 use squall_server::faults::taps::Askers;
 
 use super::baseline::Baseline;
@@ -22,8 +24,6 @@ use super::program::Program;
 use super::project::{Phase, Project, UserAction};
 use super::rules::{self, Violation};
 use super::trace::{self, INSTANCE_GROUP_PREFIX, STEP_USER, Trace};
-use squall_lab::objects::{Change, Objects, State};
-use squall_lab::tap::{Action, FaultRule, Tap, Target};
 
 const POLL_INTERVAL: Duration = Duration::from_millis(15);
 /// The settle time for a phase that has no fault and has reached the expected state.
@@ -51,7 +51,8 @@ pub struct RunResult {
 ///
 /// An error is not a finding: it means that the controller cannot start or that a step cannot run.
 pub async fn run(project: &Project, plan: Option<(&Plan, &Baseline)>, dir: &Path) -> anyhow::Result<RunResult> {
-    let (nodes, without) = (project.nodes, project.without.clone());
+    let nodes = project.nodes;
+    let without = project.without.clone();
     let options = Options { apiservers: 1, controller_managers: 1, nodes, crowd: true, without, ..Options::default() };
     let mut cluster = Cluster::create(dir, options, Lifetime::Attached)?;
     cluster.start_all()?;
@@ -59,8 +60,10 @@ pub async fn run(project: &Project, plan: Option<(&Plan, &Baseline)>, dir: &Path
     wait_until_ready(&mut cluster, &client, WAIT_TIMEOUT).await.context("waiting for the cluster")?;
     let trace = Trace { user: project.user(), ..Trace::default() };
     let tap = Tap::open(&cluster, &Askers { user: trace.user.clone(), ..Askers::default() }).await?.recording();
-    let (objects, program) = (Objects::follow(&client), Program::new(project));
-    let (baseline, clock) = (plan.map(|(_, baseline)| baseline), Clock::default());
+    let objects = Objects::follow(&client);
+    let program = Program::new(project);
+    let baseline = plan.map(|(_, baseline)| baseline);
+    let clock = Clock::default();
     let state = State::new();
     let mut runner = Run {
         project,
@@ -114,9 +117,11 @@ impl Run<'_> {
     /// Runs the phases until the first violation. Returns the violation and whether the fault took effect.
     async fn run_phases(&mut self, plan: Option<&Plan>) -> anyhow::Result<(Option<(usize, Violation)>, bool)> {
         self.prepare().await?;
-        let (mut took_effect, mut is_spanning) = (false, false);
+        let mut took_effect = false;
+        let mut is_spanning = false;
         for (number, phase) in self.project.phases() {
-            let (before, plan) = (self.revision(), plan.filter(|plan| plan.phase == number));
+            let before = self.revision();
+            let plan = plan.filter(|plan| plan.phase == number);
             match plan {
                 Some(Plan { fault: FaultType::Rival, .. }) => took_effect = self.start_rival().await?,
                 Some(Plan { fault, at, .. }) if let Some(action) = fault.tap_action() => {
@@ -232,7 +237,8 @@ impl Run<'_> {
         if self.project.namespace != "default" && !args.iter().any(|it| it == "-n" || it.starts_with("--namespace")) {
             args.insert(0, format!("--namespace={}", self.project.namespace));
         }
-        let (dir, log) = (self.project.dir.clone(), "steps.log".to_owned());
+        let dir = self.project.dir.clone();
+        let log = "steps.log".to_owned();
         let command = ClientCommand { program: None, words: args, slot: 0, account: None, folder: dir, log };
         self.command = Some((self.cluster.start_client(&command)?, start_action.to_string()));
         Ok(())

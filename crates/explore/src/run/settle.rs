@@ -4,13 +4,13 @@ use std::time::{Duration, Instant};
 
 use anyhow::bail;
 use squall_api::Kind;
+use squall_lab::objects::Change;
 
 use super::{Clock, MAX_PHASE_IDLE_TIMEOUTS, POLL_INTERVAL, Run, SHORT_SETTLE_TIME};
 use crate::baseline::watched;
 use crate::project::Project;
 use crate::rules::{self, Violation};
 use crate::state_diff::Difference;
-use squall_lab::objects::Change;
 
 impl Run<'_> {
     /// Waits until phase `number` has settled: the state matches the baseline and has not changed for `time`.
@@ -135,8 +135,8 @@ impl Run<'_> {
         if let Some(failure) = &read.failure {
             bail!("{failure}");
         }
-        let (changes, entries) =
-            (read.changes.get(self.trace.changes.len()..).unwrap_or_default(), self.tap.take_entries());
+        let changes = read.changes.get(self.trace.changes.len()..).unwrap_or_default();
+        let entries = self.tap.take_entries();
         // Node heartbeats do not count as changes.
         let has_changes = changes.iter().any(|change| change.kind != Kind::Node || change.user == self.trace.user);
         let instance_entries = self.trace.entries.get(self.instance_start..).unwrap_or_default();

@@ -141,9 +141,11 @@ impl ApiFault {
             WatchFault::Close => Action::Close,
         });
         let delay = (!self.delay.is_zero()).then_some(Action::Delay(self.delay));
-        let (crash, lose) = (self.crash.map(Action::Crash), self.lose_answer.then_some(Action::LoseResponse));
-        let (answer, lag, older) =
-            (self.answer.map(Action::Error), self.lag.map(Action::Lag), self.older.map(Action::StaleList));
+        let crash = self.crash.map(Action::Crash);
+        let lose = self.lose_answer.then_some(Action::LoseResponse);
+        let answer = self.answer.map(Action::Error);
+        let lag = self.lag.map(Action::Lag);
+        let older = self.older.map(Action::StaleList);
         let actions: Vec<Action> = [crash, lose, answer, delay, watch, lag, older].into_iter().flatten().collect();
         let is_event = self.request.as_ref().map(|request| request.method == tap::EVENT);
         let problem = match actions[..] {
@@ -216,9 +218,12 @@ impl ApiFault {
     pub(super) async fn inject(&self, context: &FaultContext<'_>) -> anyhow::Result<ActiveApiFault> {
         let action = self.action().map_err(anyhow::Error::msg)?;
         let client_filter = self.client_filter(context).await?;
-        let (verb, kind, namespace, name) =
-            (self.verb.clone(), self.kind.clone(), self.namespace.clone(), self.object.clone());
-        let (write, request) = (self.write, self.request.clone());
+        let verb = self.verb.clone();
+        let kind = self.kind.clone();
+        let namespace = self.namespace.clone();
+        let name = self.object.clone();
+        let write = self.write;
+        let request = self.request.clone();
         let rule =
             FaultRule::new(action, tap::Target { verb, kind, namespace, name, group: String::new(), write, request });
         let needs_revision = rule.needs_revision();
@@ -231,7 +236,8 @@ impl ApiFault {
 
 /// Returns the highest revision among the apiservers.
 async fn revision(context: &FaultContext<'_>) -> u64 {
-    let (client, endpoints) = (context.client.with_deadline(REVISION_TIMEOUT), context.client.endpoints());
+    let client = context.client.with_deadline(REVISION_TIMEOUT);
+    let endpoints = context.client.endpoints();
     let responses = join_all(endpoints.iter().map(|endpoint| client.member_status(endpoint))).await;
     responses.into_iter().flatten().map(|status| status.revision).max().unwrap_or(0)
 }

@@ -20,7 +20,8 @@ fn nodes(members: &[MemberName], role: Role) -> BTreeSet<String> {
 pub fn of_processes(node_harm: fn(BTreeSet<String>) -> Harm, members: &[MemberName], all: &[MemberName]) -> Harm {
     let every_node = || nodes(all, Role::Kubelet);
     let count = |among: &[MemberName]| among.iter().filter(|member| member.role == Role::Apiserver).count();
-    let (runtimes, kubelets) = (nodes(members, Role::Runtime), nodes(members, Role::Kubelet));
+    let runtimes = nodes(members, Role::Runtime);
+    let kubelets = nodes(members, Role::Kubelet);
     if members.iter().any(|member| matches!(member.role, Role::Links | Role::Crowd)) {
         // The link proxy carries all traffic between nodes, and the multi-node kubelet runs all nodes.
         node_harm(every_node())

@@ -61,7 +61,9 @@ impl FaultKind for Hold {
     const WEIGHT: u32 = 1;
 
     fn injector(&self) -> Injector<'_> {
-        let (kind, object, delay_ms) = (self.kind.clone(), self.object.clone(), milliseconds(self.delay));
+        let kind = self.kind.clone();
+        let object = self.object.clone();
+        let delay_ms = milliseconds(self.delay);
         let what = What::Watch(WatchFault { kind, object, delay_ms });
         Injector::InProcess(InProcessFault { of: &self.of, what, unit: UNIT, survival: Survival::Expected })
     }

@@ -132,7 +132,9 @@ pub async fn heal(
     context: &FaultContext<'_>,
     took_effect: impl Fn(&[bool]) -> bool,
 ) -> anyhow::Result<Receipt> {
-    let (mut texts, mut effects, mut failed) = (Vec::new(), Vec::new(), false);
+    let mut texts = Vec::new();
+    let mut effects = Vec::new();
+    let mut failed = false;
     for injection in &injections.all {
         if injections.may_exit
             && let Some(text) = restart_if_exited(injection, context).await?

@@ -32,7 +32,8 @@ pub async fn inject(
     name: &str,
     context: &FaultContext<'_>,
 ) -> anyhow::Result<Injections> {
-    let (senders, receivers) = (context.ends(from).await?, context.ends(to).await?);
+    let senders = context.ends(from).await?;
+    let receivers = context.ends(to).await?;
     let (switch, members) = {
         let cluster = context.cluster.lock().await;
         (cluster.links()?, cluster.members())

@@ -171,7 +171,8 @@ pub async fn heal(cluster: &mut Cluster, name: Option<&str>) -> Vec<HealResult> 
         let is_remembered = fault.is_process_fault() && members.contains(&fault.member);
         is_remembered || name.is_none_or(|name| fault.name == name || base_name(&fault.name) == name)
     };
-    let (mut healed, mut started) = (Vec::new(), Vec::new());
+    let mut healed = Vec::new();
+    let mut started = Vec::new();
     // Heal stopped and frozen members first, because only a running member can report its faults.
     for fault in active_faults(cluster).await.into_iter().filter(is_selected) {
         let done = match cluster.state(fault.member).0 {

@@ -129,7 +129,8 @@ impl SignalFault {
         let mut cluster = context.cluster.lock().await;
         let errors = for_each_member(&self.members, |member| (self.signal.heal)(&mut cluster, member));
         self.error_texts.extend(errors.iter().map(|error| format!("{error:#}")));
-        let (failed, all_confirmed) = (!self.error_texts.is_empty(), self.confirmed.len() == self.members.len());
+        let failed = !self.error_texts.is_empty();
+        let all_confirmed = self.confirmed.len() == self.members.len();
         let mut text = describe(&self.confirmed.join(", "), self.signal.effect, self.since);
         self.error_texts.iter().for_each(|error_texts| text.push_str(&format!("; {error_texts}")));
         Receipt { took_effect: all_confirmed && !failed, failed, text }

@@ -88,7 +88,8 @@ impl<'a> Chart<'a> {
         let mut corners = Vec::new();
         let mut last = None;
         for point in &self.points {
-            let (x, y) = (self.x(point.at), self.y(value(point)));
+            let x = self.x(point.at);
+            let y = self.y(value(point));
             corners.extend(last.map(|last: f64| format!("{x:.1},{last:.1}")));
             corners.push(format!("{x:.1},{y:.1}"));
             last = Some(y);

@@ -23,7 +23,8 @@ pub fn text(record: &Record) -> String {
     lines.push(String::new());
     lines.push("faults".to_owned());
     for fault in &record.faults {
-        let (from, to) = (fault.from.as_secs_f64(), fault.to.as_secs_f64());
+        let from = fault.from.as_secs_f64();
+        let to = fault.to.as_secs_f64();
         let effect = if fault.receipt.took_effect { "took effect" } else { "no effect" };
         lines.push(format!(
             "  {from:5.1} to {to:5.1} s  {}: {} ({effect}): {}",

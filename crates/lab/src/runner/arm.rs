@@ -62,13 +62,19 @@ impl ArmRunner {
         let programs =
             arm.steps.iter().filter_map(|step| if let Step::Run(run) = step { Some(&run.name) } else { None });
         let slots = programs.filter_map(|name| Some((name.clone(), runner.allocate_client_slot()?))).collect();
-        let (name, namespace) = (arm.name.clone(), arm.namespace().to_owned());
-        let (commands, wait_for_faults) = (Commands::with_slots(slots), watch::Sender::default());
+        let name = arm.name.clone();
+        let namespace = arm.namespace().to_owned();
+        let commands = Commands::with_slots(slots);
+        let wait_for_faults = watch::Sender::default();
         let expected_exits = arm.commands_expected_to_exit();
         let state =
             Arc::new(ArmState { runner, name, namespace, commands, slot, healed: wait_for_faults, expected_exits });
-        let (fault_tasks, directives, steps) = (JoinSet::new(), BTreeMap::new(), Vec::new());
-        let (drained, stopped, loaded) = (Vec::new(), None, None);
+        let fault_tasks = JoinSet::new();
+        let directives = BTreeMap::new();
+        let steps = Vec::new();
+        let drained = Vec::new();
+        let stopped = None;
+        let loaded = None;
         Self {
             state,
             arm: Arc::new(arm),
@@ -85,7 +91,8 @@ impl ArmRunner {
 
     /// Runs the steps. An error in a step or in one of the arm's programs stops the arm, but not the scenario.
     pub async fn run(&mut self) -> anyhow::Result<()> {
-        let (arm, state) = (self.arm.clone(), self.state.clone());
+        let arm = self.arm.clone();
+        let state = self.state.clone();
         for step in &arm.steps {
             let from = self.state.runner.now();
             let result = tokio::select! {
@@ -224,7 +231,8 @@ impl ArmRunner {
     async fn drain(&mut self, step: &Drain) -> anyhow::Result<()> {
         self.state.note(format!("$ {}", Step::Drain(step.clone())));
         self.drained.push(step.clone());
-        let (client, node) = (&self.state.runner.client, &step.node);
+        let client = &self.state.runner.client;
+        let node = &step.node;
         match tokio::time::timeout(step.within, drain::drain(client, node, &self.state.namespace)).await {
             Ok(evicted) => {
                 let evicted = evicted.with_context(|| format!("draining {node}"))?;
@@ -251,7 +259,8 @@ impl ArmRunner {
     }
 
     fn client_command(&self, program: Option<PathBuf>, args: Vec<String>) -> ClientCommand {
-        let (slot, dir) = (self.state.slot, self.state.runner.dir.clone());
+        let slot = self.state.slot;
+        let dir = self.state.runner.dir.clone();
         let log = format!("{}-{}.log", self.state.name, self.commands);
         ClientCommand { program, words: args, slot, account: None, folder: dir, log }
     }
@@ -265,7 +274,8 @@ impl ArmRunner {
         let mut command = self.client_command(Some(program), arguments.to_vec());
         command.slot = self.state.commands.slot(name).unwrap_or(command.slot);
         if let Some(account) = service_account {
-            let (client, namespace) = (&self.state.runner.client, self.state.namespace.clone());
+            let client = &self.state.runner.client;
+            let namespace = self.state.namespace.clone();
             let token = client.token(&namespace, account, TOKEN_LIFETIME).await;
             let token = token.with_context(|| format!("requesting a token for the service account {account}"))?;
             command.account = Some(Account { namespace, name: account.clone(), token });
@@ -292,7 +302,8 @@ impl ArmRunner {
     async fn fault(&mut self, step: &FaultStep) {
         let (direct_faults, mut directives) = watch::channel(Directive::Continue);
         self.directives.insert(step.name.clone(), direct_faults);
-        let (state, step) = (self.state.clone(), step.clone());
+        let state = self.state.clone();
+        let step = step.clone();
         // The task keeps running if this future is dropped, because the fault must still be healed.
         let (injected, on_injected) = oneshot::channel();
         let is_now = step.trigger == Trigger::Now;

@@ -73,7 +73,8 @@ impl ArmState {
 
     /// Returns the context for injecting the arm's faults.
     pub fn fault_context(&self) -> FaultContext<'_> {
-        let (cluster, client) = (&self.runner.cluster, &self.runner.client);
+        let cluster = &self.runner.cluster;
+        let client = &self.runner.client;
         FaultContext { cluster, client, commands: &self.commands, slot: self.slot }
     }
 
@@ -103,8 +104,10 @@ impl ArmState {
     /// Checks a condition against the current state.
     pub fn check(&self, condition: &Condition) -> Result<(), Unmet> {
         let Tally { by_version: responses, failed, .. } = self.runner.tally(&self.name);
-        let (commands, exited) = (self.commands.states(), self.commands.exited());
-        let (namespace, acknowledged) = (&self.namespace, self.runner.acknowledged());
+        let commands = self.commands.states();
+        let exited = self.commands.exited();
+        let namespace = &self.namespace;
+        let acknowledged = self.runner.acknowledged();
         let read = self.runner.objects.as_ref().map(Objects::read);
         if let Some(failure) = read.as_ref().and_then(|read| read.failure.clone()) {
             return Err(Unmet { actual: failure, prospect: Prospect::Impossible });
@@ -126,7 +129,8 @@ impl ArmState {
         limit: Duration,
         user_activity: UserActivity,
     ) -> Result<(), Unmet> {
-        let (start, mut updates) = (Instant::now(), self.runner.state_reader.updates());
+        let start = Instant::now();
+        let mut updates = self.runner.state_reader.updates();
         let mut stuck_since = None;
         loop {
             updates.borrow_and_update();
@@ -152,7 +156,8 @@ impl ArmState {
 
     /// Checks that a condition keeps holding for `time`. The error says when it became false.
     pub async fn check_stays_true(&self, condition: &Condition, time: Duration) -> Result<(), String> {
-        let (start, mut updates) = (Instant::now(), self.runner.state_reader.updates());
+        let start = Instant::now();
+        let mut updates = self.runner.state_reader.updates();
         while start.elapsed() < time {
             updates.borrow_and_update();
             self.check(condition).map_err(|unmet| {

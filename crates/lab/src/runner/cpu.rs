@@ -43,9 +43,13 @@ async fn times(runner: Arc<Runner>, stopping: CancellationToken) -> Vec<CpuSampl
     let mut times = Vec::new();
     let cpus = available_parallelism().map_or(1, |count| u32::try_from(count.get()).unwrap_or(u32::MAX));
     let idle = || idle(&std::fs::read_to_string("/proc/stat").ok()?, cpus);
-    let (mut from, mut before, mut idle_before) = (runner.now(), threads(&runner).await, idle());
+    let mut from = runner.now();
+    let mut before = threads(&runner).await;
+    let mut idle_before = idle();
     while stopping.run_until_cancelled(tokio::time::sleep(SAMPLE_INTERVAL)).await.is_some() {
-        let (to, now, idle_now) = (runner.now(), threads(&runner).await, idle());
+        let to = runner.now();
+        let now = threads(&runner).await;
+        let idle_now = idle();
         let (ran, waited) = since(&before, &now);
         // Idle CPU time was not taken from the lab by other processes, so exclude it.
         let unused = idle_now.zip(idle_before).map_or(Duration::ZERO, |(now, before)| now.saturating_sub(before));
@@ -101,7 +105,8 @@ mod tests {
             };
             times.iter().map(time).collect()
         };
-        let (before, now) = (threads(&[(1, 500, 50), (2, 900, 90)]), threads(&[(1, 600, 80), (3, 10, 5)]));
+        let before = threads(&[(1, 500, 50), (2, 900, 90)]);
+        let now = threads(&[(1, 600, 80), (3, 10, 5)]);
         assert_eq!(since(&before, &now), (Duration::from_millis(110), Duration::from_millis(35)));
     }
 }

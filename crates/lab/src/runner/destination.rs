@@ -99,8 +99,9 @@ async fn backend(state: &ArmState, load: &Load) -> Result<Option<Backend>, squal
 /// `web.shop.svc.cluster.local`.
 fn service_name_of<'a>(host: &'a str, namespace: &str) -> Option<&'a str> {
     let mut parts = host.splitn(3, '.');
-    let (name, host_namespace, domain) =
-        (parts.next()?, parts.next().unwrap_or(namespace), parts.next().unwrap_or_default());
+    let name = parts.next()?;
+    let host_namespace = parts.next().unwrap_or(namespace);
+    let domain = parts.next().unwrap_or_default();
     (host_namespace == namespace && DOMAINS.contains(&domain)).then_some(name)
 }
 
@@ -110,7 +111,9 @@ fn destination(state: &ArmState, load: &Load, service: &Service, frontend: Front
     match frontend {
         Frontend::Cluster(address) => Destination::new(move || Some(address), &host, &load.path),
         Frontend::Endpoints(port) => {
-            let (reader, namespace, port) = (state.runner.state_reader.clone(), state.namespace.clone(), port.clone());
+            let reader = state.runner.state_reader.clone();
+            let namespace = state.namespace.clone();
+            let port = port.clone();
             Destination::new(move || any_endpoint(&reader, &namespace, &name, &port), &host, &load.path)
         }
     }

@@ -22,8 +22,8 @@ const POLL_INTERVAL: Duration = Duration::from_millis(50);
 /// pods.
 pub async fn drain(client: &Client, node: &str, namespace: &str) -> anyhow::Result<usize> {
     set_scheduling(client, node, Scheduling::Cordoned).await?;
-    let (pods, evictable) =
-        (Api::<Pod>::new(client.clone(), namespace), evictable_pods(client, node, namespace).await?);
+    let pods = Api::<Pod>::new(client.clone(), namespace);
+    let evictable = evictable_pods(client, node, namespace).await?;
     let evictions = evictable.iter().map(async |pod| {
         let name = &pod.metadata.name;
         let evicted =

@@ -81,7 +81,8 @@ pub async fn run_until_healed(
         }
     };
     active.poll_during(&state.fault_context(), end).await;
-    let (victims, harm) = (active.victims(), active.harm());
+    let victims = active.victims();
+    let harm = active.harm();
     let receipt = active.heal(&state.fault_context()).await;
     let receipt = receipt.unwrap_or_else(|error| Receipt::failed(format!("could not be healed: {error:#}")));
     let to = state.runner.now();
@@ -115,7 +116,9 @@ impl ActivePeriod {
 
 fn record(state: &ArmState, step: &FaultStep, period: ActivePeriod, receipt: Receipt) {
     let ActivePeriod { victims, harm, from, to } = period;
-    let (arm, name, text) = (state.name.clone(), step.name.clone(), step.fault.to_string());
+    let arm = state.name.clone();
+    let name = step.name.clone();
+    let text = step.fault.to_string();
     state.note_healed(&step.name);
     state.runner.record_fault(FaultRecord { arm, name, text, victims, from, to, receipt, harm });
 }

@@ -45,7 +45,8 @@ async fn poll(runner: Arc<Runner>, stopping: CancellationToken) -> LeaderHistory
     let client = runner.client.with_deadline(QUERY_TIMEOUT);
     let elected_now = Mutex::<String>::default();
     let raft = async {
-        let (mut lanes, mut samples) = (Vec::new(), Vec::new());
+        let mut lanes = Vec::new();
+        let mut samples = Vec::new();
         while next_poll(&stopping).await {
             let requested = runner.now();
             let leading = leaders::leading(&client).await;

@@ -96,7 +96,8 @@ impl ProgramLog {
     pub(super) fn read(cluster: &Path, elapsed: Duration) -> Vec<Self> {
         let start = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().saturating_sub(elapsed);
         let text = std::fs::read_to_string(cluster.join(LOSSES).with_file_name("programs.jsonl")).unwrap_or_default();
-        let (mut logs, mut indexes) = (Vec::new(), HashMap::new());
+        let mut logs = Vec::new();
+        let mut indexes = HashMap::new();
         for RecordedLine { at, pod, container, address, text } in
             text.lines().filter_map(|line| serde_json::from_str(line).ok())
         {
@@ -112,7 +113,8 @@ impl ProgramLog {
     /// Returns the last log lines of the pod that failed a request, up to just after the failure.
     #[must_use]
     pub fn lines_before(logs: &[Self], failure: &FailedRequest) -> Vec<String> {
-        let (end, mut lines) = (failure.at + failure.duration + LOG_WINDOW_AFTER_FAILURE, Vec::new());
+        let end = failure.at + failure.duration + LOG_WINDOW_AFTER_FAILURE;
+        let mut lines = Vec::new();
         let pod_logs = logs.iter().filter(|log| Some(log.address) == failure.pod_ip);
         for log in pod_logs {
             let mut written: Vec<_> = log.lines.iter().take_while(|line| line.at <= end).collect();

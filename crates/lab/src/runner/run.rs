@@ -137,7 +137,8 @@ async fn observe(
     runner: &Arc<Runner>,
     (checkers, mut recorder): (Checkers, Recorder),
 ) -> anyhow::Result<Observations> {
-    let (lanes, meter) = (lanes::start(runner.clone()), cpu::measure(runner.clone()));
+    let lanes = lanes::start(runner.clone());
+    let meter = cpu::measure(runner.clone());
     let arms_done = CancellationToken::new();
     let arms = async {
         let arms = run_arms(scenario, runner, options.cancel.clone()).await;
@@ -157,7 +158,8 @@ async fn observe(
         0 => Ok((0..=0, History::default())),
         _ => recorder.finish().await,
     };
-    let ((lanes, samples), cpu) = (lanes.finish().await, meter.finish().await);
+    let (lanes, samples) = lanes.finish().await;
+    let cpu = meter.finish().await;
     let time_divisor = if options.timing == TimingProfile::Fast { FAST_TIMING_DIVISOR } else { 1 };
     let recorded =
         recorded.map(|(range, history)| (range, History { time_divisor, revision_samples: samples, ..history }));

@@ -21,8 +21,10 @@ pub struct StepValidator {
 impl StepValidator {
     /// Creates a validator for an arm that runs on `cluster`.
     pub fn new(cluster: &ClusterConfig) -> Self {
-        let (commands, faults) = (BTreeSet::new(), BTreeSet::new());
-        let (has_links, has_checkers) = (cluster.links, cluster.checkers > 0);
+        let commands = BTreeSet::new();
+        let faults = BTreeSet::new();
+        let has_links = cluster.links;
+        let has_checkers = cluster.checkers > 0;
         Self { commands, faults, has_load: false, nodes: cluster.nodes, has_links, has_checkers }
     }
 

@@ -163,8 +163,8 @@ impl Condition {
                         "the newest ReplicaSet of {deployment} has the image {actual_image}, not {expected}"
                     ));
                 }
-                let (size, available_now) =
-                    (i64::from(new.spec.replicas.unwrap_or(1)), new.status.available_replicas.into());
+                let size = i64::from(new.spec.replicas.unwrap_or(1));
+                let available_now = new.status.available_replicas.into();
                 check_replicas(&new.metadata.name, (*replicas, size), (*available, available_now))
             }
             Self::OldReplicaSets { deployment, replicas } => {
@@ -178,8 +178,8 @@ impl Condition {
                 let controller =
                     observed.world.controllers().find(|rc| has_name(&rc.metadata, observed.namespace, name));
                 let rc = controller.ok_or_else(|| format!("there is no ReplicationController {name}"))?;
-                let (size, available_now) =
-                    (i64::from(rc.spec.replicas.unwrap_or(1)), rc.status.available_replicas.into());
+                let size = i64::from(rc.spec.replicas.unwrap_or(1));
+                let available_now = rc.status.available_replicas.into();
                 check_replicas(name, (*replicas, size), (*available, available_now))
             }
             Self::NoController(name) => {
@@ -312,7 +312,8 @@ fn selector(labels: &BTreeMap<String, String>) -> String {
 
 impl<'a> Observation<'a> {
     fn pods(&self, labels: &'a BTreeMap<String, String>) -> impl Iterator<Item = &'a Pod> + use<'a> {
-        let (world, namespace) = (self.world, self.namespace);
+        let world = self.world;
+        let namespace = self.namespace;
         let has_all = move |pod: &&Pod| labels.iter().all(|(key, value)| pod.metadata.labels.get(key) == Some(value));
         world.pods().filter(move |pod| pod.metadata.namespace == namespace).filter(has_all)
     }
@@ -324,7 +325,8 @@ impl<'a> Observation<'a> {
         (ready, active): (Option<Count>, Option<Count>),
     ) -> Result<(), String> {
         let pods: Vec<_> = self.pods(labels).filter(|pod| is_pod_active(pod) && has_image(pod, image)).collect();
-        let (ready_count, total) = (count_items(pods.iter().filter(|pod| is_pod_ready(pod))), count_items(pods.iter()));
+        let ready_count = count_items(pods.iter().filter(|pod| is_pod_ready(pod)));
+        let total = count_items(pods.iter());
         require(matches_count(ready, ready_count) && matches_count(active, total), || {
             format!("found {total} matching pods, {ready_count} of them ready")
         })

@@ -94,7 +94,8 @@ impl ObjectsCondition {
     pub(super) fn holds(&self, observed: &Observation<'_>) -> Result<(), String> {
         let state = observed.objects.ok_or("the objects have not been read yet")?;
         let is_selected = |change: &&Change| {
-            let (info, labels) = (change.kind.info(), &change.object["metadata"]["labels"]);
+            let info = change.kind.info();
+            let labels = &change.object["metadata"]["labels"];
             (self.kind.eq_ignore_ascii_case(info.kind) || self.kind == info.plural)
                 && ["", observed.namespace].contains(&change.meta("namespace"))
                 && self.name.as_ref().is_none_or(|name| name == change.meta("name"))

@@ -84,7 +84,8 @@ impl Load {
 
 impl Display for Load {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let (name, path) = (if self.service.is_empty() { &self.host } else { &self.service }, self.path.as_str());
+        let name = if self.service.is_empty() { &self.host } else { &self.service };
+        let path = self.path.as_str();
         if path == "/" { f.write_str(name) } else { write!(f, "{name}{path}") }
     }
 }

@@ -117,7 +117,8 @@ fn expand_arm(form: ArmForm, at: Location, cluster: &ClusterConfig) -> Result<Ve
     let fill = |values: &Vec<(String, String)>| {
         // The name is also used as a namespace, so it must be a valid one.
         let name = substitute(&arm.name, values)?.replace([':', '_'], "-").to_lowercase();
-        let (steps, expect) = (substitute(&arm.steps, values)?, substitute(&arm.expect, values)?);
+        let steps = substitute(&arm.steps, values)?;
+        let expect = substitute(&arm.expect, values)?;
         Ok(Arm { name, steps, expect, ..arm.clone() })
     };
     combinations.iter().map(fill).collect::<Result<_, String>>().map_err(|problem| (at, problem))

@@ -113,7 +113,8 @@ impl Rollout {
             WorkloadKind::StatefulSet => {
                 observation.world.stateful_sets().find(|found| is_selected(&found.metadata)).map(|found| {
                     let rolling = found.spec.update_strategy.rolling_update.as_ref();
-                    let (desired, status) = (found.spec.replicas.unwrap_or(1), &found.status);
+                    let desired = found.spec.replicas.unwrap_or(1);
+                    let status = &found.status;
                     // Pods below the partition keep their version, so count them as updated.
                     let partitioned =
                         rolling.and_then(|rolling| rolling.partition).unwrap_or(0).clamp(0, desired.max(0));
@@ -148,7 +149,8 @@ impl Rollout {
     /// Checks the condition. The error describes the actual state.
     pub fn holds(&self, observation: &Observation<'_>) -> Result<(), String> {
         let Progress { meta, template, observed_generation, desired, counts } = self.progress(observation)?;
-        let (name, has) = (&meta.name, first_image(&template.spec.containers));
+        let name = &meta.name;
+        let has = first_image(&template.spec.containers);
         if let Some(image) = self.image.as_ref().filter(|image| *image != has) {
             return Err(format!("{name} has the image {has}, not {image}"));
         }
@@ -228,7 +230,8 @@ impl JobCondition {
     /// Checks the condition. The error describes the actual state.
     pub fn holds(&self, observation: &Observation<'_>) -> Result<(), String> {
         let job = self.find(observation).ok_or_else(|| format!("there is no Job {}", self.name))?;
-        let (state, status) = (JobState::of(job), &job.status);
+        let state = JobState::of(job);
+        let status = &job.status;
         let [succeeded, failed, active] = [status.succeeded, status.failed, status.active];
         let counts = [(self.succeeded, succeeded), (self.failed, failed), (self.active, active)];
         let has_state = self.is.is_none_or(|desired| desired == state);

@@ -69,7 +69,8 @@ impl Tap {
         ensure!(problems.len() < first.len(), "could not intercept requests on any apiserver: {}", problems.join("; "));
         let verdicts = first.iter().map(|opened| Some(opened.as_ref().ok()?.0.clone())).collect();
         let shared = Arc::new(Mutex::new(State { verdicts, ..State::default() }));
-        let (closing, mut tasks) = (CancellationToken::new(), JoinSet::new());
+        let closing = CancellationToken::new();
+        let mut tasks = JoinSet::new();
         for (member, (switch, opened)) in switches.into_iter().zip(first).enumerate() {
             let connection = Connection { member, switch, clients: clients.clone(), shared: shared.clone() };
             tasks.spawn(connection.follow(opened.ok(), closing.clone()));

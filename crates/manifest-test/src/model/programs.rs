@@ -123,7 +123,8 @@ mod tests {
     #[test]
     fn manifest_may_use_only_project_system_and_allowed_paths() {
         let home = tempfile::tempdir().unwrap();
-        let (project, secret) = (home.path().join("project"), home.path().join("secret"));
+        let project = home.path().join("project");
+        let secret = home.path().join("secret");
         std::fs::create_dir(&project).unwrap();
         std::fs::write(project.join("web"), "").unwrap();
         std::fs::write(&secret, "").unwrap();

@@ -22,8 +22,9 @@ fn problems(text: &str) -> Vec<String> {
 
 #[test]
 fn role_and_users_are_inferred() {
-    let (writes, elects, reads) =
-        (rbac("pods", "watch, update"), rbac("pods, leases", "watch, update"), rbac("pods", "watch"));
+    let writes = rbac("pods", "watch, update");
+    let elects = rbac("pods, leases", "watch, update");
+    let reads = rbac("pods", "watch");
     let recreate = ["replicas: 3", "replicas: 1\n  strategy: {type: Recreate}"];
     let data =
         ["tty: false", "volumeMounts: [{name: a, mountPath: /var/lib/app}]\n      volumes: [{name: a, emptyDir: {}}]"];

@@ -88,7 +88,8 @@ pub fn classify(model: &mut Model) {
             continue;
         }
         let document = model.document(index);
-        let (api_version, kind) = (document.text("/apiVersion"), document.kind());
+        let api_version = document.text("/apiVersion");
+        let kind = document.kind();
         let result = match Kind::of_manifest(api_version, kind) {
             Some(kind) => accept(model, index, kind),
             None if api_version.is_empty() || kind.is_empty() => {

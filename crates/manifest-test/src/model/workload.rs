@@ -166,7 +166,8 @@ impl Model {
     /// Records that a workload cannot be tested because of a mistake in one of its fields.
     pub(super) fn reject(&mut self, index: usize, pointer: &str, message: String) {
         let document = self.document(index);
-        let (object, location) = (document.title(), document.location(pointer));
+        let object = document.title();
+        let location = document.location(pointer);
         self.problems.push(Problem { kind: ProblemKind::Rejected, object, location, message });
         self.skip(index, "it has a mistake, which is reported as an error");
     }

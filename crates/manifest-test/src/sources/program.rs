@@ -47,7 +47,8 @@ pub async fn run(mut command: Command) -> Outcome {
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Outcome::NotInstalled,
         Err(error) => return Outcome::Aborted(format!("{program} cannot be started: {error}")),
     };
-    let (stdout, stderr) = (child.stdout.take(), child.stderr.take());
+    let stdout = child.stdout.take();
+    let stderr = child.stderr.take();
     let finished = async { tokio::try_join!(read(stdout), read(stderr), child.wait()) };
     match tokio::time::timeout(TIMEOUT, finished).await {
         Ok(Ok((output, _, status))) if status.success() => Outcome::Succeeded(output),

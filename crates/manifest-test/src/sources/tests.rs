@@ -69,9 +69,11 @@ fn service(name: &str) -> String {
 
 #[tokio::test]
 async fn directories_are_grouped() {
-    let (web, api) = (&deployment("web"), &deployment("api"));
-    let (web_service, settings, namespace) =
-        (&service("web"), &object("ConfigMap", "settings"), &object("Namespace", "shop"));
+    let web = &deployment("web");
+    let api = &deployment("api");
+    let web_service = &service("web");
+    let settings = &object("ConfigMap", "settings");
+    let namespace = &object("Namespace", "shop");
     let configured = &deployment_with("web", "envFrom: [{configMapRef: {name: settings}}]");
     let caller = &deployment_with("web", "env: [{name: API, value: 'http://api'}]");
     let served_api = &format!("{api}---\n{}", service("api"));

@@ -78,7 +78,8 @@ pub fn check(history: &History) -> Vec<Finding<Violation>> {
     let mut findings = Vec::new();
     history.walk(|step| match &step.change.object {
         Subject::Deployment(deployment) => {
-            let (uid, min_available) = (deployment.metadata.uid.clone(), Limits::of(deployment).min_available);
+            let uid = deployment.metadata.uid.clone();
+            let min_available = Limits::of(deployment).min_available;
             let window =
                 windows.entry(uid.clone()).or_insert_with(|| Window::starting_at(step.world, &uid, min_available));
             window.min_available = window.min_available.min(min_available);
@@ -98,7 +99,8 @@ pub fn check(history: &History) -> Vec<Finding<Violation>> {
             if size(set) < before
                 && let Some(remaining) = remaining_if_too_few(window, step.world, &uid, set, before)
             {
-                let (name, deployment) = (set.metadata.name.clone(), owner.metadata.name.clone());
+                let name = set.metadata.name.clone();
+                let deployment = owner.metadata.name.clone();
                 let violation = Violation {
                     set: name,
                     from: before,

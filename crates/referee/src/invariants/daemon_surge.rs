@@ -58,7 +58,8 @@ pub fn check(history: &History) -> Vec<Finding<Violation>> {
 
 /// Checks a pod creation against one version of the DaemonSet and one view of its pods.
 fn check_creation(write: &PodWrite<'_, DaemonSet>, set: &DaemonSet, pods: &Pods) -> Option<Violation> {
-    let (pod, node) = (&write.pod.name, &write.pod.node);
+    let pod = &write.pod.name;
+    let node = &write.pod.node;
     let max_surge = surge(set, write.world);
     // Without a surge, the old pod must be gone. With a surge, it may still be terminating.
     let others =

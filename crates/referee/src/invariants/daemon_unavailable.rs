@@ -73,7 +73,8 @@ fn check_deletion(write: &PodWrite<'_, DaemonSet>, set: &DaemonSet, pods: &Pods)
     // The controller may not have seen a node that just joined.
     let reported = usize::try_from(set.status.desired_number_scheduled).unwrap_or(0);
     let desired = if reported == 0 { eligible.len() } else { eligible.len().min(reported) };
-    let (missing, max_unavailable) = (desired.saturating_sub(served.len()), allowed_unavailable(set, desired));
+    let missing = desired.saturating_sub(served.len());
+    let max_unavailable = allowed_unavailable(set, desired);
     (missing > max_unavailable).then(|| Violation {
         pod: write.pod.name.clone(),
         node: deleted.node.clone(),

@@ -55,7 +55,8 @@ pub fn check(history: &History) -> Vec<Finding<Violation>> {
             let Some(desired) = sizes.get(&owner.uid).and_then(|sizes| sizes.values().max()) else { return };
             let active = i32::try_from(step.world.active_pods_of(&owner.uid).count()).unwrap_or(i32::MAX);
             if active > *desired {
-                let (pod, set) = (pod.metadata.name.clone(), owner.name.clone());
+                let pod = pod.metadata.name.clone();
+                let set = owner.name.clone();
                 let violation = Violation { pod, set, active, desired: *desired };
                 findings.push(Finding { revision: step.change.revision, violation });
             }

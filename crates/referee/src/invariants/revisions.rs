@@ -68,7 +68,8 @@ pub fn check(history: &History) -> Vec<Finding<Violation>> {
                 && same_template(&other.spec.template, &set.spec.template)
         };
         if is_new && let Some(other) = step.world.sets_of(uid).find(same) {
-            let (set, deployment) = (set.metadata.name.clone(), owner.metadata.name.clone());
+            let set = set.metadata.name.clone();
+            let deployment = owner.metadata.name.clone();
             let violation = Violation::DuplicateTemplate { set, deployment, other: other.metadata.name.clone() };
             findings.push(Finding { revision: number, violation });
         }
@@ -76,7 +77,8 @@ pub fn check(history: &History) -> Vec<Finding<Violation>> {
             Some(Subject::ReplicaSet(previous)) => revision(previous),
             _ => 0,
         };
-        let (now, known) = (revision(set), highest.entry(uid.clone()).or_default());
+        let now = revision(set);
+        let known = highest.entry(uid.clone()).or_default();
         if now != before && now != 0 && now <= *known {
             let violation = Violation::NotIncreasing { set: set.metadata.name.clone(), revision: now, known: *known };
             findings.push(Finding { revision: number, violation });

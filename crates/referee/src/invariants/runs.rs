@@ -98,7 +98,8 @@ pub fn check(history: &History) -> Vec<Finding<Violation>> {
 
 fn check_count(job: &Job, known: &mut Successes) -> Option<Violation> {
     let before = std::mem::replace(&mut known.tally, Tally::of(job)).count();
-    let (counted, actual) = (known.tally.count(), known.initial + known.pods.len());
+    let counted = known.tally.count();
+    let actual = known.initial + known.pods.len();
     (counted > actual && counted > before).then(|| Violation::Overcounted {
         job: job.metadata.name.clone(),
         counted,

@@ -60,7 +60,8 @@ pub fn check(history: &History) -> Vec<Finding<Violation>> {
 fn check_decrease(old: &Job, new: &Job) -> Option<Violation> {
     // Lowering `completions` drops the indexes above the new limit.
     let is_same = old.spec.completions == new.spec.completions;
-    let (before, now) = (Tally::of(old).count(), Tally::of(new).count());
+    let before = Tally::of(old).count();
+    let now = Tally::of(new).count();
     (is_same && now < before).then(|| Violation::Decreased { job: new.metadata.name.clone(), before, now })
 }
 

@@ -68,7 +68,8 @@ pub fn check(history: &History) -> Vec<Finding<Violation>> {
             let total: i32 = step.world.sets_of(uid).map(|set| set.spec.replicas.unwrap_or(1)).sum();
             let max_replicas = allowed.get(uid).copied().unwrap_or(i32::MAX);
             if size > size_before && total > max_replicas {
-                let (set, deployment) = (set.metadata.name.clone(), owner.metadata.name.clone());
+                let set = set.metadata.name.clone();
+                let deployment = owner.metadata.name.clone();
                 let violation = Violation { set, from: size_before, to: size, deployment, total, max_replicas };
                 findings.push(Finding { revision: step.change.revision, violation });
             }

@@ -53,7 +53,8 @@ pub fn check(history: &History) -> Vec<Finding<Violation>> {
 
 /// Checks a pod deletion against one version of the StatefulSet and one view of its pods.
 fn check_deletion(write: &PodWrite<'_, StatefulSet>, set: &StatefulSet, pods: &Pods) -> Option<Violation> {
-    let (limits, name) = (StatefulSetLimits::of(set), &set.metadata.name);
+    let limits = StatefulSetLimits::of(set);
+    let name = &set.metadata.name;
     let index_of = |pod: &str| limits.index(ordinal(name, pod)?);
     // Deleting a surplus pod or an unready pod does not reduce availability.
     let deleted_index =

@@ -163,7 +163,8 @@ pub fn for_each_pod_write<K: Owner>(history: &History, mut visit: impl FnMut(&Po
             }
         }
         let Subject::Pod(pod) = &step.change.object else { return };
-        let (revision, uid) = (step.change.revision, pod.metadata.uid.as_str());
+        let revision = step.change.revision;
+        let uid = pod.metadata.uid.as_str();
         let owner = meta::controller_of(&pod.metadata).map(|owner| owner.uid.as_str()).unwrap_or_default();
         // The pod may have been released by a previous owner.
         for (_, other) in trackers.iter_mut().filter(|(known, other)| *known != owner && other.now.contains_key(uid)) {

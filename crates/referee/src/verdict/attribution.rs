@@ -34,7 +34,8 @@ pub fn summary(requests: &Requests) -> String {
     let all = requests.succeeded.values().sum::<usize>() + requests.failed;
     let listed = causes.iter().take(MAX_LISTED_CAUSES).filter_map(|(cause, failures)| {
         let first = failures.first()?;
-        let (count, at) = (failures.len(), first.at.as_secs_f64());
+        let count = failures.len();
+        let at = first.at.as_secs_f64();
         Some(format!("{count} attributed to {cause} (first at {at:.1} s: {})", first.error))
     });
     let mut parts: Vec<String> = listed.collect();
@@ -52,7 +53,8 @@ mod tests {
     use super::*;
 
     fn failure(second: u64, error: &str, cause: &str) -> FailedRequest {
-        let (at, duration) = (Duration::from_secs(second), Duration::ZERO);
+        let at = Duration::from_secs(second);
+        let duration = Duration::ZERO;
         FailedRequest {
             at,
             duration,

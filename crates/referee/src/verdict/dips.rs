@@ -63,7 +63,8 @@ pub fn dips(history: &History, arms: &[ArmRecord], faults: &[FaultRecord]) -> Ve
     let mut found = Vec::new();
     history.walk(|step| {
         let mut observe = |meta: &ObjectMeta, ready: ReadyPods, required: i32| {
-            let (name, tracker) = (format!("{}/{}", meta.namespace, meta.name), tracker.entry(meta.uid.clone()));
+            let name = format!("{}/{}", meta.namespace, meta.name);
+            let tracker = tracker.entry(meta.uid.clone());
             tracker.or_default().observe(name, (ready, required), step.change.at, &mut found);
         };
         for deployment in step.world.deployments() {
@@ -136,7 +137,8 @@ mod tests {
 
     #[test]
     fn dip_starts_after_availability_and_ends_on_recovery() {
-        let (mut tracker, mut found) = (DipTracker::default(), Vec::new());
+        let mut tracker = DipTracker::default();
+        let mut found = Vec::new();
         for (second, ready) in [(0, 0), (1, 2), (2, 3), (3, 2), (4, 1), (5, 3), (6, 3)] {
             tracker.observe("a/b".to_owned(), (pods(ready), 3), Duration::from_secs(second), &mut found);
         }
@@ -148,7 +150,8 @@ mod tests {
 
     #[test]
     fn scale_up_neither_starts_nor_prolongs_dip() {
-        let (mut tracker, mut found) = (DipTracker::default(), Vec::new());
+        let mut tracker = DipTracker::default();
+        let mut found = Vec::new();
         let observations =
             [(1, 3, 3), (2, 3, 6), (3, 4, 6), (4, 6, 6), (5, 5, 6), (6, 5, 9), (7, 6, 9), (8, 9, 9), (9, 2, 2)];
         for (second, ready, required) in observations {

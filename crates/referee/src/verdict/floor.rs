@@ -55,7 +55,8 @@ mod tests {
         "arm".clone_into(&mut pod.metadata.namespace);
         pod.metadata.labels.insert("app".to_owned(), app.to_owned());
         "Running".clone_into(&mut pod.status.phase);
-        let (kind, status) = ("Ready".to_owned(), "True".to_owned());
+        let kind = "Ready".to_owned();
+        let status = "True".to_owned();
         pod.status.conditions.push(PodCondition { r#type: kind, status, ..PodCondition::default() });
         Change { revision: second, object: Subject::Pod(Box::new(pod)), change_type, at: Duration::from_secs(second) }
     }

@@ -59,7 +59,8 @@ mod tests {
 
     #[test]
     fn listing_lasts_while_endpoint_is_ready() {
-        let (a, b) = (("a", "node-0"), ("b", "node-1"));
+        let a = ("a", "node-0");
+        let b = ("b", "node-1");
         let changes =
             vec![(1_000, ready(&[a])), (2_000, ready(&[a, b])), (5_000, ready(&[b])), (6_000, ready(&[a, b]))];
         let found = listings(&history(changes), "arm", "web");

@@ -347,7 +347,8 @@ mod tests {
     }
 
     fn expecting(basis: Basis, instead: Option<&str>) -> ArmRecord {
-        let (text, instead) = ("it holds".to_owned(), instead.map(str::to_owned));
+        let text = "it holds".to_owned();
+        let instead = instead.map(str::to_owned);
         let expected = vec![ExpectationResult { text, instead, why: Vec::new(), basis }];
         ArmRecord { expected, ..Run::default().arm }
     }

@@ -298,7 +298,8 @@ mod tests {
     fn cause_of(history: &History, faults: &[FaultRecord], at: u64, error: &str) -> String {
         let arm = arm(&[("ctl set image deployment web web=web:v2", 9, 9)]);
         let outages = outages(&arm, faults, history);
-        let (at, duration) = (Duration::from_millis(at), Duration::from_millis(2));
+        let at = Duration::from_millis(at);
+        let duration = Duration::from_millis(2);
         let failure = FailedRequest { at, duration, error: error.to_owned(), ..FailedRequest::default() };
         CauseFinder::of(&arm, faults, &outages, history).find_cause(&failure).text
     }
@@ -307,14 +308,16 @@ mod tests {
     #[test]
     fn failed_request_is_attributed_to_its_cause() {
         let apiserver = || fault("follower", (9, 19), Harm::ControlPlane);
-        let (pause, cut) = (Harm::Stalls(nodes(&["node-1"])), Harm::Resets(nodes(&["node-0", "node-1"])));
-        let (pause, cut) = (fault("pause", (9, 19), pause), fault("cut", (9, 19), cut));
+        let pause = Harm::Stalls(nodes(&["node-1"]));
+        let cut = Harm::Resets(nodes(&["node-0", "node-1"]));
+        let pause = fault("pause", (9, 19), pause);
+        let cut = fault("cut", (9, 19), cut);
         let stale = || fault("hold", (9, 19), Harm::StaleEndpoints(nodes(&["node-1"])));
         let bad = "HTTP 500 Internal Server Error: no! This is pod b";
         let step = "the step \"ctl set image deployment web web=web:v2\"";
         let gap = format!("a gap in which web had no ready endpoint, caused by {step}");
-        let (ended, describe_error_response) =
-            ("the pod a, which exited while", "the pod b, which responded with an error");
+        let ended = "the pod a, which exited while";
+        let describe_error_response = "the pod b, which responded with an error";
         for (case, then, faults, at, error, cause) in [
             ("an error response", vec![], vec![], 10_200, bad, describe_error_response),
             ("and a dead node", too_early(), vec![kill("node-1")], 10_200, bad, describe_error_response),
@@ -356,7 +359,8 @@ mod tests {
             (10_000, addressed("a", "node-0", PodState::Terminating)),
             (10_200, addressed("a", "node-0", PodState::Exited)),
         ];
-        let (leaving, starting) = ("the pod a, which exited while", "the pod c, which got requests before it listened");
+        let leaving = "the pod a, which exited while";
+        let starting = "the pod c, which got requests before it listened";
         let crash = (10_100, addressed("c", "node-2", PodState::Exited));
         for (pod, crashes, faults, cause) in [
             ("a", false, vec![], leaving),

@@ -45,11 +45,13 @@ impl FaultClient {
     pub fn of(dir: &Path, socket: &str) -> anyhow::Result<Self> {
         // Connect through the directory's file descriptor, because socket paths have a length limit.
         let dir = File::open(dir).with_context(|| format!("opening {}", dir.display()))?;
-        let (dir, socket) = (Arc::new(dir), socket.to_owned());
+        let dir = Arc::new(dir);
+        let socket = socket.to_owned();
         // The address is a placeholder: the connector ignores it.
         let channel = Endpoint::from_static("http://faults").timeout(TIMEOUT).connect_with_connector_lazy(
             tower::service_fn(move |_: Uri| {
-                let (dir, socket) = (dir.clone(), socket.clone());
+                let dir = dir.clone();
+                let socket = socket.clone();
                 async move {
                     let path = PathBuf::from(format!("/proc/self/fd/{}", dir.as_raw_fd())).join(socket);
                     UnixStream::connect(path).await.map(TokioIo::new)

@@ -47,7 +47,9 @@ impl<T> FaultMatch<T> {
 #[must_use]
 pub fn process() -> Arc<FaultRegistry> {
     static REGISTRY: LazyLock<Arc<FaultRegistry>> = LazyLock::new(|| {
-        let (entries, active_count, updates) = (Mutex::default(), AtomicUsize::new(0), watch::Sender::new(0));
+        let entries = Mutex::default();
+        let active_count = AtomicUsize::new(0);
+        let updates = watch::Sender::new(0);
         Arc::new(FaultRegistry { entries, active_count, updates })
     });
     REGISTRY.clone()

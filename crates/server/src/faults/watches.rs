@@ -27,7 +27,9 @@ fn applies_to(fault: &WatchFault, kind: &str, object: &str) -> bool {
 pub fn wait_for_delivery(kind: &'static str, namespace: &str, name: &str) -> impl Future<Output = ()> + Send + 'static {
     let object = if namespace.is_empty() { name.to_owned() } else { format!("{namespace}/{name}") };
     async move {
-        let (registry, start, mut counted) = (process(), Instant::now(), false);
+        let registry = process();
+        let start = Instant::now();
+        let mut counted = false;
         let mut updates = registry.updates();
         loop {
             updates.borrow_and_update();

@@ -72,7 +72,8 @@ pub fn incoming(
     let max_handshakes = slots.limits().handshaking;
     accepted
         .map(move |accepted| {
-            let (acceptor, slots) = (acceptor.clone(), slots.clone());
+            let acceptor = acceptor.clone();
+            let slots = slots.clone();
             let slot = accepted.is_ok().then(|| slots.acquire_for_handshake());
             async move {
                 let stream = accepted?;

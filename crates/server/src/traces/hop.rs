@@ -85,7 +85,8 @@ mod tests {
 
     #[test]
     fn transactions_of_request_share_trace() {
-        let (one, other) = ([7; 16], [8; 16]);
+        let one = [7; 16];
+        let other = [8; 16];
         let mut second = one;
         second[0] = 9;
         assert_eq!(trace_of(&one), trace_of(&second));

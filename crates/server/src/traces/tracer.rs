@@ -56,7 +56,9 @@ pub fn init(service: &'static str) -> TraceGuard {
     match settings.map(|settings| processor(&settings, service).map(|processor| (processor, settings.sample_ratio))) {
         Some(Ok((processor, ratio))) => {
             let scope = InstrumentationScope::builder("squall").with_version(env!("CARGO_PKG_VERSION")).build();
-            let (process, sampling_threshold, recent) = (fastrand::u64(..), threshold(ratio), Recent::default());
+            let process = fastrand::u64(..);
+            let sampling_threshold = threshold(ratio);
+            let recent = Recent::default();
             // If a tracer already exists, it has the same settings.
             drop(TRACER.set(Tracer { processor, scope, process, sampling_threshold, recent }));
         }

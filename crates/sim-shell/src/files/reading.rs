@@ -93,7 +93,9 @@ impl View<'_> {
                 let (dir, name) = self.host_entry(&found)?;
                 let data = dir.stat(&name)?;
                 let basis = if data.mode() & ASSUMED_BIT == 0 { Basis::Simulated } else { Basis::Assumed };
-                let (mode, bytes, changed_at) = (data.mode() & 0o777, data.len(), data.mtime());
+                let mode = data.mode() & 0o777;
+                let bytes = data.len();
+                let changed_at = data.mtime();
                 Ok(Info { bytes, changed_at, basis, ..info(FileKind::File, mode) })
             }
             Step::Missing => Err(Errno::NOENT.into()),

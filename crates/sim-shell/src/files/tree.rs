@@ -121,7 +121,8 @@ impl Files {
             let mut bundle = Bundle::read(&path).unwrap_or_default();
             if bundle.mounts.iter().all(|mount| mount.at != SERVICE_ACCOUNT_DIR) {
                 // As in Kubernetes, the service account token is mounted automatically.
-                let (at, dir) = (SERVICE_ACCOUNT_DIR.to_owned(), service_account_dir(&inner.pod));
+                let at = SERVICE_ACCOUNT_DIR.to_owned();
+                let dir = service_account_dir(&inner.pod);
                 let filled_by = FilledBy::Kubelet;
                 bundle.mounts.push(Mount { at, dir, filled_by, is_read_only: true, ..Mount::default() });
             }

@@ -74,7 +74,9 @@ pub fn find<W: DirectoryTree>(
     if !path.starts_with('/') {
         pending.extend(names(from));
     }
-    let (mut ancestors, mut current, mut links) = (Vec::<(W::Directory, String)>::new(), tree.root(), 0_usize);
+    let mut ancestors = Vec::<(W::Directory, String)>::new();
+    let mut current = tree.root();
+    let mut links = 0_usize;
     while let Some(name) = pending.pop() {
         if name == ".." {
             if let Some((dir, _)) = ancestors.pop() {

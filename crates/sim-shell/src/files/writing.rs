@@ -149,7 +149,8 @@ impl View<'_> {
 
     /// Renames `path` to `new`, which must not be a directory.
     pub fn rename(&self, path: &str, new: &str) -> Result<(), FileError> {
-        let (from, to) = (self.find(path, LastLink::NoFollow)?, self.find(new, LastLink::NoFollow)?);
+        let from = self.find(path, LastLink::NoFollow)?;
+        let to = self.find(new, LastLink::NoFollow)?;
         match &from.step {
             Step::Missing => return Err(Errno::NOENT.into()),
             Step::Unknown(_) => return Err(FileError::Unknown),

@@ -60,7 +60,8 @@ impl Builtin {
     /// Returns the builtin that a command line runs, if any.
     pub fn of<T: AsRef<str>>(line: &[T]) -> Option<Self> {
         let mut argv = line.iter().map(text);
-        let (name, argument) = (system_name(argv.next()?)?, argv.next());
+        let name = system_name(argv.next()?)?;
+        let argument = argv.next();
         Some(match name {
             ":" | "true" | "trap" | "umask" | "ulimit" | "alias" | "hash" | "exec" | "sync" => Self::NoOp,
             // File ownership is not simulated.
@@ -115,7 +116,8 @@ impl Shell<'_> {
             Builtin::Continue => return Err(Unwind::Continue(count())),
             Builtin::Set => self.set(arguments),
             Builtin::Shift => {
-                let (name, rest) = (self.arguments.iter().take(1), self.arguments.iter().skip(1).skip(count()));
+                let name = self.arguments.iter().take(1);
+                let rest = self.arguments.iter().skip(1).skip(count());
                 self.arguments = name.chain(rest).cloned().collect();
             }
             Builtin::Export => {

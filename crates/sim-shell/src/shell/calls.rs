@@ -39,7 +39,8 @@ impl Shell<'_> {
         if let Some(outcome) = self.run_predefined(&joined(argv)) {
             return Ok(outcome);
         }
-        let (mut command, mut replaces) = (argv, false);
+        let mut command = argv;
+        let mut replaces = false;
         while let Some(next) = unwrap_command(command) {
             let prefix_len = command.len().saturating_sub(next.len());
             replaces |= command.first().is_some_and(|first| first.text == "exec");
@@ -144,7 +145,8 @@ impl Shell<'_> {
 
     /// Runs a script file. Returns `None` if the command does not name a script or its content is unknown.
     async fn script_file(&mut self, argv: &[Value]) -> Option<Flow> {
-        let (first, script) = (argv.first()?, script_file(argv)?);
+        let first = argv.first()?;
+        let script = script_file(argv)?;
         let is_direct = first.text == script.text;
         let files = self.environment.files.seen_from(&self.dir);
         let mode = files.info(script.text, LastLink::Follow).map_or(0o111, |info| info.mode);

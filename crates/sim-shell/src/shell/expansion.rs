@@ -209,6 +209,7 @@ fn trim_pattern(value: Value, modifier: Modifier, pattern: &str) -> Value {
 /// Expands a range such as `{1..9}`.
 fn numbers(word: &str) -> Option<Vec<Value>> {
     let (first, last) = word.strip_prefix('{')?.strip_suffix('}')?.split_once("..")?;
-    let (first, last): (i64, i64) = (first.parse().ok()?, last.parse().ok()?);
+    let first: i64 = first.parse().ok()?;
+    let last: i64 = last.parse().ok()?;
     Some((first..=last).take(MAX_RANGE_LEN).map(|number| Value::of(number.to_string())).collect())
 }

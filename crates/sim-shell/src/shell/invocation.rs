@@ -87,7 +87,9 @@ pub fn parse_shebang(text: &str) -> Option<bool> {
 fn parse_invocation<T: AsRef<str>>(line: &[T]) -> Option<(Script<'_, T>, bool)> {
     let (first, rest) = line.split_first()?;
     let mut words = rest.iter().map(text).enumerate().peekable();
-    let (mut is_command, mut errexit, mut pipefail) = (false, false, false);
+    let mut is_command = false;
+    let mut errexit = false;
+    let mut pipefail = false;
     while let Some((_, flags)) = words.next_if(|(_, word)| word.starts_with(['-', '+'])) {
         match flags {
             "--" | "-" => break,

@@ -208,7 +208,8 @@ impl<'a> Lexer<'a> {
             Some(start) => start,
             None => self.at.saturating_add(line_end()?),
         };
-        let (mut text, mut at) = (String::new(), start);
+        let mut text = String::new();
+        let mut at = start;
         for line in self.text.get(start..)?.split_inclusive('\n') {
             at = at.saturating_add(line.len());
             if line.trim_end_matches('\n').trim_start_matches('\t') == end {
@@ -223,7 +224,8 @@ impl<'a> Lexer<'a> {
     /// Reads a word. Returns `None` if there is none or it is unterminated.
     pub fn word(&mut self, context: WordContext) -> Option<Word> {
         self.enter()?;
-        let (mut word, mut open) = (Word::default(), 0_usize);
+        let mut word = Word::default();
+        let mut open = 0_usize;
         let start = self.at;
         while !self.ends_word(context, open)? {
             match self.peek()? {
@@ -374,7 +376,8 @@ impl<'a> Lexer<'a> {
 
 /// Normalizes a command for display and matching, by removing quotes and collapsing white space.
 pub fn normalize(text: &str) -> String {
-    let (mut normalized, mut quote) = (String::new(), None);
+    let mut normalized = String::new();
+    let mut quote = None;
     let mut chars = text.chars();
     while let Some(next) = chars.next() {
         match (quote, next) {

@@ -44,7 +44,8 @@ impl Lexer<'_> {
     }
 
     fn item(&mut self) -> Option<Item> {
-        let (first, mut then) = (self.pipeline()?, Vec::new());
+        let first = self.pipeline()?;
+        let mut then = Vec::new();
         loop {
             self.skip_blanks();
             let connector = if self.take("&&") {
@@ -159,7 +160,8 @@ impl Lexer<'_> {
         if self.take("((") {
             return self.arithmetic_for_loop();
         }
-        let (name, mut items) = (self.name()?, Vec::new());
+        let name = self.name()?;
+        let mut items = Vec::new();
         self.skip_lines();
         if self.take_word("in") {
             self.skip_blanks();
@@ -183,7 +185,9 @@ impl Lexer<'_> {
             single_item(CommandKind::Arithmetic(Word::literal(if text.trim().is_empty() { "1" } else { text })))
         };
         let mut parts = head.split(';').map(step);
-        let (first, condition, next) = (parts.next()?, parts.next()?, parts.next()?);
+        let first = parts.next()?;
+        let condition = parts.next()?;
+        let next = parts.next()?;
         self.skip_separators();
         self.take_word("do").then_some(())?;
         let mut body = self.list_before("done")?;
@@ -235,7 +239,8 @@ impl Lexer<'_> {
     }
 
     fn simple(&mut self) -> Option<Command> {
-        let (mut simple, mut redirects) = (Simple::default(), Vec::new());
+        let mut simple = Simple::default();
+        let mut redirects = Vec::new();
         loop {
             self.skip_blanks();
             if let Some(redirect) = self.redirect()? {

@@ -166,7 +166,8 @@ impl<'a> Shell<'a> {
             }
             return Ok(Outcome::of(0));
         }
-        let (branch, mut is_last) = (self.branch, item.then.is_empty());
+        let branch = self.branch;
+        let mut is_last = item.then.is_empty();
         let mut outcome = self.pipeline(&item.first).await?;
         self.last = outcome;
         let mut is_negated = item.first.is_negated;
@@ -195,7 +196,9 @@ impl<'a> Shell<'a> {
 
     /// Runs a pipeline sequentially, passing each command's complete output to the next.
     async fn piped(&mut self, commands: &[Command]) -> Flow {
-        let (mut input, mut failed, mut outcome) = (self.streams.input.clone(), None, Outcome::of(0));
+        let mut input = self.streams.input.clone();
+        let mut failed = None;
+        let mut outcome = Outcome::of(0);
         for (index, command) in commands.iter().enumerate() {
             let is_last = index.saturating_add(1) == commands.len();
             let written = Arc::new(Mutex::new(Value::default()));
@@ -394,7 +397,8 @@ mod tests {
     /// if it still runs after a day.
     async fn run_script(text: &str) -> Option<(i32, Basis, u128, String)> {
         let environment = fakes::environment();
-        let (log, start) = (Arc::new(fakes::RecordedLog::default()), Instant::now());
+        let log = Arc::new(fakes::RecordedLog::default());
+        let start = Instant::now();
         let argv = ["sh", "-c", text].map(str::to_owned);
         let running = run(&argv, &environment, Streams::to_log(log.clone()));
         let RunResult::Exited(outcome) = tokio::time::timeout(Duration::from_secs(86_400), running).await.ok()? else {

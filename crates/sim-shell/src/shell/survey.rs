@@ -25,7 +25,9 @@ pub struct Survey {
 /// Analyzes a command line. `is_described` returns whether the image has a predefined result for a command, and `read`
 /// returns the content of a file if it is known.
 pub fn survey(line: &[String], is_described: &dyn Fn(&str) -> bool, read: &dyn Fn(&str) -> Option<String>) -> Survey {
-    let (found, functions, files) = (Survey::default(), BTreeSet::new(), BTreeSet::new());
+    let found = Survey::default();
+    let functions = BTreeSet::new();
+    let files = BTreeSet::new();
     let mut surveyor = Surveyor { found, functions, files, is_described, read, depth: 0 };
     if !is_described(&line.join(" ")) {
         surveyor.line(line, &line.join(" "));

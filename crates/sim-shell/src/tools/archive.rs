@@ -100,8 +100,10 @@ fn sum_of(header: &[u8]) -> u32 {
 
 /// Parses an archive. The error is the message that `tar` prints.
 pub fn read(archive: &[u8]) -> Result<Vec<Entry>, &'static str> {
-    let (mut entries, mut rest) = (Vec::new(), archive);
-    let (mut long_name, mut long_target) = (None, None);
+    let mut entries = Vec::new();
+    let mut rest = archive;
+    let mut long_name = None;
+    let mut long_target = None;
     while let Some((header, after)) = rest.split_at_checked(BLOCK_SIZE) {
         if header.iter().all(|byte| *byte == 0) {
             return Ok(entries);
@@ -139,7 +141,8 @@ pub fn read(archive: &[u8]) -> Result<Vec<Entry>, &'static str> {
             _ => continue,
         };
         let short = || {
-            let (prefix, name) = (text(field(header, PREFIX)), text(field(header, NAME)));
+            let prefix = text(field(header, PREFIX));
+            let name = text(field(header, NAME));
             if prefix.is_empty() { name } else { format!("{prefix}/{name}") }
         };
         entries.push(Entry {

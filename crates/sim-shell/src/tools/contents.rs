@@ -30,7 +30,8 @@ impl Call<'_> {
             let input = self.streams.input.as_deref().cloned().unwrap_or_default();
             return (vec![("", input)], Outcome::of(0));
         }
-        let (mut inputs, mut outcome) = (Vec::new(), Outcome::of(0));
+        let mut inputs = Vec::new();
+        let mut outcome = Outcome::of(0);
         for file in files {
             match self.read(file) {
                 Ok(value) => inputs.push((*file, value)),
@@ -38,7 +39,8 @@ impl Call<'_> {
                     inputs.push((*file, Value { text: String::new(), basis: Basis::Assumed }));
                 }
                 Err(problem) => {
-                    let (name, reason) = (self.name(), problem.message());
+                    let name = self.name();
+                    let reason = problem.message();
                     let message = match (name, problem) {
                         (_, FileError::Os(Errno::ISDIR)) => format!("{name}: read error: {reason}"),
                         ("cat" | "tail" | "sha256sum", _) => format!("{name}: can't open '{file}': {reason}"),

@@ -81,7 +81,8 @@ fn mkdir(call: &Call<'_>, path: &str, with_parents: bool) -> Result<(), (FileErr
 
 fn ls(call: &Call<'_>, options: &Options<'_>) -> Outcome {
     let paths = if options.operands.is_empty() { CURRENT_DIR } else { options.operands.as_slice() };
-    let (mut outcome, mut dirs) = (Outcome::of(0), Vec::new());
+    let mut outcome = Outcome::of(0);
+    let mut dirs = Vec::new();
     for path in paths {
         let last = if options.has(&["l"]) && !path.ends_with('/') { LastLink::NoFollow } else { LastLink::Follow };
         match call.files().info(path, last) {

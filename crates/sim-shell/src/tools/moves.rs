@@ -19,7 +19,8 @@ pub fn run(call: &Call<'_>) -> Outcome {
     let operands = &options.operands;
     match call.name() {
         "rm" => {
-            let (is_recursive, is_forced) = (options.has(&["r", "R", "recursive"]), options.has(&["f", "force"]));
+            let is_recursive = options.has(&["r", "R", "recursive"]);
+            let is_forced = options.has(&["f", "force"]);
             call.for_each_path(operands, |path| rm(call, path, is_recursive, is_forced))
         }
         "touch" => call
@@ -168,8 +169,10 @@ fn apply_mode(mode: u32, change: &str) -> Option<u32> {
     }
     change.split(',').try_fold(mode, |mode, part| {
         let at = part.find(['+', '-', '='])?;
-        let (who, (operator, letters)) = (part.get(..at)?, part.get(at..)?.split_at(1));
-        let (who, mut who_mask) = (if matches!(who, "" | "a") { "ugo" } else { who }, 0);
+        let who = part.get(..at)?;
+        let (operator, letters) = part.get(at..)?.split_at(1);
+        let who = if matches!(who, "" | "a") { "ugo" } else { who };
+        let mut who_mask = 0;
         for ch in who.chars() {
             who_mask |= match ch {
                 'u' => 0o700,

@@ -8,8 +8,10 @@ pub fn matches(pattern: &str, text: &str) -> bool {
     if pattern.len() > MAX_LEN || text.len() > MAX_LEN {
         return pattern == text;
     }
-    let (pattern, text): (Vec<char>, Vec<char>) = (pattern.chars().collect(), text.chars().collect());
-    let (mut pattern, mut text) = (pattern.as_slice(), text.as_slice());
+    let pattern: Vec<char> = pattern.chars().collect();
+    let text: Vec<char> = text.chars().collect();
+    let mut pattern = pattern.as_slice();
+    let mut text = text.as_slice();
     // The backtracking point: the pattern after the last `*`, and the text that the `*` has not consumed.
     let mut star: Option<(&[char], &[char])> = None;
     loop {
@@ -42,7 +44,8 @@ fn match_char(pattern: &[char], ch: char) -> Option<&[char]> {
     match (first, end) {
         ('?', _) => Some(rest),
         ('[', Some(end)) => {
-            let (set, rest) = (rest.get(..end)?, rest.get(end.saturating_add(1)..)?);
+            let set = rest.get(..end)?;
+            let rest = rest.get(end.saturating_add(1)..)?;
             let (is_negated, set) = match set.split_first() {
                 Some(('!' | '^', set)) => (true, set),
                 _ => (false, set),

@@ -97,7 +97,8 @@ fn unpack(call: &Call<'_>, dir: &str, entry: &Entry) -> Result<(), FileError> {
 }
 
 fn pack(call: &Call<'_>, paths: &[&str], file: &str, dir: &str) -> Outcome {
-    let (mut entries, mut outcome) = (Vec::new(), Outcome::of(0));
+    let mut entries = Vec::new();
+    let mut outcome = Outcome::of(0);
     for path in paths {
         if let Err((at, problem)) = add(call, dir, path, &mut entries) {
             outcome = match problem {

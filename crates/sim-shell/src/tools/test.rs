@@ -103,7 +103,8 @@ fn test_file(call: &Call<'_>, operator: &str, path: &str) -> Outcome {
 /// `=~`.
 pub fn regex_captures(args: &[Value]) -> Option<[Value; MAX_CAPTURES]> {
     let index = args.iter().position(|word| word.text == "=~")?;
-    let (left, right) = (args.get(index.checked_sub(1)?)?, args.get(index.saturating_add(1))?);
+    let left = args.get(index.checked_sub(1)?)?;
+    let right = args.get(index.saturating_add(1))?;
     let basis = left.basis.and(right.basis);
     let regex = compile_regex(&right.text).filter(|_| basis == Basis::Simulated && left.text.len() <= MAX_LENGTHS.1);
     let captures = regex.as_ref().and_then(|regex| regex.captures(left.text.as_bytes()));
@@ -129,7 +130,8 @@ fn compile_regex(expression: &str) -> Option<Regex> {
 }
 
 fn compare_numbers(left: &str, operator: &str, right: &str) -> Option<bool> {
-    let (left, right): (i64, i64) = (left.trim().parse().ok()?, right.trim().parse().ok()?);
+    let left: i64 = left.trim().parse().ok()?;
+    let right: i64 = right.trim().parse().ok()?;
     Some(match operator {
         "-eq" => left == right,
         "-ne" => left != right,

@@ -50,7 +50,8 @@ pub fn run(call: &Call<'_>) -> Outcome {
 
 /// Returns the output of `hostname` with the given option.
 fn host_name(call: &Call<'_>, option: Option<&str>) -> String {
-    let (pod, host) = (call.environment.network.pod(), call.variables.get("HOSTNAME").unwrap_or_default().text);
+    let pod = call.environment.network.pod();
+    let host = call.variables.get("HOSTNAME").unwrap_or_default().text;
     let fqdn = if pod.fqdn.is_empty() { &host } else { &pod.fqdn };
     let (short, domain) = fqdn.split_once('.').unwrap_or((fqdn, ""));
     match option {
@@ -93,7 +94,8 @@ fn echo(call: &Call<'_>, arguments: &[&str]) {
 
 /// Replaces `\n`, `\t` and the like.
 fn unescaped(text: &str) -> String {
-    let (mut plain, mut chars) = (String::new(), text.chars());
+    let mut plain = String::new();
+    let mut chars = text.chars();
     while let Some(ch) = chars.next() {
         if ch != '\\' {
             plain.push(ch);
@@ -113,7 +115,8 @@ fn unescaped(text: &str) -> String {
 /// Applies a `printf` format, repeating it until all arguments are used.
 fn format_printf(arguments: &[&str]) -> String {
     let Some((format, mut values)) = arguments.split_first() else { return String::new() };
-    let (format, mut text) = (unescaped(format), String::new());
+    let format = unescaped(format);
+    let mut text = String::new();
     loop {
         let before = values.len();
         let mut parts = format.split('%');
@@ -139,7 +142,8 @@ fn format_printf(arguments: &[&str]) -> String {
 
 /// Prints the current time, which advances at the speed of cluster time.
 fn date(call: &Call<'_>, format: Option<&str>) {
-    let (real, scaled) = (call.environment.started_at.elapsed(), call.environment.age());
+    let real = call.environment.started_at.elapsed();
+    let scaled = call.environment.age();
     let now = Timestamp::now().checked_sub(real).and_then(|start| start.checked_add(scaled)).unwrap_or_default();
     let format = format.unwrap_or("%a %b %e %H:%M:%S UTC %Y");
     let text = strtime::format(format, &now.to_zoned_datetime(TimeZone::UTC)).unwrap_or_else(|_| format.to_owned());
@@ -197,7 +201,8 @@ fn grep(call: &Call<'_>) -> Outcome {
 /// Converts a basic regular expression, in which `+` and similar characters are only special after a backslash, to an
 /// extended one.
 fn extended(basic: &str) -> String {
-    let (mut extended, mut chars) = (String::new(), basic.chars());
+    let mut extended = String::new();
+    let mut chars = basic.chars();
     while let Some(ch) = chars.next() {
         match ch {
             '\\' => match chars.next() {

@@ -65,7 +65,9 @@ pub fn read<T: AsRef<str>>(line: &[T]) -> Option<Wait<'_, T>> {
 
 /// Reads `-wait tcp://db:5432 -timeout 60s COMMAND`.
 fn dockerize<T: AsRef<str>>(args: &[T]) -> Wait<'_, T> {
-    let (mut targets, mut limit, mut rest) = (Vec::new(), "10s", args);
+    let mut targets = Vec::new();
+    let mut limit = "10s";
+    let mut rest = args;
     while let Some((option, after)) = rest.split_first().filter(|(word, _)| word.as_ref().starts_with('-')) {
         let option = option.as_ref().trim_start_matches('-');
         rest = after;

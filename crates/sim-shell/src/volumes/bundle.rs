@@ -108,7 +108,8 @@ mod tests {
     #[test]
     fn bundle_round_trips_and_empty_bundle_is_not_written() {
         let dir = std::env::temp_dir().join(format!("squall-{}", uuid::Uuid::new_v4()));
-        let (none, some) = (dir.join("a.json"), dir.join("b.json"));
+        let none = dir.join("a.json");
+        let some = dir.join("b.json");
         Bundle::default().write(&none).unwrap();
         assert!(!none.exists());
         let mount = Mount { at: "/a".to_owned(), filled_by: FilledBy::Kubelet, ..Mount::default() };

@@ -63,7 +63,8 @@ impl Commands {
         if matches!(subcommand, Some("cluster" | "fault")) && !args.iter().any(|word| word.starts_with("--dir")) {
             args.push(format!("--dir={}", cluster.dir().display()));
         }
-        let (dir, log) = (self.dir.path().to_owned(), format!("ui-{}.log", Uuid::new_v4().simple()));
+        let dir = self.dir.path().to_owned();
+        let log = format!("ui-{}.log", Uuid::new_v4().simple());
         let output = cluster.dir().join("logs").join(&log);
         let process = cluster.start_client(&ClientCommand {
             program: None,

@@ -59,8 +59,10 @@ pub struct ActionRunner<'a> {
 impl<'a> ActionRunner<'a> {
     /// Creates a runner for a cluster.
     pub fn new(cluster: Cluster, state: SharedState<'a>) -> anyhow::Result<Self> {
-        let (client, commands) = (cluster.client()?, Commands::with(&lesson::files())?);
-        let (cluster, manifests) = (Mutex::new(cluster), SAMPLE.to_owned());
+        let client = cluster.client()?;
+        let commands = Commands::with(&lesson::files())?;
+        let cluster = Mutex::new(cluster);
+        let manifests = SAMPLE.to_owned();
         Ok(Self { cluster, client, state, commands, load_generator: None, lesson: None, awaited: None, manifests })
     }
 
@@ -164,7 +166,8 @@ impl<'a> ActionRunner<'a> {
         self.load_generator = None;
         let Some(service) = service else { return Ok(()) };
         let (namespace, name) = service.split_once('/').unwrap_or(("default", &service));
-        let (timeline, full_name) = (self.state.timeline, format!("{namespace}/{name}"));
+        let timeline = self.state.timeline;
+        let full_name = format!("{namespace}/{name}");
         let address = || timeline.with_latest(|view| view.service(&full_name).map(|service| service.address.clone()));
         if address().is_none() {
             // The timeline may lag slightly behind the apiserver.
@@ -284,7 +287,8 @@ impl<'a> ActionRunner<'a> {
     /// Returns the current environment, and records it in the history.
     fn snapshot(&mut self) -> Environment {
         let SharedState { timeline, history, processes, explanations, .. } = &self.state;
-        let (time, mut env) = (now(), processes.borrow().clone());
+        let time = now();
+        let mut env = processes.borrow().clone();
         // Polling can block on unresponsive members. Read the process states directly, so that a kill shows
         // immediately.
         env.members.iter_mut().for_each(|item| item.state = self.cluster.get_mut().state(item.member).0);

@@ -133,7 +133,8 @@ mod tests {
 
     #[test]
     fn step_is_pressed_once_and_detects_lost_state() {
-        let (view, tested) = (ClusterView::default(), after(&[("test web.yaml", "FIX (verified)\nFAIL", Some(1))]));
+        let view = ClusterView::default();
+        let tested = after(&[("test web.yaml", "FIX (verified)\nFAIL", Some(1))]);
         let mut progress = Progress::towards(Course::Manifests, 0);
         assert_eq!((progress.phase(), progress.press()), (Phase::SettingUp, None));
         assert_eq!(progress.update(&view, &after(&[])), None);

@@ -103,7 +103,8 @@ fn member_card(name: &str, ctx: &RenderContext<'_>) -> Option<Card> {
         ],
         (MemberState::Down, _) => ["Its process has exited.", "프로세스가 종료되었습니다."],
     };
-    let (term, lag) = (one.status.as_ref().map(|status| status.term), one.lag);
+    let term = one.status.as_ref().map(|status| status.term);
+    let lag = one.lag;
     let about = html! {
         p { (ctx.text(description)) }
         @if let Some(term) = term { p.soft { (localize!(ctx.language, "Term {term}, {lag} entries behind.", "term {term}, 엔트리 {lag}개 뒤처짐")) } }
@@ -156,8 +157,8 @@ fn link_card(ends: [&str; 2], ctx: &RenderContext<'_>) -> Card {
         }
     };
     own.dedup_by_key(|fault| base_name(&fault.name).to_owned());
-    let (cut, slow) =
-        (json!({"cut": {"from": from, "to": to}}), json!({"slow": {"from": from, "to": to, "delay": "100ms"}}));
+    let cut = json!({"cut": {"from": from, "to": to}});
+    let slow = json!({"slow": {"from": from, "to": to, "delay": "100ms"}});
     let actions = html! {
         @for fault in &own { (ctx.button("main", ("heal", base_name(&fault.name)), ctx.text(["Restore it", "연결 복구"]))) }
         @if own.is_empty() && ctx.env.has_links {
@@ -189,8 +190,8 @@ fn service_card(service: &Service, ctx: &RenderContext<'_>) -> Card {
 
 /// Renders the button that starts or stops the requests to a Service.
 fn load_button(service: &Service, ctx: &RenderContext<'_>) -> Markup {
-    let (full_name, name) =
-        (format!("{}/{}", service.namespace, service.name), qualified_name(&service.namespace, &service.name));
+    let full_name = format!("{}/{}", service.namespace, service.name);
+    let name = qualified_name(&service.namespace, &service.name);
     match &ctx.under_load {
         Some((loaded, _)) if *loaded == service => {
             ctx.button("", ("load", ""), ctx.text(["Stop the requests", "요청 중지"]))

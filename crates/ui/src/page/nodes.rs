@@ -50,7 +50,8 @@ impl Scale {
 
 /// Renders every node, and the unscheduled pods.
 pub fn region(ctx: &RenderContext<'_>) -> Region {
-    let (view, scale) = (ctx.view, Scale::of(ctx.view));
+    let view = ctx.view;
+    let scale = Scale::of(ctx.view);
     let mut nodes: Vec<&Node> = view.nodes.values().collect();
     nodes.sort_by_key(|node| sort_key(&node.name));
     if scale == Scale::Groups {
@@ -105,7 +106,8 @@ pub fn state(node: &Node, ctx: &RenderContext<'_>) -> (&'static str, Option<Text
 }
 
 fn render_node(node: &Node, pods: &Markup, scale: Scale, ctx: &RenderContext<'_>) -> (String, Markup) {
-    let (id, (class, problem)) = (format!("nodes/{}", node.name), state(node, ctx));
+    let id = format!("nodes/{}", node.name);
+    let (class, problem) = state(node, ctx);
     let markup = html! {
         article.node.(scale.class()).(class) id=(id) data-thing=(id) {
             h3 { button { (node.name) } @if let Some(problem) = problem { " " span { (ctx.text(problem)) } } }
@@ -121,8 +123,10 @@ fn groups(ctx: &RenderContext<'_>, nodes: &[&Node]) -> Vec<(String, Markup)> {
     let counts = Counts::by(ctx.view.pods.values(), |pod| group.get(pod.node.as_str()).copied());
     let none = Counts::default();
     let render_group = |(index, nodes): (usize, &[&Node])| {
-        let (id, counts) = (format!("group/{index}"), counts.get(&index).unwrap_or(&none));
-        let (ready, all) = (nodes.iter().filter(|node| node.is_ready).count(), nodes.len());
+        let id = format!("group/{index}");
+        let counts = counts.get(&index).unwrap_or(&none);
+        let ready = nodes.iter().filter(|node| node.is_ready).count();
+        let all = nodes.len();
         let pods: usize = counts.0.values().sum();
         let name = |node: Option<&&Node>| node.map(|node| node.name.clone()).unwrap_or_default();
         let markup = html! {

@@ -63,7 +63,8 @@ impl MemberState {
 /// Renders a one-line summary of the cluster.
 pub fn summary(ctx: &RenderContext<'_>) -> Region {
     let RenderContext { view, env, language, .. } = *ctx;
-    let (ready, pods) = (view.pods.values().filter(|pod| pod.state == PodState::Ready).count(), view.pods.len());
+    let ready = view.pods.values().filter(|pod| pod.state == PodState::Ready).count();
+    let pods = view.pods.len();
     let up = view.nodes.values().filter(|node| node.is_ready && !env.is_down(&node.name)).count();
     let nodes = view.nodes.len();
     let content = html! {
@@ -114,7 +115,8 @@ pub fn faults(ctx: &RenderContext<'_>) -> Region {
             if fault.is_process_fault() { display_name(fault.member) } else { base_name(&fault.name).to_owned() };
         all.entry(name).or_insert(fault);
     }
-    let (heal, more) = (ctx.text(["Heal", "복구"]), all.len().saturating_sub(MAX_FAULTS));
+    let heal = ctx.text(["Heal", "복구"]);
+    let more = all.len().saturating_sub(MAX_FAULTS);
     let content = html! {
         @if !all.is_empty() {
             ul {

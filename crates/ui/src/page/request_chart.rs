@@ -57,7 +57,8 @@ fn load_prompt(ctx: &RenderContext<'_>) -> Markup {
 
 /// Renders the current success rate, and the share of each version.
 fn verdict(ctx: &RenderContext<'_>, load: &Load) -> Markup {
-    let (recent, language) = (Recent::of(&load.periods), ctx.language);
+    let recent = Recent::of(&load.periods);
+    let language = ctx.language;
     let versions: BTreeSet<&String> = load.periods.iter().flat_map(|period| period.succeeded.keys()).collect();
     let all = (recent.served() + recent.lost).max(1);
     let (failed, sent) = load.periods.iter().fold((0, 0), |(failed, sent), one| (failed + one.failed, sent + one.sent));
@@ -122,7 +123,9 @@ fn chart(periods: &VecDeque<Period>, marks: &[Mark], language: Language) -> Mark
 
 /// Describes the failures of a period, and the state of the pods at that time.
 fn reasons(period: &Period, language: Language) -> String {
-    let (time, failed, sent) = (clock(period.start), period.failed, period.sent);
+    let time = clock(period.start);
+    let failed = period.failed;
+    let sent = period.sent;
     let first =
         localize!(language, "{time}: {failed} of {sent} requests failed", "{time}: 요청 {sent}개 중 {failed}개 실패");
     let seen = period.reasons.iter().map(|((seen, version), count)| match version.as_str() {

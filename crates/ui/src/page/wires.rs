@@ -66,7 +66,8 @@ pub fn front(ctx: &RenderContext<'_>) -> Region {
 /// Renders every line.
 pub fn region(ctx: &RenderContext<'_>) -> Region {
     let names = |role| ctx.env.of_role(role).map(|one| one.member.to_string()).collect::<Vec<_>>();
-    let (servers, nodes) = (names(Role::Apiserver), &ctx.view.nodes);
+    let servers = names(Role::Apiserver);
+    let nodes = &ctx.view.nodes;
     let content = html! {
         svg.busy[Scale::of(ctx.view) >= Scale::Dense] {
             @for (index, one) in servers.iter().enumerate() {

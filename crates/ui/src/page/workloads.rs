@@ -24,8 +24,8 @@ pub fn region(ctx: &RenderContext<'_>) -> Region {
         all.sort_by_key(|(_, status)| status.severity == Severity::Good);
     }
     let shown = all.iter().take(MAX_WORKLOADS).map(|(app, status)| {
-        let (is_brief, (tone, _)) =
-            (all.len() > COLLAPSE_THRESHOLD && status.severity == Severity::Good, status.severity.class_and_symbol());
+        let is_brief = all.len() > COLLAPSE_THRESHOLD && status.severity == Severity::Good;
+        let (tone, _) = status.severity.class_and_symbol();
         let markup = html! {
             article.workload.(tone).brief[is_brief] id=(app.key) data-thing=(app.key) {
                 h3 { button { (qualified_name(app.namespace, app.name)) } " " span.soft { (app.kind) } }

@@ -42,7 +42,8 @@ async fn follow_kind(timeline: &Timeline, client: &Client, kind: Kind, collectio
     };
     let mut watch = Watch::new(client.clone(), Selection::all(kind));
     // The displayed objects, and those that a restarted watch has not yet listed again.
-    let (mut shown, mut unseen) = (BTreeSet::new(), BTreeSet::new());
+    let mut shown = BTreeSet::new();
+    let mut unseen = BTreeSet::new();
     loop {
         match watch.next().await {
             Ok(Event::Begin) => unseen.append(&mut shown),

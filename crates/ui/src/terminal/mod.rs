@@ -104,7 +104,8 @@ fn draw(rows: &[panel::Line]) -> io::Result<()> {
 }
 
 async fn show(timeline: &Timeline, mut env: watch::Receiver<Environment>) -> anyhow::Result<()> {
-    let (mut keys, mut updates) = (keys()?, timeline.updates());
+    let mut keys = keys()?;
+    let mut updates = timeline.updates();
     let mut pace = interval(REDRAW_INTERVAL);
     pace.set_missed_tick_behavior(MissedTickBehavior::Delay);
     let mut needs_redraw = true;

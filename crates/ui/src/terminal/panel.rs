@@ -46,7 +46,8 @@ impl Display for Span {
 /// Stacks the panels into exactly `height` rows, provided that is enough for their borders.
 pub fn stacked(panels: &[Panel], columns: usize, height: usize) -> Vec<Line> {
     let fixed: usize = panels.iter().filter(|panel| panel.share == 0).map(|panel| panel.lines.len() + 2).sum();
-    let (mut free, mut shares) = (height.saturating_sub(fixed), panels.iter().map(|panel| panel.share).sum::<usize>());
+    let mut free = height.saturating_sub(fixed);
+    let mut shares = panels.iter().map(|panel| panel.share).sum::<usize>();
     let mut rows = Vec::new();
     for panel in panels {
         let own = match panel.share {

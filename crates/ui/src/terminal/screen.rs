@@ -94,7 +94,8 @@ fn workloads(view: &ClusterView) -> Vec<Line> {
 }
 
 fn set_line(set: &Set, counts: &BTreeMap<&str, Counts>) -> Line {
-    let (version, desired) = (set.version(), set.desired.unwrap_or(0));
+    let version = set.version();
+    let desired = set.desired.unwrap_or(0);
     let mut spans = vec![Span::from(format!("  {:<28} {version:<8} wants {desired:<4} ", set.name))];
     spans.extend(counts.get(set.uid.as_str()).map(cells).unwrap_or_default());
     spans

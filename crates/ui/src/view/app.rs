@@ -92,7 +92,8 @@ impl<'a> App<'a> {
     }
 
     fn of_set(key: &'a str, set: &'a Set, pods: Vec<&'a Pod>) -> Self {
-        let (desired, ready) = (set.desired.unwrap_or(0), count(&pods, |pod| pod.state == PodState::Ready));
+        let desired = set.desired.unwrap_or(0);
+        let ready = count(&pods, |pod| pod.state == PodState::Ready);
         let (done, is_rolling) = match set.kind {
             "Job" | "CronJob" => (set.done, false),
             "StatefulSet" | "DaemonSet" => {

@@ -51,7 +51,8 @@ impl Service {
     /// Extracts the displayed fields of a Service.
     #[must_use]
     pub fn of(service: &core::Service) -> Self {
-        let (namespace, name) = (service.metadata.namespace.clone(), service.metadata.name.clone());
+        let namespace = service.metadata.namespace.clone();
+        let name = service.metadata.name.clone();
         let address = frontend(service, None).and_then(|found| match found {
             Frontend::Cluster(address) => Ok(address),
             Frontend::Endpoints(_) => Err(format!("the service {name} has no cluster IP")),

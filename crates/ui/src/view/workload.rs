@@ -166,7 +166,8 @@ impl Set {
     /// Extracts the displayed fields of a StatefulSet.
     #[must_use]
     pub fn of_stateful_set(set: &apps::StatefulSet) -> Self {
-        let (desired, status) = (set.spec.replicas.unwrap_or(1), &set.status);
+        let desired = set.spec.replicas.unwrap_or(1);
+        let status = &set.status;
         let rolling = set.spec.update_strategy.rolling_update.as_ref();
         let partition = rolling.and_then(|rolling| rolling.partition).unwrap_or(0);
         let is_updated = status.updated_replicas >= desired.saturating_sub(partition)

@@ -169,7 +169,8 @@ impl Applier<'_> {
             match context.client.patch_as(&document.object(), patch::JSON, patch, self.options()).await {
                 Ok(_) => return Ok(true),
                 Err(error) if error.is(squall_client::Reason::Conflict) && attempt < MAX_ATTEMPTS => {
-                    let (kind, namespace) = (document.kind, &document.namespace);
+                    let kind = document.kind;
+                    let namespace = &document.namespace;
                     object = selection::get(&context.client, kind, namespace, document.name()).await?;
                 }
                 Err(error) => return Err(error),

@@ -19,7 +19,8 @@ pub async fn run(args: BenchAllArgs, earlier: Option<&Path>) -> Result<(), Failu
     // Validate the files first, because the benchmarks take minutes.
     let earlier: Option<Record> = earlier.map(baseline::read).transpose()?;
     args.write.as_deref().map(read_or_create).transpose()?;
-    let (mut record, mut failures) = (Record::default(), Vec::new());
+    let mut record = Record::default();
+    let mut failures = Vec::new();
     for benchmark in
         Benchmark::value_variants().iter().filter(|benchmark| args.only.is_empty() || args.only.contains(benchmark))
     {

@@ -20,7 +20,8 @@ pub fn read<R: DeserializeOwned>(file: &Path) -> Result<R, Failure> {
 }
 
 fn invalid_baseline(file: &Path, error: &dyn std::fmt::Display) -> Failure {
-    let (file, name) = (file.display(), own_name());
+    let file = file.display();
+    let name = own_name();
     Failure::error(format!("{file}: {error}; save a baseline with \"{name} bench ... -o json > FILE\""))
 }
 
@@ -48,7 +49,8 @@ fn ratios(before: &BTreeMap<String, f64>, now: &BTreeMap<String, f64>) -> Vec<(S
 
 /// Returns all numbers in a report, keyed by path, like `phases.create.seconds`.
 fn figures(report: &Value) -> BTreeMap<String, f64> {
-    let (mut found, mut pending) = (BTreeMap::new(), vec![(String::new(), report)]);
+    let mut found = BTreeMap::new();
+    let mut pending = vec![(String::new(), report)];
     while let Some((path, value)) = pending.pop() {
         let child_path = |name: &str| if path.is_empty() { name.to_owned() } else { format!("{path}.{name}") };
         match value {

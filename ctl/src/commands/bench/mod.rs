@@ -88,7 +88,8 @@ async fn failover(args: BenchFailoverArgs, printer: &ReportPrinter) -> Result<()
 
 async fn rollout(args: BenchRolloutArgs, printer: &ReportPrinter) -> Result<(), Failure> {
     // A rolling update temporarily runs 25% more pods.
-    let (capacity, needed) = (i32::from(args.nodes) * 110, args.pods + args.pods.div_euclid(4) + 1);
+    let capacity = i32::from(args.nodes) * 110;
+    let needed = args.pods + args.pods.div_euclid(4) + 1;
     if capacity < needed {
         let message = format!(
             "{} nodes have capacity for {capacity} pods, but rolling out {} needs {needed}",

@@ -23,7 +23,8 @@ pub async fn run(args: BenchScaleArgs, printer: &ReportPrinter) -> Result<(), Fa
     }
     let dir = tempfile::tempdir().map_err(anyhow::Error::from)?;
     let options = cluster_options(usize::from(args.nodes), args.timing);
-    let (start, live) = (Instant::now(), RefCell::new(Live::new()));
+    let start = Instant::now();
+    let live = RefCell::new(Live::new());
     let on_progress = |progress: &Progress| {
         let stamp = format!("{:6.1} s", start.elapsed().as_secs_f64());
         // Without a terminal, print one line for every 10%.
@@ -41,7 +42,8 @@ pub async fn run(args: BenchScaleArgs, printer: &ReportPrinter) -> Result<(), Fa
 
 fn bar(progress: &Progress) -> String {
     let Progress { phase, done, total } = progress;
-    let (done, total) = (usize::try_from(*done).unwrap_or(0), usize::try_from(*total).unwrap_or(0));
+    let done = usize::try_from(*done).unwrap_or(0);
+    let total = usize::try_from(*total).unwrap_or(0);
     let full = (done * BAR_WIDTH).checked_div(total).unwrap_or(0).min(BAR_WIDTH);
     format!("{phase:<8} [{}{}] {} of {}", "#".repeat(full), " ".repeat(BAR_WIDTH - full), number(done), number(total))
 }

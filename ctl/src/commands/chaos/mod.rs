@@ -143,7 +143,8 @@ async fn run_sequentially<T>(
     run_item: impl AsyncFn(T) -> Result<Record, Failure>,
 ) -> Result<(Vec<Record>, Vec<Failure>), Failure> {
     let mut interruption = Interruption::listen()?;
-    let (mut records, mut failures) = (Vec::new(), Vec::new());
+    let mut records = Vec::new();
+    let mut failures = Vec::new();
     for item in items {
         let result = tokio::select! {
             result = run_item(item) => result,

@@ -1,13 +1,12 @@
 //! `squall chaos random`: runs scenarios generated from a seed, and finds the faults that cause a failure.
 
+use squall_cluster::{TimingProfile, own_name};
 use squall_lab::random::{scenario, with_faults};
 use squall_lab::report::text;
 use squall_lab::runner::{Record, RunOptions};
 use squall_lab::scenario::{Scenario, built_in};
 use squall_referee::verdict::Outcome;
 use squall_server::faults::mutants;
-
-use squall_cluster::{TimingProfile, own_name};
 
 use super::outputs::{self, finish};
 use super::{KeepPolicy, run_in, run_sequentially, usage_error};
@@ -74,10 +73,12 @@ async fn shrink(
 }
 
 fn reproduce_command(seed: u64, args: &ChaosRandomArgs, faults: &[usize]) -> String {
-    let (duration, mutant) = (squall_api::duration::format(args.duration), args.mutant.as_ref());
+    let duration = squall_api::duration::format(args.duration);
+    let mutant = args.mutant.as_ref();
     let faults: Vec<String> = faults.iter().map(usize::to_string).collect();
     let mutant = mutant.map(|mutant| format!(" --mutant {mutant}")).unwrap_or_default();
-    let (name, faults) = (own_name(), faults.join(","));
+    let name = own_name();
+    let faults = faults.join(",");
     format!("{name} chaos random --seed {seed} --duration {duration} --faults {faults}{mutant}")
 }
 
@@ -85,7 +86,8 @@ async fn run_scenario(scenario: &Scenario, args: &ChaosRandomArgs) -> Result<Rec
     let dir = tempfile::tempdir().map_err(Failure::error)?;
     built_in::unpack(dir.path())?;
     let scenario = Scenario { dir: built_in::scenario_dir(dir.path()), ..scenario.clone() };
-    let (timing, mutant) = (TimingProfile::Fast, args.mutant.clone());
+    let timing = TimingProfile::Fast;
+    let mutant = args.mutant.clone();
     let options = RunOptions::new(timing, mutant, dir.path().to_owned());
     run_in(dir, &scenario, &options, KeepPolicy::OnFailure).await
 }

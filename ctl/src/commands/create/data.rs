@@ -22,7 +22,8 @@ const DOCKER_CONFIG_KEY: &str = ".dockerconfigjson";
 
 /// Builds a ConfigMap. Values that are not UTF-8 go into `binaryData`.
 pub fn config_map(args: &CreateConfigMapArgs) -> Result<Value, Failure> {
-    let (mut texts, mut others) = (Map::new(), Map::new());
+    let mut texts = Map::new();
+    let mut others = Map::new();
     for (key, value) in Entries::of(&args.entries, "ConfigMap", &args.name)?.values {
         match String::from_utf8(value) {
             Ok(text) => texts.insert(key, text.into()),
@@ -73,7 +74,8 @@ fn registry(args: &CreateRegistrySecretArgs) -> Result<Value, Failure> {
                  required",
             ));
         }
-        let (user, password) = (&args.docker_username, &args.docker_password);
+        let user = &args.docker_username;
+        let password = &args.docker_password;
         let auth = BASE64_STANDARD.encode(format!("{user}:{password}"));
         let mut account = json!({"username": user, "password": password, "auth": auth});
         if !args.docker_email.is_empty() {
@@ -124,7 +126,8 @@ impl<'a> Entries<'a> {
     }
 
     fn add(&mut self, key: &str, value: Vec<u8>) -> Result<(), Failure> {
-        let (kind, name) = (self.kind, self.name);
+        let kind = self.kind;
+        let name = self.name;
         let problems = names::config_key(key);
         if !problems.is_empty() {
             let problems = problems.join(",");

@@ -136,7 +136,8 @@ mod tests {
         let change = ChangeArgs { dry_run: DryRun::None, output: None, record: false, field_manager: None };
         let rule = rules.iter().map(|rule| (*rule).to_owned()).collect();
         let default_backend = default_backend.map(ToOwned::to_owned);
-        let (class, annotation) = (Some("nginx".to_owned()), vec!["a=b=c".to_owned()]);
+        let class = Some("nginx".to_owned());
+        let annotation = vec!["a=b=c".to_owned()];
         let args = CreateIngressArgs { name: "web".to_owned(), rule, default_backend, class, annotation, change };
         ingress(&args).map_err(|failure| failure.text())
     }

@@ -65,7 +65,8 @@ fn job_from_cron_job(name: &str, cron_job: &Value) -> Value {
     let mut annotations = json!({"cronjob.kubernetes.io/instantiate": "manual"});
     let template_annotations = template["metadata"]["annotations"].as_object().into_iter().flatten();
     template_annotations.for_each(|(key, value)| annotations[key.as_str()] = value.clone());
-    let (owner, uid) = (&cron_job["metadata"]["name"], &cron_job["metadata"]["uid"]);
+    let owner = &cron_job["metadata"]["name"];
+    let uid = &cron_job["metadata"]["uid"];
     let owner = json!({"apiVersion": VERSION, "controller": true, "kind": "CronJob", "name": owner, "uid": uid});
     let metadata = &mut job["metadata"];
     metadata["annotations"] = annotations;

@@ -69,9 +69,9 @@ pub fn priority_class(args: &CreatePriorityClassArgs) -> Value {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use clap::Parser;
 
+    use super::*;
     use crate::cli::{ChangeCommand, Cli, Command, CreateCommand};
 
     fn build(command_line: &str) -> Result<Value, String> {

@@ -75,7 +75,8 @@ mod tests {
             serde_json::from_value(json!({"metadata": {"name": "p", "annotations": annotations}, "spec": spec}))
                 .unwrap()
         };
-        let (several, single) = (pod(&["a", "b"], &["i"], ""), pod(&["a"], &[], ""));
+        let several = pod(&["a", "b"], &["i"], "");
+        let single = pod(&["a"], &[], "");
         let defaulted = "Defaulted container \"a\" out of: a, b, i (init)";
         for (pod, choice, names, notes) in [
             (&single, ContainerChoice::Default, &["a"][..], &[][..]),

@@ -16,7 +16,6 @@ use crate::cli::PodLogsArgs;
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::output::{interrupted_or_stdout_closed, is_broken, line_error, raw_line};
-
 use containers::ContainerChoice;
 
 /// Default number of lines per container with a selector, as in kubectl.
@@ -56,7 +55,8 @@ pub async fn run(context: &Context, args: PodLogsArgs) -> Result<(), Failure> {
         }
         return Ok(());
     }
-    let (count, max_streams) = (sources.len(), args.max_log_requests);
+    let count = sources.len();
+    let max_streams = args.max_log_requests;
     if count > max_streams {
         return Err(Failure::error(format!(
             "you are attempting to follow {count} log streams, but maximum allowed concurrency is {max_streams}, use \
@@ -66,7 +66,8 @@ pub async fn run(context: &Context, args: PodLogsArgs) -> Result<(), Failure> {
     let follow = async {
         let mut tasks = JoinSet::new();
         for source in sources {
-            let (context, options) = (context.fork(), options.clone());
+            let context = context.fork();
+            let options = options.clone();
             tasks.spawn(async move { print_log(&context, source, options).await });
         }
         while let Some(result) = tasks.join_next().await {

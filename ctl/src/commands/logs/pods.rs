@@ -13,8 +13,7 @@ use crate::cli::PodLogsArgs;
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::output::line_error;
-use crate::selection;
-use crate::suggest;
+use crate::{selection, suggest};
 
 /// Finds the pods.
 pub async fn find(context: &Context, args: &PodLogsArgs) -> Result<Vec<Pod>, Failure> {
@@ -66,7 +65,8 @@ pub async fn find(context: &Context, args: &PodLogsArgs) -> Result<Vec<Pod>, Fai
 fn not_found(context: &Context, error: Error) -> Failure {
     match error {
         Error::Api(api) if api.is(squall_client::Reason::NotFound) => {
-            let (message, namespace) = (&api.status.message, &context.namespace);
+            let message = &api.status.message;
+            let namespace = &context.namespace;
             Failure::error(format!("error from server (NotFound): {message} in namespace {namespace:?}"))
         }
         other => other.into(),
@@ -139,7 +139,8 @@ mod tests {
                 "status": {"phase": phase, "conditions": conditions}});
             Pod::try_from(Object::from_json(Kind::Pod, json).unwrap()).unwrap()
         };
-        let (early, late) = ("1970-01-01T00:00:01Z", "1970-01-01T00:00:02Z");
+        let early = "1970-01-01T00:00:01Z";
+        let late = "1970-01-01T00:00:02Z";
         let mut pods = [
             pod("ended", "n", "Succeeded", "", Value::Null),
             pod("going", "n", "Running", early, json!(late)),

@@ -25,12 +25,14 @@ pub async fn drain(context: &Context, args: DrainArgs) -> Result<(), Failure> {
     for node in &nodes {
         cordon::set(context, node, cordon::Scheduling::Stopped, args.nodes.dry_run).await?;
     }
-    let (mut pending, mut errors) = (Vec::new(), Vec::new());
+    let mut pending = Vec::new();
+    let mut errors = Vec::new();
     for node in &nodes {
         match drain_node(context, node, &args).await {
             Ok(()) => line(&format!("node/{} drained{}", node.name, suffix(args.nodes.dry_run))),
             Err(node_errors) => {
-                let (name, error) = (&node.name, join_errors(&node_errors));
+                let name = &node.name;
+                let error = join_errors(&node_errors);
                 line_error(&format!(
                     "error: unable to drain node {name:?} due to error: {error}, continuing command..."
                 ));
@@ -125,13 +127,15 @@ async fn orphans(context: &Context, pods: &[Pod]) -> BTreeMap<String, Orphan> {
 }
 
 fn print_evicting(pod: &Pod, args: &DrainArgs) {
-    let (namespace, name) = (&pod.metadata.namespace, &pod.metadata.name);
+    let namespace = &pod.metadata.namespace;
+    let name = &pod.metadata.name;
     line(&format!("evicting pod {namespace}/{name}{}", suffix(args.nodes.dry_run)));
 }
 
 /// Evicts or deletes a pod, and waits until it is gone.
 async fn remove_pod(context: &Context, pod: &Pod, args: &DrainArgs) -> Result<(), String> {
-    let (namespace, name) = (&pod.metadata.namespace, &pod.metadata.name);
+    let namespace = &pod.metadata.namespace;
+    let name = &pod.metadata.name;
     let resource = ResourceRef::object(Kind::Pod, namespace, name);
     let limit = if args.timeout.is_zero() { Duration::MAX } else { args.timeout };
     let start = Instant::now();
@@ -167,7 +171,8 @@ async fn request_removal(context: &Context, resource: &ResourceRef, pod: &Pod, a
             Ok(_) => return Ok(()),
             Err(error) if error.is_not_found() => return Ok(()),
             Err(Error::Api(error)) if error.is(Reason::TooManyRequests) => {
-                let (name, namespace) = (&resource.name, &resource.namespace);
+                let name = &resource.name;
+                let namespace = &resource.namespace;
                 let reason = &error.status.message;
                 line_error(&format!(
                     "error when evicting pods/{name:?} -n {namespace:?} (will retry after 5s): {reason}"

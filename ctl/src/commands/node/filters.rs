@@ -47,7 +47,8 @@ pub struct Selected {
 
 /// Selects the pods to remove. Fails if some pods require a flag that is not set, with one message for each flag.
 pub fn choose(pods: Vec<Pod>, rules: &Rules) -> Result<Selected, Vec<String>> {
-    let (mut warnings, mut problems) = (PodMessages::default(), PodMessages::default());
+    let mut warnings = PodMessages::default();
+    let mut problems = PodMessages::default();
     let mut selected = Vec::new();
     for pod in pods {
         match decide(&pod, rules) {

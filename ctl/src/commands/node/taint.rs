@@ -90,7 +90,9 @@ fn apply(
     existing: OnExisting,
     node: &str,
 ) -> Result<&'static str, Failure> {
-    let (mut set, mut removed, mut modified) = (false, false, false);
+    let mut set = false;
+    let mut removed = false;
+    let mut modified = false;
     for update in updates {
         match update {
             TaintUpdate::Remove(key, effect) => {

@@ -27,7 +27,8 @@ pub struct Controllers {
 impl Controllers {
     /// Creates a client for the command's namespace.
     pub fn new(context: &Context) -> Self {
-        let (client, namespace) = (context.client.clone(), context.namespace.clone());
+        let client = context.client.clone();
+        let namespace = context.namespace.clone();
         Self {
             api: Api::new(client.clone(), &namespace),
             pods: Api::new(client.clone(), &namespace),
@@ -119,7 +120,8 @@ async fn update_with_retry<T: Clone>(
     update: impl AsyncFn(T) -> Result<T, Error>,
     get: impl AsyncFn() -> Result<T, Error>,
 ) -> Result<T, Error> {
-    let (mut object, mut wait) = (object, INITIAL_BACKOFF);
+    let mut object = object;
+    let mut wait = INITIAL_BACKOFF;
     change(&mut object);
     for _ in 1..ATTEMPTS {
         match update(object.clone()).await {

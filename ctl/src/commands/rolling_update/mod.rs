@@ -42,7 +42,8 @@ pub fn check(args: &RollingUpdateArgs) -> Result<(), Failure> {
     line_error("Command \"rolling-update\" is deprecated, use \"rollout\" instead");
     let help = |text: &str| format!("{text}\nSee '{} rolling-update -h' for help and examples", own_name());
     let mut problems = Vec::new();
-    let (image, file) = (!args.image.is_empty(), !args.filename.is_empty());
+    let image = !args.image.is_empty();
+    let file = !args.filename.is_empty();
     if args.deployment_label_key.is_empty() {
         problems.push("--deployment-label-key can not be empty");
     }

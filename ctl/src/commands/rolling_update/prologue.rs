@@ -74,7 +74,8 @@ fn derive_controller(
     name: &str,
     args: &RollingUpdateArgs,
 ) -> Result<ReplicationController, String> {
-    let (mut new, key) = (current, &args.deployment_label_key);
+    let mut new = current;
+    let key = &args.deployment_label_key;
     let template = new.spec.template.as_mut().ok_or("the controller has no pod template")?;
     let container = select_container(&mut template.spec.containers, &args.container)?;
     if container.image == args.image && args.image_pull_policy.is_empty() {
@@ -199,8 +200,9 @@ async fn point_to_next(
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use squall_api::core::v1::PodTemplateSpec;
+
+    use super::*;
 
     fn containers(names: &[&str]) -> Vec<Container> {
         names.iter().map(|name| Container { name: (*name).to_owned(), ..Container::default() }).collect()

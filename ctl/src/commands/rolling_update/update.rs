@@ -31,7 +31,8 @@ pub fn swap_for_rollback(
     old: ReplicationController,
     new: ReplicationController,
 ) -> Result<(ReplicationController, ReplicationController), Failure> {
-    let (mut target, source) = (old, new);
+    let mut target = old;
+    let source = new;
     let name = target.metadata.name.clone();
     let annotations = &mut target.metadata.annotations;
     annotations.insert(SOURCE.to_owned(), format!("{}:{}", source.metadata.name, source.metadata.uid));
@@ -55,7 +56,8 @@ impl Update<'_> {
         let desired = desired(&new)?;
         let old = self.record_original_size(old, steps).await?;
         let bounds = Bounds::of(desired);
-        let (old_name, new_name) = (old.metadata.name.as_str(), new.metadata.name.as_str());
+        let old_name = old.metadata.name.as_str();
+        let new_name = new.metadata.name.as_str();
         let mut sizes = Sizes { old: size(&old), new: size(&new) };
         line(&format!(
             "Scaling up {new_name} from {} to {desired}, scaling down {old_name} from {} to 0 (keep {} pods available, don't exceed {} pods)",

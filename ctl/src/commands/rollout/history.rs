@@ -101,7 +101,8 @@ fn diff(revisions: &[Revision], range: &str) -> Result<(), Failure> {
     let invalid = || Failure::error(format!("--diff: invalid range {range:?}, use revisions like 2..3"));
     let (from, to) = range.split_once("..").ok_or_else(invalid)?;
     let number = |text: &str| text.parse::<i64>().map_err(|_| invalid());
-    let (from, to) = (find(revisions, number(from)?)?, find(revisions, number(to)?)?);
+    let from = find(revisions, number(from)?)?;
+    let to = find(revisions, number(to)?)?;
     let name = |revision: &Revision| format!("revision {}", revision.number);
     let template = |revision: &Revision| revision::without_hash(&revision.template);
     text(&undo::differences(&template(from), &template(to), &name(from), &name(to))?);
@@ -131,7 +132,8 @@ struct ChangeRecord {
 impl Entry {
     fn json(&self) -> Value {
         let change = self.change.as_ref();
-        let (kind, name) = (self.stored.0, &self.stored.1);
+        let kind = self.stored.0;
+        let name = &self.stored.1;
         json!({
             "revision": self.revision,
             kind: name,
@@ -203,9 +205,10 @@ fn print(headings: &[&str], rows: impl Iterator<Item = Vec<String>>) {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use squall_api::apps::v1::ReplicaSet;
     use squall_api::metav1::v1::ObjectMeta;
+
+    use super::*;
 
     fn set(number: i64, cause: Option<&str>, change: Option<&str>) -> Revision {
         let mut metadata = ObjectMeta::default();

@@ -74,7 +74,9 @@ fn bar(number: i64, set: &ReplicaSet, desired: i32) -> String {
     let status = &set.status;
     let width = i64::from(MAX_BAR_WIDTH).min(i64::from(desired) * 5);
     let cells = |count: i32| usize::try_from((i64::from(count) * width).div_euclid(i64::from(desired))).unwrap_or(0);
-    let (available, ready, all) = (status.available_replicas, status.ready_replicas, status.replicas);
+    let available = status.available_replicas;
+    let ready = status.ready_replicas;
+    let all = status.replicas;
     let filled = format!(
         "{}{}{}",
         "█".repeat(cells(available)),

@@ -88,7 +88,8 @@ async fn controller_revisions(context: &Context, workload: &SchemaDefinedObject)
         let template = template_of(&revision).ok_or_else(unreadable)?;
         let mut earlier = workload.clone();
         earlier.set_in_spec("template", serde_json::to_value(&template).map_err(Failure::error)?);
-        let (number, metadata) = (revision.revision, revision.metadata);
+        let number = revision.revision;
+        let metadata = revision.metadata;
         revisions.push(Revision { number, metadata, template, object: earlier.into() });
     }
     revisions.sort_by_key(|revision| revision.number);

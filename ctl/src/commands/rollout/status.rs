@@ -93,7 +93,8 @@ pub async fn run(context: &Context, args: RolloutStatusArgs) -> Result<(), Failu
 
 /// Returns a hint to run `why` after a failed rollout.
 fn hint(resource: &ResourceRef) -> String {
-    let (name, kind) = (own_name(), resource.kind.info().singular);
+    let name = own_name();
+    let kind = resource.kind.info().singular;
     let namespace = if resource.namespace == "default" { String::new() } else { format!(" -n {}", resource.namespace) };
     format!("\"{name} why {kind} {}{namespace}\" shows what it is waiting for", resource.name)
 }
@@ -247,7 +248,8 @@ fn check_revision(deployment: &Deployment, requested: i64) -> Result<(), Failure
 
 /// Computes the progress like Kubernetes' `DeploymentStatusViewer`.
 fn progress(deployment: &Deployment) -> Progress {
-    let (name, status) = (&deployment.metadata.name, &deployment.status);
+    let name = &deployment.metadata.name;
+    let status = &deployment.status;
     let desired = deployment.spec.replicas.unwrap_or(1);
     if deployment.metadata.generation > status.observed_generation {
         return Progress::InProgress("Waiting for deployment spec update to be observed...".to_owned());
@@ -284,8 +286,9 @@ pub(super) fn owned_revision(set: &ReplicaSet, deployment: &Deployment) -> Optio
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use squall_api::apps::v1::DeploymentCondition;
+
+    use super::*;
 
     fn deployment(updated: i32, replicas: i32, available: i32) -> Deployment {
         let mut deployment = Deployment::default();

@@ -65,7 +65,8 @@ const COUNTS: [(&str, &str, &str); 4] = [
 
 fn event(object: &SchemaDefinedObject, progress: &Progress) -> String {
     let number = |path: &str| object.at(path).and_then(Value::as_i64);
-    let (kind, (state, message)) = (Kind::Kept(object.kind()).info(), progress.state_and_message());
+    let kind = Kind::Kept(object.kind()).info();
+    let (state, message) = progress.state_and_message();
     let desired = number("spec.replicas").or_else(|| number("status.desiredNumberScheduled"));
     let mut event = json!({
         "time": Timestamp::now().to_string(),
@@ -99,7 +100,8 @@ fn progress(object: &SchemaDefinedObject) -> Result<Progress, Failure> {
     let name = &object.metadata.name;
     if is_daemon {
         let desired = number("status.desiredNumberScheduled");
-        let (updated, available) = (number("status.updatedNumberScheduled"), number("status.numberAvailable"));
+        let updated = number("status.updatedNumberScheduled");
+        let available = number("status.numberAvailable");
         let waiting = |detail: String| {
             Progress::InProgress(format!("Waiting for daemon set {name:?} rollout to finish: {detail}..."))
         };
@@ -112,7 +114,8 @@ fn progress(object: &SchemaDefinedObject) -> Result<Progress, Failure> {
         });
     }
     let desired = object.at("spec.replicas").and_then(Value::as_i64).unwrap_or(1);
-    let (ready, updated) = (number("status.readyReplicas"), number("status.updatedReplicas"));
+    let ready = number("status.readyReplicas");
+    let updated = number("status.updatedReplicas");
     let revision = text("status.updateRevision");
     if ready < desired {
         return Ok(Progress::InProgress(format!("Waiting for {} pods to be ready...", desired.saturating_sub(ready))));

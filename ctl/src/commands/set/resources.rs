@@ -15,7 +15,8 @@ use crate::modify::change_pod_spec;
 type Amounts = BTreeMap<String, Quantity>;
 
 pub async fn run(context: &Context, args: SetResourcesArgs) -> Result<(), Failure> {
-    let (limits, requests) = (amounts(&args.limits)?, amounts(&args.requests)?);
+    let limits = amounts(&args.limits)?;
+    let requests = amounts(&args.requests)?;
     if args.set.args.is_empty() && args.set.files.filename.is_empty() {
         return Err(Failure::error(NO_RESOURCES));
     }

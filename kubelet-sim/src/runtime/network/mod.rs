@@ -70,7 +70,8 @@ impl Network {
     }
 
     fn is_service(&self, address: IpAddr) -> bool {
-        let (text, services) = (address.to_string(), self.services.load());
+        let text = address.to_string();
+        let services = self.services.load();
         services.ports.iter().flat_map(|port| &port.frontends).any(|frontend| frontend.address == text)
     }
 
@@ -100,7 +101,8 @@ impl Network {
 
     /// Returns the backends of a Service port, or `None` if the address does not belong to a Service.
     fn backends(&self, transport: Transport, address: SocketAddr) -> Option<Vec<SocketAddr>> {
-        let (text, services) = (address.ip().to_string(), self.services.load());
+        let text = address.ip().to_string();
+        let services = self.services.load();
         let is_here = |at: &cri::Endpoint| at.address == text;
         let mut of_service = services.ports.iter().filter(|port| port.frontends.iter().any(is_here)).peekable();
         of_service.peek()?;
@@ -193,7 +195,8 @@ impl PodNetwork for Network {
     }
 
     fn has_endpoints(&self, address: IpAddr) -> Option<bool> {
-        let (text, services) = (address.to_string(), self.services.load());
+        let text = address.to_string();
+        let services = self.services.load();
         let mut ports = services.ports.iter().filter(|port| port.frontends.iter().any(|at| at.address == text));
         let first = ports.next()?;
         Some(!first.backends.is_empty() || ports.any(|port| !port.backends.is_empty()))
@@ -262,7 +265,8 @@ impl Network {
             losses: Default::default(),
         };
         let address = Ipv4Addr::new(127, 99, 0, 2).into();
-        let (namespace, name) = ("default".to_owned(), "p".to_owned());
+        let namespace = "default".to_owned();
+        let name = "p".to_owned();
         let pod = PodIdentity { namespace, name, address, fqdn: String::new(), aliases: Vec::new() };
         Self::new(Arc::new(ArcSwap::from_pointee(table)), dialer, pod)
     }
@@ -333,9 +337,11 @@ mod tests {
     #[test]
     fn client_affinity_selects_one_backend() {
         let endpoint = |last: u32| cri::Endpoint { address: format!("127.80.0.{last}"), port: 80 };
-        let (network, address) = (Network::for_test(), "127.80.0.1:80".parse().unwrap());
+        let network = Network::for_test();
+        let address = "127.80.0.1:80".parse().unwrap();
         let counts = [false, true].map(|client_affinity| {
-            let (frontends, backends) = (vec![endpoint(1)], (2..9).map(endpoint).collect());
+            let frontends = vec![endpoint(1)];
+            let backends = (2..9).map(endpoint).collect();
             let port = cri::ServicePort { frontends, backends, client_affinity, ..Default::default() };
             network.services.store(Arc::new(cri::SetServicesRequest { ports: vec![port], names: names() }));
             network.backends(Transport::Tcp, address).unwrap().len()

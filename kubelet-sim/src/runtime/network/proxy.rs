@@ -144,7 +144,8 @@ async fn accept(listener: TcpListener, backends: Backends, dialer: Dialer, retri
             if retries == Retries::None {
                 order.truncate(1);
             }
-            let (node_link, forwarding) = (node_link.clone(), forward((client, from), order, dialer.clone()));
+            let node_link = node_link.clone();
+            let forwarding = forward((client, from), order, dialer.clone());
             tokio::spawn(async move {
                 match node_link {
                     Some(link) => link.run_while_up(forwarding).await,
@@ -194,9 +195,11 @@ mod tests {
 
     #[test]
     fn affinity_is_stable_when_other_backends_change() {
-        let (before, after) = (table(&[1, 2, 3, 4]), table(&[4, 2, 1]));
+        let before = table(&[1, 2, 3, 4]);
+        let after = table(&[4, 2, 1]);
         let clients = (1..=100).map(|last| IpAddr::from([127, 0, 1, last]));
-        let (mut used, mut unchanged) = (std::collections::BTreeSet::new(), 0);
+        let mut used = std::collections::BTreeSet::new();
+        let mut unchanged = 0;
         for client in clients {
             let first = before.order(client)[0];
             used.insert(first);

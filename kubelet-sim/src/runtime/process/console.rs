@@ -63,7 +63,8 @@ impl Streams {
         } else {
             (None, File::open("/dev/null")?.into())
         };
-        let (output, errors) = (io::pipe()?, io::pipe()?);
+        let output = io::pipe()?;
+        let errors = io::pipe()?;
         let outputs: Vec<Output> =
             vec![(Chunk::Stdout, reader(output.0.into())??), (Chunk::Stderr, reader(errors.0.into())??)];
         Ok((Self { input, outputs }, [read, output.1.into(), errors.1.into()]))
@@ -124,7 +125,8 @@ async fn forward_input(input: &mut Option<Sender>, mut stdin: mpsc::Receiver<Byt
 impl Console {
     /// Creates the console of a container, taking over the input from `streams`.
     pub fn new(streams: &mut Streams, settings: &cri::Process) -> Self {
-        let (input, output) = (Mutex::new(streams.input.take()), broadcast::Sender::new(MAX_LAG_CHUNKS));
+        let input = Mutex::new(streams.input.take());
+        let output = broadcast::Sender::new(MAX_LAG_CHUNKS);
         Self { input, stdin_once: settings.stdin_once, output, is_closed: watch::Sender::new(false) }
     }
 
@@ -153,7 +155,8 @@ impl Console {
 
     /// Streams new output to a client until the program exits. Only one client at a time may send input.
     pub async fn attach(&self, stdin: Option<mpsc::Receiver<Bytes>>, output: &mpsc::Sender<Chunk>) {
-        let (mut chunks, mut is_closed) = (self.output.subscribe(), self.is_closed.subscribe());
+        let mut chunks = self.output.subscribe();
+        let mut is_closed = self.is_closed.subscribe();
         let showing = async {
             loop {
                 let chunk = tokio::select! {
@@ -197,11 +200,13 @@ mod tests {
     fn line_splitting_is_independent_of_chunking() {
         let text = "gr\u{fc}n\n\nblau\nrot".as_bytes();
         for size in 1..=text.len() {
-            let (mut partial, mut received) = (Vec::new(), Vec::new());
+            let mut partial = Vec::new();
+            let mut received = Vec::new();
             text.chunks(size).for_each(|chunk| split_lines(&mut partial, chunk, &mut |line| received.push(line)));
             assert_eq!((received, partial), (["gr\u{fc}n", "", "blau"].map(String::from).to_vec(), b"rot".to_vec()));
         }
-        let (mut partial, mut count) = (Vec::new(), 0);
+        let mut partial = Vec::new();
+        let mut count = 0;
         (0..10).for_each(|_| split_lines(&mut partial, &[b'x'; CHUNK_SIZE / 2], &mut |_| count += 1));
         assert_eq!(count, 5, "an overlong line is split");
     }

@@ -10,17 +10,17 @@ use std::os::unix::fs::{PermissionsExt, symlink};
 use std::path::{Path, PathBuf};
 
 use squall_proto::squall::cri::v1 as cri;
+use squall_sandbox::open_volume;
+use squall_sandbox::wire::{FileAccess, Isolation, Launch, Root, Volume};
 use squall_server::privileged_ports::{fallback, is_forbidden};
 use squall_sim_shell::network::PodNetwork;
+use squall_sim_shell::volumes::bundle::{Bundle, FilledBy, SERVICE_ACCOUNT_DIR, canonical_mount_path};
+use squall_sim_shell::volumes::paths::service_account_dir;
 
 use super::ProcessSpec;
 use super::confinement::Confinement;
 use crate::catalog::{Image, ResolvedProcess, SEARCH_PATH};
 use crate::runtime::termination_message::MAX_MESSAGE_BYTES;
-use squall_sandbox::open_volume;
-use squall_sandbox::wire::{FileAccess, Isolation, Launch, Root, Volume};
-use squall_sim_shell::volumes::bundle::{Bundle, FilledBy, SERVICE_ACCOUNT_DIR, canonical_mount_path};
-use squall_sim_shell::volumes::paths::service_account_dir;
 
 /// The name of the termination message file in the container's private directory.
 const MESSAGE_FILE: &str = "termination-log";
@@ -84,7 +84,8 @@ impl LaunchPlan {
                 working_dir.or_else(|| program.workdir.clone()).unwrap_or_else(|| "/".into()),
             )
         } else {
-            let (root, temporary) = (private_dir.join("root"), private_dir.join("tmp"));
+            let root = private_dir.join("root");
+            let temporary = private_dir.join("tmp");
             fs::create_dir_all(&temporary)?;
             let directories = [("HOME", &root), ("POD_ROOT", &root), ("TMPDIR", &temporary)];
             variables.extend(directories.map(|(name, path)| (name.to_owned(), path.display().to_string())));
@@ -105,7 +106,8 @@ impl LaunchPlan {
         };
         variables.extend(program.env.clone());
         variables.extend(request.environment.iter().map(|variable| (variable.name.clone(), variable.value.clone())));
-        let (args, environment) = (command_line(program, request), variables.into_iter().collect());
+        let args = command_line(program, request);
+        let environment = variables.into_iter().collect();
         Ok(Self {
             launch: Launch { args, environment, dir, is_terminal: settings.tty, isolation },
             private_dir,
@@ -152,7 +154,8 @@ fn default_variables(
 
 /// Returns the mounts of a container: the standard ones, followed by its own volumes, which may hide them.
 fn volumes(spec: &ProcessSpec, bundle: &Bundle, private_dir: &Path) -> io::Result<Vec<Volume>> {
-    let (paths, uid) = (&spec.paths, &spec.request.pod_uid);
+    let paths = &spec.paths;
+    let uid = &spec.request.pod_uid;
     let volume_at = |dir: PathBuf, at: &str| Volume { dir, mount_path: canonical_mount_path(at), ..Volume::default() };
     let mut all = vec![Volume { memory: Some(SHM_BYTES), ..volume_at(paths.pod(uid).join("shm"), "/dev/shm") }];
     let message =
@@ -166,7 +169,9 @@ fn volumes(spec: &ProcessSpec, bundle: &Bundle, private_dir: &Path) -> io::Resul
             (true, bytes) => Some(bytes.map_or(DEFAULT_TMPFS_BYTES, |bytes| bytes.min(MAX_TMPFS_BYTES))),
             (false, bytes) => bytes.filter(|bytes| *bytes <= DEFAULT_TMPFS_BYTES),
         };
-        let (sub_path, is_file, is_read_only) = (mount.sub_path.clone(), mount.is_file, mount.is_read_only);
+        let sub_path = mount.sub_path.clone();
+        let is_file = mount.is_file;
+        let is_read_only = mount.is_read_only;
         all.push(Volume { sub_path, is_file, is_read_only, memory, ..volume_at(paths.path(&mount.dir), &mount.at) });
     }
     for volume in &mut all {
@@ -210,7 +215,8 @@ fn link_volumes(root: &Path, mut volumes: Vec<Volume>) -> io::Result<()> {
 
 /// Reads the end of the termination message in a container's private directory.
 pub fn message(private_dir: &Path) -> io::Result<String> {
-    let (mut file, mut bytes) = (File::open(private_dir.join(MESSAGE_FILE))?, Vec::new());
+    let mut file = File::open(private_dir.join(MESSAGE_FILE))?;
+    let mut bytes = Vec::new();
     let max_bytes = u64::try_from(MAX_MESSAGE_BYTES).unwrap_or(u64::MAX);
     file.seek(SeekFrom::Start(file.metadata()?.len().saturating_sub(max_bytes)))?;
     file.take(max_bytes).read_to_end(&mut bytes)?;

@@ -20,6 +20,8 @@ use bytes::Bytes;
 use rustix::process::Signal;
 use squall_proto::squall::cri::v1 as cri;
 use squall_proto::squall::cri::v1::exec_output::Output as Chunk;
+use squall_sandbox::wire::{Isolation, Launch};
+use squall_sim_shell::volumes::paths::DataPaths;
 use tokio::sync::{mpsc, watch::Receiver};
 
 use super::control::{Control, Exit};
@@ -31,8 +33,6 @@ use confinement::Confinement;
 use console::{Console, Streams};
 use launch_plan::LaunchPlan;
 use monitor::{LimitExceeded, Limits};
-use squall_sandbox::wire::{Isolation, Launch};
-use squall_sim_shell::volumes::paths::DataPaths;
 pub use supervisor::LazySupervisor;
 use supervisor::{Child, Sandbox, Supervisor};
 
@@ -100,8 +100,8 @@ pub fn start(supervisors: &LazySupervisor, spec: &ProcessSpec) -> io::Result<Run
     let warnings = vec![supervisor.confinement.describe()];
     // Without namespaces to join, exec commands, probes and hooks apply the same restrictions again.
     let isolation = if sandbox.is_some() { Isolation::ExistingContainer } else { plan.launch.isolation };
-    let (exec_template, console) =
-        (Launch { args: Vec::new(), isolation, ..plan.launch }, Console::new(&mut streams, &settings));
+    let exec_template = Launch { args: Vec::new(), isolation, ..plan.launch };
+    let console = Console::new(&mut streams, &settings);
     let limits = Limits { memory: settings.memory_bytes, dirs: plan.writable_dirs, has_namespaces: sandbox.is_some() };
     let process = Arc::new(Process {
         supervisor,
@@ -131,9 +131,10 @@ impl RunningProcess {
         let Self { process, mut child, streams, limits, .. } = self;
         let net_proxy = process.sandbox.as_ref().map(|sandbox| &sandbox.net_proxy);
         let guard = net_proxy.map(net_proxy::NetProxy::register_program);
-        let (mut output, mut is_output_closed) =
-            (std::pin::pin!(process.console.forward_output(streams, &write)), false);
-        let (mut watching, mut excess) = (std::pin::pin!(monitor::until_exceeded(child.pid, &limits, meter)), None);
+        let mut output = std::pin::pin!(process.console.forward_output(streams, &write));
+        let mut is_output_closed = false;
+        let mut watching = std::pin::pin!(monitor::until_exceeded(child.pid, &limits, meter));
+        let mut excess = None;
         let code = loop {
             let signal = tokio::select! {
                 code = child.wait() => break code,

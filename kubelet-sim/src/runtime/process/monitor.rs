@@ -51,8 +51,8 @@ pub async fn until_exceeded(pid: i32, limits: &Limits, meter: &Meter) -> LimitEx
             }
             let used: Vec<ProcessUsage> =
                 all.iter().map(|dir| ProcessUsage::read(&text(dir, "stat"), &text(dir, "status"))).collect();
-            let (time, memory) =
-                (used.iter().map(|usage| usage.time).sum::<Duration>(), sum(used.iter().map(|usage| usage.memory)));
+            let time = used.iter().map(|usage| usage.time).sum::<Duration>();
+            let memory = sum(used.iter().map(|usage| usage.memory));
             meter.add(time.saturating_sub(counted), Instant::now());
             meter.set_memory(memory);
             counted = counted.max(time);
@@ -94,7 +94,8 @@ fn container_processes(pid: i32) -> Vec<PathBuf> {
 
 /// Returns the `/proc` directories of a process and its descendants.
 fn process_tree(pid: i32) -> Vec<PathBuf> {
-    let (mut found, mut next) = (Vec::new(), vec![PathBuf::from(format!("/proc/{pid}"))]);
+    let mut found = Vec::new();
+    let mut next = vec![PathBuf::from(format!("/proc/{pid}"))];
     while let Some(dir) = next.pop().filter(|_| found.len() <= MAX_PROCESSES) {
         for thread in fs::read_dir(dir.join("task")).into_iter().flatten().flatten() {
             next.extend(
@@ -112,7 +113,8 @@ fn text(dir: &std::path::Path, name: &str) -> String {
 }
 
 fn exceeds_disk_limit(mut dirs: Vec<PathBuf>) -> bool {
-    let (mut files, mut bytes) = (0_u64, 0_u64);
+    let mut files = 0_u64;
+    let mut bytes = 0_u64;
     while let Some(dir) = dirs.pop() {
         for entry in fs::read_dir(dir).into_iter().flatten().flatten() {
             let Ok(found) = entry.metadata() else { continue };

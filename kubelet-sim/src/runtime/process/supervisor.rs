@@ -14,6 +14,8 @@ use parking_lot::Mutex;
 use rustix::io::Errno;
 use rustix::process::Signal;
 use squall_proto::squall::cri::v1 as cri;
+use squall_sandbox::self_command;
+use squall_sandbox::wire::{self, FileAccess, Isolation, Launch, PidMode, Request, Root, SandboxSpec};
 use squall_server::flags::ProcessImages;
 use squall_sim_shell::network::PodNetwork;
 use tokio::io::AsyncReadExt;
@@ -23,8 +25,6 @@ use super::console::Streams;
 use crate::runtime::control::KILLED_EXIT_CODE;
 use crate::runtime::network::Network;
 use crate::runtime::process::net_proxy::NetProxy;
-use squall_sandbox::self_command;
-use squall_sandbox::wire::{self, FileAccess, Isolation, Launch, PidMode, Request, Root, SandboxSpec};
 
 /// How long the supervisor and a new process may take to respond.
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(60);
@@ -170,7 +170,8 @@ impl Supervisor {
         let ((), [net, uts, ipc, mounts, sockets @ ..]): (_, [OwnedFd; 8]) =
             wire::receive_response(&self.send_request(&Request::CreateSandbox(spec), &[])?)?;
         let namespaces = Arc::new([net, uts, ipc, mounts]);
-        let (supervisor, opener_namespaces) = (self.clone(), namespaces.clone());
+        let supervisor = self.clone();
+        let opener_namespaces = namespaces.clone();
         let opener = move || {
             let ((), sockets) = wire::receive_response::<_, { wire::MAX_FDS }>(
                 &supervisor.send_request(&Request::Sockets, &[opener_namespaces[0].as_fd()])?,
@@ -230,7 +231,8 @@ impl Drop for Supervisor {
 /// Returns whether an error is a temporary resource shortage, as opposed to the host forbidding sandboxes. The
 /// supervisor's errors arrive as text, so this matches on the message.
 fn is_transient(error: &io::Error) -> bool {
-    let (text, shortages) = (error.to_string(), [Errno::AGAIN, Errno::NOMEM, Errno::MFILE, Errno::NFILE]);
+    let text = error.to_string();
+    let shortages = [Errno::AGAIN, Errno::NOMEM, Errno::MFILE, Errno::NFILE];
     text.contains("ulimit") || shortages.iter().any(|shortage| text.contains(&shortage.to_string()))
 }
 

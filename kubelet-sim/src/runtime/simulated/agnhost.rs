@@ -9,18 +9,17 @@ use hyper::Request;
 use hyper::body::Incoming;
 use serde_json::json;
 use squall_server::tls;
+use squall_sim_shell::environment::Environment;
+use squall_sim_shell::files::Files;
+use squall_sim_shell::network::{Connection, PodNetwork};
+use squall_sim_shell::tools::http::send_request;
+use squall_sim_shell::value::bytes_of;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 
 use super::program::TlsIdentity;
 use super::reviews;
 use super::site::Site;
-use squall_sim_shell::environment::Environment;
-use squall_sim_shell::files::Files;
-use squall_sim_shell::network::Connection;
-use squall_sim_shell::network::PodNetwork;
-use squall_sim_shell::tools::http::send_request;
-use squall_sim_shell::value::bytes_of;
 
 /// The response of a Go HTTP server to a malformed request.
 const NOT_HTTP: &[u8] =
@@ -101,10 +100,12 @@ pub async fn respond(site: Site, request: Request<Incoming>, environment: &Envir
 /// `request=hostname&protocol=http&host=127.0.0.9&port=80&tries=1`.
 async fn dial(query: &str, network: &dyn PodNetwork) -> String {
     let option = |name: &str| query.split('&').find_map(|part| part.strip_prefix(name)?.strip_prefix('='));
-    let (host, port) = (option("host").unwrap_or_default(), option("port").and_then(|port| port.parse().ok()));
+    let host = option("host").unwrap_or_default();
+    let port = option("port").and_then(|port| port.parse().ok());
     let path = format!("/{}", percent_decode(option("request").unwrap_or_default()));
     let tries = option("tries").and_then(|tries| tries.parse().ok()).unwrap_or(1).min(MAX_TRIES);
-    let (mut responses, mut errors) = (Vec::new(), Vec::new());
+    let mut responses = Vec::new();
+    let mut errors = Vec::new();
     for _ in 0..tries {
         let result = match (option("protocol").unwrap_or("http"), port) {
             ("http", Some(port)) => fetch(network, host, port, &path).await,

@@ -16,6 +16,10 @@ use hyper::{Request, Response};
 use hyper_util::rt::TokioIo;
 use squall_api::timing::later;
 use squall_server::faults::mutants::Mutant;
+use squall_sim_shell::environment::{Environment, cluster_time};
+use squall_sim_shell::shell::{self, RunResult};
+use squall_sim_shell::streams::Streams;
+use squall_sim_shell::value::Basis;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::{Semaphore, watch};
@@ -30,10 +34,6 @@ use crate::runtime::control::{Control, Exit};
 use crate::runtime::log::Log;
 use crate::runtime::network::bind_socket;
 use crate::runtime::usage::Meter;
-use squall_sim_shell::environment::{Environment, cluster_time};
-use squall_sim_shell::shell::{self, RunResult};
-use squall_sim_shell::streams::Streams;
-use squall_sim_shell::value::Basis;
 
 /// A draining container exits when no request has arrived for this long.
 const DRAIN_IDLE_TIME: Duration = Duration::from_millis(300);
@@ -209,7 +209,8 @@ impl App {
         control: watch::Receiver<Control>,
     ) -> Exit {
         tokio::time::sleep(self.image.start_time).await;
-        let (mut accepting, mut permits) = (JoinSet::new(), Vec::new());
+        let mut accepting = JoinSet::new();
+        let mut permits = Vec::new();
         for port in &server.ports {
             let address = SocketAddr::new(ip, *port);
             let Ok(permit) = listeners.try_acquire() else {
@@ -274,7 +275,8 @@ impl App {
     }
 
     fn respond(&self, request: &Request<Incoming>, from: SocketAddr, signal: Control) -> Response<Full<Bytes>> {
-        let (is_probe, now) = (is_probe(request), Instant::now());
+        let is_probe = is_probe(request);
+        let now = Instant::now();
         if !is_probe {
             self.last_request.send_replace(now);
         }

@@ -8,16 +8,16 @@ use bytes::Bytes;
 use futures_util::{Stream, StreamExt};
 use squall_proto::squall::cri::v1 as cri;
 use squall_proto::squall::cri::v1::exec_output::Output as Chunk;
-use tokio::sync::mpsc;
-
-use super::terminal::{Key, Line};
-use crate::runtime::log::{self, Log};
 use squall_sim_shell::environment::Environment;
 use squall_sim_shell::input::StdinBuffer;
 use squall_sim_shell::outlet::Outlet;
 use squall_sim_shell::shell::{self, RunResult, Session, is_shell};
 use squall_sim_shell::streams::Streams;
 use squall_sim_shell::value::Basis;
+use tokio::sync::mpsc;
+
+use super::terminal::{Key, Line};
+use crate::runtime::log::{self, Log};
 
 /// The exit code of a command that was interrupted.
 const INTERRUPTED: i32 = 130;
@@ -146,7 +146,9 @@ impl Command {
 
     /// Runs an interactive shell until the user exits.
     async fn run_interactive(&self, mut stdin: mpsc::Receiver<Bytes>, environment: &Environment) -> i32 {
-        let (mut line, mut keys, mut status) = (Line::new(self.tty), VecDeque::new(), 0);
+        let mut line = Line::new(self.tty);
+        let mut keys = VecDeque::new();
+        let mut status = 0;
         let mut session = Session::new(environment);
         self.prompt().await;
         loop {

@@ -12,13 +12,15 @@ use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::runtime::network::bind_socket;
 use bytes::Bytes;
 use squall_proto::squall::cri::v1 as cri;
 use squall_proto::squall::cri::v1::exec_output::Output as Chunk;
 use squall_server::privileged_ports::{fallback, fallback_notice};
-use squall_sim_shell::environment::PredefinedCommands;
+use squall_sim_shell::environment::{Environment, PredefinedCommands};
+use squall_sim_shell::files::{Contents, Files};
 use squall_sim_shell::network::PodNetwork;
+use squall_sim_shell::value::readable;
+use squall_sim_shell::volumes::paths::DataPaths;
 use tokio::sync::{mpsc, watch};
 use tokio::time::Instant;
 
@@ -27,13 +29,10 @@ use super::log::Log;
 use super::network::Network;
 use super::usage::Meter;
 use crate::catalog::{Image, ProgramKind};
+use crate::runtime::network::bind_socket;
 use command::{Command, follow};
 use program::{Program, Read, Selection};
 use site::Site;
-use squall_sim_shell::environment::Environment;
-use squall_sim_shell::files::{Contents, Files};
-use squall_sim_shell::value::readable;
-use squall_sim_shell::volumes::paths::DataPaths;
 
 /// The warning about an unsimulated command that is expected to run to completion.
 const NOT_SIMULATED: &str = "is not simulated: it does nothing, and ends at once with exit code 0";

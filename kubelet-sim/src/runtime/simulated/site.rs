@@ -3,10 +3,10 @@
 use std::time::Duration;
 
 use rustix::io::Errno;
-
-use crate::catalog::{HttpResponse, Image};
 use squall_sim_shell::files::{FileError, Files, WriteMode};
 use squall_sim_shell::value::readable;
+
+use crate::catalog::{HttpResponse, Image};
 
 /// The behavior of a simulated server.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -87,7 +87,8 @@ mod tests {
 
     /// Types `keys`, and returns the events and the echo.
     fn typed(is_terminal: bool, keys: &str) -> (Vec<Key>, String) {
-        let (mut line, mut echo) = (Line::new(is_terminal), Vec::new());
+        let mut line = Line::new(is_terminal);
+        let mut echo = Vec::new();
         let typed = keys.bytes().map(|byte| line.handle_byte(byte, &mut echo)).filter(|typed| *typed != Key::More);
         (typed.collect(), String::from_utf8(echo).unwrap())
     }

@@ -20,17 +20,13 @@ pub(super) fn validate(affinity: &Affinity, path: &Path, errors: &mut Errors) {
         validate_node(node, &path.child("nodeAffinity"), errors);
     }
     if let Some(pods) = &affinity.pod_affinity {
-        let (required, preferred) = (
-            &pods.required_during_scheduling_ignored_during_execution,
-            &pods.preferred_during_scheduling_ignored_during_execution,
-        );
+        let required = &pods.required_during_scheduling_ignored_during_execution;
+        let preferred = &pods.preferred_during_scheduling_ignored_during_execution;
         validate_pods(required, preferred, &path.child("podAffinity"), errors);
     }
     if let Some(pods) = &affinity.pod_anti_affinity {
-        let (required, preferred) = (
-            &pods.required_during_scheduling_ignored_during_execution,
-            &pods.preferred_during_scheduling_ignored_during_execution,
-        );
+        let required = &pods.required_during_scheduling_ignored_during_execution;
+        let preferred = &pods.preferred_during_scheduling_ignored_during_execution;
         validate_pods(required, preferred, &path.child("podAntiAffinity"), errors);
     }
 }

@@ -38,7 +38,8 @@ pub(super) fn validate(claims: &[PodResourceClaim], path: &Path, errors: &mut Er
 }
 
 fn validate_source(claim: &PodResourceClaim, path: &Path, errors: &mut Errors) {
-    let (name, template) = (claim.resource_claim_name.as_deref(), claim.resource_claim_template_name.as_deref());
+    let name = claim.resource_claim_name.as_deref();
+    let template = claim.resource_claim_template_name.as_deref();
     let problem = match (name, template) {
         (Some(_), Some(_)) => {
             Some("at most one of `resourceClaimName` or `resourceClaimTemplateName` may be specified")

@@ -88,12 +88,14 @@ pub fn as_container(ephemeral: &EphemeralContainer) -> Container {
 /// Sets the ephemeral containers of a pod. The new list must include the existing containers unchanged (Kubernetes:
 /// `ValidatePodEphemeralContainersUpdate`).
 pub fn add_ephemeral(pod: &mut Pod, mut desired: Vec<EphemeralContainer>, errors: &mut Errors) {
-    let (spec, list) = (&pod.spec, Path::new("spec").child("ephemeralContainers"));
+    let spec = &pod.spec;
+    let list = Path::new("spec").child("ephemeralContainers");
     let context = Context::of(spec, Some(&pod.metadata), &Path::new("spec"), errors);
     let others: HashSet<&String> = spec.init_containers.iter().chain(&spec.containers).map(|one| &one.name).collect();
     let mut seen = HashSet::new();
     for (index, ephemeral) in desired.iter_mut().enumerate() {
-        let (path, mut container) = (list.index(index), as_container(ephemeral));
+        let path = list.index(index);
+        let mut container = as_container(ephemeral);
         set_container_defaults(&mut container);
         ephemeral.ephemeral_container_common =
             Message::decode(container.encode_to_vec().as_slice()).unwrap_or_default();

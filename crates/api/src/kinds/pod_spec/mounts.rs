@@ -21,7 +21,8 @@ fn validate_mounts(container: &Container, volumes: &Volumes<'_>, list: &Path, er
     let mut seen = HashSet::new();
     for (index, mount) in container.volume_mounts.iter().enumerate() {
         let path = list.index(index);
-        let (name, path_field) = (path.child("name"), path.child("mountPath"));
+        let name = path.child("name");
+        let path_field = path.child("mountPath");
         if mount.name.is_empty() {
             errors.required(&name, "");
         }
@@ -93,10 +94,12 @@ fn validate_devices(container: &Container, volumes: &Volumes<'_>, list: &Path, e
     let mounts = &container.volume_mounts;
     let names: HashSet<&String> = mounts.iter().map(|mount| &mount.name).collect();
     let mount_paths: HashSet<&String> = last_of_each(mounts.iter().map(|m| (&m.name, &m.mount_path)));
-    let (mut seen_names, mut seen_paths) = (HashSet::new(), HashSet::new());
+    let mut seen_names = HashSet::new();
+    let mut seen_paths = HashSet::new();
     for (index, device) in container.volume_devices.iter().enumerate() {
         let path = list.index(index);
-        let (name, path_field) = (path.child("name"), path.child("devicePath"));
+        let name = path.child("name");
+        let path_field = path.child("devicePath");
         if device.name.is_empty() {
             errors.required(&name, "");
         } else if !seen_names.insert(&device.name) {

@@ -79,7 +79,8 @@ pub(super) fn validate_pod(spec: &PodSpec, claims: &BTreeSet<&str>, path: &Path,
 }
 
 fn validate_amounts(limits: &Amounts, requests: &Amounts, name: NameRule, path: &Path, errors: &mut Errors) {
-    let (limits_path, requests_path) = (path.child("limits"), path.child("requests"));
+    let limits_path = path.child("limits");
+    let requests_path = path.child("requests");
     for (resource, amount) in limits {
         let path = limits_path.key(resource);
         name(resource, &path, errors);
@@ -193,7 +194,9 @@ fn pod_level_name(resource: &str, path: &Path, errors: &mut Errors) {
 
 fn validate_claims(claims: &[ResourceClaim], known: &BTreeSet<&str>, path: &Path, errors: &mut Errors) {
     // The claims referenced as a whole, the claims referenced by request, and the (claim, request) pairs.
-    let (mut whole, mut partly, mut parts) = (HashSet::new(), HashSet::new(), HashSet::new());
+    let mut whole = HashSet::new();
+    let mut partly = HashSet::new();
+    let mut parts = HashSet::new();
     for (index, claim) in claims.iter().enumerate() {
         let path = path.index(index);
         let name = claim.name.as_str();

@@ -178,7 +178,8 @@ fn validate_seccomp(profile: &SeccompProfile, path: &Path, errors: &mut Errors) 
 }
 
 fn validate_app_armor(profile: &AppArmorProfile, path: &Path, errors: &mut Errors) {
-    let (kind, file) = (path.child("type"), path.child("localhostProfile"));
+    let kind = path.child("type");
+    let file = path.child("localhostProfile");
     match (profile.r#type.as_str(), profile.localhost_profile.as_deref()) {
         ("Localhost", None | Some("")) => errors.required(&file, "must be set when AppArmor type is Localhost"),
         ("Localhost", Some(name)) => {
@@ -243,7 +244,8 @@ pub(super) fn validate_profile_annotations(
         let profile = own.and_then(|context| context.seccomp_profile.as_ref());
         let text = annotations.get(&format!("{SECCOMP_CONTAINER}{}", container.name));
         if let (Some(profile), Some(text)) = (profile, text) {
-            let (kind, file) = (&profile.r#type, profile.localhost_profile.as_deref());
+            let kind = &profile.r#type;
+            let file = profile.localhost_profile.as_deref();
             let allowed = ["runtime/default", "docker/default"];
             validate_annotation_matches(("seccomp", text), kind, file, &allowed, &path.child("seccompProfile"), errors);
         }
@@ -253,7 +255,8 @@ pub(super) fn validate_profile_annotations(
         if let (Some(profile), Some(text)) = (profile, text)
             && spec.os.as_ref().is_none_or(|os| os.name != "windows")
         {
-            let (kind, file) = (&profile.r#type, profile.localhost_profile.as_deref());
+            let kind = &profile.r#type;
+            let file = profile.localhost_profile.as_deref();
             let path = path.child("appArmorProfile");
             validate_annotation_matches(("apparmor", text), kind, file, &["runtime/default"], &path, errors);
         }

@@ -21,7 +21,8 @@ pub fn validate_template(
         errors.invalid(&labels, &given, "`selector` does not match template `labels`");
     }
     validate_template_spec(template, path, errors);
-    let (spec, spec_path) = (&template.spec, path.child("spec"));
+    let spec = &template.spec;
+    let spec_path = path.child("spec");
     if spec.restart_policy != "Always" {
         errors.not_supported(&spec_path.child("restartPolicy"), &spec.restart_policy, &["Always"]);
     }
@@ -33,7 +34,8 @@ pub fn validate_template(
 
 /// Validates the parts of a pod template that do not depend on the workload kind.
 pub fn validate_template_spec(template: &PodTemplateSpec, path: &Path, errors: &mut Errors) {
-    let (metadata, spec) = (&template.metadata, &template.spec);
+    let metadata = &template.metadata;
+    let spec = &template.spec;
     crate::labels::validate(&metadata.labels, &path.child("labels"), errors);
     let annotated = path.child("annotations");
     crate::annotations::validate(&metadata.annotations, &annotated, errors);

@@ -61,7 +61,8 @@ pub(super) fn container_totals<'a>(spec: &'a PodSpec, side: Side, defaults: &[(&
     for container in &spec.containers {
         add(&mut running, needs(&container.resources));
     }
-    let (mut sidecars, mut starting) = (Totals::new(), Totals::new());
+    let mut sidecars = Totals::new();
+    let mut starting = Totals::new();
     for container in &spec.init_containers {
         for (name, amount) in needs(&container.resources) {
             let before = sidecars.get(name).copied().unwrap_or_default();

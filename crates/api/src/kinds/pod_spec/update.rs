@@ -134,7 +134,8 @@ fn validate_gated(normalized: &mut PodSpec, old: &PodSpec, path: &Path, errors: 
     }
     normalized.node_selector.clone_from(&old.node_selector);
     let node = |spec: &PodSpec| spec.affinity.as_ref().and_then(|affinity| affinity.node_affinity.clone());
-    let (now, before) = (node(normalized), node(old));
+    let now = node(normalized);
+    let before = node(old);
     if now == before {
         return;
     }
@@ -150,7 +151,8 @@ fn validate_node_affinity(new: Option<&NodeAffinity>, old: Option<&NodeAffinity>
         required.map_or(&[], |selector| &selector.node_selector_terms)
     }
     let path = path.child("requiredDuringSchedulingIgnoredDuringExecution").child("nodeSelectorTerms");
-    let (new, old) = (terms(new), terms(old));
+    let new = terms(new);
+    let old = terms(old);
     if !old.is_empty() && old.len() != new.len() {
         errors.invalid(&path, &new, "no additions/deletions to non-empty NodeSelectorTerms list are allowed");
         return;

@@ -108,7 +108,8 @@ fn is_dns(domain: &str) -> bool {
 /// network.
 pub(super) fn validate_host_process(spec: &PodSpec, path: &Path, errors: &mut Errors) {
     let pod_setting = spec.security_context.as_ref().and_then(|c| c.windows_options.as_ref()?.host_process);
-    let (mut count, mut on_host) = (0_usize, 0_usize);
+    let mut count = 0_usize;
+    let mut on_host = 0_usize;
     for (container, path) in containers_of(spec, path) {
         let own = container.security_context.as_ref().and_then(|c| c.windows_options.as_ref()?.host_process);
         if let (Some(pod), Some(own)) = (pod_setting, own)

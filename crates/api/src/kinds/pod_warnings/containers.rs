@@ -10,7 +10,8 @@ use crate::kinds::pod_spec::{APP_ARMOR, SECCOMP_CONTAINER, containers_of};
 use crate::warnings::Warnings;
 
 pub(super) fn warn(annotations: &BTreeMap<String, String>, spec: &PodSpec, path: &Path, warnings: &mut Warnings) {
-    let (spec_path, annotations_path) = (path.child("spec"), path.child("metadata").child("annotations"));
+    let spec_path = path.child("spec");
+    let annotations_path = path.child("metadata").child("annotations");
     for (container, path) in containers_of(spec, &spec_path) {
         let key = format!("{SECCOMP_CONTAINER}{}", container.name);
         let context = container.security_context.as_ref();

@@ -13,7 +13,8 @@ const MAX_COMPARISONS: usize = 256;
 
 pub(super) fn warn(volumes: &[Volume], path: &Path, warnings: &mut Warnings) {
     for (index, volume) in volumes.iter().enumerate() {
-        let (source, path) = (&volume.volume_source, path.index(index));
+        let source = &volume.volume_source;
+        let path = path.index(index);
         for (name, reason) in deprecations(source) {
             warnings.at(&path.child(name), reason);
         }

@@ -55,7 +55,8 @@ impl<'a> FieldRef<'a> {
 
     /// Returns the elements of a list.
     pub fn items(&self) -> impl Iterator<Item = Self> + use<'a> {
-        let (path, field) = (self.path.clone(), self.field);
+        let path = self.path.clone();
+        let field = self.field;
         let items = self.value.as_array().map(Vec::as_slice).unwrap_or_default();
         let item = move |(index, value)| Self { value, path: path.index(index), field, is_element: true };
         items.iter().enumerate().map(item)
@@ -63,7 +64,8 @@ impl<'a> FieldRef<'a> {
 
     /// Returns the entries of a map, each with its key.
     pub fn entries(&self) -> impl Iterator<Item = (&'a str, Self)> + use<'a> {
-        let (path, field) = (self.path.clone(), self.field);
+        let path = self.path.clone();
+        let field = self.field;
         let entries = self.value.as_object().into_iter().flatten();
         entries.map(move |(key, value)| (key.as_str(), Self { value, path: path.key(key), field, is_element: true }))
     }

@@ -154,7 +154,8 @@ fn generate_job_selector(job: &mut SchemaDefinedObject) {
     if at(&job.fields, "spec.manualSelector") == Some(&Value::Bool(true)) {
         return;
     }
-    let (name, uid) = (Value::from(job.metadata.name.as_str()), Value::from(job.metadata.uid.as_str()));
+    let name = Value::from(job.metadata.name.as_str());
+    let uid = Value::from(job.metadata.uid.as_str());
     let [_, uid_label] = JOB_UID_LABELS;
     if let Some(labels) = map_at(&mut job.fields, &["spec", "template", "metadata", "labels"]) {
         let generated =
@@ -182,7 +183,8 @@ fn drop_max_unavailable(set: &mut SchemaDefinedObject, old: Option<&SchemaDefine
 /// Keeps a claim's legacy `dataSource` and its `dataSourceRef` in sync, as Kubernetes does.
 fn normalize_data_source(claim: &mut SchemaDefinedObject) {
     let Some(spec) = map_at(&mut claim.fields, &["spec"]) else { return };
-    let (old, new) = (spec.get("dataSource").cloned(), spec.get("dataSourceRef").cloned());
+    let old = spec.get("dataSource").cloned();
+    let new = spec.get("dataSourceRef").cloned();
     match (old, new) {
         (Some(old), None) => drop(spec.insert("dataSourceRef".to_owned(), old)),
         (None, Some(new)) if new.get("namespace").and_then(Value::as_str).unwrap_or_default().is_empty() => {

@@ -25,7 +25,8 @@ const MOUNT_OPTIONS: &str = "volume.beta.kubernetes.io/mount-options";
 
 /// Adds warnings on create, or on update if `old` is set.
 pub(super) fn warn(object: &SchemaDefinedObject, old: Option<&SchemaDefinedObject>, warnings: &mut Warnings) {
-    let (description, is_new) = (object.kind().description(), old.is_none());
+    let description = object.kind().description();
+    let is_new = old.is_none();
     if is_new && !description.without.is_empty() {
         warnings.push(format!(
             "Squall only keeps {} {:?}: {}",

@@ -3,7 +3,6 @@
 use std::cmp::Reverse;
 use std::sync::Arc;
 
-use crate::cel::Declaration;
 use serde::Serialize;
 use squall_proto::apiextensions::v1::{JsonSchemaProps, ValidationRule};
 
@@ -12,6 +11,7 @@ use super::super::compile::compile_without_rules;
 use super::super::declaration::{MAX_REQUEST_BYTES, declare};
 use super::super::expressions::{CompileError, Rule, nested_declaration};
 use super::Accepted;
+use crate::cel::Declaration;
 use crate::field::{Errors, Path};
 
 /// The limits on the estimated cost of one rule and of all rules together.

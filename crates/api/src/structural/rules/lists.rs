@@ -8,7 +8,8 @@ use crate::field::{Errors, Path};
 
 /// Validates the list type, and checks that the item schema is compatible with it.
 pub(super) fn check(schema: &JsonSchemaProps, path: &Path, errors: &mut Errors) {
-    let (list_type, keys) = (schema.x_kubernetes_list_type.as_deref(), &schema.x_kubernetes_list_map_keys);
+    let list_type = schema.x_kubernetes_list_type.as_deref();
+    let keys = &schema.x_kubernetes_list_map_keys;
     let list_type_path = path.child("x-kubernetes-list-type");
     let element = schema.items.as_ref().and_then(|items| items.schema.as_deref());
     if list_type.is_some() && schema.r#type != "array" {

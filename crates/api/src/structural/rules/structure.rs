@@ -52,7 +52,8 @@ fn check_extensions(schema: &JsonSchemaProps, path: &Path, errors: &mut Errors) 
 }
 
 fn check_type(schema: &JsonSchemaProps, level: Level, path: &Path, errors: &mut Errors) {
-    let (actual, type_path) = (schema.r#type.as_str(), path.child("type"));
+    let actual = schema.r#type.as_str();
+    let type_path = path.child("type");
     if schema.x_kubernetes_embedded_resource && actual != "object" {
         let detail = "must be object if x-kubernetes-embedded-resource is true";
         match actual {

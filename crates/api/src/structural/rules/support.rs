@@ -138,7 +138,8 @@ fn check_extensions(schema: &JsonSchemaProps, path: &Path, errors: &mut Errors) 
 /// Checks the fields of a CEL rule. The `expressions` module compiles it.
 fn check_rule(rule: &ValidationRule, schema: &JsonSchemaProps, path: &Path, errors: &mut Errors) {
     let has_lines = |text: &str| text.contains(['\n', '\r']);
-    let (text, message) = (rule.rule.trim(), rule.message.trim());
+    let text = rule.rule.trim();
+    let message = rule.message.trim();
     if text.is_empty() {
         errors.required(&path.child("rule"), "rule is not specified");
     } else if !rule.message.is_empty() && message.is_empty() {

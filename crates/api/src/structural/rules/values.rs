@@ -27,7 +27,8 @@ pub(super) fn check_defaults(schema: &JsonSchemaProps, path: &Path, errors: &mut
 
 fn check_default(schema: &JsonSchemaProps, path: &Path, errors: &mut Errors) -> Result<(), String> {
     let Some(default) = &schema.default else { return Ok(()) };
-    let (default, schema) = (value(default)?, compile(schema)?);
+    let default = value(default)?;
+    let schema = compile(schema)?;
     if default.is_null() {
         return Ok(());
     }

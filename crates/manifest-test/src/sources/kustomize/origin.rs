@@ -51,7 +51,8 @@ pub fn assign(overlay: &Overlay, documents: &mut [Document]) {
         // Generators append a hash, and components and transformers may add to names too.
         let partial = || parts(document.name()).into_iter().find_map(|part| by_own_name.get(&key("", part)));
         let source = exact.or_else(partial).copied().unwrap_or(&fallback);
-        let (file, position) = (source.file.clone(), source.position.clone());
+        let file = source.file.clone();
+        let position = source.position.clone();
         document.file = file;
         document.position = position;
     }

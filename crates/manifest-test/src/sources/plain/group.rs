@@ -70,7 +70,8 @@ pub fn group<'a>(units: &'a [Unit], named_directories: &[PathBuf], namespace: &'
 
 impl Groups<'_> {
     fn conflict(&self, left: usize, right: usize) -> bool {
-        let (left, right) = (self.group_of[left], self.group_of[right]);
+        let left = self.group_of[left];
+        let right = self.group_of[right];
         left != right && !self.groups[left].identities.is_disjoint(&self.groups[right].identities)
     }
 

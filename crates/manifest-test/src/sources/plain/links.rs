@@ -204,7 +204,8 @@ impl<'a> Linker<'a> {
     }
 
     fn distance(&self, left: usize, right: usize) -> Distance {
-        let (left, right) = (&self.units[left].path, &self.units[right].path);
+        let left = &self.units[left].path;
+        let right = &self.units[right].path;
         Distance {
             common_prefix: Reverse(left.iter().zip(right).take_while(|(a, b)| a == b).count()),
             common_suffix: Reverse(left.iter().rev().zip(right.iter().rev()).take_while(|(a, b)| a == b).count()),

@@ -6,6 +6,7 @@ use std::net::{SocketAddr, SocketAddrV4};
 use std::sync::Arc;
 
 use parking_lot::Mutex;
+use squall_sandbox::netlink::Transport;
 use squall_server::privileged_ports::fallback;
 use tokio::net::UdpSocket;
 use tokio::task::JoinSet;
@@ -14,7 +15,6 @@ use super::inbound::MAX_PORTS;
 use super::packet::{Packet, datagram};
 use super::{Shared, bound_address, name_server};
 use crate::environment::NAME_SERVER;
-use squall_sandbox::netlink::Transport;
 
 /// The maximum number of destinations remembered per port.
 const MAX_ROUTES: usize = 1_024;
@@ -67,7 +67,8 @@ impl Datagrams {
         if let Some(client) = external {
             return Some(client.into());
         }
-        let (targets, mut routes) = (self.shared.network.targets(Transport::Udp, destination.into()), routes.lock());
+        let targets = self.shared.network.targets(Transport::Udp, destination.into());
+        let mut routes = routes.lock();
         if let Some((_, at)) = routes.get(&destination).filter(|(pod, _)| targets.contains(pod)) {
             return Some(*at);
         }
@@ -88,7 +89,8 @@ impl Datagrams {
             let mut choices = [Some(address), fallback(address), Some((self.shared.address, 0).into())].into_iter();
             let socket = choices.find_map(|at| std::net::UdpSocket::bind(at?).ok())?;
             let socket = Arc::new(socket.set_nonblocking(true).and_then(|()| UdpSocket::from_std(socket)).ok()?);
-            let (routes, mut reading) = (Routes::default(), JoinSet::new());
+            let routes = Routes::default();
+            let mut reading = JoinSet::new();
             reading.spawn(read(self.shared.clone(), socket.clone(), routes.clone(), number));
             ports.insert(number, Port { socket, routes, _reading: reading });
         }

@@ -10,6 +10,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
+use squall_sandbox::netlink::{self, Transport};
 use squall_server::privileged_ports::fallback;
 use tokio::net::{TcpListener, TcpSocket, TcpStream};
 use tokio::sync::mpsc;
@@ -19,7 +20,6 @@ use tokio::time::{Instant, timeout};
 use super::datagrams::Datagrams;
 use super::{Shared, copy_both_ways};
 use crate::runtime::network::bind_socket;
-use squall_sandbox::netlink::{self, Transport};
 
 /// The poll interval is the time since the last change divided by this number, clamped to the bounds below.
 const POLL_DIVISOR: u32 = 5;
@@ -30,8 +30,11 @@ const BACKLOG: u32 = 1_024;
 
 /// Keeps the ports at the pod's address in sync with the ports in the sandbox.
 pub async fn mirror(shared: Arc<Shared>, sock_diag: OwnedFd, datagrams: Arc<Datagrams>) {
-    let (mut open, mut tasks, mut since) = (HashMap::<u16, AbortHandle>::new(), JoinSet::new(), Instant::now());
-    let ((connections, mut arrived), forwarder) = (mpsc::channel(1), shared.clone());
+    let mut open = HashMap::<u16, AbortHandle>::new();
+    let mut tasks = JoinSet::new();
+    let mut since = Instant::now();
+    let (connections, mut arrived) = mpsc::channel(1);
+    let forwarder = shared.clone();
     // Connections outlive their listener, as they do for a program that is draining.
     tasks.spawn(async move {
         let mut relays = JoinSet::new();

@@ -20,6 +20,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 
 use parking_lot::Mutex;
 use rustix::net::SendFlags;
+use squall_sandbox::netlink::{self, Transport};
 use squall_server::privileged_ports::fallback;
 use tokio::io::copy_bidirectional;
 use tokio::net::{TcpListener, TcpStream, UdpSocket};
@@ -30,7 +31,6 @@ use crate::runtime::network::Network;
 use datagrams::Datagrams;
 use outbound::Outbound;
 use packet::Packet;
-use squall_sandbox::netlink::{self, Transport};
 
 /// The first alias address. Inside a sandbox, aliases represent external peers. RFC 2544 reserves this range, so no
 /// real host uses it.
@@ -68,8 +68,8 @@ impl NetProxy {
         let [outgoing, incoming, relay, sock_diag] = sockets;
         let (spare, aliases, poll_soon, programs) = Default::default();
         let shared = Arc::new(Shared { network, address, incoming, opener, spare, aliases, poll_soon, programs });
-        let (outgoing, relay) =
-            (CaptureSocket(Some(UdpSocket::from_std(outgoing.into())?)), TcpListener::from_std(relay.into())?);
+        let outgoing = CaptureSocket(Some(UdpSocket::from_std(outgoing.into())?));
+        let relay = TcpListener::from_std(relay.into())?;
         let datagrams = Arc::new(Datagrams::new(shared.clone()));
         let mut tasks = JoinSet::new();
         tasks.spawn(inbound::mirror(shared.clone(), sock_diag, datagrams.clone()));

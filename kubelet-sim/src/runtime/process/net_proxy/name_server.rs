@@ -31,7 +31,8 @@ pub async fn serve_tcp(mut stream: TcpStream, network: &Network) -> std::io::Res
 /// Builds a response of at most `max_bytes` bytes. Returns `None` if the message is not a query.
 pub fn respond(query: &[u8], names: &[cri::HostName], max_bytes: usize) -> Option<Vec<u8>> {
     let query = Packet::parse(query).ok().filter(|query| !query.has_flags(PacketFlag::RESPONSE))?;
-    let (question, mut reply) = (query.questions.first()?, Packet::new_reply(query.id()));
+    let question = query.questions.first()?;
+    let mut reply = Packet::new_reply(query.id());
     reply.set_flags(PacketFlag::AUTHORITATIVE_ANSWER | PacketFlag::RECURSION_AVAILABLE);
     if query.has_flags(PacketFlag::RECURSION_DESIRED) {
         reply.set_flags(PacketFlag::RECURSION_DESIRED);

@@ -9,6 +9,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use parking_lot::Mutex;
+use squall_sandbox::namespaces::RELAY;
+use squall_sandbox::netlink::Transport;
 use tokio::net::TcpStream;
 use tokio::sync::oneshot;
 use tokio::task::JoinSet;
@@ -17,8 +19,6 @@ use tokio::time::timeout;
 use super::packet::Packet;
 use super::{Shared, bound_address, copy_both_ways, name_server};
 use crate::environment::NAME_SERVER;
-use squall_sandbox::namespaces::RELAY;
-use squall_sandbox::netlink::Transport;
 
 /// The maximum number of outbound connections per pod. Further connections wait.
 const MAX_CONNECTIONS: usize = 4_096;
@@ -66,7 +66,9 @@ impl Outbound {
             (false, _) | (true, Some(PendingConnection::Accepted(_))) => shared.send(&relayed),
             (true, None) if self.connections.len() < MAX_CONNECTIONS => {
                 pending.insert(alias, PendingConnection::Dialing);
-                let (shared, pending, reset) = (shared.clone(), self.pending.clone(), packet.reset());
+                let shared = shared.clone();
+                let pending = self.pending.clone();
+                let reset = packet.reset();
                 let request = Request { shared, pending, from: packet.from, to: packet.to, alias, relayed, reset };
                 self.connections.spawn(request.serve());
             }

@@ -62,7 +62,8 @@ impl<'a> Packet<'a> {
 
     /// Serializes the packet. Linux fills in the length and checksum of the IP header.
     fn write(&self) -> Vec<u8> {
-        let (number, addresses) = (self.transport.number(), [self.from.ip().octets(), self.to.ip().octets()].concat());
+        let number = self.transport.number();
+        let addresses = [self.from.ip().octets(), self.to.ip().octets()].concat();
         let ports = [self.from.port(), self.to.port()].map(u16::to_be_bytes).concat();
         let mut bytes = [&[0x45, 0, 0, 0, 0, 0, 0x40, 0, 64, number, 0, 0], &addresses[..], &ports, self.rest].concat();
         let at = if self.transport == Transport::Tcp { IP_HEADER_LEN + 16 } else { IP_HEADER_LEN + 6 };
@@ -118,7 +119,8 @@ mod tests {
 
     #[test]
     fn reset_is_addressed_to_sender_and_acknowledges_syn() {
-        let ((from, to), rest) = (addresses(), [0, 0, 1, 255, 0, 0, 0, 0, 0x50, SYN, 0, 0, 0, 0, 0, 0]);
+        let (from, to) = addresses();
+        let rest = [0, 0, 1, 255, 0, 0, 0, 0, 0x50, SYN, 0, 0, 0, 0, 0, 0];
         let request = Packet { transport: Transport::Tcp, from, to, rest: &rest };
         let bytes = request.reset();
         let reset = Packet::read(&bytes).unwrap();

@@ -1,10 +1,10 @@
 //! The subcommands of agnhost, the Kubernetes test image.
 
 use squall_proto::squall::cri::v1 as cri;
+use squall_sim_shell::tools::duration;
 
 use super::{Command, Program, Selection, Server, TlsIdentity};
 use crate::runtime::simulated::site::Site;
-use squall_sim_shell::tools::duration;
 
 /// The paths of the agnhost binary.
 pub(super) const NAMES: [&str; 2] = ["/agnhost", "/agnhost-2"];
@@ -48,7 +48,8 @@ pub(super) fn choose(name: &str, args: &[String], environment: &[cri::Variable],
 /// Returns a script that writes `lines` API-server-style log lines over `millis` milliseconds.
 fn log_script(lines: u16, millis: u64) -> String {
     let pause = millis.checked_div(lines.into()).unwrap_or(0);
-    let (seconds, fraction) = (pause / 1_000, pause % 1_000);
+    let seconds = pause / 1_000;
+    let fraction = pause % 1_000;
     let line = "$i GET /api/v1/namespaces/kube-system/pods/p$i 200";
     format!("for i in $(seq 0 {}); do echo \"{line}\"; sleep {seconds}.{fraction:03}; done", lines.saturating_sub(1))
 }

@@ -3,11 +3,11 @@
 mod agnhost;
 
 use squall_proto::squall::cri::v1 as cri;
+use squall_sim_shell::shell::{is_shell, names_shell, survey, unwrap_command};
+use squall_sim_shell::tools::{self, base_name, waits};
 
 use super::site::Site;
 use crate::catalog::{Image, ProgramKind};
-use squall_sim_shell::shell::{is_shell, names_shell, survey, unwrap_command};
-use squall_sim_shell::tools::{self, base_name, waits};
 
 /// Images that are not in the catalog but whose entry point is simulated, such as `curlimages/curl`.
 const ENTRY_POINTS: [&str; 7] = ["curl", "dockerize", "k8s-wait-for", "kubectl", "wait-for", "wait-for-it", "wait4x"];

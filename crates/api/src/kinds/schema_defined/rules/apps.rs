@@ -196,7 +196,8 @@ fn daemon_strategy(strategy: &FieldRef<'_>, errors: &mut Errors) {
             if !rolling.is_set() {
                 return errors.required(&rolling.path, "");
             }
-            let (unavailable, surge) = (rolling.child("maxUnavailable"), rolling.child("maxSurge"));
+            let unavailable = rolling.child("maxUnavailable");
+            let surge = rolling.child("maxSurge");
             let amounts = [&unavailable, &surge].map(|field| field.typed::<IntOrString>().unwrap_or_default());
             for (amount, field) in amounts.iter().zip([&unavailable, &surge]) {
                 validate_amount(amount, &field.path, errors);
@@ -218,7 +219,8 @@ fn daemon_strategy(strategy: &FieldRef<'_>, errors: &mut Errors) {
 }
 
 pub(super) fn revision(new: &SchemaDefinedObject, old: Option<&SchemaDefinedObject>, errors: &mut Errors) {
-    let (revision, data) = (new.field("revision"), new.field("data"));
+    let revision = new.field("revision");
+    let data = new.field("data");
     errors.non_negative(&revision.path, revision.number());
     match old {
         Some(old) if data.value != old.field("data").value => {

@@ -23,7 +23,8 @@ const MAX_PERIOD_SECONDS: i64 = 1_800;
 
 pub(super) fn autoscaler(new: &SchemaDefinedObject, old: Option<&SchemaDefinedObject>, errors: &mut Errors) {
     let spec = new.field("spec");
-    let (min, max) = (spec.child("minReplicas"), spec.child("maxReplicas"));
+    let min = spec.child("minReplicas");
+    let max = spec.child("maxReplicas");
     if min.is_set() && min.number() < 1 {
         errors.invalid(&min.path, min.value, "must be greater than or equal to 1");
     }
@@ -84,7 +85,9 @@ fn scaling_rules(rules: &FieldRef<'_>, errors: &mut Errors) {
     let policies = rules.child("policies");
     required(&policies, "must specify at least one Policy", errors);
     for policy in policies.items() {
-        let (type_field, value, period) = (policy.child("type"), policy.child("value"), policy.child("periodSeconds"));
+        let type_field = policy.child("type");
+        let value = policy.child("value");
+        let period = policy.child("periodSeconds");
         errors.one_of(&type_field.path, type_field.text(), &["Percent", "Pods"]);
         errors.positive(&value.path, value.number());
         errors.positive(&period.path, period.number());
@@ -129,8 +132,9 @@ fn source(name: &str, source: &FieldRef<'_>, errors: &mut Errors) {
         }
     };
     let target = source.child("target");
-    let (value, average, utilization) =
-        (target.child("value"), target.child("averageValue"), target.child("averageUtilization"));
+    let value = target.child("value");
+    let average = target.child("averageValue");
+    let utilization = target.child("averageUtilization");
     match name {
         "object" | "external" => {
             if name == "object" {

@@ -83,7 +83,8 @@ pub fn max_length(path: &Path, length: usize, max: usize, errors: &mut Errors) {
 
 /// Validates a path that begins with a domain: `example.com/name`.
 pub fn domain_path(field: &FieldRef<'_>, errors: &mut Errors) {
-    let (path, text) = (&field.path, field.text());
+    let path = &field.path;
+    let text = field.text();
     if !required(field, "", errors) {
         return;
     }

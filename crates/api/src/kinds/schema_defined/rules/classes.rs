@@ -18,7 +18,8 @@ const SYSTEM_PRIORITIES: [(&str, i64); 2] =
 const MAX_USER_PRIORITY: i64 = 1_000_000_000;
 
 pub(super) fn priority(new: &SchemaDefinedObject, old: Option<&SchemaDefinedObject>, errors: &mut Errors) {
-    let (value, policy) = (new.field("value"), new.field("preemptionPolicy"));
+    let value = new.field("value");
+    let policy = new.field("preemptionPolicy");
     if let Some(old) = old {
         if value.number() != old.field("value").number() {
             errors.forbidden(&value.path, "may not be changed in an update.");

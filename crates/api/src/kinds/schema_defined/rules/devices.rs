@@ -158,7 +158,8 @@ fn references(list: &FieldRef<'_>, requests: &Requests<'_>, errors: &mut Errors)
 }
 
 fn request(request: &FieldRef<'_>, errors: &mut Errors) {
-    let (exactly, alternatives) = (request.child("exactly"), request.child("firstAvailable"));
+    let exactly = request.child("exactly");
+    let alternatives = request.child("firstAvailable");
     errors.named(&request.path.child("name"), request.child("name").text(), names::dns1123_label);
     let one = "exactly one of `exactly` or `firstAvailable` is required";
     match (exactly.is_set(), alternatives.len() > 0) {
@@ -181,7 +182,8 @@ fn request(request: &FieldRef<'_>, errors: &mut Errors) {
 fn device_request(device_request: &FieldRef<'_>, errors: &mut Errors) {
     required_name(&device_request.child("deviceClassName"), names::dns1123_subdomain, errors);
     selectors(&device_request.child("selectors"), errors);
-    let (mode, count) = (device_request.child("allocationMode"), device_request.child("count"));
+    let mode = device_request.child("allocationMode");
+    let count = device_request.child("count");
     match mode.text() {
         "All" if count.number() != 0 => {
             errors.invalid(&count.path, count.value, "must not be specified when allocationMode is 'All'");
@@ -192,7 +194,8 @@ fn device_request(device_request: &FieldRef<'_>, errors: &mut Errors) {
     }
     for toleration in device_request.child("tolerations").items() {
         name(&toleration.child("key"), names::qualified_name, errors);
-        let (operator, value) = (toleration.child("operator"), toleration.child("value"));
+        let operator = toleration.child("operator");
+        let value = toleration.child("value");
         match operator.text() {
             "Exists" if !value.text().is_empty() => {
                 errors.invalid(&value.path, value.value, "must be empty for operator `Exists`");
@@ -221,7 +224,8 @@ pub(super) fn slice(new: &SchemaDefinedObject, old: Option<&SchemaDefinedObject>
         immutable(&spec.child("nodeName"), &old.child("nodeName"), errors);
     }
     nodes(&spec, errors);
-    let (devices, counters) = (spec.child("devices"), spec.child("sharedCounters"));
+    let devices = spec.child("devices");
+    let counters = spec.child("sharedCounters");
     if devices.is_set() && counters.is_set() {
         errors.invalid(&spec.path, &"", "only one of `sharedCounters` or `devices` is allowed");
     }
@@ -261,7 +265,9 @@ fn attribute(attribute: &FieldRef<'_>, errors: &mut Errors) {
 }
 
 fn pool(pool: &FieldRef<'_>, errors: &mut Errors) {
-    let (name, count, generation) = (pool.child("name"), pool.child("resourceSliceCount"), pool.child("generation"));
+    let name = pool.child("name");
+    let count = pool.child("resourceSliceCount");
+    let generation = pool.child("generation");
     if required(&name, "", errors) {
         max_length(&name.path, name.text().len(), 253, errors);
         name.text().split('/').for_each(|part| errors.named(&name.path, part, names::dns1123_subdomain));

@@ -42,7 +42,8 @@ pub(super) fn schema(new: &SchemaDefinedObject, _: Option<&SchemaDefinedObject>,
         let subjects = rule.child("subjects");
         required(&subjects, "subjects must contain at least one value", errors);
         subjects.items().for_each(|one| subject(&one, errors));
-        let (resources, others) = (rule.child("resourceRules"), rule.child("nonResourceRules"));
+        let resources = rule.child("resourceRules");
+        let others = rule.child("nonResourceRules");
         if resources.len() == 0 && others.len() == 0 {
             let detail = "at least one of resourceRules and nonResourceRules has to be non-empty";
             errors.required(&rule.path, detail);
@@ -148,7 +149,9 @@ pub(super) fn level(new: &SchemaDefinedObject, _: Option<&SchemaDefinedObject>, 
         errors.forbidden(&path, &format!("annotation '{PRESERVE_ZERO_ANNOTATION}' is forbidden"));
     }
     let spec = new.field("spec");
-    let (type_field, limited, exempt) = (spec.child("type"), spec.child("limited"), spec.child("exempt"));
+    let type_field = spec.child("type");
+    let limited = spec.child("limited");
+    let exempt = spec.child("exempt");
     if (new.metadata.name == EXEMPT) != (type_field.text() == "Exempt") {
         errors.invalid(&type_field.path, &type_field.text(), "must be 'Exempt' if and only if `name` is 'exempt'");
     }
@@ -188,7 +191,8 @@ fn lendable(field: &FieldRef<'_>, errors: &mut Errors) {
 fn limits(limited: &FieldRef<'_>, errors: &mut Errors) {
     shares(limited, errors);
     let response = limited.child("limitResponse");
-    let (type_field, queuing) = (response.child("type"), response.child("queuing"));
+    let type_field = response.child("type");
+    let queuing = response.child("queuing");
     match type_field.text() {
         "Reject" if queuing.is_set() => {
             errors.forbidden(&queuing.path, "must be nil if limited.limitResponse.type is not Limited");
@@ -218,7 +222,8 @@ fn queues(queuing: &FieldRef<'_>, errors: &mut Errors) {
         }
         _ => {}
     }
-    let (deck, hand_size) = (queues.number(), hand.number());
+    let deck = queues.number();
+    let hand_size = hand.number();
     if hand_size <= 0 {
         errors.invalid(&hand.path, &hand_size, "must be positive");
     } else if hand_size > deck {

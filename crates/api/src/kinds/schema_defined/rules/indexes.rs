@@ -2,7 +2,8 @@
 
 /// Counts the indexes; each must be below `completions`. The error is Kubernetes' own message.
 pub(super) fn count(text: &str, completions: i64) -> Result<i64, String> {
-    let (mut total, mut last) = (0_i64, None);
+    let mut total = 0_i64;
+    let mut last = None;
     for interval in text.split(',').filter(|_| !text.is_empty()) {
         let (first, end) = bounds(interval, completions)?;
         if let Some(last) = last.filter(|last| *last >= first) {
@@ -23,7 +24,8 @@ fn bounds(interval: &str, completions: i64) -> Result<(i64, i64), String> {
     match parts.as_slice() {
         [one] => number(one).map(|index| (index, index)),
         [first, last] => {
-            let (first, last) = (number(first)?, number(last)?);
+            let first = number(first)?;
+            let last = number(last)?;
             if first >= last {
                 return Err(format!("non-increasing order, previous: {first}, current: {last}"));
             }

@@ -14,7 +14,9 @@ const INVALID_PATH_SEQUENCES: [&str; 5] = ["//", "/./", "/../", "%2f", "%2F"];
 
 pub(super) fn ingress(new: &SchemaDefinedObject, old: Option<&SchemaDefinedObject>, errors: &mut Errors) {
     let spec = new.field("spec");
-    let (rules, default, class) = (spec.child("rules"), spec.child("defaultBackend"), spec.child("ingressClassName"));
+    let rules = spec.child("rules");
+    let default = spec.child("defaultBackend");
+    let class = spec.child("ingressClassName");
     if rules.len() == 0 && !default.is_set() {
         errors.invalid(&spec.path, rules.value, "either `defaultBackend` or `rules` must be specified");
     }
@@ -45,7 +47,8 @@ fn host_name(host: &FieldRef<'_>, errors: &mut Errors) {
 }
 
 fn route(rule: &FieldRef<'_>, errors: &mut Errors) {
-    let (host, http) = (rule.child("host"), rule.child("http"));
+    let host = rule.child("host");
+    let http = rule.child("http");
     if !host.text().is_empty() {
         if host.text().parse::<IpAddr>().is_ok() {
             errors.invalid(&host.path, host.value, "must be a DNS name, not an IP address");
@@ -60,7 +63,8 @@ fn route(rule: &FieldRef<'_>, errors: &mut Errors) {
 }
 
 fn http_path(field: &FieldRef<'_>, errors: &mut Errors) {
-    let (path_type, path) = (field.child("pathType"), field.child("path"));
+    let path_type = field.child("pathType");
+    let path = field.child("path");
     if !path_type.is_set() {
         return errors.required(&path_type.path, "pathType must be specified");
     }
@@ -86,14 +90,16 @@ fn http_path(field: &FieldRef<'_>, errors: &mut Errors) {
 }
 
 fn backend(field: &FieldRef<'_>, errors: &mut Errors) {
-    let (resource, service) = (field.child("resource"), field.child("service"));
+    let resource = field.child("resource");
+    let service = field.child("service");
     match (resource.is_set(), service.is_set()) {
         (true, true) => errors.invalid(&field.path, &"", "cannot set both resource and service backends"),
         (true, false) => reference(&resource, errors),
         (false, true) => {
             required_name(&service.child("name"), names::dns1123_label, errors);
             let port = service.child("port");
-            let (by_name, number) = (port.child("name"), port.child("number"));
+            let by_name = port.child("name");
+            let number = port.child("number");
             match (!by_name.text().is_empty(), number.number() != 0) {
                 (true, true) => errors.invalid(&field.path, &"", "cannot set both port name & port number"),
                 (true, false) => errors.named(&by_name.path, by_name.text(), names::port_name),
@@ -116,7 +122,8 @@ fn reference(field: &FieldRef<'_>, errors: &mut Errors) {
 
 pub(super) fn class(new: &SchemaDefinedObject, old: Option<&SchemaDefinedObject>, errors: &mut Errors) {
     let spec = new.field("spec");
-    let (controller, parameters) = (spec.child("controller"), spec.child("parameters"));
+    let controller = spec.child("controller");
+    let parameters = spec.child("parameters");
     if let Some(old) = old {
         immutable(&controller, &old.field("spec").child("controller"), errors);
     }
@@ -126,7 +133,8 @@ pub(super) fn class(new: &SchemaDefinedObject, old: Option<&SchemaDefinedObject>
         return;
     }
     reference(&parameters, errors);
-    let (scope, namespace) = (parameters.child("scope"), parameters.child("namespace"));
+    let scope = parameters.child("scope");
+    let namespace = parameters.child("namespace");
     match (scope.text(), namespace.is_set()) {
         ("Namespace", false) => errors.required(&namespace.path, "`parameters.scope` is set to 'Namespace'"),
         ("Namespace", true) => errors.named(&namespace.path, namespace.text(), names::dns1123_label),

@@ -65,7 +65,8 @@ fn failure_rule(spec: &FieldRef<'_>, rule: &FieldRef<'_>, errors: &mut Errors) {
         }
         text => errors.one_of(&action.path, text, &ACTIONS),
     }
-    let (codes, conditions) = (rule.child("onExitCodes"), rule.child("onPodConditions"));
+    let codes = rule.child("onExitCodes");
+    let conditions = rule.child("onPodConditions");
     if codes.is_set() {
         exit_codes(spec, &codes, errors);
     }
@@ -125,7 +126,8 @@ fn exit_codes(spec: &FieldRef<'_>, codes: &FieldRef<'_>, errors: &mut Errors) {
 }
 
 fn success_rule(spec: &FieldRef<'_>, rule: &FieldRef<'_>, errors: &mut Errors) {
-    let (count, succeeded) = (rule.child("succeededCount"), rule.child("succeededIndexes"));
+    let count = rule.child("succeededCount");
+    let succeeded = rule.child("succeededIndexes");
     let completions = spec.child("completions").number();
     if !count.is_set() && !succeeded.is_set() {
         errors.required(&rule.path, "at least one of succeededCount or succeededIndexes must be specified");

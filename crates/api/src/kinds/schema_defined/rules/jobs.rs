@@ -54,7 +54,8 @@ fn generated_selector(job: &SchemaDefinedObject, spec: &FieldRef<'_>, errors: &m
     }
     let metadata = spec.child("template").child("metadata");
     let labels = metadata.child("labels");
-    let (name, uid) = (job.metadata.name.as_str(), job.metadata.uid.as_str());
+    let name = job.metadata.name.as_str();
+    let uid = job.metadata.uid.as_str();
     for (key, expected) in
         [("controller-uid", uid), ("job-name", name), (UID_LABEL, uid), ("batch.kubernetes.io/job-name", name)]
     {
@@ -100,7 +101,8 @@ fn job_spec(spec: &FieldRef<'_>, errors: &mut Errors) {
         "maxFailedIndexes",
     ];
     non_negative(spec, &counts, errors);
-    let (limit, failed) = (spec.child("backoffLimitPerIndex"), spec.child("maxFailedIndexes"));
+    let limit = spec.child("backoffLimitPerIndex");
+    let failed = spec.child("maxFailedIndexes");
     if failed.is_set() && !limit.is_set() {
         errors.required(&limit.path, "when maxFailedIndexes is specified");
     }
@@ -162,7 +164,8 @@ fn indexed(spec: &FieldRef<'_>, errors: &mut Errors) {
 
 fn job_update(new: &FieldRef<'_>, job: &SchemaDefinedObject, errors: &mut Errors) {
     let old = &job.field("spec");
-    let (completions, before) = (new.child("completions"), old.child("completions"));
+    let completions = new.child("completions");
+    let before = old.child("completions");
     if !is_indexed(new) {
         immutable(&completions, &before, errors);
     } else if completions.value != before.value && completions.number() != new.child("parallelism").number() {
@@ -210,7 +213,8 @@ fn can_change(new: &FieldRef<'_>, old: &FieldRef<'_>) -> bool {
 
 pub(super) fn cron_job(new: &SchemaDefinedObject, old: Option<&SchemaDefinedObject>, errors: &mut Errors) {
     let spec = new.field("spec");
-    let (schedule, zone) = (spec.child("schedule"), spec.child("timeZone"));
+    let schedule = spec.child("schedule");
+    let zone = spec.child("timeZone");
     if required(&schedule, "", errors) {
         if let Err(problem) = Schedule::parse(schedule.text()) {
             errors.invalid(&schedule.path, schedule.value, &problem);
@@ -302,7 +306,8 @@ mod tests {
             (true, json!({"startTime": started, "conditions": suspended}), 0),
             (false, json!({}), 1),
         ] {
-            let (old, new) = (job(suspend, "1", &status), job(suspend, "2", &status));
+            let old = job(suspend, "1", &status);
+            let new = job(suspend, "2", &status);
             let mut errors = Errors::default();
             new.validate_update(&old, &mut errors);
             assert_eq!(errors.iter().count(), expected, "{suspend} {status}: {errors:?}");

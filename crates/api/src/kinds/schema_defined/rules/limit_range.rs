@@ -87,7 +87,8 @@ type Named<'a> = (&'a str, Option<&'a Quantity>);
 fn compare(item: &FieldRef<'_>, resource: &str, limits: &Limits<'_>, errors: &mut Errors) {
     let Limits { max, min, default, request, ratio } = *limits;
     let mut ordered = |field: &str, reported: Option<&Quantity>, low: Named<'_>, high: Named<'_>| {
-        let ((low_name, low), (high_name, high)) = (low, high);
+        let (low_name, low) = low;
+        let (high_name, high) = high;
         if let (Some(reported), Some(low), Some(high)) = (reported, low, high)
             && milli(low) > milli(high)
         {

@@ -28,7 +28,8 @@ pub(super) fn policy(new: &SchemaDefinedObject, _: Option<&SchemaDefinedObject>,
 
 fn policy_port(port: &FieldRef<'_>, errors: &mut Errors) {
     one_of(&port.child("protocol"), &["TCP", "UDP", "SCTP"], errors);
-    let (first, last) = (port.child("port"), port.child("endPort"));
+    let first = port.child("port");
+    let last = port.child("endPort");
     match first.typed::<IntOrString>().map(|port| (port.as_int(), port)) {
         None if last.is_set() => {
             errors.invalid(&last.path, last.value, "may not be specified when `port` is not specified");
@@ -54,7 +55,9 @@ fn policy_port(port: &FieldRef<'_>, errors: &mut Errors) {
 }
 
 fn policy_peer(peer: &FieldRef<'_>, errors: &mut Errors) {
-    let (pods, namespaces, block) = (peer.child("podSelector"), peer.child("namespaceSelector"), peer.child("ipBlock"));
+    let pods = peer.child("podSelector");
+    let namespaces = peer.child("namespaceSelector");
+    let block = peer.child("ipBlock");
     selector(&pods, errors);
     selector(&namespaces, errors);
     if block.is_set() {

@@ -32,7 +32,8 @@ fn policy(spec: &FieldRef<'_>, errors: &mut Errors) {
 
 fn variables(spec: &FieldRef<'_>, scope: Scope, errors: &mut Errors) {
     for variable in spec.child("variables").items() {
-        let (name, expression) = (variable.child("name"), variable.child("expression"));
+        let name = variable.child("name");
+        let expression = variable.child("expression");
         if name.text().trim().is_empty() {
             errors.required(&name.path, "name is not specified");
         } else if !is_identifier(name.text()) {
@@ -57,8 +58,10 @@ fn is_identifier(name: &str) -> bool {
 }
 
 fn parameter_kind(field: &FieldRef<'_>, errors: &mut Errors) {
-    let (api_version, kind) = (field.child("apiVersion"), field.child("kind"));
-    let (path, text) = (&api_version.path, api_version.text());
+    let api_version = field.child("apiVersion");
+    let kind = field.child("kind");
+    let path = &api_version.path;
+    let text = api_version.text();
     let parts: Vec<&str> = text.split('/').collect();
     let mut joined = |value: &str, problems: Vec<String>| {
         if !problems.is_empty() {
@@ -95,7 +98,8 @@ pub(super) fn validating(new: &SchemaDefinedObject, _: Option<&SchemaDefinedObje
     policy(&spec, errors);
     match_conditions(&spec.child("matchConditions"), scope, errors);
     variables(&spec, scope, errors);
-    let (validations, annotations) = (spec.child("validations"), spec.child("auditAnnotations"));
+    let validations = spec.child("validations");
+    let annotations = spec.child("auditAnnotations");
     if validations.len() == 0 && annotations.len() == 0 {
         let detail = "validations or auditAnnotations must contain at least one item";
         errors.required(&validations.path, detail);
@@ -108,7 +112,8 @@ pub(super) fn validating(new: &SchemaDefinedObject, _: Option<&SchemaDefinedObje
     }
     let mut seen = BTreeSet::new();
     for annotation in annotations.items() {
-        let (key, value) = (annotation.child("key"), annotation.child("valueExpression"));
+        let key = annotation.child("key");
+        let value = annotation.child("valueExpression");
         let full = format!("{}/{}", new.metadata.name, key.text());
         errors.named(&key.path, &full, names::qualified_name);
         let length = value.text().trim().len();
@@ -200,7 +205,8 @@ fn binding(spec: &FieldRef<'_>, errors: &mut Errors) {
 
 fn parameter_reference(field: &FieldRef<'_>, errors: &mut Errors) {
     const EXCLUSIVE: &str = "name and selector are mutually exclusive";
-    let (name, selector_field) = (field.child("name"), field.child("selector"));
+    let name = field.child("name");
+    let selector_field = field.child("selector");
     let is_named = !name.text().is_empty();
     if is_named {
         errors.named(&name.path, name.text(), names::path_segment);

@@ -37,7 +37,8 @@ pub(super) fn class(new: &SchemaDefinedObject, old: Option<&SchemaDefinedObject>
 fn topology(term: &FieldRef<'_>, errors: &mut Errors) {
     let mut keys = BTreeSet::new();
     for expression in term.child("matchLabelExpressions").items() {
-        let (key, values) = (expression.child("key"), expression.child("values"));
+        let key = expression.child("key");
+        let values = expression.child("values");
         required(&values, "", errors);
         let mut seen = BTreeSet::new();
         for value in values.items().filter(|value| !seen.insert(value.text())) {
@@ -72,7 +73,8 @@ fn parameters(field: &FieldRef<'_>, errors: &mut Errors) {
 }
 
 pub(super) fn attributes(new: &SchemaDefinedObject, old: Option<&SchemaDefinedObject>, errors: &mut Errors) {
-    let (driver, values) = (new.field("driverName"), new.field("parameters"));
+    let driver = new.field("driverName");
+    let values = new.field("parameters");
     if let Some(old) = old {
         for field in [&driver, &values] {
             let field_name = field.path.to_string();
@@ -90,7 +92,8 @@ pub(super) fn attachment(new: &SchemaDefinedObject, old: Option<&SchemaDefinedOb
     let spec = new.field("spec");
     driver_name(spec.child("attacher").text(), &spec.path.child("attacher"), errors);
     let source = spec.child("source");
-    let (inline, volume) = (source.child("inlineVolumeSpec"), source.child("persistentVolumeName"));
+    let inline = source.child("inlineVolumeSpec");
+    let volume = source.child("persistentVolumeName");
     let exactly_one = "must specify exactly one of inlineVolumeSpec and persistentVolumeName";
     match (inline.is_set(), volume.is_set()) {
         (false, false) => errors.required(&source.path, exactly_one),
@@ -113,7 +116,8 @@ pub(super) fn node(new: &SchemaDefinedObject, old: Option<&SchemaDefinedObject>,
     let drivers = new.field("spec").child("drivers");
     let mut seen = BTreeSet::new();
     for driver in drivers.items() {
-        let (name, id) = (driver.child("name"), driver.child("nodeID"));
+        let name = driver.child("name");
+        let id = driver.child("nodeID");
         driver_name(name.text(), &name.path, errors);
         required(&id, "", errors);
         if id.text().len() > 256 {
@@ -159,7 +163,8 @@ pub(super) fn driver(new: &SchemaDefinedObject, old: Option<&SchemaDefinedObject
     let tokens = spec.child("tokenRequests");
     let mut audiences = BTreeSet::new();
     for token in tokens.items() {
-        let (audience, seconds) = (token.child("audience"), token.child("expirationSeconds"));
+        let audience = token.child("audience");
+        let seconds = token.child("expirationSeconds");
         if !audiences.insert(audience.text()) {
             errors.duplicate(&audience.path, &audience.text());
         } else if seconds.is_set() && seconds.number() < 600 {
@@ -190,7 +195,9 @@ pub(super) fn driver(new: &SchemaDefinedObject, old: Option<&SchemaDefinedObject
 }
 
 pub(super) fn capacity(new: &SchemaDefinedObject, old: Option<&SchemaDefinedObject>, errors: &mut Errors) {
-    let (topology, class, size) = (new.field("nodeTopology"), new.field("storageClassName"), new.field("capacity"));
+    let topology = new.field("nodeTopology");
+    let class = new.field("storageClassName");
+    let size = new.field("capacity");
     if let Some(old) = old {
         immutable(&topology, &old.field("nodeTopology"), errors);
         return immutable(&class, &old.field("storageClassName"), errors);

@@ -65,7 +65,8 @@ fn full_name(name: &FieldRef<'_>, errors: &mut Errors) {
 }
 
 fn client(config: &FieldRef<'_>, errors: &mut Errors) {
-    let (url, service) = (config.child("url"), config.child("service"));
+    let url = config.child("url");
+    let service = config.child("service");
     match (url.is_set(), service.is_set()) {
         (true, false) => address(url.text(), &url.path, errors),
         (false, true) => {
@@ -160,7 +161,8 @@ fn rule(rule: &FieldRef<'_>, errors: &mut Errors) {
     required(&operations, "", errors);
     exclusive_wildcard(&operations, "operations", errors);
     operations.items().for_each(|operation| errors.one_of(&operation.path, operation.text(), &OPERATIONS));
-    let (groups, versions) = (rule.child("apiGroups"), rule.child("apiVersions"));
+    let groups = rule.child("apiGroups");
+    let versions = rule.child("apiVersions");
     required(&groups, "", errors);
     exclusive_wildcard(&groups, "API groups", errors);
     required(&versions, "", errors);
@@ -181,7 +183,8 @@ fn exclusive_wildcard(list: &FieldRef<'_>, others: &str, errors: &mut Errors) {
 
 fn resources(list: &FieldRef<'_>, errors: &mut Errors) {
     required(list, "", errors);
-    let (mut with_all_subresources, mut of_all_resources) = (BTreeSet::new(), BTreeSet::new());
+    let mut with_all_subresources = BTreeSet::new();
+    let mut of_all_resources = BTreeSet::new();
     let mut has_plain_resource = false;
     for resource in list.items() {
         let text = resource.text();
@@ -255,7 +258,8 @@ pub(super) fn match_conditions(list: &FieldRef<'_>, scope: Scope, errors: &mut E
     }
     let mut seen = BTreeSet::new();
     for condition in list.items() {
-        let (expression, name) = (condition.child("expression"), condition.child("name"));
+        let expression = condition.child("expression");
+        let name = condition.child("name");
         if expression.text().trim().is_empty() {
             errors.required(&expression.path, "");
         } else {
