@@ -72,7 +72,7 @@ pub fn serve(flags: ApiserverFlags, stopping: CancellationToken) -> Work {
 }
 
 async fn serve_locally(flags: ApiserverFlags, stopping: CancellationToken) -> anyhow::Result<()> {
-    let listener = TcpListener::bind(flags.listen).await.with_context(|| format!("listening on {}", flags.listen))?;
+    let listener = listen(flags.listen)?;
     squall_server::faults::init(&flags.faults)?;
     let origin = if flags.join || !flags.founder.is_empty() { Origin::New } else { Origin::Existing };
     let dir = DataDirectory::open(Arc::new(FaultyDisk::default()), &flags.data_dir, flags.id, origin)?;
@@ -95,7 +95,7 @@ async fn serve_locally(flags: ApiserverFlags, stopping: CancellationToken) -> an
     let tls = tls::server(&flags.tls).context("loading the certificate")?;
     let shared = flags.shared_listen.zip(flags.handover);
     let suite = match flags.suite_listen.zip(flags.suite_certs) {
-        Some((address, certificates)) => Some(bind_suite_listener(address, &certificates).await?),
+        Some((address, certificates)) => Some(bind_suite_listener(address, &certificates)?),
         None => None,
     };
     let draining = stopping.clone();
@@ -125,11 +125,15 @@ async fn serve_locally(flags: ApiserverFlags, stopping: CancellationToken) -> an
 }
 
 /// Opens an additional listener for test suites, whose clients have certificates from a different CA.
-async fn bind_suite_listener(address: SocketAddr, certificates: &Path) -> anyhow::Result<(TcpListener, ServerConfig)> {
+fn bind_suite_listener(address: SocketAddr, certificates: &Path) -> anyhow::Result<(TcpListener, ServerConfig)> {
     let file = |name| certificates.join(name);
     let files = TlsFlags { ca: file("ca.crt"), cert: file("server.crt"), key: file("server.key") };
     let tls = tls::server(&files).context("loading the certificate for the suite")?;
-    Ok((TcpListener::bind(address).await.with_context(|| format!("listening on {address}"))?, tls))
+    Ok((listen(address)?, tls))
+}
+
+fn listen(address: SocketAddr) -> anyhow::Result<TcpListener> {
+    squall_server::listen(address).and_then(TcpListener::from_std).with_context(|| format!("listening on {address}"))
 }
 
 fn read_key(path: &Path) -> anyhow::Result<Tokens> {

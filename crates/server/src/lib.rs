@@ -1,5 +1,5 @@
 //! The infrastructure shared by every long-running process of a cluster: process startup, flags, tracing, signals, TLS
-//! and caller identity, connections to nodes, batching, timing, the journal, and fault injection.
+//! and caller identity, connections to nodes, batching, timing, and fault injection.
 
 // This crate does arithmetic on untrusted numbers. Tests are exempt from the lint.
 #![cfg_attr(not(test), warn(clippy::arithmetic_side_effects))]
@@ -10,6 +10,7 @@ pub mod flags;
 mod gateway;
 mod huge_pages;
 pub mod identity;
+mod listener;
 mod panics;
 pub mod privileged_ports;
 mod process;
@@ -20,6 +21,7 @@ pub mod traces;
 mod trust;
 
 pub use gateway::{Gateway, confirm_connected, destination};
+pub use listener::listen;
 pub use panics::{Guarded, guarded};
 pub use process::{Work, first_of, raise_file_limit, run};
 pub use shared_listener::accept_shared;

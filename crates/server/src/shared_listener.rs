@@ -26,6 +26,8 @@ use rustix::net::{
 use tokio::io::Interest;
 use tokio::net::{TcpListener, TcpStream, UnixListener, UnixStream};
 
+use crate::listener::listen;
+
 /// The delay between attempts to get the socket, and after a failed accept.
 const RETRY_DELAY: Duration = Duration::from_millis(20);
 /// How long to wait for another process to hand over the socket.
@@ -84,7 +86,7 @@ impl SharedListener {
 
     /// Opens the sockets. Fails if a running process already has them.
     fn open(address: SocketAddr, handover: &Path) -> io::Result<Self> {
-        let listener = std::net::TcpListener::bind(address)?;
+        let listener = listen(address)?;
         // The bind succeeded, so any file at the handover path was left by a process that has exited.
         match std::fs::remove_file(handover) {
             Err(error) if error.kind() != ErrorKind::NotFound => return Err(error),
