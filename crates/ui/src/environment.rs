@@ -3,24 +3,13 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::path::Path;
 use std::sync::Arc;
-use std::time::{Duration, Instant};
 
 use squall_client::Client;
 use squall_cluster::{Cluster, Lifetime, MULTI_NODE, MemberName, MemberReport, ProcessState, Role};
 use squall_lab::faults::manual::{InjectedFault, active_faults, base_name};
 use squall_why::Explanation;
-use tokio::sync::{Notify, watch};
-use tokio::time::sleep;
 
 use crate::load::Period;
-
-/// The interval between polls of the members after a recent change, and when idle.
-const ACTIVE_POLL_INTERVAL: Duration = Duration::from_millis(200);
-const IDLE_POLL_INTERVAL: Duration = Duration::from_secs(3);
-/// The interval between checks of the members' process states, which sends them no requests.
-const PROCESS_CHECK_INTERVAL: Duration = Duration::from_millis(500);
-/// How long after a change to keep polling at the short interval.
-const ACTIVE_PERIOD: Duration = Duration::from_secs(5);
 
 /// The explanations from `why` by workload UID, each with the workload's fingerprint at the time.
 pub type Explanations = Arc<BTreeMap<String, (u64, Explanation)>>;
@@ -48,38 +37,6 @@ pub struct Environment {
     pub explanations: Explanations,
 }
 
-/// Polls the members and publishes their state. Polls immediately when `poll_now` is notified.
-pub async fn poll_members(dir: &Path, client: &Client, publisher: &watch::Sender<Environment>, poll_now: &Notify) {
-    let mut last_change = Instant::now();
-    loop {
-        match Environment::of(dir, client).await {
-            Ok(found) => {
-                if !found.renders_same(&publisher.borrow()) {
-                    last_change = Instant::now();
-                }
-                publisher.send_replace(found);
-            }
-            Err(error) => tracing::warn!(error = format!("{error:#}"), "failed to poll the cluster"),
-        }
-        let delay = if last_change.elapsed() < ACTIVE_PERIOD { ACTIVE_POLL_INTERVAL } else { IDLE_POLL_INTERVAL };
-        tokio::select! {
-            () = poll_now.notified() => last_change = Instant::now(),
-            () = wait_for_process_change(dir, publisher) => {}
-            () = sleep(delay) => {}
-        }
-    }
-}
-
-/// Completes when a process is no longer in its last polled state.
-async fn wait_for_process_change(dir: &Path, publisher: &watch::Sender<Environment>) {
-    sleep(PROCESS_CHECK_INTERVAL).await;
-    // The next poll reports why the cluster cannot be opened.
-    let Ok(cluster) = Cluster::open(dir, Lifetime::Detached) else { return };
-    while publisher.borrow().members.iter().all(|standing| cluster.state(standing.member).0 == standing.state) {
-        sleep(PROCESS_CHECK_INTERVAL).await;
-    }
-}
-
 /// A command that was run from the UI.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Command {
@@ -103,7 +60,7 @@ pub enum Course {
     Manifests,
 }
 
-/// What a lesson step is waiting for. The variant names appear in the page as `data-phase`.
+/// What a lesson step is waiting for.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub enum Phase {
     /// Waiting for the user to press the button.
@@ -115,6 +72,18 @@ pub enum Phase {
     Astray,
     /// Waiting for the cluster while the earlier steps are replayed.
     SettingUp,
+}
+
+impl Phase {
+    /// Returns the value of the `data-phase` attribute in the page, which the browser tests select on.
+    pub const fn attribute(self) -> &'static str {
+        match self {
+            Self::Reading => "Reading",
+            Self::Doing => "Doing",
+            Self::Astray => "Astray",
+            Self::SettingUp => "SettingUp",
+        }
+    }
 }
 
 /// The requests that are sent to a Service.
@@ -137,11 +106,11 @@ impl Environment {
     /// Returns the running leader among the members of a role. An apiserver must also have a quorum.
     #[must_use]
     pub fn leader(&self, role: Role) -> Option<&MemberReport> {
-        let leads = |standing: &&MemberReport| {
-            let is_followed = standing.status.as_ref().is_none_or(|status| status.ready);
-            standing.role == "leader" && standing.state == ProcessState::Running && is_followed
+        let leads = |report: &&MemberReport| {
+            let is_followed = report.status.as_ref().is_none_or(|status| status.ready);
+            report.role == "leader" && report.state == ProcessState::Running && is_followed
         };
-        self.of_role(role).filter(leads).max_by_key(|standing| standing.status.as_ref().map(|status| status.term))
+        self.of_role(role).filter(leads).max_by_key(|report| report.status.as_ref().map(|status| status.term))
     }
 
     /// Returns the fault that was injected under a name.
@@ -151,15 +120,15 @@ impl Environment {
     }
 
     pub(crate) fn of_role(&self, role: Role) -> impl Iterator<Item = &MemberReport> {
-        self.members.iter().filter(move |standing| standing.member.role == role)
+        self.members.iter().filter(move |report| report.member.role == role)
     }
 
     /// Returns the processes that are stopped or frozen.
     pub(crate) fn outages(&self) -> impl Iterator<Item = (MemberName, ProcessState)> {
-        let own = self.members.iter().map(|standing| (standing.member, standing.state));
+        let own = self.members.iter().map(|report| (report.member, report.state));
         // A node of a multi-node kubelet is not a member, so its outage appears only as a fault.
         let is_shared = |fault: &&InjectedFault| {
-            fault.is_process_fault() && self.members.iter().all(|standing| standing.member != fault.member)
+            fault.is_process_fault() && self.members.iter().all(|report| report.member != fault.member)
         };
         let shared = self.faults.iter().filter(is_shared).map(|fault| (fault.member, ProcessState::Stopped));
         own.filter(|(_, state)| *state != ProcessState::Running).chain(shared)
@@ -179,13 +148,8 @@ impl Environment {
 
     /// Returns whether the members and faults would be drawn the same as those of `other`.
     pub(crate) fn renders_same(&self, other: &Self) -> bool {
-        let member = |standing: &MemberReport| {
-            (
-                standing.member,
-                standing.state,
-                standing.role,
-                standing.status.as_ref().map(|status| (status.term, status.ready)),
-            )
+        let member = |report: &MemberReport| {
+            (report.member, report.state, report.role, report.status.as_ref().map(|status| (status.term, status.ready)))
         };
         self.members.iter().map(member).eq(other.members.iter().map(member))
             && self.faults.iter().map(|fault| &fault.name).eq(other.faults.iter().map(|fault| &fault.name))

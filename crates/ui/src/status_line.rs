@@ -1,27 +1,14 @@
 //! A one-line status for a workload, like "stuck: config map settings is missing".
 //!
-//! The status is based on the pods' states first. `why` is queried only when a workload has stalled, and its
-//! explanation is used only while the workload stays unchanged.
+//! The status is based on the pods' states first. An explanation from [`stalled`](crate::stalled) is used only
+//! while the workload stays unchanged.
 
-use std::collections::BTreeMap;
-use std::time::{Duration, Instant};
-
-use jiff::Timestamp;
-use squall_client::Client;
 use squall_why::Explanation;
-use tokio::sync::watch;
 
-use crate::environment::{Environment, Explanations};
+use crate::environment::Environment;
 use crate::language::{Language, Text, localize};
 use crate::load::Recent;
-use crate::timeline::Timeline;
-use crate::view::{App, ClusterView, PodState, WorkloadPhase};
-
-/// The minimum time between `why` queries, and the age at which an explanation is refreshed even if nothing changed.
-const MIN_QUERY_INTERVAL: Duration = Duration::from_secs(1);
-const MAX_EXPLANATION_AGE: Duration = Duration::from_secs(15);
-/// A query of a large cluster is slow, so wait this many times its duration before the next.
-const QUERY_BACKOFF_FACTOR: u32 = 10;
+use crate::view::{App, PodState, WorkloadPhase};
 
 /// The gates of `why` that do not resolve by themselves, with their descriptions.
 const CAUSES: [(&str, Text); 9] = [
@@ -101,7 +88,7 @@ impl<'a> StatusLine<'a> {
     /// Returns the explanation from `why` without its countdowns, which would go stale while it is displayed.
     pub fn reason(&self) -> Option<&str> {
         let explanation = self.explanation.filter(|explanation| explanation.gate != Some("MinReadySeconds"))?;
-        explanation.message.split("; its progress deadline is in ").next()
+        Some(explanation.message_without_countdown())
     }
 
     /// Returns the suggested fix, unless the workload may recover by itself.
@@ -222,49 +209,6 @@ fn hidden_problem(
     Some(localize!(language, "a pod is on {node}, which is down", "다운된 노드 {node}에 파드가 있음"))
 }
 
-/// Queries `why` whenever a workload has stalled, and publishes the explanations.
-pub async fn explain_stalled(timeline: &Timeline, client: &Client, explanations: &watch::Sender<Explanations>) {
-    let mut before = BTreeMap::new();
-    let mut delay = MIN_QUERY_INTERVAL;
-    let mut last_checked = None;
-    let mut last_query: Option<(u64, Instant)> = None;
-    loop {
-        tokio::time::sleep(delay).await;
-        let revision_now = timeline.last_visible_revision();
-        if before.is_empty() && last_checked.replace(revision_now) == Some(revision_now) {
-            continue;
-        }
-        let incomplete = timeline.with_latest(incomplete_workloads);
-        let is_stalled = incomplete.iter().any(|(uid, fingerprint)| before.get(uid) == Some(fingerprint));
-        delay = MIN_QUERY_INTERVAL;
-        if is_stalled
-            && last_query
-                .is_none_or(|(revision, time)| revision != revision_now || time.elapsed() > MAX_EXPLANATION_AGE)
-        {
-            let start = Instant::now();
-            match squall_why::survey(client, "", Timestamp::now()).await {
-                Ok(stuck) => {
-                    let known = stuck.into_iter().filter_map(|(object, explanation)| {
-                        let (uid, fingerprint) = incomplete.get_key_value(&object.meta().uid)?;
-                        Some((uid.clone(), (*fingerprint, explanation)))
-                    });
-                    explanations.send_replace(Explanations::new(known.collect()));
-                }
-                Err(error) => tracing::debug!(%error, "failed to explain stalled workloads"),
-            }
-            (last_query, delay) =
-                (Some((revision_now, start)), MIN_QUERY_INTERVAL.max(start.elapsed() * QUERY_BACKOFF_FACTOR));
-        }
-        before = incomplete;
-    }
-}
-
-/// Returns the fingerprints of the incomplete workloads, by UID.
-fn incomplete_workloads(view: &ClusterView) -> BTreeMap<String, u64> {
-    let incomplete = view.apps().into_iter().filter(|app| app.phase != WorkloadPhase::Complete);
-    incomplete.map(|app| (app.uid.to_owned(), app.fingerprint())).collect()
-}
-
 #[cfg(test)]
 mod tests {
     use prost::Message;
@@ -273,6 +217,8 @@ mod tests {
     use squall_api::core::v1::Pod;
 
     use super::*;
+    use crate::environment::Explanations;
+    use crate::view::ClusterView;
 
     /// Returns a view of a three-pod Deployment that is updating to v2, with ready pods of these versions and this
     /// status.
@@ -339,9 +285,9 @@ mod tests {
     #[test]
     fn explanation_applies_only_while_fingerprint_matches() {
         let stuck = view(&[1, 1, 1], &json!({}));
-        let text = "has container c waiting: configmap \"settings\" not found".to_owned();
+        let cause = squall_why::Cause::Reported("configmap \"settings\" not found".to_owned());
         let explanation =
-            (stuck.apps()[0].fingerprint(), Explanation { gate: Some("Config"), message: text, evidence: Vec::new() });
+            (stuck.apps()[0].fingerprint(), Explanation { gate: Some("Config"), cause, ..Explanation::default() });
         let env = Environment {
             explanations: Explanations::new([("d".to_owned(), explanation)].into()),
             ..Environment::default()

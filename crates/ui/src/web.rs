@@ -10,9 +10,10 @@ use tokio::sync::{Notify, Semaphore, mpsc, watch};
 
 use crate::actions::{ActionRunner, SharedState};
 use crate::auth::Auth;
-use crate::environment::{Environment, Explanations, poll_members};
+use crate::environment::{Environment, Explanations};
+use crate::member_poller::poll_members;
 use crate::server::{AppState, bind, serve};
-use crate::status_line::explain_stalled;
+use crate::stalled::explain_stalled;
 use crate::timeline::{DEFAULT_MAX_BYTES, Timeline};
 
 /// The maximum number of queued actions.

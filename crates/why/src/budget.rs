@@ -14,8 +14,7 @@ pub fn of(budget: &PodDisruptionBudget) -> Explanation {
     let evidence = Evidence::of(budget.clone(), format!("{healthy} of {pods} pods healthy, at least {needed} needed"));
     let failure = status.conditions.iter().find(|condition| condition.reason == "SyncFailed");
     let explanation = if budget.metadata.generation > status.observed_generation {
-        Explanation::blocked(
-            "Controller",
+        Explanation::controller_inactive(
             "has not been processed by its controller yet: is a controller-manager elected?",
         )
     } else if let Some(failure) = failure {

@@ -6,7 +6,7 @@ use squall_api::kinds::{SchemaDefinedObject, is_pod_terminal};
 use crate::facts::Facts;
 use crate::pod::trimmed;
 use crate::storage::{Storage, claims_of, uses};
-use crate::{Evidence, Explanation};
+use crate::{Cause, Evidence, Explanation};
 
 /// The legacy annotation for a claim's storage class, from before the field existed.
 const CLASS_ANNOTATION: &str = "volume.beta.kubernetes.io/storage-class";
@@ -95,12 +95,14 @@ fn pending(claim: &PersistentVolumeClaim, storage: &Storage, user: Option<&Pod>,
             "Volume",
             format!("is waiting for a volume of {request}: {}", trimmed(&event.message)),
         )
+        .caused_by(Cause::Reported(trimmed(&event.message).to_owned()))
         .with([Evidence::of(event.clone(), format!("event {}", event.reason))]);
     }
     let provisioner = text("provisioner");
     let message = match provisioner {
         "kubernetes.io/no-provisioner" => format!(
-            "is waiting for a volume of {request} of the class {name}: no available volume fits, and this class has no provisioner"
+            "is waiting for a volume of {request} of the class {name}: no available volume fits, and this class has \
+             no provisioner"
         ),
         _ => format!("is waiting for {provisioner} to provision its volume of {request} (class {name})"),
     };
@@ -126,10 +128,8 @@ pub fn of_pod(pod: &Pod, facts: &Facts) -> Option<Explanation> {
             claim.metadata.name == name && claim.metadata.namespace == pod.metadata.namespace
         };
         let Some(claim) = claims.iter().find(is_match) else {
-            return Some(Explanation::blocked(
-                "Claim",
-                format!("is waiting for its claim {name}, which does not exist"),
-            ));
+            let message = format!("is waiting for its claim {name}, which does not exist");
+            return Some(Explanation::blocked("Claim", message).caused_by(Cause::MissingClaim(name)));
         };
         let explanation = of(claim, facts);
         let gate = explanation.gate.filter(|gate| *gate != "Consumer")?;
@@ -190,7 +190,8 @@ mod tests {
                 json!({}),
                 vec![],
                 "Volume",
-                "is waiting for a volume of 1Gi with ReadWriteOnce: it has no class, and there is no default class, so none will be provisioned",
+                "is waiting for a volume of 1Gi with ReadWriteOnce: it has no class, and there is no default class, \
+                 so none will be provisioned",
             ),
             (
                 of_class("slow"),
@@ -215,7 +216,8 @@ mod tests {
                 of_class("manual"),
                 vec![],
                 "Volume",
-                "is waiting for a volume of 1Gi with ReadWriteOnce of the class manual: no available volume fits, and this class has no provisioner",
+                "is waiting for a volume of 1Gi with ReadWriteOnce of the class manual: no available volume fits, and \
+                 this class has no provisioner",
             ),
         ] {
             assert_eq!(explain(spec.clone(), "Pending", pods), (Some(gate), message.to_owned()), "{spec}");

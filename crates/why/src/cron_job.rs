@@ -76,14 +76,15 @@ fn started_or_due(
         }
         let message =
             format!("should have started a Job {} ago: is a controller-manager elected?", format_duration(late));
-        return Explanation::blocked("Controller", message);
+        return Explanation::controller_inactive(message);
     }
     let newest = facts.jobs.iter().max_by_key(|job| (job.metadata.creation_timestamp.seconds, &job.metadata.name));
     if let Some(failed) = newest.filter(|job| has_failed(job)) {
-        let Explanation { gate, message, evidence } = job::of(failed, &Facts::default(), now);
+        let explanation = job::of(failed, &Facts::default(), now);
+        let message = &explanation.message;
         let message =
             format!("started its last Job {}, which {message}{}", failed.metadata.name, next_start(schedule, now));
-        return Explanation { gate, message, evidence };
+        return Explanation { message, ..explanation };
     }
     Explanation::unblocked(format!("has {} active Jobs{}", cron_job.status.active.len(), next_start(schedule, now)))
 }

@@ -17,13 +17,7 @@ const BUILT_IN_TAINT_PREFIX: &str = "node.kubernetes.io/";
 pub fn of(set: &DaemonSet, facts: &Facts, now: Timestamp) -> Explanation {
     let status = &set.status;
     if set.metadata.generation > status.observed_generation {
-        let generation = set.metadata.generation;
-        let observed = status.observed_generation;
-        let message = format!(
-            "has a change that its controller has not seen (generation {generation}, seen {observed}): is a controller-manager \
-             elected?"
-        );
-        return Explanation::blocked("Controller", message)
+        return Explanation::unobserved(set.metadata.generation, status.observed_generation)
             .with([Evidence::of(set.clone(), "its status is out of date")]);
     }
     if status.desired_number_scheduled == 0 && !facts.nodes.is_empty() {

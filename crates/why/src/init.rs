@@ -79,8 +79,8 @@ mod tests {
         assert_eq!(
             explain(&containers, &json!([first, status("proxy", &running, true), last])).unwrap(),
             format!(
-                "is blocked by its init container wait, which has been running for 10s: until nc -z db 5432; do sleep 1 \
-                 done {since}"
+                "is blocked by its init container wait, which has been running for 10s: until nc -z db 5432; do sleep \
+                 1 done {since}"
             )
         );
         let sidecar = explain(&containers, &json!([first, status("proxy", &running, false)])).unwrap();

@@ -42,8 +42,7 @@ pub fn of(job: &Job, facts: &Facts, now: Timestamp) -> Explanation {
         explanation
     } else if let Some(event) = facts.last_event(&job.metadata.uid, &["FailedCreate"]).filter(|_| facts.pods.is_empty())
     {
-        let message = format!("cannot create pods: {}", trimmed(&event.message));
-        Explanation::blocked("ReplicaFailure", message).with([Evidence::of(event.clone(), "event FailedCreate")])
+        Explanation::pods_rejected(trimmed(&event.message)).with([Evidence::of(event.clone(), "event FailedCreate")])
     } else if facts.pods.is_empty() {
         Explanation::blocked("Controller", "has no pods: its controller has not acted yet")
     } else {

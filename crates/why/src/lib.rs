@@ -2,10 +2,11 @@
 //!
 //! `facts` and `storage` read all related objects once. The module for each kind then derives the explanation without
 //! accessing the cluster: `pod` (with `init` and `claim`), `rollout`, `workload` (which dispatches to the other
-//! workload kinds), `node`, `namespace` and `budget`. `remedy` suggests a fix, and `survey` finds everything that is
-//! stuck.
+//! workload kinds), `node`, `namespace` and `budget`. `remedy` suggests a fix for the explanation's gate and [`Cause`],
+//! and `survey` finds everything that is stuck.
 
 mod budget;
+mod cause;
 mod claim;
 mod cron_job;
 mod daemon_set;
@@ -31,6 +32,7 @@ use squall_client::{Client, Error};
 
 use facts::Facts;
 
+pub use cause::{Cause, Termination};
 pub use images::correct_image_name;
 pub use survey::{explainable_kinds, survey};
 
@@ -41,13 +43,17 @@ pub fn explains(kind: Kind) -> bool {
 }
 
 /// What an object is waiting for, with evidence.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Explanation {
     /// A one-word name for what blocks the object, like `Surge`, `Available` or `Scheduling`. `None` if it is not
     /// blocked.
     pub gate: Option<&'static str>,
     /// The explanation as a sentence, without the object's name as its subject.
     pub message: String,
+    /// The details that determine the suggested fix.
+    pub cause: Cause,
+    /// The last clause of `message`, if it counts down to a progress deadline.
+    pub countdown: Option<String>,
     /// The facts that support the explanation.
     pub evidence: Vec<Evidence>,
 }
@@ -64,12 +70,42 @@ pub struct Evidence {
 }
 
 impl Explanation {
+    /// Returns the message without its [`countdown`](Self::countdown), for displays that are not refreshed.
+    #[must_use]
+    pub fn message_without_countdown(&self) -> &str {
+        let stripped = self.countdown.as_deref().and_then(|countdown| self.message.strip_suffix(countdown));
+        stripped.unwrap_or(&self.message)
+    }
+
     fn blocked(gate: &'static str, message: impl Into<String>) -> Self {
-        Self { gate: Some(gate), message: message.into(), evidence: Vec::new() }
+        Self { gate: Some(gate), message: message.into(), ..Self::default() }
     }
 
     fn unblocked(message: impl Into<String>) -> Self {
-        Self { gate: None, message: message.into(), evidence: Vec::new() }
+        Self { gate: None, message: message.into(), ..Self::default() }
+    }
+
+    /// Explains an object whose controller should have acted already.
+    fn controller_inactive(message: impl Into<String>) -> Self {
+        Self::blocked("Controller", message).caused_by(Cause::ControllerInactive)
+    }
+
+    /// Explains an object with a generation that its controller has not observed.
+    fn unobserved(generation: i64, observed: i64) -> Self {
+        Self::controller_inactive(format!(
+            "has a change that its controller has not seen (generation {generation}, seen {observed}): is a \
+             controller-manager elected?"
+        ))
+    }
+
+    /// Explains a workload whose pods the apiserver rejects with the message `rejection`.
+    fn pods_rejected(rejection: &str) -> Self {
+        Self::blocked("ReplicaFailure", format!("cannot create pods: {rejection}"))
+            .caused_by(Cause::Reported(rejection.to_owned()))
+    }
+
+    fn caused_by(self, cause: Cause) -> Self {
+        Self { cause, ..self }
     }
 
     fn with(mut self, evidence: impl IntoIterator<Item = Evidence>) -> Self {

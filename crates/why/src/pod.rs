@@ -7,7 +7,7 @@ use squall_api::kinds::{is_pod_ready, is_pod_terminal, pod_condition};
 use squall_api::timing::lasts;
 
 use crate::facts::Facts;
-use crate::{Evidence, Explanation, claim, init};
+use crate::{Cause, Evidence, Explanation, Termination, claim, init};
 
 /// Explains why a pod is not available. It must stay ready for `min_ready_seconds` to count as available.
 pub fn of(pod: &Pod, facts: &Facts, min_ready_seconds: i32, now: Timestamp) -> Explanation {
@@ -15,15 +15,15 @@ pub fn of(pod: &Pod, facts: &Facts, min_ready_seconds: i32, now: Timestamp) -> E
     let status = &pod.status;
     if let Some(deleted) = pod.metadata.deletion_timestamp {
         let remaining = deleted.timestamp().duration_since(now);
-        let message = if remaining.is_negative() {
-            format!(
-                "should have terminated {} ago, but its kubelet has not confirmed it",
-                format_duration(remaining.saturating_mul(-1))
-            )
+        let explanation = if remaining.is_negative() {
+            let overdue = format_duration(remaining.saturating_mul(-1));
+            let message = format!("should have terminated {overdue} ago, but its kubelet has not confirmed it");
+            Explanation::blocked("Terminating", message).caused_by(Cause::TerminationUnconfirmed)
         } else {
-            format!("is being deleted, and has {} left to terminate", format_duration(remaining))
+            let message = format!("is being deleted, and has {} left to terminate", format_duration(remaining));
+            Explanation::blocked("Terminating", message)
         };
-        return Explanation::blocked("Terminating", message).with([evidence("it has a deletionTimestamp")]);
+        return explanation.with([evidence("it has a deletionTimestamp")]);
     }
     if is_pod_terminal(pod) {
         let detail = if status.message.is_empty() { String::new() } else { format!(": {}", status.message) };
@@ -38,7 +38,6 @@ pub fn of(pod: &Pod, facts: &Facts, min_ready_seconds: i32, now: Timestamp) -> E
     }
     let statuses = status.init_container_statuses.iter().chain(&status.container_statuses);
     if let Some((container, reason, message)) = statuses.filter_map(waiting).next() {
-        let detail_text = if message.is_empty() { String::new() } else { format!(": {}", trimmed(&message)) };
         let problems = ["FailedMount", "FailedAttachVolume"];
         let mount = facts.last_event(&pod.metadata.uid, &problems).filter(|_| reason == "ContainerCreating");
         let explanation = match (reason.as_str(), mount) {
@@ -47,24 +46,16 @@ pub fn of(pod: &Pod, facts: &Facts, min_ready_seconds: i32, now: Timestamp) -> E
             }
             (_, Some(event)) => {
                 Explanation::blocked("Volumes", format!("is waiting for a volume: {}", trimmed(&event.message)))
+                    .caused_by(Cause::Reported(trimmed(&event.message).to_owned()))
             }
-            (gate, None) => {
-                let cause = match gate_of(gate) {
-                    "Image" => missing_pull_secret(pod, facts),
-                    _ => last_termination(pod, facts, &container),
-                };
-                let cause = cause.unwrap_or_default();
-                Explanation::blocked(
-                    gate_of(gate),
-                    format!("has container {container} waiting ({reason}){detail_text}{cause}"),
-                )
-            }
+            (_, None) => failing_container(pod, facts, &container, &reason, trimmed(&message)),
         };
         return explanation.with([evidence(&format!("container {container} waiting: {reason}"))]);
     }
     if status.container_statuses.is_empty() && status.phase == "Pending" {
         let message = format!("is bound to the node {}, whose kubelet has not started it yet", pod.spec.node_name);
-        return Explanation::blocked("Unbegun", message).with([evidence("no containerStatuses")]);
+        let cause = Cause::NotStarted { node: pod.spec.node_name.clone() };
+        return Explanation::blocked("Unbegun", message).caused_by(cause).with([evidence("no containerStatuses")]);
     }
     if !is_pod_ready(pod) {
         return unready(pod, facts).with([evidence("its condition Ready is False")]);
@@ -84,6 +75,28 @@ pub fn of(pod: &Pod, facts: &Facts, min_ready_seconds: i32, now: Timestamp) -> E
     Explanation::unblocked("is ready").with([evidence(&format!("ready for {}", format_duration(ready_for)))])
 }
 
+/// Explains a container that cannot run. `reason` and `message` are those of its waiting state.
+fn failing_container(pod: &Pod, facts: &Facts, container: &str, reason: &str, message: &str) -> Explanation {
+    let gate = gate_of(reason);
+    let (cause, clause) = if gate == "Image" {
+        let missing_secrets = missing_pull_secrets(pod, facts);
+        let clause =
+            (!missing_secrets.is_empty()).then(|| format!("; it has no pull secret {}", missing_secrets.join(", ")));
+        (Cause::ImagePull { message: message.to_owned(), missing_secrets }, clause)
+    } else {
+        let (termination, clause) = last_termination(pod, facts, container).unzip();
+        let cause = if gate == "CrashLoop" {
+            Cause::CrashLoop { container: container.to_owned(), termination: termination.unwrap_or_default() }
+        } else {
+            Cause::Reported(message.to_owned())
+        };
+        (cause, clause)
+    };
+    let detail = if message.is_empty() { String::new() } else { format!(": {message}") };
+    let clause = clause.unwrap_or_default();
+    Explanation::blocked(gate, format!("has container {container} waiting ({reason}){detail}{clause}")).caused_by(cause)
+}
+
 /// Explains a pod that has no node.
 fn unscheduled(pod: &Pod, facts: &Facts) -> Explanation {
     if let Some(explanation) = claim::of_pod(pod, facts) {
@@ -96,12 +109,12 @@ fn unscheduled(pod: &Pod, facts: &Facts) -> Explanation {
     }
     let scheduled = pod_condition(pod, "PodScheduled").filter(|condition| condition.status == "False");
     let message = scheduled.map_or("", |condition| condition.message.as_str());
-    let message = if message.is_empty() {
-        "is waiting for the scheduler".to_owned()
-    } else {
-        format!("fits on no node: {}", without_preemption(trimmed(message)))
-    };
-    Explanation::blocked("Scheduling", message)
+    if message.is_empty() {
+        return Explanation::blocked("Scheduling", "is waiting for the scheduler");
+    }
+    let reasons = without_preemption(trimmed(message));
+    Explanation::blocked("Scheduling", format!("fits on no node: {reasons}"))
+        .caused_by(Cause::Reported(reasons.to_owned()))
 }
 
 /// Explains a pod whose containers are running, but which is not ready.
@@ -131,31 +144,36 @@ fn without_preemption(message: &str) -> &str {
     end.and_then(|end| message.get(..end)).unwrap_or(message)
 }
 
-/// Returns a clause that names the pod's missing image pull secrets.
-fn missing_pull_secret(pod: &Pod, facts: &Facts) -> Option<String> {
-    let event = facts.last_event(&pod.metadata.uid, &["FailedToRetrieveImagePullSecret"])?;
-    let (_, names) = event.message.split_once("image pull secrets (")?;
-    Some(format!("; it has no pull secret {}", names.split(')').next()?))
+/// Returns the names of the pod's missing image pull secrets, from the kubelet's event.
+fn missing_pull_secrets(pod: &Pod, facts: &Facts) -> Vec<String> {
+    let event = facts.last_event(&pod.metadata.uid, &["FailedToRetrieveImagePullSecret"]);
+    let names = event.and_then(|event| event.message.split_once("image pull secrets (")?.1.split(')').next());
+    names.into_iter().flat_map(|names| names.split(", ")).map(str::to_owned).collect()
 }
 
-/// Returns a clause that explains why a container stopped: a failed probe or hook, or its exit code.
-fn last_termination(pod: &Pod, facts: &Facts, container: &str) -> Option<String> {
+/// Returns why a container last stopped, and a clause that describes it: a failed probe or hook, or the exit code.
+fn last_termination(pod: &Pod, facts: &Facts, container: &str) -> Option<(Termination, String)> {
     let uid = &pod.metadata.uid;
     let by_probe = |event: &&Event| {
         event.message.contains("failed liveness probe") || event.message.contains("failed startup probe")
     };
     if let Some(killing) = facts.last_event(uid, &["Killing"]).filter(by_probe) {
         let unhealthy = facts.last_event(uid, &["Unhealthy"]).map(|event| format!(" ({})", trimmed(&event.message)));
-        return Some(format!("; {}{}", trimmed(&killing.message), unhealthy.unwrap_or_default()));
+        let clause = format!("; {}{}", trimmed(&killing.message), unhealthy.unwrap_or_default());
+        return Some((Termination::ProbeFailed, clause));
     }
     if has_failed_hook(uid, facts, container) {
-        return Some("; its postStart hook failed".to_owned());
+        return Some((Termination::PostStartHookFailed, "; its postStart hook failed".to_owned()));
     }
     let statuses = pod.status.init_container_statuses.iter().chain(&pod.status.container_statuses);
     let status = statuses.into_iter().find(|status| status.name == container)?;
     let ended = status.last_state.terminated.as_ref().or(status.state.terminated.as_ref())?;
-    let detail = if ended.reason == "StartError" { format!(": {}", trimmed(&ended.message)) } else { String::new() };
-    Some(format!("; its last run ended with exit code {} ({}{detail})", ended.exit_code, ended.reason))
+    let (termination, detail) = match ended.reason.as_str() {
+        "StartError" => (Termination::StartError, format!(": {}", trimmed(&ended.message))),
+        "OOMKilled" => (Termination::OutOfMemory, String::new()),
+        _ => (Termination::Exited, String::new()),
+    };
+    Some((termination, format!("; its last run ended with exit code {} ({}{detail})", ended.exit_code, ended.reason)))
 }
 
 /// Whether the postStart hook of a container has failed since its last start.
@@ -259,6 +277,21 @@ mod tests {
     }
 
     #[test]
+    fn crash_loop_remedy_depends_on_last_termination() {
+        for (reason, remedy) in [
+            ("Error", "check its last output with \"logs p -c c --previous\""),
+            ("OOMKilled", "raise its memory limit, or reduce its memory usage"),
+            ("StartError", "correct its command, or add what the command needs to its image"),
+        ] {
+            let status = json!({"containerStatuses": [{"name": "c",
+                "state": {"waiting": {"reason": "CrashLoopBackOff"}},
+                "lastState": {"terminated": {"exitCode": 1, "reason": reason}}}]});
+            let explanation = of(&pod(bound(), status), &Facts::default(), 0, Timestamp::UNIX_EPOCH);
+            assert_eq!(explanation.remedy().unwrap(), remedy);
+        }
+    }
+
+    #[test]
     fn preemption_details_are_removed_from_scheduler_message() {
         for rest in [
             "",
@@ -310,8 +343,8 @@ mod tests {
         let waiting = json!({"containerStatuses": [{"name": "c", "state": {"waiting": {"reason": "CrashLoopBackOff"}},
             "lastState": {"terminated": {"exitCode": 137}}}]});
         let explanation = of(&pod(bound(), waiting), &facts, 0, Timestamp::from_second(1_000).unwrap());
-        let message = "has container c waiting (CrashLoopBackOff); Container c failed liveness probe, will be restarted \
-                    (Liveness probe failed: connection refused)";
+        let message = "has container c waiting (CrashLoopBackOff); Container c failed liveness probe, will be \
+                       restarted (Liveness probe failed: connection refused)";
         assert_eq!(explanation.message, message);
     }
 

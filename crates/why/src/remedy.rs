@@ -1,6 +1,8 @@
-//! Suggests a fix for an explanation, based on its gate and on the text of its message.
+//! Suggests a fix for an explanation, based on its gate and its [`Cause`].
+//!
+//! The only text that is parsed here is what a component of the cluster reported, such as a scheduler message.
 
-use crate::{Explanation, images};
+use crate::{Cause, Explanation, Termination, images};
 
 /// The kinds of objects that a pod can depend on: each name in kubelet messages, with the name shown to the user.
 const DEPENDENCY_KINDS: [(&str, &str); 5] = [
@@ -16,7 +18,7 @@ impl Explanation {
     /// user only needs to wait.
     #[must_use]
     pub fn remedy(&self) -> Option<String> {
-        let message = self.message.as_str();
+        let message = self.cause.reported_message();
         // A message can name a missing object regardless of the gate.
         if let Some(remedy) = missing_dependency_remedy(message) {
             return Some(remedy);
@@ -25,43 +27,15 @@ impl Explanation {
             return Some(remedy);
         }
         Some(match self.gate? {
-            "Image" if message.contains("no program for image") => {
-                "build the program, or correct its path or its entry in the image catalog".to_owned()
-            }
-            // The container never started, so it has no logs.
-            "CrashLoop" if message.contains("(StartError") => {
-                "correct its command, or add what the command needs to its image".to_owned()
-            }
-            "Image" => credentials_remedy(message).unwrap_or_else(|| image_remedy(message)),
-            "CrashLoop" if message.contains("postStart hook failed") => "correct its postStart hook".to_owned(),
-            "CrashLoop" if message.contains("(OOMKilled)") => {
-                "raise its memory limit, or reduce its memory usage".to_owned()
-            }
-            "CrashLoop"
-                if message.contains("liveness probe, will be") || message.contains("startup probe, will be") =>
-            {
-                "correct the probe, or the endpoint that it checks; a slow start needs a startupProbe".to_owned()
-            }
-            "CrashLoop" => {
-                // Name the container, because `logs` defaults to the first regular container.
-                let container = word_after(message, "has container ")?;
-                format!("check its last output with \"logs {} -c {container} --previous\"", self.pod()?)
-            }
+            "Image" | "CrashLoop" | "Claim" | "Controller" | "Unbegun" | "Terminating" => self.cause_remedy()?,
             "Scheduling" => scheduling_remedy(message)?.to_owned(),
             "Volumes" => volume_remedy(message)?,
             "Probe" => "correct the probe, or the endpoint that it checks".to_owned(),
             "ReadinessGate" => "run the controller that sets the gate's condition, or remove the gate".to_owned(),
             "Paused" => "resume it with \"rollout resume\"".to_owned(),
             "Suspended" => "set spec.suspend to false".to_owned(),
-            "Controller" if message.contains("elected?") => {
-                "start a controller-manager; \"cluster status\" shows them".to_owned()
-            }
             "ReplicaFailure" => admission_remedy(message)?,
             "SchedulingGates" => "run the controllers that remove these gates, or remove the gates yourself".to_owned(),
-            "Unbegun" => format!("check its node with \"why node/{}\"", word_after(message, "to the node ")?),
-            "Terminating" if message.contains("has not confirmed") => {
-                "restart its kubelet, or delete the pod with --force --grace-period=0".to_owned()
-            }
             "Cordoned" => "make it schedulable with \"uncordon\"".to_owned(),
             "Silent" | "Node" => "restart its kubelet".to_owned(),
             "Budget" => "add replicas, or relax the budget".to_owned(),
@@ -73,12 +47,42 @@ impl Explanation {
     /// Returns the kind and name of a missing object that a pod depends on, like `("config map", "settings")`.
     #[must_use]
     pub fn missing_dependency(&self) -> Option<(&'static str, &str)> {
-        find_missing_dependency(&self.message)
+        find_missing_dependency(self.cause.reported_message())
+    }
+
+    /// Returns the fix for a gate whose fix depends on the cause.
+    fn cause_remedy(&self) -> Option<String> {
+        Some(match &self.cause {
+            Cause::ImagePull { message, missing_secrets } => image_remedy(message, missing_secrets),
+            Cause::CrashLoop { container, termination } => self.crash_remedy(container, *termination)?,
+            Cause::MissingClaim(name) => format!("create the claim {name}, or remove it from the pod"),
+            Cause::NotStarted { node } => format!("check its node with \"why node/{node}\""),
+            Cause::TerminationUnconfirmed => {
+                "restart its kubelet, or delete the pod with --force --grace-period=0".to_owned()
+            }
+            Cause::ControllerInactive => "start a controller-manager; \"cluster status\" shows them".to_owned(),
+            Cause::Unspecified | Cause::Reported(_) => return None,
+        })
+    }
+
+    fn crash_remedy(&self, container: &str, termination: Termination) -> Option<String> {
+        Some(match termination {
+            // The container never started, so it has no logs.
+            Termination::StartError => "correct its command, or add what the command needs to its image".to_owned(),
+            Termination::PostStartHookFailed => "correct its postStart hook".to_owned(),
+            Termination::OutOfMemory => "raise its memory limit, or reduce its memory usage".to_owned(),
+            Termination::ProbeFailed => {
+                "correct the probe, or the endpoint that it checks; a slow start needs a startupProbe".to_owned()
+            }
+            // Name the container, because `logs` defaults to the first regular container.
+            Termination::Exited => {
+                format!("check its last output with \"logs {} -c {container} --previous\"", self.pod()?)
+            }
+        })
     }
 
     /// Returns the fix for a StatefulSet, DaemonSet, Job, CronJob or claim.
     fn workload_remedy(&self) -> Option<String> {
-        let message = self.message.as_str();
         Some(match self.gate? {
             "EarlierTemplate" => {
                 format!("delete the pod {}: its controller does not replace it before it is ready", self.pod()?)
@@ -107,7 +111,6 @@ impl Explanation {
             "Consumer" => "create a pod that uses it".to_owned(),
             "Volume" => "create a matching volume, or use a class that has a provisioner".to_owned(),
             "Provisioner" => "start the provisioner of its class".to_owned(),
-            "Claim" => format!("create the claim {}, or remove it from the pod", word_after(message, "claim ")?),
             "InUse" => "delete the pods that use it".to_owned(),
             "Lost" => "recreate the claim, and restore its data from a backup".to_owned(),
             _ => return None,
@@ -133,7 +136,7 @@ fn word_after<'a>(text: &'a str, before: &str) -> Option<&'a str> {
 /// Returns the fix for a missing object or key that a pod depends on.
 fn missing_dependency_remedy(message: &str) -> Option<String> {
     if let Some((_, rest)) = message.split_once("couldn't find key ") {
-        let mut parts = rest.split([' ', ';']);
+        let mut parts = rest.split(' ');
         let key = parts.next()?;
         let name = parts.nth(2)?.rsplit('/').next()?;
         let kind = if rest.contains(" in Secret ") { "secret" } else { "config map" };
@@ -147,18 +150,6 @@ fn find_missing_dependency(message: &str) -> Option<(&'static str, &str)> {
         let name = [format!("{word} \""), format!("{word}s \"")].iter().find_map(|start| quoted(message, start))?;
         message.contains(&format!("\"{name}\" not found")).then_some((*kind, name))
     })
-}
-
-/// Returns the fix if the registry rejects the pull for lack of credentials.
-fn credentials_remedy(message: &str) -> Option<String> {
-    if let Some(name) = word_after(message, "it has no pull secret ") {
-        return Some(format!("create the secret {} with credentials for the registry", name.trim_end_matches(';')));
-    }
-    let markers = ["authoriz", "uthentication required", "access denied", "no basic auth", "403 Forbidden"];
-    markers
-        .iter()
-        .any(|part| message.contains(part))
-        .then(|| "add registry credentials to spec.imagePullSecrets, or correct the name of the image".to_owned())
 }
 
 /// Returns the fix if the apiserver rejects the pods of a workload.
@@ -184,7 +175,19 @@ fn admission_remedy(message: &str) -> Option<String> {
     remedies.into_iter().find(|(part, _)| message.contains(part)).map(|(_, remedy)| remedy.to_owned())
 }
 
-fn image_remedy(message: &str) -> String {
+/// Returns the fix for an image that cannot be pulled.
+fn image_remedy(message: &str, missing_secrets: &[String]) -> String {
+    // Squall's kubelet reports this for a process image. A container status has no other field that could say so.
+    if message.contains("no program for image") {
+        return "build the program, or correct its path or its entry in the image catalog".to_owned();
+    }
+    if let Some(name) = missing_secrets.first() {
+        return format!("create the secret {name} with credentials for the registry");
+    }
+    let denials = ["authoriz", "uthentication required", "access denied", "no basic auth", "403 Forbidden"];
+    if denials.iter().any(|part| message.contains(part)) {
+        return "add registry credentials to spec.imagePullSecrets, or correct the name of the image".to_owned();
+    }
     let suggestion = quoted(message, "image \"").and_then(images::suggestion);
     let suggestion = suggestion.map_or_else(String::new, |suggestion| format!(" ({suggestion})"));
     format!("correct the name of the image{suggestion}, or publish it")
@@ -192,9 +195,7 @@ fn image_remedy(message: &str) -> String {
 
 /// Returns the fix for a volume that is attached to another node.
 fn volume_remedy(message: &str) -> Option<String> {
-    if let Some((_, rest)) = message.split_once("already used by pod(s) ") {
-        // In a Deployment's message, more text follows the pod's reason.
-        let pods = rest.split(';').next().unwrap_or(rest);
+    if let Some((_, pods)) = message.split_once("already used by pod(s) ") {
         return Some(format!(
             "delete what uses the volume ({pods}), since it attaches to one node at a time; a Deployment with such a \
              volume needs the Recreate strategy"
@@ -237,87 +238,85 @@ mod tests {
     use super::*;
     use crate::Evidence;
 
-    fn assert_remedy(gate: &'static str, message: &str, remedy: &str) {
+    fn assert_remedy(gate: &'static str, cause: Cause, remedy: &str) {
         let evidence =
             vec![Evidence { object: "pod/p".to_owned(), resource_version: String::new(), message: String::new() }];
-        let explanation = Explanation { gate: Some(gate), message: message.to_owned(), evidence };
-        assert_eq!(explanation.remedy().unwrap_or_default(), remedy, "{message}");
+        let explanation = Explanation { gate: Some(gate), cause, evidence, ..Explanation::default() };
+        assert_eq!(explanation.remedy().unwrap_or_default(), remedy, "{explanation:?}");
+    }
+
+    fn reported(message: &str) -> Cause {
+        Cause::Reported(message.to_owned())
+    }
+
+    fn image(message: &str) -> Cause {
+        Cause::ImagePull { message: message.to_owned(), missing_secrets: Vec::new() }
+    }
+
+    fn crash(termination: Termination) -> Cause {
+        Cause::CrashLoop { container: "c".to_owned(), termination }
     }
 
     #[test]
     fn each_gate_has_remedy() {
-        let config = "has container c waiting (CreateContainerConfigError): ";
-        for (gate, message, remedy) in [
+        for (gate, cause, remedy) in [
             (
                 "Config",
-                format!("{config}configmap \"settings\" not found"),
+                reported("configmap \"settings\" not found"),
                 "create the config map settings, or remove it from the pod",
             ),
             (
                 "Volumes",
-                "is waiting for a volume: MountVolume.SetUp failed for volume \"v\" : secret \"key\" not found"
-                    .to_owned(),
+                reported("MountVolume.SetUp failed for volume \"v\" : secret \"key\" not found"),
                 "create the secret key, or remove it from the pod",
             ),
             (
                 "Config",
-                format!("{config}couldn't find key port in ConfigMap default/settings"),
+                reported("couldn't find key port in ConfigMap default/settings"),
                 "add the key port to the config map settings, or remove it from the pod",
             ),
             (
                 "Image",
-                "has container c waiting (ImagePullBackOff): Back-off pulling image \"ngnix:1.161\"".to_owned(),
+                image("Back-off pulling image \"ngnix:1.161\""),
                 "correct the name of the image (did you mean nginx:1.161?), or publish it",
             ),
             (
                 "Image",
-                "has container c waiting (ErrImagePull): no program for image \"process:./a\"".to_owned(),
+                image("no program for image \"process:./a\""),
                 "build the program, or correct its path or its entry in the image catalog",
             ),
-            (
-                "CrashLoop",
-                "has container c waiting (CrashLoopBackOff); its postStart hook failed".to_owned(),
-                "correct its postStart hook",
-            ),
-            (
-                "CrashLoop",
-                "has container c waiting (CrashLoopBackOff)".to_owned(),
-                "check its last output with \"logs p -c c --previous\"",
-            ),
+            ("CrashLoop", crash(Termination::PostStartHookFailed), "correct its postStart hook"),
+            ("CrashLoop", crash(Termination::Exited), "check its last output with \"logs p -c c --previous\""),
             (
                 "Scheduling",
-                "fits on no node: 0/3 nodes are available: 3 Insufficient cpu".to_owned(),
+                reported("0/3 nodes are available: 3 Insufficient cpu"),
                 "add a node, or reduce the pods' requests",
             ),
             (
                 "EarlierTemplate",
-                "cannot roll out its newest template until its pod p is ready".to_owned(),
+                Cause::Unspecified,
                 "delete the pod p: its controller does not replace it before it is ready",
             ),
-            (
-                "Claim",
-                "is waiting for its claim data-p, which does not exist".to_owned(),
-                "create the claim data-p, or remove it from the pod",
-            ),
+            ("Claim", Cause::MissingClaim("data-p".to_owned()), "create the claim data-p, or remove it from the pod"),
             (
                 "Volumes",
-                "is waiting for a volume: Multi-Attach error for volume \"v\" Volume is already used by pod(s) a; \
-                 until then no old one may be deleted"
-                    .to_owned(),
+                reported("Multi-Attach error for volume \"v\" Volume is already used by pod(s) a"),
                 "delete what uses the volume (a), since it attaches to one node at a time; a Deployment with such a \
              volume needs the Recreate strategy",
             ),
-            ("Starting", "is starting its container c".to_owned(), ""),
+            ("Unbegun", Cause::NotStarted { node: "n".to_owned() }, "check its node with \"why node/n\""),
+            ("Controller", Cause::ControllerInactive, "start a controller-manager; \"cluster status\" shows them"),
+            ("Controller", Cause::Unspecified, ""),
+            ("Starting", Cause::Unspecified, ""),
         ] {
-            assert_remedy(gate, &message, remedy);
+            assert_remedy(gate, cause, remedy);
         }
         assert_eq!(Explanation::unblocked("is ready").remedy(), None);
     }
 
     #[test]
     fn scheduling_remedy_addresses_most_common_reason() {
-        let message =
-            |reasons: &str| format!("fits on no node: 0/4 nodes are available: {reasons}; until then no old one");
+        let cause = |reasons: &str| Cause::Reported(format!("0/4 nodes are available: {reasons}"));
         for (reasons, remedy) in [
             ("1 node(s) had untolerated taint(s), 3 Insufficient cpu", "add a node, or reduce the pods' requests"),
             (
@@ -330,41 +329,39 @@ mod tests {
                 "free up resources on the nodes, or add a node",
             ),
         ] {
-            assert_remedy("Scheduling", &message(reasons), remedy);
+            assert_remedy("Scheduling", cause(reasons), remedy);
         }
     }
 
     #[test]
     fn failures_of_real_clusters_have_remedies() {
-        for (gate, message, remedy) in [
-            (
-                "CrashLoop",
-                "has container c waiting (CrashLoopBackOff); its last run ended with exit code 137 (OOMKilled)",
-                "raise its memory limit, or reduce its memory usage",
-            ),
+        for (gate, cause, remedy) in [
+            ("CrashLoop", crash(Termination::OutOfMemory), "raise its memory limit, or reduce its memory usage"),
             (
                 "Image",
-                "has container c waiting (ImagePullBackOff): pull access denied, insufficient_scope: authorization failed",
+                image("pull access denied, insufficient_scope: authorization failed"),
                 "add registry credentials to spec.imagePullSecrets, or correct the name of the image",
             ),
             (
                 "ReplicaFailure",
-                "cannot create pods: Internal error occurred: failed calling webhook \"policy.example.com\": failed to \
+                reported(
+                    "Internal error occurred: failed calling webhook \"policy.example.com\": failed to \
                  call webhook: Post \"https://10.0.0.9/\": context deadline exceeded",
+                ),
                 "start the service of the webhook policy.example.com, or delete its configuration",
             ),
             (
                 "ReplicaFailure",
-                "cannot create pods: pods \"web-\" is forbidden: no PriorityClass with name gold was found",
+                reported("pods \"web-\" is forbidden: no PriorityClass with name gold was found"),
                 "create the priority class gold, or remove it from the pod",
             ),
             (
                 "ReplicaFailure",
-                "cannot create pods: pods \"web\" is forbidden: maximum memory usage per Container is 128Mi, but limit is 1Gi",
+                reported("pods \"web\" is forbidden: maximum memory usage per Container is 128Mi, but limit is 1Gi"),
                 "set resources within the limit range, or change the limit range",
             ),
         ] {
-            assert_remedy(gate, message, remedy);
+            assert_remedy(gate, cause, remedy);
         }
     }
 }

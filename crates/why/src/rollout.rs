@@ -42,7 +42,7 @@ pub fn of_replicas(object: &Object, replicas: &Replicas, facts: &Facts, now: Tim
         format!("{} of {} pods, {} available", replicas.current, replicas.desired, replicas.available),
     );
     if let Some(failure) = &replicas.failure {
-        return Explanation::blocked("ReplicaFailure", format!("cannot create pods: {failure}")).with([own_evidence]);
+        return Explanation::pods_rejected(failure).with([own_evidence]);
     }
     if let Some((pod, explanation)) = worst(facts.pods.iter(), facts, replicas.min_ready_seconds, now) {
         let message = format!(
@@ -75,15 +75,19 @@ pub fn of_deployment(deployment: &Deployment, facts: &Facts, now: Timestamp) -> 
             limits.min_available()
         ),
     );
-    let explanation = explain_progress(deployment, &limits, facts, now);
-    let deadline = deadline(deployment, facts, now).filter(|_| explanation.gate.is_some_and(|gate| gate != "Paused"));
-    let message = match deadline {
-        Some(deadline) => format!("{}; {deadline}", explanation.message),
-        None => explanation.message.clone(),
-    };
-    let mut evidence = vec![own_evidence];
-    evidence.extend(explanation.evidence.clone());
-    Explanation { gate: explanation.gate, message, evidence }
+    let mut explanation = explain_progress(deployment, &limits, facts, now);
+    explanation.evidence.insert(0, own_evidence);
+    match deadline(deployment, facts, now).filter(|_| explanation.gate.is_some_and(|gate| gate != "Paused")) {
+        Some(Deadline::Expired) => explanation.message.push_str("; its progress deadline has expired"),
+        Some(Deadline::In(remaining)) => {
+            let time = if remaining.is_negative() { "0s".to_owned() } else { format_duration(remaining) };
+            let countdown = format!("; its progress deadline is in {time}");
+            explanation.message.push_str(&countdown);
+            explanation.countdown = Some(countdown);
+        }
+        None => {}
+    }
+    explanation
 }
 
 fn explain_progress(deployment: &Deployment, limits: &Limits, facts: &Facts, now: Timestamp) -> Explanation {
@@ -104,16 +108,10 @@ fn explain_progress(deployment: &Deployment, limits: &Limits, facts: &Facts, now
         return Explanation::blocked("Paused", message);
     }
     if !observed {
-        let generation = deployment.metadata.generation;
-        let observed_generation = status.observed_generation;
-        let message = format!(
-            "has a change that its controller has not seen (generation {generation}, seen {observed_generation}): is a controller-manager \
-             elected?"
-        );
-        return Explanation::blocked("Controller", message);
+        return Explanation::unobserved(deployment.metadata.generation, status.observed_generation);
     }
     if let Some(failure) = condition(deployment, "ReplicaFailure").filter(|condition| condition.status == "True") {
-        return Explanation::blocked("ReplicaFailure", format!("cannot create pods: {}", failure.message));
+        return Explanation::pods_rejected(&failure.message);
     }
     let mut sets = facts.sets.clone();
     let Some(new) = revision::find_new(deployment, &mut sets).and_then(|index| sets.get(index)) else {
@@ -130,7 +128,7 @@ fn explain_progress(deployment: &Deployment, limits: &Limits, facts: &Facts, now
         ),
     );
     if let Some(failure) = failure_of_set(new) {
-        return Explanation::blocked("ReplicaFailure", format!("cannot create pods: {failure}")).with([set_evidence]);
+        return Explanation::pods_rejected(&failure).with([set_evidence]);
     }
     if let Some((pod, explanation)) = worst(facts.pods_of(new), facts, deployment.spec.min_ready_seconds, now) {
         let message = format!(
@@ -139,8 +137,7 @@ fn explain_progress(deployment: &Deployment, limits: &Limits, facts: &Facts, now
             explanation.message,
             consequence(limits, status.replicas, status.available_replicas)
         );
-        let evidence = explanation.evidence.clone();
-        return Explanation { gate: explanation.gate, message, evidence: vec![set_evidence] }.with(evidence);
+        return Explanation { message, evidence: vec![set_evidence], ..explanation }.with(explanation.evidence);
     }
     explain_next_step(deployment, limits, new, facts, now).with([set_evidence])
 }
@@ -160,7 +157,7 @@ fn explain_next_step(
         let explanation = pod::of(terminating, facts, 0, now);
         let message =
             format!("is waiting for an old pod to terminate: {} {}", terminating.metadata.name, explanation.message);
-        return Explanation::blocked("Terminating", message).with(explanation.evidence);
+        return Explanation { gate: Some("Terminating"), message, ..explanation };
     }
     if status.available_replicas < limits.min_available()
         && let Some((pod, explanation)) = worst(old(), facts, deployment.spec.min_ready_seconds, now)
@@ -169,7 +166,7 @@ fn explain_next_step(
             "has only {} pods available and may delete none: old pod {} {}",
             status.available_replicas, pod.metadata.name, explanation.message
         );
-        return Explanation::blocked("Available", message).with(explanation.evidence);
+        return Explanation { gate: Some("Available"), message, ..explanation };
     }
     if status.replicas >= limits.max_total() && new.spec.replicas.unwrap_or(0) < limits.desired {
         let message = format!(
@@ -179,7 +176,7 @@ fn explain_next_step(
         return Explanation::blocked("Surge", message);
     }
     let message = "is progressing: the next step is up to its controller (is a controller-manager elected?)";
-    Explanation::blocked("Controller", message)
+    Explanation::controller_inactive(message)
 }
 
 /// Returns a clause that describes what an unavailable new pod blocks.
@@ -218,24 +215,30 @@ fn condition<'a>(deployment: &'a Deployment, kind: &str) -> Option<&'a Deploymen
     deployment.status.conditions.iter().find(|condition| condition.r#type == kind)
 }
 
-/// Describes when the progress deadline of a rollout expires.
-fn deadline(deployment: &Deployment, facts: &Facts, now: Timestamp) -> Option<String> {
+/// The state of a rollout's progress deadline.
+enum Deadline {
+    /// The controller has reported that the deadline was exceeded.
+    Expired,
+    /// The remaining time, which is negative until the controller notices an expired deadline.
+    In(SignedDuration),
+}
+
+/// Returns the progress deadline of a rollout, if it has one.
+fn deadline(deployment: &Deployment, facts: &Facts, now: Timestamp) -> Option<Deadline> {
     let seconds = deployment.spec.progress_deadline_seconds.filter(|seconds| *seconds < i32::MAX)?;
     let progressing = condition(deployment, "Progressing")?;
     if progressing.reason == "ProgressDeadlineExceeded" {
-        return Some("its progress deadline has expired".to_owned());
+        return Some(Deadline::Expired);
     }
     let allowed = SignedDuration::try_from(lasts(seconds.into(), facts.node.as_ref())).unwrap_or(SignedDuration::MAX);
     let remaining = allowed.saturating_sub(now.duration_since(progressing.last_update_time.timestamp()));
-    Some(format!(
-        "its progress deadline is in {}",
-        if remaining.is_negative() { "0s".to_owned() } else { format_duration(remaining) }
-    ))
+    Some(Deadline::In(remaining))
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::Cause;
     use serde_json::{Value, json};
     use squall_api::Kind;
 
@@ -281,8 +284,17 @@ mod tests {
              more pods may be created (at most 4) and no old one may be deleted (at least 3 available); its progress \
              deadline is in 8m20s"
         );
+        assert!(explanation.message_without_countdown().ends_with("(at least 3 available)"), "{explanation:?}");
         let objects: Vec<&str> = explanation.evidence.iter().map(|evidence| evidence.object.as_str()).collect();
         assert_eq!(objects, ["deployment.apps/kubia", "replicaset.apps/kubia-1", "pod/kubia-1-x"]);
+    }
+
+    #[test]
+    fn deployment_has_remedy_of_its_new_pod() {
+        let waiting = json!({"reason": "CreateContainerConfigError", "message": "secret \"key\" not found"});
+        let pod_status = json!({"containerStatuses": [{"name": "c", "state": {"waiting": waiting}}]});
+        let explanation = explain(&deployment(spec(), status(1, 4, 3)), &facts(pod_status));
+        assert_eq!(explanation.remedy().unwrap(), "create the secret key, or remove it from the pod");
     }
 
     #[test]
@@ -302,7 +314,8 @@ mod tests {
         assert_eq!(explain(&paused, &Facts::default()).gate, Some("Paused"));
         let mut unseen = deployment(spec(), status(3, 3, 3));
         unseen.metadata.generation = 3;
-        assert_eq!(explain(&unseen, &Facts::default()).gate, Some("Controller"));
+        let explanation = explain(&unseen, &Facts::default());
+        assert_eq!((explanation.gate, explanation.cause), (Some("Controller"), Cause::ControllerInactive));
         let mut rejected = deployment(spec(), status(0, 3, 3));
         let failure =
             json!({"type": "ReplicaFailure", "status": "True", "message": "pods \"x\" is forbidden: exceeded quota"});

@@ -30,25 +30,17 @@ pub fn of(set: &StatefulSet, facts: &Facts, now: Timestamp) -> Explanation {
 fn explain_set(set: &StatefulSet, desired: i32, facts: &Facts, now: Timestamp) -> Explanation {
     let status = &set.status;
     if set.metadata.generation > status.observed_generation {
-        let generation = set.metadata.generation;
-        let observed = status.observed_generation;
-        let message = format!(
-            "has a change that its controller has not seen (generation {generation}, seen {observed}): is a controller-manager \
-             elected?"
-        );
-        return Explanation::blocked("Controller", message);
+        return Explanation::unobserved(set.metadata.generation, status.observed_generation);
     }
     let all_available = [status.replicas, status.available_replicas] == [desired; 2];
     if all_available && status.current_revision == status.update_revision {
         return Explanation::unblocked(format!("has its {desired} pods, all available and up to date"));
     }
-    let is_ordered = set.spec.pod_management_policy != "Parallel";
     if let Some((pod, explanation)) = first_blocked_pod(set, facts, now) {
-        return explain_blocked(set, (desired, is_ordered), pod, explanation);
+        return explain_blocked(set, desired, pod, explanation);
     }
     if let Some(event) = facts.last_event(&set.metadata.uid, &["FailedCreate"]).filter(|_| status.replicas < desired) {
-        let message = format!("cannot create pods: {}", pod::trimmed(&event.message));
-        return Explanation::blocked("ReplicaFailure", message)
+        return Explanation::pods_rejected(pod::trimmed(&event.message))
             .with([Evidence::of(event.clone(), "event FailedCreate")]);
     }
     let rolling = set.spec.update_strategy.rolling_update.as_ref();
@@ -65,10 +57,11 @@ fn explain_set(set: &StatefulSet, desired: i32, facts: &Facts, now: Timestamp) -
         return Explanation::unblocked(message);
     }
     let message = format!(
-        "has {} of {desired} pods, {} updated: the next step is up to its controller (is a controller-manager elected?)",
+        "has {} of {desired} pods, {} updated: the next step is up to its controller (is a controller-manager \
+         elected?)",
         status.replicas, status.updated_replicas
     );
-    Explanation::blocked("Controller", message)
+    Explanation::controller_inactive(message)
 }
 
 /// Returns the pod that the controller is waiting for: the first unavailable pod, or else a terminating pod.
@@ -84,17 +77,13 @@ fn first_blocked_pod<'a>(set: &StatefulSet, facts: &'a Facts, now: Timestamp) ->
     waiting.into_iter().nth(index)
 }
 
-fn explain_blocked(
-    set: &StatefulSet,
-    (desired, is_ordered): (i32, bool),
-    pod: &Pod,
-    explanation: Explanation,
-) -> Explanation {
+fn explain_blocked(set: &StatefulSet, desired: i32, pod: &Pod, explanation: Explanation) -> Explanation {
     let status = &set.status;
+    let is_ordered = set.spec.pod_management_policy != "Parallel";
     let name = &pod.metadata.name;
     let template = pod.metadata.labels.get(REVISION_LABEL).map(String::as_str).unwrap_or_default();
     let is_stuck = is_pod_active(pod) && !matches!(explanation.gate, Some("Starting" | "MinReadySeconds" | "Init"));
-    let Explanation { gate, message, evidence } = explanation;
+    let message = &explanation.message;
     if is_ordered && is_stuck && !template.is_empty() {
         if template != status.update_revision {
             // In Kubernetes, the controller waits for the pod to be ready before replacing it, even with a working
@@ -103,19 +92,19 @@ fn explain_blocked(
                 "cannot roll out its newest template until its pod {name} is ready, but {name} has an earlier template \
                  and {message}"
             );
-            return Explanation { gate: Some("EarlierTemplate"), message, evidence };
+            return Explanation { gate: Some("EarlierTemplate"), message, ..explanation };
         }
         if status.current_revision != status.update_revision {
             let message =
                 format!("is waiting for its new pod {name}, which {message}; until then no other pod is replaced");
-            return Explanation { gate: Some("NewTemplate"), message, evidence };
+            return Explanation { gate: Some("NewTemplate"), message, ..explanation };
         }
     }
     let suffix =
         if is_ordered && status.replicas < desired { "; the next pod waits for it (OrderedReady)" } else { "" };
     let message =
         format!("has {} of {desired} pods available: pod {name} {message}{suffix}", status.available_replicas);
-    Explanation { gate, message, evidence }
+    Explanation { message, ..explanation }
 }
 
 #[cfg(test)]
@@ -155,8 +144,8 @@ mod tests {
         // The update to db-2 failed, and the template was reverted.
         let broken = || vec![pod(0, "db-1", ""), pod(1, "db-1", ""), pod(2, "db-2", "ImagePullBackOff")];
         let reverted = set("OrderedReady", status(3, 2, 2, ["db-1", "db-1"]));
-        let message = "cannot roll out its newest template until its pod db-2 is ready, but db-2 has an earlier template and \
-                    has container db waiting (ImagePullBackOff)";
+        let message = "cannot roll out its newest template until its pod db-2 is ready, but db-2 has an earlier \
+                       template and has container db waiting (ImagePullBackOff)";
         assert_eq!(explain(&reverted, broken()), (Some("EarlierTemplate"), message.to_owned()));
         let updating = set("OrderedReady", status(3, 2, 1, ["db-1", "db-2"]));
         let (gate, message) = explain(&updating, broken());
@@ -168,8 +157,8 @@ mod tests {
     #[test]
     fn first_unready_pod_blocks_next_pod() {
         let pods = vec![pod(1, "db-1", "CrashLoopBackOff"), pod(0, "db-1", "")];
-        let message = "has 1 of 3 pods available: pod db-1 has container db waiting (CrashLoopBackOff); the next pod waits \
-                    for it (OrderedReady)";
+        let message = "has 1 of 3 pods available: pod db-1 has container db waiting (CrashLoopBackOff); the next pod \
+                       waits for it (OrderedReady)";
         let first = explain(&set("OrderedReady", status(2, 1, 2, ["db-1", "db-1"])), pods);
         assert_eq!(first, (Some("CrashLoop"), message.to_owned()));
         assert_eq!(explain(&set("OrderedReady", status(3, 3, 3, ["db-1", "db-1"])), vec![]).0, None);

@@ -10,7 +10,7 @@ use jiff::Timestamp;
 use squall_api::core::v1::Service;
 use squall_api::meta::parse_resource_version;
 use squall_client::{Api, Client};
-use squall_cluster::{Cluster, Role};
+use squall_cluster::{Cluster, MemberName, Role};
 use squall_lab::faults::manual::{HealResult, heal, unused_name};
 use squall_lab::faults::{Fault, FaultContext};
 use tokio::sync::{Mutex, Notify, mpsc, oneshot, watch};
@@ -97,12 +97,12 @@ impl<'a> ActionRunner<'a> {
     async fn handle(&mut self, action: Action) -> anyhow::Result<String> {
         match action {
             Action::Inject(fault, name) => {
-                let receipt = self.inject(&fault, name).await?;
-                let matches_step = |step_action| {
-                    matches!(step_action, StepAction::Fault(_)) && receipt.starts_with("kill controller-")
-                };
-                self.lesson.iter_mut().for_each(|lesson| lesson.notice(matches_step));
-                Ok(receipt)
+                let victims = self.inject(&fault, name).await?;
+                if kills_controller_manager(&fault, &victims) {
+                    let is_fault = |step_action| matches!(step_action, StepAction::Fault(_));
+                    self.lesson.iter_mut().for_each(|lesson| lesson.notice(is_fault));
+                }
+                Ok(format!("{fault}: {}", victims.join(", ")))
             }
             Action::Heal(name) => {
                 let receipts = self.heal(name).await;
@@ -122,7 +122,8 @@ impl<'a> ActionRunner<'a> {
         }
     }
 
-    async fn inject(&self, fault: &Fault, name: Option<String>) -> anyhow::Result<String> {
+    /// Injects a fault, and returns the names of its victims.
+    async fn inject(&self, fault: &Fault, name: Option<String>) -> anyhow::Result<Vec<String>> {
         ensure!(!fault.needs_polling(), "this fault must be run as a command: fault {} --help", fault.name());
         // A client can be partitioned only if its kubeconfig routes through the link proxies.
         self.cluster.lock().await.client_kubeconfig(0)?;
@@ -135,8 +136,7 @@ impl<'a> ActionRunner<'a> {
                 unused_name(&*self.cluster.lock().await, fault, &faults)
             }
         };
-        let active = fault.inject(&name, &ctx).await?;
-        Ok(format!("{fault}: {}", active.victims().join(", ")))
+        Ok(fault.inject(&name, &ctx).await?.victims())
     }
 
     /// Heals the faults with this name, or all faults, and returns a message for each.
@@ -320,4 +320,27 @@ fn absolute_path(path: &str) -> anyhow::Result<String> {
     let cwd = std::env::current_dir()?;
     let absolute = cwd.join(path).canonicalize().with_context(|| format!("looking for {path} in {}", cwd.display()))?;
     Ok(absolute.display().to_string())
+}
+
+/// Returns whether a fault killed a controller-manager, which is what the lesson's fault step does.
+fn kills_controller_manager(fault: &Fault, victims: &[String]) -> bool {
+    let mut members = victims.iter().filter_map(|victim| victim.parse::<MemberName>().ok());
+    matches!(fault, Fault::Kill(_)) && members.any(|member| member.role == Role::ControllerManager)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_killing_controller_manager_matches_lesson_step() {
+        for (fault, victim, expected) in [
+            (r#"{"kill":"controller-leader"}"#, "controller-manager-1", true),
+            (r#"{"kill":"raft-leader"}"#, "apiserver-0", false),
+            (r#"{"pause":"controller-leader"}"#, "controller-manager-1", false),
+        ] {
+            let fault: Fault = serde_json::from_str(fault).unwrap();
+            assert_eq!(kills_controller_manager(&fault, &[victim.to_owned()]), expected, "{fault}");
+        }
+    }
 }

@@ -6,6 +6,8 @@ use crate::environment::Environment;
 /// A sample Deployment and Service, used if the user enters no path.
 pub const SAMPLE: &str = "kubia-deployment-and-service-v1.yaml";
 const TEST_FIXED: &str = "test fixed.yaml --only rollout,drain";
+/// The exit codes of `squall test` for a pass, a failure and an inconclusive test.
+const VERDICT_EXIT_CODES: [i32; 3] = [0, 1, 4];
 
 /// Returns the arguments of the command that tests the manifests at `path`.
 pub fn test_args(path: &str) -> [&str; 6] {
@@ -29,8 +31,8 @@ pub const STEPS: &[Step] = &[
         holds: |_, env| first_output(env).is_some(),
         title: ["Read the result", "결과 읽기"],
         text: [
-            "Each check shows how many requests were lost, and why. FIX shows the change to make. Squall has applied these \
-             changes to a copy of the manifests. Test the copy too.",
+            "Each check shows how many requests were lost, and why. FIX shows the change to make. Squall has \
+             applied these changes to a copy of the manifests. Test the copy too.",
             "시나리오마다 요청이 몇 개나, 왜 유실됐는지 나옵니다. FIX는 적용할 수정 내용입니다. Squall이 이 수정을 반영한 사본을 만들어 \
              두었으니 사본도 테스트해 보세요.",
         ],
@@ -56,6 +58,5 @@ pub const STEPS: &[Step] = &[
 /// Returns the output of the first test, once it has finished with a verdict.
 fn first_output(env: &Environment) -> Option<&str> {
     let first = env.commands.iter().find(|command| command.line.starts_with("test "))?;
-    let is_verdict = |line: &str| ["PASS", "FAIL", "INCONCLUSIVE"].iter().any(|verdict| line.starts_with(verdict));
-    (first.code.is_some() && first.output.lines().any(is_verdict)).then_some(&first.output)
+    first.code.is_some_and(|code| VERDICT_EXIT_CODES.contains(&code)).then_some(&first.output)
 }

@@ -131,11 +131,11 @@ fn faults(name: &str, role: Role, state: ProcessState, ctx: &RenderContext<'_>) 
     html! {
         @for fault in own {
             p { (render_fault(fault, ctx)) }
-            (ctx.button("main", ("heal", base_name(&fault.name)), ctx.text(["Heal", "복구"])))
+            (ctx.button("main", "heal", base_name(&fault.name), ctx.text(["Heal", "복구"])))
         }
         @match state {
-            ProcessState::Stopped => (ctx.button("main", ("heal", name), ctx.text(["Start it again", "다시 시작"]))),
-            ProcessState::Paused => (ctx.button("main", ("heal", name), ctx.text(["Resume it", "재개"]))),
+            ProcessState::Stopped => (ctx.button("main", "heal", name, ctx.text(["Start it again", "다시 시작"]))),
+            ProcessState::Paused => (ctx.button("main", "heal", name, ctx.text(["Resume it", "재개"]))),
             ProcessState::Running => form method="post" action="do" {
                 input type="hidden" name="of" value=(name);
                 @for (fault_name, text, _) in FAULTS.iter().filter(is_possible) {
@@ -160,10 +160,10 @@ fn link_card(ends: [&str; 2], ctx: &RenderContext<'_>) -> Card {
     let cut = json!({"cut": {"from": from, "to": to}});
     let slow = json!({"slow": {"from": from, "to": to, "delay": "100ms"}});
     let actions = html! {
-        @for fault in &own { (ctx.button("main", ("heal", base_name(&fault.name)), ctx.text(["Restore it", "연결 복구"]))) }
+        @for fault in &own { (ctx.button("main", "heal", base_name(&fault.name), ctx.text(["Restore it", "연결 복구"]))) }
         @if own.is_empty() && ctx.env.has_links {
-            (ctx.button("harm", ("fault", &cut.to_string()), ctx.text(["Cut it", "연결 끊기"])))
-            (ctx.button("", ("fault", &slow.to_string()), ctx.text(["Delay it by 100 ms", "100ms 지연"])))
+            (ctx.button("harm", "fault", &cut.to_string(), ctx.text(["Cut it", "연결 끊기"])))
+            (ctx.button("", "fault", &slow.to_string(), ctx.text(["Delay it by 100 ms", "100ms 지연"])))
         }
     };
     Card { title: format!("{from} ↔ {to}"), about, actions }
@@ -194,12 +194,13 @@ fn load_button(service: &Service, ctx: &RenderContext<'_>) -> Markup {
     let name = qualified_name(&service.namespace, &service.name);
     match &ctx.under_load {
         Some((loaded, _)) if *loaded == service => {
-            ctx.button("", ("load", ""), ctx.text(["Stop the requests", "요청 중지"]))
+            ctx.button("", "load", "", ctx.text(["Stop the requests", "요청 중지"]))
         }
         _ if service.address.is_err() => html! {},
         _ => ctx.button(
             "",
-            ("load", &full_name),
+            "load",
+            &full_name,
             &localize!(ctx.language, "Send requests to {name}", "{name}에 요청 보내기"),
         ),
     }

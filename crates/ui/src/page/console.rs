@@ -28,7 +28,7 @@ pub fn render_command(command: &Command, ctx: &RenderContext<'_>) -> Markup {
         div.line {
             code { "$ squall " (command.line) }
             @match command.code {
-                None => (ctx.button("", ("kill", &command.id.to_string()), ctx.text(["Kill it", "강제 종료"]))),
+                None => (ctx.button("", "kill", &command.id.to_string(), ctx.text(["Kill it", "강제 종료"]))),
                 Some(0) => {},
                 Some(-1) => span.bad { (ctx.text(["killed", "강제 종료됨"])) },
                 Some(code) => span.bad { (localize!(ctx.language, "exit code {code}", "종료 코드 {code}")) },

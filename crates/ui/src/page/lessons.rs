@@ -13,7 +13,7 @@ pub fn region(ctx: &RenderContext<'_>) -> Region {
     let (course, phase) = ctx.env.course;
     let content = match ctx.env.lesson.and_then(|number| Some((number, course.steps().get(number)?))) {
         Some((number, step)) => html! {
-            div.step data-phase=(format!("{phase:?}")) {
+            div.step data-phase=(phase.attribute()) {
                 progress value=(number) max=(course.steps().len() - 1) aria-label=(ctx.text(["progress", "진행 상황"])) {}
                 h2 { (number + 1) ". " (ctx.text(step.title)) }
                 (render_step(step, phase, ctx))
@@ -29,15 +29,15 @@ fn choice(ctx: &RenderContext<'_>) -> Markup {
     html! {
         div.choice {
             h2 { (ctx.text(["Click anything to break it, or take a lesson", "무엇이든 눌러 장애를 내거나 실습해 보세요"])) }
-            (ctx.button("", ("lesson", "begin"), ctx.text(["Why a Deployment beats rolling-update", "rolling-update보다 디플로이먼트가 나은 이유"])))
+            (ctx.button("", "lesson", "begin", ctx.text(["Why a Deployment beats rolling-update", "rolling-update보다 디플로이먼트가 나은 이유"])))
             p.soft { (ctx.text(["This first deletes the Service and Deployment named kubia, and heals all faults.", "시작할 때 kubia 서비스와 디플로이먼트를 지우고 모든 장애를 복구합니다."])) }
-            (ctx.button("", ("lesson", "test"), ctx.text(["What would my users have seen?", "내 사용자는 무엇을 겪게 될까?"])))
+            (ctx.button("", "lesson", "test", ctx.text(["What would my users have seen?", "내 사용자는 무엇을 겪게 될까?"])))
         }
     }
 }
 
 fn render_step(step: &Step, phase: Phase, ctx: &RenderContext<'_>) -> Markup {
-    let again = |class| ctx.button(class, ("lesson", "again"), ctx.text(["Set it up again", "이 단계 다시 준비하기"]));
+    let again = |class| ctx.button(class, "lesson", "again", ctx.text(["Set it up again", "이 단계 다시 준비하기"]));
     let end = match (step.button, ctx.env.course.0) {
         (None, _) => ["Close", "닫기"],
         (Some(_), Course::Chapter) => ["Leave and clean up", "정리하고 나가기"],
@@ -64,7 +64,7 @@ fn render_step(step: &Step, phase: Phase, ctx: &RenderContext<'_>) -> Markup {
         }
         @if phase == Phase::Astray { (again("main")) }
         div.ways {
-            (ctx.button("quiet", ("lesson", "leave"), ctx.text(end)))
+            (ctx.button("quiet", "lesson", "leave", ctx.text(end)))
             @if matches!(phase, Phase::Doing | Phase::SettingUp) { (again("quiet")) }
         }
     }

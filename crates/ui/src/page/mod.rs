@@ -116,7 +116,7 @@ impl<'a> RenderContext<'a> {
     }
 
     /// Renders a button that submits one form field, if the browser can perform actions.
-    fn button(&self, class: &str, (name, value): (&str, &str), label: &str) -> Markup {
+    fn button(&self, class: &str, name: &str, value: &str, label: &str) -> Markup {
         html! {
             @if self.can_act() { form method="post" action="do" { button class=(class) name=(name) value=(value) { (label) } } }
         }

@@ -30,16 +30,14 @@ pub enum MemberState {
 
 impl MemberState {
     /// Returns the state of a member.
-    pub fn of(standing: &MemberReport, ctx: &RenderContext<'_>) -> Self {
-        let leader = ctx.env.leader(standing.member.role).map(|leader| leader.member);
-        match standing.state {
+    pub fn of(report: &MemberReport, ctx: &RenderContext<'_>) -> Self {
+        let leader = ctx.env.leader(report.member.role).map(|leader| leader.member);
+        match report.state {
             ProcessState::Stopped => Self::Down,
             ProcessState::Paused => Self::Frozen,
-            ProcessState::Running if leader == Some(standing.member) => Self::Leader,
-            ProcessState::Running if standing.role == "standby" => Self::Standby,
-            ProcessState::Running
-                if leader.is_some() && standing.status.as_ref().is_some_and(|status| status.ready) =>
-            {
+            ProcessState::Running if leader == Some(report.member) => Self::Leader,
+            ProcessState::Running if report.role == "standby" => Self::Standby,
+            ProcessState::Running if leader.is_some() && report.status.as_ref().is_some_and(|status| status.ready) => {
                 Self::Follower
             }
             ProcessState::Running => Self::Leaderless,
@@ -81,7 +79,7 @@ pub fn summary(ctx: &RenderContext<'_>) -> Region {
 pub fn region(ctx: &RenderContext<'_>) -> Region {
     let managers = |side: usize| {
         let own = ctx.env.of_role(Role::ControllerManager).skip(side).step_by(2);
-        html! { div.managers { @for standing in own { (member(standing, ctx)) } } }
+        html! { div.managers { @for report in own { (member(report, ctx)) } } }
     };
     let content = html! {
         h2 { (ctx.text(["Control plane", "컨트롤 플레인"])) }
@@ -89,19 +87,19 @@ pub fn region(ctx: &RenderContext<'_>) -> Region {
             p.soft { (ctx.text(["Process states are recorded only while the UI is running.", "프로세스 상태는 이 페이지를 연 뒤부터만 기록됩니다."])) }
         } @else {
             (managers(0))
-            div id="apiservers" { @for standing in ctx.env.of_role(Role::Apiserver) { (member(standing, ctx)) } }
+            div id="apiservers" { @for report in ctx.env.of_role(Role::Apiserver) { (member(report, ctx)) } }
             (managers(1))
         }
     };
     Region::single("plane", &content)
 }
 
-fn member(standing: &MemberReport, ctx: &RenderContext<'_>) -> Markup {
-    let (class, label) = MemberState::of(standing, ctx).class_and_label(standing.member.role);
-    let is_broken = ctx.env.faults.iter().any(|fault| fault.member == standing.member && !fault.is_process_fault());
+fn member(report: &MemberReport, ctx: &RenderContext<'_>) -> Markup {
+    let (class, label) = MemberState::of(report, ctx).class_and_label(report.member.role);
+    let is_broken = ctx.env.faults.iter().any(|fault| fault.member == report.member && !fault.is_process_fault());
     html! {
-        button.member.(class).broken[is_broken] id=(standing.member) data-thing={ "member/" (standing.member) } {
-            b { (standing.member) }
+        button.member.(class).broken[is_broken] id=(report.member) data-thing={ "member/" (report.member) } {
+            b { (report.member) }
             span { (ctx.text(label)) }
         }
     }
@@ -121,12 +119,12 @@ pub fn faults(ctx: &RenderContext<'_>) -> Region {
         @if !all.is_empty() {
             ul {
                 @for (name, fault) in all.iter().take(MAX_FAULTS) {
-                    li { span { (render_fault(fault, ctx)) } (ctx.button("", ("heal", name), heal)) }
+                    li { span { (render_fault(fault, ctx)) } (ctx.button("", "heal", name, heal)) }
                 }
                 @if all.len() > 1 {
                     li {
                         span.soft { @if more > 0 { (localize!(ctx.language, "and {more} more", "외 {more}개")) } }
-                        (ctx.button("", ("heal", ""), ctx.text(["Heal all", "모두 복구"])))
+                        (ctx.button("", "heal", "", ctx.text(["Heal all", "모두 복구"])))
                     }
                 }
             }

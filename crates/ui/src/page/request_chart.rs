@@ -48,7 +48,7 @@ fn load_prompt(ctx: &RenderContext<'_>) -> Markup {
             div {
                 @for service in reachable().take(MAX_SERVICE_BUTTONS) {
                     @let (full_name, name) = (format!("{}/{}", service.namespace, service.name), qualified_name(&service.namespace, &service.name));
-                    (ctx.button("main", ("load", &full_name), &localize!(ctx.language, "Send requests to {name}", "{name}에 요청 보내기")))
+                    (ctx.button("main", "load", &full_name, &localize!(ctx.language, "Send requests to {name}", "{name}에 요청 보내기")))
                 }
             }
         }

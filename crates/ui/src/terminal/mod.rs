@@ -22,7 +22,8 @@ use squall_cluster::Cluster;
 use tokio::sync::{mpsc, watch};
 use tokio::time::{MissedTickBehavior, interval};
 
-use crate::environment::{Environment, poll_members};
+use crate::environment::Environment;
+use crate::member_poller::poll_members;
 use crate::timeline::Timeline;
 
 /// The minimum time between redraws.

@@ -1,0 +1,69 @@
+//! The typed details of an explanation, from which [`Explanation::remedy`](crate::Explanation::remedy) is chosen.
+
+/// What is known about a problem in addition to its gate.
+///
+/// A workload that is blocked by a pod has the cause of that pod.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub enum Cause {
+    /// The gate is all that is known.
+    #[default]
+    Unspecified,
+    /// The apiserver, the scheduler, a controller or a kubelet reported this message.
+    Reported(String),
+    /// The image of a container cannot be pulled.
+    ImagePull {
+        /// The kubelet's message.
+        message: String,
+        /// The pod's image pull secrets that do not exist.
+        missing_secrets: Vec<String>,
+    },
+    /// A container keeps stopping.
+    CrashLoop {
+        /// The name of the container.
+        container: String,
+        /// Why the container last stopped.
+        termination: Termination,
+    },
+    /// The pod uses a PersistentVolumeClaim of this name, which does not exist.
+    MissingClaim(String),
+    /// The kubelet has not started the pod.
+    NotStarted {
+        /// The node that the pod is bound to.
+        node: String,
+    },
+    /// The pod's grace period has expired, but its kubelet has not confirmed that it terminated.
+    TerminationUnconfirmed,
+    /// A controller should have acted, so there may be no elected controller-manager.
+    ControllerInactive,
+}
+
+/// Why a container stopped.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub enum Termination {
+    /// Its process exited, or the reason is unknown.
+    #[default]
+    Exited,
+    /// Its command could not be started.
+    StartError,
+    /// It exceeded its memory limit.
+    OutOfMemory,
+    /// Its liveness or startup probe failed.
+    ProbeFailed,
+    /// Its postStart hook failed.
+    PostStartHookFailed,
+}
+
+impl Cause {
+    /// Returns the message that a component of the cluster reported, or an empty string if there is none.
+    pub(crate) fn reported_message(&self) -> &str {
+        match self {
+            Self::Reported(message) | Self::ImagePull { message, .. } => message,
+            Self::Unspecified
+            | Self::CrashLoop { .. }
+            | Self::MissingClaim(_)
+            | Self::NotStarted { .. }
+            | Self::TerminationUnconfirmed
+            | Self::ControllerInactive => "",
+        }
+    }
+}
