@@ -17,6 +17,7 @@ mod rest;
 mod selection;
 mod sorting;
 mod suggest;
+mod topology;
 
 use std::process::ExitCode;
 

@@ -211,8 +211,8 @@ async fn document(context: &Context, json: Value, file: &str) -> Result<Document
     for (field, value) in [("kind", &kind_name), ("apiVersion", &api_version)] {
         if value.is_empty() {
             return Err(Failure::error(format!(
-                "error validating {file:?}: error validating data: {field} not set; if you choose to ignore these errors, turn \
-                 validation off with --validate=false"
+                "error validating {file:?}: error validating data: {field} not set; if you choose to ignore these \
+                 errors, turn validation off with --validate=false"
             )));
         }
     }
@@ -222,8 +222,8 @@ async fn document(context: &Context, json: Value, file: &str) -> Result<Document
     };
     let Some(kind) = found else {
         return Err(Failure::error(format!(
-            "resource mapping not found for name: {:?} namespace: {:?} from {file:?}: no matches for kind {kind_name:?} in version \
-             {api_version:?}\nensure CRDs are installed first",
+            "resource mapping not found for name: {:?} namespace: {:?} from {file:?}: no matches for kind \
+             {kind_name:?} in version {api_version:?}\nensure CRDs are installed first",
             manifest::meta(&json, "name"),
             manifest::meta(&json, "namespace"),
         )));
@@ -233,8 +233,8 @@ async fn document(context: &Context, json: Value, file: &str) -> Result<Document
         !manifest_namespace.is_empty() && manifest_namespace != **requested && kind.info().is_namespaced()
     }) {
         return Err(Failure::error(format!(
-            "the namespace from the provided object {manifest_namespace:?} does not match the namespace {requested:?}. You must pass '--namespace={manifest_namespace}' \
-             to perform this operation."
+            "the namespace from the provided object {manifest_namespace:?} does not match the namespace \
+             {requested:?}. You must pass '--namespace={manifest_namespace}' to perform this operation."
         )));
     }
     let namespace = match (kind.info().is_namespaced(), manifest_namespace.is_empty()) {

@@ -46,7 +46,8 @@ pub fn write_options(dry_run: DryRun, field_manager: Option<&str>) -> WriteOptio
 pub async fn modify(
     context: &Context,
     resource: &ResourceRef,
-    (dry_run, field_manager): (DryRun, Option<&str>),
+    dry_run: DryRun,
+    field_manager: Option<&str>,
     mut change: impl FnMut(&mut Object) -> Result<(), Failure>,
 ) -> Result<Option<Object>, Failure> {
     for attempt in 1.. {

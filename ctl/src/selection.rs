@@ -180,7 +180,8 @@ pub async fn select(
     if let Some(files) = query.files.filter(|files| !files.filename.is_empty()) {
         if !query.resource.is_empty() {
             return Err(Failure::error(
-                "when paths, URLs, or stdin is provided as resource input, you may not specify resource arguments as well",
+                "when paths, URLs, or stdin is provided as resource input, you may not specify resource arguments as \
+                 well",
             ));
         }
         if query.field_selector.is_some() {
@@ -209,7 +210,7 @@ pub async fn select(
         if !labelled && !query.all {
             return Err(Failure::error("resource(s) were provided, but no name was specified"));
         }
-        let objects = list(context, target.kind, &namespace, (query.selector, query.field_selector)).await?;
+        let objects = list(context, target.kind, &namespace, query.selector, query.field_selector).await?;
         let reference =
             |object: &Object| ResourceRef::object(target.kind, &object.meta().namespace, &object.meta().name);
         selected.extend(objects.iter().map(|object| Selected { resource: reference(object), file: None }));
@@ -270,8 +271,7 @@ pub async fn fetch(
 ) -> Result<Vec<Object>, Failure> {
     let namespace = namespace_of(target.kind, context, Namespaces::of(args.all_namespaces));
     if target.names.is_empty() {
-        return list(context, target.kind, &namespace, (args.selector.as_deref(), args.field_selector.as_deref()))
-            .await;
+        return list(context, target.kind, &namespace, args.selector.as_deref(), args.field_selector.as_deref()).await;
     }
     if args.selector.is_some() {
         return Err(Failure::error("name cannot be provided when a selector is specified"));
@@ -285,7 +285,8 @@ pub async fn list(
     context: &Context,
     kind: Kind,
     namespace: &str,
-    (labels, fields): (Option<&str>, Option<&str>),
+    labels: Option<&str>,
+    fields: Option<&str>,
 ) -> Result<Vec<Object>, Failure> {
     let labels = labels.unwrap_or_default();
     let fields = fields.unwrap_or_default();

@@ -1,4 +1,4 @@
-//! The flags of `squall cluster` and `squall snapshot`.
+//! The flags of `squall cluster`.
 
 use std::path::PathBuf;
 
@@ -40,7 +40,8 @@ pub enum ClusterCommand {
     Add(AddArgs),
     /// Remove an apiserver from the Raft group and delete its data
     #[command(after_help = examples_below(
-        "The apiserver does not need to be running. To replace an apiserver whose data is lost, remove it and add another.",
+        "The apiserver does not need to be running. To replace an apiserver whose data is lost, remove it and \
+         add another.",
         &["cluster remove apiserver-1", "cluster add apiserver"],
     ))]
     Remove(RemoveArgs),
@@ -238,47 +239,4 @@ pub struct LeaveArgs {
     /// Directory that contains the plan
     #[arg(long, value_name = "DIR", default_value = DEFAULT_PLAN_DIR)]
     pub plan: PathBuf,
-}
-
-#[derive(Debug, Subcommand)]
-pub enum SnapshotCommand {
-    /// Save the cluster's data to a file
-    #[command(after_help = examples(&["snapshot save before.snapshot"]))]
-    Save(SaveArgs),
-    /// Verify a snapshot and summarize its contents
-    #[command(after_help = examples(&["snapshot status before.snapshot -o json"]))]
-    Status(SummaryArgs),
-    /// Create a new cluster from a snapshot
-    #[command(after_help = examples_below(
-        "First stop the cluster that the snapshot was taken from: the restored services and pods have the same \
-         addresses.",
-        &["snapshot restore before.snapshot --dir again", "cluster up --dir again"],
-    ))]
-    Restore(RestoreArgs),
-}
-
-#[derive(Debug, Args)]
-pub struct SaveArgs {
-    /// File to write; an existing file is replaced only when the new one is complete
-    pub file: PathBuf,
-}
-
-#[derive(Debug, Args)]
-pub struct SummaryArgs {
-    /// Snapshot file
-    pub file: PathBuf,
-    /// Output format
-    #[arg(short, long, value_enum)]
-    pub output: Option<StatusOutput>,
-}
-
-#[derive(Debug, Args)]
-pub struct RestoreArgs {
-    /// Snapshot file
-    pub file: PathBuf,
-    #[command(flatten)]
-    pub topology: TopologyArgs,
-    /// Directory for the new cluster
-    #[arg(long, default_value = ".squall", value_name = "DIR")]
-    pub dir: PathBuf,
 }

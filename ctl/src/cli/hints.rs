@@ -52,7 +52,8 @@ pub fn with_hint(mut error: clap::Error, args: &[String]) -> clap::Error {
     let (parent, path) = parent(&root, args, &word);
     if KUBECTL_ONLY_COMMANDS.contains(&path.as_str()) {
         let message = format!(
-            "'{path}' is only available in kubectl, which works with the same cluster: kubectl --kubeconfig .squall/kubeconfig {path}"
+            "'{path}' is only available in kubectl, which works with the same cluster: kubectl --kubeconfig \
+             .squall/kubeconfig {path}"
         );
         return root.error(ErrorKind::InvalidSubcommand, message);
     }

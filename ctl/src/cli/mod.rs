@@ -15,8 +15,11 @@ mod hints;
 mod lab;
 mod node;
 mod read;
+#[cfg(test)]
+mod reference;
 mod rollout;
 mod set;
+mod snapshot;
 mod test;
 mod top;
 mod ui;
@@ -40,7 +43,7 @@ pub use bench::{
 pub use chaos::{ChaosCommand, ChaosListArgs, ChaosRandomArgs, ChaosRunArgs, MergeArgs, ReplayArgs, ReportArgs, Shard};
 pub use cluster::{
     AddArgs, ClusterCommand, DirArgs, DownArgs, JoinArgs, LeaveArgs, LogsArgs, MemberArgs, MemberRole, PlanArgs,
-    RemoveArgs, RestoreArgs, SaveArgs, SnapshotCommand, StatusArgs, SummaryArgs, TopologyArgs, UpArgs,
+    RemoveArgs, StatusArgs, TopologyArgs, UpArgs,
 };
 pub use create::{
     CreateArgs, CreateBudgetArgs, CreateCommand, CreateCronJobArgs, CreateDeploymentArgs, CreateIngressArgs,
@@ -65,6 +68,7 @@ pub use rollout::{
     RolloutUndoArgs,
 };
 pub use set::{SetArgs, SetCommand, SetEnvArgs, SetResourcesArgs};
+pub use snapshot::{RestoreArgs, SaveArgs, SnapshotCommand, SummaryArgs};
 pub use test::{FailOn, TestArgs, TestOutput};
 pub use top::{SortResource, TopCommand, TopNodeArgs, TopPodArgs};
 pub use ui::{UiArgs, WatchArgs};

@@ -17,8 +17,8 @@ pub async fn run(context: &Context, args: DeleteArgs) -> Result<(), Failure> {
     let changes = Changes::new(args.output.as_deref(), args.dry_run)?;
     if args.force {
         line_error(
-            "Warning: Immediate deletion does not wait for confirmation that the running resource has been terminated. The resource may \
-             continue to run on the cluster indefinitely.",
+            "Warning: Immediate deletion does not wait for confirmation that the running resource has been \
+             terminated. The resource may continue to run on the cluster indefinitely.",
         );
     }
     let mut failures = Vec::new();

@@ -3,7 +3,6 @@
 use std::path::PathBuf;
 use std::time::Instant;
 
-use squall_cluster::TimingProfile;
 use squall_lab::demo::{self, Summary, View};
 use tokio::sync::watch;
 
@@ -11,11 +10,7 @@ use crate::cli::{LabArgs, StatusOutput};
 use crate::failure::Failure;
 use crate::interruption::Interruption;
 use crate::output::{Live, line, line_error, number};
-
-/// Default number of apiservers in a cluster.
-pub const DEFAULT_APISERVERS: usize = 3;
-/// Default number of controller-managers in a cluster.
-pub const DEFAULT_CONTROLLER_MANAGERS: usize = 2;
+use crate::topology::{DEFAULT_APISERVERS, DEFAULT_CONTROLLER_MANAGERS};
 
 /// Runs the demo. If it does not pass, the error lists every reason.
 pub async fn run(args: LabArgs) -> Result<(), Failure> {
@@ -45,35 +40,22 @@ pub async fn run(args: LabArgs) -> Result<(), Failure> {
     Failure::all(summary.reasons.into_iter().map(Failure::error).collect())
 }
 
-/// Returns cluster options with the default numbers of apiservers and controller-managers.
-pub fn cluster_options(nodes: usize, timing: TimingProfile) -> squall_cluster::Options {
-    let options = squall_cluster::Options {
-        apiservers: DEFAULT_APISERVERS,
-        controller_managers: DEFAULT_CONTROLLER_MANAGERS,
-        timing,
-        ..squall_cluster::Options::default()
-    };
-    options.with_nodes(nodes)
-}
-
 fn keep_logs(dir: tempfile::TempDir) {
     let path: PathBuf = dir.keep();
     line_error(&format!("the logs of the cluster are in {}", path.join("cluster/logs").display()));
 }
 
-/// Shows each update of the view. Never returns.
+/// Shows each update of the view on a terminal, and otherwise prints one line per phase. Never returns.
 async fn show(mut views: watch::Receiver<View>) {
     let start = Instant::now();
     let mut live = Live::new();
     loop {
-        let (state, lines) = {
+        let (phase, lines) = {
             let view = views.borrow_and_update();
-            let status = &view.runner;
-            let leaders = (&status.raft_leader, &status.elected);
-            let state = format!("{:?}", (view.phase, &status.pods, leaders, status.failed));
-            (state, lines_of(&view))
+            let lines = if live.is_terminal() { lines_of(&view) } else { vec![view.phase.as_str().to_owned()] };
+            (view.phase, lines)
         };
-        live.show(&format!("{:5.1} s", start.elapsed().as_secs_f64()), &state, &lines);
+        live.show(&format!("{:5.1} s", start.elapsed().as_secs_f64()), phase.as_str(), &lines);
         if views.changed().await.is_err() {
             // The demo has finished. Wait for the caller to handle its result.
             std::future::pending::<()>().await;
@@ -102,7 +84,8 @@ fn report(summary: &Summary, nodes: usize) {
     row(
         "cluster",
         format!(
-            "ready after {:.2} s: {DEFAULT_APISERVERS} apiservers, {DEFAULT_CONTROLLER_MANAGERS} controller-managers, {nodes} nodes, timing {}",
+            "ready after {:.2} s: {DEFAULT_APISERVERS} apiservers, {DEFAULT_CONTROLLER_MANAGERS} \
+             controller-managers, {nodes} nodes, timing {}",
             summary.ready_seconds, summary.timing
         ),
     );

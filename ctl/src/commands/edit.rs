@@ -19,8 +19,9 @@ use crate::modify::write_options;
 use crate::output::{Changes, ManagedFields, json_of, line_error, list_of, warnings};
 use crate::selection;
 
-const HEADER: &str = "# Please edit the object below. Lines beginning with a '#' will be ignored,\n# and an empty file will abort the \
-                      edit. If an error occurs while saving this file will be\n# reopened with the relevant failures.\n#\n";
+const HEADER: &str = "# Please edit the object below. Lines beginning with a '#' will be ignored,\n# and an empty \
+                      file will abort the edit. If an error occurs while saving this file will be\n# reopened with \
+                      the relevant failures.\n#\n";
 
 /// Opens the editor and writes the changes.
 pub async fn run(context: &Context, args: EditArgs) -> Result<(), Failure> {

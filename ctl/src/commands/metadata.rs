@@ -70,7 +70,7 @@ pub async fn run(context: &Context, field: MetadataField, args: MetadataArgs) ->
     for selected in selection::select(context, query, &mut failures).await? {
         let resource = &selected.resource;
         let mut missing = Vec::new();
-        let changed = modify(context, resource, (changes.dry_run, args.change.field_manager.as_deref()), |object| {
+        let changed = modify(context, resource, changes.dry_run, args.change.field_manager.as_deref(), |object| {
             if let Some(version) = args.resource_version.clone() {
                 object.meta_mut().resource_version = version;
             }

@@ -5,11 +5,11 @@ use squall_lab::runner::{self, Observer, RunOptions};
 use squall_lab::soak::{self, Length, Plan, Report};
 
 use super::chaos::print_note;
-use super::demo::DEFAULT_APISERVERS;
 use crate::cli::SoakArgs;
 use crate::failure::Failure;
 use crate::interruption::Interruption;
 use crate::output::{line, line_error, number};
+use crate::topology::DEFAULT_APISERVERS;
 
 /// Runs a soak test on a temporary cluster, and fails with every violation. The first signal ends the test early, with
 /// a verdict on the work done so far. A second signal aborts it.

@@ -59,7 +59,7 @@ async fn fetch_objects(context: &Context, args: &[String]) -> Result<Vec<Object>
         }
         let namespace = selection::namespace_of(kind, context, Namespaces::Current);
         if names.is_empty() {
-            objects.extend(selection::list(context, kind, &namespace, (None, None)).await?);
+            objects.extend(selection::list(context, kind, &namespace, None, None).await?);
         }
         for name in names {
             objects.push(selection::get(&context.client, kind, &namespace, &name).await?);

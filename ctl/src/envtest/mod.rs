@@ -77,7 +77,8 @@ impl EnvtestBinary {
             }
             Self::Apiserver => {
                 "Squall's replacement for kube-apiserver in envtest suites.\n\
-                 SQUALL_ENVTEST=gc adds garbage collection and namespace deletion; SQUALL_ENVTEST=all runs a full cluster."
+                 SQUALL_ENVTEST=gc adds garbage collection and namespace deletion; SQUALL_ENVTEST=all runs a full \
+                 cluster."
             }
         }
     }

@@ -19,6 +19,11 @@ impl Live {
         Self { drawn: std::io::stderr().is_terminal().then_some(0), last: None }
     }
 
+    /// Returns whether the view is drawn on a terminal.
+    pub const fn is_terminal(&self) -> bool {
+        self.drawn.is_some()
+    }
+
     /// Shows `lines`, with the time `stamp` before the first. In a pipe, prints them only when `state` changes. `state`
     /// should omit values that change constantly.
     pub fn show(&mut self, stamp: &str, state: &str, lines: &[String]) {

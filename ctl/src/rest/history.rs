@@ -31,7 +31,8 @@ struct Entry {
 /// Prints the known history of each object, oldest first.
 pub async fn run(context: &Context, args: &HistoryArgs) -> Result<(), Failure> {
     if args.resource.is_empty() || args.watch || args.since > 0 {
-        let text = "only Squall clusters keep a journal; for other clusters, specify the objects, like \"history deployment web\"";
+        let text = "only Squall clusters keep a journal; for other clusters, specify the objects, like \"history \
+                    deployment web\"";
         return Err(Failure::error(text));
     }
     let namespaces = Namespaces::of(args.all_namespaces);
@@ -40,7 +41,7 @@ pub async fn run(context: &Context, args: &HistoryArgs) -> Result<(), Failure> {
         let namespace = selection::namespace_of(kind, context, namespaces);
         let mut objects = Vec::new();
         if names.is_empty() {
-            objects = selection::list(context, kind, &namespace, (None, None)).await?;
+            objects = selection::list(context, kind, &namespace, None, None).await?;
         }
         for name in names {
             objects.push(selection::get(&context.client, kind, &namespace, &name).await?);

@@ -37,7 +37,8 @@ impl Server {
     /// Gets the user's credentials and creates the client. It connects on first use.
     pub async fn of(cluster: &ExternalCluster) -> Result<Self, Failure> {
         let credentials = credentials(cluster).await?;
-        let tls = tls(&cluster.trust, &credentials.identity).map_err(|error| Failure::error(format!("{error:#}")))?;
+        let (certificate, key) = &credentials.identity;
+        let tls = tls(&cluster.trust, certificate, key).map_err(|error| Failure::error(format!("{error:#}")))?;
         let connector = HttpsConnectorBuilder::new().with_tls_config(tls).https_or_http();
         let connector = match cluster.server_name.as_str() {
             "" => connector,
@@ -116,7 +117,7 @@ fn error_chain(error: &dyn std::error::Error) -> String {
     texts.join(": ")
 }
 
-fn tls(trust: &Trust, (certificate, key): &(Vec<u8>, Vec<u8>)) -> anyhow::Result<ClientConfig> {
+fn tls(trust: &Trust, certificate: &[u8], key: &[u8]) -> anyhow::Result<ClientConfig> {
     let provider = Arc::new(ring::default_provider());
     let config = ClientConfig::builder_with_provider(provider.clone()).with_safe_default_protocol_versions()?;
     let config = match trust {

@@ -244,11 +244,12 @@ pub fn set_last_applied(document: &mut Document) {
 /// Reports a conflict, with kubectl's advice.
 fn conflict_failure(error: &squall_client::Error) -> Failure {
     Failure::error(format!(
-        "{error}\nPlease review the fields above--they currently have other managers. Here\nare the ways you can resolve this warning:\n\
-         * If you intend to manage all of these fields, please re-run the apply\n  command with the `--force-conflicts` flag.\n\
-         * If you do not intend to manage all of the fields, please edit your\n  manifest to remove references to the fields that should keep their\n  \
-         current managers.\n* You may co-own fields by updating your manifest to match the existing\n  value; in this case, you'll become the \
-         manager if the other manager(s)\n  stop managing the field (remove it from their configuration)."
+        "{error}\nPlease review the fields above--they currently have other managers. Here\nare the ways you can \
+         resolve this warning:\n* If you intend to manage all of these fields, please re-run the apply\n  command \
+         with the `--force-conflicts` flag.\n* If you do not intend to manage all of the fields, please edit your\n  \
+         manifest to remove references to the fields that should keep their\n  current managers.\n* You may co-own \
+         fields by updating your manifest to match the existing\n  value; in this case, you'll become the manager if \
+         the other manager(s)\n  stop managing the field (remove it from their configuration)."
     ))
 }
 

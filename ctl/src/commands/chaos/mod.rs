@@ -1,10 +1,11 @@
 //! `squall chaos`: runs fault injection scenarios and reports the results.
 
+mod merge;
 mod outputs;
 mod random;
-mod results;
+mod replay;
 
-pub use results::REPLAY_START_TIMEOUT;
+pub use replay::REPLAY_START_TIMEOUT;
 
 use std::path::Path;
 
@@ -34,8 +35,8 @@ pub async fn run(command: ChaosCommand) -> Result<(), Failure> {
         ChaosCommand::Explain { scenario } => explain(&scenario).map_err(usage_error),
         ChaosCommand::Run(args) => run_all(args).await,
         ChaosCommand::Random(args) => random::run(args).await,
-        ChaosCommand::Merge(args) => results::merge(&args),
-        ChaosCommand::Replay(args) => results::replay(args).await,
+        ChaosCommand::Merge(args) => merge::merge(&args),
+        ChaosCommand::Replay(args) => replay::replay(args).await,
     }
 }
 

@@ -16,7 +16,6 @@ use squall_cluster::{
     wait_until_usable,
 };
 
-use super::demo::{DEFAULT_APISERVERS, DEFAULT_CONTROLLER_MANAGERS};
 use crate::cli::{
     AddArgs, ClusterCommand, DirArgs, DownArgs, LogsArgs, MemberArgs, MemberRole, RemoveArgs, TopologyArgs, UpArgs,
 };
@@ -24,6 +23,7 @@ use crate::context::{cluster_dir, other_kubeconfig};
 use crate::failure::Failure;
 use crate::interruption::Interruption;
 use crate::output::{line, line_error, text};
+use crate::topology::{DEFAULT_APISERVERS, DEFAULT_CONTROLLER_MANAGERS};
 
 /// Default number of nodes in a cluster.
 const DEFAULT_NODES: usize = 3;
@@ -131,8 +131,8 @@ fn notices(cluster: &Cluster) -> Vec<String> {
         )
     });
     let low_ports = cluster.carries_low_ports().then(|| {
-        "note: unprivileged users cannot listen on ports below 1024, so these ports are remapped: 80 becomes 40080, as in \
-         http://EXTERNAL-IP:40080"
+        "note: unprivileged users cannot listen on ports below 1024, so these ports are remapped: 80 becomes 40080, \
+         as in http://EXTERNAL-IP:40080"
             .to_owned()
     });
     other.into_iter().chain(low_ports).collect()

@@ -211,9 +211,9 @@ fn parse_env_file(text: &str) -> Result<Vec<(String, String)>, Failure> {
         let is_name = |c: char| c.is_ascii_alphanumeric() || "-._".contains(c);
         if key.is_empty() || key.starts_with(|c: char| c.is_ascii_digit()) || !key.chars().all(is_name) {
             return Err(Failure::error(format!(
-                "{key:?} is not a valid key name: a valid environment variable name must consist of alphabetic characters, \
-                 digits, '_', '-', or '.', and must not start with a digit (e.g. 'my.env-name',  or 'MY_ENV.NAME',  or \
-                 'MyEnvName1', regex used for validation is '[-._a-zA-Z][-._a-zA-Z0-9]*')"
+                "{key:?} is not a valid key name: a valid environment variable name must consist of alphabetic \
+                 characters, digits, '_', '-', or '.', and must not start with a digit (e.g. 'my.env-name',  or \
+                 'MY_ENV.NAME',  or 'MyEnvName1', regex used for validation is '[-._a-zA-Z][-._a-zA-Z0-9]*')"
             )));
         }
         let value = value.map_or_else(|| std::env::var(key).unwrap_or_default(), str::to_owned);

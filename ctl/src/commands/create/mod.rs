@@ -76,19 +76,19 @@ impl Creation<'_> {
 
 async fn create_from_args(context: &Context, command: CreateCommand) -> Result<(), Failure> {
     let (kind, json, args) = build(command)?;
-    store(context, (kind, json), &args, CREATED).await
+    store(context, kind, json, &args, CREATED).await
 }
 
 /// Creates an object that was built from arguments, and reports it with the outcome `done`.
 pub async fn store(
     context: &Context,
-    (kind, json): (Kind, Value),
+    kind: Kind,
+    mut json: Value,
     args: &ChangeArgs,
     done: &str,
 ) -> Result<(), Failure> {
     let changes = Changes::of(args)?;
     let namespace = if kind.info().is_namespaced() { context.namespace.as_str() } else { "" };
-    let mut json = json;
     // The output of a client dry run is often saved as a manifest.
     if changes.dry_run != DryRun::Client {
         record_change_in_manifest(kind, &mut json, Cause::of(args.record));

@@ -42,7 +42,7 @@ pub async fn set(
     dry_run: DryRun,
 ) -> Result<(), Failure> {
     let changes = Changes::new(None, dry_run)?;
-    let changed = modify(context, node, (dry_run, None), |object| {
+    let changed = modify(context, node, dry_run, None, |object| {
         if let Object::Node(node) = object {
             node.spec.unschedulable = scheduling == Scheduling::Stopped;
         }

@@ -34,7 +34,7 @@ pub async fn taint(context: &Context, args: TaintArgs) -> Result<(), Failure> {
     let query = Query { resource, selector: args.selector.as_deref(), all: args.all, ..Query::default() };
     for selected in selection::select(context, query, &mut failures).await? {
         let mut outcome = "";
-        let changed = modify(context, &selected.resource, (args.dry_run, None), |object| match object {
+        let changed = modify(context, &selected.resource, args.dry_run, None, |object| match object {
             Object::Node(node) => {
                 outcome =
                     apply(&mut node.spec.taints, &updates, OnExisting::of(args.overwrite), &selected.resource.name)?;

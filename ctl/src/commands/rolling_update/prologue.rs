@@ -63,8 +63,8 @@ fn check_image(new: &ReplicationController, image: &str) -> Result<(), Failure> 
         return Ok(());
     }
     Err(Failure::error(format!(
-        "Found existing in-progress update to image ({current}).\nEither continue in-progress update with --image={current} or rollback \
-         with --rollback"
+        "Found existing in-progress update to image ({current}).\nEither continue in-progress update with \
+         --image={current} or rollback with --rollback"
     )))
 }
 
@@ -79,8 +79,8 @@ fn derive_controller(
     let template = new.spec.template.as_mut().ok_or("the controller has no pod template")?;
     let container = select_container(&mut template.spec.containers, &args.container)?;
     if container.image == args.image && args.image_pull_policy.is_empty() {
-        return Err("--image-pull-policy (Always|Never|IfNotPresent) must be provided when --image is the same as existing container \
-                    image"
+        return Err("--image-pull-policy (Always|Never|IfNotPresent) must be provided when --image is the same as \
+                    existing container image"
             .to_owned());
     }
     container.image.clone_from(&args.image);

@@ -60,7 +60,8 @@ impl Update<'_> {
         let new_name = new.metadata.name.as_str();
         let mut sizes = Sizes { old: size(&old), new: size(&new) };
         line(&format!(
-            "Scaling up {new_name} from {} to {desired}, scaling down {old_name} from {} to 0 (keep {} pods available, don't exceed {} pods)",
+            "Scaling up {new_name} from {} to {desired}, scaling down {old_name} from {} to 0 (keep {} pods \
+             available, don't exceed {} pods)",
             sizes.new, sizes.old, bounds.min_available, bounds.max_total
         ));
         let mut deadline = Instant::now() + TIMEOUT;

@@ -57,9 +57,11 @@ pub async fn run(context: &Context, change: RolloutChange, args: RolloutChangeAr
     let mut failures = Vec::new();
     let is_supported = |kind| kind == Kind::Deployment || (change == RolloutChange::Restart && has_revisions(kind));
     for resource in select_targets(context, &args.targets, is_supported, unsupported).await? {
-        let write_mode = (changes.dry_run, args.change.field_manager.as_deref());
-        match modify(context, &resource, write_mode, |object| apply(object, change, Cause::of(args.change.record)))
-            .await
+        let field_manager = args.change.field_manager.as_deref();
+        match modify(context, &resource, changes.dry_run, field_manager, |object| {
+            apply(object, change, Cause::of(args.change.record))
+        })
+        .await
         {
             Ok(Some(object)) => changes.report(&object, change.past_tense())?,
             Ok(None) => {
@@ -114,7 +116,7 @@ fn now() -> String {
 
 fn too_soon(name: &str) -> Failure {
     Failure::error(format!(
-        "failed to create patch for {name}: if restart has already been triggered within the past second, please wait before \
-         attempting to trigger another"
+        "failed to create patch for {name}: if restart has already been triggered within the past second, please wait \
+         before attempting to trigger another"
     ))
 }

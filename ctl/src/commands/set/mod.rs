@@ -94,8 +94,8 @@ async fn update_each(
         ..Query::default()
     };
     for selected in selection::select(context, query, &mut failures).await? {
-        let write_mode = (changes.dry_run, args.change.field_manager.as_deref());
-        match modify(context, &selected.resource, write_mode, &change).await {
+        let field_manager = args.change.field_manager.as_deref();
+        match modify(context, &selected.resource, changes.dry_run, field_manager, &change).await {
             Ok(Some(object)) => changes.report(&object, outcome)?,
             // kubectl prints nothing when there is no change.
             Ok(None) => {}

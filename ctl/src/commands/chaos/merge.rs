@@ -1,15 +1,10 @@
-//! Commands for the results of earlier runs: `squall chaos merge` combines the results of several shards, and `squall
-//! chaos replay` serves the state in a journal.
+//! `squall chaos merge`: combines the results of several shards.
 
-use std::time::Duration;
-
-use squall_cluster::{Cluster, wait_until_ready};
 use squall_lab::report::Summary;
 
 use super::{outputs, usage_error};
-use crate::cli::{MergeArgs, ReplayArgs};
+use crate::cli::MergeArgs;
 use crate::failure::Failure;
-use crate::interruption::Interruption;
 use crate::output::{indented, line};
 
 /// Writes the merged report. The exit code is that of the worst run.
@@ -40,28 +35,4 @@ fn read(args: &MergeArgs) -> Result<Vec<Summary>, Failure> {
         return Err(Failure::error("the files contain no runs"));
     }
     Ok(runs)
-}
-
-/// How long to wait for the replay's apiserver to start.
-pub const REPLAY_START_TIMEOUT: Duration = Duration::from_secs(60);
-
-/// Serves the journal until interrupted, and then deletes the replay directory.
-pub async fn replay(args: ReplayArgs) -> Result<(), Failure> {
-    let mut interruption = Interruption::listen()?;
-    let (mut cluster, summary) = Cluster::replay(&args.dir, &args.journal, args.revision)?;
-    let served = async {
-        cluster.start_all()?;
-        let client = cluster.client()?;
-        wait_until_ready(&mut cluster, &client, REPLAY_START_TIMEOUT).await?;
-        line(&format!("{} objects at revision {} (read-only)", summary.objects, summary.revision));
-        line(&format!("kubeconfig: {}", cluster.kubeconfig().display()));
-        line("press Ctrl-C to stop");
-        std::future::pending::<anyhow::Result<()>>().await
-    };
-    let served = tokio::select! {
-        served = served => served,
-        _ = interruption.wait() => Ok(()),
-    };
-    cluster.delete()?;
-    Ok(served?)
 }
