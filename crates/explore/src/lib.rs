@@ -1,11 +1,32 @@
-//! Tests a controller by crashing it at each write and by making each of its watch caches stale. The controller can be
-//! any program that takes a kubeconfig. It runs unmodified, with no proxy between it and the apiserver.
+//! The engine of `squall explore`, which tests a Kubernetes controller by injecting a fault at each of its writes and
+//! watch events. The controller can be any program that reads a kubeconfig. It runs unmodified, with no proxy between
+//! it and the apiserver.
 //!
-//! - `project` defines the controller and the user actions. `manifests` builds a project from a directory of manifests.
-//! - `run` runs a project on its own cluster and records a `trace`. `program` starts and kills the controller.
-//! - `baseline` holds the runs without faults. Each fault `plan` is derived from them.
-//! - `state_diff` compares the settled states of a run with the baseline, and `rules` checks the other properties.
-//! - `search` runs all plans and shrinks those that fail. `report` formats the findings.
+//! This crate is internal to Squall and has no stable API.
+//!
+//! # How an exploration works
+//!
+//! A [`Project`] defines the controller and the steps that a user takes. [`explore`] then does the following:
+//!
+//! 1. It runs the project three times without faults. These are the *baseline runs*. After each step, a run waits until
+//!    the objects stop changing and records this *settled state*.
+//! 2. It derives a list of [`Plan`]s from the requests in the baseline runs. A plan is one fault at one *fault point*,
+//!    which is a write or a watch event.
+//! 3. It runs each plan on a new cluster, compares the settled states with the baseline, and checks the other rules.
+//! 4. It repeats each failing plan with fewer steps, and returns the [`Finding`]s in a [`Report`].
+//!
+//! # Modules
+//!
+//! | Module | Purpose |
+//! | --- | --- |
+//! | `project`, `manifests` | Read `explore.yaml`, or build a project from a directory of manifests |
+//! | `run`, `program`, `trace` | Perform one run, start and kill the controller, and record its requests |
+//! | `baseline`, `plan` | Summarize the baseline runs and derive the plans |
+//! | `state_diff`, `rules` | Compare settled states and check the rules |
+//! | `search` | Run all plans and shrink those that fail |
+//! | `report` | Format the result as text, JSON or JUnit XML |
+//!
+//! The apiserver injects the faults, through [`squall_lab::tap`]. The command line is in `ctl`.
 
 mod baseline;
 mod manifests;
@@ -15,6 +36,8 @@ mod project;
 mod report;
 mod rules;
 mod run;
+#[cfg(test)]
+mod schema;
 mod search;
 mod state_diff;
 mod trace;
@@ -23,4 +46,4 @@ pub use manifests::{Document, MANIFEST_DIRS, ManifestSource};
 pub use plan::Plan;
 pub use project::Project;
 pub use report::{Finding, Outcome, PlanResult, Report};
-pub use search::{Options, Progress, ProgressCallback, Shard, describe, explore};
+pub use search::{Options, Progress, ProgressCallback, ReproduceCommand, Shard, describe, explore};

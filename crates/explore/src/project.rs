@@ -12,6 +12,9 @@ use squall_api::{duration, manifest};
 use squall_cluster::Part;
 use squall_lab::scenario::{Expression, command_line};
 
+#[cfg(test)]
+use crate::schema;
+
 /// The maximum numbers of steps and nodes.
 const MAX_STEPS: usize = 100;
 const MAX_NODES: usize = 100;
@@ -19,13 +22,17 @@ const MAX_IDLE_TIMEOUT: Duration = Duration::from_secs(3_600);
 
 /// The configuration of a controller under test.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "camelCase", deny_unknown_fields, default)]
+#[cfg_attr(test, schemars(transform = schema::add_project_aliases))]
 pub struct Project {
     /// The controller's command line. If empty, Squall's built-in controllers are tested.
     #[serde(with = "command_line")]
+    #[cfg_attr(test, schemars(with = "String"))]
     pub run: Vec<String>,
     /// The controller's environment variables.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    #[cfg_attr(test, schemars(with = "BTreeMap<String, schema::Scalar>"))]
     pub env: BTreeMap<String, String>,
     /// The default namespace of the controller's kubeconfig and of the steps.
     pub namespace: String,
@@ -34,19 +41,24 @@ pub struct Project {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub service_account: Option<String>,
     /// The number of nodes.
+    #[cfg_attr(test, schemars(range(min = 1, max = MAX_NODES)))]
     pub nodes: usize,
     /// The built-in cluster components that are disabled because the controller replaces them.
     #[serde(skip_serializing_if = "Vec::is_empty")]
+    #[cfg_attr(test, schemars(with = "Vec<schema::Component>"))]
     pub without: Vec<Part>,
     /// The setup actions that run before the controller starts.
     pub before: Vec<UserAction>,
     /// The user actions. After each step, the run waits until the cluster has settled.
+    #[cfg_attr(test, schemars(length(max = MAX_STEPS)))]
     pub steps: Vec<UserAction>,
     /// The cluster counts as settled after this long without a change.
     #[serde(rename = "settleTime", alias = "quiet", with = "duration")]
+    #[cfg_attr(test, schemars(with = "schema::Duration"))]
     pub settle_time: Duration,
     /// How long the controller may be idle while work remains, for example during a backoff.
     #[serde(rename = "idleTimeout", alias = "patience", with = "duration")]
+    #[cfg_attr(test, schemars(with = "schema::Duration"))]
     pub idle_timeout: Duration,
     /// Kinds and fields that may differ between runs or remain at the end, such as `Secret` or `Box.status.attempts`.
     #[serde(skip_serializing_if = "Vec::is_empty")]
@@ -64,25 +76,34 @@ pub struct Project {
 
 /// A user action.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(untagged, expecting = "expected a squall command, like \"apply -f box.yaml\", or a list of objects to apply")]
 pub enum UserAction {
     /// The arguments of a `squall` command.
-    Command(#[serde(with = "command_line")] Vec<String>),
+    Command(
+        #[serde(with = "command_line")]
+        #[cfg_attr(test, schemars(with = "String"))]
+        Vec<String>,
+    ),
     /// Objects to apply.
     Objects(Vec<serde_json::Map<String, Value>>),
 }
 
 /// A user-defined rule in CEL.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
+#[cfg_attr(test, schemars(transform = schema::complete_rule))]
 pub struct Rule {
     /// The name of the rule in reports.
     pub name: String,
     /// An expression that must hold after every change.
     #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(test, schemars(with = "Option<String>"))]
     pub always: Option<Expression>,
     /// An expression that must hold whenever the cluster has settled.
     #[serde(rename = "whenSettled", alias = "atRest", default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(test, schemars(with = "Option<String>"))]
     pub when_settled: Option<Expression>,
 }
 
@@ -238,5 +259,22 @@ mod tests {
         ] {
             assert!(read(text).unwrap_err().contains(expected), "{text}: {:?}", read(text));
         }
+    }
+
+    #[test]
+    fn env_accepts_unquoted_scalars() {
+        let project = Project::read("env: {WORKERS: 2, DEBUG: true}", "e.yaml").unwrap();
+        assert_eq!([&project.env["WORKERS"], &project.env["DEBUG"]], ["2", "true"]);
+    }
+
+    #[test]
+    fn json_schema_is_current() {
+        let schema = schema::generate::<Project>("explore.yaml", schemars::generate::Contract::Deserialize);
+        for key in ["settleTime", "quiet", "idleTimeout", "patience"] {
+            assert_eq!(schema["properties"][key]["$ref"], "#/$defs/Duration", "{key}");
+        }
+        assert!(schema["$defs"]["Rule"]["properties"]["atRest"].is_object());
+        assert!(schema["properties"]["dir"].is_null());
+        expect_test::expect_file![schema::path("explore.json")].assert_eq(&format!("{schema:#}\n"));
     }
 }

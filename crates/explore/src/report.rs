@@ -12,6 +12,7 @@ const MAX_LISTED: usize = 5;
 
 /// The result of an exploration.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "camelCase")]
 pub struct Report {
     /// The controller's command line.
@@ -32,8 +33,9 @@ pub struct Report {
 
 /// A violation of one rule, for one object or request.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct Finding {
-    /// The rule's name.
+    /// The rule's name, such as `same-end`.
     pub rule: String,
     /// The object or request concerned.
     pub about: String,
@@ -51,12 +53,13 @@ pub struct Finding {
 
 /// The result of running one plan.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct PlanResult {
-    /// The plan.
+    /// The plan, such as `1 crash-after POST pods #2`.
     pub plan: String,
     /// The outcome.
     pub outcome: Outcome,
-    /// The reason why the plan did not pass.
+    /// The reason why the plan did not pass. Empty if it passed.
     pub text: String,
     /// The duration in seconds.
     pub seconds: f64,
@@ -64,6 +67,7 @@ pub struct PlanResult {
 
 /// The outcome of a plan.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "camelCase")]
 pub enum Outcome {
     /// The fault took effect, and no rule was violated.
@@ -88,7 +92,8 @@ impl Report {
         self.not_compared.extend(other.not_compared);
         self.not_compared.sort();
         self.not_compared.dedup();
-        (self.untried, self.seconds) = (self.untried.saturating_add(other.untried), self.seconds.max(other.seconds));
+        self.untried = self.untried.saturating_add(other.untried);
+        self.seconds = self.seconds.max(other.seconds);
     }
 
     fn with_outcome(&self, outcome: Outcome) -> Vec<&PlanResult> {
@@ -187,6 +192,7 @@ fn truncated(lines: impl ExactSizeIterator<Item = String>) -> impl Iterator<Item
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::schema;
 
     fn shard(plan: &str, outcome: Outcome) -> Report {
         let [rule, about, text, when, repeat] = ["same-end", "Pod a", "a <b>", "then", "again"].map(str::to_owned);
@@ -206,12 +212,19 @@ mod tests {
         for (plan, outcome) in [("2 rewind", Outcome::Fail), ("3 rewind", Outcome::Fail), ("4 rewind", Outcome::Pass)] {
             report.merge(shard(plan, outcome));
         }
-        let expected = "FAIL  same-end: a <b>\n  when    then\n  log     hello\n  repeat  again\n\nMISSED  1 rewind: why\n\
+        let expected = "FAIL  same-end: a <b>\n  when    then\n  log     hello\n  repeat  again\n\n\
+                        MISSED  1 rewind: why\n\
                         FAIL: 1 finding; 1 of 4 plans pass, 2 fail, 1 missed their fault points (0 s)\n";
         assert_eq!(report.text(), expected);
         let xml = report.junit();
         assert!(xml.contains(r#"tests="5" skipped="1" errors="0" failures="3""#), "{xml}");
         assert!(xml.contains(r#"<failure message="a &lt;b&gt;">same-end: a &lt;b&gt;"#), "{xml}");
         assert!(xml.contains(r#"<failure message="why">why</failure>"#), "{xml}");
+    }
+
+    #[test]
+    fn json_schema_is_current() {
+        let schema = schema::generate::<Report>("squall explore -o json", schemars::generate::Contract::Serialize);
+        expect_test::expect_file![schema::path("explore-result.json")].assert_eq(&format!("{schema:#}\n"));
     }
 }

@@ -43,8 +43,15 @@ const MAX_VALUE_CHARS: usize = 80;
 
 /// The flattened values of an object, by field path.
 type Fields = BTreeMap<String, String>;
-/// Flattened objects by normalized name, including kind and namespace. Objects with generated names share one entry.
-type Snapshot = BTreeMap<String, Vec<Fields>>;
+/// Flattened objects by normalized name. Objects with generated names share one entry.
+type Snapshot = BTreeMap<SnapshotKey, Vec<Fields>>;
+
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+struct SnapshotKey {
+    /// The normalized name, including kind and namespace.
+    object_name: String,
+    kind: &'static str,
+}
 
 /// The settled state of each phase in the baseline runs, and the rules for comparing other runs with it.
 #[derive(Debug, Default)]
@@ -66,8 +73,16 @@ pub struct Difference {
     pub object_name: String,
     /// The field path, or an empty string if the object count differs.
     pub path: String,
-    actual: String,
-    expected: String,
+    kind: &'static str,
+    mismatch: Mismatch,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+enum Mismatch {
+    /// The number of objects differs.
+    Count { actual: usize, expected: usize },
+    /// A field differs. Each side has one value per object, sorted. `None` means that the object lacks the field.
+    Values { actual: Vec<Option<String>>, expected: Vec<Option<String>> },
 }
 
 /// Maps the generated names and UIDs of a run to aliases that are the same in every run.
@@ -85,16 +100,17 @@ impl StateDiff {
         let names: Vec<_> = traces.iter().map(names).collect();
         let (stable, others): (BTreeSet<_>, BTreeSet<_>) =
             names.iter().flatten().cloned().partition(|name| names.iter().all(|all| all.contains(name)));
-        (state_diff.stable, state_diff.varying) = (stable, others.into_iter().map(|(kind, _)| kind).collect());
+        state_diff.stable = stable;
+        state_diff.varying = others.into_iter().map(|(kind, _)| kind).collect();
         for trace in traces {
             let aliases = state_diff.aliases(&trace.changes);
             for (number, state) in trace.phases.iter().filter_map(|phase| Some((phase.number, phase.settled.as_ref()?)))
             {
                 let snapshot = state_diff.snapshot(state, &aliases);
                 let first = state_diff.snapshots.entry(number).or_insert_with(|| snapshot.clone());
-                for Difference { object_name, path, actual, expected } in differences(&snapshot, first) {
+                for Difference { object_name, path, mismatch, .. } in differences(&snapshot, first) {
                     // A generated map key differs in every run, so mask the whole map.
-                    let is_generated_key = [actual, expected].iter().any(|value| value == UNSET);
+                    let is_generated_key = mismatch.is_one_sided();
                     let parent =
                         path.rsplit_once('.').filter(|_| is_generated_key).map(|(parent, _)| parent.to_owned());
                     state_diff.masked.insert((object_name, parent.unwrap_or(path)));
@@ -113,7 +129,7 @@ impl StateDiff {
         });
         // If a step started before the previous step settled, a retained object may never have been needed.
         if trace.phases.iter().any(|phase| phase.settled.is_none()) {
-            found.retain(|it| it.object_name.split(' ').next().is_none_or(|kind| !RETAINED_KINDS.contains(&kind)));
+            found.retain(|it| !RETAINED_KINDS.contains(&it.kind));
         }
         found
     }
@@ -158,7 +174,8 @@ impl StateDiff {
             let mut fields = Fields::new();
             flatten(&normalize(change), "", aliases, &mut fields);
             fields.retain(|path, _| !self.ignored_paths(change).any(|ignored| is_within(path, ignored)));
-            snapshot.entry(aliases.object_name(change)).or_default().push(fields);
+            let key = SnapshotKey { object_name: aliases.object_name(change), kind: change.kind.info().kind };
+            snapshot.entry(key).or_default().push(fields);
         }
         snapshot
     }
@@ -273,46 +290,59 @@ fn joined(item: &Value, aliases: &Aliases) -> String {
     texts.collect::<Vec<_>>().join(" ")
 }
 
-/// The placeholder for a missing field.
-const UNSET: &str = "unset";
-
 /// Returns the differences between two snapshots, with differences in object counts first.
 fn differences(actual: &Snapshot, expected: &Snapshot) -> Vec<Difference> {
     let mut found = Vec::new();
-    for object_name in actual.keys().chain(expected.keys()).collect::<BTreeSet<_>>() {
-        let sides = [actual, expected].map(|snapshot| snapshot.get(object_name).map_or(&[][..], Vec::as_slice));
-        let mut record = |path: &str, [actual, expected]: [String; 2]| {
-            if actual != expected {
-                found.push(Difference { object_name: object_name.clone(), path: path.to_owned(), actual, expected });
-            }
+    for key in actual.keys().chain(expected.keys()).collect::<BTreeSet<_>>() {
+        let sides = [actual, expected].map(|snapshot| snapshot.get(key).map_or(&[][..], Vec::as_slice));
+        let mut record = |path: &str, mismatch| {
+            let SnapshotKey { object_name, kind } = key.clone();
+            found.push(Difference { object_name, kind, path: path.to_owned(), mismatch });
         };
-        if sides[0].len() != sides[1].len() {
-            record("", sides.map(|objects| objects.len().to_string()));
+        let [actual, expected] = sides.map(<[Fields]>::len);
+        if actual != expected {
+            record("", Mismatch::Count { actual, expected });
             continue;
         }
         for path in sides.into_iter().flatten().flat_map(Fields::keys).collect::<BTreeSet<_>>() {
-            let values = |objects: &[Fields]| {
-                let mut values: Vec<&str> =
-                    objects.iter().map(|it| it.get(path).map_or(UNSET, String::as_str)).collect();
+            let [actual, expected] = sides.map(|objects| {
+                let mut values: Vec<Option<String>> = objects.iter().map(|fields| fields.get(path).cloned()).collect();
                 values.sort_unstable();
-                values.join(", ")
-            };
-            record(path, sides.map(values));
+                values
+            });
+            if actual != expected {
+                record(path, Mismatch::Values { actual, expected });
+            }
         }
     }
     found.sort_by_key(|difference| !difference.path.is_empty());
     found
 }
 
+impl Mismatch {
+    /// Returns whether a field of a single object exists on only one side.
+    fn is_one_sided(&self) -> bool {
+        match self {
+            Self::Count { .. } => false,
+            Self::Values { actual, expected } => [actual, expected].iter().any(|values| matches!(values[..], [None])),
+        }
+    }
+}
+
 impl Display for Difference {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Self { object_name, path, actual, expected } = self;
-        match (path.as_str(), actual.as_str(), expected.as_str()) {
-            ("", "0", "1") => write!(f, "{object_name} is missing"),
-            ("", "1", "0") => write!(f, "{object_name} exists, but not in the runs without faults"),
-            ("", ..) => write!(f, "found {actual} of {object_name}, expected {expected}"),
-            _ => {
-                let [actual, expected] = [actual, expected].map(|value| value.replace(char::is_control, " "));
+        let Self { object_name, path, mismatch, .. } = self;
+        match mismatch {
+            Mismatch::Count { actual: 0, expected: 1 } => write!(f, "{object_name} is missing"),
+            Mismatch::Count { actual: 1, expected: 0 } => {
+                write!(f, "{object_name} exists, but not in the runs without faults")
+            }
+            Mismatch::Count { actual, expected } => write!(f, "found {actual} of {object_name}, expected {expected}"),
+            Mismatch::Values { actual, expected } => {
+                let [actual, expected] = [actual, expected].map(|values| {
+                    let texts: Vec<&str> = values.iter().map(|value| value.as_deref().unwrap_or("unset")).collect();
+                    texts.join(", ").replace(char::is_control, " ")
+                });
                 write!(f, "{object_name}: {path} is {actual:.MAX_VALUE_CHARS$}, expected {expected:.MAX_VALUE_CHARS$}")
             }
         }
@@ -332,7 +362,11 @@ mod tests {
         let uid = format!("{random}aaa-1111-2222-3333-444444444444");
         let mut last = json!({
             "metadata": {"name": "list", "creationTimestamp": "2026-01-31T10:00:00Z", "labels": {random: "made up"}},
-            "spec": {"of": [format!("{generated}.default"), format!("pvc-{uid}"), format!("own{random}")], "secret": random, "size": 1},
+            "spec": {
+                "of": [format!("{generated}.default"), format!("pvc-{uid}"), format!("own{random}")],
+                "secret": random,
+                "size": 1,
+            },
         });
         edit(&mut last);
         let mut trace = Trace::started();
@@ -368,5 +402,10 @@ mod tests {
         assert_eq!([compared(&other, &["pods"]).len(), compared(&other, &["pod.spec.siz"]).len()], [0, 2]);
         let with_message = run("npqrs", |last| last["spec"]["message"] = "at 127.64.0.9:80".into());
         assert_eq!(compared(&with_message, &[]), ["Pod list: .spec.message is at ADDRESS:80, expected unset"]);
+    }
+
+    #[test]
+    fn value_that_reads_unset_differs_from_missing_field() {
+        assert_eq!(compared(&run("npqrs", |last| last["spec"]["mode"] = "unset".into()), &[]).len(), 1);
     }
 }

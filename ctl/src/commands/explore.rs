@@ -7,6 +7,7 @@ use squall_client::files;
 use squall_cluster::own_name;
 use squall_explore::{
     self as explore, Document, MANIFEST_DIRS, ManifestSource, Options, Outcome, Progress, Project, Report,
+    ReproduceCommand,
 };
 
 use crate::cli::{ExploreArgs, Global};
@@ -150,7 +151,7 @@ fn read_manifests(paths: &[PathBuf], dir: &Path) -> Result<Vec<Document>, Failur
 }
 
 /// Returns the command line that repeats this exploration, split at the point where more flags can be inserted.
-fn reproduce_command(global: &Global, args: &ExploreArgs) -> (Vec<String>, Vec<String>) {
+fn reproduce_command(global: &Global, args: &ExploreArgs) -> ReproduceCommand {
     let mut argv = vec![own_name().to_owned(), "explore".to_owned()];
     let has_flags = args.program.iter().any(|arg| arg.starts_with('-'));
     let trailing = if has_flags { [&["--".to_owned()], args.program.as_slice()].concat() } else { Vec::new() };
@@ -168,13 +169,13 @@ fn reproduce_command(global: &Global, args: &ExploreArgs) -> (Vec<String>, Vec<S
     add("--settle-time", args.settle_time.map(squall_api::duration::format).into_iter().collect());
     add("--idle-timeout", args.idle_timeout.map(squall_api::duration::format).into_iter().collect());
     add("--clusters", args.clusters.iter().map(u8::to_string).collect());
-    (argv, trailing)
+    ReproduceCommand { args: argv, trailing }
 }
 
 fn print_progress(event: Progress<'_>) {
     line_error(&match event {
-        Progress::BaselineRecorded(writes, plans) => format!("{writes} writes without faults; {plans} plans"),
-        Progress::PlanFinished(tried, done, all) => match tried.outcome {
+        Progress::BaselineRecorded { writes, plans } => format!("{writes} writes without faults; {plans} plans"),
+        Progress::PlanFinished { result: tried, done, total: all } => match tried.outcome {
             Outcome::Fail => format!("{done}/{all}  {} fails", tried.plan),
             _ if done % PROGRESS_INTERVAL == 0 => format!("{done}/{all}"),
             Outcome::Pass | Outcome::Missed => return,

@@ -47,10 +47,17 @@ pub struct RunResult {
     pub log: Vec<String>,
 }
 
-/// Runs `plan` in a new directory, or performs a baseline run if `plan` is `None`.
+/// A plan to run, and the baseline to compare the run with.
+#[derive(Clone, Copy)]
+pub struct FaultRun<'a> {
+    pub plan: &'a Plan,
+    pub baseline: &'a Baseline,
+}
+
+/// Performs a run in a new directory. Without `fault_run`, it is a baseline run.
 ///
 /// An error is not a finding: it means that the controller cannot start or that a step cannot run.
-pub async fn run(project: &Project, plan: Option<(&Plan, &Baseline)>, dir: &Path) -> anyhow::Result<RunResult> {
+pub async fn run(project: &Project, fault_run: Option<FaultRun<'_>>, dir: &Path) -> anyhow::Result<RunResult> {
     let nodes = project.nodes;
     let without = project.without.clone();
     let options = Options { apiservers: 1, controller_managers: 1, nodes, crowd: true, without, ..Options::default() };
@@ -61,25 +68,21 @@ pub async fn run(project: &Project, plan: Option<(&Plan, &Baseline)>, dir: &Path
     let trace = Trace { user: project.user(), ..Trace::default() };
     let tap = Tap::open(&cluster, &Askers { user: trace.user.clone(), ..Askers::default() }).await?.recording();
     let objects = Objects::follow(&client);
-    let program = Program::new(project);
-    let baseline = plan.map(|(_, baseline)| baseline);
-    let clock = Clock::default();
-    let state = State::new();
     let mut runner = Run {
         project,
-        baseline,
-        program,
+        baseline: fault_run.map(|fault_run| fault_run.baseline),
+        program: Program::new(project),
         command: None,
         tap,
         objects,
         client,
         cluster,
         trace,
-        state,
-        clock,
+        state: State::new(),
+        clock: Clock::default(),
         instance_start: 0,
     };
-    let result = runner.run_phases(plan.map(|(plan, _)| plan)).await;
+    let result = runner.run_phases(fault_run.map(|fault_run| fault_run.plan)).await;
     let log = runner.program.log();
     // The cluster's data is not needed, so skip the graceful shutdown.
     runner.cluster.power_cut()?;
@@ -87,7 +90,7 @@ pub async fn run(project: &Project, plan: Option<(&Plan, &Baseline)>, dir: &Path
     Ok(RunResult { trace: runner.trace, violation, took_effect, log })
 }
 
-/// Timers that advance only while the lab polls, so that a stalled machine is not mistaken for a settled controller.
+/// Timers that advance only while the run polls, so that a stalled machine is not mistaken for a settled controller.
 #[derive(Default)]
 struct Clock {
     /// The time since the last change.
@@ -221,9 +224,9 @@ impl Run<'_> {
     }
 
     /// Starts a user action.
-    fn start_action(&mut self, start_action: &UserAction) -> anyhow::Result<()> {
+    fn start_action(&mut self, action: &UserAction) -> anyhow::Result<()> {
         let mut args = Vec::new();
-        match start_action {
+        match action {
             UserAction::Command(line) => {
                 args.extend(line.iter().skip_while(|word| COMMAND_PREFIXES.contains(&word.as_str())).cloned());
             }
@@ -240,7 +243,7 @@ impl Run<'_> {
         let dir = self.project.dir.clone();
         let log = "steps.log".to_owned();
         let command = ClientCommand { program: None, words: args, slot: 0, account: None, folder: dir, log };
-        self.command = Some((self.cluster.start_client(&command)?, start_action.to_string()));
+        self.command = Some((self.cluster.start_client(&command)?, action.to_string()));
         Ok(())
     }
 
@@ -320,7 +323,8 @@ impl Run<'_> {
 
     fn start(&mut self) -> anyhow::Result<()> {
         self.read()?;
-        (self.instance_start, self.clock.idle) = (self.trace.entries.len(), Duration::ZERO);
+        self.instance_start = self.trace.entries.len();
+        self.clock.idle = Duration::ZERO;
         self.program.start(&mut self.cluster)
     }
 

@@ -1,0 +1,80 @@
+//! Runs the stages of an exploration in order, within its budget, and assembles the [`Report`].
+
+use std::time::Instant;
+
+use futures_util::future::{self, LocalBoxFuture};
+use futures_util::stream::{self, StreamExt};
+
+use super::attempts::{attempt, record_baseline};
+use super::failure::Failure;
+use super::findings::findings;
+use super::options::{Options, Progress, ProgressCallback};
+use crate::baseline::Baseline;
+use crate::plan::Plan;
+use crate::project::Project;
+use crate::report::Report;
+use crate::{rules, trace};
+
+/// Explores a project.
+///
+/// # Errors
+/// Returns an error if the project cannot run even without faults.
+pub fn explore<'a>(
+    project: &'a Project,
+    options: &'a Options,
+    on_progress: ProgressCallback,
+) -> LocalBoxFuture<'a, anyhow::Result<Report>> {
+    Box::pin(search(project, options, on_progress))
+}
+
+async fn search(project: &Project, options: &Options, on_progress: ProgressCallback) -> anyhow::Result<Report> {
+    let is_run = |plan: &&Plan| project.phases().iter().any(|(number, _)| *number == plan.phase);
+    if let Some(plan) = options.plans.iter().find(|plan| !is_run(plan)) {
+        anyhow::bail!(
+            "the plan \"{plan}\" refers to a step that is not run; the final cleanup is step {}",
+            project.final_phase()
+        );
+    }
+    let started = Instant::now();
+    let mut report = Report { program: project.name(), ..Report::default() };
+    let mut failures = Vec::new();
+    match record_baseline(project, options).await? {
+        Err(failure) => failures.push(failure),
+        Ok(baseline) => {
+            let left_over = baseline.traces.iter().find_map(|trace| rules::left_over(trace, &baseline.state_diff));
+            failures.extend(left_over.map(|violation| Failure {
+                plan: None,
+                phase: project.final_phase(),
+                violation,
+                log: Vec::new(),
+            }));
+            let plans = select_plans(&baseline, options);
+            let writes = baseline.traces.first().map_or(0, |trace| trace::writes(&trace.entries).count());
+            let total = plans.len().min(options.max_plans.unwrap_or(usize::MAX));
+            on_progress(Progress::BaselineRecorded { writes, plans: total });
+            let in_time = |_: &&Plan| {
+                future::ready(options.time_budget.is_none_or(|time_budget| started.elapsed() < time_budget))
+            };
+            let tried = stream::iter(plans.iter().take(total)).take_while(in_time);
+            let mut tried =
+                tried.map(|plan| attempt(project, plan, &baseline, options)).buffer_unordered(options.parallelism);
+            while let Some(Some((tried, failure))) = options.cancel.run_until_cancelled(tried.next()).await {
+                on_progress(Progress::PlanFinished { result: &tried, done: report.tried.len() + 1, total });
+                report.tried.push(tried);
+                failures.extend(failure);
+            }
+            report.unplanned = baseline.plans.is_empty() && options.plans.is_empty();
+            report.untried = plans.len() - report.tried.len();
+            report.not_compared = baseline.state_diff.masked();
+        }
+    }
+    report.findings = findings(project, options, failures, on_progress).await?;
+    report.seconds = started.elapsed().as_secs_f64();
+    Ok(report)
+}
+
+fn select_plans(baseline: &Baseline, options: &Options) -> Vec<Plan> {
+    let plans = if options.plans.is_empty() { &baseline.plans } else { &options.plans };
+    let in_shard = plans.iter().filter(|plan| options.shard.is_none_or(|shard| shard.contains(plan)));
+    in_shard.flat_map(|plan| std::iter::repeat_n(plan.clone(), options.repeats)).collect()
+}
