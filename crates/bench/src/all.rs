@@ -1,4 +1,7 @@
 //! Runs each benchmark at the size given in the documentation, and collects its results in a [`Table`].
+//!
+//! Each metric is recorded with a key and a label. The key identifies the metric in saved baselines, so reword only the
+//! label.
 
 use std::collections::BTreeMap;
 use std::hint::black_box;
@@ -10,9 +13,11 @@ use squall_cluster::{Options, TimingProfile};
 use tempfile::tempdir;
 
 use crate::load::{Load, median};
-use crate::record::{RATE_UNIT, Table};
+use crate::record::Table;
+use crate::scale::Objective;
 use crate::startup::IdleUsage;
 use crate::store::{Bench, Target, Workload};
+use crate::unit::Unit;
 use crate::{failover, rollout, scale, startup, store, workloads};
 
 /// A benchmark from the documentation.
@@ -104,46 +109,66 @@ fn sum(by_role: &BTreeMap<String, f64>) -> f64 {
 async fn measure_startup(table: &mut Table) -> anyhow::Result<()> {
     for (multi_node, prefix) in [(false, ""), (true, "`--shared`: ")] {
         let options = Options { crowd: multi_node, ..cluster_options(3, TimingProfile::Fast) };
-        let report = startup::run(&options, 5, Duration::from_secs(5), drop).await?;
-        let idle = |metric: fn(&IdleUsage) -> f64| report.members.iter().map(metric).sum();
-        let mut record = |name: &str, unit, value| table.record(&format!("{prefix}{name}"), unit, value);
-        record("from nothing until every node is ready", "s", median(report.ready_seconds));
-        record("CPU until then", "s", median(report.ready_cpu_seconds));
-        record("idle: CPU", "% of a core", idle(|member| member.cpu_percent));
-        record("idle: a second has", "wake-ups", idle(|member| member.wake_ups));
-        record("idle: memory", "MiB", idle(|member| member.proportional_mib));
-        record("the same, with shared pages counted for each process", "MiB", idle(|member| member.resident_mib));
+        record_startup(table, prefix, startup::run(&options, 5, Duration::from_secs(5), drop).await?);
     }
     Ok(())
 }
 
+fn record_startup(table: &mut Table, prefix: &str, report: startup::Report) {
+    let idle = |metric: fn(&IdleUsage) -> f64| report.members.iter().map(metric).sum();
+    let mut record = |key: &str, label: &str, unit, value| {
+        table.record(&format!("{prefix}{key}"), &format!("{prefix}{label}"), unit, value);
+    };
+    record(
+        "from nothing until every node is ready",
+        "Time until all nodes are ready",
+        Unit::Seconds,
+        median(report.ready_seconds),
+    );
+    record("CPU until then", "CPU until all nodes are ready", Unit::Seconds, median(report.ready_cpu_seconds));
+    record("idle: CPU", "Idle CPU", Unit::PercentOfCore, idle(|member| member.cpu_percent));
+    record("idle: a second has", "Idle wake-ups", Unit::WakeUps, idle(|member| member.wake_ups));
+    record("idle: memory", "Idle memory (PSS)", Unit::Mebibytes, idle(|member| member.proportional_mib));
+    record(
+        "the same, with shared pages counted for each process",
+        "Idle memory (sum of RSS)",
+        Unit::Mebibytes,
+        idle(|member| member.resident_mib),
+    );
+}
+
 async fn measure_store(table: &mut Table) -> anyhow::Result<()> {
     let bench = Bench::start(cluster_options(0, TimingProfile::K8s)).await?;
-    for (name, workload, clients) in [
-        ("puts of one client", Workload::Put, 1),
-        ("puts of 16 clients", Workload::Put, 16),
-        ("puts of 64 clients", Workload::Put, 64),
-        ("puts of 256 clients", Workload::Put, 256),
-        ("linearizable gets of 64 clients", Workload::Get, 64),
-        ("events at 1,000 watchers", Workload::Watch, 1_000),
+    for (key, label, workload, clients) in [
+        ("puts of one client", "Put, 1 client", Workload::Put, 1),
+        ("puts of 16 clients", "Put, 16 clients", Workload::Put, 16),
+        ("puts of 64 clients", "Put, 64 clients", Workload::Put, 64),
+        ("puts of 256 clients", "Put, 256 clients", Workload::Put, 256),
+        ("linearizable gets of 64 clients", "Linearizable get, 64 clients", Workload::Get, 64),
+        ("events at 1,000 watchers", "Watch event, 1,000 watchers", Workload::Watch, 1_000),
     ] {
         let load = Load { clients, warm_up: Duration::from_millis(500), duration: Duration::from_secs(2) };
         let options =
             store::Options { workload, load, target: Target::Leader, connections: 8, value_bytes: 1_024, keys: 1_000 };
         let report = bench.run(&options).await?;
         if let Some(error) = report.figures.first_error {
-            bail!("{name}: {error}");
+            bail!("{label}: {error}");
         }
-        table.record(name, RATE_UNIT, report.figures.per_second);
+        table.record(key, label, Unit::PerSecond, report.figures.per_second);
         let cpu = report.members.iter().map(|member| member.cpu_micros_per_operation).sum();
-        table.record(&format!("{name}: CPU of each"), "µs", cpu);
+        table.record(&format!("{key}: CPU of each"), &format!("{label}: CPU per operation"), Unit::Microseconds, cpu);
     }
     Ok(())
 }
 
 async fn measure_failover(table: &mut Table) -> anyhow::Result<()> {
     let report = failover::run(&cluster_options(0, TimingProfile::Fast), 7, drop).await?;
-    table.record("the first write after the leader is killed", "ms", median(report.first_write_ms));
+    table.record(
+        "the first write after the leader is killed",
+        "First write after the leader is killed",
+        Unit::Milliseconds,
+        median(report.first_write_ms),
+    );
     Ok(())
 }
 
@@ -152,13 +177,25 @@ async fn measure_rollout(table: &mut Table) -> anyhow::Result<()> {
     let large =
         rollout::measure_creation(tempdir()?.path(), &cluster_options(200, TimingProfile::Fast), 10_000).await?;
     for (phase, pods) in small.phases.iter().map(|phase| (phase, "1,000")).chain([(&large, "10,000")]) {
-        table.record(&format!("{} {pods} pods", phase.name), "s", phase.seconds);
-        table.record(&format!("{} {pods} pods: CPU", phase.name), "s", sum(&phase.cpu_seconds));
+        let key = format!("{} {pods} pods", phase.operation.key());
+        let label = format!("{} {pods} pods", phase.operation.label());
+        table.record(&key, &label, Unit::Seconds, phase.seconds);
+        table.record(&format!("{key}: CPU"), &format!("{label}: CPU"), Unit::Seconds, sum(&phase.cpu_seconds));
     }
     let created = small.phases.first().context("no pods were created")?;
-    table.record("CPU of 10,000 over that of 1,000", "times", sum(&large.cpu_seconds) / sum(&created.cpu_seconds));
-    table.record("a pod is available after", "writes", created.writes_per_pod);
-    table.record("memory after two rollouts of 1,000", "MiB", small.resident_mib);
+    table.record(
+        "CPU of 10,000 over that of 1,000",
+        "CPU of 10,000 pods relative to 1,000 pods",
+        Unit::Ratio,
+        sum(&large.cpu_seconds) / sum(&created.cpu_seconds),
+    );
+    table.record("a pod is available after", "Writes until a pod is available", Unit::Writes, created.writes_per_pod);
+    table.record(
+        "memory after two rollouts of 1,000",
+        "Memory after two rollouts of 1,000 pods",
+        Unit::Mebibytes,
+        small.resident_mib,
+    );
     Ok(())
 }
 
@@ -167,35 +204,58 @@ async fn measure_workloads(table: &mut Table) -> anyhow::Result<()> {
     let all = workloads::Workload::value_variants();
     let report = workloads::run(tempdir()?.path(), &options, 1_000, all, |_, _| ()).await?;
     for cost in report.workloads.iter().filter(|cost| cost.workload != workloads::Workload::Deployment) {
-        table.record(&format!("{:?}: time", cost.workload), "of a Deployment's", cost.time_ratio);
-        table.record(&format!("{:?}: CPU", cost.workload), "of a Deployment's", cost.cpu_ratio);
+        for (quantity, ratio) in [("time", cost.time_ratio), ("CPU", cost.cpu_ratio)] {
+            let key = format!("{:?}: {quantity}", cost.workload);
+            table.record(&key, &format!("{key} relative to a Deployment"), Unit::RatioToDeployment, ratio);
+        }
     }
     Ok(())
 }
 
 async fn measure_size(table: &mut Table) -> anyhow::Result<()> {
     let report = Bench::start(cluster_options(0, TimingProfile::K8s)).await?.measure_size(150_000, 2_048).await?;
-    table.record("creation by 32 clients", "s", report.fill_seconds);
-    table.record("memory of an apiserver", "MiB", median(report.resident_mib));
-    table.record("a list of all", "s", report.list_seconds);
-    table.record("a snapshot, until a client has it", "s", report.snapshot_seconds);
-    table.record("writes of 16 clients right after the creation, p99.9", "ms", report.write_p999_ms);
-    table.record("the same while snapshots are taken without pause", "ms", report.write_p999_ms_during_snapshots);
-    table.record("a killed apiserver agrees with the others", "s", report.restart_seconds);
-    table.record("a new one votes", "s", report.new_member_seconds);
+    table.record("creation by 32 clients", "Create all objects with 32 clients", Unit::Seconds, report.fill_seconds);
+    table.record("memory of an apiserver", "Memory per apiserver", Unit::Mebibytes, median(report.resident_mib));
+    table.record("a list of all", "List all objects", Unit::Seconds, report.list_seconds);
+    table.record(
+        "a snapshot, until a client has it",
+        "Take and download a snapshot",
+        Unit::Seconds,
+        report.snapshot_seconds,
+    );
+    table.record(
+        "writes of 16 clients right after the creation, p99.9",
+        "p99.9 write latency with 16 clients, right after the creation",
+        Unit::Milliseconds,
+        report.write_p999_ms,
+    );
+    table.record(
+        "the same while snapshots are taken without pause",
+        "p99.9 write latency during continuous snapshots",
+        Unit::Milliseconds,
+        report.write_p999_ms_during_snapshots,
+    );
+    table.record(
+        "a killed apiserver agrees with the others",
+        "A killed apiserver restarts and catches up",
+        Unit::Seconds,
+        report.restart_seconds,
+    );
+    table.record("a new one votes", "A new apiserver becomes a voter", Unit::Seconds, report.new_member_seconds);
     Ok(())
 }
 
 async fn measure_scale(table: &mut Table) -> anyhow::Result<()> {
     let report = scale::run(tempdir()?.path(), &cluster_options(5_000, TimingProfile::K8s), 150_000, |_| ()).await?;
     for phase in &report.phases {
-        table.record(phase.name, "s", phase.seconds);
+        table.record(&phase.step.key(), phase.step.label(), Unit::Seconds, phase.seconds);
     }
-    for (name, measured, limit) in report.objectives() {
-        table.record(&format!("p99 of a {name} (Kubernetes' objective: {limit} ms)"), "ms", measured);
+    for Objective { key, label, measured_ms, limit_ms } in report.objectives() {
+        let key = format!("p99 of a {key} (Kubernetes' objective: {limit_ms} ms)");
+        table.record(&key, &format!("{label} (Kubernetes SLO: {limit_ms} ms)"), Unit::Milliseconds, measured_ms);
     }
-    table.record("failed", "writes", report.writes.errors as f64);
-    table.record("memory after the fill", "MiB", report.filled_mib);
+    table.record("failed", "Failed writes", Unit::Writes, report.writes.errors as f64);
+    table.record("memory after the fill", "Memory of all processes", Unit::Mebibytes, report.filled_mib);
     Ok(())
 }
 
@@ -207,6 +267,37 @@ async fn measure_cost(table: &mut Table) -> anyhow::Result<()> {
         .last()
         .context("the reference computation was not timed")?
         .midpoint(reference_seconds());
-    table.record("CPU of creating 1,000 pods", "yardsticks", sum(&created.cpu_seconds) / reference);
+    table.record(
+        "CPU of creating 1,000 pods",
+        "CPU to create 1,000 pods, relative to the reference computation",
+        Unit::RatioToReference,
+        sum(&created.cpu_seconds) / reference,
+    );
     Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn startup_table_replaces_same_rows_in_manual() {
+        let page = include_str!("../../../docs/reference/benchmarks.md");
+        let mut table = Table { name: Benchmark::Startup.name(), reference_seconds: Vec::new(), metrics: Vec::new() };
+        for prefix in ["", "`--shared`: "] {
+            let report = startup::Report {
+                ready_seconds: vec![99.0],
+                ready_cpu_seconds: vec![99.0],
+                idle_seconds: 1.0,
+                members: Vec::new(),
+            };
+            record_startup(&mut table, prefix, report);
+        }
+        let written = table.replace_in_page(page);
+        assert!(written.contains("| Time until all nodes are ready | 99 s |"));
+        // Only the cells after the first may change.
+        let first_cells =
+            |text: &str| -> Vec<String> { text.lines().map(|line| line.split(" | ").take(1).collect()).collect() };
+        assert_eq!(first_cells(&written), first_cells(page));
+    }
 }

@@ -36,8 +36,9 @@ pub struct Report {
 #[derive(Debug, Clone, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Phase {
-    /// The phase's name: `create` or `roll`.
-    pub name: &'static str,
+    /// The operation that was measured.
+    #[serde(rename = "name")]
+    pub operation: Operation,
     /// The duration in seconds.
     pub seconds: f64,
     /// The number of pods that became available per second.
@@ -46,6 +47,36 @@ pub struct Phase {
     pub writes_per_pod: f64,
     /// The CPU time of all processes of each role, in seconds.
     pub cpu_seconds: BTreeMap<String, f64>,
+}
+
+/// An operation on the Deployment.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "lowercase")]
+pub enum Operation {
+    /// Creates the Deployment.
+    Create,
+    /// Rolls out a new image.
+    Roll,
+}
+
+impl Operation {
+    /// Returns the name in JSON output and baselines.
+    #[must_use]
+    pub const fn key(self) -> &'static str {
+        match self {
+            Self::Create => "create",
+            Self::Roll => "roll",
+        }
+    }
+
+    /// Returns the name that is displayed.
+    #[must_use]
+    pub const fn label(self) -> &'static str {
+        match self {
+            Self::Create => "Create",
+            Self::Roll => "Roll out",
+        }
+    }
 }
 
 /// Runs the benchmark in an empty directory. `on_progress` receives each completed phase.
@@ -57,8 +88,8 @@ pub async fn run(
 ) -> anyhow::Result<Report> {
     let mut bench = Bench { bench_cluster: BenchCluster::start(dir, options).await?, pods };
     let mut phases = Vec::new();
-    for (name, image) in [("create", ""), ("roll", "bench:v2")] {
-        let phase = bench.phase(name, image).await?;
+    for operation in [Operation::Create, Operation::Roll] {
+        let phase = bench.phase(operation).await?;
         on_progress(&phase);
         phases.push(phase);
     }
@@ -71,7 +102,7 @@ pub async fn run(
 /// Measures only the creation phase, in an empty directory.
 pub async fn measure_creation(dir: &Path, options: &squall_cluster::Options, pods: i32) -> anyhow::Result<Phase> {
     let mut bench = Bench { bench_cluster: BenchCluster::start(dir, options).await?, pods };
-    let phase = bench.phase("create", "").await?;
+    let phase = bench.phase(Operation::Create).await?;
     bench.bench_cluster.cluster.down()?;
     Ok(phase)
 }
@@ -82,13 +113,13 @@ struct Bench {
 }
 
 impl Bench {
-    async fn phase(&self, name: &'static str, image: &str) -> anyhow::Result<Phase> {
+    async fn phase(&self, operation: Operation) -> anyhow::Result<Phase> {
         let before = self.bench_cluster.cpu();
         let watch = self.bench_cluster.watch(Kind::Deployment);
         let start = Instant::now();
-        let from = match image {
-            "" => self.bench_cluster.create(NAME, self.pods).await?,
-            image => self.bench_cluster.set_image(NAME, image).await?,
+        let from = match operation {
+            Operation::Create => self.bench_cluster.create(NAME, self.pods).await?,
+            Operation::Roll => self.bench_cluster.set_image(NAME, "bench:v2").await?,
         };
         let to = watch_until(watch, |object| match object {
             Object::Deployment(deployment) => completed_revision(deployment, self.pods, from),
@@ -98,7 +129,7 @@ impl Bench {
         let seconds = start.elapsed().as_secs_f64();
         let pods = f64::from(self.pods);
         Ok(Phase {
-            name,
+            operation,
             seconds,
             pods_per_second: pods / seconds,
             writes_per_pod: f64::from(i32::try_from(to - from)?) / pods,

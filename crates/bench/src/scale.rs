@@ -64,8 +64,9 @@ pub struct Report {
 #[derive(Debug, Clone, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Phase {
-    /// The name of the step.
-    pub name: &'static str,
+    /// The step that was measured.
+    #[serde(rename = "name")]
+    pub step: Step,
     /// The duration in seconds.
     pub seconds: f64,
     /// The CPU time of all processes of each role, in seconds.
@@ -76,34 +77,107 @@ pub struct Phase {
 #[derive(Debug, Clone)]
 pub struct Progress {
     /// The current step.
-    pub phase: &'static str,
+    pub step: Step,
     /// The number of completed units of work.
     pub done: i32,
     /// The total number of units of work.
     pub total: i32,
 }
 
-impl Report {
-    /// Returns each objective: its name, the measured 99th percentile and the limit, in milliseconds.
+/// A step of the benchmark.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "lowercase")]
+pub enum Step {
+    /// Starts the cluster and waits for its nodes.
+    Start,
+    /// Creates all pods.
+    Fill,
+    /// Rolls out one Deployment.
+    Roll,
+    /// Drains one node.
+    Drain,
+    /// Kills both leaders during a rollout.
+    Leaders,
+    /// Starts standalone pods one by one.
+    Starts,
+}
+
+/// A Kubernetes service level objective (SLO), and the measured value.
+#[derive(Debug, Clone, Copy)]
+pub struct Objective {
+    /// The name in baselines.
+    pub key: &'static str,
+    /// The name that is displayed.
+    pub label: &'static str,
+    /// The measured 99th percentile, in milliseconds.
+    pub measured_ms: f64,
+    /// The limit, in milliseconds.
+    pub limit_ms: f64,
+}
+
+impl Step {
+    /// Returns the name in JSON output and baselines.
     #[must_use]
-    pub fn objectives(&self) -> [(&'static str, f64, f64); 2] {
-        [("write", self.writes.p99_ms, WRITE_OBJECTIVE_MS), ("pod start", self.starts.p99_ms, POD_START_OBJECTIVE_MS)]
+    pub fn key(self) -> String {
+        format!("{self:?}").to_lowercase()
+    }
+
+    /// Returns the name that is displayed.
+    #[must_use]
+    pub const fn label(self) -> &'static str {
+        match self {
+            Self::Start => "Start all nodes",
+            Self::Fill => "Start all pods",
+            Self::Roll => "Rollout",
+            Self::Drain => "Node drain",
+            Self::Leaders => "Rollout with failover",
+            Self::Starts => "Start single pods",
+        }
+    }
+}
+
+impl Objective {
+    /// Returns whether the measured value is within the limit.
+    #[must_use]
+    pub fn is_met(&self) -> bool {
+        self.measured_ms <= self.limit_ms
+    }
+}
+
+impl Report {
+    /// Returns the objectives for write latency and pod startup.
+    #[must_use]
+    pub fn objectives(&self) -> [Objective; 2] {
+        [
+            Objective {
+                key: "write",
+                label: "p99 write latency",
+                measured_ms: self.writes.p99_ms,
+                limit_ms: WRITE_OBJECTIVE_MS,
+            },
+            Objective {
+                key: "pod start",
+                label: "p99 pod startup",
+                measured_ms: self.starts.p99_ms,
+                limit_ms: POD_START_OBJECTIVE_MS,
+            },
+        ]
     }
 
     /// Returns whether all objectives are met and no write failed.
     #[must_use]
     pub fn meets_objectives(&self) -> bool {
-        self.objectives().iter().all(|(_, measured, limit)| measured <= limit) && self.writes.errors == 0
+        self.objectives().iter().all(Objective::is_met) && self.writes.errors == 0
     }
 }
 
 /// Runs the benchmark in an empty directory. `report` receives progress updates.
 pub async fn run(dir: &Path, options: &Options, pods: i32, report: impl Fn(&Progress)) -> anyhow::Result<Report> {
-    report(&Progress { phase: "start", done: 0, total: 1 });
+    report(&Progress { step: Step::Start, done: 0, total: 1 });
     let start = Instant::now();
     let bench_cluster = BenchCluster::start(dir, options).await?;
     let first = Phase {
-        name: "start",
+        step: Step::Start,
         seconds: start.elapsed().as_secs_f64(),
         cpu_seconds: bench_cluster.cpu_since(&BTreeMap::new()),
     };
@@ -155,21 +229,21 @@ impl<T: Fn(&Progress)> Scale<T> {
     /// Runs all steps. Returns the startup latencies of the standalone pods.
     async fn steps(&mut self) -> anyhow::Result<Stats> {
         let rolled_pods = self.pods.min(PODS_PER_DEPLOYMENT);
-        self.phase("fill", async |scale| scale.fill().await).await?;
+        self.phase(Step::Fill, async |scale| scale.fill().await).await?;
         self.filled_mib = self.bench_cluster.memory().values().sum();
-        self.phase("roll", async |scale| {
+        self.phase(Step::Roll, async |scale| {
             let from = scale.bench_cluster.set_image(ROLLED_DEPLOYMENT, "bench:v2").await?;
-            scale.wait_for_rollout("roll", rolled_pods, from).await
+            scale.wait_for_rollout(Step::Roll, rolled_pods, from).await
         })
         .await?;
-        self.phase("drain", async |scale| scale.drain("node-0").await).await?;
-        self.phase("leaders", async |scale| {
+        self.phase(Step::Drain, async |scale| scale.drain("node-0").await).await?;
+        self.phase(Step::Leaders, async |scale| {
             let from = scale.bench_cluster.set_image(ROLLED_DEPLOYMENT, "bench:v3").await?;
             let client = scale.bench_cluster.client.clone();
             let (store, _) = wait_for("a Raft leader", || leaders::raft_leader(&client)).await?;
             let (controllers, _) = wait_for("an elected controller-manager", || leaders::elected(&client)).await?;
             scale.bench_cluster.cluster.kill_all(&[store, controllers])?;
-            scale.wait_for_rollout("leaders", rolled_pods, from).await
+            scale.wait_for_rollout(Step::Leaders, rolled_pods, from).await
         })
         .await?;
         self.starts().await
@@ -177,20 +251,20 @@ impl<T: Fn(&Progress)> Scale<T> {
 
     async fn phase(
         &mut self,
-        name: &'static str,
-        step: impl AsyncFnOnce(&mut Self) -> anyhow::Result<()>,
+        step: Step,
+        work: impl AsyncFnOnce(&mut Self) -> anyhow::Result<()>,
     ) -> anyhow::Result<()> {
         let before = self.bench_cluster.cpu();
         let start = Instant::now();
-        step(self).await.with_context(|| format!("step {name:?}"))?;
+        work(self).await.with_context(|| format!("step {:?}", step.label()))?;
         let seconds = start.elapsed().as_secs_f64();
         let cpu_seconds = self.bench_cluster.cpu_since(&before);
-        self.phases.push(Phase { name, seconds, cpu_seconds });
+        self.phases.push(Phase { step, seconds, cpu_seconds });
         Ok(())
     }
 
-    fn report(&self, phase: &'static str, done: i32, total: i32) {
-        (self.progress)(&Progress { phase, done, total });
+    fn report(&self, step: Step, done: i32, total: i32) {
+        (self.progress)(&Progress { step, done, total });
     }
 
     /// Creates all Deployments at once, and waits until all their pods are available.
@@ -212,18 +286,18 @@ impl<T: Fn(&Progress)> Scale<T> {
                 available.insert(deployment.metadata.name.clone(), deployment.status.available_replicas);
             }
             let done = available.values().sum();
-            self.report("fill", done, self.pods);
+            self.report(Step::Fill, done, self.pods);
             (done >= self.pods).then_some(())
         })
         .await
     }
 
     /// Waits until the rollout of the Deployment is complete.
-    async fn wait_for_rollout(&self, phase: &'static str, pods: i32, from: u64) -> anyhow::Result<()> {
+    async fn wait_for_rollout(&self, step: Step, pods: i32, from: u64) -> anyhow::Result<()> {
         let watch = self.bench_cluster.watch(Kind::Deployment);
         watch_until(watch, |object| match object {
             Object::Deployment(deployment) if deployment.metadata.name == ROLLED_DEPLOYMENT => {
-                self.report(phase, deployment.status.updated_replicas, pods);
+                self.report(step, deployment.status.updated_replicas, pods);
                 completed_revision(deployment, pods, from).map(drop)
             }
             _ => None,
@@ -234,13 +308,12 @@ impl<T: Fn(&Progress)> Scale<T> {
     /// Evicts all pods of a node and waits until their replacements are ready.
     async fn drain(&self, name: &str) -> anyhow::Result<()> {
         let client = &self.bench_cluster.client;
-        let phase = "drain";
         let nodes: Api<Node> = Api::new(client.clone(), "");
         nodes.patch(name, &json!({"spec": {"unschedulable": true}})).await?;
         let pods: Api<Pod> = Api::new(client.clone(), "default");
         let pods = pods.list("", &format!("spec.nodeName={name}")).await?;
         let total = i32::try_from(pods.len())?;
-        self.report(phase, 0, total);
+        self.report(Step::Drain, 0, total);
         let evictions = pods.iter().map(async |pod| {
             client
                 .evict_when_allowed(
@@ -250,7 +323,7 @@ impl<T: Fn(&Progress)> Scale<T> {
                 .await
         });
         try_join_all(evictions).await?;
-        self.report(phase, total, total);
+        self.report(Step::Drain, total, total);
         // Count the ready pods on other nodes, including the replacements of the evicted pods.
         let watch = self.bench_cluster.watch(Kind::Pod);
         let mut elsewhere = BTreeSet::new();
@@ -291,7 +364,7 @@ impl<T: Fn(&Progress)> Scale<T> {
             {
                 counts.record(Ok(()), at.elapsed());
                 done += 1;
-                self.report("starts", done, i32::try_from(STANDALONE_PODS).unwrap_or(i32::MAX));
+                self.report(Step::Starts, done, i32::try_from(STANDALONE_PODS).unwrap_or(i32::MAX));
             }
             (usize::try_from(done).is_ok_and(|done| done == STANDALONE_PODS)).then_some(())
         });

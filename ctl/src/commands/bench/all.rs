@@ -55,7 +55,7 @@ fn read_or_create(file: &Path) -> anyhow::Result<String> {
     let mut text = String::new();
     let opened = File::options().read(true).append(true).create(true).open(file);
     opened
-        .and_then(|mut read_or_create| read_or_create.read_to_string(&mut text))
+        .and_then(|mut opened| opened.read_to_string(&mut text))
         .with_context(|| format!("--write {}", file.display()))?;
     Ok(text)
 }

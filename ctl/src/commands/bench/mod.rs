@@ -14,13 +14,13 @@ use squall_bench::workloads::{self, Workload};
 use squall_bench::{failover, rollout, startup};
 use squall_cluster::TimingProfile;
 
-use super::demo::cluster_options;
 use crate::cli::{
     BenchArgs, BenchCommand, BenchFailoverArgs, BenchRolloutArgs, BenchSizeArgs, BenchStartupArgs, BenchStoreArgs,
     StatusOutput,
 };
 use crate::failure::Failure;
 use crate::output::{line, line_error, print_cells};
+use crate::topology::cluster_options;
 
 /// Prints benchmark reports. Each benchmark supplies its own text format.
 pub struct ReportPrinter {
@@ -80,7 +80,8 @@ async fn failover(args: BenchFailoverArgs, printer: &ReportPrinter) -> Result<()
     printer.show(&report, args.output, |report| {
         let Some([first, median, last]) = min_median_max(&report.first_write_ms) else { return };
         line(&format!(
-            "first write after the leader was killed: min {first:.0} ms, median {median:.0} ms, max {last:.0} ms ({} rounds)",
+            "first write after the leader was killed: min {first:.0} ms, median {median:.0} ms, max {last:.0} ms \
+             ({} rounds)",
             report.first_write_ms.len()
         ));
     })
@@ -138,7 +139,7 @@ fn print_rollout(report: &rollout::Report) {
     let mut cells = vec![["PHASE", "TIME", "PODS/S", "WRITES/POD", "CPU"].map(str::to_owned).to_vec()];
     cells.extend(report.phases.iter().map(|phase| {
         vec![
-            format!("{} {} pods", phase.name, report.pods),
+            format!("{} {} pods", phase.operation.label(), report.pods),
             format!("{:.2} s", phase.seconds),
             format!("{:.0}", phase.pods_per_second),
             format!("{:.1}", phase.writes_per_pod),
@@ -151,7 +152,7 @@ fn print_rollout(report: &rollout::Report) {
 }
 
 fn format_phase(phase: &rollout::Phase) -> String {
-    format!("{}: {:.2} s", phase.name, phase.seconds)
+    format!("{}: {:.2} s", phase.operation.label(), phase.seconds)
 }
 
 async fn store(args: BenchStoreArgs, printer: &ReportPrinter) -> Result<(), Failure> {
@@ -271,7 +272,7 @@ fn print_startup(report: &startup::Report) {
             format!("{:.0}", sum(|idle| idle.wake_ups)),
         ]
     };
-    let mut cells = vec![["MEMBER", "CPU", "MEMORY", "PSS", "WAKE-UPS/S"].map(str::to_owned).to_vec()];
+    let mut cells = vec![["MEMBER", "CPU", "RSS", "PSS", "WAKE-UPS/S"].map(str::to_owned).to_vec()];
     cells.extend(report.members.iter().map(|idle| row(idle.member.to_string(), std::slice::from_ref(idle))));
     cells.push(row("all".to_owned(), &report.members));
     print_cells(&cells, 3);

@@ -3,13 +3,13 @@
 use std::cell::RefCell;
 use std::time::Instant;
 
-use squall_bench::scale::{self, Progress, Report};
+use squall_bench::scale::{self, Objective, Progress, Report};
 
 use super::ReportPrinter;
 use crate::cli::BenchScaleArgs;
-use crate::commands::demo::cluster_options;
 use crate::failure::Failure;
 use crate::output::{Live, line, number, print_cells};
+use crate::topology::cluster_options;
 
 /// The width of the progress bar, in characters.
 const BAR_WIDTH: usize = 30;
@@ -29,7 +29,7 @@ pub async fn run(args: BenchScaleArgs, printer: &ReportPrinter) -> Result<(), Fa
         let stamp = format!("{:6.1} s", start.elapsed().as_secs_f64());
         // Without a terminal, print one line for every 10%.
         let tenth = (progress.done * 10).checked_div(progress.total).unwrap_or(0);
-        live.borrow_mut().show(&stamp, &format!("{} {tenth}", progress.phase), &[bar(progress)]);
+        live.borrow_mut().show(&stamp, &format!("{} {tenth}", progress.step.label()), &[bar(progress)]);
     };
     let report = scale::run(dir.path(), &options, args.pods, on_progress).await?;
     drop(live);
@@ -41,23 +41,25 @@ pub async fn run(args: BenchScaleArgs, printer: &ReportPrinter) -> Result<(), Fa
 }
 
 fn bar(progress: &Progress) -> String {
-    let Progress { phase, done, total } = progress;
+    let Progress { step, done, total } = progress;
     let done = usize::try_from(*done).unwrap_or(0);
     let total = usize::try_from(*total).unwrap_or(0);
     let full = (done * BAR_WIDTH).checked_div(total).unwrap_or(0).min(BAR_WIDTH);
-    format!("{phase:<8} [{}{}] {} of {}", "#".repeat(full), " ".repeat(BAR_WIDTH - full), number(done), number(total))
+    let label = step.label();
+    format!("{label:<21} [{}{}] {} of {}", "#".repeat(full), " ".repeat(BAR_WIDTH - full), number(done), number(total))
 }
 
 fn print(report: &Report) {
     let mut cells = vec![["STEP", "TIME", "CPU"].map(str::to_owned).to_vec()];
     cells.extend(report.phases.iter().map(|phase| {
         let cpu: f64 = phase.cpu_seconds.values().sum();
-        vec![phase.name.to_owned(), format!("{:.1} s", phase.seconds), format!("{cpu:.1} s")]
+        vec![phase.step.label().to_owned(), format!("{:.1} s", phase.seconds), format!("{cpu:.1} s")]
     }));
     print_cells(&cells, 3);
-    for (name, measured, limit) in report.objectives() {
-        let verdict = if measured <= limit { "met" } else { "missed" };
-        line(&format!("p99 of a {name}: {measured:.0} ms, objective {limit:.0} ms: {verdict}"));
+    for objective in report.objectives() {
+        let Objective { label, measured_ms, limit_ms, .. } = objective;
+        let verdict = if objective.is_met() { "met" } else { "missed" };
+        line(&format!("{label}: {measured_ms:.0} ms (SLO of {limit_ms:.0} ms {verdict})"));
     }
     line(&format!("{} of {} writes failed", report.writes.errors, report.writes.errors + report.writes.operations));
     let memory: Vec<String> = report.resident_mib.iter().map(|(role, mib)| format!("{role} {mib:.0} MiB")).collect();
@@ -71,8 +73,8 @@ mod tests {
 
     #[test]
     fn bar_shows_progress() {
-        let text = |done, total| bar(&Progress { phase: "fill", done, total });
-        assert_eq!(text(1_500, 3_000), "fill     [###############               ] 1,500 of 3,000");
+        let text = |done, total| bar(&Progress { step: scale::Step::Fill, done, total });
+        assert_eq!(text(1_500, 3_000), "Start all pods        [###############               ] 1,500 of 3,000");
         assert!(text(0, 0).contains("[                              ]") && text(9, 3).contains(&"#".repeat(BAR_WIDTH)));
     }
 }
