@@ -170,7 +170,12 @@ impl<C: Controller> Runner<C> {
             match self.executor.revision().await {
                 Ok(revision) => key_states.written.extend(key_states.uncertain.iter().map(|kind| (*kind, revision))),
                 Err(error) => {
-                    tracing::debug!(controller = C::NAME, %key, %error, "failed to get the current revision after an uncertain write");
+                    tracing::debug!(
+                        controller = C::NAME,
+                        %key,
+                        %error,
+                        "failed to get the current revision after an uncertain write"
+                    );
                     self.save_state(key, key_states);
                     return Err(error);
                 }

@@ -85,7 +85,11 @@ impl Caches {
                 let task = async move {
                     loop {
                         let error = caches.watch_kind(CachedKind::Untyped(kind), &cache, &client).await;
-                        tracing::debug!(kind = kind.info().kind, %error, "the apiserver rejected the watch of a custom resource");
+                        tracing::debug!(
+                            kind = kind.info().kind,
+                            %error,
+                            "the apiserver rejected the watch of a custom resource"
+                        );
                         tokio::time::sleep(WATCH_RETRY_DELAY).await;
                     }
                 };

@@ -41,12 +41,21 @@ pub fn claim_action<O: OneKind, K: Meta + Clone>(claim: Claim, owner: &O, object
 where
     Object: From<K>,
 {
-    let mut owners: Vec<OwnerReference> = object.meta().owner_references.clone();
-    match claim {
+    claim_action_for_reference(claim, &meta::controller_reference(owner), object)
+}
+
+/// Like [`claim_action`], for an owner that is given by its controller reference.
+#[must_use]
+pub fn claim_action_for_reference<K: Meta + Clone>(claim: Claim, owner: &OwnerReference, object: &K) -> Option<Action>
+where
+    Object: From<K>,
+{
+    let existing = object.meta().owner_references.iter();
+    let owners = match claim {
         Claim::Ignore | Claim::Keep => return None,
-        Claim::Adopt => owners.push(meta::controller_reference(owner)),
-        Claim::Release => owners.retain(|reference| reference.uid != owner.meta().uid),
-    }
+        Claim::Adopt => existing.chain([owner]).cloned().collect(),
+        Claim::Release => existing.filter(|reference| reference.uid != owner.uid).cloned().collect(),
+    };
     Some(Action::SetOwners { object: Box::new(object.clone().into()), owners })
 }
 

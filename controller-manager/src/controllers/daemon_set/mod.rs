@@ -26,7 +26,7 @@ use std::time::{Duration, Instant};
 use jiff::Timestamp;
 use squall_api::apps::v1::{ControllerRevision, DaemonSet};
 use squall_api::core::v1::{Node, Pod};
-use squall_api::kinds::{Meta, OneKind};
+use squall_api::kinds::OneKind;
 use squall_api::labels::Selector;
 use squall_api::metav1::v1::ObjectMeta;
 use squall_api::{Kind, meta};
@@ -34,6 +34,7 @@ use squall_server::Timing;
 use squall_server::faults::mutants::Mutant;
 
 use super::availability::ReadinessTracker;
+use super::revisions;
 use crate::runtime::{CachedKind, Caches, Controller, Key, ObjectChange, Plan};
 use backoff::FailureBackoff;
 
@@ -118,7 +119,7 @@ impl Controller for DaemonSetController {
         let orphans = caches.pods.controlled_by("");
         pods.extend(orphans.into_iter().filter(|pod| pod.metadata.namespace == key.namespace));
         let nodes = caches.nodes.all();
-        let revisions = revisions(caches, &set);
+        let revisions = revisions::relevant(caches, &set.metadata);
         Some(Observed { set, nodes, pods, revisions, ready_for, failure_backoff })
     }
 
@@ -134,18 +135,4 @@ fn matching_sets(caches: &Caches, meta: &ObjectMeta) -> Vec<Key> {
     };
     let sets = caches.list_as::<DaemonSet>(&meta.namespace);
     sets.iter().filter(|set| selects(set)).map(|set| Key::new(&meta.namespace, &set.metadata.name)).collect()
-}
-
-/// Returns the revisions that may be relevant to a DaemonSet. Filters before converting, because a namespace can have
-/// many unrelated revisions.
-fn revisions(caches: &Caches, set: &DaemonSet) -> Vec<ControllerRevision> {
-    let prefix = format!("{}-", set.metadata.name);
-    let is_relevant = |meta: &ObjectMeta| match meta::controller_of(meta) {
-        Some(owner) => owner.uid == set.metadata.uid || meta.name.starts_with(&prefix),
-        None => true,
-    };
-    let cache = caches.untyped.cache(ControllerRevision::kind());
-    let all = cache.map(|cache| cache.in_namespace(&set.metadata.namespace)).unwrap_or_default();
-    let relevant = all.iter().filter(|revision| is_relevant(revision.meta()));
-    relevant.filter_map(|revision| ControllerRevision::try_from(revision.0.clone()).ok()).collect()
 }

@@ -142,8 +142,8 @@ fn unmanaged_pods_message(budget: &PodDisruptionBudget) -> String {
     let selector = Selector::from_label_selector(budget.spec.selector.as_ref()).unwrap_or_default();
     format!(
         "Pods selected by this PodDisruptionBudget (selector: {selector}) were found to be unmanaged. As a result, the \
-         status of the PDB cannot be calculated correctly, which may result in undefined behavior. To account for these \
-         pods please set \".spec.minAvailable\" field of the PDB to an integer value."
+         status of the PDB cannot be calculated correctly, which may result in undefined behavior. To account for \
+         these pods please set \".spec.minAvailable\" field of the PDB to an integer value."
     )
 }
 

@@ -11,17 +11,23 @@ pub struct ScalingHistory {
     recommendations: Vec<(Timestamp, i32)>,
     /// The time and size of each change. The size is negative for a scale-down.
     changes: Vec<(Timestamp, i32)>,
-    /// The time, old size and new size of the last requested change. It is added to `changes` once the target has the
-    /// new size.
-    pending_change: Option<(Timestamp, i32, i32)>,
+    /// The last requested change. It is added to `changes` once the target has the new size.
+    pending_change: Option<PendingChange>,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+struct PendingChange {
+    at: Timestamp,
+    old_size: i32,
+    new_size: i32,
 }
 
 impl ScalingHistory {
     /// Records the target's current size at the start of a reconciliation. If the history is empty, the size becomes
     /// the first recommendation.
     pub fn observe_size(&mut self, size: i32, now: Timestamp) {
-        if let Some((at, old, _)) = self.pending_change.take().filter(|(_, _, new)| *new == size) {
-            self.changes.push((at, size.saturating_sub(old)));
+        if let Some(change) = self.pending_change.take().filter(|change| change.new_size == size) {
+            self.changes.push((change.at, size.saturating_sub(change.old_size)));
         }
         if self.recommendations.is_empty() {
             self.recommendations.push((now, size));
@@ -37,7 +43,7 @@ impl ScalingHistory {
 
     /// Records a change that is about to be requested.
     pub fn request_change(&mut self, old: i32, new: i32, now: Timestamp) {
-        self.pending_change = Some((now, old, new));
+        self.pending_change = Some(PendingChange { at: now, old_size: old, new_size: new });
     }
 
     /// Returns the recommendations within the last `window`.

@@ -180,8 +180,8 @@ fn external_metric_failure(source: &ExternalMetricSource, namespace: &str) -> Fa
     let name = &source.metric.name;
     let selector = source.metric.selector.as_ref().map_or_else(|| "nil".to_owned(), go_string);
     let message = format!(
-        "unable to get external metric {namespace}/{name}/{selector}: unable to fetch metrics from external metrics API: \
-         the server could not find the requested resource (get {name}.external.metrics.k8s.io)"
+        "unable to get external metric {namespace}/{name}/{selector}: unable to fetch metrics from external metrics \
+         API: the server could not find the requested resource (get {name}.external.metrics.k8s.io)"
     );
     let part = if source.target.average_value.is_some() {
         format!("failed to get {name} external metric")

@@ -33,7 +33,8 @@ pub fn set(
     status: &mut JobStatus,
     condition_type: &str,
     value: &str,
-    (reason, message): (&str, &str),
+    reason: &str,
+    message: &str,
     now: Timestamp,
 ) -> bool {
     let now = Time::from_timestamp(now);

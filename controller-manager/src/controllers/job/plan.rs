@@ -134,9 +134,8 @@ impl<'a> JobUpdate<'a> {
     /// Records the Job's outcome. The terminal condition is set once all pods have terminated and are counted.
     fn conclude(&mut self, outcome: &Outcome, now: Timestamp) {
         let Outcome { is_success, reason, message } = outcome;
-        let reason_and_message = (reason.as_str(), message.as_str());
         if find_true(&self.status, outcome.interim_condition()).is_none() {
-            set(&mut self.status, outcome.interim_condition(), "True", reason_and_message, now);
+            set(&mut self.status, outcome.interim_condition(), "True", reason, message, now);
             return;
         }
         let uncounted = self.status.uncounted_terminated_pods.as_ref();
@@ -145,11 +144,11 @@ impl<'a> JobUpdate<'a> {
             return;
         }
         if !is_success {
-            set(&mut self.status, FAILED, "True", reason_and_message, now);
+            set(&mut self.status, FAILED, "True", reason, message, now);
             self.record(EventType::Warning, outcome.event_reason(), message);
             return;
         }
-        set(&mut self.status, COMPLETE, "True", reason_and_message, now);
+        set(&mut self.status, COMPLETE, "True", reason, message, now);
         self.status.completion_time = Some(Time::from_timestamp(now));
         if self.snapshot.job.spec.completions.is_some_and(|completions| self.status.succeeded > completions) {
             let message = "Too many succeeded pods running after completion count reached";
@@ -160,14 +159,14 @@ impl<'a> JobUpdate<'a> {
 
     fn update_suspended_condition(&mut self, now: Timestamp) {
         let is_suspended = self.snapshot.rules.is_suspended;
-        let (value, event, reason_and_message) = match is_suspended {
-            true => ("True", "Suspended", ("JobSuspended", "Job suspended")),
-            false => ("False", "Resumed", ("JobResumed", "Job resumed")),
+        let (value, event, reason, message) = match is_suspended {
+            true => ("True", "Suspended", "JobSuspended", "Job suspended"),
+            false => ("False", "Resumed", "JobResumed", "Job resumed"),
         };
-        if set(&mut self.status, SUSPENDED, value, reason_and_message, now) {
+        if set(&mut self.status, SUSPENDED, value, reason, message, now) {
             // As in Kubernetes, the active deadline restarts when the Job is resumed.
             self.status.start_time = (!is_suspended).then(|| Time::from_timestamp(now));
-            self.record(EventType::Normal, event, reason_and_message.1);
+            self.record(EventType::Normal, event, message);
         }
     }
 

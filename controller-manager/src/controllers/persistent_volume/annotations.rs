@@ -1,9 +1,4 @@
-//! The annotations through which the binder, the scheduler and the provisioner communicate, and constructors for their
-//! events.
-
-use squall_api::event_record::{EventRecord, EventType, ObjectId};
-
-use crate::runtime::Action;
+//! The annotations through which the binder, the scheduler and the provisioner communicate.
 
 /// Marks a claim whose binding has completed at least once.
 pub const BIND_COMPLETED: &str = "pv.kubernetes.io/bind-completed";
@@ -20,13 +15,3 @@ pub const STORAGE_PROVISIONER_KEYS: [&str; 2] =
 pub const BETA_STORAGE_CLASS: &str = "volume.beta.kubernetes.io/storage-class";
 /// The value of a marker annotation.
 pub const YES: &str = "yes";
-
-/// Builds a `Normal` event.
-pub fn normal(object: ObjectId, reason: &'static str, message: impl Into<String>) -> EventRecord {
-    EventRecord { object, event_type: EventType::Normal, reason, message: message.into() }
-}
-
-/// Returns the action that records a `Warning` event.
-pub fn warn(object: ObjectId, reason: &'static str, message: impl Into<String>) -> Action {
-    Action::Record(EventRecord { event_type: EventType::Warning, ..normal(object, reason, message) })
-}

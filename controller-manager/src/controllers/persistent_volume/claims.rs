@@ -8,9 +8,9 @@ use squall_api::core::v1::{Node, PersistentVolumeClaim};
 use squall_api::event_record::{EventRecord, ObjectId};
 
 use super::annotations::{BIND_COMPLETED, SELECTED_NODE, STORAGE_PROVISIONER_KEYS};
-use super::annotations::{normal, warn};
 use super::binding::{bind, set_claim_phase};
 use super::class::{NO_PROVISIONER, StorageClass, class_of, has_class};
+use super::events::{normal, warn};
 use super::matching::{Search, find_best_match, is_bound_to, satisfies};
 use super::volume::Volume;
 use crate::runtime::{Action, Plan};
@@ -94,9 +94,9 @@ fn request_provisioning(claim: &PersistentVolumeClaim, class: &StorageClass) -> 
         return Plan::default();
     }
     let message = format!(
-        "Waiting for a volume to be created either by the external provisioner '{provisioner}' or manually by the system \
-         administrator. If volume creation is delayed, please verify that the provisioner is running and correctly \
-         registered."
+        "Waiting for a volume to be created either by the external provisioner '{provisioner}' or manually by the \
+         system administrator. If volume creation is delayed, please verify that the provisioner is running and \
+         correctly registered."
     );
     let action = Action::Update(Box::new(changed.into()));
     let done = normal(object, "ExternalProvisioning", message);

@@ -9,6 +9,7 @@ pub mod binding;
 pub mod cached;
 mod claims;
 pub mod class;
+mod events;
 #[cfg(test)]
 mod exhaustive_tests;
 pub mod matching;

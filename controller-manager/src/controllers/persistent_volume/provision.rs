@@ -10,9 +10,9 @@ use squall_api::kinds::OneKind;
 use squall_api::{Object, names};
 
 use super::annotations::{PROVISIONED_BY, SELECTED_NODE, STORAGE_PROVISIONER_KEYS};
-use super::annotations::{normal, warn};
 use super::claims;
 use super::class::{StorageClass, class_of};
+use super::events::{normal, warn};
 use super::matching::volume_mode;
 use super::volume::Volume;
 use crate::runtime::{Action, Plan};

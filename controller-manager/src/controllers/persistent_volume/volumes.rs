@@ -8,8 +8,8 @@ use squall_api::core::v1::PersistentVolumeClaim;
 use squall_api::event_record::ObjectId;
 
 use super::annotations::BOUND_BY_CONTROLLER;
-use super::annotations::{normal, warn};
 use super::claims::CACHE_SYNC_RETRY;
+use super::events::{normal, warn};
 use super::matching::volume_mode;
 use super::volume::Volume;
 use crate::runtime::{Action, Plan};

@@ -13,7 +13,7 @@ use squall_server::Timing;
 use super::ranking;
 use super::{Counts, Failure, Observed, Owner};
 use crate::controllers::availability::until_available;
-use crate::runtime::ownership::{Claim, claim};
+use crate::runtime::ownership::{Claim, claim, claim_action_for_reference};
 use crate::runtime::{Action, Plan};
 
 /// Maximum number of pods to create or delete at once, as in Kubernetes.
@@ -30,7 +30,7 @@ pub fn plan(observed: &Observed, timing: &Timing, now: Timestamp) -> Plan {
     let mut actions: Vec<Action> = claims
         .iter()
         .filter(|(_, pod)| !is_pod_terminal(pod))
-        .filter_map(|(claim, pod)| ownership_action(*claim, owner, pod))
+        .filter_map(|(claim, pod)| claim_action_for_reference::<Pod>(*claim, &owner.reference, pod))
         .collect();
     if !actions.is_empty() {
         return Plan::of(actions);
@@ -55,16 +55,6 @@ pub fn plan(observed: &Observed, timing: &Timing, now: Timestamp) -> Plan {
     let cooldown =
         COOLDOWN_PER_100_PODS.saturating_mul(u32::try_from(observed.pods.len() / 100).unwrap_or(u32::MAX).min(100));
     Plan { actions, requeue_after, cooldown }
-}
-
-fn ownership_action(claim: Claim, owner: &Owner, pod: &Pod) -> Option<Action> {
-    let mut owners = pod.metadata.owner_references.clone();
-    match claim {
-        Claim::Ignore | Claim::Keep => return None,
-        Claim::Adopt => owners.push(owner.reference.clone()),
-        Claim::Release => owners.retain(|reference| reference.uid != owner.meta.uid),
-    }
-    Some(Action::SetOwners { object: Box::new(pod.clone().into()), owners })
 }
 
 fn create(owner: &Owner, count: usize) -> Vec<Action> {

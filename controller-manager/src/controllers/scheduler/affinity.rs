@@ -9,6 +9,7 @@ use squall_api::metav1::v1::LabelSelector;
 use squall_api::node_affinity;
 
 use super::node_info::NodeInfo;
+use super::rejection::Rejection;
 
 /// Returns whether the node matches the pod's node selector and required node affinity.
 pub fn matches_required_node_affinity(pod: &Pod, node: &Node) -> bool {
@@ -28,21 +29,24 @@ pub fn pod_affinity_violation(
     node_info: &NodeInfo<'_>,
     node_infos: &[NodeInfo<'_>],
     existing_anti_affinity: &[(&NodeInfo<'_>, &PodAffinityTerm)],
-) -> Option<&'static str> {
+) -> Option<Rejection> {
     let affinity = pod.spec.affinity.as_ref();
     let required = affinity.and_then(|a| a.pod_affinity.as_ref()).into_iter();
     let required = required.flat_map(|a| &a.required_during_scheduling_ignored_during_execution);
     if !satisfies_pod_affinity(pod, &required.collect::<Vec<_>>(), node_info, node_infos) {
-        return Some("node(s) didn't match pod affinity rules");
+        return Some(Rejection::unresolvable("node(s) didn't match pod affinity rules"));
     }
     let forbidden = affinity.and_then(|a| a.pod_anti_affinity.as_ref()).into_iter();
     for term in forbidden.flat_map(|a| &a.required_during_scheduling_ignored_during_execution) {
         if in_domain(term, node_info, node_infos).any(|node_info| has_match(term, pod, node_info)) {
-            return Some("node(s) didn't match pod anti-affinity rules");
+            return Some(Rejection::resolvable("node(s) didn't match pod anti-affinity rules"));
         }
     }
     let conflicts = |(other, term): &(&NodeInfo<'_>, &PodAffinityTerm)| same_domain(term, other, node_info);
-    existing_anti_affinity.iter().any(conflicts).then_some("node(s) didn't satisfy existing pods anti-affinity rules")
+    existing_anti_affinity
+        .iter()
+        .any(conflicts)
+        .then(|| Rejection::resolvable("node(s) didn't satisfy existing pods anti-affinity rules"))
 }
 
 /// Returns whether the node satisfies the pod's required pod affinity. An existing pod counts only if it matches all

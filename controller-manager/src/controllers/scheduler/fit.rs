@@ -5,8 +5,9 @@ use squall_api::counts::tally;
 use squall_api::kinds::covers;
 use squall_api::node_affinity;
 
-use super::node_info::NodeInfo;
+use super::node_info::{NodeInfo, Utilization};
 use super::pod_info::PodInfo;
+use super::rejection::Rejection;
 use super::storage::Storage;
 use super::{affinity, spread};
 
@@ -94,29 +95,6 @@ pub struct Filter<'r, 'a> {
     is_claim_in_use: bool,
 }
 
-/// The reasons why a node cannot run a pod.
-pub struct Rejection {
-    reasons: Vec<String>,
-    /// Whether preemption might help (Kubernetes: `Unschedulable` rather than `UnschedulableAndUnresolvable`).
-    is_resolvable: bool,
-}
-
-impl Rejection {
-    fn unresolvable(reason: &str) -> Option<Self> {
-        Some(Self { reasons: vec![reason.to_owned()], is_resolvable: false })
-    }
-
-    fn resolvable(reasons: Vec<String>) -> Option<Self> {
-        Some(Self { reasons, is_resolvable: true })
-    }
-}
-
-/// Reasons that involve other pods but that preemption cannot resolve.
-const UNRESOLVABLE_REASONS: [&str; 2] = [
-    "node(s) didn't match pod affinity rules",
-    "node(s) didn't match pod topology spread constraints (missing required label)",
-];
-
 impl<'r, 'a> Filter<'r, 'a> {
     /// Creates the filter for a pod.
     pub fn new(node_infos: &'r [NodeInfo<'a>], pod_info: &'r PodInfo<'a>, storage: &'r Storage) -> Self {
@@ -140,36 +118,32 @@ impl<'r, 'a> Filter<'r, 'a> {
         let pod = self.pod_info.pod;
         let spec = &node_info.node.spec;
         if spec.unschedulable && !tolerates(&pod.spec.tolerations, &unschedulable_taint()) {
-            return Rejection::unresolvable("node(s) were unschedulable");
+            return Some(Rejection::unresolvable("node(s) were unschedulable"));
         }
         if has_untolerated_taint(node_info.node, pod) {
-            return Rejection::unresolvable("node(s) had untolerated taint(s)");
+            return Some(Rejection::unresolvable("node(s) had untolerated taint(s)"));
         }
         if !affinity::matches_required_node_affinity(pod, node_info.node) {
-            return Rejection::unresolvable("node(s) didn't match Pod's node affinity/selector");
+            return Some(Rejection::unresolvable("node(s) didn't match Pod's node affinity/selector"));
         }
         if node_info.has_port_conflict(self.pod_info) {
-            return Rejection::resolvable(vec![
-                "node(s) didn't have free ports for the requested pod ports".to_owned(),
-            ]);
+            return Some(Rejection::resolvable("node(s) didn't have free ports for the requested pod ports"));
         }
         let insufficient = node_info.insufficient_resources(self.pod_info);
         if !insufficient.is_empty() {
-            return Rejection::resolvable(insufficient);
+            return Some(Rejection { reasons: insufficient, is_resolvable: true });
         }
         if self.is_claim_in_use {
             let reason = "node(s) unavailable due to PersistentVolumeClaim with ReadWriteOncePod access mode already \
                           in-use by another pod";
-            return Rejection::resolvable(vec![reason.to_owned()]);
+            return Some(Rejection::resolvable(reason));
         }
         let reasons = self.storage.violations(&self.pod_info.claims, node_info.node);
         if !reasons.is_empty() {
             return Some(Rejection { reasons: reasons.into_iter().map(str::to_owned).collect(), is_resolvable: false });
         }
-        let reason = spread::violation(pod, node_info, self.node_infos).or_else(|| {
-            affinity::pod_affinity_violation(pod, node_info, self.node_infos, &self.existing_anti_affinity)
-        })?;
-        Some(Rejection { reasons: vec![reason.to_owned()], is_resolvable: !UNRESOLVABLE_REASONS.contains(&reason) })
+        spread::violation(pod, node_info, self.node_infos)
+            .or_else(|| affinity::pod_affinity_violation(pod, node_info, self.node_infos, &self.existing_anti_affinity))
     }
 }
 
@@ -198,7 +172,7 @@ fn best(feasible: &[usize], node_infos: &[NodeInfo<'_>], pod_info: &PodInfo<'_>)
         let soft = node_info.node.spec.taints.iter().filter(|taint| taint.effect == "PreferNoSchedule");
         f64_of(soft.filter(|taint| !tolerates(&pod.spec.tolerations, taint)).count())
     });
-    let used: Vec<[i128; 2]> = feasible.iter().map(|index| node_infos[*index].utilization_with(pod_info)).collect();
+    let used: Vec<Utilization> = feasible.iter().map(|index| node_infos[*index].utilization_with(pod_info)).collect();
     let scores = [
         (3.0, less_is_better(&untolerated)),
         (2.0, more_is_better(&each(&|node_info| affinity::node_preference(pod, node_info.node) as f64))),
@@ -214,13 +188,13 @@ fn best(feasible: &[usize], node_infos: &[NodeInfo<'_>], pod_info: &PodInfo<'_>)
 }
 
 /// Kubernetes' `LeastAllocated` score: the mean of the free CPU and memory fractions.
-fn least_allocated_score([cpu, memory]: [i128; 2]) -> f64 {
-    2_000_i128.saturating_sub(cpu).saturating_sub(memory) as f64 / 20.0
+fn least_allocated_score(used: Utilization) -> f64 {
+    2_000_i128.saturating_sub(used.cpu).saturating_sub(used.memory) as f64 / 20.0
 }
 
 /// Kubernetes' `BalancedAllocation` score, which is highest when CPU and memory are used equally.
-fn balanced_allocation_score([cpu, memory]: [i128; 2]) -> f64 {
-    100.0 - cpu.abs_diff(memory) as f64 / 20.0
+fn balanced_allocation_score(used: Utilization) -> f64 {
+    100.0 - used.cpu.abs_diff(used.memory) as f64 / 20.0
 }
 
 fn f64_of(count: usize) -> f64 {

@@ -9,6 +9,7 @@ mod fit;
 mod node_info;
 mod pod_info;
 mod preemption;
+mod rejection;
 mod round;
 mod spread;
 mod storage;

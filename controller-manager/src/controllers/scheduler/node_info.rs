@@ -116,17 +116,24 @@ impl<'a> NodeInfo<'a> {
 
     /// Returns the CPU and memory utilization with this pod added, in thousandths. A resource that the node lacks
     /// counts as fully used.
-    pub fn utilization_with(&self, pod_info: &PodInfo<'_>) -> [i128; 2] {
+    pub fn utilization_with(&self, pod_info: &PodInfo<'_>) -> Utilization {
         let [cpu, memory] = pod_info.scoring_requests;
         let part = |used: i128, resource: &str| {
             let share = used.saturating_mul(1_000).checked_div(self.allocatable(resource));
             share.unwrap_or(1_000).min(1_000)
         };
-        [
-            part(self.scoring_requests[0].saturating_add(cpu), "cpu"),
-            part(self.scoring_requests[1].saturating_add(memory), "memory"),
-        ]
+        Utilization {
+            cpu: part(self.scoring_requests[0].saturating_add(cpu), "cpu"),
+            memory: part(self.scoring_requests[1].saturating_add(memory), "memory"),
+        }
     }
+}
+
+/// The requested share of a node's allocatable resources, in thousandths.
+#[derive(Debug, Clone, Copy)]
+pub struct Utilization {
+    pub cpu: i128,
+    pub memory: i128,
 }
 
 /// Returns the UID of the pod's controller, or an empty string.

@@ -8,13 +8,16 @@ use squall_api::labels::Selector;
 use super::affinity::matches_required_node_affinity;
 use super::fit::has_untolerated_taint;
 use super::node_info::NodeInfo;
+use super::rejection::Rejection;
 
 /// Returns why a `DoNotSchedule` constraint excludes the node, in Kubernetes' wording, or `None` if none does.
-pub fn violation(pod: &Pod, node_info: &NodeInfo<'_>, node_infos: &[NodeInfo<'_>]) -> Option<&'static str> {
+pub fn violation(pod: &Pod, node_info: &NodeInfo<'_>, node_infos: &[NodeInfo<'_>]) -> Option<Rejection> {
     let hard = constraints_with(pod, "DoNotSchedule");
     for constraint in &hard {
         let Some(domain) = node_info.label(&constraint.topology_key) else {
-            return Some("node(s) didn't match pod topology spread constraints (missing required label)");
+            return Some(Rejection::unresolvable(
+                "node(s) didn't match pod topology spread constraints (missing required label)",
+            ));
         };
         let counts = counts(constraint, &hard, pod, node_infos);
         let too_few = constraint.min_domains.is_some_and(|min| counts.len() < usize::try_from(min).unwrap_or(0));
@@ -22,7 +25,7 @@ pub fn violation(pod: &Pod, node_info: &NodeInfo<'_>, node_infos: &[NodeInfo<'_>
         let self_match = i64::from(selects(constraint, pod, pod));
         let in_domain = counts.get(domain).copied().unwrap_or(0);
         if in_domain.saturating_add(self_match).saturating_sub(min) > i64::from(constraint.max_skew) {
-            return Some("node(s) didn't match pod topology spread constraints");
+            return Some(Rejection::resolvable("node(s) didn't match pod topology spread constraints"));
         }
     }
     None

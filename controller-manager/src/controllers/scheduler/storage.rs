@@ -363,8 +363,8 @@ mod tests {
     fn read_write_once_pod_claim_admits_one_pod() {
         let storage = storage(vec![bound("c", READ_WRITE_ONCE_POD)], vec![volume("c", "a")]);
         let (writes, cause) = planned(storage, vec![with_claim("1", "c"), with_claim("2", "c")]);
-        let reason = "2 node(s) unavailable due to PersistentVolumeClaim with ReadWriteOncePod access mode already in-use by \
-                      another pod";
+        let reason = "2 node(s) unavailable due to PersistentVolumeClaim with ReadWriteOncePod access mode already \
+                      in-use by another pod";
         assert_eq!((writes.len(), cause), (1, format!("0/2 nodes are available: {reason}.")));
     }
 }

@@ -32,10 +32,17 @@ pub struct ActionBuilder<'a> {
     pub replicas: &'a [Replica<'a>],
     /// The existing claims, by name.
     pub claims: &'a BTreeMap<String, PersistentVolumeClaim>,
-    /// The name and template of the current revision.
-    pub current: (&'a str, &'a PodTemplateSpec),
-    /// The name and template of the update revision.
-    pub newest: (&'a str, &'a PodTemplateSpec),
+    /// The current revision.
+    pub current: PodRevision<'a>,
+    /// The update revision.
+    pub newest: PodRevision<'a>,
+}
+
+/// A revision from which pods are created.
+#[derive(Clone, Copy)]
+pub struct PodRevision<'a> {
+    pub name: &'a str,
+    pub template: &'a PodTemplateSpec,
 }
 
 impl ActionBuilder<'_> {
@@ -71,7 +78,8 @@ impl ActionBuilder<'_> {
 
     /// Creates the claims of a pod, and then the pod.
     fn create(&self, ordinal: i32) -> Option<Action> {
-        let (revision, template) = if self.desired.is_current(ordinal) { self.current } else { self.newest };
+        let PodRevision { name: revision, template } =
+            if self.desired.is_current(ordinal) { self.current } else { self.newest };
         let pod = identity::build(self.set, template, revision, ordinal);
         let owners = ClaimOwners::of(self.set, &pod, Membership::Desired);
         if self.existing_claims(ordinal).any(|claim| owners.is_pending_deletion(claim)) {
@@ -107,8 +115,8 @@ impl ActionBuilder<'_> {
         let foreign = self.existing_claims(ordinal).filter(|claim| owners.has_other_controller(claim));
         actions.extend(foreign.map(|claim| {
             let message = format!(
-                "PersistentVolumeClaim {} has a conflicting OwnerReference that acts as a manging controller, the retention \
-                 policy is ignored for this claim",
+                "PersistentVolumeClaim {} has a conflicting OwnerReference that acts as a manging controller, the \
+                 retention policy is ignored for this claim",
                 claim.metadata.name
             );
             Action::Record(self.event(EventType::Warning, "ConflictingController", message))

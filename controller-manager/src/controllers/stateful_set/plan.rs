@@ -11,7 +11,7 @@ use squall_server::Timing;
 use squall_server::faults::mutants::Mutant;
 
 use super::Observed;
-use super::actions::ActionBuilder;
+use super::actions::{ActionBuilder, PodRevision};
 use super::identity::ordinal_of;
 use super::order::{DesiredState, Member, UpdateStrategy};
 use super::status::{Replica, compute_status};
@@ -115,8 +115,8 @@ fn reconcile(observed: &Observed, own: &[ControllerRevision], replicas: &[Replic
         desired,
         replicas,
         claims: &observed.claims,
-        current: (current_name, current_template.as_ref().unwrap_or(&set.spec.template)),
-        newest: (newest_name, &set.spec.template),
+        current: PodRevision { name: current_name, template: current_template.as_ref().unwrap_or(&set.spec.template) },
+        newest: PodRevision { name: newest_name, template: &set.spec.template },
     };
     actions.extend(builder.build(&desired.steps(&members)));
     if Mutant::ForceAway.is_on() {
