@@ -109,7 +109,8 @@ impl Checker {
                 self.report(
                     range.at,
                     format!(
-                        "expression of type '{other}' cannot be range of a comprehension (must be list, map, or dynamic)"
+                        "expression of type '{other}' cannot be range of a comprehension (must be list, map, or \
+                         dynamic)"
                     ),
                 );
                 vec![(Type::Error, None); variables]
@@ -132,19 +133,20 @@ impl Checker {
                 Type::List(_) => Type::map(Type::Int, body_type),
                 _ => Type::map(Type::Dyn, body_type),
             },
-            MacroKind::TransformMapEntry => {
-                match body_type {
-                    map @ Type::Map(..) => map,
-                    other if other.is_dyn() => Type::map(Type::Dyn, Type::Dyn),
-                    other => {
-                        self.report(
+            MacroKind::TransformMapEntry => match body_type {
+                map @ Type::Map(..) => map,
+                other if other.is_dyn() => Type::map(Type::Dyn, Type::Dyn),
+                other => {
+                    self.report(
                         at,
-                        format!("found no matching overload for 'cel.@mapInsert' applied to '(map(_var0, _var1), {other})'"),
+                        format!(
+                            "found no matching overload for 'cel.@mapInsert' applied to '(map(_var0, _var1), \
+                                 {other})'"
+                        ),
                     );
-                        Type::Error
-                    }
+                    Type::Error
                 }
-            }
+            },
             MacroKind::SortBy => self.sorted_type(at, range, &body_type),
             MacroKind::Bind => body_type,
             MacroKind::OptMap => Type::optional(body_type),

@@ -111,19 +111,21 @@ fn uint_arithmetic(function: &str, left: u64, right: u64) -> Result<u64, String>
 
 /// Adds or subtracts timestamps and durations. Returns `None` for other operands.
 fn time_arithmetic(function: &str, left: &Value, right: &Value) -> Option<Outcome> {
-    let moved = |at: &Timestamp, by: Option<SignedDuration>| by.and_then(|by| at.checked_add(by).ok());
+    let duration = |result: Option<SignedDuration>| result.map(Value::Duration).ok_or("duration overflow");
+    let moved = |at: &Timestamp, by: Option<SignedDuration>| {
+        by.and_then(|by| at.checked_add(by).ok()).map(Value::Timestamp).ok_or("timestamp overflow")
+    };
     let result = match (function, left, right) {
-        ("_+_", Value::Duration(left), Value::Duration(right)) => left.checked_add(*right).map(Value::Duration),
-        ("_-_", Value::Duration(left), Value::Duration(right)) => left.checked_sub(*right).map(Value::Duration),
+        ("_+_", Value::Duration(left), Value::Duration(right)) => duration(left.checked_add(*right)),
+        ("_-_", Value::Duration(left), Value::Duration(right)) => duration(left.checked_sub(*right)),
         ("_+_", Value::Timestamp(at), Value::Duration(by)) | ("_+_", Value::Duration(by), Value::Timestamp(at)) => {
-            moved(at, Some(*by)).map(Value::Timestamp)
+            moved(at, Some(*by))
         }
-        ("_-_", Value::Timestamp(at), Value::Duration(by)) => moved(at, by.checked_neg()).map(Value::Timestamp),
-        ("_-_", Value::Timestamp(left), Value::Timestamp(right)) => Some(Value::Duration(left.duration_since(*right))),
+        ("_-_", Value::Timestamp(at), Value::Duration(by)) => moved(at, by.checked_neg()),
+        ("_-_", Value::Timestamp(left), Value::Timestamp(right)) => Ok(Value::Duration(left.duration_since(*right))),
         _ => return None,
     };
-    let overflow = if matches!(result, Some(Value::Timestamp(_))) { "timestamp overflow" } else { "duration overflow" };
-    Some(result.ok_or_else(|| overflow.to_owned()))
+    Some(result.map_err(str::to_owned))
 }
 
 fn compare(function: &str, left: &Value, right: &Value) -> Outcome {
@@ -262,4 +264,24 @@ fn call_optional(function: &str, args: &[Value]) -> Option<Outcome> {
         }
         _ => return None,
     }))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn overflow_error_names_the_type_of_the_result() {
+        let hour = || Value::Duration(SignedDuration::from_hours(1));
+        for (function, left, right, expected) in [
+            ("_+_", Value::Timestamp(Timestamp::MAX), hour(), "timestamp overflow"),
+            ("_+_", hour(), Value::Timestamp(Timestamp::MAX), "timestamp overflow"),
+            ("_-_", Value::Timestamp(Timestamp::MIN), hour(), "timestamp overflow"),
+            ("_+_", Value::Duration(SignedDuration::MAX), hour(), "duration overflow"),
+            ("_-_", Value::Duration(SignedDuration::MIN), hour(), "duration overflow"),
+        ] {
+            let args = [left, right];
+            assert_eq!(call(function, &args), Some(Err(expected.to_owned())), "{function} {args:?}");
+        }
+    }
 }

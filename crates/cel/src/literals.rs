@@ -86,7 +86,8 @@ mod tests {
             ),
             (
                 "'%s'.format([[1, [ip('::1')]]])",
-                "1:21: error during formatting: string clause can only be used on strings, bools, bytes, ints, doubles, maps, lists, types, durations, and timestamps, was given net.IP",
+                "1:21: error during formatting: string clause can only be used on strings, bools, bytes, ints, \
+                 doubles, maps, lists, types, durations, and timestamps, was given net.IP",
             ),
             ("[1, x]", "1:5: expected type 'int' but found 'dyn'"),
             ("[[1], [2, [3]]]", "1:7: expected type 'list(int)' but found 'list(dyn)'"),
@@ -96,7 +97,8 @@ mod tests {
             ("'%q'.format([1])", "1:12: could not parse formatting clause: unrecognized formatting clause \"q\""),
             (
                 "'%.f'.format([1.5])",
-                "1:13: could not parse formatting clause: error while parsing precision: error while converting precision to integer: strconv.Atoi: parsing \"\": invalid syntax",
+                "1:13: could not parse formatting clause: error while parsing precision: error while converting \
+                 precision to integer: strconv.Atoi: parsing \"\": invalid syntax",
             ),
             ("'%'.format([1])", "1:11: unexpected end of string"),
         ] {

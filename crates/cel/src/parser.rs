@@ -29,8 +29,8 @@ pub const RESERVED: [&str; 16] = [
 ];
 
 /// The tokens that can start an expression, as listed in errors from CEL's ANTLR grammar.
-const EXPRESSION_START_TOKENS: &str = "{'[', '{', '(', '.', '-', '!', 'true', 'false', 'null', NUM_FLOAT, NUM_INT, NUM_UINT, STRING, \
-                          BYTES, IDENTIFIER}";
+const EXPRESSION_START_TOKENS: &str = "{'[', '{', '(', '.', '-', '!', 'true', 'false', 'null', NUM_FLOAT, NUM_INT, \
+                                       NUM_UINT, STRING, BYTES, IDENTIFIER}";
 
 /// Binary operators and their precedence, lowest first. All are left-associative.
 const BINARY: [(&str, &str, u8); 14] = [

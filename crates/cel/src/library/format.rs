@@ -163,8 +163,8 @@ fn in_hexadecimal(clause: Clause, bytes: &[u8]) -> String {
 pub fn type_mismatch(clause: Clause, kind: &str) -> String {
     let expected = match clause {
         Clause::Any => {
-            "string clause can only be used on strings, bools, bytes, ints, doubles, maps, lists, types, durations, and \
-             timestamps"
+            "string clause can only be used on strings, bools, bytes, ints, doubles, maps, lists, types, durations, \
+             and timestamps"
         }
         Clause::Decimal => "decimal clause can only be used on integers",
         Clause::Fixed(_) => "fixed-point clause can only be used on doubles",
