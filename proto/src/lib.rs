@@ -2,6 +2,24 @@
 //!
 //! The code is generated from `proto/proto/`, and the [`json`] module derives the JSON from the schema. The semantics
 //! of objects are in `squall-api`.
+//!
+//! # Example
+//!
+//! Each message converts to and from both Kubernetes JSON and protobuf:
+//!
+//! ```
+//! use prost::Message;
+//! use serde_json::json;
+//! use squall_proto::core::v1::ConfigMap;
+//!
+//! let json = json!({"metadata": {"name": "settings"}, "data": {"mode": "fast"}});
+//! let config_map: ConfigMap = serde_json::from_value(json)?;
+//! assert_eq!(config_map.metadata.name, "settings");
+//!
+//! let decoded = ConfigMap::decode(config_map.encode_to_vec().as_slice())?;
+//! assert_eq!(serde_json::to_value(&decoded)?["data"], json!({"mode": "fast"}));
+//! # Ok::<(), Box<dyn std::error::Error>>(())
+//! ```
 
 #![warn(missing_docs)]
 // This crate reads untrusted numbers.

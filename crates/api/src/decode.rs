@@ -419,8 +419,8 @@ mod tests {
     fn wrong_type_reports_go_error_message() {
         assert_eq!(
             error(json!({"spec": {"replicas": "three"}})),
-            "Deployment in version \"v1\" cannot be handled as a Deployment: json: cannot unmarshal string into Go struct \
-             field DeploymentSpec.spec.replicas of type int32"
+            "Deployment in version \"v1\" cannot be handled as a Deployment: json: cannot unmarshal string into Go \
+             struct field DeploymentSpec.spec.replicas of type int32"
         );
         assert!(error(json!({"spec": {"replicas": 1e12}})).contains("of type int32"));
         assert!(error(json!({"spec": []})).contains("cannot unmarshal array"));

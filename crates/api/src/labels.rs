@@ -270,8 +270,12 @@ impl Parser {
 
     fn number(&mut self) -> Result<i64, String> {
         let text = self.next();
-        text.parse()
-            .map_err(|_| format!("unable to parse requirement: values[0]: Invalid value: {text:?}: for 'Gt', 'Lt' operators, the value must be an integer"))
+        text.parse().map_err(|_| {
+            format!(
+                "unable to parse requirement: values[0]: Invalid value: {text:?}: for 'Gt', 'Lt' \
+                                  operators, the value must be an integer"
+            )
+        })
     }
 }
 

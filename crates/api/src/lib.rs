@@ -2,6 +2,31 @@
 //!
 //! This crate has no I/O, async code or clock: times and random sources are arguments. The server and `ctl` share it,
 //! so that both apply the same rules.
+//!
+//! # Example
+//!
+//! Parse a manifest, decode it as an [`Object`], and apply the defaults of its [`Kind`]:
+//!
+//! ```
+//! use squall_api::decode::{self, FieldValidation};
+//! use squall_api::{Kind, manifest};
+//!
+//! let yaml = "
+//! apiVersion: v1
+//! kind: Service
+//! metadata:
+//!   name: web
+//! spec:
+//!   ports:
+//!   - port: 80
+//! ";
+//! let mut service = decode::from_json(Kind::Service, manifest::parse(yaml)?, FieldValidation::Strict)?.object;
+//! service.set_defaults();
+//!
+//! assert_eq!(service.meta().name, "web");
+//! assert_eq!(service.to_json()["spec"]["ports"][0]["protocol"], "TCP");
+//! # Ok::<(), Box<dyn std::error::Error>>(())
+//! ```
 
 #![warn(missing_docs)]
 // This crate reads untrusted numbers, so unchecked arithmetic is allowed only in tests.

@@ -74,9 +74,10 @@ impl SourceLocation {
 mod tests {
     use crate::manifest;
 
-    const FILE: &str = "# the shop\napiVersion: v1\nkind: Service\nmetadata: {name: web}\n---\n\n# comment\napiVersion: apps/v1\n\
-                        kind: Deployment\nmetadata:\n  name: web\nspec:\n  template:\n    spec:\n      containers:\n      - name: app\n        \
-                        image: web:1\n      - {name: side,\n         image: side:1}\n";
+    const FILE: &str = "# the shop\napiVersion: v1\nkind: Service\nmetadata: {name: web}\n---\n\n# comment\n\
+                        apiVersion: apps/v1\nkind: Deployment\nmetadata:\n  name: web\nspec:\n  template:\n    \
+                        spec:\n      containers:\n      - name: app\n        image: web:1\n      - {name: \
+                        side,\n         image: side:1}\n";
 
     #[test]
     fn line_finds_field_or_nearest_ancestor() {
@@ -96,7 +97,8 @@ mod tests {
 
     #[test]
     fn list_items_have_own_locations() {
-        let list = "apiVersion: v1\nkind: List\nitems:\n- kind: Pod\n  apiVersion: v1\n- kind: Secret\n  apiVersion: v1\n  data: {}\n";
+        let list = "apiVersion: v1\nkind: List\nitems:\n- kind: Pod\n  apiVersion: v1\n- kind: Secret\n  \
+                    apiVersion: v1\n  data: {}\n";
         let documents = manifest::located_documents(list).unwrap();
         assert_eq!(documents.iter().map(|(_, location)| location.line("/data")).collect::<Vec<_>>(), [4, 8]);
         // Concatenated JSON documents share the location of the first.

@@ -198,8 +198,8 @@ fn trailing_comma_message(text: &str, error: &serde_json::Error) -> Option<Strin
         _ => ('}', "object key string"),
     };
     Some(format!(
-        "json: offset {offset}: invalid character '{found}' looking for beginning of {expected}: remove the comma before it \
-         (line {})",
+        "json: offset {offset}: invalid character '{found}' looking for beginning of {expected}: remove the comma \
+         before it (line {})",
         error.line()
     ))
 }
@@ -369,10 +369,22 @@ mod tests {
 
     #[test]
     fn invalid_yaml_is_rejected() {
-        for bad in ["a: b: c", "- 1", "just text", "a: [1", "\t"] {
-            assert!(documents(bad).is_err() || documents(bad).unwrap().is_empty(), "{bad:?}");
+        const SYNTAX: &str = "error converting YAML to JSON: yaml: ";
+        const NOT_AN_OBJECT: &str = "error converting YAML to JSON: the document is not an object";
+        for (text, expected) in
+            [("a: b: c", SYNTAX), ("a: [1", SYNTAX), ("- 1", NOT_AN_OBJECT), ("just text", NOT_AN_OBJECT)]
+        {
+            let error = documents(text).unwrap_err();
+            assert!(error.starts_with(expected), "{text:?}: {error}");
         }
-        assert!(documents(&" ".repeat(17 << 20)).is_err());
+        assert_eq!(documents(&" ".repeat(17 << 20)).unwrap_err(), "the file is larger than 16 MiB");
+    }
+
+    #[test]
+    fn blank_file_has_no_documents() {
+        for text in ["", "\t", "\n---\n"] {
+            assert_eq!(documents(text), Ok(Vec::new()), "{text:?}");
+        }
     }
 
     /// The expected results are those of kubectl: the number of objects, or the start of its message.

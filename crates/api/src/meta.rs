@@ -78,8 +78,8 @@ pub fn validate_update(kind: Kind, new: &ObjectMeta, old: &ObjectMeta) -> Result
 pub fn uid_mismatch(kind: Kind, meta: &ObjectMeta, requested: &str, stored: &str) -> Error {
     let key_parts = [kind.info().plural, &meta.namespace, &meta.name].into_iter().filter(|part| !part.is_empty());
     let detail = format!(
-        "StorageError: invalid object, Code: 4, Key: /registry/{}, ResourceVersion: 0, AdditionalErrorMsg: Precondition failed: \
-         UID in precondition: {requested}, UID in object meta: {stored}",
+        "StorageError: invalid object, Code: 4, Key: /registry/{}, ResourceVersion: 0, AdditionalErrorMsg: \
+         Precondition failed: UID in precondition: {requested}, UID in object meta: {stored}",
         key_parts.collect::<Vec<_>>().join("/")
     );
     Error::conflict(kind, &meta.name, &detail)

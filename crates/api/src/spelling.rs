@@ -4,9 +4,10 @@
 const MAX_WORD_LENGTH: usize = 100;
 
 /// Returns the known word that is closest to `word`, or `None` if no word is close enough.
+///
+/// The distance is the number of inserted, deleted, substituted or transposed letters.
 pub fn nearest<'a>(word: &str, known: impl IntoIterator<Item = &'a str>) -> Option<&'a str> {
-    let letters: Vec<char> = word.chars().take(MAX_WORD_LENGTH.saturating_add(1)).collect();
-    let max_distance = match letters.len() {
+    let max_distance = match word.chars().take(MAX_WORD_LENGTH.saturating_add(1)).count() {
         0..=2 => return None,
         3..=5 => 1,
         6..=11 => 2,
@@ -14,8 +15,8 @@ pub fn nearest<'a>(word: &str, known: impl IntoIterator<Item = &'a str>) -> Opti
         _ => return None,
     };
     let distance = |other: &str| {
-        let other: Vec<char> = other.chars().take(MAX_WORD_LENGTH).collect();
-        edit_distance(&letters, &other)
+        let other: String = other.chars().take(MAX_WORD_LENGTH).collect();
+        strsim::osa_distance(word, &other)
     };
     known
         .into_iter()
@@ -23,28 +24,6 @@ pub fn nearest<'a>(word: &str, known: impl IntoIterator<Item = &'a str>) -> Opti
         .filter(|(distance, _)| *distance <= max_distance)
         .min_by_key(|(distance, _)| *distance)
         .map(|(_, other)| other)
-}
-
-/// Returns the edit distance: the number of inserted, deleted, substituted or transposed letters.
-fn edit_distance(one: &[char], other: &[char]) -> usize {
-    let increment = |count: usize| count.saturating_add(1);
-    let mut before: Vec<usize> = Vec::new();
-    let mut above: Vec<usize> = (0..=other.len()).collect();
-    for (i, letter) in one.iter().enumerate() {
-        let mut row = vec![increment(i)];
-        for (j, theirs) in other.iter().enumerate() {
-            let changed = above[j].saturating_add(usize::from(letter != theirs));
-            let mut best = changed.min(increment(above[increment(j)])).min(increment(row[j]));
-            if let (Some(i), Some(j)) = (i.checked_sub(1), j.checked_sub(1))
-                && (one[i], *letter) == (*theirs, other[j])
-            {
-                best = best.min(increment(before[j]));
-            }
-            row.push(best);
-        }
-        before = std::mem::replace(&mut above, row);
-    }
-    above.last().copied().unwrap_or_default()
 }
 
 #[cfg(test)]

@@ -7,6 +7,28 @@
 //! - [`Api`] gives typed access to one kind. [`Watch`] and [`Cache`] follow a collection.
 //! - [`Journal`] reads every change of the cluster.
 //! - [`events`] records events, [`Elector`] elects a leader, and [`wait_for`] waits for a condition.
+//!
+//! # Example
+//!
+//! List pods in the cluster that `squall cluster up` started in the current directory:
+//!
+//! ```no_run
+//! use std::path::Path;
+//!
+//! use squall_api::core::v1::Pod;
+//! use squall_client::{Api, Client, Kubeconfig};
+//!
+//! # async fn example() -> Result<(), squall_client::Error> {
+//! let kubeconfig = Kubeconfig::read(Path::new(".squall/kubeconfig"))?;
+//! let client = Client::new(&kubeconfig.current()?)?;
+//!
+//! let pods: Api<Pod> = Api::new(client, "default");
+//! for pod in pods.list("app=web", "").await? {
+//!     println!("{}", pod.metadata.name);
+//! }
+//! # Ok(())
+//! # }
+//! ```
 
 #![warn(missing_docs)]
 // This crate reads untrusted numbers, so unchecked arithmetic is allowed only in tests.

@@ -66,7 +66,8 @@ impl Description {
         let Version { format_version } = read_json(&path)?;
         ensure!(
             format_version == FORMAT_VERSION,
-            "{} has format version {format_version}, but this binary reads version {FORMAT_VERSION}; remove the directory or use the release that created it",
+            "{} has format version {format_version}, but this binary reads version {FORMAT_VERSION}; remove the \
+             directory or use the release that created it",
             dir.display(),
         );
         read_json(&path)

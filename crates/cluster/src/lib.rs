@@ -4,6 +4,30 @@
 //! `cluster_dir` handles the cluster's description and files, `signals` finds and signals the member processes,
 //! `launcher` starts them, and `cluster` combines the three. `multi_node` controls nodes that share one process. The
 //! servers' command-line flags are structs that they share with this crate.
+//!
+//! # Example
+//!
+//! Start a cluster, wait until it is ready, and delete it. The binaries `apiserver`, `controller-manager` and
+//! `kubelet-sim` must be in the directory of the calling program or in its parent; see [`Programs::find`].
+//!
+//! ```no_run
+//! use std::path::Path;
+//! use std::time::Duration;
+//!
+//! use squall_cluster::{Cluster, Lifetime, Options, wait_until_ready};
+//!
+//! # async fn example() -> anyhow::Result<()> {
+//! let options = Options::default().with_nodes(2);
+//! let mut cluster = Cluster::create(Path::new("my-cluster"), options, Lifetime::Attached)?;
+//! cluster.start_all()?;
+//!
+//! let client = cluster.client()?;
+//! wait_until_ready(&mut cluster, &client, Duration::from_secs(30)).await?;
+//!
+//! cluster.delete()?;
+//! # Ok(())
+//! # }
+//! ```
 
 #![warn(missing_docs)]
 

@@ -41,7 +41,8 @@ impl DirLock {
             }
         }
         bail!(
-            "another {} has been starting or stopping members in {} for {LOCK_TIMEOUT:?}; try again when it has finished",
+            "another {} has been starting or stopping members in {} for {LOCK_TIMEOUT:?}; try again when it has \
+             finished",
             own_name(),
             dir.display()
         )

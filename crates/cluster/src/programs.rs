@@ -46,7 +46,8 @@ impl Programs {
         match current.ancestors().skip(1).take(2).find(|dir| has_all(dir)) {
             Some(dir) => Ok(Self::Folder(dir.to_owned())),
             None => bail!(
-                "the binaries apiserver, controller-manager and kubelet-sim are not next to {}; build them with \"cargo build --release\"",
+                "the binaries apiserver, controller-manager and kubelet-sim are not next to {}; build them with \
+                 \"cargo build --release\"",
                 current.display()
             ),
         }

@@ -5,8 +5,8 @@
 //! another temporary directory, are only noticed while they listen.
 //!
 //! There are two locks. A launcher holds the lock of the whole [`Registry`] for the moment in which it inspects or
-//! changes any file. It holds the lock of a network's file for as long as it has a [`Reservation`]. A launcher that finds
-//! a network locked therefore knows that the network is reserved, and not just being inspected.
+//! changes any file. It holds the lock of a network's file for as long as it has a [`Reservation`]. A launcher that
+//! finds a network locked therefore knows that the network is reserved, and not just being inspected.
 
 use std::ffi::OsString;
 use std::fs::File;

@@ -88,8 +88,8 @@ impl Signals<'_> {
         match self.running(member)? {
             Some(process) => process.signal(Signal::STOP),
             None => bail!(
-                "{member} shares a process with other nodes and cannot be frozen alone; freeze {MULTI_NODE}, or create the \
-                 cluster with --processes"
+                "{member} shares a process with other nodes and cannot be frozen alone; freeze {MULTI_NODE}, or \
+                 create the cluster with --processes"
             ),
         }
     }

@@ -96,7 +96,13 @@ mod tests {
         }
 
         #[test]
-        fn an_edit_in_the_middle_reads_back(start: Vec<u8>, [new, old]: [Vec<u8>; 2], end: Vec<u8>, times in 0usize..100) {
+        fn an_edit_in_the_middle_reads_back(
+            start: Vec<u8>,
+            new: Vec<u8>,
+            old: Vec<u8>,
+            end: Vec<u8>,
+            times in 0usize..100,
+        ) {
             let value = [&*start, &new.repeat(times), &end].concat();
             let previous = [&*start, &old, &end].concat();
             prop_assert_eq!(Packed::of(&value, &previous).unpacked(&previous).unwrap(), value);

@@ -46,8 +46,9 @@ pub fn dns1123_subdomain(name: &str) -> Vec<String> {
     let shape = name.split('.').all(|part| matches_shape(part, lower, &['-']));
     let violation = (!shape).then(|| {
         format!(
-            "a lowercase RFC 1123 subdomain must consist of lower case alphanumeric characters, '-' or '.', and must start \
-             and end with an alphanumeric character (e.g. 'example.com', regex used for validation is '{SUBDOMAIN_REGEX}')"
+            "a lowercase RFC 1123 subdomain must consist of lower case alphanumeric characters, '-' or '.', and \
+             must start and end with an alphanumeric character (e.g. 'example.com', regex used for validation is \
+             '{SUBDOMAIN_REGEX}')"
         )
     });
     too_long(name, 253).into_iter().chain(violation).collect()
@@ -61,8 +62,9 @@ pub fn dns1123_label(name: &str) -> Vec<String> {
     }
     let violation = (!matches_shape(name, lower, &['-'])).then(|| {
         format!(
-            "a lowercase RFC 1123 label must consist of lower case alphanumeric characters or '-', and must start and end \
-             with an alphanumeric character (e.g. 'my-name',  or '123-abc', regex used for validation is '{LABEL_REGEX}')"
+            "a lowercase RFC 1123 label must consist of lower case alphanumeric characters or '-', and must start \
+             and end with an alphanumeric character (e.g. 'my-name',  or '123-abc', regex used for validation is \
+             '{LABEL_REGEX}')"
         )
     });
     too_long(name, 63).into_iter().chain(violation).collect()
@@ -74,9 +76,9 @@ pub fn dns1035_label(name: &str) -> Vec<String> {
     let shape = matches_shape(name, lower, &['-']) && name.starts_with(|c: char| c.is_ascii_lowercase());
     let violation = (!shape).then(|| {
         format!(
-            "a DNS-1035 label must consist of lower case alphanumeric characters or '-', start with an alphabetic character, \
-             and end with an alphanumeric character (e.g. 'my-name',  or 'abc-123', regex used for validation is \
-             '{DNS1035_LABEL_REGEX}')"
+            "a DNS-1035 label must consist of lower case alphanumeric characters or '-', start with an alphabetic \
+             character, and end with an alphanumeric character (e.g. 'my-name',  or 'abc-123', regex used for \
+             validation is '{DNS1035_LABEL_REGEX}')"
         )
     });
     too_long(name, 63).into_iter().chain(violation).collect()
@@ -136,9 +138,9 @@ pub fn path_segment(name: &str) -> Vec<String> {
 pub fn label_value(value: &str) -> Vec<String> {
     let violation = (!value.is_empty() && !matches_shape(value, alphanumeric, &['-', '_', '.'])).then(|| {
         format!(
-            "a valid label must be an empty string or consist of alphanumeric characters, '-', '_' or '.', and must start \
-             and end with an alphanumeric character (e.g. 'MyValue',  or 'my_value',  or '12345', regex used for validation \
-             is '{LABEL_VALUE_REGEX}')"
+            "a valid label must be an empty string or consist of alphanumeric characters, '-', '_' or '.', and must \
+             start and end with an alphanumeric character (e.g. 'MyValue',  or 'my_value',  or '12345', regex used \
+             for validation is '{LABEL_VALUE_REGEX}')"
         )
     });
     too_long(value, 63).into_iter().chain(violation).collect()
@@ -173,9 +175,9 @@ pub fn dns1123_subdomain_with_underscore(name: &str) -> Vec<String> {
     let is_part = |part: &str| matches_shape(part.strip_prefix('_').unwrap_or(part), lower, &['-', '_']);
     let violation = (!name.split('.').all(is_part)).then(|| {
         format!(
-            "a lowercase RFC 1123 subdomain must consist of lower case alphanumeric characters, '_', '-' or '.', and must \
-             start and end with an alphanumeric character (e.g. 'example.com', regex used for validation is \
-             '{UNDERSCORE_LABEL_REGEX}(\\.{UNDERSCORE_LABEL_REGEX})*')"
+            "a lowercase RFC 1123 subdomain must consist of lower case alphanumeric characters, '_', '-' or '.', \
+             and must start and end with an alphanumeric character (e.g. 'example.com', regex used for validation \
+             is '{UNDERSCORE_LABEL_REGEX}(\\.{UNDERSCORE_LABEL_REGEX})*')"
         )
     });
     too_long(name, 253).into_iter().chain(violation).collect()
@@ -214,8 +216,8 @@ pub fn environment_variable(name: &str) -> Vec<String> {
 #[must_use]
 pub fn http_header(name: &str) -> Vec<String> {
     let is_valid = !name.is_empty() && name.chars().all(|c| alphanumeric(c) || c == '-');
-    let violation = "a valid HTTP header must consist of alphanumeric characters or '-' (e.g. 'X-Header-Name', regex used for \
-                 validation is '[-A-Za-z0-9]+')";
+    let violation = "a valid HTTP header must consist of alphanumeric characters or '-' (e.g. 'X-Header-Name', \
+                     regex used for validation is '[-A-Za-z0-9]+')";
     (!is_valid).then(|| violation.to_owned()).into_iter().collect()
 }
 
@@ -237,9 +239,9 @@ pub fn wildcard_subdomain(name: &str) -> Vec<String> {
     let is_valid = name.strip_prefix("*.").is_some_and(|rest| dns1123_subdomain(rest).is_empty());
     let violation = (!is_valid).then(|| {
         format!(
-            "a wildcard DNS-1123 subdomain must start with '*.', followed by a valid DNS subdomain, which must consist of \
-             lower case alphanumeric characters, '-' or '.' and end with an alphanumeric character (e.g. '*.example.com', \
-             regex used for validation is '\\*\\.{SUBDOMAIN_REGEX}')"
+            "a wildcard DNS-1123 subdomain must start with '*.', followed by a valid DNS subdomain, which must \
+             consist of lower case alphanumeric characters, '-' or '.' and end with an alphanumeric character (e.g. \
+             '*.example.com', regex used for validation is '\\*\\.{SUBDOMAIN_REGEX}')"
         )
     });
     too_long(name, 253).into_iter().chain(violation).collect()

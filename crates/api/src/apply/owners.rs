@@ -349,8 +349,8 @@ mod tests {
         let containers = json!([{"image": "x"}, null, {"name": "c", "ports": [{"hostPort": 1}]}, 5]);
         let mut config = config(None, json!({}), containers);
         config["metadata"]["finalizers"] = json!(["a", null]);
-        let omits = "associative list with keys has an element that omits all key fields [\"name\"] (and doesn't have default \
-                     values for any key fields)";
+        let omits = "associative list with keys has an element that omits all key fields [\"name\"] (and doesn't \
+                     have default values for any key fields)";
         assert_eq!(
             crate::apply::ambiguities(Kind::Deployment, None, &config),
             [

@@ -120,8 +120,8 @@ fn identity_error(keys: &[&str], schema: Schema<'_>, item: &Value) -> Option<Str
         Value::Null => Some("associative list with keys may not have a null element".to_owned()),
         Value::Object(item) if keys.iter().any(|key| has_key(item, schema, key)) => None,
         Value::Object(_) => Some(format!(
-            "associative list with keys has an element that omits all key fields [{}] (and doesn't have default values for any key \
-             fields)",
+            "associative list with keys has an element that omits all key fields [{}] (and doesn't have default \
+             values for any key fields)",
             keys.iter().map(|key| format!("{key:?}")).collect::<Vec<_>>().join(" ")
         )),
         _ => Some("associative list with keys may not have non-map elements".to_owned()),

@@ -187,7 +187,8 @@ mod tests {
             .map(|(k, v)| (k.to_owned(), v.to_owned()));
         layout.annotations("Annotations", &annotations.into());
         let expected = format!(
-            "Annotations:  a: 1\n              b:\n                {}...\n              c:\n                two\n                lines\n",
+            "Annotations:  a: 1\n              b:\n                {}...\n              c:\n                \
+             two\n                lines\n",
             "x".repeat(138)
         );
         assert_eq!(layout.finish(), expected);

@@ -74,7 +74,7 @@ impl Error {
     pub fn no_such_subresource(kind: Kind, name: &str, subresource: &str) -> Self {
         let plural = kind.info().plural_group();
         let hint = match subresource {
-            "token" => ": tokens are not supported here; users authenticate with certificates",
+            "token" => ": only service accounts have tokens",
             "ephemeralcontainers" | "resize" => ": simulated containers cannot be changed while they run",
             _ => "",
         };

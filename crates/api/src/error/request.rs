@@ -94,8 +94,8 @@ impl Error {
     /// A body in an unsupported content type.
     #[must_use]
     pub fn unsupported_media_type() -> Self {
-        let message = "the body of the request was in an unknown format - accepted media types include: application/json, \
-                       application/yaml, application/vnd.kubernetes.protobuf";
+        let message = "the body of the request was in an unknown format - accepted media types include: \
+                       application/json, application/yaml, application/vnd.kubernetes.protobuf";
         Self::new(Reason::UnsupportedMediaType, message.to_owned(), Some(StatusDetails::default()))
     }
 
@@ -135,11 +135,11 @@ impl Error {
     /// A paginated list whose revision has expired. The client can use `token` to continue at the current revision.
     #[must_use]
     pub fn expired_continue(token: &str) -> Self {
-        let message = "The provided continue parameter is too old to display a consistent list result. You can start a new list \
-                       without the continue parameter, or use the continue token in this response to retrieve the remainder of \
-                       the results. Continuing with the provided token results in an inconsistent list - objects that were \
-                       created, modified, or deleted between the time the first chunk was returned and now may show up in the \
-                       list.";
+        let message = "The provided continue parameter is too old to display a consistent list result. You can \
+                       start a new list without the continue parameter, or use the continue token in this response \
+                       to retrieve the remainder of the results. Continuing with the provided token results in an \
+                       inconsistent list - objects that were created, modified, or deleted between the time the \
+                       first chunk was returned and now may show up in the list.";
         let mut error = Self::new(Reason::Expired, message.to_owned(), None);
         token.clone_into(&mut error.status.metadata.r#continue);
         error

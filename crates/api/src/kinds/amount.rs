@@ -11,8 +11,8 @@ pub(super) fn validate_amount(amount: &IntOrString, path: &Path, errors: &mut Er
         (None, text) if text.and_then(percent).is_none() => errors.invalid(
             path,
             amount,
-            "a valid percent string must be a numeric string followed by an ending '%' (e.g. '1%',  or '93%', regex used \
-             for validation is '[0-9]+%')",
+            "a valid percent string must be a numeric string followed by an ending '%' (e.g. '1%',  or '93%', regex \
+             used for validation is '[0-9]+%')",
         ),
         _ => {}
     }

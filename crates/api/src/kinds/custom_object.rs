@@ -33,8 +33,8 @@ fn exceeds_depth(value: &Value, levels: usize) -> bool {
 }
 
 /// Kubernetes' message for validation rules that were skipped because of other errors.
-const RULES_SKIPPED_MESSAGE: &str = "some validation rules were not checked because the object was invalid; correct the existing \
-                         errors to complete validation";
+const RULES_SKIPPED_MESSAGE: &str = "some validation rules were not checked because the object was invalid; correct \
+                                     the existing errors to complete validation";
 
 /// The top-level fields that are not stored in `fields`.
 const TYPED_FIELDS: [&str; 3] = ["apiVersion", "kind", "metadata"];

@@ -300,7 +300,8 @@ fn validate_column(column: &CustomResourceColumnDefinition, path: &Path, errors:
 pub(super) fn printer_path(text: &str) -> Result<jsonpath::Path, String> {
     if text.len() > MAX_PATH_BYTES || !jsonpath::is_simple(text) {
         return Err(format!(
-            "must consist of names, indexes, at most two \"*\", one \"..\" and one filter, and have at most {MAX_PATH_BYTES} bytes"
+            "must consist of names, indexes, at most two \"*\", one \"..\" and one filter, and have at most \
+             {MAX_PATH_BYTES} bytes"
         ));
     }
     jsonpath::Path::relaxed(text)
@@ -361,8 +362,8 @@ fn validate_selectable(
             errors.invalid(&path, &text, "must not point to fields in metadata");
         }
         if !found.is_selectable() {
-            let detail = "must point to a field of type string, boolean or integer. Enum string fields and strings with \
-                          formats are allowed.";
+            let detail = "must point to a field of type string, boolean or integer. Enum string fields and strings \
+                          with formats are allowed.";
             errors.invalid(&path, &text, detail);
         }
         if !seen.insert(names) {
@@ -390,9 +391,9 @@ fn validate_stored(definition: &CustomResourceDefinition, path: &Path, errors: &
     for (index, name) in stored.iter().enumerate() {
         if !definition.spec.versions.iter().any(|version| version.name == *name) {
             let detail = format!(
-                "missing from spec.versions; {name} was previously a storage version, and must remain in spec.versions until \
-                 a storage migration ensures no data remains persisted in {name} and removes {name} from \
-                 status.storedVersions"
+                "missing from spec.versions; {name} was previously a storage version, and must remain in \
+                 spec.versions until a storage migration ensures no data remains persisted in {name} and removes \
+                 {name} from status.storedVersions"
             );
             errors.invalid(&path.index(index), name, &detail);
         }
@@ -420,8 +421,9 @@ fn validate_approval(definition: &CustomResourceDefinition, errors: &mut Errors)
         Some(text) if text.starts_with("unapproved") => {}
         Some(text) if text.contains("://") => {}
         Some(text) => {
-            let detail = "protected groups must have approval annotation \"api-approved.kubernetes.io\" with either a URL or \
-                          a reason starting with \"unapproved\", see https://github.com/kubernetes/enhancements/pull/1111";
+            let detail = "protected groups must have approval annotation \"api-approved.kubernetes.io\" with either \
+                          a URL or a reason starting with \"unapproved\", see \
+                          https://github.com/kubernetes/enhancements/pull/1111";
             errors.invalid(&path, &text, detail);
         }
     }

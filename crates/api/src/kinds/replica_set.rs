@@ -3,8 +3,11 @@
 use jiff::Timestamp;
 use squall_proto::apps::v1::{ReplicaSet, ReplicaSetStatus};
 
-use super::workload::{container_images, container_names, selector_text, validate_selector, validate_selector_update};
-use super::{Kind, KindInfo, Resource, Scope, StatusUpdate};
+use super::workload::{
+    container_images, container_names, replica_owner_methods, selector_text, validate_selector,
+    validate_selector_update,
+};
+use super::{Kind, KindInfo, Resource, Scope};
 use super::{pod_spec, pod_warnings};
 use crate::field::{Errors, Path};
 use crate::labels::Selector;
@@ -64,26 +67,7 @@ impl Resource for ReplicaSet {
         validate_selector_update(self.spec.selector.as_ref(), old.spec.selector.as_ref(), errors);
     }
 
-    fn prepare_create(&mut self) {
-        self.status = ReplicaSetStatus::default();
-        self.metadata.generation = 1;
-    }
-
-    fn prepare_update(&mut self, old: &Self) {
-        self.status = old.status.clone();
-        if self.spec != old.spec {
-            self.metadata.generation = old.metadata.generation.saturating_add(1);
-        }
-    }
-
-    fn prepare_status_update(&mut self, old: &Self) -> StatusUpdate {
-        self.spec = old.spec.clone();
-        StatusUpdate::Taken
-    }
-
-    fn replicas_mut(&mut self) -> Option<&mut Option<i32>> {
-        Some(&mut self.spec.replicas)
-    }
+    replica_owner_methods!();
 
     fn warn(&self, old: Option<&Self>, warnings: &mut Warnings) {
         pod_warnings::warn_workload(&self.metadata, Some(&self.spec.template), old.map(|old| &old.metadata), warnings);

@@ -1,10 +1,10 @@
 //! ReplicationController: its rules and table columns.
 
 use jiff::Timestamp;
-use squall_proto::core::v1::{ReplicationController, ReplicationControllerStatus};
+use squall_proto::core::v1::ReplicationController;
 
-use super::workload::{container_images, container_names};
-use super::{Kind, KindInfo, Resource, Scope, StatusUpdate};
+use super::workload::{container_images, container_names, replica_owner_methods};
+use super::{Kind, KindInfo, Resource, Scope};
 use super::{pod_spec, pod_warnings};
 use crate::field::{Errors, Path};
 use crate::labels::Selector;
@@ -73,26 +73,7 @@ impl Resource for ReplicationController {
         }
     }
 
-    fn prepare_create(&mut self) {
-        self.status = ReplicationControllerStatus::default();
-        self.metadata.generation = 1;
-    }
-
-    fn prepare_update(&mut self, old: &Self) {
-        self.status = old.status.clone();
-        if self.spec != old.spec {
-            self.metadata.generation = old.metadata.generation.saturating_add(1);
-        }
-    }
-
-    fn prepare_status_update(&mut self, old: &Self) -> StatusUpdate {
-        self.spec = old.spec.clone();
-        StatusUpdate::Taken
-    }
-
-    fn replicas_mut(&mut self) -> Option<&mut Option<i32>> {
-        Some(&mut self.spec.replicas)
-    }
+    replica_owner_methods!();
 
     fn warn(&self, old: Option<&Self>, warnings: &mut Warnings) {
         pod_warnings::warn_workload(

@@ -1,4 +1,4 @@
-//! The selector rules and table columns that Deployment, ReplicaSet and ReplicationController share.
+//! The rules and table columns that Deployment, ReplicaSet and ReplicationController share.
 
 use squall_proto::core::v1::PodSpec;
 use squall_proto::meta::v1::LabelSelector;
@@ -6,6 +6,34 @@ use squall_proto::meta::v1::LabelSelector;
 use crate::field::{Errors, Path};
 use crate::labels::Selector;
 use crate::table::or_none;
+
+/// Defines the [`Resource`](super::Resource) methods that are the same for ReplicaSet and ReplicationController.
+/// This is a macro because the two generated types have the same field names but no common trait.
+macro_rules! replica_owner_methods {
+    () => {
+        fn prepare_create(&mut self) {
+            self.status = Default::default();
+            self.metadata.generation = 1;
+        }
+
+        fn prepare_update(&mut self, old: &Self) {
+            self.status = old.status.clone();
+            if self.spec != old.spec {
+                self.metadata.generation = old.metadata.generation.saturating_add(1);
+            }
+        }
+
+        fn prepare_status_update(&mut self, old: &Self) -> super::StatusUpdate {
+            self.spec = old.spec.clone();
+            super::StatusUpdate::Taken
+        }
+
+        fn replicas_mut(&mut self) -> Option<&mut Option<i32>> {
+            Some(&mut self.spec.replicas)
+        }
+    };
+}
+pub(super) use replica_owner_methods;
 
 /// Validates a required selector. Returns whether the template can be validated against it.
 pub(super) fn validate_selector(selector: Option<&LabelSelector>, errors: &mut Errors) -> bool {

@@ -105,7 +105,8 @@ fn within_bounds(operation: &PatchOperation, target: &Value, copied: &mut usize)
         *copied = copied.saturating_add(size(value));
         if *copied > MAX_COPIED_BYTES {
             return Err(Problem::Malformed(format!(
-                "Unable to copy, the accumulated size increase of copy is {copied}, exceeding the limit {MAX_COPIED_BYTES}"
+                "Unable to copy, the accumulated size increase of copy is {copied}, exceeding the limit \
+                 {MAX_COPIED_BYTES}"
             )));
         }
     }

@@ -38,7 +38,8 @@ fn objects(original: &Object, modified: &Object, current: &Object, schema: Schem
                 }
             }
             (Value::Array(value), Some(Value::Array(live))) => {
-                lists(&mut patch, key, [original.as_array().map_or(&[], Vec::as_slice), value, live], field);
+                let original = original.as_array().map(Vec::as_slice).unwrap_or_default();
+                lists(&mut patch, key, Lists { original, modified: value, current: live }, field);
             }
             (value, live) if live != Some(value) => {
                 patch.insert(key.clone(), value.clone());
@@ -66,11 +67,19 @@ fn nested(original: &Value, modified: &Object, current: &Object, field: Option<&
     patch
 }
 
-/// Adds the patch of a list. `lists` are the original, the modified and the current list.
-fn lists(patch: &mut Object, key: &str, lists: [&[Value]; 3], field: Option<&'static Field>) {
-    let [original, modified, current] = lists;
+/// The three versions of a list.
+#[derive(Clone, Copy)]
+struct Lists<'a> {
+    original: &'a [Value],
+    modified: &'a [Value],
+    current: &'a [Value],
+}
+
+/// Adds the patch of a list.
+fn lists(patch: &mut Object, key: &str, lists: Lists<'_>, field: Option<&'static Field>) {
+    let Lists { original, modified, current } = lists;
     match merging(field) {
-        ListMerge::ByKey(name) if lists.iter().all(|list| are_distinct(list, name)) => {
+        ListMerge::ByKey(name) if [original, modified, current].iter().all(|list| are_distinct(list, name)) => {
             by_key(patch, key, lists, name, field);
         }
         ListMerge::ByKey(_) if !is_up_to_date(original, modified, current) => {
@@ -111,8 +120,8 @@ fn covers(live: &Value, desired: &Value) -> bool {
     }
 }
 
-fn by_key(patch: &mut Object, key: &str, lists: [&[Value]; 3], name: &'static str, field: Option<&'static Field>) {
-    let [original, modified, current] = lists;
+fn by_key(patch: &mut Object, key: &str, lists: Lists<'_>, name: &'static str, field: Option<&'static Field>) {
+    let Lists { original, modified, current } = lists;
     let empty = Map::new();
     let find = |list: &'_ [Value], item: &Value| list.iter().position(|other| other.get(name) == item.get(name));
     let object = |list: &[Value], item: &Value| {
@@ -144,7 +153,7 @@ fn by_key(patch: &mut Object, key: &str, lists: [&[Value]; 3], name: &'static st
 }
 
 /// Adds the patch of a list of strings or numbers, which merges by value.
-fn values(patch: &mut Object, key: &str, [original, modified, current]: [&[Value]; 3]) {
+fn values(patch: &mut Object, key: &str, Lists { original, modified, current }: Lists<'_>) {
     let new: Vec<Value> = modified.iter().filter(|value| !current.contains(value)).cloned().collect();
     let is_removed = |value: &&Value| !modified.contains(value) && current.contains(value);
     let removed: Vec<Value> = original.iter().filter(is_removed).cloned().collect();

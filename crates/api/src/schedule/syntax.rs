@@ -5,13 +5,23 @@ use jiff::tz::{TimeZone, TimeZoneDatabase};
 use super::times::{Fields, Schedule, Starts};
 
 /// The names and the bounds of a field.
-type Bounds = (&'static [&'static str], i64, i64);
+#[derive(Clone, Copy)]
+struct Bounds {
+    /// The names of the values, starting at `min`.
+    names: &'static [&'static str],
+    min: i64,
+    max: i64,
+}
 
-const MINUTES: Bounds = (&[], 0, 59);
-const HOURS: Bounds = (&[], 0, 23);
-const DAYS: Bounds = (&[], 1, 31);
-const MONTHS: Bounds = (&["jan", "feb", "mar", "apr", "may", "jun", "jul", "aug", "sep", "oct", "nov", "dec"], 1, 12);
-const WEEKDAYS: Bounds = (&["sun", "mon", "tue", "wed", "thu", "fri", "sat"], 0, 6);
+const MINUTES: Bounds = Bounds { names: &[], min: 0, max: 59 };
+const HOURS: Bounds = Bounds { names: &[], min: 0, max: 23 };
+const DAYS: Bounds = Bounds { names: &[], min: 1, max: 31 };
+const MONTHS: Bounds = Bounds {
+    names: &["jan", "feb", "mar", "apr", "may", "jun", "jul", "aug", "sep", "oct", "nov", "dec"],
+    min: 1,
+    max: 12,
+};
+const WEEKDAYS: Bounds = Bounds { names: &["sun", "mon", "tue", "wed", "thu", "fri", "sat"], min: 0, max: 6 };
 
 /// The predefined schedules and their expansions.
 const DESCRIPTORS: [(&str, &str); 7] = [
@@ -91,7 +101,7 @@ impl Field {
         Ok(field)
     }
 
-    fn parse_range(range: &str, (names, min, max): Bounds) -> Result<Self, String> {
+    fn parse_range(range: &str, Bounds { names, min, max }: Bounds) -> Result<Self, String> {
         let (numbers, step) = range.split_once('/').map_or((range, None), |(numbers, step)| (numbers, Some(step)));
         let bounds: Vec<&str> = numbers.split('-').collect();
         let is_star = bounds.first().is_some_and(|first| matches!(*first, "*" | "?"));

@@ -521,7 +521,8 @@ mod tests {
         assert_eq!(
             found(schema, &value),
             [
-                "spec.list[1].c: Invalid value: \"integer\": spec.list[1].c in body must be of type string: \"integer\"",
+                "spec.list[1].c: Invalid value: \"integer\": spec.list[1].c in body must be of type string: \
+                 \"integer\"",
                 "spec.list[2].c: Required value",
                 "spec.b: Required value",
             ]
@@ -564,9 +565,8 @@ mod tests {
         assert_eq!(found(schema("anyOf"), &json!({"spec": {"a": 1, "b": 2}})), [""; 0]);
         assert_eq!(
             found(schema("oneOf"), &json!({"spec": {"a": 1, "b": 2}})),
-            [
-                "<nil>: Invalid value: \"\": \"spec\" must validate one and only one schema (oneOf). Found 2 valid alternatives"
-            ]
+            ["<nil>: Invalid value: \"\": \"spec\" must validate one and only one schema (oneOf). Found 2 valid \
+                 alternatives"]
         );
         assert_eq!(
             found(schema("allOf"), &json!({"spec": {"a": 1}})),

@@ -166,7 +166,8 @@ impl Evaluator<'_> {
         let Some(message) = &rule.message else { return Ok(None) };
         let (found, cost) = message.eval_with(variables, PER_CALL_COST_LIMIT, &mut self.patterns);
         self.remaining_budget = self.remaining_budget.checked_sub(cost).ok_or(
-            "messageExpression evaluation failed due to running out of cost budget, no further validation rules will be run",
+            "messageExpression evaluation failed due to running out of cost budget, no further validation rules \
+             will be run",
         )?;
         let text = match found {
             Ok(Value::String(text)) => text,
@@ -226,8 +227,8 @@ mod tests {
                          validation rules will be run";
         assert_eq!(errors_for(&json!(vec![&rule; 11]), 199_999), [exhausted]);
         let with_message = json!([{"rule": "self.size() == 0", "messageExpression": "string(self.all(x, x > 0))"}]);
-        let message_cancelled = "l: Invalid value: \"array\": no further validation rules will be run due to call cost exceeds limit \
-                        for messageExpression: \"string(self.all(x, x > 0))\"";
+        let message_cancelled = "l: Invalid value: \"array\": no further validation rules will be run due to call \
+                                 cost exceeds limit for messageExpression: \"string(self.all(x, x > 0))\"";
         assert_eq!(errors_for(&with_message, 200_000), [message_cancelled]);
     }
 }

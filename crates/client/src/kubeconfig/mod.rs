@@ -323,7 +323,8 @@ impl Kubeconfig {
             self.users.iter().find(|user| user.name == context.user).ok_or_else(|| missing("user", &context.user))?;
         if let Some(exec_command) = user.user.exec_command() {
             return Err(Error::Config(format!(
-                "the kubeconfig's user {:?} authenticates with the exec plugin {exec_command:?}, which only kubectl runs",
+                "the kubeconfig's user {:?} authenticates with the exec plugin {exec_command:?}, which only kubectl \
+                 runs",
                 user.name
             )));
         }

@@ -34,19 +34,23 @@ impl Condition {
     }
 }
 
-/// One end of a fault, or `None` for any end.
-type EndFilter = Option<End>;
+/// The ends that a fault names. `None` matches any end.
+#[derive(Clone, Copy)]
+pub struct FaultEnds {
+    pub from: Option<End>,
+    pub to: Option<End>,
+}
 
 /// Parses the ends that a fault names. The error names the invalid one.
-pub fn ends(fault: &LinkFault) -> Result<(EndFilter, EndFilter), String> {
+pub fn ends(fault: &LinkFault) -> Result<FaultEnds, String> {
     let end = |text: &str| if text.is_empty() { Ok(None) } else { text.parse().map(Some) };
-    Ok((end(&fault.from)?, end(&fault.to)?))
+    Ok(FaultEnds { from: end(&fault.from)?, to: end(&fault.to)? })
 }
 
 /// Whether a fault affects a direction.
-pub fn affects(fault: &LinkFault, (from, to): (EndFilter, EndFilter), direction: Direction) -> bool {
-    let is = |expected: EndFilter, end: End| expected.is_none_or(|expected| expected == end);
-    let along = |direction: Direction| is(from, direction.from) && is(to, direction.to);
+pub fn affects(fault: &LinkFault, ends: FaultEnds, direction: Direction) -> bool {
+    let is = |expected: Option<End>, end: End| expected.is_none_or(|expected| expected == end);
+    let along = |direction: Direction| is(ends.from, direction.from) && is(ends.to, direction.to);
     along(direction) || (!fault.one_way && along(direction.reversed()))
 }
 

@@ -46,7 +46,7 @@ impl Proxy {
         let to = owner_of(target.ip()).ok_or_else(|| io::Error::other(format!("no node has the address {target}")))?;
         // There is no link between a node and its own pods.
         let lanes = if from == to {
-            (Arc::new(Lane::new()), Arc::new(Lane::new()))
+            Lanes { forward: Arc::new(Lane::new()), back: Arc::new(Lane::new()) }
         } else {
             self.lanes(Direction { from, to })
         };
@@ -55,7 +55,7 @@ impl Proxy {
 }
 
 async fn relay(mut inbound: TcpStream, target: SocketAddr, lanes: &Lanes) -> io::Result<()> {
-    let (forward, back) = lanes;
+    let Lanes { forward, back } = lanes;
     let mut nothing = [0];
     let relaying = async {
         let outbound = tokio::select! {
@@ -77,7 +77,7 @@ async fn relay(mut inbound: TcpStream, target: SocketAddr, lanes: &Lanes) -> io:
     }
 }
 
-async fn connect(target: SocketAddr, (forward, back): &Lanes) -> io::Result<TcpStream> {
+async fn connect(target: SocketAddr, Lanes { forward, back }: &Lanes) -> io::Result<TcpStream> {
     forward.wait_until_open(&forward.waiting, 1).await;
     let outbound = squall_server::privileged_ports::connect(target).await?;
     // The handshake also needs the reverse direction.

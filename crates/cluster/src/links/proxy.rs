@@ -12,7 +12,7 @@ use parking_lot::{Mutex, MutexGuard};
 use squall_server::faults::{Fault, InForce, LinkFault, Passage, Receipt, Target, What};
 use tokio::net::{TcpListener, TcpStream};
 
-use super::condition::{Condition, affects, ends, is_link};
+use super::condition::{Condition, FaultEnds, affects, ends, is_link};
 use super::direction::{Direction, End};
 use super::lane::Lane;
 
@@ -95,7 +95,7 @@ impl Proxy {
         if state.listening.contains(&direction) {
             return Ok(());
         }
-        let lanes = (state.lane(direction), state.lane(direction.reversed()));
+        let lanes = Lanes { forward: state.lane(direction), back: state.lane(direction.reversed()) };
         accept_loop(listen_address, move |stream| {
             let lanes = lanes.clone();
             async move { relay(stream, target, &lanes).await }
@@ -125,7 +125,7 @@ impl Proxy {
 
     /// Returns whether both directions are open.
     pub(super) fn is_open(&self, direction: Direction) -> bool {
-        let (forward, back) = self.lanes(direction);
+        let Lanes { forward, back } = self.lanes(direction);
         forward.is_open() && back.is_open()
     }
 
@@ -133,7 +133,7 @@ impl Proxy {
     pub(super) fn lanes(&self, direction: Direction) -> Lanes {
         let mut state = self.state();
         let known = state.lanes.len();
-        let lanes = (state.lane(direction), state.lane(direction.reversed()));
+        let lanes = Lanes { forward: state.lane(direction), back: state.lane(direction.reversed()) };
         if state.lanes.len() > known {
             state.apply();
         }
@@ -170,7 +170,7 @@ impl State {
     }
 
     fn check(&self, link: &LinkFault) -> Result<(), String> {
-        let (from, to) = ends(link)?;
+        let FaultEnds { from, to } = ends(link)?;
         if let (Some(from), Some(to)) = (from, to)
             && !is_link(Direction { from, to })
         {
@@ -222,7 +222,11 @@ impl Target for Proxy {
 }
 
 /// The forward and reverse lanes of a connection.
-pub(super) type Lanes = (Arc<Lane>, Arc<Lane>);
+#[derive(Clone)]
+pub(super) struct Lanes {
+    pub forward: Arc<Lane>,
+    pub back: Arc<Lane>,
+}
 
 /// Accepts all connections to an address, for as long as the async runtime lives.
 pub(super) fn accept_loop<F>(
@@ -251,7 +255,7 @@ where
     Ok(())
 }
 
-pub(super) async fn relay(inbound: TcpStream, target: SocketAddr, (forward, back): &Lanes) -> io::Result<()> {
+pub(super) async fn relay(inbound: TcpStream, target: SocketAddr, Lanes { forward, back }: &Lanes) -> io::Result<()> {
     let relaying = async {
         forward.wait_until_open(&forward.waiting, 1).await;
         let outbound = TcpStream::connect(target).await?;

@@ -230,7 +230,8 @@ pub(super) fn validate_profile_annotations(
         let allowed = ["runtime/default", "docker/default"];
         let path = path.child("securityContext").child("seccompProfile");
         validate_annotation_matches(
-            ("seccomp", text),
+            "seccomp",
+            text,
             &profile.r#type,
             profile.localhost_profile.as_deref(),
             &allowed,
@@ -247,7 +248,7 @@ pub(super) fn validate_profile_annotations(
             let kind = &profile.r#type;
             let file = profile.localhost_profile.as_deref();
             let allowed = ["runtime/default", "docker/default"];
-            validate_annotation_matches(("seccomp", text), kind, file, &allowed, &path.child("seccompProfile"), errors);
+            validate_annotation_matches("seccomp", text, kind, file, &allowed, &path.child("seccompProfile"), errors);
         }
         let inherited = context.and_then(|context| context.app_armor_profile.as_ref());
         let profile = own.and_then(|context| context.app_armor_profile.as_ref()).or(inherited);
@@ -258,13 +259,14 @@ pub(super) fn validate_profile_annotations(
             let kind = &profile.r#type;
             let file = profile.localhost_profile.as_deref();
             let path = path.child("appArmorProfile");
-            validate_annotation_matches(("apparmor", text), kind, file, &["runtime/default"], &path, errors);
+            validate_annotation_matches("apparmor", text, kind, file, &["runtime/default"], &path, errors);
         }
     }
 }
 
 fn validate_annotation_matches(
-    (mechanism, annotation): (&str, &str),
+    mechanism: &str,
+    annotation: &str,
     kind: &str,
     file: Option<&str>,
     default: &[&str],

@@ -40,7 +40,8 @@ pub(super) fn warn(spec: &PodSpec, path: &Path, warnings: &mut Warnings) {
         if first != path {
             let name = &port.name;
             let text = format!(
-                "duplicate port name {name:?} with {first}, services and probes that select ports by name will use {first}"
+                "duplicate port name {name:?} with {first}, services and probes that select ports by name will use \
+                 {first}"
             );
             warnings.at(path, &text);
         }

@@ -257,9 +257,9 @@ mod tests {
     #[test]
     fn previously_accepted_rule_may_exceed_rule_cost_limit() {
         let rule = json!({"rule": "self.l.all(x, x + 1 > x)"});
-        let expensive = "s.x-kubernetes-validations[0].rule: Forbidden: estimated rule cost exceeds budget by factor of \
-                         1.101004x (try simplifying the rule, or adding maxItems, maxProperties, and maxLength where arrays, \
-                         maps, and strings are declared)";
+        let expensive = "s.x-kubernetes-validations[0].rule: Forbidden: estimated rule cost exceeds budget by \
+                         factor of 1.101004x (try simplifying the rule, or adding maxItems, maxProperties, and \
+                         maxLength where arrays, maps, and strings are declared)";
         assert_eq!(found(Accepted::No, &rule), [expensive]);
         assert_eq!(found(Accepted::Before, &rule), [""; 0]);
     }

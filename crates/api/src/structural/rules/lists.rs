@@ -89,7 +89,8 @@ fn check_map(schema: &JsonSchemaProps, element: Option<&JsonSchemaProps>, path: 
                 if field.default.is_none() && !element.required.contains(key) {
                     errors.required(
                         &field_path.child("default"),
-                        "this property is in x-kubernetes-list-map-keys, so it must have a default or be a required property",
+                        "this property is in x-kubernetes-list-map-keys, so it must have a default or be a required \
+                         property",
                     );
                 }
             }

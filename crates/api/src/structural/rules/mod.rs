@@ -51,7 +51,8 @@ pub fn validate_again(schema: &JsonSchemaProps, accepted: Accepted, path: &Path,
     let mut counts = Counts::default();
     if !is_within_limits(schema, 0, &mut counts) {
         let detail = format!(
-            "must have at most {MAX_SCHEMAS} schemas, at most {MAX_DEPTH} within each other, and {MAX_PATTERNS} patterns"
+            "must have at most {MAX_SCHEMAS} schemas, at most {MAX_DEPTH} within each other, and {MAX_PATTERNS} \
+             patterns"
         );
         return errors.invalid(path, &"", &detail);
     }
@@ -192,8 +193,8 @@ mod tests {
             ),
             (
                 json!({"type": "array", "uniqueItems": true, "items": {"type": "string"}}),
-                "s.properties[a].uniqueItems: Forbidden: uniqueItems cannot be set to true since the runtime complexity \
-                 becomes quadratic",
+                "s.properties[a].uniqueItems: Forbidden: uniqueItems cannot be set to true since the runtime \
+                 complexity becomes quadratic",
             ),
             (
                 json!({"type": "string", "default": 1}),

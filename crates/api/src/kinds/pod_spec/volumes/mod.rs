@@ -90,19 +90,20 @@ struct Sources<'a> {
 
 impl Sources<'_> {
     fn check<T>(&mut self, source: Option<&T>, name: &str, rule: impl FnOnce(&T, &Path, &mut Errors)) {
-        self.check_named(source, (name, name), rule);
+        self.check_named(source, name, name, rule);
     }
 
     /// Like `check`, for the few sources that Kubernetes names differently in the error about multiple sources.
     fn check_named<T>(
         &mut self,
         source: Option<&T>,
-        (name, repeated): (&str, &str),
+        name: &str,
+        name_in_conflict: &str,
         rule: impl FnOnce(&T, &Path, &mut Errors),
     ) {
         let Some(source) = source else { return };
         if self.found {
-            self.errors.forbidden(&self.path.child(repeated), "may not specify more than 1 volume type");
+            self.errors.forbidden(&self.path.child(name_in_conflict), "may not specify more than 1 volume type");
         } else {
             self.found = true;
             rule(source, &self.path.child(name), self.errors);
@@ -120,8 +121,7 @@ fn validate_source(volume: &Volume, pod: Option<&str>, path: &Path, errors: &mut
     });
     sources.check(source.host_path.as_ref(), "hostPath", files::host_path);
     sources.check(source.git_repo.as_ref(), "gitRepo", files::git_repo);
-    let names = ("persistentDisk", "gcePersistentDisk");
-    sources.check_named(source.gce_persistent_disk.as_ref(), names, disks::gce);
+    sources.check_named(source.gce_persistent_disk.as_ref(), "persistentDisk", "gcePersistentDisk", disks::gce);
     sources.check(source.aws_elastic_block_store.as_ref(), "awsElasticBlockStore", disks::aws);
     sources.check(source.secret.as_ref(), "secret", files::secret);
     sources.check(source.nfs.as_ref(), "nfs", shares::nfs);
@@ -136,9 +136,9 @@ fn validate_source(volume: &Volume, pod: Option<&str>, path: &Path, errors: &mut
     });
     sources.check(source.rbd.as_ref(), "rbd", disks::rbd);
     sources.check(source.cinder.as_ref(), "cinder", disks::cinder);
-    sources.check_named(source.cephfs.as_ref(), ("cephfs", "cephFS"), shares::cephfs);
+    sources.check_named(source.cephfs.as_ref(), "cephfs", "cephFS", shares::cephfs);
     sources.check(source.quobyte.as_ref(), "quobyte", shares::quobyte);
-    sources.check_named(source.downward_api.as_ref(), ("downwardAPI", "downwarAPI"), files::downward_api);
+    sources.check_named(source.downward_api.as_ref(), "downwardAPI", "downwarAPI", files::downward_api);
     sources.check(source.fc.as_ref(), "fc", disks::fibre_channel);
     sources.check(source.flex_volume.as_ref(), "flexVolume", shares::flex);
     sources.check(source.config_map.as_ref(), "configMap", files::config_map);

@@ -232,7 +232,8 @@ fn queues(queuing: &FieldRef<'_>, errors: &mut Errors) {
         let bits = entropy(deck, hand_size);
         if bits > HASH_BITS {
             let detail = format!(
-                "required entropy bits of deckSize {deck} and handSize {hand_size} should not be greater than {HASH_BITS}"
+                "required entropy bits of deckSize {deck} and handSize {hand_size} should not be greater than \
+                 {HASH_BITS}"
             );
             errors.invalid(&hand.path, &hand_size, &detail);
         }

@@ -235,8 +235,8 @@ pub(super) fn validating_binding(new: &SchemaDefinedObject, _: Option<&SchemaDef
         }
     }
     if seen.contains("Deny") && seen.contains("Warn") {
-        let detail = "must not contain both Deny and Warn (repeating the same validation failure information in the API \
-                      response and headers serves no purpose)";
+        let detail = "must not contain both Deny and Warn (repeating the same validation failure information in the \
+                      API response and headers serves no purpose)";
         errors.invalid(&actions.path, actions.value, detail);
     }
     required(&actions, "at least one validation action is required", errors);

@@ -1,0 +1,100 @@
+//! The fixed properties of a kind, and the names and storage keys that are derived from them.
+
+use super::Kind;
+use crate::names::Rule;
+
+/// The fixed properties of a kind.
+#[derive(Debug)]
+pub struct KindInfo {
+    /// The kind in a manifest: `Deployment`.
+    pub kind: &'static str,
+    /// The API group: `apps`; empty for the core group.
+    pub group: &'static str,
+    /// The API version: `v1`.
+    pub version: &'static str,
+    /// The plural in paths: `deployments`.
+    pub plural: &'static str,
+    /// The singular in output: `deployment`.
+    pub singular: &'static str,
+    /// The abbreviations that users may type: `deploy`.
+    pub short_names: &'static [&'static str],
+    /// Whether objects live in a namespace.
+    pub scope: Scope,
+    /// The protobuf name: `apps.v1.Deployment`.
+    pub message: &'static str,
+    /// The rule for names.
+    pub name_rule: Rule,
+    /// Whether a PUT to a missing name creates the object.
+    pub create_on_update: bool,
+    /// Whether `all` includes the kind.
+    pub in_all: bool,
+}
+
+/// Whether objects of a kind live in a namespace.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Scope {
+    /// Objects live in a namespace.
+    Namespaced,
+    /// Objects live outside of namespaces.
+    Cluster,
+}
+
+impl KindInfo {
+    /// Returns `apps/v1`, or `v1` for the core group.
+    #[must_use]
+    pub fn api_version(&self) -> String {
+        if self.group.is_empty() { self.version.to_owned() } else { format!("{}/{}", self.group, self.version) }
+    }
+
+    /// Returns `deployments.apps`, or `pods` for the core group.
+    #[must_use]
+    pub fn plural_group(&self) -> String {
+        qualified(self.plural, self.group)
+    }
+
+    /// Returns `Deployment.apps`, or `Pod` for the core group.
+    #[must_use]
+    pub fn kind_group(&self) -> String {
+        qualified(self.kind, self.group)
+    }
+
+    /// Returns the prefix of an object's name in output: `deployment.apps`.
+    #[must_use]
+    pub fn singular_group(&self) -> String {
+        qualified(self.singular, self.group)
+    }
+
+    /// Whether objects live in a namespace.
+    #[must_use]
+    pub fn is_namespaced(&self) -> bool {
+        self.scope == Scope::Namespaced
+    }
+}
+
+fn qualified(name: &str, group: &str) -> String {
+    if group.is_empty() { name.to_owned() } else { format!("{name}.{group}") }
+}
+
+impl Kind {
+    /// Returns the storage key prefix of a collection: `deployments.apps/default/`. An empty namespace means all
+    /// namespaces.
+    #[must_use]
+    pub fn collection(self, namespace: &str) -> String {
+        self.key(namespace, "")
+    }
+
+    /// Returns the storage key of an object: `deployments.apps/default/kubia`, `nodes/node-0`.
+    #[must_use]
+    pub fn key(self, namespace: &str, name: &str) -> String {
+        let KindInfo { plural, group, .. } = *self.info();
+        let dot = if group.is_empty() { "" } else { "." };
+        let slash = if namespace.is_empty() { "" } else { "/" };
+        [plural, dot, group, "/", namespace, slash, name].concat()
+    }
+
+    /// Returns whether a delete responds with the object instead of a `Status` (Kubernetes: `ReturnDeletedObject`).
+    #[must_use]
+    pub const fn is_returned_when_deleted(self) -> bool {
+        matches!(self, Self::Pod | Self::Service | Self::ServiceAccount | Self::ResourceQuota | Self::Namespace)
+    }
+}
