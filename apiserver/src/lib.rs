@@ -11,6 +11,7 @@
 
 pub mod admission;
 pub mod authorization;
+mod body_timeout;
 pub mod conversion;
 mod dynamic_admission;
 mod front;

@@ -3,20 +3,16 @@
 use serde_json::{Value, json};
 use squall_api::apply::{Manager, OnConflict, ambiguities, applied};
 use squall_api::decode::{Decoded, FieldValidation, from_json, unknown_fields};
-use squall_api::metav1::v1::Time;
 use squall_api::{Error, Object};
 
 use super::patch::expected;
 use crate::request::ResourceRef;
 
-/// The field manager's name, the subresource being written, and the current time.
-type ApplyContext<'a> = (&'a str, &'a str, Time);
-
 /// Applies a configuration to the stored object.
 pub fn apply(
     stored: &Object,
     config: &Value,
-    context: ApplyContext<'_>,
+    manager: Manager<'_>,
     on_conflict: OnConflict,
     validation: FieldValidation,
 ) -> Result<Decoded, Error> {
@@ -45,9 +41,8 @@ pub fn apply(
     // Report unknown fields in the configuration in the same way as for a whole object.
     let warnings = from_json(expected(stored), config.clone(), validation)?.warnings;
     reject_ambiguous_elements(stored, config)?;
-    let (name, subresource, now) = context;
-    let merged = applied(stored, config, &Manager { name, subresource, now }, on_conflict)
-        .map_err(|conflicts| Error::apply_conflict(&conflicts))?;
+    let merged =
+        applied(stored, config, &manager, on_conflict).map_err(|conflicts| Error::apply_conflict(&conflicts))?;
     let object = from_json(expected(stored), merged, FieldValidation::Ignore)?.object;
     Ok(Decoded { object, warnings })
 }
@@ -105,14 +100,14 @@ pub fn config_from_scale(stored: &Object, scale: &Value) -> Value {
 pub fn apply_create(
     resource: &ResourceRef,
     config: &Value,
-    context: ApplyContext<'_>,
+    manager: Manager<'_>,
     validation: FieldValidation,
 ) -> Result<Decoded, Error> {
     let mut empty = Object::decode(resource.kind, &[])?;
     empty.attach_version(resource.version.as_ref());
     empty.meta_mut().name.clone_from(&resource.name);
     empty.meta_mut().namespace.clone_from(&resource.namespace);
-    let mut decoded = apply(&empty, config, context, OnConflict::Refuse, validation)?;
+    let mut decoded = apply(&empty, config, manager, OnConflict::Refuse, validation)?;
     decoded.object.meta_mut().resource_version.clear();
     Ok(decoded)
 }

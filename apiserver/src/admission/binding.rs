@@ -1,11 +1,11 @@
 //! Admission of a `Binding`, which assigns a pod to a node (Kubernetes: `BindingREST`).
 
 use jiff::Timestamp;
-use squall_api::core::v1::{Binding, Pod};
+use squall_api::core::v1::{Binding, Pod, PodCondition};
 use squall_api::field::{Errors, Path};
+use squall_api::kinds::set_pod_condition;
 use squall_api::{Error, Kind, meta};
 
-use super::update::bind;
 use crate::request::ResourceRef;
 
 /// Validates a binding. An empty name or namespace defaults to the value in the request.
@@ -43,6 +43,30 @@ pub fn apply_binding(pod: &Pod, Binding { metadata, target }: &Binding, now: Tim
     Ok(updated)
 }
 
+/// Returns the pod bound to a node. A pod can be bound only once.
+fn bind(old: &Pod, node: &str, now: Timestamp) -> Result<Pod, Error> {
+    let name = &old.metadata.name;
+    let kind = Kind::Pod;
+    if old.metadata.deletion_timestamp.is_some() {
+        return Err(Error::conflict(kind, name, &format!("pod {name} is being deleted, cannot be assigned to a host")));
+    }
+    if !old.spec.node_name.is_empty() {
+        let detail = format!("pod {name} is already assigned to node {:?}", old.spec.node_name);
+        return Err(Error::conflict(kind, name, &detail));
+    }
+    if !old.spec.scheduling_gates.is_empty() {
+        return Err(Error::conflict(kind, name, &format!("pod {name} has non-empty .spec.schedulingGates")));
+    }
+    let mut pod = old.clone();
+    node.clone_into(&mut pod.spec.node_name);
+    pod.status.nominated_node_name.clear();
+    pod.metadata.resource_version.clear();
+    let scheduled =
+        PodCondition { r#type: "PodScheduled".to_owned(), status: "True".to_owned(), ..PodCondition::default() };
+    set_pod_condition(&mut pod, scheduled, now);
+    Ok(pod)
+}
+
 #[cfg(test)]
 mod tests {
     use squall_api::core::v1::ObjectReference;
@@ -67,8 +91,8 @@ mod tests {
                 binding("web", "Pod", ""),
                 Some((
                     500,
-                    "[target.kind: Unsupported value: \"Pod\": supported values: \"Node\", \"<empty>\", target.name: Required \
-                     value]",
+                    "[target.kind: Unsupported value: \"Pod\": supported values: \"Node\", \"<empty>\", \
+                     target.name: Required value]",
                 )),
             ),
         ] {
@@ -91,5 +115,27 @@ mod tests {
         request.metadata.uid = "another".to_owned();
         let rejected = apply_binding(&pod, &request, Timestamp::UNIX_EPOCH).unwrap_err();
         assert_eq!((rejected.status.code, rejected.to_string().contains("UID in precondition: another")), (409, true));
+    }
+
+    #[test]
+    fn pod_can_be_bound_only_once() {
+        let pod = bind(&Pod::default(), "node-0", Timestamp::UNIX_EPOCH).unwrap();
+        assert_eq!(pod.spec.node_name, "node-0");
+        assert!(
+            bind(&pod, "node-1", Timestamp::UNIX_EPOCH)
+                .unwrap_err()
+                .to_string()
+                .contains("already assigned to node \"node-0\"")
+        );
+    }
+
+    #[test]
+    fn pod_with_scheduling_gate_cannot_be_bound() {
+        let mut pod = Pod::default();
+        pod.spec.scheduling_gates.push(squall_api::core::v1::PodSchedulingGate { name: "a".to_owned() });
+        let rejected = bind(&pod, "node-0", Timestamp::UNIX_EPOCH).unwrap_err().to_string();
+        assert!(rejected.contains("has non-empty .spec.schedulingGates"), "{rejected}");
+        pod.spec.scheduling_gates.clear();
+        assert!(bind(&pod, "node-0", Timestamp::UNIX_EPOCH).is_ok());
     }
 }

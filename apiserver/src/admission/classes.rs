@@ -58,7 +58,8 @@ pub fn set_runtime(pod: &mut Pod, class: Option<&SchemaDefinedObject>) -> Result
     for (key, value) in nodes.unwrap_or_default() {
         if let Some(given) = spec.node_selector.get(&key).filter(|given| **given != value) {
             return Err(format!(
-                "conflict: runtimeClass.scheduling.nodeSelector[{key}] = {value}; pod.spec.nodeSelector[{key}] = {given}"
+                "conflict: runtimeClass.scheduling.nodeSelector[{key}] = {value}; pod.spec.nodeSelector[{key}] = \
+                 {given}"
             ));
         }
         spec.node_selector.insert(key, value);

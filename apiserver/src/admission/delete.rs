@@ -42,8 +42,8 @@ pub fn delete(object: &Object, options: &DeleteOptions, now: Timestamp) -> Resul
     }
     if !options.uid.is_empty() && options.uid != meta.uid {
         let detail = format!(
-            "the UID in the precondition ({}) does not match the UID in record ({}). The object might have been deleted and then \
-             recreated",
+            "the UID in the precondition ({}) does not match the UID in record ({}). The object might have been \
+             deleted and then recreated",
             options.uid, meta.uid
         );
         return Err(Error::conflict(kind, &meta.name, &detail));

@@ -253,7 +253,8 @@ mod tests {
         assert_eq!(check(&status, Some(&mine)), Ok(()));
         assert_eq!(
             check(&status, Some(&other)),
-            Err("pods \"x\" is forbidden: node \"node-0\" can only update pod status for pods with spec.nodeName set to itself"
+            Err("pods \"x\" is forbidden: node \"node-0\" can only update pod status for pods with spec.nodeName \
+                 set to itself"
                 .to_owned())
         );
         assert!(check(&resource(Kind::Pod, "default", "x", ""), Some(&other)).is_err());

@@ -117,8 +117,8 @@ mod tests {
         );
         assert_eq!(
             rejection(r#"{"spec":{"nosuch":[1,null]}}"#, PatchType::Strategic),
-            " \"\" is invalid: patch: Invalid value: \"map[spec:map[nosuch:[1 <nil>]]]\": strict decoding error: unknown field \
-             \"spec.nosuch\""
+            " \"\" is invalid: patch: Invalid value: \"map[spec:map[nosuch:[1 <nil>]]]\": strict decoding error: \
+             unknown field \"spec.nosuch\""
         );
         assert!(rejection(r#"{"spec":{"replicas":"x"}}"#, PatchType::Merge).contains("cannot unmarshal string"));
         assert!(rejection(r#"[{"op":"remove","path":"/spec/x"}]"#, PatchType::Json).contains("rejected our request"));

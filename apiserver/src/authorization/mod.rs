@@ -62,12 +62,13 @@ mod tests {
         let text = |action: &Action<'_>| action.forbidden(anonymous.user()).to_string();
         assert_eq!(
             text(&on(Verb::List, "", "pods", "", "")),
-            "pods is forbidden: User \"system:anonymous\" cannot list resource \"pods\" in API group \"\" at the cluster scope"
+            "pods is forbidden: User \"system:anonymous\" cannot list resource \"pods\" in API group \"\" at the \
+             cluster scope"
         );
         assert_eq!(
             text(&on(Verb::Get, "apps", "deployments/scale", "default", "kubia")),
-            "deployments.apps \"kubia\" is forbidden: User \"system:anonymous\" cannot get resource \"deployments/scale\" in \
-             API group \"apps\" in the namespace \"default\""
+            "deployments.apps \"kubia\" is forbidden: User \"system:anonymous\" cannot get resource \
+             \"deployments/scale\" in API group \"apps\" in the namespace \"default\""
         );
         assert_eq!(
             text(&Action { verb: "get", target: Target::Path("/metrics") }),

@@ -30,12 +30,12 @@ use uuid::Uuid;
 
 use crate::conversion::convert_one;
 use crate::keys;
-use crate::registry::{Registry, decode_stored, list_schema_defined};
+use crate::registry::{GroupResource, Registry, decode_stored, list_schema_defined};
 use crate::request::{ResourceRef, ServedKind};
 use conditions::EvalContext;
 pub use request::{Operation, Request};
 use rules::Matcher;
-use webhook::{FailurePolicy, Reinvocation, Webhook, WebhookType};
+use webhook::{FailurePolicy, JsonPair, Reinvocation, Webhook, WebhookType};
 
 const GROUP: &str = "admissionregistration.k8s.io";
 const MUTATING: &str = "mutatingwebhookconfigurations";
@@ -157,7 +157,8 @@ impl<'a> Admission<'a> {
 
     /// Reads all configurations of a kind, sorted by name.
     fn read_configs<T: DeserializeOwned>(&self, plural: &str, field: &str) -> Result<Vec<(String, T)>, Error> {
-        let found = list_schema_defined(&self.registry.member().view().state(), (GROUP, plural), "")?;
+        let found =
+            list_schema_defined(&self.registry.member().view().state(), GroupResource { group: GROUP, plural }, "")?;
         let parse = |object: SchemaDefinedObject| {
             let json = object.at(field).cloned().unwrap_or_default();
             // Validation has already rejected configurations that cannot be parsed.
@@ -173,28 +174,30 @@ impl<'a> Admission<'a> {
 
     /// Returns the version in which a webhook or policy expects the object, or `None` if it does not match the request.
     fn matched_version(&self, matcher: &Matcher, pair: ObjectPair<'_>) -> Option<&ServedKind> {
-        let [new, old] = [pair.new, pair.old].map(|object| object.map(Object::meta));
+        let new = pair.new.map(Object::meta);
+        let old = pair.old.map(Object::meta);
         let namespace: Option<&ObjectMeta> = match self.stored.kind {
             Kind::Namespace => new.or(old),
             kind if kind.info().is_namespaced() => self.namespace.as_ref().map(Object::meta),
             _ => None,
         };
         let name = if self.request.name().is_empty() { new.map_or("", |new| &new.name) } else { self.request.name() };
-        matcher.matched_version(&self.request, name, &self.versions).filter(|_| matcher.selects(namespace, [new, old]))
+        matcher.matched_version(&self.request, name, &self.versions).filter(|_| matcher.selects(namespace, new, old))
     }
 
     /// Converts both objects to the `served` version, as JSON.
-    async fn to_json(&self, pair: ObjectPair<'_>, served: &ServedKind) -> Result<[Json; 2], Error> {
-        let mut objects = [Json::Null, Json::Null];
-        for (slot, object) in objects.iter_mut().zip([pair.new, pair.old]) {
-            if let Some(object) = object {
-                *slot = convert_one(self.registry, object.clone(), served).await?.to_json();
-            }
+    async fn to_json(&self, pair: ObjectPair<'_>, served: &ServedKind) -> Result<JsonPair, Error> {
+        let mut objects = JsonPair::default();
+        if let Some(new) = pair.new {
+            objects.new = convert_one(self.registry, new.clone(), served).await?.to_json();
+        }
+        if let Some(old) = pair.old {
+            objects.old = convert_one(self.registry, old.clone(), served).await?.to_json();
         }
         Ok(objects)
     }
 
-    fn values(&self, [new, old]: &[Json; 2], request: &Json) -> EvalContext {
+    fn values(&self, JsonPair { new, old }: &JsonPair, request: &Json) -> EvalContext {
         let values =
             EvalContext::new(new, old, request, &self.namespace.as_ref().map(Object::to_json).unwrap_or_default());
         self.authorizer_variables().into_iter().fold(values, |values, (name, value)| values.with(name, value))
@@ -223,7 +226,7 @@ impl<'a> Admission<'a> {
             }
         }
         let uid = Uuid::new_v4().to_string();
-        let object = objects[0].clone();
+        let object = objects.new.clone();
         let document = hook.review(request, &uid, objects);
         let timeout = Duration::from_secs(hook.timeout_seconds.unwrap_or(DEFAULT_TIMEOUT_SECONDS));
         let result = crate::webhook::call(self.registry, &hook.client_config, timeout, &document).await;

@@ -46,11 +46,9 @@ impl Admission<'_> {
         if binding.matcher.as_ref().is_some_and(|choice| self.matched_version(choice, pair).is_none()) {
             return Ok(None);
         }
-        let [object, old] = self.to_json(pair, served).await?;
-        let objects = [object, old];
+        let objects = self.to_json(pair, served).await?;
         let values = self.values(&objects, &self.request.fields(served, pair.new.or(pair.old)));
-        let [object, _] = objects;
-        Ok(Some(PolicyInput { served, object, values, params: self.params(policy, binding) }))
+        Ok(Some(PolicyInput { served, object: objects.new, values, params: self.params(policy, binding) }))
     }
 
     /// Runs the bound mutating policies. With [`Reinvocation::IfNeeded`], only runs policies that request reinvocation.

@@ -69,7 +69,7 @@ impl Matcher {
     }
 
     /// Returns whether the selectors match the labels of the namespace and of either the new or the old object.
-    pub fn selects(&self, namespace: Option<&ObjectMeta>, objects: [Option<&ObjectMeta>; 2]) -> bool {
+    pub fn selects(&self, namespace: Option<&ObjectMeta>, new: Option<&ObjectMeta>, old: Option<&ObjectMeta>) -> bool {
         let matches_labels = |selector: &Option<LabelSelector>, meta: &ObjectMeta| {
             let selector = selector
                 .as_ref()
@@ -77,7 +77,7 @@ impl Matcher {
             selector.is_some_and(|selector| selector.matches(&meta.labels))
         };
         namespace.is_none_or(|namespace| matches_labels(&self.namespace_selector, namespace))
-            && objects.into_iter().flatten().any(|meta| matches_labels(&self.object_selector, meta))
+            && new.into_iter().chain(old).any(|meta| matches_labels(&self.object_selector, meta))
     }
 }
 
@@ -165,9 +165,9 @@ mod tests {
         let team = labelled("team", "a");
         let app = labelled("app", "b");
         let nothing = ObjectMeta::default();
-        assert!(matcher.selects(Some(&team), [Some(&nothing), Some(&app)]));
-        assert!(!matcher.selects(Some(&team), [Some(&nothing), None]));
-        assert!(!matcher.selects(Some(&nothing), [Some(&app), None]));
-        assert!(matcher.selects(None, [Some(&app), None]));
+        assert!(matcher.selects(Some(&team), Some(&nothing), Some(&app)));
+        assert!(!matcher.selects(Some(&team), Some(&nothing), None));
+        assert!(!matcher.selects(Some(&nothing), Some(&app), None));
+        assert!(matcher.selects(None, Some(&app), None));
     }
 }

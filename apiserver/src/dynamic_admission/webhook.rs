@@ -82,13 +82,19 @@ struct Response {
     warnings: Vec<String>,
 }
 
+/// The new and the old object of a request as JSON. An absent object is null.
+#[derive(Default)]
+pub struct JsonPair {
+    pub new: Value,
+    pub old: Value,
+}
+
 impl Webhook {
     /// Returns the `AdmissionReview` to send.
-    pub fn review(&self, mut request: Value, uid: &str, objects: [Value; 2]) -> Value {
-        let [object, old] = objects;
+    pub fn review(&self, mut request: Value, uid: &str, objects: JsonPair) -> Value {
         request["uid"] = uid.into();
-        request["object"] = object;
-        request["oldObject"] = old;
+        request["object"] = objects.new;
+        request["oldObject"] = objects.old;
         json!({"kind": "AdmissionReview", "apiVersion": self.version(), "request": request})
     }
 
@@ -194,7 +200,10 @@ mod tests {
     #[test]
     fn webhook_responses_are_validated() {
         let hook = Webhook { name: "a.b.c".to_owned(), ..Webhook::default() };
-        assert_eq!(hook.review(json!({}), "1", [json!({"a": 1}), Value::Null])["request"]["object"]["a"], 1);
+        assert_eq!(
+            hook.review(json!({}), "1", JsonPair { new: json!({"a": 1}), old: Value::Null })["request"]["object"]["a"],
+            1
+        );
         let parse = |response: Value| {
             let review = json!({"kind": "AdmissionReview", "apiVersion": "admission.k8s.io/v1", "response": response});
             describe(hook.parse_response(WebhookType::Mutating, "1", review.to_string().as_bytes()))

@@ -16,8 +16,8 @@ use tonic::body::Body;
 use tonic::transport::server::Connected;
 use tower::Service;
 
+use crate::body_timeout::TimeoutBody;
 use crate::front::authentication::authenticate;
-use crate::front::body_timeout::TimeoutBody;
 use crate::front::fairness::{Fairness, Level};
 use crate::front::flow_control::call_with_limits;
 use crate::front::head_limits::{HTTP1_BUFFER_BYTES, MAX_PARSED_HEADERS};

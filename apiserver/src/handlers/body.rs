@@ -218,8 +218,8 @@ mod tests {
     fn decode_errors_include_body_preview() {
         assert_eq!(
             error_message(Body::Json(Bytes::from_static(b"{"))),
-            "the object provided is unrecognized (must be of type Deployment): couldn't get version/kind; json parse error: \
-             unexpected end of JSON input ({)"
+            "the object provided is unrecognized (must be of type Deployment): couldn't get version/kind; json \
+             parse error: unexpected end of JSON input ({)"
         );
         assert!(error_message(Body::Json(Bytes::new())).ends_with("(<empty>)"));
         assert!(error_message(Body::Json(Bytes::from_static(b"[]"))).contains("must be of type Deployment"));

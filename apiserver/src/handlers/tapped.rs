@@ -8,6 +8,7 @@ use futures_util::future::{BoxFuture, FutureExt};
 use prost_types::Any;
 use squall_api::decode::FieldValidation;
 use squall_api::error::Reason;
+use squall_api::metav1::v1::{StatusCause, StatusDetails};
 use squall_api::{Error, Object};
 use squall_server::faults::taps::{self, Call, Sighting, Stage, Step, Verdict};
 use squall_server::identity::Caller;
@@ -19,13 +20,21 @@ use crate::request::{ResourceRef, ServedKind};
 use crate::store::Revision;
 use crate::watch::{Event, EventType, Watcher};
 
-/// The error message that marks a response to be dropped.
-const LOST_RESPONSE_MESSAGE: &str = "the connection was lost";
+/// The `StatusCause` reason that marks an error whose response must be dropped.
+const LOST_RESPONSE_CAUSE: &str = "ResponseLost";
 
 /// Returns whether the client must get no response.
 #[must_use]
 pub fn is_lost_response(error: &Error) -> bool {
-    error.is(Reason::Timeout) && error.status.message == LOST_RESPONSE_MESSAGE
+    let mut causes = error.status.details.iter().flat_map(|details| &details.causes);
+    error.is(Reason::Timeout) && causes.any(|cause| cause.reason == LOST_RESPONSE_CAUSE)
+}
+
+/// Returns the error that [`is_lost_response`] recognizes. A gRPC client receives it as a timeout.
+fn lost_response() -> Error {
+    let cause = StatusCause { reason: LOST_RESPONSE_CAUSE.to_owned(), ..StatusCause::default() };
+    let details = StatusDetails { causes: vec![cause], ..StatusDetails::default() };
+    Error::new(Reason::Timeout, "the connection was lost".to_owned(), Some(details))
 }
 
 /// The query or the body of a request.
@@ -248,7 +257,7 @@ fn verdict_error(verdict: Verdict, resource: &ResourceRef, name: &str) -> Error 
             Error::timeout("Timeout: request did not complete within requested timeout - context deadline exceeded")
         }
         Verdict::Answer(_) => Error::internal("etcdserver: request timed out"),
-        Verdict::Lose(_) | Verdict::Older(_) => Error::timeout(LOST_RESPONSE_MESSAGE),
+        Verdict::Lose(_) | Verdict::Older(_) => lost_response(),
     }
 }
 
@@ -322,5 +331,17 @@ impl TapResponse for Listing {
 impl TapResponse for Vec<Object> {
     fn describe(&self, step: &mut Step) {
         step.objects = self.iter().map(sighting).collect();
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn lost_response_is_recognized_by_its_cause() {
+        let lost = lost_response();
+        assert!(is_lost_response(&lost));
+        assert!(!is_lost_response(&Error::timeout(lost.to_string())));
     }
 }

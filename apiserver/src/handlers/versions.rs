@@ -2,6 +2,7 @@
 //! version, and the response back to the requested version.
 
 use prost_types::Any;
+use squall_api::apply::Manager;
 use squall_api::decode::Decoded;
 use squall_api::error::Reason;
 use squall_api::field::Errors;
@@ -147,8 +148,9 @@ impl Handlers {
         let old = match (self.registry.get(&whole, "").await, change) {
             (Err(error), Change::Apply { config, .. }) if error.is(Reason::NotFound) => {
                 options.create_denied.clone().map_or(Ok(()), Err)?;
-                let context = (options.field_manager.as_str(), "", Time::from_timestamp(self.registry.now()));
-                let new = admission::apply_create(resource, config, context, options.validation)?;
+                let now = Time::from_timestamp(self.registry.now());
+                let manager = Manager { name: &options.field_manager, subresource: "", now };
+                let new = admission::apply_create(resource, config, manager, options.validation)?;
                 return self.create_slow(resources, new, options).await;
             }
             (found, _) => Object::from_any(&self.convert_response(resource, &whole, &found?).await?)?,
@@ -159,8 +161,8 @@ impl Handlers {
             Change::Patch(patch) => admission::patch(&old, patch, options.validation)?,
             Change::Apply { config, on_conflict } => {
                 let now = Time::from_timestamp(self.registry.now());
-                let context = (options.field_manager.as_str(), resource.subresource.as_str(), now);
-                admission::apply(&old, config, context, *on_conflict, options.validation)?
+                let manager = Manager { name: &options.field_manager, subresource: resource.subresource.as_str(), now };
+                admission::apply(&old, config, manager, *on_conflict, options.validation)?
             }
         };
         self.update_slow(resources, new, options).await

@@ -65,7 +65,8 @@ impl DataDirectory {
                     let found = disk.files(&dir).with_context(|| format!("reading {}", dir.display()))?;
                     ensure!(
                         found.is_empty(),
-                        "{} holds data, but {} is missing, so its owner is unknown; restore that file, or start as a new member with an empty directory",
+                        "{} holds data, but {} is missing, so its owner is unknown; restore that file, or start as \
+                         a new member with an empty directory",
                         dir.display(),
                         metadata_path.display()
                     );

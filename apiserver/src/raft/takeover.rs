@@ -66,9 +66,11 @@ async fn take_over_from(member: Member, vote: Vote) {
     }
     let Ok(own) = member.last_log_id().await else { return };
     let others = status.voters.iter().filter(|(id, _)| **id != leader && **id != status.id);
-    let queries = others.map(async |(id, url)| last_log(&member, url).await.map(|last| (*id, last)));
-    let others: Vec<(u64, Option<LogId>)> = join_all(queries).await.into_iter().flatten().collect();
-    tokio::time::sleep(STAGGER.saturating_mul(election_rank((status.id, own), &others))).await;
+    let queries =
+        others.map(async |(id, url)| last_log(&member, url).await.map(|last_log| Candidate { id: *id, last_log }));
+    let others: Vec<Candidate> = join_all(queries).await.into_iter().flatten().collect();
+    tokio::time::sleep(STAGGER.saturating_mul(election_rank(Candidate { id: status.id, last_log: own }, &others)))
+        .await;
     let metrics = member.raft().server_metrics().borrow_watched().clone();
     if metrics.vote != vote {
         return;
@@ -100,10 +102,18 @@ async fn is_connection_refused(network: &dyn Network, address: &str) -> bool {
     false
 }
 
+/// A voter that may start an election.
+#[derive(Clone, Copy)]
+struct Candidate {
+    id: u64,
+    last_log: Option<LogId>,
+}
+
 /// Returns how many candidates go first: those with a longer log, because only they can win, then those with a smaller
 /// ID.
-fn election_rank(own: (u64, Option<LogId>), others: &[(u64, Option<LogId>)]) -> u32 {
-    let goes_first = |other: &&(u64, Option<LogId>)| other.1 > own.1 || (other.1 == own.1 && other.0 < own.0);
+fn election_rank(own: Candidate, others: &[Candidate]) -> u32 {
+    let goes_first =
+        |other: &&Candidate| other.last_log > own.last_log || (other.last_log == own.last_log && other.id < own.id);
     u32::try_from(others.iter().filter(goes_first).count()).unwrap_or(u32::MAX)
 }
 
@@ -115,9 +125,10 @@ mod tests {
     #[test]
     fn candidates_are_ranked_by_log_then_id() {
         let log = |term, index| Some(LogId::new(LeaderId { term, node_id: 9 }, index));
-        let members = [(1, log(2, 5)), (2, log(2, 7)), (3, log(1, 99)), (4, log(2, 7)), (5, None)];
+        let members = [(1, log(2, 5)), (2, log(2, 7)), (3, log(1, 99)), (4, log(2, 7)), (5, None)]
+            .map(|(id, last_log)| Candidate { id, last_log });
         let ranks = members.map(|own| {
-            let others: Vec<_> = members.into_iter().filter(|other| other.0 != own.0).collect();
+            let others: Vec<_> = members.into_iter().filter(|other| other.id != own.id).collect();
             election_rank(own, &others)
         });
         assert_eq!(ranks, [2, 0, 3, 1, 4]);

@@ -17,8 +17,10 @@ use squall_api::{Error, Kind, Object};
 use squall_server::identity::Caller;
 use tokio::sync::watch;
 
-use super::classes::{STORAGE, default_priority_classes, default_storage_class, list_schema_defined};
+use super::classes::STORAGE;
+use super::default_classes::{default_priority_classes, default_storage_class};
 use super::default_roles::{CLUSTER_ADMIN_BINDING, cluster_admin_binding, default_roles};
+use super::schema_defined::list_schema_defined;
 use super::{Freshness, Registry};
 use crate::keys;
 use crate::request::{ResourceRef, WriteOptions};

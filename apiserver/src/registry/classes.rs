@@ -1,24 +1,25 @@
 //! Reads the classes and LimitRanges that affect an object from the store. The pure functions in `admission` apply
 //! them.
 
-use serde_json::{Value, json};
+use serde_json::Value;
 use squall_api::core::v1::Pod;
 use squall_api::kinds::SchemaDefinedObject;
 use squall_api::{Error, Kind, Object, Resource};
 use squall_server::identity::Caller;
 
+use super::schema_defined::{GroupResource, list_schema_defined};
 use super::{Freshness, Registry, decode_stored};
 use crate::admission::{
     Limits, claim_violations, default_class, pod_violations, set_default_resources, set_priority, set_runtime,
 };
 use crate::keys;
-use crate::store::State;
 
-const PRIORITIES: (&str, &str) = ("scheduling.k8s.io", "priorityclasses");
-const RUNTIMES: (&str, &str) = ("node.k8s.io", "runtimeclasses");
-const LIMIT_RANGES: (&str, &str) = ("", "limitranges");
-pub(super) const STORAGE: (&str, &str) = ("storage.k8s.io", "storageclasses");
-const INGRESSES: (&str, &str) = ("networking.k8s.io", "ingressclasses");
+pub(super) const PRIORITIES: GroupResource<'static> =
+    GroupResource { group: "scheduling.k8s.io", plural: "priorityclasses" };
+const RUNTIMES: GroupResource<'static> = GroupResource { group: "node.k8s.io", plural: "runtimeclasses" };
+const LIMIT_RANGES: GroupResource<'static> = GroupResource { group: "", plural: "limitranges" };
+pub(super) const STORAGE: GroupResource<'static> = GroupResource { group: "storage.k8s.io", plural: "storageclasses" };
+const INGRESSES: GroupResource<'static> = GroupResource { group: "networking.k8s.io", plural: "ingressclasses" };
 /// The legacy annotations with which an Ingress and a PersistentVolumeClaim name their class.
 const INGRESS_CLASS_ANNOTATION: &str = "kubernetes.io/ingress.class";
 const STORAGE_CLASS_ANNOTATION: &str = "volume.beta.kubernetes.io/storage-class";
@@ -26,54 +27,6 @@ const STORAGE_CLASS_ANNOTATION: &str = "volume.beta.kubernetes.io/storage-class"
 /// admission plugin). Controllers remove them.
 const PROTECTION_FINALIZERS: [(&str, &str); 2] =
     [("PersistentVolume", "kubernetes.io/pv-protection"), ("PersistentVolumeClaim", "kubernetes.io/pvc-protection")];
-
-/// Returns the built-in PriorityClasses.
-pub(super) fn default_priority_classes() -> Vec<Object> {
-    let classes = [
-        (
-            "system-cluster-critical",
-            2_000_000_000,
-            "Used for system critical pods that must run in the cluster, but can be moved to another node if necessary.",
-        ),
-        (
-            "system-node-critical",
-            2_000_001_000,
-            "Used for system critical pods that must not be moved from their current node.",
-        ),
-    ];
-    let class = |(name, value, description): (&str, i64, &str)| {
-        let json = json!({"metadata": {"name": name}, "value": value, "description": description});
-        Object::from_json(Kind::find(PRIORITIES.0, PRIORITIES.1)?, json).ok()
-    };
-    classes.into_iter().filter_map(class).collect()
-}
-
-/// Returns the default StorageClass. As in kind, a volume is provisioned on the node of its first pod.
-pub(super) fn default_storage_class() -> Option<Object> {
-    let json = json!({
-        "metadata": {"name": "standard", "annotations": {"storageclass.kubernetes.io/is-default-class": "true"}},
-        "provisioner": "rancher.io/local-path",
-        "reclaimPolicy": "Delete",
-        "volumeBindingMode": "WaitForFirstConsumer",
-    });
-    Object::from_json(Kind::find(STORAGE.0, STORAGE.1)?, json).ok()
-}
-
-/// Returns the stored objects of a schema-defined kind. An empty namespace means all namespaces.
-pub fn list_schema_defined(
-    state: &State,
-    (group, plural): (&str, &str),
-    namespace: &str,
-) -> Result<Vec<SchemaDefinedObject>, Error> {
-    let Some(kind) = Kind::find(group, plural) else { return Ok(Vec::new()) };
-    let mut found = Vec::new();
-    for (_, entry) in state.range(&keys::collection(kind, namespace)) {
-        if let Object::Kept(object) = decode_stored(kind, entry)? {
-            found.push(*object);
-        }
-    }
-    Ok(found)
-}
 
 impl Registry {
     /// Applies the classes and limits of the cluster to a new object.
@@ -188,8 +141,8 @@ impl Registry {
         Ok(classes.into_iter().filter(is_default).min_by_key(|class| class.at("value").and_then(Value::as_i64)))
     }
 
-    async fn class(&self, (group, plural): (&str, &str), name: &str) -> Result<Option<SchemaDefinedObject>, Error> {
-        let Some(kind) = Kind::find(group, plural) else { return Ok(None) };
+    async fn class(&self, resource: GroupResource<'_>, name: &str) -> Result<Option<SchemaDefinedObject>, Error> {
+        let Some(kind) = resource.kind() else { return Ok(None) };
         let key = keys::object(kind, "", name);
         let mut state = self.member().view().state();
         if state.get(&key).is_none() {
@@ -212,23 +165,5 @@ fn ensure_no_problems(problems: &[String]) -> Result<(), String> {
         [] => Ok(()),
         [one] => Err(one.clone()),
         many => Err(format!("[{}]", many.join(", "))),
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use squall_api::field::Errors;
-
-    use super::*;
-
-    #[test]
-    fn default_classes_are_valid() {
-        let classes: Vec<Object> = default_priority_classes().into_iter().chain(default_storage_class()).collect();
-        assert_eq!(classes.len(), 3);
-        for class in classes {
-            let mut errors = Errors::default();
-            class.validate(&mut errors);
-            assert!(errors.is_empty(), "{}", class.meta().name);
-        }
     }
 }

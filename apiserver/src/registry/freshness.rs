@@ -166,8 +166,8 @@ mod tests {
         }
         assert_eq!(
             list("", "Exact", 0).unwrap_err().to_string(),
-            "ListOptions.meta.k8s.io \"\" is invalid: resourceVersionMatch: Forbidden: resourceVersionMatch is forbidden unless \
-             resourceVersion is provided"
+            "ListOptions.meta.k8s.io \"\" is invalid: resourceVersionMatch: Forbidden: resourceVersionMatch is \
+             forbidden unless resourceVersion is provided"
         );
     }
 

@@ -3,7 +3,7 @@
 use prost::Message;
 use prost_types::Any;
 use serde_json::Value;
-use squall_api::apply::OnConflict;
+use squall_api::apply::{Manager, OnConflict};
 use squall_api::autoscaling::v1::Scale;
 use squall_api::core::v1::Binding;
 use squall_api::decode::Decoded;
@@ -152,7 +152,11 @@ impl Registry {
         options: &WriteOptions,
     ) -> Result<Reply, Error> {
         let write_options = WriteOptions { ownership: Ownership::AlreadyRecorded, ..options.clone() };
-        let manager = |now| (options.field_manager.as_str(), resource.subresource.as_str(), Time::from_timestamp(now));
+        let manager = |now| Manager {
+            name: &options.field_manager,
+            subresource: resource.subresource.as_str(),
+            now: Time::from_timestamp(now),
+        };
         let mut warnings = Vec::new();
         let request = ChangeRequest { resource, options: &write_options, read_from: ReadFrom::Local, version: "" };
         let applied = self.change(&request, |old, context| {
@@ -185,7 +189,8 @@ impl Registry {
         let applied = self.change(&request, |old, context| {
             let old = require_existing(old, resource)?;
             let config = admission::config_from_scale(old, scale);
-            let manager = (options.field_manager.as_str(), "scale", Time::from_timestamp(context.now));
+            let manager =
+                Manager { name: &options.field_manager, subresource: "scale", now: Time::from_timestamp(context.now) };
             let decoded = admission::apply(old, &config, manager, on_conflict, options.validation)?;
             Ok(admission::update(decoded.object, old)?.into())
         });

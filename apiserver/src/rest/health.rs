@@ -194,8 +194,8 @@ mod tests {
                 &["x"],
                 true,
                 200,
-                "[+]ping ok\n[+]etcd ok\nwarn: some health checks cannot be excluded: no matches for \"x\"\nreadyz check \
-                 passed\n",
+                "[+]ping ok\n[+]etcd ok\nwarn: some health checks cannot be excluded: no matches for \"x\"\nreadyz \
+                 check passed\n",
             ),
         ] {
             let (found, lines) = summary("readyz", results, excluded, verbose);

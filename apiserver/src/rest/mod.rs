@@ -5,6 +5,7 @@
 //! logs to browsers. The other modules serve discovery, health checks, the proxy and so on.
 
 mod accept;
+mod body;
 mod command;
 pub mod decoders;
 mod discovery;
@@ -22,6 +23,7 @@ mod proxy;
 mod query;
 mod review;
 mod table;
+mod warnings;
 mod watch;
 mod websocket;
 

@@ -1,13 +1,9 @@
 //! Requests for objects: translates HTTP to handler calls, and their results to HTTP.
 
-use std::time::Duration;
-
 use axum::extract::Request;
 use axum::response::Response;
-use bytes::{Bytes, BytesMut};
-use http::header::{CONTENT_TYPE, WARNING};
+use http::header::CONTENT_TYPE;
 use http::{HeaderMap, HeaderValue, Method, StatusCode, Uri};
-use http_body_util::BodyExt;
 use squall_api::apply::OnConflict;
 use squall_api::decode::FieldValidation;
 use squall_api::error::Reason;
@@ -15,10 +11,12 @@ use squall_api::metav1::v1::{DeleteOptions, Status, StatusDetails};
 use squall_api::{Error, Object};
 
 use super::accept::{Encoding, Format};
+use super::body::read_body;
 use super::encode::{ResponseWriter, success};
 use super::failure::layout;
 use super::query::{Query, dry_run};
-use super::{MAX_REQUEST_BYTES, list, table, watch};
+use super::warnings::add_warnings;
+use super::{list, table, watch};
 use crate::authorization::Verb;
 use crate::handlers::{Body, DeleteRequest, Handlers, LogQuery, PatchBody, WatchQuery};
 use crate::registry::Reply;
@@ -67,71 +65,6 @@ impl RequestHead {
         let mut response = self.writer.object(&reply.object, code)?;
         add_warnings(&mut response, &reply.warnings);
         Ok(response)
-    }
-}
-
-/// The timeout for receiving a whole body.
-const BODY_TIMEOUT: Duration = Duration::from_secs(30);
-/// The timeout for the next chunk of a body.
-const CHUNK_TIMEOUT: Duration = Duration::from_secs(10);
-
-/// How much of an oversized body is read and discarded, because most clients read the response only after sending it.
-const DISCARDED_BYTES: usize = 4 * MAX_REQUEST_BYTES;
-
-/// Reads the body of a request, up to the maximum size.
-async fn read_body(body: axum::body::Body) -> Result<Bytes, Error> {
-    tokio::time::timeout(BODY_TIMEOUT, collect(body)).await.map_err(|_| body_timeout_error())?
-}
-
-fn body_timeout_error() -> Error {
-    Error::timeout("the request body did not arrive in time")
-}
-
-async fn collect(mut body: axum::body::Body) -> Result<Bytes, Error> {
-    let mut bytes = BytesMut::new();
-    let mut length = 0_usize;
-    while let Some(frame) = tokio::time::timeout(CHUNK_TIMEOUT, body.frame()).await.map_err(|_| body_timeout_error())? {
-        let frame = frame.map_err(|error| Error::bad_request(format!("reading the request body: {error}")))?;
-        let Ok(data) = frame.into_data() else { continue };
-        length = length.saturating_add(data.len());
-        if length <= MAX_REQUEST_BYTES {
-            bytes.extend_from_slice(&data);
-        } else if length > DISCARDED_BYTES {
-            break;
-        }
-    }
-    if length > MAX_REQUEST_BYTES { Err(Error::too_large(MAX_REQUEST_BYTES)) } else { Ok(bytes.freeze()) }
-}
-
-/// The maximum total length of all warnings, in characters. If they exceed it, each is truncated to the second limit
-/// (Kubernetes: 4,096 and 256).
-const MAX_TOTAL_WARNING_CHARS: usize = 4_096;
-const MAX_WARNING_CHARS: usize = 256;
-
-/// Returns the warnings that fit in the response headers, truncated if necessary.
-fn truncate_warnings(warnings: &[String]) -> Vec<String> {
-    let total: usize = warnings.iter().map(|warning| warning.chars().count()).sum();
-    if total <= MAX_TOTAL_WARNING_CHARS {
-        return warnings.to_vec();
-    }
-    let mut remaining = MAX_TOTAL_WARNING_CHARS;
-    let shortened = warnings.iter().map(|warning| warning.chars().take(MAX_WARNING_CHARS).collect::<String>());
-    let fits = |warning: &String| {
-        let length = warning.chars().count();
-        let fits = length <= remaining;
-        remaining = remaining.saturating_sub(length);
-        fits
-    };
-    shortened.take_while(fits).collect()
-}
-
-/// Adds warnings as `Warning` headers, as Kubernetes does.
-fn add_warnings(response: &mut Response, warnings: &[String]) {
-    for warning in truncate_warnings(warnings) {
-        let escaped = warning.replace('\\', "\\\\").replace('"', "\\\"");
-        if let Ok(value) = HeaderValue::from_str(&format!("299 - \"{escaped}\"")) {
-            response.headers_mut().append(WARNING, value);
-        }
     }
 }
 
@@ -308,23 +241,5 @@ impl RequestHead {
             delete_request.version = preconditions.resource_version.unwrap_or_default();
         }
         Ok((delete_request, options))
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn warnings_are_truncated_to_header_limit() {
-        let few = ["unknown field \"a\"".to_owned(), "x".repeat(4_000)];
-        assert_eq!(truncate_warnings(&few), few);
-        let many: Vec<String> = (0..10_000).map(|number| format!("unknown field \"é{number}\"")).collect();
-        let truncated = truncate_warnings(&many);
-        assert!(
-            truncated.len() > 100 && truncated.iter().map(|warning| warning.chars().count()).sum::<usize>() <= 4_096
-        );
-        let long = vec!["é".repeat(5_000)];
-        assert_eq!(truncate_warnings(&long)[0].chars().count(), 256);
     }
 }

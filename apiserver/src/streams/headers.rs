@@ -11,20 +11,22 @@ use super::spdy::Malformed;
 const MAX_HEADER_BYTES: usize = 16 << 10;
 
 /// The first part of the dictionary. Each word is prefixed with its length.
-const DICTIONARY_WORDS: &str = "options,head,post,put,delete,trace,accept,accept-charset,accept-encoding,accept-language,\
-    accept-ranges,age,allow,authorization,cache-control,connection,content-base,content-encoding,content-language,\
-    content-length,content-location,content-md5,content-range,content-type,date,etag,expect,expires,from,host,if-match,\
+const DICTIONARY_WORDS: &str = "\
+    options,head,post,put,delete,trace,accept,accept-charset,accept-encoding,accept-language,accept-ranges,age,\
+    allow,authorization,cache-control,connection,content-base,content-encoding,content-language,content-length,\
+    content-location,content-md5,content-range,content-type,date,etag,expect,expires,from,host,if-match,\
     if-modified-since,if-none-match,if-range,if-unmodified-since,last-modified,location,max-forwards,pragma,\
     proxy-authenticate,proxy-authorization,range,referer,retry-after,server,te,trailer,transfer-encoding,upgrade,\
     user-agent,vary,via,warning,www-authenticate,method,get,status,200 OK,version,HTTP/1.1,url,public,set-cookie,\
     keep-alive,origin";
 /// The second part of the dictionary.
-const DICTIONARY_TAIL: &str = "100101201202205206300302303304305306307402405406407408409410411412413414415416417502504505203 \
-    Non-Authoritative Information204 No Content301 Moved Permanently400 Bad Request401 Unauthorized403 Forbidden404 Not \
-    Found500 Internal Server Error501 Not Implemented503 Service UnavailableJan Feb Mar Apr May Jun Jul Aug Sept Oct Nov \
-    Dec 00:00:00 Mon, Tue, Wed, Thu, Fri, Sat, Sun, GMTchunked,text/html,image/png,image/jpg,image/gif,application/xml,\
-    application/xhtml+xml,text/plain,text/javascript,publicprivatemax-age=gzip,deflate,sdchcharset=utf-8charset=\
-    iso-8859-1,utf-,*,enq=0.";
+const DICTIONARY_TAIL: &str = "\
+    100101201202205206300302303304305306307402405406407408409410411412413414415416417502504505203 \
+    Non-Authoritative Information204 No Content301 Moved Permanently400 Bad Request401 Unauthorized403 Forbidden404 \
+    Not Found500 Internal Server Error501 Not Implemented503 Service UnavailableJan Feb Mar Apr May Jun Jul Aug \
+    Sept Oct Nov Dec 00:00:00 Mon, Tue, Wed, Thu, Fri, Sat, Sun, GMTchunked,text/html,image/png,image/jpg,image/gif,\
+    application/xml,application/xhtml+xml,text/plain,text/javascript,publicprivatemax-age=gzip,deflate,\
+    sdchcharset=utf-8charset=iso-8859-1,utf-,*,enq=0.";
 
 static DICTIONARY: LazyLock<Vec<u8>> = LazyLock::new(|| {
     let words = DICTIONARY_WORDS.split(',').flat_map(|word| [&length(word)[..], word.as_bytes()].concat());

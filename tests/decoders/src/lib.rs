@@ -3,9 +3,11 @@
 //! `main.rs`.
 
 mod definitions;
-mod inputs;
+mod files;
 mod objects;
 mod patches;
+mod requests;
+mod strings;
 
 pub use patches::stored;
 
@@ -29,17 +31,17 @@ pub const ALL: &[Decoder] = &[
     Decoder { name: "apply", feed: patches::apply },
     Decoder { name: "schemas", feed: definitions::schemas },
     Decoder { name: "expressions", feed: definitions::expressions },
-    Decoder { name: "conversions", feed: inputs::conversions },
-    Decoder { name: "selectors", feed: inputs::selectors },
-    Decoder { name: "quantities", feed: inputs::quantities },
-    Decoder { name: "messages", feed: inputs::messages },
-    Decoder { name: "urls", feed: inputs::urls },
-    Decoder { name: "headers", feed: inputs::headers },
-    Decoder { name: "spdy", feed: inputs::spdy },
-    Decoder { name: "raft", feed: inputs::raft },
-    Decoder { name: "log", feed: inputs::log },
-    Decoder { name: "snapshot", feed: inputs::snapshot },
-    Decoder { name: "scenario", feed: inputs::scenario },
+    Decoder { name: "conversions", feed: requests::conversions },
+    Decoder { name: "selectors", feed: strings::selectors },
+    Decoder { name: "quantities", feed: strings::quantities },
+    Decoder { name: "messages", feed: requests::messages },
+    Decoder { name: "urls", feed: requests::urls },
+    Decoder { name: "headers", feed: requests::headers },
+    Decoder { name: "spdy", feed: requests::spdy },
+    Decoder { name: "raft", feed: requests::raft },
+    Decoder { name: "log", feed: files::log },
+    Decoder { name: "snapshot", feed: files::snapshot },
+    Decoder { name: "scenario", feed: files::scenario },
 ];
 
 /// Runs the decoder with this name on an input. Panics if there is no such decoder.

@@ -2,7 +2,7 @@
 
 use jiff::Timestamp;
 use serde_json::{Value, json};
-use squall_api::apply::OnConflict;
+use squall_api::apply::{Manager, OnConflict};
 use squall_api::decode::FieldValidation;
 use squall_api::metav1::v1::Time;
 use squall_api::patch::{Patch, PatchType};
@@ -38,10 +38,9 @@ pub fn apply(bytes: &[u8]) {
     let Ok(mut object) = admission::create(stored(), &create_context) else { return };
     for (index, config) in split(bytes).into_iter().take(8).enumerate() {
         let Some(config) = document(config) else { continue };
-        let manager = ["one", "two"][index % 2];
+        let manager = Manager { name: ["one", "two"][index % 2], subresource: "", now: Time { seconds: 1, nanos: 0 } };
         let applied = |object: &Object| {
-            let context = (manager, "", Time { seconds: 1, nanos: 0 });
-            let merged = admission::apply(object, &config, context, OnConflict::TakeOver, FieldValidation::Ignore)?;
+            let merged = admission::apply(object, &config, manager, OnConflict::TakeOver, FieldValidation::Ignore)?;
             assert_round_trips(&merged.object);
             admission::update(merged.object, object)
         };

@@ -35,7 +35,7 @@ pub enum Fault {
     SyncFails,
     /// A disk is slow
     SlowDisk,
-    /// The process is asked to exit
+    /// The process shuts down gracefully
     Restart,
     /// Traffic between one machine and the others is blocked
     CutOff,

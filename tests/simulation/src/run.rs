@@ -51,6 +51,13 @@ pub struct Plan {
     pub lying_disks: bool,
 }
 
+/// The state that all members agree on at the end of a run.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+struct AgreedState {
+    revision: u64,
+    hash: u64,
+}
+
 /// The result of a run. Two runs of the same plan have the same report.
 pub struct Report {
     plan: Plan,
@@ -60,8 +67,7 @@ pub struct Report {
     watched: u64,
     faults: Vec<(Fault, u64)>,
     elapsed: Duration,
-    /// The revision and the checksum of the members' common state.
-    state: (u64, u64),
+    state: AgreedState,
     /// The operations performed on a CRD that changes during the run.
     kind: CrdStats,
     /// The contradictions found; empty if everything held.
@@ -93,7 +99,7 @@ pub fn run(plan: Plan) -> anyhow::Result<Report> {
     let ledger = Rc::new(RefCell::new(Ledger::new(plan.writers * KEYS_PER_WRITER)));
     let phase = Rc::new(RefCell::new(Phase::Preparing));
     let stop = CancellationToken::new();
-    let state = Rc::new(RefCell::new((0, 0)));
+    let state = Rc::new(RefCell::new(AgreedState::default()));
     // In every other run, a CRD is created, changed and deleted.
     let kind = Rc::new(RefCell::new(CrdStats::default()));
     let changing = plan.seed.is_multiple_of(2).then(|| kind.clone());
@@ -153,7 +159,7 @@ async fn run_clients(
     ledger: Rc<RefCell<Ledger>>,
     phase: Rc<RefCell<Phase>>,
     stop: CancellationToken,
-    state: Rc<RefCell<(u64, u64)>>,
+    state: Rc<RefCell<AgreedState>>,
     changing: Option<Rc<RefCell<CrdStats>>>,
 ) -> anyhow::Result<()> {
     let client = cluster::client(&urls)?;
@@ -171,7 +177,9 @@ async fn run_clients(
         None => workload.await,
     }
     let members = wait_for("all members to agree", || agreement::check_agreement(&client)).await?;
-    state.replace(members.first().map_or((0, 0), |member| (member.revision, member.state_hash)));
+    if let Some(member) = members.first() {
+        state.replace(AgreedState { revision: member.revision, hash: member.state_hash });
+    }
     clients::read_back(&client, &ledger).await
 }
 
@@ -181,10 +189,11 @@ impl fmt::Display for Report {
         for violation in &self.violations {
             writeln!(f, "seed {seed}: {violation}")?;
         }
-        let (revision, hash) = self.state;
+        let AgreedState { revision, hash } = self.state;
         write!(
             f,
-            "seed {seed}: {} writes, {} unknown, {} reads, {} events in {:.3} s; {:?}; {:?}; revision {revision}, hash {hash:016x}: {}",
+            "seed {seed}: {} writes, {} unknown, {} reads, {} events in {:.3} s; {:?}; {:?}; revision {revision}, \
+             hash {hash:016x}: {}",
             self.acknowledged,
             self.unknown,
             self.reads,

@@ -97,7 +97,8 @@ fn check_complete(dir: &LogDirectory, recovered: &Recovered) -> io::Result<()> {
     let durable_frames = mark::read(dir.disk.as_ref(), &dir.mark, dir.member)?;
     if recovered.next_frame < durable_frames {
         return lost(format!(
-            "the log ends before frame {}, but {durable_frames} frames were on disk: it was truncated or replaced by an older log",
+            "the log ends before frame {}, but {durable_frames} frames were on disk: it was truncated or replaced \
+             by an older log",
             recovered.next_frame
         ));
     }
@@ -110,8 +111,8 @@ fn check_complete(dir: &LogDirectory, recovered: &Recovered) -> io::Result<()> {
 }
 
 /// The hint at the end of every recovery error. A member that has lost acknowledged data must not vote.
-pub const CANNOT_RECOVER: &str = "this member cannot recover by itself and must not vote: remove it from its group, and add a \
-                              new member in its place";
+pub const CANNOT_RECOVER: &str = "this member cannot recover by itself and must not vote: remove it from its group, \
+                                  and add a new member in its place";
 
 fn damaged(path: &Path, offset: usize, detail: &str) -> io::Error {
     let message = format!("{} is damaged at offset {offset}: {detail}; {CANNOT_RECOVER}", path.display());

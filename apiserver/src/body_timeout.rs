@@ -9,7 +9,9 @@ use http_body::{Body, Frame, SizeHint};
 use tokio::time::{Sleep, sleep};
 
 /// The timeout for a whole body. It does not apply to streams between members.
-const BODY_TIMEOUT: Duration = Duration::from_secs(30);
+pub const BODY_TIMEOUT: Duration = Duration::from_secs(30);
+/// The error message for a body that does not arrive in time.
+pub const BODY_TIMEOUT_MESSAGE: &str = "the request body did not arrive in time";
 
 /// A request body that fails if it does not arrive in time.
 pub struct TimeoutBody<B> {
@@ -46,7 +48,7 @@ where
         }
         let Some(deadline) = &mut self.deadline else { return Poll::Pending };
         ready!(deadline.as_mut().poll(context));
-        let error = io::Error::new(io::ErrorKind::TimedOut, "the request body did not arrive in time");
+        let error = io::Error::new(io::ErrorKind::TimedOut, BODY_TIMEOUT_MESSAGE);
         Poll::Ready(Some(Err(error.into())))
     }
 
