@@ -120,15 +120,15 @@ impl OperationLog {
 
     fn check(&self, number: u64, unknown: u64) -> Vec<String> {
         let mut found = Vec::new();
-        let record_acknowledgement = self.acknowledged();
-        if number < record_acknowledgement {
+        let acknowledged = self.acknowledged();
+        if number < acknowledged {
             found.push(format!(
-                "only {number} of {record_acknowledgement} acknowledged counter steps are left: updates were lost"
+                "only {number} of {acknowledged} acknowledged counter steps are left: updates were lost"
             ));
         }
-        if number > record_acknowledgement + unknown {
+        if number > acknowledged + unknown {
             let text = format!(
-                "a counter is at {number} after {record_acknowledgement} acknowledged steps and {unknown} without a response"
+                "a counter is at {number} after {acknowledged} acknowledged steps and {unknown} without a response"
             );
             found.push(text);
         }

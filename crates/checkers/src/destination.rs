@@ -6,11 +6,12 @@ use std::os::fd::AsFd;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
-use anyhow::{Context, anyhow, ensure};
+use anyhow::Context;
 use bytes::Bytes;
 use http_body_util::{BodyExt, Empty};
-use hyper::Request;
+use hyper::{Request, StatusCode};
 use hyper_util::rt::TokioIo;
+use squall_referee::evidence::FailureMode;
 use squall_server::privileged_ports;
 use tokio::net::{TcpSocket, TcpStream};
 
@@ -21,13 +22,15 @@ const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
 type Resolve = Arc<dyn Fn() -> Option<SocketAddr> + Send + Sync>;
 
 /// The error of a failed request.
-#[derive(Debug, thiserror::Error)]
-#[error("{problem:#}")]
+#[derive(Debug, Clone, thiserror::Error)]
+#[error("{message}")]
 pub struct RequestError {
     /// The local and remote address of the connection, or `None` if no connection was established.
     pub connection: Option<(SocketAddr, SocketAddr)>,
+    /// How the request failed.
+    pub mode: FailureMode,
     /// The error that the client saw.
-    problem: anyhow::Error,
+    pub message: String,
 }
 
 /// The address, host and path to which requests are sent.
@@ -53,14 +56,19 @@ impl Destination {
     /// Sends one request on a new connection. Any status other than 2xx is an error.
     pub async fn get(&self) -> Result<String, RequestError> {
         let connection = OnceLock::new();
-        let response = match tokio::time::timeout(REQUEST_TIMEOUT, self.exchange(&connection)).await {
-            Ok(response) => response,
-            Err(_) => Err(anyhow!("no answer within {REQUEST_TIMEOUT:?}")),
+        let (mode, message) = match tokio::time::timeout(REQUEST_TIMEOUT, self.exchange(&connection)).await {
+            Ok(Ok((status, body))) if status.is_success() => return Ok(body),
+            Ok(Ok((status, body))) => {
+                let line = body.lines().next().unwrap_or_default();
+                (FailureMode::ErrorResponse { pod: pod_name(line) }, format!("HTTP {status}: {line}"))
+            }
+            Ok(Err(error)) => (FailureMode::ConnectionError, format!("{error:#}")),
+            Err(_) => (FailureMode::Timeout, format!("no response within {REQUEST_TIMEOUT:?}")),
         };
-        response.map_err(|problem| RequestError { connection: connection.into_inner(), problem })
+        Err(RequestError { connection: connection.into_inner(), mode, message })
     }
 
-    async fn exchange(&self, connection: &OnceLock<(SocketAddr, SocketAddr)>) -> anyhow::Result<String> {
+    async fn exchange(&self, connection: &OnceLock<(SocketAddr, SocketAddr)>) -> anyhow::Result<(StatusCode, String)> {
         let address = (self.resolve)().with_context(|| format!("{} has no address", self.host))?;
         let on_local_address = |local| {
             connection.get_or_init(|| (local, address));
@@ -73,10 +81,14 @@ impl Destination {
         let status = response.status();
         let body = response.into_body().collect().await?.to_bytes();
         driver.abort();
-        let body = String::from_utf8_lossy(&body).trim_end().to_owned();
-        ensure!(status.is_success(), "HTTP {status}: {}", body.lines().next().unwrap_or_default());
-        Ok(body)
+        Ok((status, String::from_utf8_lossy(&body).trim_end().to_owned()))
     }
+}
+
+/// Returns the pod name in a line of a response. Simulated images include it as in `This is pod kubia-x`.
+fn pod_name(line: &str) -> Option<String> {
+    let (_, rest) = line.split_once("pod ")?;
+    rest.split_whitespace().next().map(str::to_owned)
 }
 
 /// Connects and reports the local address, which nodes use to identify the pod that received the connection.
@@ -116,7 +128,27 @@ mod tests {
         let request = serving.await.unwrap();
         assert!(request.starts_with("GET /cart?id=1 HTTP/1.1\r\nhost: shop.example.com\r\n"), "{request}");
         let nowhere = Destination::new(|| None, "web", "/");
-        assert_eq!(nowhere.get().await.unwrap_err().to_string(), "web has no address");
+        let error = nowhere.get().await.unwrap_err();
+        assert_eq!(error.to_string(), "web has no address");
+        assert_eq!(error.mode, FailureMode::ConnectionError);
+    }
+
+    #[tokio::test]
+    async fn error_response_names_its_pod_if_possible() {
+        for (body, pod) in [("Failed! This is pod kubia-x", Some("kubia-x")), ("no", None)] {
+            let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+            let destination = Destination::from(listener.local_addr().unwrap());
+            let serve = async {
+                let (mut stream, _) = listener.accept().await.unwrap();
+                assert!(stream.read(&mut [0; 1_000]).await.unwrap() > 0);
+                let response = format!("HTTP/1.1 500 Failed\r\ncontent-length: {}\r\n\r\n{body}", body.len());
+                stream.write_all(response.as_bytes()).await.unwrap();
+            };
+            let (response, ()) = tokio::join!(destination.get(), serve);
+            let error = response.unwrap_err();
+            assert_eq!(error.to_string(), format!("HTTP 500 Internal Server Error: {body}"));
+            assert_eq!(error.mode, FailureMode::ErrorResponse { pod: pod.map(str::to_owned) });
+        }
     }
 
     #[tokio::test]

@@ -136,7 +136,8 @@ impl Ledger {
         self.reads += 1;
         if revision < floor {
             self.violation(format!(
-                "a read of key {key} returned revision {revision} after {floor} had been seen ({source}, {:.3} s after the start)",
+                "a read of key {key} returned revision {revision} after {floor} had been seen \
+                 ({source}, {:.3} s after the start)",
                 self.start.elapsed().as_secs_f64()
             ));
         }

@@ -67,9 +67,7 @@ pub struct Request {
     /// The time until the response or the error.
     pub duration: Duration,
     /// The response body or the error.
-    pub response: Result<String, String>,
-    /// The local and remote address of the connection of a failed request, if it had one.
-    pub connection: Option<(SocketAddr, SocketAddr)>,
+    pub response: Result<String, RequestError>,
 }
 
 /// Clients that send requests until they are stopped.
@@ -146,9 +144,7 @@ impl RequestLog {
     fn record(&mut self, at: Instant, response: Result<String, RequestError>) {
         let duration = at.elapsed();
         if let Some(requests) = &mut self.requests {
-            let connection = response.as_ref().err().and_then(|error| error.connection);
-            let response = response.as_ref().map(Clone::clone).map_err(ToString::to_string);
-            requests.push(Request { at, duration, response, connection });
+            requests.push(Request { at, duration, response: response.clone() });
         }
         self.tally.count(response, duration);
     }

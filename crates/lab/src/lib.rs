@@ -4,7 +4,6 @@
 //! - [`runner`] runs a scenario on its own cluster. The referee judges the run, and [`report`] formats the result.
 //! - [`random`] generates scenarios. [`demo`] is a rollout under load in which both leaders are killed.
 //! - [`soak`] tests the store for any length of time.
-//! - `explore` tests a controller by crashing it at each write.
 //! - [`tap`] injects faults into individual requests, and [`objects`] watches objects of every kind.
 //! - [`help`] formats the examples in command help.
 
@@ -16,5 +15,7 @@ pub mod random;
 pub mod report;
 pub mod runner;
 pub mod scenario;
+#[cfg(test)]
+mod schemas;
 pub mod soak;
 pub mod tap;

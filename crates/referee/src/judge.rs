@@ -4,13 +4,14 @@ use std::fmt::{self, Display};
 use std::ops::RangeInclusive;
 use std::time::Duration;
 
+use schemars::JsonSchema;
 use serde::{Serialize, Serializer};
 
 use crate::history::{Author, History, World};
 use crate::invariants::{ALL, Invariant, Scope, Violation};
 
 /// The result of judging a history.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Judgement {
     /// The range of revisions that were checked.
@@ -24,7 +25,7 @@ pub struct Judgement {
 }
 
 /// A write that violates an invariant.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, JsonSchema)]
 pub struct ViolationRecord {
     /// The revision of the write.
     pub revision: u64,
@@ -32,11 +33,13 @@ pub struct ViolationRecord {
     pub writer: String,
     /// When the recorder received the write.
     #[serde(with = "squall_api::duration")]
+    #[schemars(with = "String")]
     pub at: Duration,
     /// The name of the violated invariant.
     pub invariant: &'static str,
     /// The details, serialized as a message.
     #[serde(rename = "message", serialize_with = "serialize_message")]
+    #[schemars(with = "String")]
     pub violation: Violation,
 }
 

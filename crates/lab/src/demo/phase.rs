@@ -1,6 +1,11 @@
 //! Derives the phase of the demo from the notes of its run.
 
-use crate::runner::Note;
+use crate::runner::{Note, NoteKind};
+
+/// The name of the fault in `demo.yaml` that kills the Raft leader.
+pub(super) const RAFT_LEADER_FAULT: &str = "raft-leader";
+/// The name of the fault in `demo.yaml` that kills the controller leader.
+pub(super) const CONTROLLER_LEADER_FAULT: &str = "controller-leader";
 
 /// A phase of the demo.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
@@ -22,13 +27,16 @@ impl Phase {
     /// Returns the phase that `note` starts, if any.
     #[must_use]
     pub fn of(note: &Note) -> Option<Self> {
-        let begins = [
-            ("$ squall create", Self::Deploying),
-            ("$ squall set image", Self::RollingOut),
-            ("injected: kill controller-leader", Self::Leaderless),
-            ("healed: kill controller-leader", Self::Rejoining),
-        ];
-        begins.into_iter().find(|(text, _)| note.text.starts_with(text)).map(|(_, phase)| phase)
+        match &note.kind {
+            NoteKind::CommandStarted { args } => match args.first()?.as_str() {
+                "create" => Some(Self::Deploying),
+                "set" => Some(Self::RollingOut),
+                _ => None,
+            },
+            NoteKind::FaultInjected { name } => (name == CONTROLLER_LEADER_FAULT).then_some(Self::Leaderless),
+            NoteKind::FaultHealed { name } => (name == CONTROLLER_LEADER_FAULT).then_some(Self::Rejoining),
+            NoteKind::LoadStarted | NoteKind::Other => None,
+        }
     }
 
     /// Returns a short description of the phase.
@@ -54,14 +62,19 @@ mod tests {
     use crate::scenario::{Scenario, Step};
 
     #[test]
-    fn each_demo_command_starts_a_phase() {
+    fn demo_steps_start_every_phase() {
         let scenario = Scenario::read(SCENARIO, "demo.yaml", Path::new(".")).unwrap();
-        let noted = scenario.arms[0].steps.iter().filter_map(|step| match step {
-            Step::Ctl(step) => Some(format!("$ {}", step.command_line())),
+        let kinds = scenario.arms[0].steps.iter().filter_map(|step| match step {
+            Step::Ctl(step) => Some(NoteKind::CommandStarted { args: step.args.clone() }),
+            Step::Fault(step) => Some(NoteKind::FaultInjected { name: step.name.clone() }),
+            Step::Heal(step) => Some(NoteKind::FaultHealed { name: step.fault.clone() }),
             _ => None,
         });
-        let phases = noted
-            .map(|text| Phase::of(&Note { at: Duration::ZERO, arm: String::new(), text, kind: Default::default() }));
-        assert_eq!(phases.collect::<Vec<_>>(), [Some(Phase::Deploying), Some(Phase::RollingOut)]);
+        let notes = kinds.map(|kind| Note { at: Duration::ZERO, arm: String::new(), text: String::new(), kind });
+        let phases: Vec<Phase> = notes.filter_map(|note| Phase::of(&note)).collect();
+        // The faults are scheduled before the command that triggers them.
+        assert_eq!(phases, [Phase::Deploying, Phase::Leaderless, Phase::RollingOut, Phase::Rejoining]);
+        let faults: Vec<&str> = scenario.faults().map(|(_, fault)| fault.name.as_str()).collect();
+        assert_eq!(faults, [RAFT_LEADER_FAULT, CONTROLLER_LEADER_FAULT]);
     }
 }

@@ -4,10 +4,11 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use serde::Serialize;
-use squall_referee::evidence::{FaultRecord, Lane, Requests};
+use squall_referee::evidence::{FaultRecord, Lane, LeaderRole, Requests};
 use squall_referee::judge::{Extremes, Judgement, extremes};
 use squall_referee::verdict::Outcome;
 
+use super::phase::{CONTROLLER_LEADER_FAULT, Phase, RAFT_LEADER_FAULT};
 use crate::runner::Record;
 
 /// A leader that was killed, and its successor.
@@ -62,7 +63,7 @@ impl Summary {
     /// Summarizes a record.
     #[must_use]
     pub fn of(record: &Record) -> Self {
-        let leaderships = [("raft-leader", "Raft"), ("controller-leader", "controllers")];
+        let leaderships = [(RAFT_LEADER_FAULT, LeaderRole::Raft), (CONTROLLER_LEADER_FAULT, LeaderRole::Controllers)];
         let takeovers =
             leaderships.map(|(fault, leadership)| takeover(&record.faults, &record.lanes, fault, leadership));
         let verdict = &record.verdict;
@@ -90,23 +91,26 @@ impl Summary {
 
 /// Returns the start and end of the rollout to v2: from its command to the end of the following wait.
 fn rollout(record: &Record) -> (Duration, Duration) {
-    let mut steps = record.arms.iter().flat_map(|arm| &arm.steps).skip_while(|step| !step.text.contains("set image"));
+    let Some(command) = record.notes.iter().find(|note| Phase::of(note) == Some(Phase::RollingOut)) else {
+        return (Duration::ZERO, Duration::ZERO);
+    };
+    let mut steps = record.arms.iter().flat_map(|arm| &arm.steps).skip_while(|step| step.to < command.at);
     let from = steps.next().map_or(Duration::ZERO, |step| step.from);
     (from, steps.next().map_or(from, |step| step.to))
 }
 
 /// Returns the takeover after the fault `name`, or the reason why there was none.
-fn takeover(faults: &[FaultRecord], lanes: &[Lane], name: &str, leadership: &'static str) -> Result<Takeover, String> {
+fn takeover(faults: &[FaultRecord], lanes: &[Lane], name: &str, role: LeaderRole) -> Result<Takeover, String> {
     let fault = faults.iter().find(|fault| fault.name == name).ok_or_else(|| format!("{name} was not killed"))?;
     let killed = fault.victims.first().ok_or_else(|| format!("{name} was not killed: {}", fault.receipt.text))?;
-    let leader_lanes = || lanes.iter().filter(|lane| lane.role == leadership && !lane.leader.is_empty());
+    let leader_lanes = || lanes.iter().filter(|lane| lane.role == role && !lane.leader.is_empty());
     let before = leader_lanes().rfind(|lane| lane.from <= fault.from && lane.leader == *killed);
     let epoch = before.map_or(0, |lane| lane.epoch);
     let successor = leader_lanes().find(|lane| lane.to > fault.from && lane.leader != *killed && lane.epoch > epoch);
     let successor = successor.ok_or_else(|| format!("no other member took over after {killed} was killed"))?;
     Ok(Takeover {
         killed: killed.clone(),
-        led: leadership,
+        led: role.as_str(),
         epoch,
         successor: successor.leader.clone(),
         successor_epoch: successor.epoch,
@@ -121,7 +125,7 @@ mod tests {
 
     fn lane(leader: &str, epoch: u64, from: u64, to: u64) -> Lane {
         let [from, to] = [from, to].map(Duration::from_secs);
-        Lane { role: "Raft", leader: leader.to_owned(), epoch, from, to }
+        Lane { role: LeaderRole::Raft, leader: leader.to_owned(), epoch, from, to }
     }
 
     fn fault(victims: &[&str]) -> FaultRecord {
@@ -140,15 +144,16 @@ mod tests {
     #[test]
     fn takeover_finds_next_leader() {
         let lanes = [lane("a", 1, 0, 5), lane("", 0, 5, 6), lane("b", 2, 6, 12)];
-        let found = takeover(&[fault(&["a"])], &lanes, "raft-leader", "Raft").unwrap();
+        let found = takeover(&[fault(&["a"])], &lanes, "raft-leader", LeaderRole::Raft).unwrap();
         assert_eq!((found.epoch, found.successor.as_str(), found.successor_epoch), (1, "b", 2));
         assert!((found.seconds - 1.0).abs() < 1e-9);
     }
 
     #[test]
     fn takeover_without_successor_is_error() {
-        let takeover =
-            |faults: &[FaultRecord], lanes: &[Lane]| takeover(faults, lanes, "raft-leader", "Raft").unwrap_err();
+        let takeover = |faults: &[FaultRecord], lanes: &[Lane]| {
+            takeover(faults, lanes, "raft-leader", LeaderRole::Raft).unwrap_err()
+        };
         assert!(takeover(&[fault(&["a"])], &[lane("a", 1, 0, 12)]).contains("took over"));
         assert!(takeover(&[fault(&[])], &[lane("a", 1, 0, 5), lane("b", 2, 6, 12)]).contains("was not killed"));
         assert!(takeover(&[], &[]).contains("was not killed"));

@@ -8,6 +8,7 @@ use anyhow::{Context, bail};
 use clap::{Args, ValueEnum};
 use fastrand::Rng;
 use futures_util::future::join_all;
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use squall_api::duration;
 use squall_cluster::{MemberName, Role};
@@ -29,7 +30,7 @@ const REVISION_TIMEOUT: Duration = Duration::from_millis(200);
 pub type Api = Box<ApiFault>;
 
 /// Injects faults into the requests of one client, on every apiserver.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, Args)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, Args, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields, default)]
 #[command(after_help = examples(&[
     "fault api --agent my-operator --answer 409 --kind Pod --for 30s",
@@ -80,6 +81,7 @@ pub struct ApiFault {
     answer: Option<i32>,
     /// Delay each request, or each event with --verb watch
     #[serde(with = "duration")]
+    #[schemars(with = "String")]
     #[arg(long, default_value = "0", hide_default_value = true, value_parser = duration::parse)]
     delay: Duration,
     /// Disrupt the client's watches
@@ -94,7 +96,7 @@ pub struct ApiFault {
 }
 
 /// A fault for watches.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ValueEnum)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ValueEnum, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 enum WatchFault {
     /// Withhold events until the fault is healed, then deliver them all
@@ -109,7 +111,7 @@ enum WatchFault {
 
 impl FaultKind for Api {
     const FORM: &'static str = "{of, request, crash, answer, watch, …}";
-    const EFFECT: &'static str = "Break the requests and the watches of one client, or kill it at a write";
+    const EFFECT: &'static str = "Disrupt one client's requests or watches, or kill the client at a write";
     const TRACK: Track = Track::Others;
     const WEIGHT: u32 = 1;
 

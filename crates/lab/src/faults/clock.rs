@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use clap::Args;
 use fastrand::Rng;
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use squall_api::duration;
 use squall_cluster::Role;
@@ -17,7 +18,7 @@ use super::kind::{Effect, FaultKind, Injector, Track};
 use crate::help::examples;
 
 /// Skews the clock of members.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, Args)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, Args, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 #[command(after_help = examples(&["fault clock kubelets -1h"]))]
 pub struct Clock {
@@ -30,7 +31,7 @@ pub struct Clock {
 }
 
 /// A clock skew in milliseconds. A negative skew sets the clock back.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(try_from = "String", into = "String")]
 struct Skew(i64);
 
@@ -63,7 +64,7 @@ const UNIT: &str = "skewed clock readings";
 
 impl FaultKind for Clock {
     const FORM: &'static str = "{of, skew}";
-    const EFFECT: &'static str = "Skew the clock of a member, by 5s or -1h";
+    const EFFECT: &'static str = "Shift a member's clock by an offset such as 5s or -1h";
     const TRACK: Track = Track::Others;
     const WEIGHT: u32 = 1;
 

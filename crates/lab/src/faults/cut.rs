@@ -4,6 +4,7 @@ use std::fmt::{self, Display};
 
 use clap::Args;
 use fastrand::Rng;
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use squall_server::faults::{LinkFault, Passage, What};
 
@@ -13,7 +14,7 @@ use super::links::{arrow, describe_ends};
 use crate::help::examples_below;
 
 /// Drops the traffic between two ends, or resets their connections.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, Args)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, Args, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 #[command(after_help = examples_below(
     "Needs a cluster with --links. An end is a member (apiserver-0), a node (node-1), a role (raft-leader, \
@@ -40,7 +41,7 @@ pub struct Cut {
 
 impl FaultKind for Cut {
     const FORM: &'static str = "{from, to, oneWay, reset}";
-    const EFFECT: &'static str = "Drop everything between two ends, or reset their connections";
+    const EFFECT: &'static str = "Drop all traffic between two peers, or reset their connections";
     const TRACK: Track = Track::Others;
     const WEIGHT: u32 = 2;
 

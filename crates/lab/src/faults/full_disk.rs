@@ -4,6 +4,7 @@ use std::fmt::{self, Display};
 
 use clap::Args;
 use fastrand::Rng;
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use squall_server::faults::{DiskFault, What};
 
@@ -14,7 +15,7 @@ use super::victim::apiservers;
 use crate::help::examples;
 
 /// Fills the disk of an apiserver.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, Args)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, Args, JsonSchema)]
 #[serde(transparent)]
 #[command(after_help = examples(&["fault full-disk apiserver-1"]))]
 pub struct FullDisk {
@@ -28,7 +29,7 @@ const UNIT: &str = "writes rejected";
 
 impl FaultKind for FullDisk {
     const FORM: &'static str = "VICTIM";
-    const EFFECT: &'static str = "Fill the disk of an apiserver, which then stops; healing starts it again";
+    const EFFECT: &'static str = "Fill an apiserver's disk so that it exits; healing restarts it";
     const TRACK: Track = Track::Others;
     const WEIGHT: u32 = 1;
 

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use clap::Args;
 use fastrand::Rng;
+use schemars::JsonSchema;
 use serde::{Deserialize, Deserializer, Serialize, de};
 use squall_api::{Kind, duration};
 use squall_server::faults::{WatchFault, What};
@@ -16,7 +17,7 @@ use super::victim::watchers;
 use crate::help::examples;
 
 /// Withholds watch events until the fault is healed, or delays each event.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, Args)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, Args, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 #[command(after_help = examples(&[
     "fault hold controller-leader --kind Pod --delay 200ms",
@@ -37,6 +38,7 @@ pub struct Hold {
     object: String,
     /// Delay of each event; the delays add up [default: until healed]
     #[serde(default, with = "duration")]
+    #[schemars(with = "String")]
     #[arg(long, default_value = "0", hide_default_value = true, value_parser = duration::parse)]
     delay: Duration,
 }
@@ -56,7 +58,7 @@ const UNIT: &str = "events held back";
 
 impl FaultKind for Hold {
     const FORM: &'static str = "{of, kind, object, delay}";
-    const EFFECT: &'static str = "Hold back or delay the watch events of a member";
+    const EFFECT: &'static str = "Withhold or delay a member's watch events";
     const TRACK: Track = Track::Others;
     const WEIGHT: u32 = 1;
 

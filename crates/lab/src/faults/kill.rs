@@ -4,6 +4,7 @@ use std::fmt::{self, Display};
 
 use clap::Args;
 use fastrand::Rng;
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use squall_referee::evidence::Harm;
 
@@ -12,7 +13,7 @@ use super::processes::{CommandHealing, CommandSignal, Signal, has_exited, start_
 use super::{Commands, Target, Victim};
 
 /// Kills all victims at the same time.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, Args)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, Args, JsonSchema)]
 #[serde(transparent)]
 pub struct Kill {
     /// Member, node or role: apiserver-0, node-1, raft-leader, kubelets...
@@ -32,7 +33,7 @@ const COMMAND_SIGNAL: CommandSignal =
 
 impl FaultKind for Kill {
     const FORM: &'static str = "VICTIM";
-    const EFFECT: &'static str = "Kill a process (SIGKILL); healing starts it again";
+    const EFFECT: &'static str = "Kill a process (SIGKILL); healing restarts it";
     const TRACK: Track = Track::Processes;
     const WEIGHT: u32 = 2;
 

@@ -13,9 +13,9 @@ use super::victim::{LinkEnd, Victim};
 /// A kind of fault. The type's fields are the fault's parameters in scenarios (serde) and on the command line (clap).
 /// Its [`Display`] implementation names the fault in reports.
 pub trait FaultKind: Display + Sized {
-    /// The parameters in a scenario, as shown in the guide.
+    /// The parameters in a scenario, as shown in the manual.
     const FORM: &'static str;
-    /// A one-sentence description for the help and the guide.
+    /// A one-sentence description for the help and the manual.
     const EFFECT: &'static str;
     /// The track on which random runs schedule the fault.
     const TRACK: Track;

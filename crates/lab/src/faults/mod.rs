@@ -1,5 +1,5 @@
 //! The faults that can be injected. Each fault has one file and one line in the `faults!` list below. Scenarios,
-//! `squall fault`, random runs, the table in the guide and shell completion all use that list.
+//! `squall fault`, random runs, the table in the manual and shell completion all use that list.
 //!
 //! - `kind` defines the trait that every fault implements.
 //! - The injectors do the work: `processes` sends signals, `links` cuts and slows links, `in_process` enables faults
@@ -37,6 +37,7 @@ use std::time::Duration;
 
 use clap::Subcommand;
 use fastrand::Rng;
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use squall_referee::evidence::{Harm, Receipt};
 use squall_server::faults::What;
@@ -98,12 +99,13 @@ pub struct FaultInfo {
 macro_rules! faults {
     ($($name:ident => $module:ident),* $(,)?) => {
         /// A fault with its parameters.
-        #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, Subcommand)]
+        #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, Subcommand, JsonSchema)]
         #[serde(rename_all = "camelCase")]
         pub enum Fault {
             $(
                 #[doc = concat!("See `", stringify!($module), "`.")]
                 #[command(verbatim_doc_comment, about = <$module::$name as FaultKind>::EFFECT, long_about = None)]
+                #[schemars(description = <$module::$name as FaultKind>::EFFECT)]
                 $name($module::$name),
             )*
         }
@@ -307,11 +309,11 @@ mod tests {
     }
 
     #[test]
-    fn guide_has_row_for_each_fault() {
-        let guide = include_str!("../../../../docs/reference/scenarios.md");
+    fn reference_has_row_for_each_fault() {
+        let reference = include_str!("../../../../docs/reference/scenarios.md");
         for info in all() {
             let expected = format!("| `{}: {}` | {} |", info.key, info.form, info.effect);
-            assert!(guide.contains(&expected), "docs/guides/write-a-scenario.md has no row\n{expected}");
+            assert!(reference.contains(&expected), "docs/reference/scenarios.md has no row\n{expected}");
         }
     }
 }

@@ -4,6 +4,7 @@ use std::fmt::{self, Display};
 
 use clap::Args;
 use fastrand::Rng;
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use squall_cluster::ProcessState;
 use squall_referee::evidence::Harm;
@@ -13,7 +14,7 @@ use super::processes::{CommandHealing, CommandSignal, Signal, for_each_member};
 use super::{Commands, Target, Victim};
 
 /// Freezes the victims. They stop responding, but their connections stay open.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, Args)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, Args, JsonSchema)]
 #[serde(transparent)]
 pub struct Pause {
     /// Member, node or role: apiserver-0, node-1, raft-leader, kubelets...

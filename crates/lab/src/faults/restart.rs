@@ -4,6 +4,7 @@ use std::fmt::{self, Display};
 
 use clap::Args;
 use fastrand::Rng;
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use squall_referee::evidence::Harm;
 
@@ -12,7 +13,7 @@ use super::kind::{FaultKind, Injector, Track};
 use super::processes::{Signal, for_each_member};
 
 /// Restarts the victims one at a time.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, Args)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, Args, JsonSchema)]
 #[serde(transparent)]
 pub struct Restart {
     /// Member, node or role: apiserver-0, node-1, raft-leader, kubelets...
@@ -30,7 +31,7 @@ const SIGNAL: Signal = Signal {
 
 impl FaultKind for Restart {
     const FORM: &'static str = "VICTIM";
-    const EFFECT: &'static str = "Ask a process to end (SIGTERM), and start it again at once";
+    const EFFECT: &'static str = "Stop a process gracefully (SIGTERM) and restart it immediately";
     const TRACK: Track = Track::Processes;
     const WEIGHT: u32 = 1;
 

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use clap::Args;
 use fastrand::Rng;
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use squall_api::duration;
 use squall_server::faults::{LinkFault, Passage, What};
@@ -15,7 +16,7 @@ use super::links::{arrow, describe_ends};
 use crate::help::examples_below;
 
 /// Delays the traffic between two ends, or limits its rate.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, Args)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, Args, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 #[command(after_help = examples_below(
     "Needs a cluster with --links.",
@@ -30,10 +31,12 @@ pub struct Slow {
     to: LinkEnd,
     /// Delay added to all traffic
     #[serde(default, with = "duration")]
+    #[schemars(with = "String")]
     #[arg(long, default_value = "0", value_parser = duration::parse)]
     delay: Duration,
     /// Maximum random extra delay
     #[serde(default, with = "duration")]
+    #[schemars(with = "String")]
     #[arg(long, default_value = "0", value_parser = duration::parse)]
     jitter: Duration,
     /// Bandwidth limit in bytes per second (0 for no limit)
@@ -48,7 +51,7 @@ pub struct Slow {
 
 impl FaultKind for Slow {
     const FORM: &'static str = "{from, to, delay, jitter, bytesPerSecond, oneWay}";
-    const EFFECT: &'static str = "Delay what is sent between two ends, or limit its rate";
+    const EFFECT: &'static str = "Delay the traffic between two peers, or limit its bandwidth";
     const TRACK: Track = Track::Others;
     const WEIGHT: u32 = 2;
 

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use clap::Args;
 use fastrand::Rng;
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use squall_api::duration;
 use squall_cluster::Role;
@@ -17,7 +18,7 @@ use super::victim::apiservers;
 use crate::help::examples;
 
 /// Makes each fsync of an apiserver take longer.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, Args)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, Args, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 #[command(after_help = examples(&["fault slow-disk raft-leader --sync 40ms"]))]
 pub struct SlowDisk {
@@ -27,6 +28,7 @@ pub struct SlowDisk {
     of: Victim,
     /// Extra time that each fsync takes
     #[serde(with = "duration")]
+    #[schemars(with = "String")]
     #[arg(long, value_parser = duration::parse)]
     sync: Duration,
 }
@@ -35,7 +37,7 @@ const UNIT: &str = "fsyncs held up";
 
 impl FaultKind for SlowDisk {
     const FORM: &'static str = "{of, sync}";
-    const EFFECT: &'static str = "Make each fsync of an apiserver take longer";
+    const EFFECT: &'static str = "Add a delay to each fsync of an apiserver";
     const TRACK: Track = Track::Others;
     const WEIGHT: u32 = 1;
 

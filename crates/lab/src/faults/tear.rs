@@ -4,6 +4,7 @@ use std::fmt::{self, Display};
 
 use clap::Args;
 use fastrand::Rng;
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use squall_referee::evidence::Harm;
 
@@ -13,7 +14,7 @@ use super::processes::{Signal, for_each_member, has_exited, start_if_exited};
 use super::victim::apiservers;
 
 /// Kills apiservers and leaves a partially written record at the end of their logs.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, Args)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, Args, JsonSchema)]
 #[serde(transparent)]
 pub struct Tear {
     /// Apiservers: apiserver-0, raft-leader, raft-follower, quorum, apiservers

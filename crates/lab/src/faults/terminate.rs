@@ -4,6 +4,7 @@ use std::fmt::{self, Display};
 
 use clap::Args;
 use fastrand::Rng;
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use squall_referee::evidence::Harm;
 
@@ -12,7 +13,7 @@ use super::processes::{CommandHealing, CommandSignal, Signal, for_each_member, h
 use super::{Commands, Target, Victim};
 
 /// Terminates the victims gracefully, one at a time.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, Args)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, Args, JsonSchema)]
 #[serde(transparent)]
 pub struct Terminate {
     /// Member, node or role: apiserver-0, node-1, raft-leader, kubelets...
@@ -32,7 +33,7 @@ const COMMAND_SIGNAL: CommandSignal =
 
 impl FaultKind for Terminate {
     const FORM: &'static str = "VICTIM";
-    const EFFECT: &'static str = "Ask a process to end (SIGTERM); healing starts it again";
+    const EFFECT: &'static str = "Stop a process gracefully (SIGTERM); healing restarts it";
     const TRACK: Track = Track::Processes;
     const WEIGHT: u32 = 1;
 

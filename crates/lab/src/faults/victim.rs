@@ -4,6 +4,7 @@ use std::fmt::{self, Display};
 use std::str::FromStr;
 
 use fastrand::Rng;
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use squall_cluster::{MemberName, Role};
 
@@ -11,7 +12,7 @@ use super::kind::Injector;
 use super::processes::{CommandSignal, Signal};
 
 /// One or more members, selected by name or by their role when the fault is injected.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(try_from = "String", into = "String")]
 pub enum Victim {
     /// One member: `apiserver-0`.
@@ -189,7 +190,7 @@ impl FromStr for Victim {
 }
 
 /// The target of a signal: members, or a command that the arm started.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(try_from = "String", into = "String")]
 pub enum Target {
     /// Members.
@@ -243,7 +244,7 @@ impl FromStr for Target {
 }
 
 /// One end of a link.
-#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(try_from = "String", into = "String")]
 pub enum LinkEnd {
     /// All commands of the arm.

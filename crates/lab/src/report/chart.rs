@@ -7,7 +7,7 @@ use maud::{Markup, html};
 
 use super::series::{Point, series};
 use crate::runner::Record;
-use squall_referee::evidence::{ArmRecord, Lane};
+use squall_referee::evidence::{ArmRecord, Lane, LeaderRole};
 use squall_referee::history::Subject;
 
 /// The number of colors for versions.
@@ -63,10 +63,10 @@ impl<'a> Chart<'a> {
                 }
                 (row_label("clients", lanes))
                 (self.clients(lanes))
-                (row_label("controllers", lanes + ROW_HEIGHT + GAP))
-                (self.lane("controllers", lanes + ROW_HEIGHT + GAP))
-                (row_label("Raft", lanes + 2.0 * (ROW_HEIGHT + GAP)))
-                (self.lane("Raft", lanes + 2.0 * (ROW_HEIGHT + GAP)))
+                (row_label(LeaderRole::Controllers.as_str(), lanes + ROW_HEIGHT + GAP))
+                (self.lane(LeaderRole::Controllers, lanes + ROW_HEIGHT + GAP))
+                (row_label(LeaderRole::Raft.as_str(), lanes + 2.0 * (ROW_HEIGHT + GAP)))
+                (self.lane(LeaderRole::Raft, lanes + 2.0 * (ROW_HEIGHT + GAP)))
                 (row_label("events", lanes + 3.0 * (ROW_HEIGHT + GAP)))
                 (self.events(lanes + 3.0 * (ROW_HEIGHT + GAP)))
                 (self.axis(below))
@@ -147,8 +147,8 @@ impl<'a> Chart<'a> {
         }
     }
 
-    fn lane(&self, what: &str, y: f64) -> Markup {
-        let lanes: Vec<&Lane> = self.record.lanes.iter().filter(|lane| lane.role == what).collect();
+    fn lane(&self, role: LeaderRole, y: f64) -> Markup {
+        let lanes: Vec<&Lane> = self.record.lanes.iter().filter(|lane| lane.role == role).collect();
         html! {
             @for (index, lane) in lanes.iter().enumerate() {
                 @let (from, to) = (self.x(lane.from), self.x(lane.to));

@@ -16,7 +16,8 @@ pub fn junit(runs: &[Summary]) -> String {
     to_xml(suite)
 }
 
-/// Returns an XML document whose root element is `<testsuite>`. ANSI escapes and characters that XML forbids are removed.
+/// Returns an XML document whose root element is `<testsuite>`. ANSI escapes and characters that XML forbids are
+/// removed.
 #[must_use]
 pub fn to_xml(suite: TestSuite) -> String {
     let mut report = Report::unnamed();

@@ -3,14 +3,14 @@
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use anyhow::{Context, anyhow, bail};
 use futures_util::future::join_all;
 use serde_json::{Value, json};
 use squall_checkers::traffic::Traffic;
 use squall_client::{TimedOut, WAIT_TIMEOUT};
-use squall_cluster::{Account, ClientCommand, ClientProcess, LOSSES};
+use squall_cluster::{Account, ClientCommand, LOSSES};
 use squall_referee::evidence::{
     ArmRecord, Basis, ExpectationResult, LoadRecord, Obstacle, Problem, Requests, StepRecord,
 };
@@ -18,8 +18,9 @@ use squall_referee::history::World;
 use tokio::sync::{oneshot, watch};
 use tokio::task::JoinSet;
 
-use super::arm_state::{ArmState, MAX_RECORDING_LAG, OutOfTime, POLL_INTERVAL, Tolerated, Unmet, UserActivity};
+use super::arm_state::{ArmState, MAX_RECORDING_LAG, OutOfTime, Tolerated, Unmet, UserActivity};
 use super::blocked::{self, Blocked};
+use super::command_exit::wait_for_exit;
 use super::destination::{self, ResolvedService};
 use super::diagnosis::diagnose;
 use super::drain::{self, Scheduling};
@@ -33,8 +34,6 @@ use crate::scenario::{
     Trigger,
 };
 
-/// The last line of a command whose time ran out.
-const OUT_OF_TIME: [&str; 4] = ["timed out", "deadline", "did not complete within", "no apiserver answered"];
 /// The lifetime of a program's token, which is longer than any run.
 const TOKEN_LIFETIME: Duration = Duration::from_secs(24 * 60 * 60);
 
@@ -62,28 +61,24 @@ impl ArmRunner {
         let programs =
             arm.steps.iter().filter_map(|step| if let Step::Run(run) = step { Some(&run.name) } else { None });
         let slots = programs.filter_map(|name| Some((name.clone(), runner.allocate_client_slot()?))).collect();
-        let name = arm.name.clone();
-        let namespace = arm.namespace().to_owned();
-        let commands = Commands::with_slots(slots);
-        let wait_for_faults = watch::Sender::default();
-        let expected_exits = arm.commands_expected_to_exit();
-        let state =
-            Arc::new(ArmState { runner, name, namespace, commands, slot, healed: wait_for_faults, expected_exits });
-        let fault_tasks = JoinSet::new();
-        let directives = BTreeMap::new();
-        let steps = Vec::new();
-        let drained = Vec::new();
-        let stopped = None;
-        let loaded = None;
+        let state = Arc::new(ArmState {
+            runner,
+            name: arm.name.clone(),
+            namespace: arm.namespace().to_owned(),
+            commands: Commands::with_slots(slots),
+            slot,
+            healed: watch::Sender::default(),
+            expected_exits: arm.commands_expected_to_exit(),
+        });
         Self {
             state,
             arm: Arc::new(arm),
-            fault_tasks,
-            directives,
-            drained,
-            stopped,
-            loaded,
-            steps,
+            fault_tasks: JoinSet::new(),
+            directives: BTreeMap::new(),
+            drained: Vec::new(),
+            stopped: None,
+            loaded: None,
+            steps: Vec::new(),
             commands: 0,
             obstacle: None,
         }
@@ -108,8 +103,14 @@ impl ArmRunner {
                 result => (None, result.err()),
             };
             missed.iter().for_each(|missed| state.note(format!("continued: {missed}")));
-            let obstacle = self.obstacle.take();
-            self.steps.push(StepRecord { text: step.to_string(), from, to: state.runner.now(), missed, obstacle });
+            self.steps.push(StepRecord {
+                text: step.to_string(),
+                from,
+                to: state.runner.now(),
+                missed,
+                is_mutating: step.is_mutating(),
+                obstacle: self.obstacle.take(),
+            });
             if let Some(error) = error {
                 self.stop_with_error(&error);
                 break;
@@ -157,8 +158,8 @@ impl ArmRunner {
                     let drain = self.drained.remove(index);
                     return self.undrain(&drain).await;
                 }
-                let direct_faults = self.directives.get(name).with_context(|| format!("no fault is named {name}"))?;
-                direct_faults.send_replace(Directive::Heal);
+                let sender = self.directives.get(name).with_context(|| format!("no fault is named {name}"))?;
+                sender.send_replace(Directive::Heal);
                 self.state.wait_until_healed(name).await;
                 Ok(())
             }
@@ -201,12 +202,13 @@ impl ArmRunner {
         let command = self.client_command(None, all);
         let process = runner.cluster.lock().await.start_client(&command)?;
         let line = format!("$ {}", step.command_line());
+        let kind = NoteKind::CommandStarted { args: args.clone() };
         if let Some(name) = background {
-            self.state.note(format!("{line} &   # {name}"));
+            self.state.note_event(kind, format!("{line} &   # {name}"));
             self.state.commands.add(name, process, None);
             return Ok(());
         }
-        self.state.note(line.clone());
+        self.state.note_event(kind, line.clone());
         wait_for_exit(process, &line, *exit).await
     }
 
@@ -292,7 +294,7 @@ impl ArmRunner {
         };
         let ResolvedService { service, to } = found?;
         let text = format!("{} clients send requests to {load}", load.clients);
-        self.state.runner.note(&self.state.name, NoteKind::LoadStarted, text);
+        self.state.note_event(NoteKind::LoadStarted, text);
         let traffic = Traffic::recorded(to, load.clients, load.pause);
         self.loaded = Some((service, self.state.runner.now()));
         self.state.runner.start_load(&self.state.name, traffic);
@@ -300,8 +302,8 @@ impl ArmRunner {
     }
 
     async fn fault(&mut self, step: &FaultStep) {
-        let (direct_faults, mut directives) = watch::channel(Directive::Continue);
-        self.directives.insert(step.name.clone(), direct_faults);
+        let (sender, mut directives) = watch::channel(Directive::Continue);
+        self.directives.insert(step.name.clone(), sender);
         let state = self.state.clone();
         let step = step.clone();
         // The task keeps running if this future is dropped, because the fault must still be healed.
@@ -311,11 +313,11 @@ impl ArmRunner {
             if !faults::wait_for_trigger(&state, &step, &mut directives).await {
                 return faults::record_untriggered(&state, &step);
             }
-            let active = faults::inject(&state, &step).await;
+            let injection = faults::inject(&state, &step).await;
             // The receiver is gone unless the fault is injected immediately.
             injected.send(()).ok();
-            if let Some(active) = active {
-                faults::run_until_healed(state, step, active, directives).await;
+            if let Some(injection) = injection {
+                faults::run_until_healed(state, step, injection, directives).await;
             }
         });
         if is_now {
@@ -324,11 +326,10 @@ impl ArmRunner {
     }
 
     /// Sends `directive` to all faults of the arm.
-    pub fn direct_faults(&self, direct_faults: Directive) {
+    pub fn direct_faults(&self, directive: Directive) {
         for directives in self.directives.values() {
             // Never weaken a directive: once a fault is directed to heal, it must heal.
-            directives
-                .send_if_modified(|current| std::mem::replace(current, (*current).max(direct_faults)) != *current);
+            directives.send_if_modified(|current| std::mem::replace(current, (*current).max(directive)) != *current);
         }
     }
 
@@ -379,13 +380,16 @@ impl ArmRunner {
         Expectation { condition, within, stays }: &Expectation,
         user_activity: UserActivity,
     ) -> ExpectationResult {
+        let describe = |Unmet { actual, prospect }| match prospect {
+            Prospect::Open => (format!("did not hold within {within:?}: {actual}"), Basis::Time(*within)),
+            Prospect::NeedsChange => {
+                (format!("no remaining step can make this true: {actual}"), Basis::Time(MAX_RECORDING_LAG))
+            }
+            Prospect::Impossible => (format!("can no longer hold: {actual}"), basis_of(condition)),
+        };
         let reached = tokio::select! {
             biased;
-            reached = self.state.wait_until(condition, *within, user_activity) => reached.map_err(|unmet| match unmet.prospect {
-                Prospect::Open => (format!("did not hold within {within:?}: {}", unmet.actual), Basis::Time(*within)),
-                Prospect::NeedsChange => (format!("no remaining step can make this true: {}", unmet.actual), Basis::Time(MAX_RECORDING_LAG)),
-                Prospect::Impossible => (format!("can no longer hold: {}", unmet.actual), basis_of(condition)),
-            }),
+            reached = self.state.wait_until(condition, *within, user_activity) => reached.map_err(describe),
             failure = self.state.wait_for_program_failure() => Err((failure, Basis::History)),
         };
         let held = match reached {
@@ -433,35 +437,6 @@ impl ArmRunner {
 /// Returns the basis for concluding that `condition` can no longer hold.
 fn basis_of(condition: &Condition) -> Basis {
     if condition.counts_failed_requests() { Basis::FailedRequests } else { Basis::History }
-}
-
-/// Waits for a command to exit and checks its exit code.
-async fn wait_for_exit(mut process: ClientProcess, line: &str, expected: Exit) -> anyhow::Result<()> {
-    let start = Instant::now();
-    let code = loop {
-        match process.ended()? {
-            Some(code) => break code,
-            None => tokio::time::sleep(POLL_INTERVAL).await,
-        }
-    };
-    let is_expected = match expected {
-        Exit::Success => code == 0,
-        Exit::Failure => code != 0,
-        Exit::Any => code == 0,
-    };
-    if is_expected {
-        return Ok(());
-    }
-    let last = process.last_line();
-    let text = format!("{line} exited with {code}: {last}");
-    if expected == Exit::Any {
-        return Err(Tolerated(text).into());
-    }
-    if OUT_OF_TIME.iter().any(|args| last.contains(args)) {
-        Err(timeout_error(text, start.elapsed()))
-    } else {
-        bail!(text)
-    }
 }
 
 /// Returns the error for a step that timed out.

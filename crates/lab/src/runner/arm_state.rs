@@ -67,8 +67,14 @@ pub struct ArmState {
 }
 
 impl ArmState {
+    /// Records an event that only the user needs to see.
     pub fn note(&self, text: String) {
-        self.runner.note(&self.name, NoteKind::Other, text);
+        self.note_event(NoteKind::Other, text);
+    }
+
+    /// Records an event that observers can react to.
+    pub fn note_event(&self, kind: NoteKind, text: String) {
+        self.runner.note(&self.name, kind, text);
     }
 
     /// Returns the context for injecting the arm's faults.

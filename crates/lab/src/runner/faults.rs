@@ -7,6 +7,7 @@ use squall_referee::evidence::{FaultRecord, Harm, Receipt};
 use tokio::sync::watch;
 
 use super::arm_state::{ArmState, UserActivity};
+use super::record::NoteKind;
 use crate::faults::{Active, NotRunning};
 use crate::scenario::{Condition, FaultStep, Healing, Trigger};
 
@@ -19,6 +20,13 @@ pub enum Directive {
     StepsFinished,
     /// Heal immediately.
     Heal,
+}
+
+/// A fault that has been injected and not yet healed.
+pub struct Injection {
+    active: Active,
+    /// When the injection started.
+    from: Duration,
 }
 
 /// Waits for the fault's trigger. Returns `false` if the arm's steps finished first.
@@ -41,15 +49,16 @@ pub async fn wait_for_trigger(
 }
 
 /// Injects the fault. Returns `None` and records the error if that fails.
-pub async fn inject(state: &Arc<ArmState>, step: &FaultStep) -> Option<(Active, Duration)> {
+pub async fn inject(state: &Arc<ArmState>, step: &FaultStep) -> Option<Injection> {
     let name = format!("{}/{}", state.name, step.name);
     // The fault can take effect before `inject` returns.
     let from = state.runner.now();
     let active = step.fault.inject(&name, &state.fault_context()).await;
     match active {
         Ok(active) => {
-            state.note(format!("injected: {} ({})", step.fault, step.name));
-            Some((active, from))
+            let kind = NoteKind::FaultInjected { name: step.name.clone() };
+            state.note_event(kind, format!("injected: {} ({})", step.fault, step.name));
+            Some(Injection { active, from })
         }
         Err(error) => {
             let failed = !error.is::<NotRunning>();
@@ -65,9 +74,10 @@ pub async fn inject(state: &Arc<ArmState>, step: &FaultStep) -> Option<(Active, 
 pub async fn run_until_healed(
     state: Arc<ArmState>,
     step: FaultStep,
-    (mut active, from): (Active, Duration),
+    injection: Injection,
     mut directive: watch::Receiver<Directive>,
 ) {
+    let Injection { mut active, from } = injection;
     let end = async {
         match &step.healing {
             // If the sender was dropped, the run is over too.
@@ -86,7 +96,8 @@ pub async fn run_until_healed(
     let receipt = active.heal(&state.fault_context()).await;
     let receipt = receipt.unwrap_or_else(|error| Receipt::failed(format!("could not be healed: {error:#}")));
     let to = state.runner.now();
-    state.note(format!("healed: {} ({}): {}", step.fault, step.name, receipt.text));
+    let kind = NoteKind::FaultHealed { name: step.name.clone() };
+    state.note_event(kind, format!("healed: {} ({}): {}", step.fault, step.name, receipt.text));
     record(&state, &step, ActivePeriod { victims, harm, from, to }, receipt);
 }
 

@@ -3,9 +3,9 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use parking_lot::{Mutex, MutexGuard};
+use parking_lot::Mutex;
 use squall_cluster::leaders;
-use squall_referee::evidence::Lane;
+use squall_referee::evidence::{Lane, LeaderRole};
 use squall_referee::history::RevisionSample;
 use tokio::task::JoinHandle;
 use tokio_util::sync::{CancellationToken, DropGuard};
@@ -55,8 +55,8 @@ async fn poll(runner: Arc<Runner>, stopping: CancellationToken) -> LeaderHistory
                 samples.push(RevisionSample { requested_at: requested, responded_at: now, revision: status.revision });
             }
             let (leader, term) = leading.map(|status| (status.name, status.term)).unwrap_or_default();
-            runner.publish_view(&leader, &locked(&elected_now));
-            extend(&mut lanes, "Raft", (leader, term), now);
+            runner.publish_view(&leader, &elected_now.lock());
+            extend(&mut lanes, LeaderRole::Raft, leader, term, now);
         }
         (lanes, samples)
     };
@@ -65,9 +65,9 @@ async fn poll(runner: Arc<Runner>, stopping: CancellationToken) -> LeaderHistory
         while next_poll(&stopping).await {
             // Without a quorum the query fails, and the last elected leader still counts as the leader.
             if let Ok((member, transitions)) = leaders::elected(&client).await {
-                *locked(&elected_now) = member.to_string();
+                *elected_now.lock() = member.to_string();
                 let epoch = u64::try_from(transitions).unwrap_or(0);
-                extend(&mut lanes, "controllers", (member.to_string(), epoch), runner.now());
+                extend(&mut lanes, LeaderRole::Controllers, member.to_string(), epoch, runner.now());
             }
         }
         lanes
@@ -75,10 +75,6 @@ async fn poll(runner: Arc<Runner>, stopping: CancellationToken) -> LeaderHistory
     let ((mut lanes, samples), controller_lanes) = tokio::join!(raft, elected);
     lanes.extend(controller_lanes);
     (lanes, samples)
-}
-
-fn locked(text: &Mutex<String>) -> MutexGuard<'_, String> {
-    text.lock()
 }
 
 /// Waits for the next poll. Returns `false` when the run is over.
@@ -90,7 +86,7 @@ async fn next_poll(stopping: &CancellationToken) -> bool {
 }
 
 /// Extends the current lane, or starts a new one.
-fn extend(lanes: &mut Vec<Lane>, role: &'static str, (leader, epoch): (String, u64), now: Duration) {
+fn extend(lanes: &mut Vec<Lane>, role: LeaderRole, leader: String, epoch: u64, now: Duration) {
     let last = lanes.iter_mut().rev().find(|lane| lane.role == role);
     match last {
         Some(lane) if lane.leader == leader && lane.epoch == epoch => lane.to = now,
@@ -111,7 +107,7 @@ mod tests {
         let mut lanes = Vec::new();
         let seen = [("a", 1, 1), ("a", 1, 2), ("", 0, 3), ("b", 2, 4), ("b", 2, 6)];
         for (leader, epoch, at) in seen {
-            extend(&mut lanes, "Raft", (leader.to_owned(), epoch), Duration::from_secs(at));
+            extend(&mut lanes, LeaderRole::Raft, leader.to_owned(), epoch, Duration::from_secs(at));
         }
         let lasted: Vec<_> = lanes.iter().map(|lane| (lane.leader.as_str(), (lane.to - lane.from).as_secs())).collect();
         assert_eq!(lasted, [("a", 2), ("", 1), ("b", 2)]);

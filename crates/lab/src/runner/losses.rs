@@ -6,6 +6,7 @@ use std::net::{IpAddr, SocketAddr};
 use std::path::Path;
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use squall_checkers::traffic::Request;
 use squall_cluster::LOSSES;
@@ -47,7 +48,7 @@ impl Losses {
     /// Returns the IP of the pod that did not respond to `request`. If no node proxied the connection, this is the IP
     /// that the client connected to.
     pub fn pod(&self, request: &Request) -> Option<IpAddr> {
-        let (client, to) = request.connection?;
+        let (client, to) = request.response.as_ref().err()?.connection?;
         let Some(entries) = self.by_client.get(&client) else { return Some(to.ip()) };
         let (instant, time) = self.now?;
         let ended = time.checked_sub(instant.saturating_duration_since(request.at + request.duration))?;
@@ -57,7 +58,7 @@ impl Losses {
 }
 
 /// The log of a real program in a pod, including its signals and exits.
-#[derive(Debug, Clone, Serialize)]
+#[derive(Debug, Clone, Serialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct ProgramLog {
     /// The name of the pod.
@@ -71,10 +72,11 @@ pub struct ProgramLog {
 }
 
 /// One log line of a real program.
-#[derive(Debug, Clone, Serialize)]
+#[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct ProgramLine {
     /// When the line was written, relative to the start of the recording.
     #[serde(with = "squall_api::duration")]
+    #[schemars(with = "String")]
     pub at: Duration,
     /// The text of the line.
     pub text: String,
@@ -129,6 +131,9 @@ impl ProgramLog {
 
 #[cfg(test)]
 mod tests {
+    use squall_checkers::RequestError;
+    use squall_referee::evidence::FailureMode;
+
     use super::*;
 
     #[test]
@@ -141,15 +146,17 @@ mod tests {
         let path = tempfile::NamedTempFile::new().unwrap();
         std::fs::write(path.path(), entry(100, "127.1.0.1") + &entry(20, "127.1.0.2") + "{\"at\": 1").unwrap();
         let losses = Losses::read(path.path());
+        let reset = |connection| {
+            Err(RequestError { connection, mode: FailureMode::ConnectionError, message: "reset".to_owned() })
+        };
         let request = |client: SocketAddr, ago| Request {
             at: Instant::now().checked_sub(Duration::from_secs(ago)).unwrap(),
             duration: Duration::from_millis(5),
-            response: Err("reset".to_owned()),
-            connection: Some((client, "127.90.0.1:80".parse().unwrap())),
+            response: reset(Some((client, "127.90.0.1:80".parse().unwrap()))),
         };
         let pod = |request| losses.pod(&request).map(|pod| pod.to_string()).unwrap();
         assert_eq!([pod(request(client, 99)), pod(request(client, 19))], ["127.1.0.1", "127.1.0.2"]);
         assert_eq!(pod(request("127.0.0.1:4001".parse().unwrap(), 19)), "127.90.0.1");
-        assert_eq!(losses.pod(&Request { connection: None, ..request(client, 1) }), None);
+        assert_eq!(losses.pod(&Request { response: reset(None), ..request(client, 1) }), None);
     }
 }

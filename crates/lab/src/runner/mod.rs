@@ -1,7 +1,8 @@
 //! Runs a scenario: starts a cluster with its observers, and runs the arms in parallel.
 //!
-//! - `run` drives a run from start to finish. `state` holds the state and the barriers that all arms share.
+//! - `run` drives a run from start to finish. `state` holds the state that all arms share, including their `barriers`.
 //! - `arm` runs the steps of one arm, using `arm_state` for conditions, `drain` for drains, and `faults` for faults.
+//! - `command_exit` checks how a command exited.
 //! - `destination` finds the target of a load, through an `ingress` if necessary.
 //! - `lanes` records the leaders, `cpu` measures CPU contention, and `losses` finds the pods that failed requests.
 //! - `view` provides live snapshots of the run.
@@ -11,7 +12,9 @@
 
 mod arm;
 mod arm_state;
+mod barriers;
 mod blocked;
+mod command_exit;
 mod cpu;
 mod destination;
 mod diagnosis;

@@ -3,6 +3,7 @@
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
+use schemars::JsonSchema;
 use serde::Serialize;
 
 use squall_checkers::traffic::{Request, Tally, version_of};
@@ -13,7 +14,7 @@ use squall_referee::verdict::Verdict;
 use super::losses::{Losses, ProgramLog};
 
 /// The result of running a scenario.
-#[derive(Debug, Serialize)]
+#[derive(Debug, Serialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Record {
     /// The scenario's name.
@@ -26,7 +27,7 @@ pub struct Record {
     pub version: String,
     /// The timing profile.
     pub timing: String,
-    /// The mutant that was enabled.
+    /// The mutant that was enabled, if any.
     pub mutant: Option<String>,
     /// The time from the first process to a ready cluster, in seconds.
     pub ready_seconds: f64,
@@ -34,6 +35,7 @@ pub struct Record {
     pub seconds: f64,
     /// The duration of the recording.
     #[serde(with = "squall_api::duration")]
+    #[schemars(with = "String")]
     #[serde(rename = "played")]
     pub duration: Duration,
     /// The outcome with its reasons.
@@ -57,11 +59,12 @@ pub struct Record {
 }
 
 /// An event during a run.
-#[derive(Debug, Clone, Serialize)]
+#[derive(Debug, Clone, Serialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Note {
     /// When the event happened, relative to the start of the recording.
     #[serde(with = "squall_api::duration")]
+    #[schemars(with = "String")]
     pub at: Duration,
     /// The arm in which the event happened.
     pub arm: String,
@@ -73,8 +76,23 @@ pub struct Note {
 }
 
 /// The kinds of events that code reacts to.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub enum NoteKind {
+    /// A `ctl` step has started its command.
+    CommandStarted {
+        /// The arguments of the command.
+        args: Vec<String>,
+    },
+    /// A fault was injected.
+    FaultInjected {
+        /// The fault's name in the scenario.
+        name: String,
+    },
+    /// A fault was healed.
+    FaultHealed {
+        /// The fault's name in the scenario.
+        name: String,
+    },
     /// The arm's Service responds, and its load has started.
     LoadStarted,
     /// Anything else.
@@ -93,12 +111,13 @@ pub fn summarize_requests(tally: Tally, all: Vec<Request>, start: Instant, losse
         |percentile: usize| times.get(times.len() * percentile / 100).or(times.last()).copied().unwrap_or_default();
     let milliseconds = |time: Duration| time.as_secs_f64() * 1_000.0;
     let failed = |request: &Request| {
-        let error = request.response.as_ref().err()?.clone();
+        let error = request.response.as_ref().err()?;
         let at = request.at.saturating_duration_since(start);
         Some(FailedRequest {
             at,
             duration: request.duration,
-            error,
+            error: error.message.clone(),
+            mode: error.mode.clone(),
             pod_ip: losses.pod(request),
             ..FailedRequest::default()
         })

@@ -83,7 +83,7 @@ async fn recorded(scenario: &Scenario, options: &RunOptions, observer: Observer)
     let checkers = Checkers::new(scenario.cluster.checkers, scenario.cluster.others());
     let acknowledged = checkers.acknowledged();
     let runner = Arc::new(Runner::new(cluster, &client, &recorder, scenario, acknowledged, observer));
-    let mut observed = observe(scenario, options, &runner, (checkers, recorder)).await?;
+    let mut observed = observe(scenario, options, &runner, checkers, recorder).await?;
     let (notes, faults) = runner.take_records();
     let unexpected_exit = runner.cluster.lock().await.first_failure();
     let (verdict, history) = verdict::reach(Evidence {
@@ -135,7 +135,8 @@ async fn observe(
     scenario: &Scenario,
     options: &RunOptions,
     runner: &Arc<Runner>,
-    (checkers, mut recorder): (Checkers, Recorder),
+    checkers: Checkers,
+    mut recorder: Recorder,
 ) -> anyhow::Result<Observations> {
     let lanes = lanes::start(runner.clone());
     let meter = cpu::measure(runner.clone());
@@ -172,8 +173,8 @@ async fn observe(
         lanes,
         cpu,
         agreed,
-        // An error here means that the check did not finish. A lost write is reported as a violation in `CheckerResults`
-        // instead.
+        // An error here means that the check did not finish. A lost write is reported as a violation in
+        // `CheckerResults` instead.
         checked: checked.map_err(|error| Problem::timeout(format!("{error:#}"), WAIT_TIMEOUT)),
         recorded: recorded.map_err(|error| format!("{error:#}")),
         zombies,

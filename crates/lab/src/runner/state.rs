@@ -1,23 +1,24 @@
 //! The state that all arms of a run share.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
 
-use parking_lot::{Mutex, MutexGuard};
+use parking_lot::Mutex;
 use squall_checkers::traffic::{Tally, Traffic};
 use squall_checkers::{Recorder, StateReader};
 use squall_client::Client;
 use squall_cluster::{CLIENTS, Cluster};
 use squall_referee::evidence::FaultRecord;
-use tokio::sync::{Mutex as AsyncMutex, watch};
+use tokio::sync::Mutex as AsyncMutex;
 
+use super::barriers::Barriers;
 use super::record::{Note, NoteKind};
 use super::view::{View, by_version};
 use crate::objects::Objects;
-use crate::scenario::{Arm, Condition, Scenario, Step};
+use crate::scenario::{Arm, Condition, Scenario};
 
 /// Callbacks that receive the progress of a run.
 pub struct Observer {
@@ -56,10 +57,6 @@ pub struct Runner {
     faults: Mutex<Vec<FaultRecord>>,
     notes: Mutex<Vec<Note>>,
     observer: Observer,
-}
-
-fn locked<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock()
 }
 
 impl Runner {
@@ -109,35 +106,35 @@ impl Runner {
     pub fn note(&self, arm: &str, kind: NoteKind, text: String) {
         let note = Note { at: self.now(), arm: arm.to_owned(), text, kind };
         (self.observer.note)(&note);
-        locked(&self.notes).push(note);
+        self.notes.lock().push(note);
     }
 
     /// Records a fault that has ended.
     pub fn record_fault(&self, fault: FaultRecord) {
-        locked(&self.faults).push(fault);
+        self.faults.lock().push(fault);
     }
 
     /// Removes and returns all notes and faults, in order.
     pub fn take_records(&self) -> (Vec<Note>, Vec<FaultRecord>) {
-        let notes = std::mem::take(&mut *locked(&self.notes));
-        let mut faults = std::mem::take(&mut *locked(&self.faults));
+        let notes = std::mem::take(&mut *self.notes.lock());
+        let mut faults = std::mem::take(&mut *self.faults.lock());
         faults.sort_by_key(|fault| fault.from);
         (notes, faults)
     }
 
     /// Registers the running load of an arm.
     pub fn start_load(&self, arm: &str, traffic: Traffic) {
-        locked(&self.loads).insert(arm.to_owned(), traffic);
+        self.loads.lock().insert(arm.to_owned(), traffic);
     }
 
     /// Removes and returns the load of an arm, so that the caller can stop it.
     pub fn take_load(&self, arm: &str) -> Option<Traffic> {
-        locked(&self.loads).remove(arm)
+        self.loads.lock().remove(arm)
     }
 
     /// Returns the request counts of an arm so far. They are zero if the arm has no load.
     pub fn tally(&self, arm: &str) -> Tally {
-        locked(&self.loads).get(arm).map(Traffic::tally).unwrap_or_default()
+        self.loads.lock().get(arm).map(Traffic::tally).unwrap_or_default()
     }
 
     /// Returns the number of acknowledged writes by the checkers.
@@ -154,78 +151,12 @@ impl Runner {
             elected: elected.to_owned(),
             ..View::default()
         };
-        for tally in locked(&self.loads).values().map(Traffic::tally) {
+        for tally in self.loads.lock().values().map(Traffic::tally) {
             view.failed += tally.failed;
             for (version, count) in tally.by_version {
                 *view.requests.entry(version).or_default() += count;
             }
         }
         callback(view);
-    }
-}
-
-/// A barrier name and the name of an arm that reaches the barrier.
-type Arrival = (String, String);
-
-/// Tracks which arms have reached which barriers.
-pub struct Barriers {
-    expected: BTreeSet<Arrival>,
-    arrived: watch::Sender<BTreeSet<Arrival>>,
-}
-
-impl Barriers {
-    /// Expects each arm at the barriers that its steps name.
-    pub fn of(arms: &[Arm]) -> Self {
-        let arrivals = arms.iter().flat_map(|arm| {
-            arm.steps.iter().filter_map(|step| match step {
-                Step::Barrier(barrier) => Some((barrier.name.clone(), arm.name.clone())),
-                _ => None,
-            })
-        });
-        Self { expected: arrivals.collect(), arrived: watch::Sender::default() }
-    }
-
-    /// Waits at `barrier` until every other expected arm has reached it or has finished.
-    pub async fn wait(&self, barrier: &str, arm: &str) {
-        self.arrived.send_modify(|arrived| {
-            arrived.insert((barrier.to_owned(), arm.to_owned()));
-        });
-        let all_arrived = |arrived: &BTreeSet<Arrival>| {
-            let mut expected = self.expected.iter().filter(|(at, _)| at == barrier);
-            expected.all(|arrival| arrived.contains(arrival))
-        };
-        // The sender is in `self`, so this cannot fail.
-        drop(self.arrived.subscribe().wait_for(all_arrived).await);
-    }
-
-    /// Marks a finished arm as having reached all its barriers.
-    pub fn leave(&self, arm: &str) {
-        let arrivals = self.expected.iter().filter(|(_, arm_name)| arm_name == arm);
-        self.arrived.send_modify(|arrived| arrived.extend(arrivals.cloned()));
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::scenario::Scenario;
-    use futures_util::FutureExt;
-    use std::path::Path;
-
-    #[tokio::test]
-    async fn barrier_waits_for_all_unfinished_arms() {
-        let arm = |name: &str, steps: &str| format!("- {{name: {name}, steps: [{steps}]}}\n");
-        let arms =
-            [arm("a", "{barrier: x}, {barrier: y}"), arm("b", "{barrier: x}, {barrier: y}"), arm("c", "{barrier: x}")]
-                .concat();
-        let text = format!("name: n\ntitle: t\nexplain: e\narms:\n{arms}");
-        let scenario = Scenario::read(&text, "x.yaml", Path::new(".")).unwrap();
-        let barriers = Barriers::of(&scenario.arms);
-        assert!(barriers.wait("x", "a").now_or_never().is_none());
-        assert!(barriers.wait("x", "b").now_or_never().is_none(), "c has not reached the barrier");
-        barriers.leave("c");
-        assert!(barriers.wait("x", "a").now_or_never().is_some());
-        assert!(barriers.wait("y", "a").now_or_never().is_none());
-        assert!(barriers.wait("y", "b").now_or_never().is_some());
     }
 }

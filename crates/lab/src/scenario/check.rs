@@ -6,7 +6,8 @@ use serde_json::{Map, Value};
 
 use super::ClusterConfig;
 use super::condition::Condition;
-use super::step::{Drain, FaultStep, Step};
+use super::fault_step::FaultStep;
+use super::step::{Drain, Step};
 
 /// Validates steps in order, and tracks the names that they define.
 pub struct StepValidator {

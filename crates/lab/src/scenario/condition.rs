@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::fmt::{self, Display};
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use squall_api::Kind;
 use squall_api::apps::v1::{Deployment, ReplicaSet};
@@ -18,7 +19,7 @@ use crate::faults::CommandState;
 use crate::objects::State;
 
 /// A condition that is either true or false at any time.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", rename_all_fields = "camelCase", deny_unknown_fields)]
 pub enum Condition {
     /// All pods of a workload have the newest version and are available.
@@ -27,7 +28,7 @@ pub enum Condition {
     NewReplicaSet {
         /// The Deployment's name.
         deployment: String,
-        /// The expected image of its pods; `None` accepts any.
+        /// The expected image of its pods. By default, any is accepted.
         image: Option<String>,
         /// The desired number of pods.
         replicas: Option<Count>,
@@ -62,7 +63,7 @@ pub enum Condition {
     Objects(Box<ObjectsCondition>),
     /// Pods that are not terminating.
     Pods {
-        /// Counts only pods with this image. `None` counts all pods.
+        /// Counts only pods with this image. By default, all pods count.
         image: Option<String>,
         /// Counts only pods with these labels.
         #[serde(default)]
@@ -93,7 +94,7 @@ pub enum Condition {
     Events {
         /// The reason, such as `BackOff`.
         reason: String,
-        /// The name of the involved object. `None` counts the events of all objects.
+        /// The name of the involved object. By default, the events of all objects count.
         object: Option<String>,
         /// The number of events.
         #[serde(default = "at_least_once")]
@@ -163,9 +164,11 @@ impl Condition {
                         "the newest ReplicaSet of {deployment} has the image {actual_image}, not {expected}"
                     ));
                 }
-                let size = i64::from(new.spec.replicas.unwrap_or(1));
-                let available_now = new.status.available_replicas.into();
-                check_replicas(&new.metadata.name, (*replicas, size), (*available, available_now))
+                let actual = PodCounts {
+                    desired: new.spec.replicas.unwrap_or(1).into(),
+                    available: new.status.available_replicas.into(),
+                };
+                actual.check(&new.metadata.name, *replicas, *available)
             }
             Self::OldReplicaSets { deployment, replicas } => {
                 let (_, old) = observed.sets(deployment)?;
@@ -178,16 +181,18 @@ impl Condition {
                 let controller =
                     observed.world.controllers().find(|rc| has_name(&rc.metadata, observed.namespace, name));
                 let rc = controller.ok_or_else(|| format!("there is no ReplicationController {name}"))?;
-                let size = i64::from(rc.spec.replicas.unwrap_or(1));
-                let available_now = rc.status.available_replicas.into();
-                check_replicas(name, (*replicas, size), (*available, available_now))
+                let actual = PodCounts {
+                    desired: rc.spec.replicas.unwrap_or(1).into(),
+                    available: rc.status.available_replicas.into(),
+                };
+                actual.check(name, *replicas, *available)
             }
             Self::NoController(name) => {
                 let found = observed.world.controllers().any(|rc| has_name(&rc.metadata, observed.namespace, name));
                 require(!found, || format!("the ReplicationController {name} exists"))
             }
             Self::Pods { image, labels, ready, active } => {
-                observed.pods_hold(image.as_deref(), labels, (*ready, *active))
+                observed.pods_hold(image.as_deref(), labels, *ready, *active)
             }
             Self::Endpoints { service, ready, terminating } => observed.endpoints_hold(service, *ready, *terminating),
             Self::Restarts { labels, count } => {
@@ -236,10 +241,18 @@ pub(super) fn require(holds: bool, describe_actual: impl FnOnce() -> String) -> 
     if holds { Ok(()) } else { Err(describe_actual()) }
 }
 
-fn check_replicas(name: &str, replicas: (Option<Count>, i64), available: (Option<Count>, i64)) -> Result<(), String> {
-    require(matches_count(replicas.0, replicas.1) && matches_count(available.0, available.1), || {
-        format!("{name} has {} desired and {} available pods", replicas.1, available.1)
-    })
+/// The pod counts of a ReplicaSet or ReplicationController.
+struct PodCounts {
+    desired: i64,
+    available: i64,
+}
+
+impl PodCounts {
+    fn check(&self, name: &str, desired: Option<Count>, available: Option<Count>) -> Result<(), String> {
+        require(matches_count(desired, self.desired) && matches_count(available, self.available), || {
+            format!("{name} has {} desired and {} available pods", self.desired, self.available)
+        })
+    }
 }
 
 pub(super) fn has_name(meta: &squall_api::metav1::v1::ObjectMeta, namespace: &str, name: &str) -> bool {
@@ -322,13 +335,14 @@ impl<'a> Observation<'a> {
         &self,
         image: Option<&str>,
         labels: &'a BTreeMap<String, String>,
-        (ready, active): (Option<Count>, Option<Count>),
+        ready: Option<Count>,
+        active: Option<Count>,
     ) -> Result<(), String> {
         let pods: Vec<_> = self.pods(labels).filter(|pod| is_pod_active(pod) && has_image(pod, image)).collect();
         let ready_count = count_items(pods.iter().filter(|pod| is_pod_ready(pod)));
         let total = count_items(pods.iter());
         require(matches_count(ready, ready_count) && matches_count(active, total), || {
-            format!("found {total} matching pods, {ready_count} of them ready")
+            format!("{ready_count} of {total} matching pods are ready")
         })
     }
 

@@ -1,8 +1,10 @@
 //! Expected counts: `3`, `">=2"`, `"<=1"`.
 
+use std::borrow::Cow;
 use std::fmt::{self, Display};
 use std::str::FromStr;
 
+use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::de::{self, Deserializer, Visitor};
 use serde::{Deserialize, Serialize, Serializer};
 
@@ -87,6 +89,20 @@ impl Serialize for Count {
             Self::AtLeast(number) => serializer.serialize_str(&format!(">={number}")),
             Self::AtMost(number) => serializer.serialize_str(&format!("<={number}")),
         }
+    }
+}
+
+impl JsonSchema for Count {
+    fn schema_name() -> Cow<'static, str> {
+        "Count".into()
+    }
+
+    fn json_schema(_: &mut SchemaGenerator) -> Schema {
+        json_schema!({
+            "description": "An expected count: `3`, `\">=2\"` or `\"<=1\"`.",
+            "type": ["integer", "string"],
+            "pattern": r"^(>=|<=)?\s*[+-]?[0-9]+\s*$",
+        })
     }
 }
 

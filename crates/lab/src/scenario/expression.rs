@@ -4,6 +4,7 @@
 use std::collections::BTreeMap;
 use std::fmt::{self, Display};
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use squall_api::cel::{Failure, Program, Value, Variable};
 
@@ -17,7 +18,7 @@ const COST_LIMIT: u64 = 10_000_000;
 const VARIABLES: [&str; 4] = ["object", "oldObject", "objects", "history"];
 
 /// A Boolean CEL expression.
-#[derive(Debug, Clone, Serialize, Deserialize)]
+#[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
 #[serde(try_from = "String", into = "String")]
 pub struct Expression {
     text: String,
@@ -70,22 +71,25 @@ impl Display for Expression {
 }
 
 /// A condition on the objects of any kind, in the arm's namespace or cluster-scoped.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct ObjectsCondition {
     /// The kind or its plural, such as `Box` or `boxes`.
     kind: String,
+    /// Counts only the object with this name.
     name: Option<String>,
+    /// Counts only objects with these labels.
     #[serde(default)]
     labels: BTreeMap<String, String>,
     /// Counts only the objects for which this expression is true. The variable is `object`.
     #[serde(rename = "where")]
     test: Option<Expression>,
-    #[serde(default = "some")]
+    /// The number of matching objects.
+    #[serde(default = "at_least_one")]
     count: Count,
 }
 
-const fn some() -> Count {
+const fn at_least_one() -> Count {
     Count::AtLeast(1)
 }
 
@@ -109,7 +113,7 @@ impl ObjectsCondition {
         require(self.count.holds(i64::try_from(number).unwrap_or(i64::MAX)), || {
             let problem = results.iter().find_map(|result| result.as_ref().err());
             let problem = problem.map(|problem| format!(" ({problem})")).unwrap_or_default();
-            format!("found {number} matching among {} {}{problem}", results.len(), self.kind)
+            format!("{number} of {} {} objects match{problem}", results.len(), self.kind)
         })
     }
 }

@@ -8,19 +8,20 @@ use serde::de::{self, DeserializeSeed, Deserializer, IntoDeserializer, MapAccess
 use serde::{Deserialize, de::Error as _};
 use serde_json::Value;
 
-use super::step::{Apply, Await, Barrier, Ctl, Drain, FaultStep, Heal, Resume, Run, Sleep, StartLoad, Step};
+use super::fault_step::FaultStep;
+use super::step::{Apply, Await, Barrier, Ctl, Drain, Heal, Resume, Run, Sleep, StartLoad, Step};
 
 /// Generates the lists of step keys, and the function that deserializes the step for a key. A key may have one
 /// deprecated alias, which is accepted but not suggested in errors.
 macro_rules! forms {
     ($($head:literal $(| $alias:literal)? => $variant:ident($type:ty)),* $(,)?) => {
-        const HEADS: &[&str] = &[$($head),*];
+        const STEP_KEYS: &[&str] = &[$($head),*];
         const STEP_KEY_ALIASES: &[&str] = &[$($($alias,)?)*];
 
         fn read<'de, M: MapAccess<'de>>(head: &str, fields: Fields<M>) -> Result<Step, M::Error> {
             match head {
                 $($head $(| $alias)? => <$type>::deserialize(MapAccessDeserializer::new(fields)).map(Step::$variant),)*
-                other => Err(M::Error::unknown_field(other, HEADS)),
+                other => Err(M::Error::unknown_field(other, STEP_KEYS)),
             }
         }
     };
@@ -52,20 +53,20 @@ impl<'de> Visitor<'de> for StepVisitor {
     type Value = Step;
 
     fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "a step: one of {}", HEADS.join(", "))
+        write!(f, "a step: one of {}", STEP_KEYS.join(", "))
     }
 
     fn visit_map<M: MapAccess<'de>>(self, mut map: M) -> Result<Step, M::Error> {
         let mut before = Vec::new();
         while let Some(key) = map.next_key::<String>()? {
-            if HEADS.contains(&key.as_str()) || STEP_KEY_ALIASES.contains(&key.as_str()) {
+            if STEP_KEYS.contains(&key.as_str()) || STEP_KEY_ALIASES.contains(&key.as_str()) {
                 let fields = Fields { before: before.into_iter(), head: Some(key.clone()), value: None, rest: map };
                 return read(&key, fields);
             }
             before.push((key, map.next_value::<Value>()?));
         }
         let found_keys: Vec<String> = before.into_iter().map(|(key, _)| key).collect();
-        let step_keys = HEADS.join(", ");
+        let step_keys = STEP_KEYS.join(", ");
         Err(M::Error::custom(format!(
             "a step must have exactly one of {step_keys}; this one has {}",
             found_keys.join(", ")

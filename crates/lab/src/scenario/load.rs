@@ -3,13 +3,15 @@
 use std::fmt::{self, Display};
 use std::time::Duration;
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use squall_api::duration;
 use squall_checkers::traffic::DEFAULT_PAUSE;
 
 /// Requests to a Service, sent as a client inside the cluster would send them.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
+#[schemars(extend("anyOf" = [{"required": ["service"]}, {"required": ["host"]}]))]
 pub struct Load {
     /// The Service's name. If empty, the Service is found through `host`.
     #[serde(default)]
@@ -24,15 +26,16 @@ pub struct Load {
     #[serde(default = "root")]
     pub path: String,
     /// The number of concurrent clients.
-    #[serde(default = "few")]
+    #[serde(default = "default_clients")]
     pub clients: usize,
     /// The delay between a response and the client's next request.
     #[serde(default = "pause", with = "duration")]
+    #[schemars(with = "String")]
     pub pause: Duration,
 }
 
 /// A Service port.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(untagged)]
 pub enum Port {
     /// The port number.
@@ -98,6 +101,6 @@ const fn pause() -> Duration {
     DEFAULT_PAUSE
 }
 
-const fn few() -> usize {
+const fn default_clients() -> usize {
     2
 }

@@ -3,18 +3,21 @@
 //!
 //! - `read` parses a scenario from YAML, `check` validates it, and `write` prints it.
 //! - `form` deserializes steps, [`command_line`] splits command lines, and `matrix` expands repeated arms.
-//! - `step` defines the steps, and `load` defines the client requests.
+//! - `step` and `fault_step` define the steps, and `load` defines the client requests.
+//! - `alias` adds deprecated keys to the JSON Schema.
 //! - `condition` defines what steps wait for. `workload` adds the conditions on rollouts, Jobs and claims, and `count`
 //!   parses expected counts.
 //! - `prospect` determines whether a condition can still become true.
 //! - [`built_in`] holds the built-in scenarios.
 
+mod alias;
 pub mod built_in;
 mod check;
 pub mod command_line;
 mod condition;
 mod count;
 mod expression;
+mod fault_step;
 mod form;
 mod load;
 mod matrix;
@@ -29,6 +32,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use anyhow::Context;
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use squall_checkers::clients::ReadClients;
@@ -37,11 +41,13 @@ use squall_referee::evidence::Floor;
 pub use condition::{Condition, Observation};
 pub use count::Count;
 pub use expression::{Expression, ObjectsCondition};
+pub use fault_step::{FaultStep, Healing, Trigger};
 pub use load::{Load, Port};
 pub use prospect::Prospect;
+#[cfg(test)]
+pub(crate) use read::ScenarioFile;
 pub use step::{
-    Apply, Await, Barrier, Ctl, Drain, Exit, Expectation, FaultStep, Heal, Healing, Objects, Resume, Run, Sleep,
-    StartLoad, Step, Trigger,
+    Apply, Await, Barrier, Ctl, Drain, Exit, Expectation, Heal, Objects, Resume, Run, Sleep, StartLoad, Step,
 };
 pub use workload::{Rollout, WorkloadKind};
 
@@ -76,7 +82,7 @@ pub struct Scenario {
 }
 
 /// Simulated images.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(untagged)]
 pub enum Images {
     /// A file, relative to the scenario's directory.
@@ -86,7 +92,7 @@ pub enum Images {
 }
 
 /// The configuration of a scenario's cluster.
-#[derive(Debug, Clone, Serialize, Deserialize, PartialEq, Eq)]
+#[derive(Debug, Clone, Serialize, Deserialize, PartialEq, Eq, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields, default)]
 pub struct ClusterConfig {
     /// The number of apiservers.

@@ -3,6 +3,7 @@
 use std::path::Path;
 use std::time::Duration;
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Deserializer, de};
 use serde_saphyr::{Location, Spanned};
 use squall_api::{duration, manifest};
@@ -24,38 +25,60 @@ const fn settle() -> Duration {
     Duration::from_secs(60)
 }
 
-/// The YAML form of a scenario.
-#[derive(Deserialize)]
+/// A scenario for `squall chaos run`: what users do, which faults occur, and what must be true at the end.
+#[derive(Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
-struct ScenarioFile {
+pub struct ScenarioFile {
+    /// The name of the scenario.
     name: String,
+    /// A one-sentence summary.
     title: String,
+    /// What the scenario shows.
     explain: String,
+    /// The cluster to start.
     #[serde(default)]
     cluster: ClusterConfig,
+    /// The time limit for all steps.
     #[serde(default = "limit", with = "duration")]
+    #[schemars(with = "String")]
     limit: Duration,
+    /// How long the cluster may take to recover after all faults are healed.
     #[serde(default = "settle", with = "duration")]
+    #[schemars(with = "String")]
     settle: Duration,
+    /// The protection that the scenario tests. `--mutant own` disables it, and the scenario must then fail.
     #[serde(default, deserialize_with = "known_mutant")]
     mutant: Option<String>,
+    /// Simulated images in addition to the built-in images.
     images: Option<Images>,
+    /// The lists of steps, which run in parallel.
+    #[schemars(with = "Vec<ArmForm>", length(min = 1))]
     arms: Vec<Spanned<ArmForm>>,
 }
 
-/// The YAML form of an arm.
-#[derive(Deserialize)]
+/// A list of steps that run in order.
+#[derive(Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
+#[schemars(rename = "Arm")]
 struct ArmForm {
+    /// The name of the arm.
     name: String,
+    /// A namespace that several arms can share. Defaults to the arm's name.
     namespace: Option<String>,
+    /// Creates one arm for each combination of values, and replaces `${key}` by the value.
     #[serde(default)]
     for_each: Matrix,
+    /// The steps, in order.
+    #[schemars(with = "Vec<Step>")]
     steps: Vec<Spanned<Step>>,
+    /// The conditions that must hold at the end.
     #[serde(default)]
+    #[schemars(with = "Vec<Expectation>")]
     expect: Vec<Spanned<Expectation>>,
+    /// Whether failed client requests are expected in this arm and do not degrade the verdict.
     #[serde(default)]
     clients_may_fail: bool,
+    /// The minimum numbers of ready pods that workloads must keep.
     #[serde(default)]
     never_fewer: Vec<Floor>,
 }

@@ -3,14 +3,34 @@
 use std::fmt::{self, Display};
 use std::time::Duration;
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use squall_api::duration;
 
+use super::alias::key_alias;
 use super::command_line;
 use super::condition::Condition;
+use super::fault_step::FaultStep;
 use super::load::Load;
-use crate::faults::Fault;
+
+/// The `squall` commands that change nothing.
+const READ_ONLY_COMMANDS: [&str; 14] = [
+    "api-resources",
+    "api-versions",
+    "auth",
+    "describe",
+    "diff",
+    "events",
+    "explain",
+    "get",
+    "logs",
+    "top",
+    "version",
+    "wait",
+    "watch",
+    "why",
+];
 
 /// Returns the default timeout of a condition.
 pub const fn within() -> Duration {
@@ -22,8 +42,9 @@ const fn stays() -> Duration {
     Duration::from_secs(2)
 }
 
-/// One step of an arm. The `form` module deserializes it.
-#[derive(Debug, Clone, Serialize)]
+/// One step of an arm.
+// The `form` module implements `Deserialize`.
+#[derive(Debug, Clone, Serialize, JsonSchema)]
 #[serde(untagged)]
 pub enum Step {
     /// Runs a `squall` command.
@@ -51,13 +72,14 @@ pub enum Step {
 }
 
 /// Runs a `squall` command as the arm's client.
-#[derive(Debug, Clone, Serialize, Deserialize)]
+#[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Ctl {
-    /// The arguments of the command.
+    /// The arguments of the command, without `squall`.
     #[serde(rename = "ctl", with = "command_line")]
+    #[schemars(with = "String")]
     pub args: Vec<String>,
-    /// The name under which the command runs in the background. If `None`, the step waits until the command exits.
+    /// The name under which the command runs in the background. By default, the step waits until the command exits.
     #[serde(rename = "as")]
     pub background: Option<String>,
     /// The accepted exit code.
@@ -71,14 +93,23 @@ impl Ctl {
     pub fn command_line(&self) -> String {
         format!("squall {}", command_line::join(&self.args))
     }
+
+    fn is_mutating(&self) -> bool {
+        match self.args.as_slice() {
+            [command, action, ..] if command == "rollout" => !matches!(action.as_str(), "status" | "history"),
+            [command, ..] => !READ_ONLY_COMMANDS.contains(&command.as_str()),
+            [] => false,
+        }
+    }
 }
 
 /// Runs a user-provided program, such as a controller, in the background. The program restarts when a kill is healed.
-#[derive(Debug, Clone, Serialize, Deserialize)]
+#[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Run {
     /// The program and its arguments.
     #[serde(rename = "run", with = "command_line")]
+    #[schemars(with = "String")]
     pub args: Vec<String>,
     /// The name by which conditions and faults refer to the program.
     #[serde(rename = "as")]
@@ -89,7 +120,7 @@ pub struct Run {
 }
 
 /// Applies objects that are inline in the scenario, with `squall apply`.
-#[derive(Debug, Clone, Serialize, Deserialize)]
+#[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Apply {
     /// The objects.
@@ -98,7 +129,7 @@ pub struct Apply {
 }
 
 /// One object or a list of objects.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(untagged)]
 pub enum Objects {
     /// Several objects.
@@ -119,7 +150,7 @@ impl Objects {
 
 /// Cordons a node and evicts the arm's pods from it. The pods of other arms stay. A drain is healed like a fault, which
 /// uncordons the node.
-#[derive(Debug, Clone, Serialize, Deserialize)]
+#[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Drain {
     /// The node's name, such as `node-1`.
@@ -127,6 +158,7 @@ pub struct Drain {
     pub node: String,
     /// The timeout for the pods to be deleted.
     #[serde(default = "within", with = "duration")]
+    #[schemars(with = "String")]
     pub within: Duration,
     /// The name by which the drain is healed. Defaults to the node's name.
     #[serde(default)]
@@ -137,7 +169,7 @@ pub struct Drain {
 }
 
 /// Waits until a condition holds.
-#[derive(Debug, Clone, Serialize, Deserialize)]
+#[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Await {
     /// The condition to wait for.
@@ -145,6 +177,7 @@ pub struct Await {
     pub condition: Condition,
     /// The timeout.
     #[serde(default = "within", with = "duration")]
+    #[schemars(with = "String")]
     pub within: Duration,
     /// Whether the arm continues after a timeout.
     #[serde(default, skip_serializing_if = "is_false")]
@@ -160,8 +193,9 @@ fn is_false(value: &bool) -> bool {
 }
 
 /// Waits until every other arm that has a barrier with this name has reached it or has finished.
-#[derive(Debug, Clone, Serialize, Deserialize)]
+#[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
+#[schemars(transform = key_alias("barrier", "meet"))]
 pub struct Barrier {
     /// The name of the barrier.
     #[serde(rename = "barrier", alias = "meet")]
@@ -169,27 +203,30 @@ pub struct Barrier {
 }
 
 /// Waits for a fixed time.
-#[derive(Debug, Clone, Serialize, Deserialize)]
+#[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
+#[schemars(transform = key_alias("sleep", "rest"))]
 pub struct Sleep {
     /// The time to sleep.
     #[serde(rename = "sleep", alias = "rest", with = "duration")]
+    #[schemars(with = "String")]
     pub time: Duration,
 }
 
 /// Sends requests to a Service until the arm ends.
-#[derive(Debug, Clone, Serialize, Deserialize)]
+#[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct StartLoad {
     /// The requests.
     pub load: Load,
     /// The timeout for the Service's first response.
     #[serde(default = "within", with = "duration")]
+    #[schemars(with = "String")]
     pub within: Duration,
 }
 
 /// Heals a fault early.
-#[derive(Debug, Clone, Serialize, Deserialize)]
+#[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Heal {
     /// The fault's name.
@@ -198,7 +235,7 @@ pub struct Heal {
 }
 
 /// Resumes a stopped command.
-#[derive(Debug, Clone, Serialize, Deserialize)]
+#[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Resume {
     /// The command's name.
@@ -207,7 +244,7 @@ pub struct Resume {
 }
 
 /// The accepted exit code of a command.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub enum Exit {
     /// Exit code 0.
@@ -219,108 +256,8 @@ pub enum Exit {
     Any,
 }
 
-/// A fault, and when it is injected and healed.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(try_from = "FaultFields", into = "FaultFields")]
-pub struct FaultStep {
-    /// The name by which the fault is healed and reported. An unnamed fault gets a numbered name during validation.
-    pub name: String,
-    /// The fault to inject.
-    pub fault: Fault,
-    /// When the fault is injected.
-    #[serde(rename = "moment")]
-    pub trigger: Trigger,
-    /// When the fault is healed.
-    pub healing: Healing,
-}
-
-/// When a fault is injected.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Trigger {
-    /// Immediately. The next step starts after the injection.
-    Now,
-    /// This long after the step is reached.
-    After(Duration),
-    /// This long after a condition holds.
-    When(Condition, Duration),
-}
-
-/// When a fault is healed.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Healing {
-    /// When a `heal` step names the fault, or when all arms have finished.
-    AtEnd,
-    /// After this time.
-    After(Duration),
-    /// When a condition holds.
-    When(Condition),
-}
-
-/// The YAML form of a fault step.
-#[derive(Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
-struct FaultFields {
-    fault: Fault,
-    #[serde(default)]
-    name: String,
-    after: Option<Span>,
-    when: Option<Condition>,
-    r#for: Option<Span>,
-    until: Option<Condition>,
-}
-
-/// A duration that can be wrapped in an `Option` for serde.
-#[derive(Serialize, Deserialize)]
-struct Span(#[serde(with = "duration")] Duration);
-
-impl TryFrom<FaultFields> for FaultStep {
-    type Error = &'static str;
-
-    fn try_from(form: FaultFields) -> Result<Self, Self::Error> {
-        let trigger = match (form.after, form.when) {
-            (None, None) => Trigger::Now,
-            (Some(Span(time)), None) => Trigger::After(time),
-            (None, Some(condition)) => Trigger::When(condition, Duration::ZERO),
-            (Some(Span(time)), Some(condition)) => Trigger::When(condition, time),
-        };
-        let healing = match (form.r#for, form.until) {
-            (None, None) => Healing::AtEnd,
-            (Some(Span(time)), None) => Healing::After(time),
-            (None, Some(condition)) => Healing::When(condition),
-            (Some(_), Some(_)) => return Err("a fault can have `for` or `until`, not both"),
-        };
-        Ok(Self { name: form.name, fault: form.fault, trigger, healing })
-    }
-}
-
-impl From<FaultStep> for FaultFields {
-    fn from(step: FaultStep) -> Self {
-        let (after, when) = match step.trigger {
-            Trigger::Now => (None, None),
-            Trigger::After(time) => (Some(Span(time)), None),
-            Trigger::When(condition, Duration::ZERO) => (None, Some(condition)),
-            Trigger::When(condition, time) => (Some(Span(time)), Some(condition)),
-        };
-        let (r#for, until) = match step.healing {
-            Healing::AtEnd => (None, None),
-            Healing::After(time) => (Some(Span(time)), None),
-            Healing::When(condition) => (None, Some(condition)),
-        };
-        Self { fault: step.fault, name: step.name, after, when, r#for, until }
-    }
-}
-
-impl FaultStep {
-    /// Returns the conditions that trigger and heal the fault.
-    fn conditions(&self) -> Vec<&Condition> {
-        let from = if let Trigger::When(condition, _) = &self.trigger { Some(condition) } else { None };
-        let to = if let Healing::When(condition) = &self.healing { Some(condition) } else { None };
-        from.into_iter().chain(to).collect()
-    }
-}
-
 /// A condition that must hold at the end.
-#[derive(Debug, Clone, Serialize, Deserialize)]
+#[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Expectation {
     /// The expected condition.
@@ -328,9 +265,11 @@ pub struct Expectation {
     pub condition: Condition,
     /// The timeout for the condition to become true.
     #[serde(default = "within", with = "duration")]
+    #[schemars(with = "String")]
     pub within: Duration,
     /// How long the condition must keep holding.
     #[serde(default = "stays", with = "duration")]
+    #[schemars(with = "String")]
     pub stays: Duration,
 }
 
@@ -378,6 +317,22 @@ impl Step {
         }
     }
 
+    /// Returns whether the step is a user action that changes the cluster. A fault is not a user action.
+    #[must_use]
+    pub fn is_mutating(&self) -> bool {
+        match self {
+            Self::Ctl(step) => step.is_mutating(),
+            Self::Run(_) | Self::Apply(_) | Self::Drain(_) => true,
+            Self::Await(_)
+            | Self::Sleep(_)
+            | Self::Barrier(_)
+            | Self::Load(_)
+            | Self::Fault(_)
+            | Self::Heal(_)
+            | Self::Resume(_) => false,
+        }
+    }
+
     /// Returns the fault that the step injects, if any.
     #[must_use]
     pub fn fault(&self) -> Option<&FaultStep> {
@@ -417,6 +372,27 @@ impl Display for Step {
             Self::Fault(step) => write!(f, "fault {} ({})", step.name, step.fault),
             Self::Heal(step) => write!(f, "heal {}", step.fault),
             Self::Resume(step) => write!(f, "resume {}", step.command),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_steps_that_change_the_cluster_are_mutating() {
+        for (yaml, expected) in [
+            ("ctl: create -f app.yaml", true),
+            ("ctl: rollout undo deployment web", true),
+            ("ctl: rollout status deployment web", false),
+            ("ctl: get pods", false),
+            ("drain: node-0", true),
+            ("sleep: 1s", false),
+            ("fault: {kill: raft-leader}", false),
+        ] {
+            let step: Step = squall_api::manifest::typed(yaml).unwrap();
+            assert_eq!(step.is_mutating(), expected, "{yaml}");
         }
     }
 }

@@ -2,6 +2,7 @@
 
 use std::fmt::{self, Display};
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use squall_api::Kind;
 use squall_api::apps::v1::{DaemonSet, StatefulSet};
@@ -15,14 +16,14 @@ use super::condition::{Observation, first_image, has_name, matches_count, requir
 use super::count::Count;
 
 /// All pods of a workload have the newest version and are available.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(try_from = "RolloutFields", into = "RolloutFields")]
 pub struct Rollout {
     /// The kind of the workload.
     pub of: WorkloadKind,
     /// The workload's name.
     pub name: String,
-    /// The expected image of its pods; `None` accepts any.
+    /// The expected image of its pods. By default, any is accepted.
     pub image: Option<String>,
 }
 
@@ -36,15 +37,20 @@ pub enum WorkloadKind {
 }
 
 /// The YAML form of a rollout condition, in which the field name gives the kind.
-#[derive(Default, Serialize, Deserialize)]
+#[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields, default)]
+#[schemars(extend("oneOf" = [{"required": ["deployment"]}, {"required": ["statefulSet"]}, {"required": ["daemonSet"]}]))]
 struct RolloutFields {
+    /// The Deployment's name.
     #[serde(skip_serializing_if = "Option::is_none")]
     deployment: Option<String>,
+    /// The StatefulSet's name.
     #[serde(skip_serializing_if = "Option::is_none")]
     stateful_set: Option<String>,
+    /// The DaemonSet's name.
     #[serde(skip_serializing_if = "Option::is_none")]
     daemon_set: Option<String>,
+    /// The expected image of the pods. By default, any image is accepted.
     #[serde(skip_serializing_if = "Option::is_none")]
     image: Option<String>,
 }
@@ -175,7 +181,7 @@ impl Display for Rollout {
 }
 
 /// The state of a Job.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub enum JobState {
     /// The Job has reached its completions.
@@ -206,12 +212,12 @@ pub fn is_finished(job: &Job) -> bool {
 }
 
 /// A condition on a Job.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct JobCondition {
     /// The Job's name.
     pub name: String,
-    /// The expected state; `None` accepts any.
+    /// The expected state. By default, any is accepted.
     pub is: Option<JobState>,
     /// The number of succeeded pods in the Job's status.
     pub succeeded: Option<Count>,
@@ -259,12 +265,12 @@ impl Display for JobCondition {
 }
 
 /// A condition on the existing Jobs of a CronJob.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct CronJobCondition {
     /// The CronJob's name.
     pub cron_job: String,
-    /// Counts only Jobs in this state. `None` counts all Jobs.
+    /// Counts only Jobs in this state. By default, all Jobs count.
     pub is: Option<JobState>,
     /// The number of Jobs.
     pub count: Count,
@@ -299,7 +305,7 @@ impl Display for CronJobCondition {
 }
 
 /// A condition on the phase of a PersistentVolumeClaim.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct ClaimCondition {
     /// The claim's name.
@@ -309,7 +315,7 @@ pub struct ClaimCondition {
 }
 
 /// The phase of a PersistentVolumeClaim.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub enum ClaimPhase {
     /// The claim is not bound yet.

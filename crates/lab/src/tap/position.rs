@@ -4,6 +4,7 @@
 use std::fmt::{self, Display};
 use std::str::FromStr;
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use squall_server::faults::taps::{Call, Stage, Step};
@@ -25,7 +26,7 @@ const METHODS: [(&str, &str); 8] = [
 ];
 
 /// The position of a request or a watch event.
-#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
 #[serde(try_from = "String", into = "String")]
 pub struct Position {
     /// The method, such as `POST`, `LIST` or `EVENT`.
@@ -131,7 +132,8 @@ impl FromStr for Position {
         let syntax_error = || {
             let methods = "GET, LIST, WATCH, POST, PUT, PATCH, DELETE or EVENT";
             format!(
-                "{text:?} is not a valid request: expected a form like \"POST pods #2\" or \"PATCH boxes/status one\", with the method {methods}"
+                "{text:?} is not a valid request: expected a form like \"POST pods #2\" or \"PATCH boxes/status one\", \
+                 with the method {methods}"
             )
         };
         let (rest, number) = match text.rsplit_once('#') {

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use clap::ValueEnum;
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use squall_server::faults::taps::{Call, Stage, Step, Verdict};
 
@@ -15,7 +16,7 @@ const CONFLICT: i32 = 409;
 const TIMEOUT: i32 = 504;
 
 /// When a crash happens relative to a write.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ValueEnum)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ValueEnum, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub enum CrashSide {
     /// Before the write is applied

@@ -41,7 +41,8 @@ impl Display for Violation {
         let Self { set, from, to, deployment, remaining, min_available } = self;
         write!(
             f,
-            "{set} was scaled from {from} to {to}, which leaves {deployment} with {remaining} available pods (minimum {min_available})"
+            "{set} was scaled from {from} to {to}, which leaves {deployment} with {remaining} available pods \
+             (minimum {min_available})"
         )
     }
 }

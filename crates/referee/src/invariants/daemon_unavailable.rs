@@ -37,7 +37,8 @@ impl Display for Violation {
         let Self { pod, node, set, missing, max_unavailable } = self;
         write!(
             f,
-            "{pod} on {node} was deleted while it was ready, so {missing} nodes have no ready pod of {set} (maximum {max_unavailable})"
+            "{pod} on {node} was deleted while it was ready, so {missing} nodes have no ready pod of {set} \
+             (maximum {max_unavailable})"
         )
     }
 }

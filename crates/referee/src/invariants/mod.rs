@@ -100,7 +100,10 @@ macro_rules! invariants {
                 rule: $module::RULE,
                 check: |history| {
                     let found = $module::check(history).into_iter();
-                    let typed = |f: Finding<_>| Finding { revision: f.revision, violation: Violation::$name(f.violation) };
+                    let typed = |finding: Finding<_>| Finding {
+                        revision: finding.revision,
+                        violation: Violation::$name(finding.violation),
+                    };
                     found.map(typed).collect()
                 },
             },)*

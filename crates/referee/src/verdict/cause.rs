@@ -8,26 +8,20 @@ use crate::evidence::{ArmRecord, FaultRecord, StepRecord};
 
 /// How long after its end a fault may still cause failures.
 const FAULT_AFTEREFFECT: Duration = Duration::from_secs(3);
-/// The `squall` commands that change nothing.
-const READ_ONLY_COMMANDS: [&str; 14] = [
-    "api-resources",
-    "api-versions",
-    "auth",
-    "describe",
-    "diff",
-    "events",
-    "explain",
-    "get",
-    "logs",
-    "top",
-    "version",
-    "wait",
-    "watch",
-    "why",
-];
 
-/// A period of time, as start and end.
-pub type Span = (Duration, Duration);
+/// A period of time.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Span {
+    pub from: Duration,
+    pub to: Duration,
+}
+
+impl Span {
+    /// Returns the span that consists of a single instant.
+    pub const fn at(time: Duration) -> Self {
+        Self { from: time, to: time }
+    }
+}
 
 /// Returns the cause of losing pods on `nodes`. A fault that affected all of these nodes takes precedence, because the
 /// scenario intended it to do harm.
@@ -38,7 +32,7 @@ pub fn of_pod_loss(arm: Option<&ArmRecord>, faults: &[FaultRecord], during: Span
 
 /// Returns the cause when no node fault applies: the user's last change, or else any active fault.
 pub fn fallback(arm: Option<&ArmRecord>, faults: &[FaultRecord], during: Span) -> String {
-    let last_change = arm.and_then(|arm| last_change(&arm.steps, during));
+    let last_change = arm.and_then(|arm| last_change(&arm.steps, during.to));
     let fault = || latest_fault(faults, during, |_| true).map(describe_fault);
     last_change.or_else(fault).unwrap_or_else(|| "an unknown cause".to_owned())
 }
@@ -46,12 +40,12 @@ pub fn fallback(arm: Option<&ArmRecord>, faults: &[FaultRecord], during: Span) -
 /// Returns the most recently injected fault that matches `predicate` and was active during the span or shortly before.
 pub fn latest_fault(
     faults: &[FaultRecord],
-    (from, to): Span,
+    during: Span,
     predicate: impl Fn(&FaultRecord) -> bool,
 ) -> Option<&FaultRecord> {
     let is_active = |fault: &&FaultRecord| {
         let was_injected = !fault.victims.is_empty() || fault.from < fault.to || fault.receipt.took_effect;
-        was_injected && fault.from <= to && from <= fault.recovered_at() + FAULT_AFTEREFFECT
+        was_injected && fault.from <= during.to && during.from <= fault.recovered_at() + FAULT_AFTEREFFECT
     };
     faults.iter().filter(is_active).filter(|fault| predicate(fault)).max_by_key(|fault| fault.from)
 }
@@ -61,24 +55,11 @@ pub fn describe_fault(fault: &FaultRecord) -> String {
     format!("the fault {} ({})", fault.name, fault.text)
 }
 
-/// Describes the user's last change before the end of the span. A change stays the likely cause until the next one.
-fn last_change(steps: &[StepRecord], (_, to): Span) -> Option<String> {
-    let last_change = steps
-        .iter()
-        .filter(|last_change| is_mutating(&last_change.text) && last_change.from <= to)
-        .max_by_key(|last_change| last_change.from)?;
+/// Describes the user's last change up to the time `until`. A change stays the likely cause until the next one.
+fn last_change(steps: &[StepRecord], until: Duration) -> Option<String> {
+    let last_change =
+        steps.iter().filter(|step| step.is_mutating && step.from <= until).max_by_key(|step| step.from)?;
     Some(format!("the step \"{}\"", last_change.text))
-}
-
-/// Returns whether the step with this text changes the cluster.
-fn is_mutating(text: &str) -> bool {
-    let mut words = text.split_whitespace();
-    match (words.next(), words.next(), words.next()) {
-        (Some("ctl"), Some("rollout"), Some(command)) => !matches!(command, "status" | "history"),
-        (Some("ctl"), Some(command), _) => !READ_ONLY_COMMANDS.contains(&command),
-        (Some("run" | "drain" | "apply" | "create"), Some(_), _) => true,
-        _ => false,
-    }
 }
 
 #[cfg(test)]
@@ -87,30 +68,36 @@ mod tests {
     use super::*;
     use crate::evidence::{Harm, Receipt};
 
+    fn span(from: u64, to: u64) -> Span {
+        Span { from: seconds(from), to: seconds(to) }
+    }
+
     #[test]
     fn node_fault_takes_precedence_over_last_user_change() {
-        let arm = arm(&[
+        let mut arm = arm(&[
             ("ctl create -f app.yaml", 0, 1),
             ("ctl drain node-0", 10, 14),
             ("ctl get pods", 15, 16),
             ("ctl rollout status deployment kubia", 16, 30),
             ("ctl drain node-1", 40, 50),
         ]);
-        let faults = [fault("cut", (18, 20), Harm::Stalls(nodes(&["node-1"])))];
-        let cause = |from, to, node| of_pod_loss(Some(&arm), &faults, (seconds(from), seconds(to)), &nodes(&[node]));
+        arm.steps[2].is_mutating = false;
+        arm.steps[3].is_mutating = false;
+        let faults = [fault("cut", 18..20, Harm::Stalls(nodes(&["node-1"])))];
+        let cause = |from, to, node| of_pod_loss(Some(&arm), &faults, span(from, to), &nodes(&[node]));
         assert_eq!(cause(12, 13, "node-0"), "the step \"ctl drain node-0\"", "while it runs");
         assert_eq!(cause(16, 17, "node-0"), "the step \"ctl drain node-0\"", "its effect lasts; reading has none");
         assert_eq!(cause(19, 20, "node-1"), "the fault cut (cut it)");
         assert_eq!(cause(22, 22, "node-1"), "the fault cut (cut it)", "its effect lasts a little");
         assert_eq!(cause(19, 20, "node-0"), "the step \"ctl drain node-0\"", "the fault broke another node");
         assert_eq!(cause(30, 45, "node-1"), "the step \"ctl drain node-1\"");
-        assert_eq!(of_pod_loss(None, &[], (seconds(1), seconds(2)), &nodes(&[])), "an unknown cause");
+        assert_eq!(of_pod_loss(None, &[], span(1, 2), &nodes(&[])), "an unknown cause");
     }
 
     #[test]
     fn control_plane_fault_is_cause_only_without_user_change() {
-        let faults = [fault("dead", (5, 9), Harm::ControlPlane)];
-        let at = (seconds(6), seconds(6));
+        let faults = [fault("dead", 5..9, Harm::ControlPlane)];
+        let at = Span::at(seconds(6));
         assert_eq!(of_pod_loss(None, &faults, at, &nodes(&["node-0"])), "the fault dead (dead it)");
         let arm = arm(&[("ctl scale deployment web --replicas=0", 4, 5)]);
         let last_change = "the step \"ctl scale deployment web --replicas=0\"";
@@ -126,8 +113,8 @@ mod tests {
                 failed: false,
                 text: "the arm finished before the fault was due".to_owned(),
             },
-            ..fault("cut", (5, 5), Harm::ControlPlane)
+            ..fault("cut", 5..5, Harm::ControlPlane)
         };
-        assert_eq!(fallback(None, &[never], (seconds(5), seconds(6))), "an unknown cause");
+        assert_eq!(fallback(None, &[never], span(5, 6)), "an unknown cause");
     }
 }

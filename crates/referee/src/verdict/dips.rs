@@ -6,28 +6,31 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use schemars::JsonSchema;
 use serde::Serialize;
 use squall_api::core::v1::Pod;
 use squall_api::kinds::is_pod_ready;
 use squall_api::metav1::v1::ObjectMeta;
 
-use super::cause;
+use super::cause::{self, Span};
 use crate::evidence::{ArmRecord, FaultRecord};
 use crate::history::History;
 use crate::invariants::limits::Limits;
 use crate::invariants::stateful_set_limits::StatefulSetLimits;
 
 /// A period with too few ready pods.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Dip {
     /// The namespace and name of the Deployment or StatefulSet, such as `rollout/kubia`.
     pub workload: String,
     /// The start of the dip.
     #[serde(with = "squall_api::duration")]
+    #[schemars(with = "String")]
     pub from: Duration,
     /// The end of the dip.
     #[serde(with = "squall_api::duration")]
+    #[schemars(with = "String")]
     pub to: Duration,
     /// The lowest number of ready pods.
     pub fewest: i32,
@@ -65,7 +68,7 @@ pub fn dips(history: &History, arms: &[ArmRecord], faults: &[FaultRecord]) -> Ve
         let mut observe = |meta: &ObjectMeta, ready: ReadyPods, required: i32| {
             let name = format!("{}/{}", meta.namespace, meta.name);
             let tracker = tracker.entry(meta.uid.clone());
-            tracker.or_default().observe(name, (ready, required), step.change.at, &mut found);
+            tracker.or_default().observe(name, ready, required, step.change.at, &mut found);
         };
         for deployment in step.world.deployments() {
             let sets = step.world.sets_of(&deployment.metadata.uid);
@@ -83,7 +86,7 @@ pub fn dips(history: &History, arms: &[ArmRecord], faults: &[FaultRecord]) -> Ve
         let in_namespace = arms.iter().filter(|arm| arm.namespace() == namespace);
         // If several arms share the namespace, prefer the arm that is named after the workload.
         let arm = in_namespace.min_by_key(|arm| arm.name != name);
-        Dip { attributed_to: cause::of_pod_loss(arm, faults, (dip.from, dip.from), &nodes), ..dip }
+        Dip { attributed_to: cause::of_pod_loss(arm, faults, Span::at(dip.from), &nodes), ..dip }
     });
     let mut dips: Vec<Dip> = attributed.collect();
     dips.sort_by_key(|dip| dip.from);
@@ -94,7 +97,8 @@ impl DipTracker {
     fn observe(
         &mut self,
         workload: String,
-        (ready, required): (ReadyPods, i32),
+        ready: ReadyPods,
+        required: i32,
         at: Duration,
         found: &mut Vec<DipWithNodes>,
     ) {
@@ -140,7 +144,7 @@ mod tests {
         let mut tracker = DipTracker::default();
         let mut found = Vec::new();
         for (second, ready) in [(0, 0), (1, 2), (2, 3), (3, 2), (4, 1), (5, 3), (6, 3)] {
-            tracker.observe("a/b".to_owned(), (pods(ready), 3), Duration::from_secs(second), &mut found);
+            tracker.observe("a/b".to_owned(), pods(ready), 3, Duration::from_secs(second), &mut found);
         }
         let (dip, nodes) = found.remove(0);
         assert_eq!((dip.from.as_secs(), dip.to.as_secs(), dip.fewest), (3, 5, 1));
@@ -155,7 +159,7 @@ mod tests {
         let observations =
             [(1, 3, 3), (2, 3, 6), (3, 4, 6), (4, 6, 6), (5, 5, 6), (6, 5, 9), (7, 6, 9), (8, 9, 9), (9, 2, 2)];
         for (second, ready, required) in observations {
-            tracker.observe("a/b".to_owned(), (pods(ready), required), Duration::from_secs(second), &mut found);
+            tracker.observe("a/b".to_owned(), pods(ready), required, Duration::from_secs(second), &mut found);
         }
         let found: Vec<_> = found.iter().map(|(dip, _)| (dip.from.as_secs(), dip.to.as_secs(), dip.required)).collect();
         assert_eq!(found, [(5, 7, 6)], "only the pod that was lost at the size of 6");

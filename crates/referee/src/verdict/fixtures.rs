@@ -2,6 +2,7 @@
 //! `web`.
 
 use std::collections::BTreeSet;
+use std::ops::Range;
 use std::time::Duration;
 
 use squall_api::core::v1::{ContainerState, ContainerStateRunning, ContainerStatus, ObjectReference, Pod};
@@ -19,10 +20,11 @@ pub fn nodes(names: &[&str]) -> BTreeSet<String> {
     names.iter().map(|name| (*name).to_owned()).collect()
 }
 
-/// Returns an arm with a load from the first second, and with `steps` given as text, start and end.
+/// Returns an arm with a load from the first second, and with mutating `steps` given as text, start and end.
 pub fn arm(steps: &[(&str, u64, u64)]) -> ArmRecord {
     let steps = steps.iter().map(|(text, from, to)| StepRecord {
         missed: None,
+        is_mutating: true,
         obstacle: None,
         text: (*text).to_owned(),
         from: seconds(*from),
@@ -32,14 +34,14 @@ pub fn arm(steps: &[(&str, u64, u64)]) -> ArmRecord {
     ArmRecord { name: "arm".to_owned(), steps: steps.collect(), load, ..ArmRecord::default() }
 }
 
-pub fn fault(name: &str, (from, to): (u64, u64), harm: Harm) -> FaultRecord {
+pub fn fault(name: &str, during: Range<u64>, harm: Harm) -> FaultRecord {
     FaultRecord {
         arm: "arm".to_owned(),
         name: name.to_owned(),
         text: format!("{name} it"),
         victims: vec!["node-0".to_owned()],
-        from: seconds(from),
-        to: seconds(to),
+        from: seconds(during.start),
+        to: seconds(during.end),
         receipt: Receipt { took_effect: true, failed: false, text: String::new() },
         harm,
     }

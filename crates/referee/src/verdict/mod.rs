@@ -26,14 +26,17 @@ use std::time::Duration;
 
 pub use dips::Dip;
 pub use outage::Outage;
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::evidence::{ArmRecord, Basis, CheckerResults, CpuSample, ExpectationResult, FaultRecord, Lane, Problem};
+use crate::evidence::{
+    ArmRecord, Basis, CheckerResults, CpuSample, ExpectationResult, FaultRecord, Lane, LeaderRole, Problem,
+};
 use crate::history::History;
 use crate::judge::{Judgement, judge};
 
 /// The outcome of a scenario, from best to worst.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub enum Outcome {
     /// All checks passed, no client request failed, and each Service under load always had a ready pod.
@@ -71,7 +74,7 @@ impl Display for Outcome {
 }
 
 /// A reason for an outcome other than a pass.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Reason {
     /// The outcome that this reason alone would cause.
@@ -81,7 +84,7 @@ pub struct Reason {
 }
 
 /// The verdict on a scenario.
-#[derive(Debug, Clone, Serialize)]
+#[derive(Debug, Clone, Serialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Verdict {
     /// The worst outcome of all reasons.
@@ -221,7 +224,7 @@ fn add_outage_reason(arm: &ArmRecord, outage: &Outage, reasons: &mut Reasons<'_>
 
 /// Describes the controller leader at time `at`.
 fn describe_leader(lanes: &[Lane], at: Duration) -> String {
-    let mut controllers = lanes.iter().filter(|lane| lane.role == "controllers" && lane.from <= at);
+    let mut controllers = lanes.iter().filter(|lane| lane.role == LeaderRole::Controllers && lane.from <= at);
     match controllers.next_back() {
         Some(lane) => format!("{} was the leader (election {})", lane.leader, lane.epoch),
         None => "no leader was seen".to_owned(),
@@ -302,7 +305,7 @@ impl Reasons<'_> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::evidence::{FailedRequest, Harm, Receipt, Requests};
+    use crate::evidence::{FailedRequest, FailureMode, Harm, Receipt, Requests};
 
     const TIME: Basis = Basis::Time(Duration::from_secs(2));
 
@@ -324,7 +327,7 @@ mod tests {
 
     fn fault(took_effect: bool) -> FaultRecord {
         let receipt = Receipt { took_effect, failed: false, text: "nothing was sent".to_owned() };
-        FaultRecord { receipt, victims: Vec::new(), ..fixtures::fault("cut", (0, 1), Harm::ControlPlane) }
+        FaultRecord { receipt, victims: Vec::new(), ..fixtures::fault("cut", 0..1, Harm::ControlPlane) }
     }
 
     fn verdict(run: Run) -> Verdict {
@@ -357,8 +360,8 @@ mod tests {
         ArmRecord { stopped: Some(problem), ..Run::default().arm }
     }
 
-    fn with_failed_request(error: &str) -> ArmRecord {
-        let failures = vec![FailedRequest { error: error.to_owned(), ..FailedRequest::default() }];
+    fn with_failed_request(mode: FailureMode) -> ArmRecord {
+        let failures = vec![FailedRequest { mode, ..FailedRequest::default() }];
         ArmRecord { requests: Requests { failed: 1, failures, ..Requests::default() }, ..Run::default().arm }
     }
 
@@ -391,8 +394,13 @@ mod tests {
             ("a wrong step", of(stopped(Problem::definite(text()))), Outcome::Fail, Outcome::Fail),
             ("too late", of(expecting(TIME, Some("no"))), Outcome::Fail, Outcome::Inconclusive),
             ("too few pods", of(expecting(Basis::History, Some("no"))), Outcome::Fail, Outcome::Fail),
-            ("a time-out", of(with_failed_request("no answer within 5s")), Outcome::Degraded, Outcome::Inconclusive),
-            ("an error response", of(with_failed_request("HTTP 500: no")), Outcome::Degraded, Outcome::Degraded),
+            ("a timeout", of(with_failed_request(FailureMode::Timeout)), Outcome::Degraded, Outcome::Inconclusive),
+            (
+                "an error response",
+                of(with_failed_request(FailureMode::ErrorResponse { pod: None })),
+                Outcome::Degraded,
+                Outcome::Degraded,
+            ),
         ] {
             let run = |is_busy| Run { arm: arm.clone(), checked: checked.clone(), is_busy, ..Run::default() };
             assert_eq!([verdict(run(false)).outcome, verdict(run(true)).outcome], [idle, busy], "{case}");

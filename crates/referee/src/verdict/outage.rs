@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use schemars::JsonSchema;
 use serde::Serialize;
 use squall_api::core::v1::{Pod, Service};
 use squall_api::kinds::is_pod_active;
@@ -13,7 +14,7 @@ use crate::evidence::{ArmRecord, FaultRecord, LoadRecord};
 use crate::history::{Change, History, Subject, World};
 
 /// A period in which a Service had no ready endpoint.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Outage {
     /// The name of the arm.
@@ -22,9 +23,11 @@ pub struct Outage {
     pub service: String,
     /// The start of the outage.
     #[serde(with = "squall_api::duration")]
+    #[schemars(with = "String")]
     pub from: Duration,
     /// The end of the outage, or the end of the load if the Service never recovered.
     #[serde(with = "squall_api::duration")]
+    #[schemars(with = "String")]
     pub to: Duration,
     /// Why the Service still had no ready endpoint at the end, or `None` if it recovered.
     #[serde(rename = "inTheEnd")]
@@ -42,10 +45,10 @@ pub fn outages(arm: &ArmRecord, faults: &[FaultRecord], history: &History) -> Ve
         .map(|gap| Outage {
             arm: arm.name.clone(),
             service: load.service.clone(),
-            from: gap.during.0,
-            to: gap.during.1,
+            from: gap.during.from,
+            to: gap.during.to,
             final_cause: gap.is_open.then(|| explain_no_endpoints(&last, arm.namespace(), &load.service)),
-            attributed_to: cause::of_pod_loss(Some(arm), faults, (gap.during.0, gap.during.0), &gap.lost_on),
+            attributed_to: cause::of_pod_loss(Some(arm), faults, Span::at(gap.during.from), &gap.lost_on),
         })
         .collect()
 }
@@ -69,7 +72,7 @@ fn gaps(history: &History, namespace: &str, load: &LoadRecord) -> (Vec<Gap>, Wor
             (true, None) if !ready_on.is_empty() => since = Some(at),
             (false, Some(from)) => {
                 let lost_on = std::mem::replace(&mut ready_on, now);
-                gaps.push(Gap { during: (from, at), is_open: false, lost_on });
+                gaps.push(Gap { during: Span { from, to: at }, is_open: false, lost_on });
                 since = None;
             }
             (false, None) => ready_on = now,
@@ -90,7 +93,7 @@ fn gaps(history: &History, namespace: &str, load: &LoadRecord) -> (Vec<Gap>, Wor
             observe(&world, change.at);
         }
     }
-    gaps.extend(since.map(|from| Gap { during: (from, load.to), is_open: true, lost_on: ready_on }));
+    gaps.extend(since.map(|from| Gap { during: Span { from, to: load.to }, is_open: true, lost_on: ready_on }));
     (gaps, world)
 }
 

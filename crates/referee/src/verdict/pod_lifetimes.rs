@@ -51,9 +51,9 @@ pub fn pod_lifetimes(history: &History, namespace: &str) -> Vec<PodLifetime> {
             && pod.status.container_statuses.iter().any(|status| {
                 status.state.running.is_none() && (status.state.terminated.is_some() || status.restart_count > 0)
             });
-        match lifetime.down.last_mut().filter(|(_, to)| *to == Duration::MAX) {
-            Some((_, to)) if !is_down => *to = at,
-            None if is_down => lifetime.down.push((at, Duration::MAX)),
+        match lifetime.down.last_mut().filter(|down| down.to == Duration::MAX) {
+            Some(down) if !is_down => down.to = at,
+            None if is_down => lifetime.down.push(Span { from: at, to: Duration::MAX }),
             _ => {}
         }
     };
@@ -75,8 +75,10 @@ pub fn at<'a>(lifetimes: &'a [PodLifetime], ip: &str, at: Duration) -> Option<&'
 
 impl PodLifetime {
     /// Returns whether one of the pod's programs was down at any time in the span.
-    pub fn was_down(&self, (from, to): Span) -> bool {
-        self.down.iter().any(|(since, until)| since.saturating_sub(STATUS_REPORT_DELAY) <= to && from <= *until)
+    pub fn was_down(&self, during: Span) -> bool {
+        self.down
+            .iter()
+            .any(|down| down.from.saturating_sub(STATUS_REPORT_DELAY) <= during.to && during.from <= down.to)
     }
 }
 
@@ -111,7 +113,7 @@ mod tests {
         assert_eq!([pod(0), pod(10), pod(11)], [None, Some("a"), Some("b")]);
         assert_eq!(at(&found, "127.1.0.9", second(10)), None);
         assert_eq!(found[0].terminating_since, Some(second(9)));
-        let down = [2, 4, 6, 8].map(|at| found[0].was_down((second(at), second(at))));
+        let down = [2, 4, 6, 8].map(|at| found[0].was_down(Span { from: second(at), to: second(at) }));
         assert_eq!(down, [false, true, true, false]);
     }
 }

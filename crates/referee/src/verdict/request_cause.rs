@@ -15,7 +15,7 @@ use super::listings::{Listing, listings};
 use super::outage::Outage;
 use super::pod_exits::{PodExit, pod_exits};
 use super::pod_lifetimes::{self, PodLifetime, pod_lifetimes};
-use crate::evidence::{ArmRecord, CauseKind, FailedRequest, FaultRecord, Harm};
+use crate::evidence::{ArmRecord, CauseKind, FailedRequest, FailureMode, FaultRecord, Harm};
 use crate::history::History;
 
 /// How long a node takes to learn that an endpoint was removed, when no fault delays it.
@@ -29,27 +29,6 @@ const MAX_STARTUP_TIME: Duration = Duration::from_secs(30);
 const STATUS_REPORT_DELAY: Duration = Duration::from_secs(1);
 /// How long a node takes to stop. The connections that it forwards break during this time.
 const NODE_STOP_TIME: Duration = Duration::from_millis(200);
-
-/// How a request failed.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum FailureMode {
-    /// The client received an error response.
-    ErrorResponse,
-    /// The client received no response in time.
-    Timeout,
-    /// The connection was refused, or closed before the response.
-    ConnectionError,
-}
-
-impl FailureMode {
-    fn of(error: &str) -> Self {
-        match error {
-            response if response.starts_with("HTTP ") => Self::ErrorResponse,
-            time_out if time_out.starts_with("no answer within ") => Self::Timeout,
-            _ => Self::ConnectionError,
-        }
-    }
-}
 
 /// The possible causes of the failed requests of one arm.
 pub struct CauseFinder<'a> {
@@ -98,10 +77,10 @@ impl<'a> CauseFinder<'a> {
 
     /// Returns the cause of a failed request.
     pub fn find_cause(&self, failure: &FailedRequest) -> Cause {
-        let during = (failure.at, failure.at + failure.duration);
-        let found = match FailureMode::of(&failure.error) {
-            FailureMode::ErrorResponse => {
-                Some(Cause::certain(CauseKind::ErrorResponse, describe_error_response(&failure.error)))
+        let during = Span { from: failure.at, to: failure.at + failure.duration };
+        let found = match &failure.mode {
+            FailureMode::ErrorResponse { pod } => {
+                Some(Cause::certain(CauseKind::ErrorResponse, describe_error_response(pod.as_deref())))
             }
             FailureMode::Timeout => self.stalling_fault(during).or_else(|| self.node_fault(during)).map(Cause::fault),
             FailureMode::ConnectionError => {
@@ -117,7 +96,7 @@ impl<'a> CauseFinder<'a> {
     }
 
     /// Returns the outage during which the request failed, if any. Nodes learn of the end of an outage slightly later.
-    fn gap(&self, (from, to): Span) -> Option<Cause> {
+    fn gap(&self, Span { from, to }: Span) -> Option<Cause> {
         let outage =
             self.outages.iter().find(|outage| outage.from <= to && from <= outage.to + ENDPOINT_PROPAGATION)?;
         let text =
@@ -127,7 +106,7 @@ impl<'a> CauseFinder<'a> {
 
     /// Returns the cause if a node recorded which pod received the request.
     fn known_pod(&self, failure: &FailedRequest, during: Span) -> Option<Cause> {
-        let lifetime = pod_lifetimes::at(&self.lifetimes, &failure.pod_ip?.to_string(), during.1)?;
+        let lifetime = pod_lifetimes::at(&self.lifetimes, &failure.pod_ip?.to_string(), during.to)?;
         let affects_pod = |fault: &FaultRecord| match &fault.harm {
             // A pod that started after the node recovered was not affected by the fault.
             Harm::Stops(nodes) | Harm::Restarts(nodes) => {
@@ -139,7 +118,7 @@ impl<'a> CauseFinder<'a> {
         if let Some(fault) = latest_fault(self.faults, during, affects_pod) {
             return Some(Cause::fault(fault));
         }
-        let is_new = |listing: &Listing| listing.pod == lifetime.pod && during.0 <= listing.from + MAX_STARTUP_TIME;
+        let is_new = |listing: &Listing| listing.pod == lifetime.pod && during.from <= listing.from + MAX_STARTUP_TIME;
         let starts = !lifetime.was_down(during) && self.listings.iter().any(is_new);
         let early = || {
             Cause::certain(
@@ -148,10 +127,10 @@ impl<'a> CauseFinder<'a> {
             )
         };
         // The pod was new and not yet terminating. A pod that never listened may also be deleted soon afterwards.
-        if starts && lifetime.terminating_since.is_some_and(|leaving| during.1 < leaving) {
+        if starts && lifetime.terminating_since.is_some_and(|leaving| during.to < leaving) {
             return Some(early());
         }
-        if lifetime.terminating_since.is_some_and(|leaving| leaving <= during.1 + STATUS_REPORT_DELAY) {
+        if lifetime.terminating_since.is_some_and(|leaving| leaving <= during.to + STATUS_REPORT_DELAY) {
             let late = || Cause {
                 may_be_overload: true,
                 ..Cause::certain(CauseKind::EarlyEnd, describe_early_exit(&lifetime.pod))
@@ -171,7 +150,7 @@ impl<'a> CauseFinder<'a> {
 
     /// Returns a fault that stopped a node while requests were still routed to its pods or through it.
     fn node_fault(&self, during: Span) -> Option<&FaultRecord> {
-        let (from, to) = during;
+        let Span { from, to } = during;
         let ends = |fault: &FaultRecord| match &fault.harm {
             Harm::Stops(nodes) | Harm::Restarts(nodes) => {
                 let was_in_flight = from <= fault.from + NODE_STOP_TIME && fault.from <= to;
@@ -184,7 +163,7 @@ impl<'a> CauseFinder<'a> {
     }
 
     /// Returns whether requests were routed to pods on `nodes`. Pods that became endpoints after `healed` are healthy.
-    fn routed_to(&self, nodes: &BTreeSet<String>, (from, to): Span, healed: Duration) -> bool {
+    fn routed_to(&self, nodes: &BTreeSet<String>, Span { from, to }: Span, healed: Duration) -> bool {
         self.listings.iter().any(|listing| {
             let in_time = listing.from <= to.min(healed) && from <= listing.until.saturating_add(ENDPOINT_PROPAGATION);
             in_time && nodes.contains(&listing.node)
@@ -194,7 +173,7 @@ impl<'a> CauseFinder<'a> {
     /// Returns the cause if a pod had exited while nodes still routed requests to it. Either the pod exited too early,
     /// or a fault delayed the endpoint update. `pod` is the pod's name, if known.
     fn exited_pod(&self, during: Span, pod: Option<&str>) -> Option<Cause> {
-        let (from, to) = during;
+        let Span { from, to } = during;
         let is_candidate = |exit: &&PodExit| pod.is_none_or(|pod| pod == exit.pod);
         let too_early = |timeout: Duration| {
             let near = self.exited_before(to).filter(is_candidate).filter(|exit| from <= exit.announced_at + timeout);
@@ -239,11 +218,8 @@ fn describe_early_exit(pod: &str) -> String {
     format!("the pod {pod}, which exited while nodes still sent it requests")
 }
 
-/// Describes the pod that returned an error. Simulated images include their pod name in the response: `... This is pod
-/// kubia-x`.
-fn describe_error_response(error: &str) -> String {
-    let name = error.split_once("pod ").and_then(|(_, rest)| rest.split_whitespace().next());
-    match name {
+fn describe_error_response(pod: Option<&str>) -> String {
+    match pod {
         Some(name) => format!("the pod {name}, which responded with an error"),
         None => "a pod that responded with an error".to_owned(),
     }
@@ -256,8 +232,8 @@ mod tests {
     use super::*;
     use crate::history::Subject;
 
-    const RESET: &str = "connection reset by peer";
-    const TIMED_OUT: &str = "no answer within 5s";
+    const RESET: FailureMode = FailureMode::ConnectionError;
+    const TIMED_OUT: FailureMode = FailureMode::Timeout;
 
     /// Returns a history with pods on three nodes from the first second, followed by the changes in `then`.
     fn rollout(then: Vec<(u64, Subject)>) -> History {
@@ -292,35 +268,35 @@ mod tests {
     }
 
     fn kill(node: &str) -> FaultRecord {
-        fault("kill", (9, 19), Harm::Stops(nodes(&[node])))
+        fault("kill", 9..19, Harm::Stops(nodes(&[node])))
     }
 
-    fn cause_of(history: &History, faults: &[FaultRecord], at: u64, error: &str) -> String {
+    fn cause_of(history: &History, faults: &[FaultRecord], at: u64, mode: FailureMode) -> String {
         let arm = arm(&[("ctl set image deployment web web=web:v2", 9, 9)]);
         let outages = outages(&arm, faults, history);
         let at = Duration::from_millis(at);
         let duration = Duration::from_millis(2);
-        let failure = FailedRequest { at, duration, error: error.to_owned(), ..FailedRequest::default() };
+        let failure = FailedRequest { at, duration, mode, ..FailedRequest::default() };
         CauseFinder::of(&arm, faults, &outages, history).find_cause(&failure).text
     }
 
     /// Tests each cause alone, and together with an unrelated event at about the same time.
     #[test]
     fn failed_request_is_attributed_to_its_cause() {
-        let apiserver = || fault("follower", (9, 19), Harm::ControlPlane);
+        let apiserver = || fault("follower", 9..19, Harm::ControlPlane);
         let pause = Harm::Stalls(nodes(&["node-1"]));
         let cut = Harm::Resets(nodes(&["node-0", "node-1"]));
-        let pause = fault("pause", (9, 19), pause);
-        let cut = fault("cut", (9, 19), cut);
-        let stale = || fault("hold", (9, 19), Harm::StaleEndpoints(nodes(&["node-1"])));
-        let bad = "HTTP 500 Internal Server Error: no! This is pod b";
+        let pause = fault("pause", 9..19, pause);
+        let cut = fault("cut", 9..19, cut);
+        let stale = || fault("hold", 9..19, Harm::StaleEndpoints(nodes(&["node-1"])));
+        let bad = || FailureMode::ErrorResponse { pod: Some("b".to_owned()) };
         let step = "the step \"ctl set image deployment web web=web:v2\"";
         let gap = format!("a gap in which web had no ready endpoint, caused by {step}");
         let ended = "the pod a, which exited while";
-        let describe_error_response = "the pod b, which responded with an error";
-        for (case, then, faults, at, error, cause) in [
-            ("an error response", vec![], vec![], 10_200, bad, describe_error_response),
-            ("and a dead node", too_early(), vec![kill("node-1")], 10_200, bad, describe_error_response),
+        let responded = "the pod b, which responded with an error";
+        for (case, then, faults, at, mode, cause) in [
+            ("an error response", vec![], vec![], 10_200, bad(), responded),
+            ("and a dead node", too_early(), vec![kill("node-1")], 10_200, bad(), responded),
             ("a dead node", vec![], vec![kill("node-1")], 12_000, RESET, "the fault kill"),
             ("and a pod that ended in time", in_time(), vec![kill("node-1")], 15_100, RESET, "the fault kill"),
             ("and a pod that ended too early", too_early(), vec![kill("node-1")], 10_400, RESET, "the fault kill"),
@@ -339,7 +315,7 @@ mod tests {
             ("a gap", no_endpoints(), vec![], 11_000, RESET, gap.as_str()),
             ("and a dead node", no_endpoints(), vec![kill("node-1")], 11_000, RESET, gap.as_str()),
         ] {
-            let found = cause_of(&rollout(then), &faults, at, error);
+            let found = cause_of(&rollout(then), &faults, at, mode);
             assert!(found.starts_with(cause), "{case}: {found}");
         }
     }
@@ -374,7 +350,7 @@ mod tests {
             let arm = arm(&[]);
             let failure = FailedRequest {
                 at: Duration::from_millis(10_300),
-                error: RESET.to_owned(),
+                mode: RESET,
                 pod_ip: format!("127.0.0.{}", pod.bytes().next().unwrap()).parse().ok(),
                 ..FailedRequest::default()
             };
@@ -397,9 +373,8 @@ mod tests {
     }
 
     #[test]
-    fn error_response_names_its_pod_if_possible() {
-        let error = "HTTP 500 Internal Server Error: Some internal error has occurred! This is pod kubia-x";
-        assert_eq!(describe_error_response(error), "the pod kubia-x, which responded with an error");
-        assert_eq!(describe_error_response("HTTP 500 Internal Server Error: no"), "a pod that responded with an error");
+    fn error_response_without_pod_name_is_attributed_to_unnamed_pod() {
+        let found = cause_of(&rollout(vec![]), &[], 10_200, FailureMode::ErrorResponse { pod: None });
+        assert_eq!(found, "a pod that responded with an error");
     }
 }

@@ -1,0 +1,61 @@
+//! Waits for a `squall` command to exit, and distinguishes a timeout from other failures.
+//!
+//! Like kubectl, a command exits with code 1 in both cases, so its last line of output is the only signal.
+
+use std::time::Instant;
+
+use anyhow::bail;
+use squall_cluster::ClientProcess;
+
+use super::arm_state::{OutOfTime, POLL_INTERVAL, Tolerated};
+use crate::scenario::Exit;
+
+/// The phrases with which kubectl and Kubernetes report a timeout. Squall reproduces their messages exactly.
+const KUBERNETES_TIMEOUT_PHRASES: [&str; 3] = ["timed out", "deadline", "did not complete within"];
+
+/// Waits for a command to exit and checks its exit code.
+pub async fn wait_for_exit(mut process: ClientProcess, line: &str, expected: Exit) -> anyhow::Result<()> {
+    let start = Instant::now();
+    let code = loop {
+        match process.ended()? {
+            Some(code) => break code,
+            None => tokio::time::sleep(POLL_INTERVAL).await,
+        }
+    };
+    let is_expected = match expected {
+        Exit::Success | Exit::Any => code == 0,
+        Exit::Failure => code != 0,
+    };
+    if is_expected {
+        return Ok(());
+    }
+    let last = process.last_line();
+    let text = format!("{line} exited with {code}: {last}");
+    if expected == Exit::Any {
+        return Err(Tolerated(text).into());
+    }
+    if reports_timeout(&last) { Err(OutOfTime { text, limit: start.elapsed() }.into()) } else { bail!(text) }
+}
+
+/// Returns whether the last line of a failed command reports a timeout.
+fn reports_timeout(line: &str) -> bool {
+    // Take the client's message from the error type itself, so that it can be reworded safely.
+    let no_response =
+        squall_client::Error::Unreachable { endpoints: Vec::new(), reason: String::new(), refused: false };
+    KUBERNETES_TIMEOUT_PHRASES.iter().any(|phrase| line.contains(phrase)) || line.contains(&no_response.to_string())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn timeouts_are_distinguished_from_other_failures() {
+        let reason = "connection reset".to_owned();
+        let unreachable = squall_client::Error::Unreachable { endpoints: Vec::new(), reason, refused: false };
+        assert!(reports_timeout(&format!("error: {unreachable}")));
+        assert!(reports_timeout("error: timed out waiting for the condition"));
+        assert!(reports_timeout("error: deployment \"web\" exceeded its progress deadline"));
+        assert!(!reports_timeout("Error from server (NotFound): deployments.apps \"web\" not found"));
+    }
+}

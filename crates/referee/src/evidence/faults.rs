@@ -1,0 +1,99 @@
+//! The record of a fault: when it was active, what it affected, and whether it took effect.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use schemars::JsonSchema;
+use serde::Serialize;
+
+/// The record of a fault in a scenario.
+#[derive(Debug, Clone, Serialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct FaultRecord {
+    /// The arm that injected the fault.
+    pub arm: String,
+    /// The fault's name.
+    pub name: String,
+    /// The fault's description, such as `kill raft-leader`.
+    pub text: String,
+    /// The affected members and commands.
+    pub victims: Vec<String>,
+    /// When the fault was injected.
+    #[serde(with = "squall_api::duration")]
+    #[schemars(with = "String")]
+    pub from: Duration,
+    /// When the fault was healed.
+    #[serde(with = "squall_api::duration")]
+    #[schemars(with = "String")]
+    pub to: Duration,
+    /// The fault's effect, as far as it is known.
+    pub receipt: Receipt,
+    /// How the fault affects requests to Services.
+    pub harm: Harm,
+}
+
+impl FaultRecord {
+    /// Returns when the victims recovered. A restart ends immediately, regardless of when it is healed.
+    #[must_use]
+    pub fn recovered_at(&self) -> Duration {
+        if matches!(self.harm, Harm::Restarts(_)) { self.from } else { self.to }
+    }
+}
+
+/// How a fault affects requests to Services. Each set holds the names of the affected nodes.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub enum Harm {
+    /// No node is affected, only the control plane.
+    #[default]
+    ControlPlane,
+    /// The nodes stop, along with their pods and connections.
+    #[serde(rename = "ends")]
+    Stops(BTreeSet<String>),
+    /// The nodes stop and restart immediately.
+    Restarts(BTreeSet<String>),
+    /// Connections between the nodes are reset.
+    Resets(BTreeSet<String>),
+    /// The nodes stop responding but keep their connections open, or the traffic between them is delayed.
+    #[serde(rename = "silences")]
+    Stalls(BTreeSet<String>),
+    /// The nodes keep serving, but do not receive endpoint updates.
+    #[serde(rename = "deafens")]
+    StaleEndpoints(BTreeSet<String>),
+}
+
+impl Harm {
+    /// Returns the affected nodes, or `None` if only the control plane is affected.
+    #[must_use]
+    pub fn nodes(&self) -> Option<&BTreeSet<String>> {
+        match self {
+            Self::ControlPlane => None,
+            Self::Stops(nodes)
+            | Self::Restarts(nodes)
+            | Self::Resets(nodes)
+            | Self::Stalls(nodes)
+            | Self::StaleEndpoints(nodes) => Some(nodes),
+        }
+    }
+}
+
+/// The effect of a fault.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct Receipt {
+    /// Whether the fault had an effect.
+    #[serde(rename = "bit")]
+    pub took_effect: bool,
+    /// Whether injecting or healing the fault failed, so that its effect is unknown.
+    pub failed: bool,
+    /// A description of the effect.
+    pub text: String,
+}
+
+impl Receipt {
+    /// Returns the receipt of a fault that could not be injected or healed.
+    #[must_use]
+    pub fn failed(text: String) -> Self {
+        Self { took_effect: false, failed: true, text }
+    }
+}

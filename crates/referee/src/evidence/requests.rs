@@ -1,0 +1,110 @@
+//! The requests of an arm's load, and how and why some of them failed.
+
+use std::collections::BTreeMap;
+use std::net::IpAddr;
+use std::time::Duration;
+
+use schemars::JsonSchema;
+use serde::Serialize;
+
+/// The requests of an arm's load.
+#[derive(Debug, Clone, Default, Serialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct Requests {
+    /// The number of successful requests, by the version that served them.
+    #[serde(rename = "answered")]
+    pub succeeded: BTreeMap<String, usize>,
+    /// The number of failed requests.
+    pub failed: usize,
+    /// The slowest response time, in milliseconds.
+    pub slowest_ms: f64,
+    /// The median response time, in milliseconds.
+    pub median_ms: f64,
+    /// The 99th percentile of the response time, in milliseconds.
+    pub p99_ms: f64,
+    /// The failed requests.
+    pub failures: Vec<FailedRequest>,
+    /// Every request, in order of completion.
+    #[serde(skip)]
+    pub all: Vec<TimedRequest>,
+}
+
+/// A request as shown in a timeline.
+#[derive(Debug, Clone)]
+pub struct TimedRequest {
+    /// When the request started.
+    pub at: Duration,
+    /// The time until the response or the failure.
+    pub duration: Duration,
+    /// The version that responded, or `None` if the request failed.
+    pub version: Option<String>,
+}
+
+/// A request that failed.
+#[derive(Debug, Clone, Default, Serialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct FailedRequest {
+    /// When the request started.
+    #[serde(with = "squall_api::duration")]
+    #[schemars(with = "String")]
+    pub at: Duration,
+    /// The time until the request failed.
+    #[serde(with = "squall_api::duration")]
+    #[schemars(with = "String")]
+    #[serde(rename = "took")]
+    pub duration: Duration,
+    /// The error that the client saw.
+    pub error: String,
+    /// How the request failed.
+    #[serde(skip)]
+    pub mode: FailureMode,
+    /// The IP of the pod that received the request, if known.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub pod_ip: Option<IpAddr>,
+    /// The cause: a pod, a period without endpoints, a fault, or a user step.
+    #[serde(rename = "chargedTo")]
+    pub attributed_to: String,
+    /// The category of the cause.
+    #[serde(rename = "breaker")]
+    pub cause_kind: CauseKind,
+    /// Whether a delayed process is enough to explain the failure, so that an overloaded machine may be the real cause.
+    #[serde(skip)]
+    pub may_be_overload: bool,
+}
+
+/// How a request failed.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub enum FailureMode {
+    /// The client received an error response.
+    ErrorResponse {
+        /// The name of the pod that responded, if the response includes it.
+        pod: Option<String>,
+    },
+    /// The client received no response in time.
+    Timeout,
+    /// The connection was refused, or closed before the response.
+    #[default]
+    ConnectionError,
+}
+
+/// The category of cause for a failed request.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default, Serialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub enum CauseKind {
+    /// A pod responded with an error.
+    #[serde(rename = "badAnswer")]
+    ErrorResponse,
+    /// A pod received requests before it was listening.
+    EarlyStart,
+    /// A pod exited while nodes were still routing requests to it.
+    EarlyEnd,
+    /// A pod's program exited on its own.
+    Crash,
+    /// The Service had no ready endpoint.
+    Gap,
+    /// A fault stopped, froze or partitioned a node.
+    Fault,
+    /// No specific cause was found. The failure is attributed to the last user step, if any.
+    #[default]
+    Unknown,
+}
