@@ -39,7 +39,9 @@ pub enum WorkloadKind {
 /// The YAML form of a rollout condition, in which the field name gives the kind.
 #[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields, default)]
-#[schemars(extend("oneOf" = [{"required": ["deployment"]}, {"required": ["statefulSet"]}, {"required": ["daemonSet"]}]))]
+#[schemars(extend("oneOf" = [
+    {"required": ["deployment"]}, {"required": ["statefulSet"]}, {"required": ["daemonSet"]}
+]))]
 struct RolloutFields {
     /// The Deployment's name.
     #[serde(skip_serializing_if = "Option::is_none")]
