@@ -25,6 +25,12 @@ enum Progress {
     TooLong,
 }
 
+impl Default for StdinBuffer {
+    fn default() -> Self {
+        Self::new()
+    }
+}
+
 impl StdinBuffer {
     /// Creates an empty buffer.
     pub fn new() -> Self {

@@ -1,10 +1,12 @@
 //! The shell, commands and file system of simulated containers.
 //!
-//! Manifests are full of small scripts: probes, hooks, and init containers that wait for a Service. This crate runs them
-//! without starting a process. [`shell`] interprets a script, [`tools`] implements commands such as `sleep` and `wget`,
-//! and [`files`] is the container's file system. Every [`value`] records whether it was simulated or only assumed.
+//! Manifests are full of small scripts: probes, hooks, and init containers that wait for a Service. This crate runs
+//! them without starting a process. [`shell`] interprets a script, [`tools`] implements commands such as `sleep` and
+//! `wget`, and [`files`] is the container's file system, which includes its [`volumes`]. Every [`value`] records
+//! whether it was simulated or only assumed.
 //!
-//! The container runtime provides an [`environment::Environment`], and with it the network and the image.
+//! The container runtime provides an [`environment::Environment`], and with it the [`network`] and the image. It
+//! connects a command's [`input`] and output ([`outlet`]) through [`streams`].
 
 // This crate reads numbers from untrusted input.
 #![cfg_attr(not(test), warn(clippy::arithmetic_side_effects))]
@@ -20,5 +22,5 @@ pub mod shell;
 pub mod streams;
 pub mod tools;
 pub mod value;
-pub mod variables;
+mod variables;
 pub mod volumes;

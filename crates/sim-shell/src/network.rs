@@ -24,7 +24,8 @@ pub trait PodNetwork: Send + Sync {
     /// Connects to a port of a host, and gives up after `timeout`.
     fn connect<'a>(&'a self, host: &'a str, port: u16, timeout: Duration) -> BoxFuture<'a, Connection>;
 
-    /// Returns whether a dependency, given as `host` or `host:port`, is available. Hosts outside the cluster always are.
+    /// Returns whether a dependency, given as `host` or `host:port`, is available. Hosts outside the cluster are
+    /// always available.
     fn is_up(&self, service: &str) -> bool {
         let host = service.split_once(':').map_or(service, |(host, _)| host);
         match self.look_up(host) {

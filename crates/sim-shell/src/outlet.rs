@@ -74,7 +74,7 @@ impl Outlet {
     }
 
     /// Waits until the buffer is below its limit.
-    pub async fn wait_for_capacity(&self) {
+    pub(crate) async fn wait_for_capacity(&self) {
         while self.buffer.lock().bytes > MAX_BUFFERED_BYTES {
             self.taken.notified().await;
         }

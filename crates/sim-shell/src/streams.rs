@@ -43,7 +43,7 @@ impl Sink {
     }
 
     /// Records that unknown output would be written.
-    pub fn mark_unknown(&self) {
+    pub(crate) fn mark_unknown(&self) {
         match self {
             Self::Buffer(value) => value.lock().basis = Basis::Assumed,
             Self::File(file) => file.mark_unknown(),
@@ -52,7 +52,7 @@ impl Sink {
     }
 
     /// Waits until the client has read enough of the buffered output.
-    pub async fn wait_for_capacity(&self) {
+    pub(crate) async fn wait_for_capacity(&self) {
         if let Self::Outlet(outlet, _) = self {
             outlet.wait_for_capacity().await;
         }

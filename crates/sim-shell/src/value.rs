@@ -45,7 +45,7 @@ impl Value {
     }
 
     /// Creates a value from arbitrary bytes. [`bytes_of`] restores them.
-    pub fn of_bytes(bytes: &[u8]) -> Self {
+    pub(crate) fn of_bytes(bytes: &[u8]) -> Self {
         let mut text = String::with_capacity(bytes.len());
         let escape =
             |byte: &u8| char::from_u32(BYTE_ESCAPE_BASE | u32::from(*byte)).unwrap_or(char::REPLACEMENT_CHARACTER);
@@ -134,7 +134,7 @@ pub struct Outcome {
 
 impl Outcome {
     /// The outcome of a command that is not simulated.
-    pub const ASSUMED: Self = Self { code: 0, basis: Basis::Assumed };
+    pub(crate) const ASSUMED: Self = Self { code: 0, basis: Basis::Assumed };
 
     /// Creates a known outcome.
     pub const fn of(code: i32) -> Self {
@@ -142,7 +142,7 @@ impl Outcome {
     }
 
     /// Whether the command succeeded.
-    pub const fn succeeded(self) -> bool {
+    pub(crate) const fn succeeded(self) -> bool {
         self.code == 0
     }
 }

@@ -14,7 +14,8 @@ mod walk;
 mod writing;
 
 pub use error::FileError;
-pub use image::{Contents, may_be_dir};
+pub use image::Contents;
+pub(crate) use image::may_be_dir;
 pub use reading::{FileKind, Info, Listing};
 pub use tree::{Files, View};
 pub use walk::LastLink;

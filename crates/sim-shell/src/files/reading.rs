@@ -16,7 +16,7 @@ use super::walk::{LastLink, Step};
 use crate::value::{Basis, Value};
 
 /// The mode bit that marks a file's content as unknown. This is the sticky bit, which has no meaning on files.
-pub const ASSUMED_BIT: u32 = 0o1000;
+pub(crate) const ASSUMED_BIT: u32 = 0o1000;
 
 /// The type of a file system entry.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -7,7 +7,7 @@ use rustix::io::Errno;
 const MAX_PATH_LEN: usize = 4_096;
 const MAX_LINKS: usize = 40;
 /// The maximum nesting depth of directories. Linux has no such limit, but recursive removal needs one.
-pub const MAX_DEPTH: usize = 64;
+pub(crate) const MAX_DEPTH: usize = 64;
 
 /// The result of looking up a name in a directory.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -46,12 +46,12 @@ impl FileWriter {
     }
 
     /// Marks the content of the file as unknown.
-    pub fn mark_unknown(&self) {
+    pub(crate) fn mark_unknown(&self) {
         self.set_mode(|mode| mode | ASSUMED_BIT);
     }
 
     /// Returns whether a write failed, for example for lack of space.
-    pub fn has_failed(&self) -> bool {
+    pub(crate) fn has_failed(&self) -> bool {
         self.has_failed.load(Ordering::Relaxed)
     }
 
@@ -98,7 +98,7 @@ impl View<'_> {
     }
 
     /// Updates the modification time of a file, creating it if necessary.
-    pub fn touch(&self, path: &str) -> Result<(), FileError> {
+    pub(crate) fn touch(&self, path: &str) -> Result<(), FileError> {
         if matches!(self.find(path, LastLink::Follow)?.step, Step::Directory(_)) {
             return Ok(());
         }
@@ -106,7 +106,7 @@ impl View<'_> {
     }
 
     /// Creates a directory.
-    pub fn make_dir(&self, path: &str) -> Result<(), FileError> {
+    pub(crate) fn make_dir(&self, path: &str) -> Result<(), FileError> {
         let found = self.find(path, LastLink::NoFollow)?;
         if !matches!(found.step, Step::Missing | Step::Unknown(_)) {
             return Err(Errno::EXIST.into());
@@ -117,7 +117,7 @@ impl View<'_> {
     }
 
     /// Creates a symbolic link.
-    pub fn make_link(&self, path: &str, target: &str) -> Result<(), FileError> {
+    pub(crate) fn make_link(&self, path: &str, target: &str) -> Result<(), FileError> {
         let found = self.find(path, LastLink::NoFollow)?;
         if !matches!(found.step, Step::Missing | Step::Unknown(_)) {
             return Err(Errno::EXIST.into());
@@ -172,7 +172,7 @@ impl View<'_> {
     }
 
     /// Sets the permissions of a file. The permissions of directories are left unchanged.
-    pub fn set_mode(&self, path: &str, mode: u32) -> Result<(), FileError> {
+    pub(crate) fn set_mode(&self, path: &str, mode: u32) -> Result<(), FileError> {
         let found = self.find(path, LastLink::Follow)?;
         match &found.step {
             Step::Missing => return Err(Errno::NOENT.into()),

@@ -334,7 +334,7 @@ impl<'a> Shell<'a> {
     }
 
     /// Yields to other tasks after one iteration of a potentially endless loop.
-    pub async fn throttle(&mut self) {
+    pub(crate) async fn throttle(&mut self) {
         if self.iterations.fetch_add(1, Ordering::Relaxed) < UNTHROTTLED_ITERATIONS {
             tokio::task::yield_now().await;
         } else {
@@ -366,7 +366,7 @@ impl<'a> Shell<'a> {
     }
 
     /// Builds the context for calling a tool.
-    pub fn tool_call<'s>(&'s self, argv: &'s [Value]) -> Call<'s> {
+    pub(crate) fn tool_call<'s>(&'s self, argv: &'s [Value]) -> Call<'s> {
         Call { argv, environment: self.environment, variables: &self.variables, streams: &self.streams, dir: &self.dir }
     }
 }
@@ -378,7 +378,7 @@ fn exec() -> Word {
 }
 
 /// Converts the result of a subshell, whose `exit` or `break` does not affect its parent.
-pub fn subshell_result(flow: Flow) -> Flow {
+pub(crate) fn subshell_result(flow: Flow) -> Flow {
     match flow {
         Err(Unwind::Exit(outcome) | Unwind::Return(outcome)) => Ok(outcome),
         Err(Unwind::Break(_) | Unwind::Continue(_)) => Ok(Outcome::of(0)),

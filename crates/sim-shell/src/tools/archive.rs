@@ -1,20 +1,19 @@
-//! The tar format. An archive is a sequence of blocks, and its length fields are not trusted. Performs no I/O.
+//! Converts between tar archives in memory and their entries. The sizes that an archive declares are not trusted.
+//!
+//! Names are passed through unchanged, even if they are absolute or contain `..`. The container's file system confines
+//! them when they are unpacked.
 
-/// The length of a block.
-const BLOCK_SIZE: usize = 512;
+use std::io::{self, Cursor};
+
+use tar::{Archive, Builder, EntryType, Header};
+
 /// The maximum length of a name that fits into a header.
 const MAX_NAME_LEN: usize = 100;
 
-/// The byte ranges of the header fields.
-const NAME: (usize, usize) = (0, 100);
-const MODE: (usize, usize) = (100, 108);
-const SIZE: (usize, usize) = (124, 136);
-const TIME: (usize, usize) = (136, 148);
-const SUM: (usize, usize) = (148, 156);
-const KIND: usize = 156;
-const TARGET: (usize, usize) = (157, 257);
-const MAGIC: (usize, usize) = (257, 265);
-const PREFIX: (usize, usize) = (345, 500);
+// The error messages of BusyBox.
+const INVALID_MAGIC: &str = "invalid tar magic";
+const INVALID_HEADER: &str = "invalid tar header";
+const SHORT_READ: &str = "short read";
 
 /// A file, directory or link in an archive.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -41,123 +40,95 @@ pub enum Kind {
 }
 
 /// Builds an archive from `entries`.
-pub fn write(entries: &[Entry]) -> Vec<u8> {
-    let mut archive = Vec::new();
+pub fn write(entries: &[Entry]) -> io::Result<Vec<u8>> {
+    let mut builder = Builder::new(Vec::new());
     for Entry { name, kind, mode, changed_at } in entries {
-        let (type_flag, data, target) = match kind {
-            Kind::File(data) => (b'0', data.as_slice(), ""),
-            Kind::Directory => (b'5', &[][..], ""),
-            Kind::Link(target) => (b'2', &[][..], target.as_str()),
+        let (entry_type, data, target) = match kind {
+            Kind::File(data) => (EntryType::Regular, data.as_slice(), ""),
+            Kind::Directory => (EntryType::Directory, &[][..], ""),
+            Kind::Link(target) => (EntryType::Symlink, &[][..], target.as_str()),
         };
-        for (type_flag, text) in [(b'L', name.as_str()), (b'K', target)] {
-            // A name that does not fit into the header goes into a preceding GNU long name entry.
+        // `Builder::append_data` would write long names itself, but it normalizes names and rejects `..`.
+        for (long_type, text) in [(EntryType::GNULongName, name.as_str()), (EntryType::GNULongLink, target)] {
             if text.len() > MAX_NAME_LEN {
                 let text = [text.as_bytes(), b"\0"].concat();
-                append_entry(&mut archive, "././@LongLink", "", type_flag, &text, 0, 0);
+                append(&mut builder, new_header(long_type, "././@LongLink"), &text)?;
             }
         }
-        append_entry(&mut archive, name, target, type_flag, data, *mode, *changed_at);
+        let mut header = new_header(entry_type, name);
+        fill(&mut header.as_old_mut().linkname, target);
+        header.set_mode(*mode);
+        header.set_mtime(u64::try_from(*changed_at).unwrap_or(0));
+        append(&mut builder, header, data)?;
     }
-    archive.extend([0; 2 * BLOCK_SIZE]);
-    archive
+    builder.into_inner()
 }
 
-/// Adds a header and its data.
-fn append_entry(
-    archive: &mut Vec<u8>,
-    name: &str,
-    target: &str,
-    type_flag: u8,
-    data: &[u8],
-    mode: u32,
-    changed_at: i64,
-) {
-    let mut header = [0; BLOCK_SIZE];
-    let mut put = |(start, end): (usize, usize), text: &[u8]| {
-        let field = header.get_mut(start..end).unwrap_or_default();
-        field.iter_mut().zip(text).for_each(|(slot, byte)| *slot = *byte);
-    };
-    put(NAME, name.as_bytes());
-    put(MODE, format!("{mode:07o}").as_bytes());
-    put(SIZE, format!("{:011o}", data.len()).as_bytes());
-    put(TIME, format!("{:011o}", changed_at.max(0)).as_bytes());
-    put(SUM, b"        ");
-    put((KIND, TARGET.0), &[type_flag]);
-    put(TARGET, target.as_bytes());
-    put(MAGIC, b"ustar\x0000");
-    let sum = sum_of(&header);
-    let text = format!("{sum:06o}\0 ");
-    let field = header.get_mut(SUM.0..SUM.1).unwrap_or_default();
-    field.iter_mut().zip(text.as_bytes()).for_each(|(slot, byte)| *slot = *byte);
-    archive.extend(header);
-    archive.extend(data);
-    archive.resize(archive.len().next_multiple_of(BLOCK_SIZE), 0);
+fn new_header(entry_type: EntryType, name: &str) -> Header {
+    let mut header = Header::new_gnu();
+    fill(&mut header.as_old_mut().name, name);
+    header.set_entry_type(entry_type);
+    header.set_mode(0);
+    header.set_uid(0);
+    header.set_gid(0);
+    header
 }
 
-fn sum_of(header: &[u8]) -> u32 {
-    header.iter().fold(0, |sum: u32, byte| sum.saturating_add(u32::from(*byte)))
+/// Copies as much of `text` as fits into a header field.
+fn fill(field: &mut [u8], text: &str) {
+    field.iter_mut().zip(text.bytes()).for_each(|(slot, byte)| *slot = byte);
+}
+
+fn append(builder: &mut Builder<Vec<u8>>, mut header: Header, data: &[u8]) -> io::Result<()> {
+    header.set_size(data.len() as u64);
+    header.set_cksum();
+    builder.append(&header, data)
 }
 
 /// Parses an archive. The error is the message that `tar` prints.
-pub fn read(archive: &[u8]) -> Result<Vec<Entry>, &'static str> {
+pub fn read(bytes: &[u8]) -> Result<Vec<Entry>, &'static str> {
+    let mut archive = Archive::new(Cursor::new(bytes));
     let mut entries = Vec::new();
-    let mut rest = archive;
-    let mut long_name = None;
-    let mut long_target = None;
-    while let Some((header, after)) = rest.split_at_checked(BLOCK_SIZE) {
-        if header.iter().all(|byte| *byte == 0) {
-            return Ok(entries);
-        }
-        let blank = |at: usize| if (SUM.0..SUM.1).contains(&at) { b' ' } else { header.get(at).copied().unwrap_or(0) };
-        let blanked: Vec<u8> = (0..BLOCK_SIZE).map(blank).collect();
-        if number(header, SUM) != Some(u64::from(sum_of(&blanked))) {
-            return Err("invalid tar magic");
-        }
-        let size = number(header, SIZE).and_then(|size| usize::try_from(size).ok()).ok_or("invalid tar header")?;
-        let data = after.get(..size).ok_or("short read")?;
-        rest = after.get(size.next_multiple_of(BLOCK_SIZE)..).unwrap_or_default();
-        let kind = match header.get(KIND).copied().unwrap_or(0) {
-            b'L' => {
-                long_name = Some(text(data));
-                continue;
-            }
-            b'K' => {
-                long_target = Some(text(data));
-                continue;
-            }
-            b'x' => {
-                let records = String::from_utf8_lossy(data).into_owned();
-                let record = |name: &str| {
-                    let mut lines = records.lines().filter_map(|line| line.split_once(' '));
-                    lines.find_map(|(_, record)| record.strip_prefix(name)).map(str::to_owned)
-                };
-                (long_name, long_target) = (record("path=").or(long_name), record("linkpath=").or(long_target));
-                continue;
-            }
-            0 | b'0' | b'7' => Kind::File(data.to_vec()),
-            b'5' => Kind::Directory,
-            b'2' => Kind::Link(long_target.take().unwrap_or_else(|| text(field(header, TARGET)))),
-            // Skip devices and other special files.
+    // Seeking tolerates an archive that ends without padding.
+    for entry in archive.entries_with_seek().map_err(|error| busybox_message(&error))? {
+        let entry = entry.map_err(|error| busybox_message(&error))?;
+        let header = entry.header();
+        // The size of a sparse file includes its holes, which are not stored.
+        let is_sparse = header.entry_type().is_gnu_sparse();
+        let size = if is_sparse { header.entry_size().map_err(|_| INVALID_HEADER)? } else { entry.size() };
+        let data = slice(bytes, entry.raw_file_position(), size).ok_or(SHORT_READ)?;
+        let kind = match header.entry_type() {
+            EntryType::Regular | EntryType::Continuous => Kind::File(data.to_vec()),
+            EntryType::Directory => Kind::Directory,
+            EntryType::Symlink => Kind::Link(text(&entry.link_name_bytes().unwrap_or_default())),
+            // Skip hard links, sparse files, devices and other special files.
             _ => continue,
         };
-        let short = || {
-            let prefix = text(field(header, PREFIX));
-            let name = text(field(header, NAME));
-            if prefix.is_empty() { name } else { format!("{prefix}/{name}") }
-        };
         entries.push(Entry {
-            name: long_name.take().unwrap_or_else(short),
+            name: text(&entry.path_bytes()),
             kind,
-            mode: number(header, MODE).and_then(|mode| u32::try_from(mode).ok()).unwrap_or(0o644) & 0o777,
-            changed_at: number(header, TIME).and_then(|time| i64::try_from(time).ok()).unwrap_or(0),
+            mode: header.mode().unwrap_or(0o644) & 0o777,
+            changed_at: header.mtime().ok().and_then(|time| i64::try_from(time).ok()).unwrap_or(0),
         });
     }
-    // Some writers omit the end-of-archive blocks.
-    if rest.is_empty() { Ok(entries) } else { Err("short read") }
+    Ok(entries)
 }
 
-fn field(header: &[u8], (start, end): (usize, usize)) -> &[u8] {
-    header.get(start..end).unwrap_or_default()
+/// Returns `len` bytes from `start`, or `None` if the archive is too short.
+fn slice(bytes: &[u8], start: u64, len: u64) -> Option<&[u8]> {
+    bytes.get(usize::try_from(start).ok()?..)?.get(..usize::try_from(len).ok()?)
+}
+
+/// Translates an error of the `tar` crate. Its errors differ only in their text.
+fn busybox_message(error: &io::Error) -> &'static str {
+    let text = error.to_string();
+    if text.contains("checksum mismatch") || text.contains("when getting cksum") {
+        INVALID_MAGIC
+    } else if text.contains("failed to read") || text.contains("no future member") {
+        SHORT_READ
+    } else {
+        INVALID_HEADER
+    }
 }
 
 /// Reads a NUL-terminated string.
@@ -165,14 +136,11 @@ fn text(bytes: &[u8]) -> String {
     String::from_utf8_lossy(bytes.split(|byte| *byte == 0).next().unwrap_or_default()).into_owned()
 }
 
-fn number(header: &[u8], range: (usize, usize)) -> Option<u64> {
-    let text = text(field(header, range));
-    if text.trim().is_empty() { Some(0) } else { u64::from_str_radix(text.trim(), 8).ok() }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    const BLOCK_SIZE: usize = 512;
 
     fn entry(name: &str, kind: Kind) -> Entry {
         Entry { name: name.to_owned(), kind, mode: 0o640, changed_at: 1_700_000_000 }
@@ -187,7 +155,7 @@ mod tests {
             entry("link", Kind::Link("x/".repeat(80))),
             entry(&"long/".repeat(40), Kind::File(b"x".to_vec())),
         ];
-        let archive = write(&entries);
+        let archive = write(&entries).unwrap();
         assert_eq!((read(&archive).as_deref(), archive.len() % BLOCK_SIZE), (Ok(&entries[..]), 0));
         // Parsing terminates for any truncated or corrupted archive.
         for end in (0..archive.len()).step_by(7) {
@@ -199,5 +167,51 @@ mod tests {
             drop(read(&broken));
         }
         assert_eq!(read(&[1; 600]), Err("invalid tar magic"));
+    }
+
+    #[test]
+    fn names_are_not_normalized() {
+        let long = "../".repeat(50);
+        let names = ["/etc/passwd", "../up", "./a//b/", "", &"x".repeat(MAX_NAME_LEN), &long];
+        let entries = names.map(|name| entry(name, Kind::Link(name.to_owned())));
+        assert_eq!(read(&write(&entries).unwrap()).as_deref(), Ok(&entries[..]));
+    }
+
+    #[test]
+    fn truncation_is_a_short_read_unless_only_padding_is_missing() {
+        let entries = [entry("a", Kind::File(vec![7; 600]))];
+        let archive = write(&entries).unwrap();
+        assert_eq!(read(&archive[..100]), Err("short read"));
+        assert_eq!(read(&archive[..BLOCK_SIZE + 599]), Err("short read"));
+        assert_eq!(read(&archive[..BLOCK_SIZE + 600]).as_deref(), Ok(&entries[..]));
+    }
+
+    #[test]
+    fn declared_size_is_not_trusted() {
+        for entry_type in [EntryType::Regular, EntryType::GNULongName, EntryType::XHeader, EntryType::Fifo] {
+            let mut header = new_header(entry_type, "a");
+            header.set_size(1 << 60);
+            header.set_cksum();
+            assert_eq!(read(header.as_bytes()), Err("short read"), "{entry_type:?}");
+        }
+    }
+
+    #[test]
+    fn corrupt_header_fields_have_busybox_messages() {
+        let mut header = new_header(EntryType::Regular, "a");
+        fill(&mut header.as_old_mut().size, "many");
+        header.set_cksum();
+        assert_eq!(read(header.as_bytes()), Err("invalid tar header"));
+        fill(&mut header.as_old_mut().name, "b");
+        assert_eq!(read(header.as_bytes()), Err("invalid tar magic"));
+    }
+
+    #[test]
+    fn pax_records_override_name_and_link_target() {
+        let mut builder = Builder::new(Vec::new());
+        builder.append_pax_extensions([("path", &b"name"[..]), ("linkpath", &b"target"[..])]).unwrap();
+        append(&mut builder, new_header(EntryType::Symlink, "short"), &[]).unwrap();
+        let expected = Entry { name: "name".to_owned(), kind: Kind::Link("target".to_owned()), mode: 0, changed_at: 0 };
+        assert_eq!(read(&builder.into_inner().unwrap()), Ok(vec![expected]));
     }
 }

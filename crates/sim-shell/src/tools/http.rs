@@ -24,12 +24,12 @@ pub const NAMES: &[&str] = &["curl", "wget"];
 const MAX_BODY_BYTES: usize = 1 << 18;
 
 /// The `curl` options that take a value.
-const CURL_VALUE_OPTIONS: &str = "A b c C d D e E F H K m o P Q r T u U w x X Y y z cacert capath cert connect-timeout cookie data \
-                       data-binary data-raw data-urlencode form header key max-time output proxy request resolve retry \
-                       retry-delay retry-max-time unix-socket url user user-agent write-out";
+const CURL_VALUE_OPTIONS: &str = "A b c C d D e E F H K m o P Q r T u U w x X Y y z cacert capath cert \
+    connect-timeout cookie data data-binary data-raw data-urlencode form header key max-time output proxy request \
+    resolve retry retry-delay retry-max-time unix-socket url user user-agent write-out";
 /// The `wget` options that take a value.
-const WGET_VALUE_OPTIONS: &str = "a i o O P t T U w Y header output-document output-file password post-data timeout tries user \
-                       user-agent wait waitretry";
+const WGET_VALUE_OPTIONS: &str = "a i o O P t T U w Y header output-document output-file password post-data timeout \
+    tries user user-agent wait waitretry";
 
 /// An HTTP response.
 #[derive(Debug, Default, PartialEq, Eq)]

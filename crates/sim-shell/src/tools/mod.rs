@@ -1,7 +1,7 @@
 //! The simulated commands: text, file and network tools.
 
 mod archive;
-pub mod contents;
+pub(crate) mod contents;
 mod databases;
 mod dd;
 mod dirs;
@@ -13,8 +13,8 @@ mod lookups;
 mod mounttest;
 mod moves;
 mod options;
-pub mod pattern;
-pub mod ports;
+pub(crate) mod pattern;
+pub(crate) mod ports;
 mod tar;
 mod target;
 mod test;
@@ -33,7 +33,7 @@ use super::streams::Streams;
 use super::value::{Basis, Outcome, Value, text};
 use super::variables::Variables;
 use target::Target;
-pub use test::regex_captures;
+pub(crate) use test::regex_captures;
 
 /// The default connect timeout. Linux gives up after six SYN retries.
 const CONNECT_TIMEOUT_MILLIS: u64 = 127_000;
@@ -90,7 +90,7 @@ pub fn base_name(word: &str) -> &str {
 }
 
 /// Returns the base name of a system program, or `None` if its path is outside the system directories.
-pub fn system_name(word: &str) -> Option<&str> {
+pub(crate) fn system_name(word: &str) -> Option<&str> {
     let (dir, name) = word.rsplit_once('/').unwrap_or(("", word));
     ["", "/bin", "/usr/bin", "/sbin", "/usr/sbin", "/usr/local/bin"].contains(&dir).then_some(name)
 }
@@ -132,7 +132,7 @@ pub fn simulates<T: AsRef<str>>(line: &[T]) -> bool {
 }
 
 /// Whether a command reads its input.
-pub fn reads_stdin<T: AsRef<str>>(line: &[T]) -> bool {
+pub(crate) fn reads_stdin<T: AsRef<str>>(line: &[T]) -> bool {
     let argv: Vec<&str> = line.iter().map(text).collect();
     let Some((first, arguments)) = argv.split_first() else { return false };
     let names_files = |min: usize| arguments.iter().filter(|word| !word.starts_with('-')).count() > min;
@@ -148,7 +148,7 @@ pub fn reads_stdin<T: AsRef<str>>(line: &[T]) -> bool {
 }
 
 /// Whether a command that is not simulated may write files.
-pub fn may_write<T: AsRef<str>>(line: &[T]) -> bool {
+pub(crate) fn may_write<T: AsRef<str>>(line: &[T]) -> bool {
     let name = line.first().map_or("", |first| base_name(first.as_ref()));
     !READ_ONLY_PROGRAMS.contains(&name) || line.iter().any(|word| word.as_ref().starts_with("-i"))
 }

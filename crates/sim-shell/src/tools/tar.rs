@@ -107,7 +107,10 @@ fn pack(call: &Call<'_>, paths: &[&str], file: &str, dir: &str) -> Outcome {
             };
         }
     }
-    let archive = Value::of_bytes(&write(&entries)).text;
+    let archive = match write(&entries) {
+        Ok(bytes) => Value::of_bytes(&bytes).text,
+        Err(error) => return call.fail(1, &format!("tar: {error}")),
+    };
     if file == "-" {
         call.print(&archive);
         return outcome;

@@ -74,7 +74,7 @@ pub fn host_path_dir(node: &str) -> String {
 }
 
 /// Returns the marker file that indicates that an unsimulated command may have written to a volume.
-pub fn unknown_writes_marker(dir: &Path) -> PathBuf {
+pub(crate) fn unknown_writes_marker(dir: &Path) -> PathBuf {
     let name = dir.file_name().unwrap_or_default().to_string_lossy().into_owned();
     dir.with_file_name(format!(".{name}.open"))
 }
