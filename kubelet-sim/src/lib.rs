@@ -1,13 +1,14 @@
 //! A simulated kubelet and its container runtime.
 //!
-//! A node consists of two processes. The `agent` is the kubelet: it manages the pods bound to its node and reports
-//! their status. The `runtime` runs the containers and the Service data plane. The two communicate over a Unix socket,
-//! so pods keep serving if the kubelet dies.
+//! A node consists of two processes. The [`agent`] is the kubelet: it manages the pods bound to its node and reports
+//! their status, as [`lifecycle`] decides. The [`runtime`] runs the containers and the Service data plane. The two
+//! communicate over a Unix socket, so pods keep serving if the kubelet dies.
 //!
-//! A runtime that runs real programs starts a third process, the sandbox supervisor.
+//! The [`catalog`] says whether an image is simulated or a real program. Simulated containers run their commands with
+//! [`squall_sim_shell`]. For real programs, the runtime starts a third process, the supervisor of [`squall_sandbox`].
 //!
-//! The `multi_node` kubelet runs many nodes in one process. It uses the same kubelet and runtime code, and shares one
-//! API server connection between the nodes.
+//! The [`multi_node`] kubelet runs many nodes in one process. It uses the same kubelet and runtime code, and shares one
+//! API server connection between the nodes. [`program`] is the command line of the binary.
 
 // This crate does arithmetic on untrusted input, so overflow must be handled. Tests are exempt.
 #![cfg_attr(not(test), warn(clippy::arithmetic_side_effects))]

@@ -36,7 +36,7 @@ pub fn enter() -> anyhow::Result<()> {
 
 fn launch_program(launch: &Launch, mut streams: Vec<OwnedFd>) -> anyhow::Result<()> {
     let fds = streams.split_off(streams.len().min(3));
-    let streams: [OwnedFd; 3] = streams.try_into().map_err(|_| anyhow!("too many files are open (ulimit -n)"))?;
+    let streams: [OwnedFd; 3] = streams.try_into().map_err(|_| wire::missing_descriptors())?;
     rustix::process::setsid()?;
     if launch.is_terminal {
         rustix::process::ioctl_tiocsctty(&streams[0]).context("setting the controlling terminal")?;

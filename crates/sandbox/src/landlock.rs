@@ -52,7 +52,7 @@ const INTERPRETER_PREFIXES: [&str; 3] = ["java", "perl", "python"];
 /// Restricts this thread, and every program that it executes, to system directories and `access`.
 ///
 /// Fails if the kernel does not enforce Landlock.
-pub fn restrict(access: &FileAccess, terminal: Option<BorrowedFd<'_>>) -> anyhow::Result<()> {
+pub(crate) fn restrict(access: &FileAccess, terminal: Option<BorrowedFd<'_>>) -> anyhow::Result<()> {
     let read = AccessFs::from_read(NEWEST_ABI);
     let all = AccessFs::from_all(NEWEST_ABI);
     let write = all & !(AccessFs::MakeChar | AccessFs::MakeBlock);

@@ -1,10 +1,13 @@
-//! The sandbox supervisor: a small helper process of the runtime that creates pod sandboxes and is the parent of their
-//! processes. It is root in its own user namespace, so the runtime needs no privileges. The supervisor knows nothing
-//! about pods and is stateless: a sandbox lives while a descriptor of its namespaces is open.
+//! Runs real programs in Linux namespaces or under Landlock, without root. The crate knows nothing about Kubernetes and
+//! depends on no other Squall crate.
 //!
-//! `wire` defines the messages between the runtime and the supervisor. `namespaces` creates the namespaces of a pod,
-//! and `netlink` configures their network. Each program starts in `enter`, which builds the container's `root` file
-//! system, or applies `landlock` if namespaces are unavailable.
+//! The container runtime starts a supervisor ([`run_supervisor`]): a small helper process that creates pod sandboxes
+//! and is the parent of their processes. It is root in its own user namespace, so the runtime needs no privileges. The
+//! supervisor is stateless: a sandbox lives while a descriptor of its namespaces is open.
+//!
+//! [`wire`] defines the messages between the runtime and the supervisor. [`namespaces`] creates the namespaces of a
+//! pod, and [`netlink`] configures their network. Each program starts in [`enter()`], which builds the container's
+//! `root` file system, or applies [`landlock`](mod@crate::landlock) if namespaces are unavailable.
 
 // This crate reads numbers from untrusted input.
 #![cfg_attr(not(test), warn(clippy::arithmetic_side_effects))]

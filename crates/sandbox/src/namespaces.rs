@@ -26,7 +26,7 @@ const PACKET_QUEUE_BYTES: usize = 4 << 20;
 
 /// Moves this thread into a new sandbox. Returns the namespace descriptors, followed by the socket that captures
 /// outgoing packets, the socket that injects packets, the relay listener, and a `sock_diag` socket.
-pub fn create(spec: &SandboxSpec) -> anyhow::Result<Vec<OwnedFd>> {
+pub(crate) fn create(spec: &SandboxSpec) -> anyhow::Result<Vec<OwnedFd>> {
     let flags = UnshareFlags::NEWNET | UnshareFlags::NEWUTS | UnshareFlags::NEWIPC | UnshareFlags::NEWNS;
     unshare(flags).context("creating namespaces")?;
     mount_change("/", MountPropagationFlags::DOWNSTREAM | MountPropagationFlags::REC)
@@ -71,7 +71,7 @@ fn sockets() -> io::Result<[Socket; 3]> {
 }
 
 /// Opens TCP sockets in the network namespace given by the first descriptor in `fds`.
-pub fn sockets_in(fds: &[OwnedFd]) -> anyhow::Result<Vec<OwnedFd>> {
+pub(crate) fn sockets_in(fds: &[OwnedFd]) -> anyhow::Result<Vec<OwnedFd>> {
     move_into_link_name_space(
         fds.first().context("the request has no network namespace")?.as_fd(),
         Some(LinkNameSpaceType::Network),
@@ -80,7 +80,7 @@ pub fn sockets_in(fds: &[OwnedFd]) -> anyhow::Result<Vec<OwnedFd>> {
 }
 
 /// Moves this process into a new user namespace that maps only the given user and group.
-pub fn become_user(user: u32, group: u32) -> anyhow::Result<()> {
+pub(crate) fn become_user(user: u32, group: u32) -> anyhow::Result<()> {
     let outside = (rustix::process::geteuid().as_raw(), rustix::process::getegid().as_raw());
     unshare(UnshareFlags::NEWUSER).context("creating a user namespace")?;
     let maps = [("uid_map", format!("{user} {} 1", outside.0)), ("gid_map", format!("{group} {} 1", outside.1))];
@@ -92,12 +92,12 @@ pub fn become_user(user: u32, group: u32) -> anyhow::Result<()> {
 
 /// Moves this thread to new namespaces.
 #[expect(deprecated, reason = "only unsharing the file descriptor table is unsound, and that flag is removed")]
-pub fn unshare(flags: UnshareFlags) -> rustix::io::Result<()> {
+pub(crate) fn unshare(flags: UnshareFlags) -> rustix::io::Result<()> {
     rustix::thread::unshare(flags.difference(UnshareFlags::FILES))
 }
 
 /// Returns the major and minor version of the kernel.
-pub fn kernel_version() -> (u32, u32) {
+pub(crate) fn kernel_version() -> (u32, u32) {
     let release = rustix::system::uname().release().to_string_lossy().into_owned();
     let mut numbers = release.split(|c: char| !c.is_ascii_digit()).map(|number| number.parse().unwrap_or(0));
     (numbers.next().unwrap_or(0), numbers.next().unwrap_or(0))

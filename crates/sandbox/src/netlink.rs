@@ -45,7 +45,7 @@ pub enum Transport {
 
 impl Transport {
     /// Returns the IP protocol number.
-    pub const fn number(self) -> u8 {
+    const fn number(self) -> u8 {
         match self {
             Self::Tcp => 6,
             Self::Udp => 17,
@@ -55,7 +55,7 @@ impl Transport {
 
 /// Configures this thread's network namespace with the pod and relay addresses, and routes all other traffic to an
 /// unused veth peer. Cluster addresses are in the loopback range, so only `127.0.0.0/16` stays local.
-pub fn configure_network(pod: Ipv4Addr, relay: Ipv4Addr) -> io::Result<()> {
+pub(crate) fn configure_network(pod: Ipv4Addr, relay: Ipv4Addr) -> io::Result<()> {
     let socket = open(None)?;
     let request = |kind, flags, body: Vec<u8>| exchange(&socket, kind, flags, &body, &mut |_| {});
     let peer = attribute(1, &device(PEER_DEVICE, "node"));
@@ -101,7 +101,7 @@ fn bound_to(entry: &[u8]) -> Option<SocketAddr> {
 }
 
 /// Returns the `N` bytes at `offset`.
-pub fn field<const N: usize>(bytes: &[u8], offset: usize) -> Option<[u8; N]> {
+fn field<const N: usize>(bytes: &[u8], offset: usize) -> Option<[u8; N]> {
     bytes.get(offset..)?.first_chunk().copied()
 }
 

@@ -1,6 +1,8 @@
 //! The messages between the runtime, its supervisor and a process that is about to execute a program. They are JSON
 //! over Unix sockets instead of gRPC, because they carry file descriptors.
 
+use std::error::Error;
+use std::fmt;
 use std::io::{self, IoSlice, IoSliceMut, Read, Write};
 use std::mem::MaybeUninit;
 use std::net::Ipv4Addr;
@@ -8,6 +10,7 @@ use std::os::fd::{AsFd, BorrowedFd, OwnedFd};
 use std::os::unix::net::UnixStream;
 use std::path::PathBuf;
 
+use rustix::io::Errno;
 use rustix::net::{
     RecvAncillaryBuffer, RecvAncillaryMessage, RecvFlags, SendAncillaryBuffer, SendAncillaryMessage, SendFlags,
 };
@@ -131,6 +134,21 @@ pub struct Volume {
     pub memory: Option<u64>,
 }
 
+/// The error of a failed request.
+#[derive(Debug, Serialize, Deserialize)]
+struct Failure {
+    message: String,
+    is_transient: bool,
+}
+
+impl fmt::Display for Failure {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        formatter.write_str(&self.message)
+    }
+}
+
+impl Error for Failure {}
+
 /// Sends a message with file descriptors.
 pub fn send(mut socket: &UnixStream, message: &impl Serialize, fds: &[BorrowedFd<'_>]) -> io::Result<()> {
     let body = serde_json::to_vec(message)?;
@@ -146,7 +164,7 @@ pub fn send(mut socket: &UnixStream, message: &impl Serialize, fds: &[BorrowedFd
 }
 
 /// Receives a message and its file descriptors.
-pub fn receive<T: DeserializeOwned>(socket: &UnixStream) -> io::Result<(T, Vec<OwnedFd>)> {
+pub(crate) fn receive<T: DeserializeOwned>(socket: &UnixStream) -> io::Result<(T, Vec<OwnedFd>)> {
     let mut length = [0; 4];
     let mut space = [MaybeUninit::uninit(); rustix::cmsg_space!(ScmRights(MAX_FDS))];
     let mut control = RecvAncillaryBuffer::new(&mut space);
@@ -167,16 +185,60 @@ pub fn receive<T: DeserializeOwned>(socket: &UnixStream) -> io::Result<(T, Vec<O
 }
 
 /// Sends the result of a request.
-pub fn respond<T: Serialize>(socket: &UnixStream, result: anyhow::Result<(T, Vec<OwnedFd>)>) -> io::Result<()> {
+pub(crate) fn respond<T: Serialize>(socket: &UnixStream, result: anyhow::Result<(T, Vec<OwnedFd>)>) -> io::Result<()> {
     match result {
         Ok((value, fds)) => send(socket, &Ok::<T, ()>(value), &fds.iter().map(AsFd::as_fd).collect::<Vec<_>>()),
-        Err(error) => send(socket, &Err::<(), _>(format!("{error:#}")), &[]),
+        Err(error) => {
+            let failure = Failure { message: format!("{error:#}"), is_transient: error.chain().any(is_transient) };
+            send(socket, &Err::<(), _>(failure), &[])
+        }
     }
 }
 
 /// Receives the result of a request, which must carry `N` file descriptors.
 pub fn receive_response<T: DeserializeOwned, const N: usize>(socket: &UnixStream) -> io::Result<(T, [OwnedFd; N])> {
-    let (result, fds): (Result<T, String>, _) = receive(socket)?;
+    let (result, fds): (Result<T, Failure>, _) = receive(socket)?;
     let value = result.map_err(io::Error::other)?;
-    Ok((value, fds.try_into().map_err(|_| io::Error::other("too many files are open (ulimit -n)"))?))
+    Ok((value, fds.try_into().map_err(|_| missing_descriptors())?))
+}
+
+/// Returns the error for a message that arrived without all of its file descriptors. Linux drops the descriptors that
+/// exceed the receiver's limit.
+pub(crate) fn missing_descriptors() -> io::Error {
+    io::Error::other(Failure { message: "too many files are open (ulimit -n)".to_owned(), is_transient: true })
+}
+
+/// Returns whether an error is a temporary resource shortage, as opposed to the host forbidding sandboxes. The error
+/// may be local, or come from [`receive_response`].
+pub fn is_transient(error: &(dyn Error + 'static)) -> bool {
+    let io_error = error.downcast_ref::<io::Error>();
+    if let Some(failure) = io_error.and_then(|error| error.get_ref()?.downcast_ref::<Failure>()) {
+        return failure.is_transient;
+    }
+    let errno = io_error.and_then(Errno::from_io_error).or_else(|| error.downcast_ref().copied());
+    matches!(errno, Some(Errno::AGAIN | Errno::NOMEM | Errno::MFILE | Errno::NFILE))
+}
+
+#[cfg(test)]
+mod tests {
+    use anyhow::anyhow;
+
+    use super::*;
+
+    #[test]
+    fn response_preserves_message_and_whether_error_is_transient() {
+        let (local, remote) = UnixStream::pair().unwrap();
+        for (error, expected) in [
+            (anyhow::Error::new(Errno::NOMEM), true),
+            (io::Error::from(Errno::MFILE).into(), true),
+            (missing_descriptors().into(), true),
+            (Errno::PERM.into(), false),
+            (anyhow!("cannot open /ulimit"), false),
+        ] {
+            let message = format!("starting: {error}");
+            respond::<()>(&remote, Err(error.context("starting"))).unwrap();
+            let received = receive_response::<(), 0>(&local).unwrap_err();
+            assert_eq!((received.to_string(), is_transient(&received)), (message, expected));
+        }
+    }
 }

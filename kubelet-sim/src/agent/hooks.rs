@@ -125,11 +125,9 @@ impl Target {
             };
         }
         let action = HttpGetAction { port, path: "/".to_owned(), ..HttpGetAction::default() };
-        match self.get(&action).await {
-            Err(HandlerError::Failed(text)) if text.contains("statuscode") => {
-                Err(HandlerError::Failed("service unhealthy (responded with \"NOT_SERVING\")".to_owned()))
-            }
-            other => other,
+        match self.request(&action).await? {
+            200..400 => Ok(()),
+            _ => Err(HandlerError::Failed("service unhealthy (responded with \"NOT_SERVING\")".to_owned())),
         }
     }
 

@@ -158,7 +158,8 @@ impl ContainerTask {
             Err(_) => {
                 if self.is_process && self.context.timing.seconds(1) < Duration::from_secs(1) {
                     let text = format!(
-                        "The preStop hook runs in real time, but its grace period was scaled to {:.1?}; use --timing k8s for the full grace period",
+                        "The preStop hook runs in real time, but its grace period was scaled to {:.1?}; \
+                         use --timing k8s for the full grace period",
                         termination.grace
                     );
                     self.record(EventType::Warning, "NotAsInKubernetes", text);

@@ -127,13 +127,13 @@ impl Views {
             }
             Some(current) if current.attempt > container.attempt => {}
             None if view.previous.iter().any(|exited| exited.id == container.id) => {}
-            Some(_) | None => self.start_attempt(pod, index, (role, spec), container),
+            Some(_) | None => self.start_attempt(pod, index, role, spec, container),
         }
         Some(index)
     }
 
     /// Records a new attempt. A container that was ready before the kubelet restarted stays ready.
-    fn start_attempt(&mut self, pod: &Pod, index: usize, (role, spec): (Role, &Container), container: cri::Container) {
+    fn start_attempt(&mut self, pod: &Pod, index: usize, role: Role, spec: &Container, container: cri::Container) {
         let before = super::statuses(pod).find(|status| status.container_id == container_id(&container.id));
         let init = role == Role::Init;
         let unprobed = spec.readiness_probe.is_none() || self.rule == ReadinessRule::Assumed;

@@ -12,7 +12,8 @@ use squall_server::faults::{
 use super::host::Host;
 
 /// The error for a partial partition, which requires separate processes for the node.
-const PARTIAL_PARTITION_ERROR: &str = "nodes that share a process can only be partitioned from everything, in both directions and without a reset; for other link faults, create the cluster with --processes --links";
+const PARTIAL_PARTITION_ERROR: &str = "nodes that share a process can only be partitioned from everything, \
+    in both directions and without a reset; for other link faults, create the cluster with --processes --links";
 
 /// Injects faults into the nodes of this process.
 pub struct Faults {

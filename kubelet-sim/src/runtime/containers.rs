@@ -186,7 +186,7 @@ impl Containers {
             let is_command = !request.command.is_empty();
             let running = async {
                 match backend {
-                    Backend::Simulated(simulated) => simulated.exec(request, (stdin, &output), log, control).await,
+                    Backend::Simulated(simulated) => simulated.exec(request, stdin, &output, log, control).await,
                     Backend::Real(process) => process.exec(request, stdin, &output).await,
                     Backend::Gone(_) => KILLED_EXIT_CODE,
                 }
@@ -245,7 +245,7 @@ impl Containers {
                 Box::pin(self.start_process(spec, info.clone(), second, receiver)).await
             }
             None => {
-                let (simulated, program, warnings) = Simulated::new(request, &info.id, image, (network, paths, second));
+                let (simulated, program, warnings) = Simulated::new(request, &info.id, image, network, paths, second);
                 let environment = simulated.environment.clone();
                 let log = Arc::new(Log::new());
                 let meter = simulated.meter.clone();

@@ -1,8 +1,9 @@
 //! The container runtime of a node. It runs simulated and real containers and the Service data plane, and serves its
 //! API on a Unix socket.
 //!
-//! Each backend has a directory: [`simulated`] runs containers that are described by data, and [`process`] runs real
-//! programs. Both use [`network`], and [`containers`] chooses between them.
+//! Each backend has a directory: `simulated` runs containers that are described by data, and `process` runs real
+//! programs. Both use `network`, and `containers` chooses between them. `service` implements the API. `control`, `log`,
+//! `usage` and `termination_message` hold what the backends share.
 
 mod containers;
 mod control;
@@ -29,7 +30,8 @@ use tokio_util::sync::CancellationToken;
 
 use crate::catalog::{Catalog, Project, UnknownImages};
 use network::Services;
-use network::dialer::{Dialer, LinkLookup, LossLog};
+use network::dialer::{Dialer, LinkLookup};
+use network::loss_log::LossLog;
 use network::proxy::Retries;
 use process::LazySupervisor;
 use service::RuntimeService;

@@ -1,8 +1,12 @@
 //! The network as seen by a container: cluster DNS names, and connections to Services and pods. No connection ever
 //! leaves the cluster.
+//!
+//! [`proxy`] is the Service data plane. It picks a pod from `backends` and connects through the [`dialer`], and
+//! [`loss_log`] records the connections that got no response.
 
 mod backends;
 pub mod dialer;
+pub mod loss_log;
 pub mod proxy;
 mod socket;
 

@@ -145,7 +145,7 @@ async fn accept(listener: TcpListener, backends: Backends, dialer: Dialer, retri
                 order.truncate(1);
             }
             let node_link = node_link.clone();
-            let forwarding = forward((client, from), order, dialer.clone());
+            let forwarding = forward(client, from, order, dialer.clone());
             tokio::spawn(async move {
                 match node_link {
                     Some(link) => link.run_while_up(forwarding).await,
@@ -158,7 +158,7 @@ async fn accept(listener: TcpListener, backends: Backends, dialer: Dialer, retri
 
 /// Forwards a connection to the first backend that accepts it. If none does, the client sees a reset, which is the
 /// closest thing to refusing a connection that is already accepted.
-async fn forward((mut client, from): (TcpStream, SocketAddr), backends: Vec<SocketAddr>, dialer: Dialer) {
+async fn forward(mut client: TcpStream, from: SocketAddr, backends: Vec<SocketAddr>, dialer: Dialer) {
     let limit = if backends.len() == 1 { SOLE_BACKEND_TIMEOUT } else { CONNECT_TIMEOUT };
     for backend in backends {
         if let Ok(Ok(mut server)) = tokio::time::timeout(limit, dialer.connect(backend)).await {

@@ -27,7 +27,8 @@ impl Confinement {
                 let unrestricted = [vec!["the network"], unrestricted_operations()].concat().join(", ");
                 format!(
                     "The program is confined by Landlock: it reads system directories and the project, writes to its \
-                     volumes and $TMPDIR, and has to listen at $POD_IP and $PORT. Not restricted: {unrestricted}. {reason}"
+                     volumes and $TMPDIR, and has to listen at $POD_IP and $PORT. \
+                     Not restricted: {unrestricted}. {reason}"
                 )
             }
             Self::Unconfined => "The program is a plain process with your rights, and has to listen at $POD_IP and \

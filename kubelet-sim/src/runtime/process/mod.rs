@@ -2,6 +2,7 @@
 //!
 //! `launch_plan` decides what to start and with which files. `supervisor` starts it with the strongest `confinement`
 //! that Linux allows. `console` handles the standard streams, and `monitor` tracks the container's resource usage.
+//! `net_proxy` connects a sandbox to the cluster network. The sandbox itself is implemented in [`squall_sandbox`].
 
 mod confinement;
 mod console;

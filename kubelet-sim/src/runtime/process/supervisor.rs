@@ -11,7 +11,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use parking_lot::Mutex;
-use rustix::io::Errno;
 use rustix::process::Signal;
 use squall_proto::squall::cri::v1 as cri;
 use squall_sandbox::self_command;
@@ -86,7 +85,7 @@ impl LazySupervisor {
     /// Starts a supervisor with the strongest confinement that works on this host.
     fn start_confined(&self) -> io::Result<Supervisor> {
         let reason = match Supervisor::start(Confinement::Namespaces).and_then(Supervisor::check_namespaces) {
-            Err(error) if !is_transient(&error) => format!("Linux allows no namespaces here ({error})"),
+            Err(error) if !wire::is_transient(&error) => format!("Linux allows no namespaces here ({error})"),
             result => return result,
         };
         tracing::warn!("{reason}");
@@ -94,10 +93,11 @@ impl LazySupervisor {
             return Err(io::Error::new(io::ErrorKind::Unsupported, reason));
         }
         match Supervisor::start(Confinement::Landlock { reason: reason.clone() }).and_then(Supervisor::check_landlock) {
-            Err(error) if !is_transient(&error) => Err(io::Error::new(
+            Err(error) if !wire::is_transient(&error) => Err(io::Error::new(
                 io::ErrorKind::Unsupported,
                 format!(
-                    "the program cannot be confined, so it needs an explicit --process-images plain, which gives it all of your rights: {reason}, and Landlock is not available ({error})"
+                    "the program cannot be confined, so it needs an explicit --process-images plain, which gives \
+                     it all of your rights: {reason}, and Landlock is not available ({error})"
                 ),
             )),
             result => result,
@@ -226,14 +226,6 @@ impl Drop for Supervisor {
     fn drop(&mut self) {
         self.shut_down();
     }
-}
-
-/// Returns whether an error is a temporary resource shortage, as opposed to the host forbidding sandboxes. The
-/// supervisor's errors arrive as text, so this matches on the message.
-fn is_transient(error: &io::Error) -> bool {
-    let text = error.to_string();
-    let shortages = [Errno::AGAIN, Errno::NOMEM, Errno::MFILE, Errno::NFILE];
-    text.contains("ulimit") || shortages.iter().any(|shortage| text.contains(&shortage.to_string()))
 }
 
 /// Creates a socket pair with timeouts on the first socket, which the runtime keeps.

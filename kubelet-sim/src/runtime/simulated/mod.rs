@@ -1,4 +1,8 @@
 //! Simulated containers: how they start, and how commands run in them.
+//!
+//! `program` chooses what a container runs. `app` is the HTTP server of an image, and `site` computes its responses.
+//! `agnhost` and `reviews` imitate the test image of Kubernetes. `command` runs scripts and interactive shells with
+//! [`squall_sim_shell`], and `terminal` edits their input lines.
 
 mod agnhost;
 pub mod app;
@@ -55,7 +59,9 @@ impl Simulated {
         mut request: cri::StartContainerRequest,
         id: &str,
         image: Image,
-        (network, paths, second): (Network, DataPaths, Duration),
+        network: Network,
+        paths: DataPaths,
+        second: Duration,
     ) -> (Self, Program, Vec<String>) {
         // A container with a port is a server, regardless of its restart policy.
         request.runs_once &= request.ports.is_empty();
@@ -63,7 +69,7 @@ impl Simulated {
         let files = Files::new(paths, &request.pod_uid, &request.name, id, contents);
         let read = |path: &str| files.text(path);
         let chosen = program::choose(&image, &request, &read);
-        let warnings = warnings(&chosen, &image, &request, (network.pod().address, &read));
+        let warnings = warnings(&chosen, &image, &request, network.pod().address, &read);
         let declared = request.ports.first().and_then(|port| u16::try_from(*port).ok());
         let fallback_port = image.port.is_none().then(|| declared.unwrap_or(Image::DEFAULT_PORT));
         if matches!(&chosen.program, Program::Server(server) if server.site == Site::Image) {
@@ -92,7 +98,8 @@ impl Simulated {
     pub async fn exec(
         self,
         request: cri::ExecRequest,
-        (stdin, output): (mpsc::Receiver<Bytes>, &mpsc::Sender<Chunk>),
+        stdin: mpsc::Receiver<Bytes>,
+        output: &mpsc::Sender<Chunk>,
         log: Arc<Log>,
         control: watch::Sender<Control>,
     ) -> i32 {
@@ -130,7 +137,8 @@ fn warnings(
     chosen: &Selection,
     image: &Image,
     request: &cri::StartContainerRequest,
-    (ip, read): (IpAddr, Read<'_>),
+    ip: IpAddr,
+    read: Read<'_>,
 ) -> Vec<String> {
     let ignored = chosen.ignored.as_ref().map(|command| match chosen.program {
         Program::Command(..) if request.runs_once && !program::is_server(command) => {

@@ -12,7 +12,7 @@ use tokio::net::UdpSocket;
 use tokio::task::JoinSet;
 
 use super::inbound::MAX_PORTS;
-use super::packet::{Packet, datagram};
+use super::packet::Datagram;
 use super::{Shared, bound_address, name_server};
 use crate::environment::NAME_SERVER;
 
@@ -47,16 +47,18 @@ impl Datagrams {
     }
 
     /// Forwards a datagram from a program. A datagram without a reachable destination is dropped.
-    pub fn handle(&self, packet: &Packet<'_>) {
+    pub fn handle(&self, packet: &Datagram<'_>) {
         let network = &self.shared.network;
         if packet.to == NAME_SERVER {
-            let response = name_server::respond(packet.data(), &network.table().names, name_server::MAX_UDP_BYTES);
-            response.inspect(|response| self.shared.send(&datagram(packet.to, packet.from, response)));
+            let response = name_server::respond(packet.data, &network.table().names, name_server::MAX_UDP_BYTES);
+            let reply =
+                response.and_then(|data| Datagram { from: packet.to, to: packet.from, data: &data }.to_packet());
+            reply.inspect(|bytes| self.shared.send(bytes));
         } else if let Some((socket, routes)) = self.port(packet.from.port())
             && let Some(to) = self.route(&routes, packet.to)
             && !network.is_cut_from(to.ip())
         {
-            rustix::net::sendto(&*socket, packet.data(), rustix::net::SendFlags::empty(), &to).ok();
+            rustix::net::sendto(&*socket, packet.data, rustix::net::SendFlags::empty(), &to).ok();
         }
     }
 
@@ -111,7 +113,8 @@ async fn read(shared: Arc<Shared>, socket: Arc<UdpSocket>, routes: Routes, port:
         let source = destination
             .or_else(|| Some(from).filter(|_| shared.network.is_in_node_network(*from.ip())))
             .unwrap_or_else(alias);
-        shared.send(&datagram(source, SocketAddrV4::new(shared.address, port), &data));
+        let datagram = Datagram { from: source, to: SocketAddrV4::new(shared.address, port), data: &data };
+        datagram.to_packet().inspect(|bytes| shared.send(bytes));
         tokio::task::coop::consume_budget().await;
     }
 }

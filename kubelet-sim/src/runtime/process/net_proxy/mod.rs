@@ -126,8 +126,8 @@ async fn handle_outgoing(
             Ok((stream, SocketAddr::V4(from))) = relay.accept() => outbound.accepted(stream, from),
         }
         match Packet::read(&bytes) {
-            Some(packet) if packet.transport == Transport::Tcp => outbound.handle(&packet),
-            Some(packet) => datagrams.handle(&packet),
+            Some(Packet::Tcp(segment)) => outbound.handle(&segment),
+            Some(Packet::Udp(datagram)) => datagrams.handle(&datagram),
             None => {}
         }
     }

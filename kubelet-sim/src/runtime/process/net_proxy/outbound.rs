@@ -16,7 +16,7 @@ use tokio::sync::oneshot;
 use tokio::task::JoinSet;
 use tokio::time::timeout;
 
-use super::packet::Packet;
+use super::packet::Segment;
 use super::{Shared, bound_address, copy_both_ways, name_server};
 use crate::environment::NAME_SERVER;
 
@@ -51,24 +51,27 @@ impl Outbound {
     }
 
     /// Handles a packet from a program or from the relay.
-    pub fn handle(&mut self, packet: &Packet<'_>) {
+    pub fn handle(&mut self, packet: &Segment<'_>) {
         let shared = &self.shared;
         if packet.from == RELAY {
             let outside = shared.aliases.lock().resolve(*packet.to.ip());
             let program = SocketAddrV4::new(shared.address, packet.to.port());
-            return outside.into_iter().for_each(|outside| shared.send(&packet.readdressed(outside, program)));
+            if let Some(bytes) = outside.and_then(|outside| packet.readdressed(outside, program)) {
+                shared.send(&bytes);
+            }
+            return;
         }
         let alias = SocketAddrV4::new(shared.aliases.lock().alias_for(packet.to), packet.from.port());
-        let relayed = packet.readdressed(alias, RELAY);
+        let Some(relayed) = packet.readdressed(alias, RELAY) else { return };
         let mut pending = self.pending.lock();
         while self.connections.try_join_next().is_some() {}
         match (packet.is_syn(), pending.get(&alias)) {
             (false, _) | (true, Some(PendingConnection::Accepted(_))) => shared.send(&relayed),
             (true, None) if self.connections.len() < MAX_CONNECTIONS => {
+                let Some(reset) = packet.reset() else { return };
                 pending.insert(alias, PendingConnection::Dialing);
                 let shared = shared.clone();
                 let pending = self.pending.clone();
-                let reset = packet.reset();
                 let request = Request { shared, pending, from: packet.from, to: packet.to, alias, relayed, reset };
                 self.connections.spawn(request.serve());
             }

@@ -1,146 +1,197 @@
 //! Parses and builds IPv4 packets that carry TCP or UDP. Performs no I/O.
+//!
+//! The capture socket delivers whole packets, starting at the IP header. Their checksums are not verified: Linux leaves
+//! TCP and UDP checksums to the network device, so they are incomplete at that point. Injected packets are verified by
+//! Linux, so every packet built here has complete checksums.
 
-use std::net::{Ipv4Addr, SocketAddrV4};
+use std::net::SocketAddrV4;
 
-use squall_sandbox::netlink::{Transport, field};
+use etherparse::{IpNumber, Ipv4Slice, PacketBuilder, TcpHeader, TcpSlice, UdpSlice};
 
-const SYN: u8 = 0x02;
-const RESET: u8 = 0x04;
-const ACK: u8 = 0x10;
-/// The length of an IPv4 header without options, and the length of the two port fields.
-const IP_HEADER_LEN: usize = 20;
-const PORTS_LEN: usize = 4;
+const TIME_TO_LIVE: u8 = 64;
 
-/// A TCP or UDP packet.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Packet<'a> {
-    /// The transport protocol.
-    pub transport: Transport,
-    /// The source address.
+/// A packet that a sandbox has sent.
+pub enum Packet<'a> {
+    Tcp(Segment<'a>),
+    Udp(Datagram<'a>),
+}
+
+/// A TCP segment.
+pub struct Segment<'a> {
     pub from: SocketAddrV4,
-    /// The destination address.
     pub to: SocketAddrV4,
-    /// The bytes after the port fields.
-    rest: &'a [u8],
+    tcp: TcpSlice<'a>,
+}
+
+/// A UDP datagram.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Datagram<'a> {
+    pub from: SocketAddrV4,
+    pub to: SocketAddrV4,
+    pub data: &'a [u8],
 }
 
 impl<'a> Packet<'a> {
-    /// Parses a packet. Returns `None` for other protocols and for fragments.
+    /// Parses a packet. Returns `None` for other protocols, fragments, and truncated or malformed packets.
     pub fn read(bytes: &'a [u8]) -> Option<Self> {
-        let first = *bytes.first()?;
-        let is_unfragmented = u16::from_be_bytes(field(bytes, 6)?) & 0x3fff == 0;
-        let transport = [Transport::Tcp, Transport::Udp].into_iter().find(|one| bytes.get(9) == Some(&one.number()))?;
-        let body =
-            bytes.get(usize::from(first & 0xf).checked_mul(4)?..).filter(|_| first >> 4 == 4 && is_unfragmented)?;
-        let endpoint = |address, port| {
-            Some(SocketAddrV4::new(Ipv4Addr::from(field::<4>(bytes, address)?), u16::from_be_bytes(field(body, port)?)))
-        };
-        Some(Self { transport, from: endpoint(12, 0)?, to: endpoint(16, 2)?, rest: body.get(PORTS_LEN..)? })
+        let ip = Ipv4Slice::from_slice(bytes).ok().filter(|ip| !ip.is_payload_fragmented())?;
+        let from = |port| SocketAddrV4::new(ip.header().source_addr(), port);
+        let to = |port| SocketAddrV4::new(ip.header().destination_addr(), port);
+        match ip.header().protocol() {
+            IpNumber::TCP => {
+                let tcp = TcpSlice::from_slice(ip.payload().payload).ok()?;
+                Some(Self::Tcp(Segment { from: from(tcp.source_port()), to: to(tcp.destination_port()), tcp }))
+            }
+            IpNumber::UDP => {
+                let udp = UdpSlice::from_slice(ip.payload().payload).ok()?;
+                let data = udp.payload();
+                Some(Self::Udp(Datagram { from: from(udp.source_port()), to: to(udp.destination_port()), data }))
+            }
+            _ => None,
+        }
     }
+}
 
-    /// Returns whether the packet is a SYN that opens a connection.
+impl Segment<'_> {
+    /// Returns whether the segment is a SYN that opens a connection.
     pub fn is_syn(&self) -> bool {
-        self.rest.get(9).is_some_and(|flags| flags & (SYN | ACK) == SYN)
+        self.tcp.syn() && !self.tcp.ack()
     }
 
-    /// Returns the payload of a UDP datagram.
-    pub fn data(&self) -> &'a [u8] {
-        self.rest.get(4..).unwrap_or_default()
+    /// Builds a packet with this segment's flags, options and payload, but with other addresses.
+    pub fn readdressed(&self, from: SocketAddrV4, to: SocketAddrV4) -> Option<Vec<u8>> {
+        tcp_packet(from, to, self.tcp.to_header(), self.tcp.payload())
     }
 
-    /// Returns the packet's bytes with other source and destination addresses.
-    pub fn readdressed(&self, from: SocketAddrV4, to: SocketAddrV4) -> Vec<u8> {
-        Self { from, to, ..*self }.write()
-    }
-
-    /// Returns the RST packet that refuses this SYN.
-    pub fn reset(&self) -> Vec<u8> {
-        let next = field(self.rest, 0).map_or(0, u32::from_be_bytes).wrapping_add(1);
-        let rest = [[0; 4], next.to_be_bytes(), [5 << 4, RESET | ACK, 0, 0], [0; 4]].concat();
-        Packet { transport: Transport::Tcp, from: self.to, to: self.from, rest: &rest }.write()
-    }
-
-    /// Serializes the packet. Linux fills in the length and checksum of the IP header.
-    fn write(&self) -> Vec<u8> {
-        let number = self.transport.number();
-        let addresses = [self.from.ip().octets(), self.to.ip().octets()].concat();
-        let ports = [self.from.port(), self.to.port()].map(u16::to_be_bytes).concat();
-        let mut bytes = [&[0x45, 0, 0, 0, 0, 0, 0x40, 0, 64, number, 0, 0], &addresses[..], &ports, self.rest].concat();
-        let at = if self.transport == Transport::Tcp { IP_HEADER_LEN + 16 } else { IP_HEADER_LEN + 6 };
-        let set = |bytes: &mut [u8], sum: u16| {
-            bytes.iter_mut().skip(at).zip(sum.to_be_bytes()).for_each(|(byte, value)| *byte = value);
-        };
-        set(&mut bytes, 0);
-        // For UDP, a checksum of 0 means no checksum.
-        if self.transport == Transport::Tcp {
-            let length = u16::try_from(self.rest.len().saturating_add(PORTS_LEN)).unwrap_or(u16::MAX);
-            let sum = checksum(&[&[0, number], &length.to_be_bytes(), bytes.get(12..).unwrap_or_default()]);
-            set(&mut bytes, sum);
-        }
-        bytes
+    /// Builds the RST packet that refuses this SYN.
+    pub fn reset(&self) -> Option<Vec<u8>> {
+        let acknowledgment_number = self.tcp.sequence_number().wrapping_add(1);
+        let header = TcpHeader { rst: true, ack: true, acknowledgment_number, ..TcpHeader::default() };
+        tcp_packet(self.to, self.from, header, &[])
     }
 }
 
-/// Builds a UDP packet.
-pub fn datagram(from: SocketAddrV4, to: SocketAddrV4, data: &[u8]) -> Vec<u8> {
-    let length = u16::try_from(data.len().saturating_add(8)).unwrap_or(u16::MAX);
-    Packet { transport: Transport::Udp, from, to, rest: &[&length.to_be_bytes()[..], &[0; 2], data].concat() }.write()
+impl Datagram<'_> {
+    /// Builds the packet. Returns `None` if the data does not fit into one.
+    pub fn to_packet(self) -> Option<Vec<u8>> {
+        let builder = PacketBuilder::ipv4(self.from.ip().octets(), self.to.ip().octets(), TIME_TO_LIVE)
+            .udp(self.from.port(), self.to.port());
+        let mut bytes = Vec::with_capacity(builder.size(self.data.len()));
+        builder.write_to_vec(&mut bytes, self.data).ok()?;
+        Some(bytes)
+    }
 }
 
-/// Computes the Internet checksum (RFC 1071). Only the last part may have an odd length.
-fn checksum(parts: &[&[u8]]) -> u16 {
-    let mut sum = 0_u64;
-    for part in parts {
-        let (pairs, last) = part.as_chunks();
-        let last = last.first().map(|byte| [*byte, 0]);
-        sum = pairs.iter().chain(&last).fold(sum, |sum, pair| sum.wrapping_add(u16::from_be_bytes(*pair).into()));
-    }
-    loop {
-        match u16::try_from(sum) {
-            Ok(sum) => return !sum,
-            Err(_) => sum = (sum & 0xffff).wrapping_add(sum >> 16),
-        }
-    }
+/// Builds a TCP packet. Returns `None` if the payload does not fit into one.
+fn tcp_packet(from: SocketAddrV4, to: SocketAddrV4, header: TcpHeader, payload: &[u8]) -> Option<Vec<u8>> {
+    let header = TcpHeader { source_port: from.port(), destination_port: to.port(), ..header };
+    let builder = PacketBuilder::ipv4(from.ip().octets(), to.ip().octets(), TIME_TO_LIVE).tcp_header(header);
+    let mut bytes = Vec::with_capacity(builder.size(payload.len()));
+    builder.write_to_vec(&mut bytes, payload).ok()?;
+    Some(bytes)
 }
 
 #[cfg(test)]
 mod tests {
+    use std::net::Ipv4Addr;
+
     use super::*;
 
-    fn addresses() -> (SocketAddrV4, SocketAddrV4) {
-        ("127.64.64.2:40000".parse().unwrap(), "127.64.0.9:80".parse().unwrap())
+    const CLIENT: SocketAddrV4 = SocketAddrV4::new(Ipv4Addr::new(127, 64, 64, 2), 40_000);
+    const SERVER: SocketAddrV4 = SocketAddrV4::new(Ipv4Addr::new(127, 64, 0, 9), 80);
+
+    /// A SYN from `CLIENT` to `SERVER` with sequence number 511, an MSS option, a payload and invalid checksums.
+    fn syn() -> Vec<u8> {
+        let ip = [0x45, 0, 0, 47, 0, 0, 0x40, 0, 64, 6, 0, 0, 127, 64, 64, 2, 127, 64, 0, 9];
+        let tcp = [0x9c, 0x40, 0, 80, 0, 0, 1, 255, 0, 0, 0, 0, 0x60, 0x02, 0xff, 0xff, 0, 0, 0, 0, 2, 4, 5, 180];
+        [&ip[..], &tcp, b"odd"].concat()
     }
 
-    #[test]
-    fn checksum_matches_rfc_1071() {
-        assert_eq!(checksum(&[&[0x00, 0x01, 0xf2, 0x03], &[0xf4, 0xf5, 0xf6, 0xf7]]), !0xddf2);
-        assert_eq!(checksum(&[&[0xff, 0xff, 0x01]]), !0x0100);
+    fn read_segment(bytes: &[u8]) -> Segment<'_> {
+        let Some(Packet::Tcp(segment)) = Packet::read(bytes) else { panic!("not a TCP packet: {bytes:?}") };
+        segment
+    }
+
+    fn read_datagram(bytes: &[u8]) -> Datagram<'_> {
+        let Some(Packet::Udp(datagram)) = Packet::read(bytes) else { panic!("not a UDP packet: {bytes:?}") };
+        datagram
+    }
+
+    /// Verifies the TCP or UDP checksum (RFC 1071) of a packet without IP options.
+    fn has_valid_checksum(packet: &[u8]) -> bool {
+        let word = |pair: &[u8]| usize::from(pair[0]) * 256 + usize::from(pair.get(1).copied().unwrap_or(0));
+        let sum = usize::from(packet[9]) + (packet.len() - 20) + packet[12..].chunks(2).map(word).sum::<usize>();
+        sum.is_multiple_of(0xffff)
     }
 
     #[test]
     fn reset_is_addressed_to_sender_and_acknowledges_syn() {
-        let (from, to) = addresses();
-        let rest = [0, 0, 1, 255, 0, 0, 0, 0, 0x50, SYN, 0, 0, 0, 0, 0, 0];
-        let request = Packet { transport: Transport::Tcp, from, to, rest: &rest };
-        let bytes = request.reset();
-        let reset = Packet::read(&bytes).unwrap();
-        assert_eq!((request.is_syn(), reset.is_syn(), reset.from, reset.to), (true, false, to, from));
-        assert_eq!(reset.rest[4..10], [0, 0, 2, 0, 0x50, RESET | ACK]);
-        assert_eq!(checksum(&[&[0, 6, 0, 20], &bytes[12..]]), 0);
+        let syn = syn();
+        let request = read_segment(&syn);
+        let bytes = request.reset().unwrap();
+        let reset = read_segment(&bytes);
+        assert_eq!((request.is_syn(), reset.is_syn(), reset.from, reset.to), (true, false, SERVER, CLIENT));
+        assert_eq!(bytes[24..34], [0, 0, 0, 0, 0, 0, 2, 0, 0x50, 0x14]);
+        assert!(has_valid_checksum(&bytes));
     }
 
     #[test]
-    fn datagram_round_trips_and_truncation_is_handled() {
-        let (from, to) = addresses();
-        let bytes = datagram(from, to, b"odd");
-        let read = Packet::read(&bytes).unwrap();
-        assert_eq!((read.transport, read.from, read.to, read.data()), (Transport::Udp, from, to, &b"odd"[..]));
-        for length in 0..bytes.len() {
-            let cut = Packet::read(&bytes[..length]).map(|packet| (packet.reset(), packet.readdressed(to, from)));
-            assert_eq!(cut.is_some(), length >= IP_HEADER_LEN + PORTS_LEN);
+    fn readdressing_keeps_options_and_payload_and_completes_checksum() {
+        let syn = syn();
+        let bytes = read_segment(&syn).readdressed(SERVER, CLIENT).unwrap();
+        let segment = read_segment(&bytes);
+        assert_eq!((segment.from, segment.to), (SERVER, CLIENT));
+        assert_eq!((&bytes[..10], &bytes[24..36], &bytes[38..]), (&syn[..10], &syn[24..36], &syn[38..]));
+        assert_eq!((has_valid_checksum(&syn), has_valid_checksum(&bytes)), (false, true));
+    }
+
+    #[test]
+    fn datagram_round_trips_up_to_maximum_size() {
+        for len in [0, 3, 65_507] {
+            let datagram = Datagram { from: CLIENT, to: SERVER, data: &vec![7; len] };
+            let bytes = datagram.to_packet().unwrap();
+            assert_eq!(read_datagram(&bytes), datagram);
+            assert!(has_valid_checksum(&bytes));
         }
-        let mut fragment = bytes;
-        fragment[6] |= 0x20;
-        assert_eq!(Packet::read(&fragment), None);
+        assert_eq!(Datagram { from: CLIENT, to: SERVER, data: &vec![7; 65_508] }.to_packet(), None);
+    }
+
+    #[test]
+    fn truncated_packets_and_fragments_are_dropped() {
+        for mut bytes in [syn(), Datagram { from: CLIENT, to: SERVER, data: b"odd" }.to_packet().unwrap()] {
+            assert!((0..bytes.len()).all(|len| Packet::read(&bytes[..len]).is_none()));
+            bytes[6] |= 0x20;
+            assert!(Packet::read(&bytes).is_none());
+        }
+    }
+
+    #[test]
+    fn arbitrary_and_mutated_bytes_never_panic() {
+        let valid = [syn(), Datagram { from: CLIENT, to: SERVER, data: b"odd" }.to_packet().unwrap()];
+        let mut rng = fastrand::Rng::with_seed(1);
+        let mut segments = 0;
+        let mut datagrams = 0;
+        for _ in 0..20_000 {
+            let mut bytes = valid.get(rng.usize(..3)).cloned().unwrap_or_default();
+            bytes.extend((0..rng.usize(1..64)).map(|_| rng.u8(..)));
+            for _ in 0..rng.usize(1..5) {
+                let index = rng.usize(..bytes.len());
+                bytes[index] = rng.u8(..);
+            }
+            match Packet::read(&bytes) {
+                Some(Packet::Tcp(segment)) => {
+                    segments += 1;
+                    let rebuilt = segment.readdressed(SERVER, CLIENT).unwrap();
+                    assert_eq!(read_segment(&rebuilt).tcp.payload(), segment.tcp.payload(), "{bytes:?}");
+                    assert!(has_valid_checksum(&rebuilt) && has_valid_checksum(&segment.reset().unwrap()), "{bytes:?}");
+                }
+                Some(Packet::Udp(datagram)) => {
+                    datagrams += 1;
+                    assert_eq!(read_datagram(&datagram.to_packet().unwrap()), datagram, "{bytes:?}");
+                }
+                None => {}
+            }
+        }
+        assert!(segments > 1_000 && datagrams > 1_000, "only {segments} segments and {datagrams} datagrams parsed");
     }
 }
