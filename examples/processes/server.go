@@ -31,7 +31,8 @@ func main() {
 	}()
 	fmt.Println("listening")
 	<-sigterm
-	if os.Getenv("FIXED") == "" {
+	// MENDED is the earlier name of FIXED.
+	if os.Getenv("FIXED") == "" && os.Getenv("MENDED") == "" {
 		fmt.Println("received SIGTERM: exiting")
 		return
 	}
