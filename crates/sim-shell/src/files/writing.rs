@@ -35,7 +35,7 @@ pub struct FileWriter {
 }
 
 impl FileWriter {
-    /// Appends `text`. If there is no space, the text is dropped and [`Self::has_failed`] returns true.
+    /// Appends `text`. If there is no space, the text is dropped and `has_failed` returns true.
     pub fn print(&self, text: &str) {
         let bytes = bytes_of(text);
         let count = u64::try_from(bytes.len()).unwrap_or(u64::MAX);
