@@ -6,6 +6,7 @@ use std::process::Stdio;
 use std::time::Duration;
 
 use anyhow::{Context, ensure};
+use squall_client::wait_for;
 use tokio::io::AsyncWriteExt;
 use tokio::process::{Child, Command};
 
@@ -101,6 +102,27 @@ impl Ctl {
         let output = self.run(args).await?;
         ensure!(output.code == 0, "ctl {args}: {output:?}");
         Ok(output)
+    }
+
+    /// Repeats a command until its standard output satisfies `predicate`, and returns that output.
+    pub async fn wait_for_output(&self, args: &str, predicate: impl Fn(&str) -> bool) -> anyhow::Result<String> {
+        let poll = || async {
+            let output = self.run(args).await.map_err(|error| format!("{error:#}"))?;
+            if predicate(&output.stdout) { Ok(output.stdout) } else { Err(format!("{output:?}")) }
+        };
+        Ok(wait_for(&format!("the expected output of \"ctl {args}\""), poll).await?)
+    }
+
+    /// Repeats a command until its standard output contains `text`, and returns that output.
+    pub async fn wait_for_text(&self, args: &str, text: &str) -> anyhow::Result<String> {
+        let found = self.wait_for_output(args, |stdout| stdout.contains(text)).await;
+        found.with_context(|| format!("expected output that contains {text:?}"))
+    }
+
+    /// Repeats a command until its standard output equals `value`, ignoring leading and trailing whitespace.
+    pub async fn wait_for_value(&self, args: &str, value: &str) -> anyhow::Result<()> {
+        let found = self.wait_for_output(args, |stdout| stdout.trim() == value).await;
+        found.map(drop).with_context(|| format!("expected the output {value:?}"))
     }
 
     /// Runs a command with its standard output redirected to `file`.

@@ -20,7 +20,7 @@ pub struct Hosts {
 
 /// Returns whether this process can create network namespaces.
 #[must_use]
-pub fn may_have_hosts() -> bool {
+pub fn can_create_hosts() -> bool {
     let probe = format!("sqtry{}", std::process::id());
     let allowed = ip(&format!("netns add {probe}")).is_ok();
     drop(ip(&format!("netns del {probe}")));

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
+use crate::requirements::require_some;
 use crate::transcript::Shell;
 
 /// The minor versions to look for on the machine, named `kubectl.1.NN` as in Google's package.
@@ -45,6 +46,19 @@ impl Kubectl {
             (true, Some(binary)) => vec![Self { version: String::new(), binary }],
             _ => found.into_values().collect(),
         }
+    }
+
+    /// Returns the newest installed version. If there is none, the test is skipped or fails: see [`crate::require`].
+    #[must_use]
+    pub fn require_newest() -> Option<Self> {
+        require_some("kubectl", Self::installed().pop())
+    }
+
+    /// Returns a specific version. If it is not installed, the test is skipped or fails: see [`crate::require`].
+    #[must_use]
+    pub fn require_version(version: &str) -> Option<Self> {
+        let found = Self::installed().into_iter().find(|kubectl| kubectl.version == version);
+        require_some(&format!("kubectl {version}"), found)
     }
 
     /// Returns the path of the binary.

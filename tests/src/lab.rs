@@ -4,7 +4,7 @@ use std::net::SocketAddr;
 
 use anyhow::bail;
 use squall_api::apps::v1::Deployment;
-use squall_api::core::v1::Service;
+use squall_api::core::v1::{Pod, Service};
 use squall_api::{Kind, Object, manifest};
 use squall_checkers::agreement;
 use squall_client::{Api, Client, Encoding, Manifest, ResourceRef, WAIT_TIMEOUT, WriteOptions, wait_for};
@@ -87,6 +87,12 @@ impl Lab {
     /// Returns the Deployment API of the namespace `default`.
     #[must_use]
     pub fn deployments(&self) -> Api<Deployment> {
+        Api::new(self.client.clone(), "default")
+    }
+
+    /// Returns the Pod API of the namespace `default`.
+    #[must_use]
+    pub fn pods(&self) -> Api<Pod> {
         Api::new(self.client.clone(), "default")
     }
 

@@ -12,15 +12,23 @@ pub struct Graph {
 }
 
 /// Returns all Rust source files under `dir`, excluding build output.
+#[must_use]
 pub fn sources(dir: &Path) -> Vec<PathBuf> {
+    files_with_extension(dir, "rs")
+}
+
+/// Returns all files under `dir` that have this extension, excluding build output and hidden directories.
+#[must_use]
+pub fn files_with_extension(dir: &Path, extension: &str) -> Vec<PathBuf> {
     let mut found = Vec::new();
     let mut dirs = vec![dir.to_owned()];
     while let Some(dir) = dirs.pop() {
         for entry in std::fs::read_dir(&dir).into_iter().flatten().flatten() {
             let path = entry.path();
-            if path.is_dir() && path.file_name().is_some_and(|name| name != "target") {
+            let name = entry.file_name().to_string_lossy().into_owned();
+            if path.is_dir() && name != "target" && !name.starts_with('.') {
                 dirs.push(path);
-            } else if path.extension().is_some_and(|extension| extension == "rs") {
+            } else if path.extension().is_some_and(|found| found == extension) {
                 found.push(path);
             }
         }
@@ -114,17 +122,38 @@ fn paths(code: &str, children: &BTreeSet<String>) -> Vec<String> {
     paths
 }
 
+/// Returns the identifiers in the statements of `code` that re-export items of other workspace crates.
+fn reexported_names(code: &str) -> BTreeSet<String> {
+    let trees = code.split("pub use squall_").skip(1).filter_map(|statement| statement.split(';').next());
+    trees
+        .flat_map(|tree| tree.split(|character: char| !character.is_alphanumeric() && character != '_'))
+        .map(str::to_owned)
+        .collect()
+}
+
 impl Graph {
     /// Builds the graph of the crate whose sources are in the directory `source`.
     #[must_use]
     pub fn read(source: &Path) -> Self {
         let files: BTreeMap<Module, PathBuf> =
             sources(source).into_iter().map(|file| (module_of(&file, source), file)).collect();
+        // `crate::name` refers to another crate, not to `lib.rs`, if `lib.rs` re-exports `name` from that crate.
+        let mut foreign = reexported_names(&production_code(&source.join("lib.rs")));
+        foreign.retain(|name| !files.contains_key(std::slice::from_ref(name)));
+        let is_local = |path: &String| {
+            let first = path.strip_prefix("crate::").and_then(|rest| rest.split("::").next());
+            first.is_none_or(|name| !foreign.contains(name))
+        };
         let mut uses = BTreeMap::new();
-        for (module, file) in &files {
+        // A `compat` module holds only deprecated aliases, so its imports are not dependencies.
+        let is_compat = |module: &Module| module.iter().any(|name| name == "compat");
+        for (module, file) in files.iter().filter(|(module, _)| !is_compat(module)) {
             let is_child = |other: &&Module| other.len() == module.len() + 1 && other.starts_with(module);
             let children = files.keys().filter(is_child).filter_map(|child| child.last().cloned()).collect();
-            let used = paths(&production_code(file), &children).into_iter().map(|path| resolve(&path, module, &files));
+            let used = paths(&production_code(file), &children)
+                .into_iter()
+                .filter(is_local)
+                .map(|path| resolve(&path, module, &files));
             uses.insert(file.clone(), used.filter(|used| used != file).collect());
         }
         Self { uses }
@@ -200,6 +229,25 @@ mod tests {
         let path = dir.join(file);
         std::fs::create_dir_all(path.parent().unwrap()).unwrap();
         std::fs::write(path, text).unwrap();
+    }
+
+    #[test]
+    fn imports_of_compat_modules_are_ignored() {
+        let dir = tempfile::tempdir().unwrap();
+        write(dir.path(), "lib.rs", "mod a;\nmod compat;\npub use a::New;\n");
+        write(dir.path(), "a/mod.rs", "pub use crate::compat::a::*;\n");
+        write(dir.path(), "compat.rs", "pub mod a { pub type Old = crate::a::New; }\n");
+        assert_eq!(Graph::read(dir.path()).cycles(), [""; 0]);
+    }
+
+    #[test]
+    fn reexports_of_other_crates_are_not_imports_of_the_root() {
+        let dir = tempfile::tempdir().unwrap();
+        write(dir.path(), "lib.rs", "mod a;\npub use a::A;\npub use squall_names as names;\npub struct Root;\n");
+        write(dir.path(), "a/mod.rs", "use crate::names::is_label;\n");
+        assert_eq!(Graph::read(dir.path()).cycles(), [""; 0]);
+        write(dir.path(), "a/mod.rs", "use crate::{Root, names};\n");
+        assert_eq!(Graph::read(dir.path()).cycles().len(), 2);
     }
 
     #[test]

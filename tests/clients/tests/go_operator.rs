@@ -1,7 +1,7 @@
 //! Tests a controller-runtime operator (`tests/go`) with only the RBAC rights of its manifest, across a Raft leader
 //! crash, and under `squall explore`. Skipped if Go is not installed, unless `CI` is set.
 
-#![expect(clippy::unwrap_used, clippy::print_stderr, reason = "a test ends where it fails, and says what it skips")]
+#![expect(clippy::unwrap_used, reason = "tests panic on failure")]
 
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
@@ -9,7 +9,7 @@ use std::sync::LazyLock;
 
 use kube::config::Kubeconfig;
 use serde_json::Value;
-use squall_tests::{Ctl, Lab, Rest, wait_for};
+use squall_tests::{Ctl, Lab, Rest, require_some, wait_for};
 
 const SITES: &str = "/apis/go.example.com/v1/namespaces/default/websites";
 const DEPLOYMENT: &str = "/apis/apps/v1/namespaces/default/deployments/shop";
@@ -19,8 +19,6 @@ static BUILT: LazyLock<Option<PathBuf>> = LazyLock::new(built);
 
 fn built() -> Option<PathBuf> {
     if Command::new("go").arg("version").stdout(Stdio::null()).status().is_err() {
-        assert!(std::env::var_os("CI").is_none(), "go is missing");
-        eprintln!("skipped: go is not installed");
         return None;
     }
     let dir = Path::new(env!("CARGO_MANIFEST_DIR")).join("../go");
@@ -89,7 +87,7 @@ impl Operator {
 
 #[tokio::test]
 async fn go_operator_reconciles_with_own_rbac_across_leader_crash() {
-    let Some(program) = &*BUILT else { return };
+    let Some(program) = require_some("Go", BUILT.as_ref()) else { return };
     let mut lab = Lab::with_size(3, 2, 0).await.unwrap();
     let leader = lab.raft_leader().await.unwrap();
     let survivor = (leader.index + 1) % 3;
@@ -137,7 +135,7 @@ async fn go_operator_reconciles_with_own_rbac_across_leader_crash() {
 
 #[tokio::test]
 async fn explore_detects_go_operator_that_drops_errors_or_outlives_its_lease() {
-    let Some(program) = &*BUILT else { return };
+    let Some(program) = require_some("Go", BUILT.as_ref()) else { return };
     let dir = Path::new(env!("CARGO_TARGET_TMPDIR")).join("explore-go");
     std::fs::create_dir_all(&dir).unwrap();
     let install = Path::new(env!("CARGO_MANIFEST_DIR")).join("../go/operator/install.yaml");

@@ -8,7 +8,8 @@ use std::process::Command;
 
 use serde_json::Value;
 use squall_client::Kubeconfig;
-use squall_tests::{Ctl, Rest, Scratch};
+use squall_tests::kubectl::Kubectl;
+use squall_tests::{Ctl, Rest, Scratch, holds, wait_for};
 
 /// The fixture of one release, and its expected contents.
 struct Release {
@@ -18,8 +19,15 @@ struct Release {
     snapshot: &'static str,
     /// Queries and their expected output.
     queries: &'static [(&'static str, &'static str)],
-    /// Workloads that the release stored but did not run: a wait command, a query, and the expected output.
-    newly_running: &'static [[&'static str; 3]],
+    /// Workloads that the release stored but did not run.
+    newly_running: &'static [NewlyRunning],
+}
+
+/// A command that waits for a workload, and a query with its expected output after the wait.
+struct NewlyRunning {
+    wait: &'static str,
+    query: &'static str,
+    expected: &'static str,
 }
 
 const B4FD6EA: Release = Release {
@@ -35,13 +43,21 @@ const B4FD6EA: Release = Release {
         ("get statefulset db -o jsonpath={.spec.serviceName}", "db"),
     ],
     newly_running: &[
-        ["rollout status statefulset db", "get pods -l app=db -o jsonpath={.items[*].metadata.name}", "db-0 db-1"],
-        ["rollout status statefulset db", "get pvc -o jsonpath={.items[*].status.phase}", "Bound Bound"],
-        [
-            "wait --for=condition=complete job/migrate --timeout=120s",
-            "get pods -l job-name=migrate -o jsonpath={.items[*].status.phase}",
-            "Succeeded",
-        ],
+        NewlyRunning {
+            wait: "rollout status statefulset db",
+            query: "get pods -l app=db -o jsonpath={.items[*].metadata.name}",
+            expected: "db-0 db-1",
+        },
+        NewlyRunning {
+            wait: "rollout status statefulset db",
+            query: "get pvc -o jsonpath={.items[*].status.phase}",
+            expected: "Bound Bound",
+        },
+        NewlyRunning {
+            wait: "wait --for=condition=complete job/migrate --timeout=120s",
+            query: "get pods -l job-name=migrate -o jsonpath={.items[*].status.phase}",
+            expected: "Succeeded",
+        },
     ],
 };
 
@@ -52,6 +68,19 @@ const COMMIT_5881AA6: Release = Release {
     queries: &[
         ("get cm settings -o jsonpath={.data.a}", "30"),
         ("get deployment web -o jsonpath={.metadata.name}", "web"),
+    ],
+    newly_running: &[],
+};
+
+const COMMIT_7C5FFF9: Release = Release {
+    name: "7c5fff9",
+    dir: "squall-7c5fff9",
+    snapshot: "7c5fff9.snapshot",
+    queries: &[
+        ("get cm settings -o jsonpath={.data.a}", "3"),
+        ("get deployment web -o jsonpath={.spec.template.spec.containers[0].image}", "luksa/kubia:v1"),
+        ("get pvc -o jsonpath={.items[*].metadata.name}", "data-db-0 data-db-1"),
+        ("get job migrate -o jsonpath={.status.succeeded}", "1"),
     ],
     newly_running: &[],
 };
@@ -75,7 +104,7 @@ impl Release {
             assert_eq!(&found, expected, "{}: {query}", self.name);
         }
         ctl.succeed(&format!("rollout status deployment web {namespace}")).await.unwrap();
-        for [wait, query, expected] in self.newly_running {
+        for NewlyRunning { wait, query, expected } in self.newly_running {
             ctl.succeed(&format!("{wait} {namespace}")).await.unwrap();
             let found = ctl.succeed(&format!("{query} {namespace}")).await.unwrap().stdout;
             assert_eq!(&found, expected, "{}: {query}", self.name);
@@ -125,4 +154,24 @@ async fn data_from_5881aa6_loads() {
     COMMIT_5881AA6.assert_opens(&ctl, COMMIT_5881AA6.dir).await;
     ctl.succeed(&format!("cluster down --dir {} --delete", COMMIT_5881AA6.dir)).await.unwrap();
     COMMIT_5881AA6.assert_restores(&ctl).await;
+}
+
+#[tokio::test]
+async fn data_from_7c5fff9_loads_with_its_journal_and_volumes() {
+    let (scratch, ctl) = COMMIT_7C5FFF9.unpack();
+    let dir = COMMIT_7C5FFF9.dir;
+    COMMIT_7C5FFF9.assert_opens(&ctl, dir).await;
+    let shop = format!("-n shop --kubeconfig {dir}/kubeconfig");
+    let before = ctl.succeed(&format!("get cm settings --at 233 -o jsonpath={{.data.a}} {shop}")).await.unwrap();
+    assert_eq!(before.stdout, "2");
+    if let Some(kubectl) = Kubectl::require_newest() {
+        let shell = kubectl.shell(scratch.path(), &scratch.path().join(dir).join("kubeconfig"));
+        let read = wait_for("db-1 to read the file in its volume", || async {
+            let output = shell.run("kubectl exec -n shop db-1 -- cat /data/who").await.unwrap();
+            holds(output.stdout.trim() == "mine", output)
+        });
+        read.await.unwrap();
+    }
+    ctl.succeed(&format!("cluster down --dir {dir} --delete")).await.unwrap();
+    COMMIT_7C5FFF9.assert_restores(&ctl).await;
 }

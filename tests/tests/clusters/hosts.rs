@@ -5,8 +5,8 @@
 
 use std::fs;
 
-use squall_tests::hosts::{Hosts, may_have_hosts};
-use squall_tests::{Ctl, Scratch, holds, wait_for};
+use squall_tests::hosts::{Hosts, can_create_hosts};
+use squall_tests::{Ctl, Scratch, holds, require, wait_for};
 use tokio::process::Child;
 
 const SERVICE: &str = "examples/chapter/kubia-deployment-and-service-v1.yaml";
@@ -38,7 +38,7 @@ async fn run_plan(hosts: &Hosts, plan: &str, here: &str) -> anyhow::Result<Vec<C
     Ok(joined)
 }
 
-async fn wait_for_output(hosts: &Hosts, host: &str, line: &str, expected: impl Fn(&str) -> bool) {
+async fn wait_on_host(hosts: &Hosts, host: &str, line: &str, expected: impl Fn(&str) -> bool) {
     let poll = || async {
         let output = hosts.run(host, line).await.map_err(|error| error.to_string())?;
         holds(output.code == 0 && expected(&output.stdout), format!("{output:?}"))
@@ -54,8 +54,7 @@ const CTL: &str = "ctl --kubeconfig squall-plan/kubeconfig --request-timeout 10s
 
 #[tokio::test]
 async fn cluster_survives_host_partition_failure_and_replacement() {
-    if !may_have_hosts() {
-        eprintln!("not tested: only root can make hosts, with iproute2");
+    if !require("root and iproute2, to create network namespaces", can_create_hosts()) {
         return;
     }
     let (scratch, _) = Scratch::new().unwrap();
@@ -65,7 +64,7 @@ async fn cluster_survives_host_partition_failure_and_replacement() {
     let plan = ctl.succeed("cluster plan --hosts hosts.yaml").await.unwrap().stdout;
     let joined = run_plan(&hosts, &plan, "alpha").await.unwrap();
     assert_eq!(joined.len(), 3, "{plan}");
-    wait_for_output(&hosts, "alpha", &format!("{CTL} get nodes"), ready(3)).await;
+    wait_on_host(&hosts, "alpha", &format!("{CTL} get nodes"), ready(3)).await;
 
     // A Service on one host reaches the pods on all hosts.
     let manifest = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).parent().unwrap().join(SERVICE);
@@ -73,7 +72,7 @@ async fn cluster_survives_host_partition_failure_and_replacement() {
     hosts.succeed("beta", &format!("{CTL} rollout status deployment kubia --timeout 100s")).await.unwrap();
     let address = format!("$({CTL} get svc kubia -o jsonpath='{{.spec.clusterIP}}')");
     let count_backends = format!("for i in $(seq 40); do curl -sS http://{address}/; done | sort -u | wc -l");
-    wait_for_output(&hosts, "gamma", &count_backends, |text| text.trim() == "3").await;
+    wait_on_host(&hosts, "gamma", &count_backends, |text| text.trim() == "3").await;
 
     // A host's certificates give no access to the objects of other hosts.
     let as_node = "curl -sS --cacert pki/ca.crt --cert pki/kubelet-1.crt --key pki/kubelet-1.key \
@@ -89,12 +88,12 @@ async fn cluster_survives_host_partition_failure_and_replacement() {
 
     // A partitioned host cannot write, and the other hosts continue without it.
     hosts.set_connected("beta", false).unwrap();
-    wait_for_output(&hosts, "alpha", &format!("{CTL} get nodes"), |text| text.contains(" NotReady ")).await;
+    wait_on_host(&hosts, "alpha", &format!("{CTL} get nodes"), |text| text.contains(" NotReady ")).await;
     hosts.succeed("gamma", &format!("{CTL} create namespace meanwhile")).await.unwrap();
     let alone = hosts.run("beta", &format!("{CTL} create namespace alone")).await.unwrap();
     assert_ne!(alone.code, 0, "{alone:?}");
     hosts.set_connected("beta", true).unwrap();
-    wait_for_output(&hosts, "beta", &format!("{CTL} -s https://10.0.0.2:6443 get namespace meanwhile"), |_| true).await;
+    wait_on_host(&hosts, "beta", &format!("{CTL} -s https://10.0.0.2:6443 get namespace meanwhile"), |_| true).await;
 
     // A host fails permanently and is replaced.
     hosts.kill("gamma").unwrap();
@@ -104,12 +103,10 @@ async fn cluster_survives_host_partition_failure_and_replacement() {
     let plan = ctl.succeed("cluster plan --hosts hosts.yaml").await.unwrap().stdout;
     let added = run_plan(&hosts, &plan, "alpha").await.unwrap();
     assert_eq!(added.len(), 1, "{plan}");
-    wait_for_output(&hosts, "delta", &format!("{CTL} get nodes"), |text| ready(3)(text) && text.contains("node-3"))
-        .await;
+    wait_on_host(&hosts, "delta", &format!("{CTL} get nodes"), |text| ready(3)(text) && text.contains("node-3")).await;
     // Once the new apiserver has joined the Raft group, the cluster survives the loss of an original host.
-    wait_for_output(&hosts, "delta", "ls at/delta/delta/apiserver-3.begun", |_| true).await;
+    wait_on_host(&hosts, "delta", "ls at/delta/delta/apiserver-3.begun", |_| true).await;
     hosts.kill("alpha").unwrap();
-    wait_for_output(&hosts, "delta", &format!("{CTL} set image deployment kubia nodejs=luksa/kubia:v2"), |_| true)
-        .await;
+    wait_on_host(&hosts, "delta", &format!("{CTL} set image deployment kubia nodejs=luksa/kubia:v2"), |_| true).await;
     hosts.succeed("beta", &format!("{CTL} rollout status deployment kubia --timeout 100s")).await.unwrap();
 }

@@ -1,19 +1,9 @@
 //! Tests the multi-node kubelet: each node has its own identity, and can be killed, restarted and partitioned on its
 //! own.
 
-use squall_client::TimedOut;
-use squall_tests::{Ctl, Scratch, holds, running_members, wait_for};
+use squall_tests::{Scratch, holds, running_members, wait_for};
 
 const UP: &str = "cluster up --detach --apiservers 1 --controller-managers 1 --nodes 16";
-
-/// Waits until the output of a command satisfies `predicate`.
-async fn wait_for_output(ctl: &Ctl, args: &str, predicate: impl Fn(&str) -> bool) -> Result<(), TimedOut> {
-    wait_for(&format!("the expected output of \"ctl {args}\""), || async {
-        let output = ctl.run(args).await.map_err(|error| error.to_string())?;
-        holds(predicate(&output.stdout), format!("{output:?}"))
-    })
-    .await
-}
 
 /// Returns how many nodes are ready.
 fn count_ready(nodes: &str) -> usize {
@@ -43,13 +33,13 @@ async fn single_node_can_be_killed_restarted_and_partitioned() {
     assert!(!accepts_connections().await, "pods stop with their node");
     assert!(ctl.run("cluster status").await.unwrap().stderr.contains("kubelet-7 is not running"));
     assert_eq!(ctl.run("cluster kill node-7").await.unwrap().code, 1, "the node is already stopped");
-    wait_for_output(&ctl, "get nodes --no-headers", |nodes| nodes.contains("node-7 ") && count_ready(nodes) == 15)
+    ctl.wait_for_output("get nodes --no-headers", |nodes| nodes.contains("node-7 ") && count_ready(nodes) == 15)
         .await
         .unwrap();
 
     // `cluster up` restarts the killed node.
     ctl.succeed(UP).await.unwrap();
-    wait_for_output(&ctl, "get nodes --no-headers", |nodes| count_ready(nodes) == 16).await.unwrap();
+    ctl.wait_for_output("get nodes --no-headers", |nodes| count_ready(nodes) == 16).await.unwrap();
     wait_for("the pod to run again", || async { holds(accepts_connections().await, "the pod accepts no connections") })
         .await
         .unwrap();
@@ -60,10 +50,10 @@ async fn single_node_can_be_killed_restarted_and_partitioned() {
     ctl.succeed("cluster restart kubelet-7").await.unwrap();
 
     ctl.succeed("fault cut node-3 any --name alone").await.unwrap();
-    wait_for_output(&ctl, "get nodes --no-headers", |nodes| count_ready(nodes) == 15).await.unwrap();
+    ctl.wait_for_output("get nodes --no-headers", |nodes| count_ready(nodes) == 15).await.unwrap();
     let healed = ctl.succeed("fault heal alone").await.unwrap();
     assert!(healed.stdout.contains("were held") && !healed.stdout.contains(" 0 requests"), "{healed:?}");
-    wait_for_output(&ctl, "get nodes --no-headers", |nodes| count_ready(nodes) == 16).await.unwrap();
+    ctl.wait_for_output("get nodes --no-headers", |nodes| count_ready(nodes) == 16).await.unwrap();
 
     for unsupported in ["cluster pause node-3", "fault cut node-3 apiserver-0", "fault clock node-3 5s"] {
         let output = ctl.run(unsupported).await.unwrap();
@@ -99,13 +89,11 @@ async fn shared_flag_shares_one_process_and_idle_leader_extends_its_lease() {
     let lease = |field| format!("get leases -n kube-system -o jsonpath={{.items[0].spec.{field}}}");
     let seconds = lease("leaseDurationSeconds");
     let holder = lease("holderIdentity");
-    wait_for_output(&ctl, &seconds, |seconds| seconds == "3").await.unwrap();
+    ctl.wait_for_output(&seconds, |seconds| seconds == "3").await.unwrap();
     ctl.succeed("create deployment web --image=luksa/kubia:v1").await.unwrap();
-    wait_for_output(&ctl, &seconds, |seconds| seconds == "1").await.unwrap();
-    wait_for_output(&ctl, &seconds, |seconds| seconds == "3").await.unwrap();
+    ctl.wait_for_output(&seconds, |seconds| seconds == "1").await.unwrap();
+    ctl.wait_for_output(&seconds, |seconds| seconds == "3").await.unwrap();
     let leader = ctl.succeed(&holder).await.unwrap().stdout;
     ctl.succeed(&format!("cluster kill {leader}")).await.unwrap();
-    wait_for_output(&ctl, &holder, |holder| holder.starts_with("controller-manager") && holder != leader)
-        .await
-        .unwrap();
+    ctl.wait_for_output(&holder, |holder| holder.starts_with("controller-manager") && holder != leader).await.unwrap();
 }

@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 
 use squall_tests::page::Page;
 use squall_tests::transcript::{Shell, Transcript};
-use squall_tests::{Ctl, Lab, Scratch};
+use squall_tests::{Ctl, Lab, Scratch, require};
 
 fn root() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).parent().unwrap().to_owned()
@@ -45,7 +45,9 @@ async fn tour_output_matches_docs() {
     let scratch = dir_with_manifests();
     let shell = Ctl::in_dir(scratch.path()).unwrap().squall_shell(&lab.cluster.kubeconfig());
     let curl = shell.run("command -v curl").await.unwrap();
-    assert_eq!(curl.code, 0, "the tour needs curl, which is not installed here");
+    if !require("curl", curl.code == 0) {
+        return;
+    }
     let file = root().join("docs/tour.md");
     let page = Page::parse(&std::fs::read_to_string(&file).unwrap());
     assert!(page.commands().len() > 50, "too few commands found in the tour");

@@ -1,6 +1,6 @@
 //! Tests `ctl` with closed pipes, terminals, Ctrl-C, and a cluster that is down or has no quorum.
 
-use squall_tests::{Lab, holds, wait_for};
+use squall_tests::{Lab, holds, require, wait_for};
 use tokio::io::{AsyncBufReadExt, BufReader};
 
 const KUBIA: &str = include_str!("../../../examples/chapter/kubia-deployment-v1.yaml");
@@ -67,8 +67,7 @@ async fn rollout_status_draws_progress_on_a_terminal() {
     lab.create(KUBIA).await.unwrap();
     lab.wait_for_rollout("kubia").await.unwrap();
     let shell = lab.ctl().unwrap().shell(&lab.cluster.kubeconfig());
-    if shell.run("command -v script").await.unwrap().code != 0 {
-        eprintln!("skipped: `script`, which makes a terminal, is not installed here");
+    if !require("script, which provides a terminal", shell.run("command -v script").await.unwrap().code == 0) {
         return;
     }
     shell.run("ctl patch deployment kubia -p '{\"spec\":{\"minReadySeconds\":10}}'").await.unwrap();

@@ -7,9 +7,7 @@ use std::path::Path;
 
 use serde_json::{Value, json};
 use squall_tests::kubectl::Kubectl;
-use squall_tests::{Ctl, Lab, Rest, wait_for};
-
-use crate::kubectl::skipped;
+use squall_tests::{Ctl, Lab, Rest, require_some, wait_for};
 
 const CRDS: &str = "/apis/apiextensions.k8s.io/v1/customresourcedefinitions";
 const WIDGETS: &str = "/apis/example.com/v1/namespaces/default/widgets";
@@ -311,7 +309,7 @@ async fn operator_manifests_are_accepted_by_ctl_and_kubectl() {
     };
     assert_eq!((can("update scaledobjects.keda.sh").await, can("get secrets").await), ("yes".into(), "no".into()));
 
-    let Some(kubectl) = Kubectl::installed().into_iter().next() else { return skipped("kubectl is not installed") };
+    let Some(kubectl) = require_some("kubectl", Kubectl::installed().into_iter().next()) else { return };
     let lab = Lab::with_size(1, 1, 0).await.unwrap();
     let shell = kubectl.shell(lab.cluster.dir(), &lab.cluster.kubeconfig());
     let applied = shell.run(&format!("kubectl apply --server-side -f {files}")).await.unwrap();

@@ -2,13 +2,13 @@
 //!
 //! The expected output is in the transcripts in `tests/kubectl`; `UPDATE_TRANSCRIPTS=1` rewrites them.
 
-#![expect(clippy::unwrap_used, clippy::print_stderr, reason = "a test ends where it fails, and says what it skips")]
+#![expect(clippy::unwrap_used, reason = "tests panic on failure")]
 
 use std::path::{Path, PathBuf};
 
 use squall_tests::kubectl::Kubectl;
 use squall_tests::transcript::Transcript;
-use squall_tests::{Lab, Scratch};
+use squall_tests::{Lab, Scratch, require};
 
 /// The kubectl version that the transcripts were recorded with.
 const WRITTEN_WITH: &str = "1.36";
@@ -27,16 +27,8 @@ fn dir_with_manifests() -> Scratch {
     scratch
 }
 
-/// Logs that a test is skipped. The gate installs kubectl: there, nothing may be skipped.
-pub fn skipped(why: &str) {
-    assert!(std::env::var_os("CI").is_none(), "{why}");
-    eprintln!("skipped: {why}");
-}
-
 async fn check_transcript(name: &str) {
-    let Some(kubectl) = Kubectl::installed().into_iter().find(|kubectl| kubectl.version == WRITTEN_WITH) else {
-        return skipped(&format!("kubectl {WRITTEN_WITH} is not installed here"));
-    };
+    let Some(kubectl) = Kubectl::require_version(WRITTEN_WITH) else { return };
     let lab = Lab::start().await.unwrap();
     let scratch = dir_with_manifests();
     let file = root().join("tests/kubectl").join(name);
@@ -68,8 +60,8 @@ async fn kubectl_commands_match_transcript() {
 #[tokio::test]
 async fn every_installed_kubectl_works() {
     let installed = Kubectl::installed();
-    if installed.is_empty() {
-        return skipped("kubectl is not installed here");
+    if !require("kubectl", !installed.is_empty()) {
+        return;
     }
     let lab = Lab::start().await.unwrap();
     let scratch = dir_with_manifests();

@@ -55,7 +55,7 @@ fn list(items: &[Value]) -> String {
 
 /// Returns whether Kubernetes rejects this pair with server-side apply: no manager owns the defaulted `rollingUpdate`,
 /// so it remains set alongside the type `Recreate`.
-fn conflicts_with_default([first, second]: &[Value; 2]) -> bool {
+fn conflicts_with_default(first: &Value, second: &Value) -> bool {
     let has_default =
         first["spec"]["strategy"]["type"] != "Recreate" && first["spec"]["strategy"]["rollingUpdate"].is_null();
     has_default && second["spec"]["strategy"]["type"] == "Recreate"
@@ -100,7 +100,7 @@ async fn compare(shell: &Shell, dir: &Path, method: &str, seed: u64, count: usiz
     let mut manifests = ManifestGenerator::with_seed(seed);
     let mut generate = |number| loop {
         let pair = manifests.pair(&format!("m-{number}"));
-        if method != "server-side" || !conflicts_with_default(&pair) {
+        if method != "server-side" || !conflicts_with_default(&pair[0], &pair[1]) {
             return pair;
         }
     };
@@ -158,9 +158,7 @@ async fn compare(shell: &Shell, dir: &Path, method: &str, seed: u64, count: usiz
 }
 
 async fn compare_all(seed: u64, count: usize) {
-    let Some(kubectl) = Kubectl::installed().pop() else {
-        return super::kubectl::skipped("kubectl is not installed here");
-    };
+    let Some(kubectl) = Kubectl::require_newest() else { return };
     let lab = Lab::with_size(1, 1, 0).await.unwrap();
     let (scratch, _) = Scratch::new().unwrap();
     let shell = kubectl.shell(scratch.path(), &lab.cluster.kubeconfig());
@@ -174,9 +172,8 @@ async fn second_manifest_replaces_the_first() {
     compare_all(1, QUICK_PAIRS).await;
 }
 
-/// Run by `./check full`.
 #[tokio::test]
-#[ignore = "takes minutes"]
+#[ignore = "takes minutes; ./check full runs it"]
 async fn two_thousand_second_manifests_replace_the_first() {
     // Use several clusters, because the Service IP range is small.
     for cluster in 0..CLUSTERS {

@@ -6,7 +6,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use squall_tests::{Ctl, Scratch};
+use squall_tests::{Ctl, Scratch, require, require_some};
 
 fn project() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).parent().unwrap().to_owned()
@@ -44,8 +44,7 @@ fn write_release_files(dir: &Path) {
 
 #[test]
 fn debian_package_installs_and_purges() {
-    if find("dpkg-deb").is_none() || !rustix::process::geteuid().is_root() {
-        eprintln!("not tested: it needs dpkg, and only root can install packages");
+    if !require("dpkg", find("dpkg-deb").is_some()) || !require("root", rustix::process::geteuid().is_root()) {
         return;
     }
     let scratch = tempfile::tempdir().unwrap();
@@ -84,8 +83,8 @@ fn python_package_tests_pass() {
     let mut python = Command::new("python3");
     python.current_dir(&package).env("PYTHONPATH", std::env::join_paths(modules).unwrap());
     python.env("PYTHONDONTWRITEBYTECODE", "1");
-    if !python.args(["-m", "pytest", "--version"]).output().is_ok_and(|output| output.status.success()) {
-        eprintln!("not tested: pytest is not installed; .ci/run does that");
+    let has_pytest = python.args(["-m", "pytest", "--version"]).output().is_ok_and(|output| output.status.success());
+    if !require("pytest", has_pytest) {
         return;
     }
     let program = Ctl::in_dir(&package).unwrap().binary().with_file_name("squall");
@@ -96,10 +95,7 @@ fn python_package_tests_pass() {
 
 #[tokio::test]
 async fn helm_chart_renders_and_is_accepted() {
-    let Some(helm) = find("helm") else {
-        eprintln!("not tested: helm is not installed; .ci/run does that");
-        return;
-    };
+    let Some(helm) = require_some("Helm", find("helm")) else { return };
     let (scratch, _) = Scratch::new().unwrap();
     let ctl = Ctl::in_dir(scratch.path()).unwrap();
     ctl.succeed("cluster up --detach --apiservers 1 --nodes 0").await.unwrap();

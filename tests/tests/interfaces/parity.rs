@@ -70,12 +70,7 @@ const COMMANDS: [&str; 43] = [
 
 #[tokio::test]
 async fn kubectl_and_ctl_print_the_same_output() {
-    let Some(kubectl) = Kubectl::installed().into_iter().find(|kubectl| kubectl.version == VERSION) else {
-        // The gate installs it.
-        assert!(std::env::var_os("CI").is_none(), "kubectl {VERSION} is not installed here");
-        eprintln!("skipped: kubectl {VERSION} is not installed here");
-        return;
-    };
+    let Some(kubectl) = Kubectl::require_version(VERSION) else { return };
     let lab = Lab::start().await.unwrap();
     lab.create(KUBIA).await.unwrap();
     lab.create(RC.split("---").next().unwrap()).await.unwrap();

@@ -7,9 +7,9 @@ use std::fs;
 use std::os::unix::fs::{PermissionsExt, chown};
 use std::path::Path;
 
-use squall_tests::Scratch;
 use squall_tests::page::Page;
 use squall_tests::transcript::masked;
+use squall_tests::{Scratch, require};
 use tokio::process::Command;
 
 /// The UID of the user `nobody`, which exists on every machine.
@@ -74,8 +74,7 @@ async fn readme_output_matches() {
 
 #[tokio::test]
 async fn readme_output_matches_for_unprivileged_user() {
-    // Only root can switch to another user.
-    if rustix::process::geteuid().is_root() {
+    if require("root, to switch to another user", rustix::process::geteuid().is_root()) {
         check_readme(Some(NOBODY_UID)).await;
     }
 }

@@ -6,7 +6,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
 
-use squall_tests::Ctl;
+use squall_tests::{Ctl, require_some};
 
 /// A chroot with only the binary and `/proc`. Removed on drop.
 struct Bare(tempfile::TempDir);
@@ -42,10 +42,7 @@ fn program() -> PathBuf {
 
 #[test]
 fn binary_runs_with_only_proc() {
-    let Some(bare) = Bare::new(&program()) else {
-        eprintln!("not tested: only root can change the root folder");
-        return;
-    };
+    let Some(bare) = require_some("root, to mount /proc in a chroot", Bare::new(&program())) else { return };
     let demo = bare.run("demo -o json");
     let text = String::from_utf8_lossy(&demo.stdout);
     assert!(demo.status.success(), "{text}\n{}", String::from_utf8_lossy(&demo.stderr));

@@ -9,14 +9,12 @@ use squall_api::{Kind, Object};
 use squall_client::Kubeconfig;
 use squall_tests::kubectl::Kubectl;
 use squall_tests::raw::{Identity, Protocol, RawClient};
-use squall_tests::{Lab, Scratch, holds, wait_for};
+use squall_tests::{Lab, Scratch, holds, require, wait_for};
 use tokio::net::TcpStream;
 use tokio_rustls::client::TlsStream;
 use tokio_tungstenite::WebSocketStream;
 use tokio_tungstenite::tungstenite::client::IntoClientRequest;
 use tokio_tungstenite::tungstenite::{Error, Message};
-
-use crate::kubectl::skipped;
 
 type Socket = WebSocketStream<TlsStream<TcpStream>>;
 
@@ -157,8 +155,8 @@ async fn watch_works_over_websocket() {
 #[tokio::test]
 async fn every_installed_kubectl_runs_commands_and_forwards_ports() {
     let installed = Kubectl::installed();
-    if installed.is_empty() {
-        return skipped("kubectl is not installed here");
+    if !require("kubectl", !installed.is_empty()) {
+        return;
     }
     let lab = lab_with_pod().await;
     let (scratch, _) = Scratch::new().unwrap();

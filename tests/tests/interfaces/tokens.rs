@@ -6,7 +6,7 @@
 use serde_json::{Value, json};
 use squall_client::Kubeconfig;
 use squall_tests::raw::{Identity, RawClient};
-use squall_tests::{Ctl, Lab, wait_for};
+use squall_tests::{Lab, wait_for};
 
 const REVIEWS: &str = "/apis/authentication.k8s.io/v1/tokenreviews";
 const TOKEN: &str = "/api/v1/namespaces/default/serviceaccounts/robot/token";
@@ -29,21 +29,15 @@ async fn status_with_token(raw: &RawClient, token: &str, path: &str) -> u16 {
     raw.request(Identity::Anonymous, "GET", path, "application/json", b"").await.unwrap().0
 }
 
-async fn succeed(ctl: &Ctl, args: &str) -> String {
-    let output = ctl.run(args).await.unwrap();
-    assert_eq!(output.code, 0, "{args}: {}", output.stderr);
-    output.stdout
-}
-
 #[tokio::test]
 async fn token_grants_account_rights_on_every_member() {
     let lab = Lab::with_size(3, 1, 0).await.unwrap();
     let ctl = lab.ctl().unwrap();
     let raw = raw(&lab);
-    succeed(&ctl, "create sa robot").await;
-    succeed(&ctl, "create role reader --verb=get,list --resource=configmaps").await;
-    succeed(&ctl, "create rolebinding readers --role=reader --serviceaccount=default:robot").await;
-    let kubeconfig = succeed(&ctl, "create token robot -o kubeconfig").await;
+    ctl.succeed("create sa robot").await.unwrap();
+    ctl.succeed("create role reader --verb=get,list --resource=configmaps").await.unwrap();
+    ctl.succeed("create rolebinding readers --role=reader --serviceaccount=default:robot").await.unwrap();
+    let kubeconfig = ctl.succeed("create token robot -o kubeconfig").await.unwrap().stdout;
     let file = lab.cluster.dir().join("robot.kubeconfig");
     std::fs::write(&file, kubeconfig).unwrap();
     let as_robot = |args: &str, member: usize| {
@@ -60,23 +54,23 @@ async fn token_grants_account_rights_on_every_member() {
         assert!(rejected.code == 1 && rejected.stderr.contains(name), "{rejected:?}");
     }
     // The signing key is persistent, so a restarted member accepts the same tokens.
-    succeed(&ctl, "cluster restart apiserver-0 --dir .squall").await;
+    ctl.succeed("cluster restart apiserver-0 --dir .squall").await.unwrap();
     let restarted = wait_for("the restarted member", || async {
         let output = ctl.run(&as_robot("get cm -o name", 0)).await.unwrap();
         if output.code == 0 { Ok(()) } else { Err(output.stderr) }
     });
     restarted.await.unwrap();
 
-    let token = succeed(&ctl, "create token robot").await;
+    let token = ctl.succeed("create token robot").await.unwrap().stdout;
     let maps = "/api/v1/namespaces/default/configmaps";
     assert_eq!(status_with_token(&raw, token.trim(), maps).await, 200);
-    succeed(&ctl, "delete sa robot").await;
+    ctl.succeed("delete sa robot").await.unwrap();
     let revoked = wait_for("the token to be rejected", || async {
         let code = status_with_token(&raw, token.trim(), maps).await;
         if code == 401 { Ok(()) } else { Err(code) }
     });
     revoked.await.unwrap();
-    succeed(&ctl, "create sa robot").await;
+    ctl.succeed("create sa robot").await.unwrap();
     assert_eq!(
         status_with_token(&raw, token.trim(), maps).await,
         401,
@@ -89,8 +83,8 @@ async fn invalid_token_is_rejected_not_treated_as_anonymous() {
     let lab = Lab::with_size(1, 1, 0).await.unwrap();
     let ctl = lab.ctl().unwrap();
     let raw = raw(&lab);
-    succeed(&ctl, "create sa robot").await;
-    let token = succeed(&ctl, "create token robot").await;
+    ctl.succeed("create sa robot").await.unwrap();
+    let token = ctl.succeed("create token robot").await.unwrap().stdout;
     let (head, tail) = token.trim().rsplit_once('.').unwrap();
     let forged = format!("{head}.{}", tail.chars().rev().collect::<String>());
     for bad in ["x", "a.b.c", &forged, &"x".repeat(20_000)] {
@@ -106,7 +100,7 @@ async fn token_request_and_token_review_match_kubernetes() {
     let lab = Lab::with_size(1, 1, 1).await.unwrap();
     let ctl = lab.ctl().unwrap();
     let raw = raw(&lab);
-    succeed(&ctl, "create sa robot").await;
+    ctl.succeed("create sa robot").await.unwrap();
     let review = async |token: &str, audiences: &[&str]| {
         post(&raw, REVIEWS, &json!({"spec": {"token": token, "audiences": audiences}})).await.1["status"].clone()
     };
@@ -140,7 +134,7 @@ async fn token_request_and_token_review_match_kubernetes() {
     assert_eq!(code, 201, "{issued}");
     let token = issued["status"]["token"].as_str().unwrap();
     assert_eq!(review(token, &[]).await["authenticated"], true);
-    succeed(&ctl, "delete pod p --force --grace-period=0").await;
+    ctl.succeed("delete pod p --force --grace-period=0").await.unwrap();
     let revoked = wait_for("the pod-bound token to be rejected", || async {
         let status = review(token, &[]).await;
         if status["authenticated"].is_null() { Ok(()) } else { Err(status) }

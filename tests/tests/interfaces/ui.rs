@@ -7,7 +7,7 @@ use rustix::process::Signal;
 use squall_client::wait_for;
 use squall_tests::browser::Browser;
 use squall_tests::processes::{cluster_dir, send_signal, wait_for_no_processes_in};
-use squall_tests::{Ctl, Scratch, holds};
+use squall_tests::{Ctl, Scratch, holds, require_some};
 use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader, Lines};
 use tokio::net::TcpStream;
 use tokio::process::{Child, ChildStdout};
@@ -40,14 +40,10 @@ impl UiServer {
 }
 
 /// Starts the UI and opens it in a browser. Returns `None` if Chromium is not installed.
-#[expect(clippy::print_stderr, reason = "a test that does nothing has to say so")]
 async fn open_ui(ctl: &Ctl) -> anyhow::Result<Option<(UiServer, Browser)>> {
     let mut server = UiServer::start(ctl, "ui")?;
     let browser = Browser::open(&server.link().await?, 1280, 800).await?;
-    if browser.is_none() {
-        eprintln!("skipped: the page is not tried, chromium is not installed here");
-    }
-    Ok(browser.map(|browser| (server, browser)))
+    Ok(require_some("Chromium", browser).map(|browser| (server, browser)))
 }
 
 /// Waits until the lesson pauses at `step`.

@@ -1,11 +1,13 @@
 //! Tests of the crash lab through the CLI: scenarios, manual faults, the demo, the soak and manifest tests.
 
 mod chaos;
-mod demo_and_soak;
+mod demo;
+mod fault_command;
 mod manifests;
 mod planted;
 mod repositories;
 mod scenarios;
+mod soak;
 
 use tokio::sync::Mutex;
 

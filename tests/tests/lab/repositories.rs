@@ -142,7 +142,7 @@ async fn untestable_input_is_reported_without_starting_a_cluster() {
         let output = ctl.run(args).await.unwrap();
         let text = format!("{}{}", output.stdout, output.stderr);
         assert!(
-            output.code == code && text.contains(expected) && !text.contains("takes requests"),
+            output.code == code && text.contains(expected) && !text.contains("serves requests"),
             "{args}: {output:?}"
         );
     }
@@ -163,7 +163,7 @@ async fn sigterm_stops_the_run_and_cleans_up() {
     let temporary = directory.path().join("tmp");
     let mut child = ctl.with_env("TMPDIR", temporary.to_str().unwrap()).start("test web.yaml --clusters 1").unwrap();
     let mut lines = BufReader::new(child.stderr.take().unwrap()).lines();
-    while !lines.next_line().await.unwrap().unwrap().contains("takes requests") {}
+    while !lines.next_line().await.unwrap().unwrap().contains("serves requests") {}
     let runs = |directory: &Path| -> Vec<_> {
         let entries = fs::read_dir(directory).unwrap().map(|entry| entry.unwrap().path());
         entries.filter(|path| path.file_name().unwrap().to_string_lossy().starts_with("squall-test-")).collect()

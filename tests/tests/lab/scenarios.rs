@@ -61,7 +61,21 @@ struct Run {
     _dir: TempDir,
 }
 
+/// The maximum number of runs of a scenario that is inconclusive, for example because the machine is too busy.
+const MAX_ATTEMPTS: usize = 3;
+
+/// Runs a scenario, and repeats it while it is inconclusive. Returns the last run.
 async fn run(text: &str) -> Run {
+    for _ in 1..MAX_ATTEMPTS {
+        let run = run_once(text).await;
+        if run.outcome != "inconclusive" {
+            return run;
+        }
+    }
+    run_once(text).await
+}
+
+async fn run_once(text: &str) -> Run {
     let dir = tempfile::tempdir().unwrap();
     std::fs::write(dir.path().join("mine.yaml"), text).unwrap();
     let ctl = Ctl::in_dir(dir.path()).unwrap();
@@ -75,13 +89,8 @@ async fn run(text: &str) -> Run {
     Run { outcome, reasons, output, _dir: dir }
 }
 
-/// Returns whether the run was inconclusive because the machine was too busy. The verdict still lists its observations.
-fn is_inconclusive(run: &Run) -> bool {
-    run.outcome == "inconclusive" && run.reasons.starts_with("this machine was too busy")
-}
-
 fn assert_verdict(run: &Run, outcome: &str, parts: &[&str]) {
-    assert!(run.outcome == outcome || is_inconclusive(run), "{}: {}\n{}", run.outcome, run.reasons, run.output.stderr);
+    assert_eq!(run.outcome, outcome, "{}\n{}", run.reasons, run.output.stderr);
     for part in parts {
         assert!(run.reasons.contains(part), "no {part:?} in:\n{}", run.reasons);
     }
@@ -100,7 +109,7 @@ async fn single_replica_rollout_without_surge_is_degraded() {
         "degraded",
         &["web had no ready endpoint", "attributed to the step \"ctl set image deployment web"],
     );
-    assert!(run.output.code == 3 || is_inconclusive(&run), "{}", run.output.code);
+    assert_eq!(run.output.code, 3);
 }
 
 #[tokio::test]

@@ -1,4 +1,4 @@
-//! Tests volume binding and attachment, pods that wait for their volumes, and preemption.
+//! Tests volume binding and attachment, and pods that wait for their volumes.
 
 #![expect(clippy::unwrap_used, reason = "tests panic on failure")]
 
@@ -36,16 +36,6 @@ fn pod(name: &str, claim: &str) -> String {
     POD.replace("NAME", name).replace("CLAIM", claim)
 }
 
-/// Waits until `command` prints exactly `expected`.
-async fn wait_for_output(ctl: &Ctl, command: &str, expected: &str) {
-    wait_for(command, || async {
-        let output = ctl.run(command).await.unwrap();
-        holds(output.stdout.trim() == expected, output)
-    })
-    .await
-    .unwrap();
-}
-
 async fn create(ctl: &Ctl, objects: &str) {
     let created = ctl.run_with_input("create -f -", objects).await.unwrap();
     assert_eq!(created.code, 0, "{created:?}");
@@ -56,13 +46,16 @@ async fn claim_is_bound_and_protected_while_in_use() {
     let lab = Lab::with_size(1, 1, 2).await.unwrap();
     let ctl = lab.ctl().unwrap();
     create(&ctl, CLAIMS).await;
-    wait_for_output(&ctl, "get pvc now -o jsonpath={.status.phase}/{.status.capacity.storage}", "Bound/1Gi").await;
-    wait_for_output(&ctl, "get pvc later -o jsonpath={.status.phase}/{.spec.storageClassName}", "Pending/standard")
-        .await;
+    ctl.wait_for_value("get pvc now -o jsonpath={.status.phase}/{.status.capacity.storage}", "Bound/1Gi")
+        .await
+        .unwrap();
+    ctl.wait_for_value("get pvc later -o jsonpath={.status.phase}/{.spec.storageClassName}", "Pending/standard")
+        .await
+        .unwrap();
     create(&ctl, &(pod("web", "later") + "---" + &pod("lost", "nowhere"))).await;
-    wait_for_output(&ctl, "get pod web -o jsonpath={.status.phase}", "Running").await;
+    ctl.wait_for_value("get pod web -o jsonpath={.status.phase}", "Running").await.unwrap();
     let reason = "0/2 nodes are available: persistentvolumeclaim \"nowhere\" not found.";
-    wait_for_output(&ctl, "get pod lost -o jsonpath={.status.conditions[0].message}", reason).await;
+    ctl.wait_for_value("get pod lost -o jsonpath={.status.conditions[0].message}", reason).await.unwrap();
     let bound = ctl.succeed("get pvc later -o jsonpath={.status.phase}/{.spec.volumeName}").await.unwrap().stdout;
     let volume = bound.trim().strip_prefix("Bound/").unwrap().to_owned();
     assert!(volume.starts_with("pvc-"), "{volume}");
@@ -70,10 +63,10 @@ async fn claim_is_bound_and_protected_while_in_use() {
     ctl.succeed("delete pvc later --wait=false").await.unwrap();
     create(&ctl, &pod("late", "later")).await;
     let reason = "0/2 nodes are available: persistentvolumeclaim \"later\" is being deleted.";
-    wait_for_output(&ctl, "get pod late -o jsonpath={.status.conditions[0].message}", reason).await;
-    wait_for_output(&ctl, &format!("get pv {volume} -o jsonpath={{.status.phase}}"), "Bound").await;
+    ctl.wait_for_value("get pod late -o jsonpath={.status.conditions[0].message}", reason).await.unwrap();
+    ctl.wait_for_value(&format!("get pv {volume} -o jsonpath={{.status.phase}}"), "Bound").await.unwrap();
     ctl.succeed("delete pod web late").await.unwrap();
-    wait_for_output(&ctl, "get pvc -o name", "persistentvolumeclaim/now").await;
+    ctl.wait_for_value("get pvc -o name", "persistentvolumeclaim/now").await.unwrap();
     wait_for("the volume to be gone", || async {
         let found = ctl.run(&format!("get pv {volume}")).await.unwrap();
         holds(found.code == 1, found)
@@ -106,29 +99,8 @@ async fn every_claim_is_bound_once_across_controller_crash() {
     })
     .await
     .unwrap();
-    wait_for_output(&ctl, "get pv -o jsonpath={.items[*].status.phase}", &["Bound"; 20].join(" ")).await;
-    wait_for_output(&ctl, "get pvc -o jsonpath={.items[*].status.phase}", &["Bound"; 20].join(" ")).await;
-}
-
-#[tokio::test]
-async fn higher_priority_pod_preempts_another() {
-    let lab = Lab::with_size(1, 1, 1).await.unwrap();
-    let ctl = lab.ctl().unwrap();
-    let large = |name: &str, class: &str| {
-        format!(
-            "{{apiVersion: v1, kind: Pod, metadata: {{name: {name}}}, spec: {{priorityClassName: {class}, \
-             terminationGracePeriodSeconds: 0, containers: [{{name: nodejs, image: 'luksa/kubia:v1', \
-             resources: {{requests: {{cpu: 20}}}}}}]}}}}"
-        )
-    };
-    let class = "{apiVersion: scheduling.k8s.io/v1, kind: PriorityClass, metadata: {name: high}, value: 1000}\n---\n";
-    create(&ctl, &(class.to_owned() + &large("usual", "''"))).await;
-    wait_for_output(&ctl, "get pod usual -o jsonpath={.status.phase}", "Running").await;
-    create(&ctl, &large("urgent", "high")).await;
-    wait_for_output(&ctl, "get pod urgent -o jsonpath={.spec.priority}/{.status.phase}", "1000/Running").await;
-    wait_for_output(&ctl, "get pods -o name", "pod/urgent").await;
-    let events = ctl.succeed("get events").await.unwrap().stdout;
-    assert!(events.contains("Preempted by pod "), "{events}");
+    ctl.wait_for_value("get pv -o jsonpath={.items[*].status.phase}", &["Bound"; 20].join(" ")).await.unwrap();
+    ctl.wait_for_value("get pvc -o jsonpath={.items[*].status.phase}", &["Bound"; 20].join(" ")).await.unwrap();
 }
 
 /// Returns a pod that is pinned to a node and mounts the claim `now`.
@@ -153,16 +125,16 @@ async fn volume_is_attached_to_one_node_at_a_time() {
     let ctl = lab.ctl().unwrap();
     create(&ctl, CLAIMS).await;
     create(&ctl, &pod_with_disk(0)).await;
-    wait_for_output(&ctl, "get pod disk-0 -o jsonpath={.status.phase}", "Running").await;
+    ctl.wait_for_value("get pod disk-0 -o jsonpath={.status.phase}", "Running").await.unwrap();
     let attached = "get volumeattachments -o jsonpath={.items[*].spec.nodeName}";
-    wait_for_output(&ctl, attached, "node-0").await;
+    ctl.wait_for_value(attached, "node-0").await.unwrap();
     create(&ctl, &pod_with_disk(1)).await;
     let events = "get events --field-selector=involvedObject.name=disk-1,reason=FailedAttachVolume";
-    wait_for_output(&ctl, &format!("{events} -o jsonpath={{.items[*].reason}}"), "FailedAttachVolume").await;
-    wait_for_output(&ctl, "get pod disk-1 -o jsonpath={.status.phase}", "Pending").await;
+    ctl.wait_for_value(&format!("{events} -o jsonpath={{.items[*].reason}}"), "FailedAttachVolume").await.unwrap();
+    ctl.wait_for_value("get pod disk-1 -o jsonpath={.status.phase}", "Pending").await.unwrap();
     ctl.succeed("delete pod disk-0").await.unwrap();
-    wait_for_output(&ctl, "get pod disk-1 -o jsonpath={.status.phase}", "Running").await;
-    wait_for_output(&ctl, attached, "node-1").await;
+    ctl.wait_for_value("get pod disk-1 -o jsonpath={.status.phase}", "Running").await.unwrap();
+    ctl.wait_for_value(attached, "node-1").await.unwrap();
     ctl.succeed("delete pod disk-1").await.unwrap();
-    wait_for_output(&ctl, attached, "").await;
+    ctl.wait_for_value(attached, "").await.unwrap();
 }

@@ -1,18 +1,24 @@
 //! Tests of rollouts and the controllers, kubelets and runtimes behind them, on real processes.
 
 mod autoscaler;
+mod bad_version;
+mod cascading_deletion;
 mod claims;
 mod deletion;
+mod disruption_budget;
 mod files;
 mod job;
-mod machinery;
+mod node_loss;
 mod placement;
+mod pod_lifecycle;
+mod preemption;
 mod process_images;
 mod quota;
 mod returning_node;
 mod rolling_update;
 mod rollout;
 mod sandbox;
+mod session_affinity;
 mod stacks;
 mod stateful_set;
 mod upstream_bugs;

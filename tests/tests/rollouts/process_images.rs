@@ -13,7 +13,7 @@ use rustix::process::Signal;
 use serde_json::{Value, json};
 use squall_tests::kubectl::Kubectl;
 use squall_tests::processes::{processes_in, send_signal};
-use squall_tests::{Ctl, Output, Scratch, holds, running_members, wait_for};
+use squall_tests::{Ctl, Output, Scratch, holds, require, running_members, wait_for};
 use tokio::io::AsyncWriteExt;
 
 const EXAMPLES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../examples/processes");
@@ -34,13 +34,12 @@ impl TestCluster {
     }
 
     /// Starts a cluster with sandboxes. Returns `None` if `unshare` cannot create namespaces or kubectl is missing.
-    #[expect(clippy::print_stderr, reason = "for the reader of the tests")]
     async fn with_sandboxes(flags: &str) -> Option<Self> {
         let tried = Command::new("unshare").args(["-Urnmpf", "--mount-proc", "true"]).status();
-        if !tried.is_ok_and(|status| status.success()) || Kubectl::installed().is_empty() {
-            eprintln!("this machine allows no namespaces, or has no kubectl: programs in rooms are not tested");
+        if !require("user namespaces", tried.is_ok_and(|status| status.success())) {
             return None;
         }
+        Kubectl::require_newest()?;
         Some(Self::up(format!("--process-images isolated {flags}").trim_end()).await)
     }
 
@@ -65,15 +64,6 @@ impl TestCluster {
         let probed = "value: \"1\"}]\n        readinessProbe: {tcpSocket: {port: 8080}, periodSeconds: 1}\n      nodeName: node-0";
         self.apply(&manifest.replace("replicas: 3", "replicas: 2").replace("value: \"\"}]", probed)).await;
         self.ctl.succeed("rollout status deployment web").await.unwrap();
-    }
-
-    /// Waits until the output of `command` contains `text`, and returns the output.
-    async fn wait_for_output(&self, command: &str, text: &str) -> String {
-        let found = wait_for(text, || async {
-            let output = self.ctl.run(command).await.unwrap();
-            if output.stdout.contains(text) { Ok(output.stdout) } else { Err(output) }
-        });
-        found.await.unwrap()
     }
 
     /// Runs a script in a pod by piping it to a shell.
@@ -125,33 +115,33 @@ async fn check_terminations(cluster: &TestCluster, root: &str) {
     cluster.create_pod("wrong", "", json!({"command": ["/nothing"]}), once.clone()).await;
     let greedy = "a=$(head -c 60000000 /dev/zero | tr '\\0' a); sleep 1000; :";
     cluster.create_pod("greedy", greedy, json!({"resources": {"limits": {"memory": "30Mi"}}}), once.clone()).await;
-    cluster.create_pod("told", "trap 'exit 7' TERM; echo up; sleep 1000 & wait", json!({}), once.clone()).await;
-    let terminated = cluster.wait_for_output(&state("fails"), r#""exitCode":3"#).await;
+    cluster.create_pod("signaled", "trap 'exit 7' TERM; echo up; sleep 1000 & wait", json!({}), once.clone()).await;
+    let terminated = cluster.ctl.wait_for_text(&state("fails"), r#""exitCode":3"#).await.unwrap();
     assert!(terminated.contains(r#""message":"bye\n""#), "{terminated}");
-    assert_eq!(cluster.wait_for_output("logs fails", "\n").await, "a b\n");
-    assert!(cluster.wait_for_output(&state("wrong"), "StartError").await.contains("/nothing"));
-    assert!(cluster.wait_for_output(&state("greedy"), "OOMKilled").await.contains(r#""exitCode":137"#));
-    cluster.wait_for_output("logs told", "up").await;
-    if !Kubectl::installed().is_empty() {
-        let output = cluster.sh("told", "echo $HOSTNAME; exit 5").await;
-        assert_eq!((output.code, output.stdout.as_str()), (5, "told\n"));
+    assert_eq!(cluster.ctl.wait_for_text("logs fails", "\n").await.unwrap(), "a b\n");
+    assert!(cluster.ctl.wait_for_text(&state("wrong"), "StartError").await.unwrap().contains("/nothing"));
+    assert!(cluster.ctl.wait_for_text(&state("greedy"), "OOMKilled").await.unwrap().contains(r#""exitCode":137"#));
+    cluster.ctl.wait_for_text("logs signaled", "up").await.unwrap();
+    if Kubectl::require_newest().is_some() {
+        let output = cluster.sh("signaled", "echo $HOSTNAME; exit 5").await;
+        assert_eq!((output.code, output.stdout.as_str()), (5, "signaled\n"));
     }
-    cluster.ctl.succeed(r#"patch pod told -p {"spec":{"activeDeadlineSeconds":1}}"#).await.unwrap();
-    cluster.wait_for_output(&state("told"), r#""exitCode":7"#).await;
+    cluster.ctl.succeed(r#"patch pod signaled -p {"spec":{"activeDeadlineSeconds":1}}"#).await.unwrap();
+    cluster.ctl.wait_for_text(&state("signaled"), r#""exitCode":7"#).await.unwrap();
     fs::write(cluster.scratch.path().join("crlf"), "#!/bin/sh\r\n").unwrap();
     fs::set_permissions(cluster.scratch.path().join("crlf"), fs::Permissions::from_mode(0o755)).unwrap();
     cluster.ctl.succeed("run crlf --image=process:./crlf").await.unwrap();
-    cluster.wait_for_output("why pod crlf", "save it with Unix line endings").await;
-    cluster.wait_for_output("why pod crlf", "correct its command").await;
+    cluster.ctl.wait_for_text("why pod crlf", "save it with Unix line endings").await.unwrap();
+    cluster.ctl.wait_for_text("why pod crlf", "correct its command").await.unwrap();
     cluster.ctl.succeed("run absent --image=process:./absent").await.unwrap();
-    cluster.wait_for_output(&state("absent"), "there is no file ./absent in /").await;
+    cluster.ctl.wait_for_text(&state("absent"), "there is no file ./absent in /").await.unwrap();
 }
 
 #[tokio::test]
 async fn unsandboxed_process_serves_on_pod_ip_with_warning() {
     let cluster = TestCluster::up("--process-images plain").await;
     cluster.deploy_web().await;
-    cluster.wait_for_output("get events", "The program is a plain process with your rights").await;
+    cluster.ctl.wait_for_text("get events", "The program is a plain process with your rights").await.unwrap();
     check_terminations(&cluster, "$POD_ROOT").await;
     let marker = format!("1000.{}", std::process::id());
     cluster.create_pod("parent", &format!("sleep {marker}1 & sleep {marker}1"), json!({}), json!({})).await;
@@ -168,7 +158,7 @@ async fn unsandboxed_process_serves_on_pod_ip_with_warning() {
 async fn process_images_off_rejects_all_programs() {
     let cluster = TestCluster::up("--process-images off").await;
     cluster.ctl.succeed("run shell --image=process:sh").await.unwrap();
-    cluster.wait_for_output("get pod shell -o json", "the cluster has --process-images off").await;
+    cluster.ctl.wait_for_text("get pod shell -o json", "the cluster has --process-images off").await.unwrap();
     cluster.down().await;
 }
 
@@ -182,9 +172,11 @@ async fn ephemeral_container_runs_once_and_is_immutable() {
     };
     assert_eq!(patch(json!({"name": "look", "image": "busybox", "args": ["false"]})).await.code, 0);
     cluster
-        .wait_for_output("get pod app -o jsonpath={.status.ephemeralContainerStatuses[0].state}", r#""exitCode":1"#)
-        .await;
-    cluster.wait_for_output("get pod app", "1/1     Running   0").await;
+        .ctl
+        .wait_for_text("get pod app -o jsonpath={.status.ephemeralContainerStatuses[0].state}", r#""exitCode":1"#)
+        .await
+        .unwrap();
+    cluster.ctl.wait_for_text("get pod app", "1/1     Running   0").await.unwrap();
     for (container, reason) in [
         (json!({"name": "look", "image": "alpine"}), "may not be changed"),
         (json!({"name": "app", "image": "alpine"}), "Duplicate value"),
@@ -218,7 +210,7 @@ async fn sandboxed_process_sees_its_volumes_but_not_the_host() {
     cluster
         .create_pod("closed", "echo up; sleep 1000; :", container, json!({"volumes": volumes, "initContainers": first}))
         .await;
-    cluster.wait_for_output("logs closed -c main", "up").await;
+    cluster.ctl.wait_for_text("logs closed -c main", "up").await.unwrap();
     let listener = TcpListener::bind("0.0.0.0:0").unwrap();
     let port = listener.local_addr().unwrap().port();
     let dir = cluster.scratch.path().display();
@@ -244,8 +236,8 @@ async fn sandboxed_process_sees_its_volumes_but_not_the_host() {
     let debugger = json!({"spec": {"ephemeralContainers": [
         {"name": "look", "image": "process:cat", "args": ["/proc/1/cmdline"], "targetContainerName": "main"}]}});
     cluster.ctl.succeed(&format!("patch pod closed --subresource ephemeralcontainers -p {debugger}")).await.unwrap();
-    cluster.wait_for_output("logs closed -c look", "echo up; sleep 1000").await;
-    cluster.wait_for_output("get pod closed", "1/1     Running").await;
+    cluster.ctl.wait_for_text("logs closed -c look", "echo up; sleep 1000").await.unwrap();
+    cluster.ctl.wait_for_text("get pod closed", "1/1     Running").await.unwrap();
     cluster.down().await;
 }
 
@@ -271,7 +263,7 @@ curl -s --cacert $A/ca.crt -H \"Authorization: Bearer $(cat $A/token)\" https://
     ] {
         cluster.wait_for_script_output("client", script, text).await;
     }
-    let address = cluster.wait_for_output("get pod echo -o jsonpath={.status.podIP}", "127.").await;
+    let address = cluster.ctl.wait_for_text("get pod echo -o jsonpath={.status.podIP}", "127.").await.unwrap();
     assert_eq!(
         cluster.sh("client", &format!("curl -s {address}:99; echo $?")).await.stdout,
         "7\n",
@@ -300,7 +292,11 @@ async fn processes_are_killed_with_their_runtime_supervisor_or_cluster() {
     let is_supervisor =
         |pid: &i32| fs::read(format!("/proc/{pid}/cmdline")).is_ok_and(|line| line.ends_with(b"keeper\0"));
     kill(processes_in(cluster.scratch.path()).into_iter().find(is_supervisor).unwrap().into());
-    cluster.wait_for_output("get pod stubborn -o jsonpath={.status.containerStatuses[0].restartCount}", "2").await;
+    cluster
+        .ctl
+        .wait_for_text("get pod stubborn -o jsonpath={.status.containerStatuses[0].restartCount}", "2")
+        .await
+        .unwrap();
     wait_for_process_count(&sleeper, 1).await;
     // Stop all processes before killing them, so that none can clean up after another.
     let all = processes_in(cluster.scratch.path());

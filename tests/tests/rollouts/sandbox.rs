@@ -11,7 +11,7 @@ use std::process::Stdio;
 
 use serde_json::{Value, json};
 use squall_tests::kubectl::Kubectl;
-use squall_tests::{Ctl, Output, Scratch, wait_for};
+use squall_tests::{Ctl, Output, Scratch};
 use tempfile::TempDir;
 use tokio::process::Command;
 
@@ -87,14 +87,6 @@ impl Cluster {
         self.create_pod(name, json!({"restartPolicy": "Never", "containers": [container]})).await;
     }
 
-    async fn wait_for_output(&self, command: &str, text: &str) -> String {
-        let found = wait_for(text, || async {
-            let output = self.ctl.run(command).await.unwrap();
-            if output.stdout.contains(text) { Ok(output.stdout) } else { Err(output) }
-        });
-        found.await.unwrap()
-    }
-
     async fn exec(&self, pod: &str, script: &str) -> Output {
         let mut exec = Command::new(Kubectl::installed().pop().unwrap().binary());
         exec.args(["--kubeconfig", ".squall/kubeconfig", "exec", pod, "-c", "main", "--", "sh", "-c", script]);
@@ -129,13 +121,13 @@ async fn landlock_confines_program_hooks_and_probes() {
         "readinessProbe": {"exec": {"command": ["sh", "-c", attempt("probe")]}, "periodSeconds": 1},
     });
     cluster.create_pod("writer", json!({"containers": [container]})).await;
-    cluster.wait_for_output("get pod writer", "1/1").await;
-    cluster.wait_for_output("logs writer", "Permission denied").await;
+    cluster.ctl.wait_for_text("get pod writer", "1/1").await.unwrap();
+    cluster.ctl.wait_for_text("logs writer", "Permission denied").await.unwrap();
     for name in ["program", "hook", "probe"] {
         assert!(!cluster.outside(name).exists(), "the {name} wrote outside the pod");
     }
     assert_eq!(cluster.exec("writer", "cd $TMPDIR; cat hook probe").await.stdout, "ran\nran\n");
-    cluster.wait_for_output("get events", "The program is confined by Landlock").await;
+    cluster.ctl.wait_for_text("get events", "The program is confined by Landlock").await.unwrap();
     cluster.down().await;
 }
 
@@ -161,7 +153,7 @@ async fn landlock_allows_only_project_system_and_volumes() {
         "containers": [{"name": "main", "image": "process:sleep", "args": ["1000"], "volumeMounts": mounts}],
     });
     cluster.create_pod("shell", spec).await;
-    cluster.wait_for_output("get pod shell", "1/1").await;
+    cluster.ctl.wait_for_text("get pod shell", "1/1").await.unwrap();
 
     for (script, expected) in [
         (format!("PYTHONPATH={project} python3 -c 'import greeting'").as_str(), "hello\n"),
@@ -200,7 +192,7 @@ async fn example_server_rolls_out_under_landlock() {
     fs::copy(examples.join("server.py"), cluster.project.path().join("web")).unwrap();
     let container = json!({"name": "main", "image": "process:./web", "readinessProbe": {"httpGet": {"port": 8080}}});
     cluster.create_pod("web", json!({"containers": [container]})).await;
-    cluster.wait_for_output("get pod web", "1/1").await;
+    cluster.ctl.wait_for_text("get pod web", "1/1").await.unwrap();
     cluster.down().await;
 }
 
@@ -214,11 +206,15 @@ async fn image_name_cannot_expose_a_file_outside_the_project() {
             let image = format!("process:{}", path.display());
             let container = json!({"name": "main", "image": image, "command": ["cat", path]});
             cluster.create_pod(name, json!({"containers": [container]})).await;
-            cluster.wait_for_output(&format!("get pod {name} -o json"), "is outside the project directory").await;
+            cluster
+                .ctl
+                .wait_for_text(&format!("get pod {name} -o json"), "is outside the project directory")
+                .await
+                .unwrap();
         }
         cluster.ctl.succeed("run listed --image=listed").await.unwrap();
-        cluster.wait_for_output("logs listed", "listed").await;
-        cluster.wait_for_output("get events", "The program is confined by").await;
+        cluster.ctl.wait_for_text("logs listed", "listed").await.unwrap();
+        cluster.ctl.wait_for_text("get events", "The program is confined by").await.unwrap();
         cluster.down().await;
     }
 }
@@ -227,14 +223,14 @@ async fn image_name_cannot_expose_a_file_outside_the_project() {
 async fn without_a_sandbox_programs_need_explicit_plain_mode() {
     let cluster = Cluster::up(Kernel::NoSandbox, &[]).await;
     cluster.run_script("refused", &format!("echo ran > {}", cluster.outside("marker").display())).await;
-    cluster.wait_for_output("get events", "needs an explicit --process-images plain").await;
+    cluster.ctl.wait_for_text("get events", "needs an explicit --process-images plain").await.unwrap();
     assert!(!cluster.outside("marker").exists());
     cluster.down().await;
 
     let cluster = Cluster::up(Kernel::NoSandbox, &["--process-images", "plain"]).await;
     cluster.run_script("plain", &format!("echo ran > {} && echo done", cluster.outside("marker").display())).await;
-    cluster.wait_for_output("logs plain", "done").await;
+    cluster.ctl.wait_for_text("logs plain", "done").await.unwrap();
     cluster.ctl.succeed(&format!("run outside --image=process:{}", cluster.outside("secret").display())).await.unwrap();
-    cluster.wait_for_output("logs outside", SECRET).await;
+    cluster.ctl.wait_for_text("logs outside", SECRET).await.unwrap();
     cluster.down().await;
 }

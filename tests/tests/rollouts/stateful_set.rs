@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 
 use squall_api::Kind;
 use squall_client::{Event, Selection, WAIT_TIMEOUT, Watch};
-use squall_tests::{Ctl, Lab, holds, wait_for};
+use squall_tests::{Ctl, Lab};
 
 const DB: &str = "
 apiVersion: apps/v1
@@ -62,16 +62,6 @@ async fn apply(ctl: &Ctl) {
     assert_eq!(applied.code, 0, "{applied:?}");
 }
 
-/// Waits until `command` prints exactly `expected`.
-async fn wait_for_output(ctl: &Ctl, command: &str, expected: &str) {
-    wait_for(command, || async {
-        let output = ctl.run(command).await.unwrap();
-        holds(output.stdout.trim() == expected, output)
-    })
-    .await
-    .unwrap();
-}
-
 #[tokio::test]
 async fn stateful_set_keeps_order_and_identity() {
     let lab = Lab::with_size(1, 1, 3).await.unwrap();
@@ -82,13 +72,13 @@ async fn stateful_set_keeps_order_and_identity() {
     let status = ctl.succeed("rollout status statefulset/db").await.unwrap();
     assert!(status.stdout.ends_with(ROLLOUT_COMPLETE), "{status:?}");
     let identity = "{.spec.hostname}.{.spec.subdomain}/{.spec.volumes[0].persistentVolumeClaim.claimName}";
-    wait_for_output(&ctl, &format!("get pod db-1 -o jsonpath={identity}"), "db-1.databases/data-db-1").await;
+    ctl.wait_for_value(&format!("get pod db-1 -o jsonpath={identity}"), "db-1.databases/data-db-1").await.unwrap();
 
     ctl.succeed("set image statefulset/db nodejs=luksa/kubia:v2").await.unwrap();
     assert_eq!(pods.next(6).await, "-2 +2 -1 +1 -0 +0");
     ctl.succeed("rollout status statefulset/db").await.unwrap();
     let images = "get pods -o jsonpath={.items[*].spec.containers[0].image}";
-    wait_for_output(&ctl, images, "luksa/kubia:v2 luksa/kubia:v2 luksa/kubia:v2").await;
+    ctl.wait_for_value(images, "luksa/kubia:v2 luksa/kubia:v2 luksa/kubia:v2").await.unwrap();
     let undone = ctl.succeed("rollout undo statefulset/db").await.unwrap();
     assert_eq!(undone.stdout, "statefulset.apps/db rolled back\n");
     assert_eq!(pods.next(6).await, "-2 +2 -1 +1 -0 +0");
@@ -99,10 +89,12 @@ async fn stateful_set_keeps_order_and_identity() {
 
     ctl.succeed("scale statefulset db --replicas=1").await.unwrap();
     assert_eq!(pods.next(2).await, "-2 -1");
-    wait_for_output(&ctl, "get pvc -o jsonpath={.items[*].metadata.name}", "data-db-0 data-db-1 data-db-2").await;
+    ctl.wait_for_value("get pvc -o jsonpath={.items[*].metadata.name}", "data-db-0 data-db-1 data-db-2").await.unwrap();
     ctl.succeed("delete pod db-0").await.unwrap();
     assert_eq!(pods.next(2).await, "-0 +0");
-    wait_for_output(&ctl, "get statefulset db -o jsonpath={.status.availableReplicas}/{.status.replicas}", "1/1").await;
+    ctl.wait_for_value("get statefulset db -o jsonpath={.status.availableReplicas}/{.status.replicas}", "1/1")
+        .await
+        .unwrap();
 }
 
 /// Kubernetes issue 67250.
@@ -119,13 +111,10 @@ async fn broken_update_is_stuck_until_its_pod_is_deleted() {
     ctl.succeed("rollout undo statefulset/db").await.unwrap();
     let leader = lab.controller_leader().await.unwrap();
     lab.cluster.kill(leader).unwrap();
-    wait_for_output(
-        &ctl,
-        "get statefulset db -o jsonpath={.status.observedGeneration}/{.status.updatedReplicas}",
-        "3/2",
-    )
-    .await;
-    wait_for_output(&ctl, "get pod db-2 -o jsonpath={.spec.containers[0].image}", "luksa/kubia:missing").await;
+    ctl.wait_for_value("get statefulset db -o jsonpath={.status.observedGeneration}/{.status.updatedReplicas}", "3/2")
+        .await
+        .unwrap();
+    ctl.wait_for_value("get pod db-2 -o jsonpath={.spec.containers[0].image}", "luksa/kubia:missing").await.unwrap();
     ctl.succeed("delete pod db-2").await.unwrap();
     assert_eq!(pods.next(2).await, "-2 +2");
     let status = ctl.succeed("rollout status statefulset/db").await.unwrap();

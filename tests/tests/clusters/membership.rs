@@ -1,17 +1,14 @@
-//! Tests adding and removing apiservers, and their shared address.
-
-#![expect(clippy::unwrap_used, reason = "tests panic on failure")]
+//! Tests adding and removing apiservers.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
-use serde_json::Value;
 use squall_api::Kind;
 use squall_api::core::v1::ConfigMap;
-use squall_client::{Api, Client, WAIT_TIMEOUT};
-use squall_cluster::{MemberName, Role, wait_until_ready};
-use squall_tests::{Lab, Rest, Scratch, holds, wait_for};
+use squall_client::{Api, Client};
+use squall_cluster::MemberName;
+use squall_tests::{Lab, holds, wait_for};
 
 const KUBIA: &str = include_str!("../../../examples/chapter/kubia-deployment-and-service-v1.yaml");
 
@@ -141,54 +138,4 @@ async fn removal_that_would_lose_quorum_is_rejected() {
         assert_eq!(output.code, 0, "{output:?}");
     }
     ctl.succeed("get namespaces").await.unwrap();
-}
-
-/// Sends a request on a new connection and returns the status code.
-async fn request(rest: &Rest) -> anyhow::Result<u16> {
-    Ok(rest.send("GET", "/api/v1/namespaces/default", "", &Value::Null).await?.0)
-}
-
-async fn wait_until_serving(rest: &Rest) {
-    let response = wait_for("a response from the shared address", || async {
-        let response = request(rest).await;
-        holds(matches!(response, Ok(200)), format!("{response:?}"))
-    });
-    response.await.unwrap();
-}
-
-#[tokio::test]
-async fn shared_address_serves_while_any_apiserver_runs() {
-    let mut lab = Lab::with_size(3, 1, 0).await.unwrap();
-    let rest = Rest::from_kubeconfig(&lab.cluster.kubeconfig()).unwrap();
-    wait_until_serving(&rest).await;
-    // After the loop, every apiserver that originally opened the address is gone, so the listener must have been handed
-    // over.
-    for index in 0..3 {
-        let apiserver = MemberName { role: Role::Apiserver, index };
-        lab.cluster.kill(apiserver).unwrap();
-        wait_until_serving(&rest).await;
-        lab.cluster.start(apiserver).unwrap();
-        wait_until_ready(&mut lab.cluster, &lab.client, WAIT_TIMEOUT).await.unwrap();
-    }
-    let leader = lab.raft_leader().await.unwrap();
-    lab.cluster.pause(leader).unwrap();
-    for _ in 0..5 {
-        wait_until_serving(&rest).await;
-    }
-    lab.cluster.resume(leader).unwrap();
-}
-
-#[tokio::test]
-async fn client_behind_link_proxy_also_has_a_shared_address() {
-    let (scratch, ctl) = Scratch::new().unwrap();
-    ctl.succeed("cluster up --detach --links --controller-managers 1 --nodes 0").await.unwrap();
-    let rest = Rest::from_kubeconfig(&scratch.path().join(".squall/run/client-0.kubeconfig")).unwrap();
-    wait_until_serving(&rest).await;
-    ctl.succeed("cluster kill apiserver-0").await.unwrap();
-    wait_until_serving(&rest).await;
-    ctl.succeed("fault cut client any --reset").await.unwrap();
-    assert!(request(&rest).await.is_err(), "the client is cut off");
-    ctl.succeed("fault heal --all").await.unwrap();
-    wait_until_serving(&rest).await;
-    ctl.succeed("cluster down --delete").await.unwrap();
 }

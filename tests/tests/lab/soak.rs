@@ -1,4 +1,4 @@
-//! Tests `demo`, and `soak` runs of up to a minute.
+//! Tests `squall soak` with runs of up to a minute.
 
 use rustix::process::Signal;
 use serde_json::Value;
@@ -62,22 +62,4 @@ async fn interrupted_soak_prints_its_verdict() {
     let stdout = String::from_utf8_lossy(&output.stdout);
     assert!(output.status.success() && stdout.starts_with("HELD"), "{stdout}\n{stderr_lines:?}");
     wait_for_no_processes_in(&cluster).await.unwrap();
-}
-
-#[tokio::test]
-async fn demo_passes_and_reports_its_figures() {
-    let _serial = SERIAL.lock().await;
-    let dir = tempfile::tempdir().unwrap();
-    let output = Ctl::in_dir(dir.path()).unwrap().run("demo -o json").await.unwrap();
-    assert_eq!(output.code, 0, "{}", output.stderr);
-    let summary: Value = serde_json::from_str(&output.stdout).unwrap();
-    assert_eq!(summary["reasons"], Value::Array(Vec::new()));
-    assert_eq!(summary["failedRequests"], 0);
-    assert!(summary["requests"]["v1"].as_u64() > Some(0) && summary["requests"]["v2"].as_u64() > Some(0), "{summary}");
-    let faults = summary["faults"].as_array().unwrap();
-    let killed: Vec<&str> = faults.iter().filter_map(|fault| fault["killed"].as_str()).collect();
-    assert!(killed[0].starts_with("apiserver-") && killed[1].starts_with("controller-manager-"), "{killed:?}");
-    assert!(faults.iter().all(|fault| fault["killed"] != fault["successor"]), "{faults:?}");
-    assert!(summary["verdict"]["changes"].as_u64() > Some(30), "{summary}");
-    assert!(output.stderr.contains("both leaders killed"), "progress goes to standard error: {}", output.stderr);
 }

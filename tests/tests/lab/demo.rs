@@ -1,0 +1,28 @@
+//! Tests `squall demo`.
+
+use serde_json::Value;
+use squall_lab::demo::Phase;
+use squall_tests::Ctl;
+
+use crate::SERIAL;
+
+#[tokio::test]
+async fn demo_passes_and_reports_its_figures() {
+    let _serial = SERIAL.lock().await;
+    let dir = tempfile::tempdir().unwrap();
+    let output = Ctl::in_dir(dir.path()).unwrap().run("demo -o json").await.unwrap();
+    assert_eq!(output.code, 0, "{}", output.stderr);
+    let summary: Value = serde_json::from_str(&output.stdout).unwrap();
+    assert_eq!(summary["reasons"], Value::Array(Vec::new()));
+    assert_eq!(summary["failedRequests"], 0);
+    assert!(summary["requests"]["v1"].as_u64() > Some(0) && summary["requests"]["v2"].as_u64() > Some(0), "{summary}");
+    let faults = summary["faults"].as_array().unwrap();
+    let killed: Vec<&str> = faults.iter().filter_map(|fault| fault["killed"].as_str()).collect();
+    assert!(killed[0].starts_with("apiserver-") && killed[1].starts_with("controller-manager-"), "{killed:?}");
+    assert!(faults.iter().all(|fault| fault["killed"] != fault["successor"]), "{faults:?}");
+    assert!(summary["verdict"]["changes"].as_u64() > Some(30), "{summary}");
+    // Without a terminal, standard error has one line per phase.
+    let phases: Vec<&str> = output.stderr.lines().filter_map(|line| Some(line.split_once(" s  ")?.1)).collect();
+    let expected = [Phase::Starting, Phase::Deploying, Phase::RollingOut, Phase::Leaderless, Phase::Rejoining];
+    assert_eq!(phases, expected.map(Phase::as_str), "{}", output.stderr);
+}

@@ -1,0 +1,84 @@
+//! Tests faults that are injected by hand with `squall fault`.
+
+use serde_json::Value;
+use squall_tests::{Scratch, wait_for};
+
+#[tokio::test]
+async fn fault_command_injects_lists_and_heals_faults() {
+    let (_scratch, ctl) = Scratch::new().unwrap();
+    let up = ctl.run("cluster up --detach --links --apiservers 1 --controller-managers 1 --nodes 1").await.unwrap();
+    assert_eq!(up.code, 0, "{up:?}");
+    assert_eq!(ctl.run("fault list").await.unwrap().stdout, "no active faults\n");
+    let cut = ctl.run("fault cut client any").await.unwrap();
+    assert_eq!((cut.code, cut.stdout.as_str()), (0, "cut-1: cut client ↔ any\n"), "{cut:?}");
+    let linked = "--kubeconfig .squall/run/client-0.kubeconfig --request-timeout=1s get ns";
+    let rejected = ctl.run(linked).await.unwrap();
+    assert!(rejected.code == 1 && rejected.stderr.starts_with("Unable to connect"), "{rejected:?}");
+    // The admin's connection is not cut.
+    ctl.succeed("get ns").await.unwrap();
+    for command in ["clock kubelet-0 -1h", "hold controller-manager-0 --kind Pod", "disk apiserver-0 --sync 5ms"] {
+        let done = ctl.run(&format!("fault {command}")).await.unwrap();
+        assert_eq!(done.code, 0, "{command}: {done:?}");
+    }
+    ctl.succeed("fault pause kubelet-0").await.unwrap();
+    let list = ctl.run("fault list -o json").await.unwrap();
+    let list: Value = serde_json::from_str(&list.stdout).unwrap();
+    let names: Vec<&str> = list.as_array().unwrap().iter().filter_map(|fault| fault["name"].as_str()).collect();
+    // A paused process cannot be queried for its faults.
+    assert_eq!(names, ["cut-1/0", "disk-1", "hold-1", "kubelet-0"]);
+    let healed = ctl.run("fault heal cut-1").await.unwrap();
+    assert!(healed.stdout.contains("connections kept waiting"), "{healed:?}");
+    ctl.succeed(linked).await.unwrap();
+    let killed = ctl.run("fault kill node-0").await.unwrap();
+    assert!(killed.stdout.starts_with("kill-1: "), "{killed:?}");
+    let healed = ctl.run("fault heal kill-1").await.unwrap();
+    assert_eq!(healed.stdout, "runtime-0 healed (not running)\nkubelet-0 healed (not running)\n", "{healed:?}");
+    ctl.succeed("fault kill controller-manager-0").await.unwrap();
+    for _ in 0..2 {
+        // The second round finds the faults of the process that the first round resumed.
+        ctl.succeed("fault heal --all").await.unwrap();
+    }
+    assert_eq!(ctl.run("fault list").await.unwrap().stdout, "no active faults\n");
+    let down = ctl.run("cluster down --delete").await.unwrap();
+    assert_eq!(down.code, 0, "{down:?}");
+}
+
+#[tokio::test]
+async fn node_partition_blocks_logs_and_history_shows_authors() {
+    let (_scratch, ctl) = Scratch::new().unwrap();
+    let size_flags = "--links --apiservers 1 --controller-managers 1 --nodes 1";
+    let up = ctl.run(&format!("cluster up --detach {size_flags}")).await.unwrap();
+    assert_eq!(up.code, 0, "{up:?}");
+    for command in ["create deployment kubia --image=luksa/kubia:v1", "rollout status deployment kubia"] {
+        let done = ctl.run(command).await.unwrap();
+        assert_eq!(done.code, 0, "{done:?}");
+    }
+    let logs = "logs deployment/kubia --request-timeout=2s";
+    // Without a readiness probe, the pod is ready before it listens.
+    let listening = wait_for("the pod to listen", || async {
+        let log_output = ctl.run(logs).await.unwrap();
+        if log_output.stdout.contains("luksa/kubia:v1 listens") {
+            Ok(log_output)
+        } else {
+            Err(format!("{log_output:?}"))
+        }
+    });
+    let log_output = listening.await.unwrap();
+    ctl.succeed("fault cut apiservers node-0 --one-way --reset").await.unwrap();
+    let rejected = ctl.run(logs).await.unwrap();
+    assert_eq!((rejected.code, rejected.stdout.as_str()), (1, ""), "{rejected:?}");
+    let healed = ctl.run("fault heal --all").await.unwrap();
+    assert!(
+        healed.stdout.contains("apiserver-0 → kubelet-0") && healed.stdout.contains("connections broken off"),
+        "{healed:?}"
+    );
+    assert_eq!(ctl.run(logs).await.unwrap().stdout, log_output.stdout);
+    let history = ctl.succeed("history deployment kubia -o json").await.unwrap().stdout;
+    let first: Value = serde_json::from_str(history.lines().next().unwrap()).unwrap();
+    assert_eq!((&first["user"], &first["elected"]), (&Value::from("admin"), &Value::Null), "{first}");
+    let pods = ctl.succeed("history po -o json").await.unwrap().stdout;
+    let is_controller_write = |line: &str| line.contains("pod/kubia-") && line.contains("controller-manager-0");
+    assert!(pods.lines().any(is_controller_write), "{pods}");
+    let down = ctl.run("cluster down --delete").await.unwrap();
+    assert_eq!(down.code, 0, "{down:?}");
+}
