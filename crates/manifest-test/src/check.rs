@@ -1,8 +1,10 @@
 //! The checks: events that can happen to a deployed workload. `plan::steps` defines the steps of each check.
 
+use std::borrow::Cow;
 use std::fmt::{self, Display};
 use std::str::FromStr;
 
+use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::{Serialize, Serializer};
 use serde_json::Value;
 use squall_lab::scenario::WorkloadKind;
@@ -59,25 +61,29 @@ checks! {
     NeverReady { "never-ready", "new version never ready", 3,
         "The new version runs but never listens. The rollout is undone after 20 seconds." }
     Crash { "crash", "new version crashes", 4,
-        "The new version listens, and exits after eight seconds each time. The rollout is undone after 30 seconds." }
+        "The new version listens, and exits after eight seconds each time. \
+         The rollout is undone after 30 seconds." }
     Errors { "errors", "new version returns errors", 4,
         "The new version passes its probes and fails every other request. The rollout is undone after 20 seconds." }
     NoImage { "no-image", "new image does not exist", 3,
         "The new image was never pushed. The rollout is undone after 20 seconds." }
     SlowStart { "slow-start", "new version starts slowly", 15,
-        "The new version takes 40 seconds until it listens. The rollout is undone 30 seconds after its first pod is ready." }
+        "The new version takes 40 seconds to start listening. \
+         The rollout is undone 30 seconds after its first pod is ready." }
     Undo { "undo", "undone in the middle", 2,
         "The rollout is undone while it is in progress." }
     Scale { "scale", "scaled in the middle", 8,
         "Two pods are added during a rollout, and removed afterwards." }
     Drain { "drain", "each node is drained", 10,
-        "Each node is drained in turn, as in a cluster upgrade. Then all are drained at once, as when new nodes replace them." }
+        "Each node is drained in turn, as in a cluster upgrade. \
+         Then all are drained at once, as when new nodes replace them." }
     Failover { "failover", "control plane fails over", 7,
         "The leading apiserver and the leading controller-manager are killed during a rollout." }
     NodeDies { "node-dies", "node dies in the rollout", 13,
         "The node with the most pods loses power during a rollout, and returns after 70 seconds." }
     NodeLost { "node-lost", "node stays dead", 15,
-        "The node with the most pods loses power for 140 seconds. It applies to pods that tolerate a dead node for more than five minutes, or for at most 30 seconds." }
+        "The node with the most pods loses power for 140 seconds. \
+         It applies to pods that tolerate a dead node for more than five minutes, or for at most 30 seconds." }
     Zone { "zone", "a zone fails", 8,
         "One of three zones, with two of four nodes, loses power for 65 seconds." }
     BackEnd { "back-end", "back ends are down", 9,
@@ -164,5 +170,19 @@ impl FromStr for Check {
 impl Serialize for Check {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         serializer.serialize_str(self.name())
+    }
+}
+
+impl JsonSchema for Check {
+    fn schema_name() -> Cow<'static, str> {
+        "Check".into()
+    }
+
+    fn json_schema(_: &mut SchemaGenerator) -> Schema {
+        let checks: Vec<Schema> = Self::ALL
+            .iter()
+            .map(|check| json_schema!({"const": check.name(), "description": check.description()}))
+            .collect();
+        json_schema!({"description": "The name of a check.", "type": "string", "oneOf": checks})
     }
 }

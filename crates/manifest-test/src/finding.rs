@@ -1,5 +1,6 @@
 //! Findings: what is wrong, the evidence for it, and the remedy.
 
+use schemars::JsonSchema;
 use serde::Serialize;
 use squall_referee::evidence::CauseKind;
 
@@ -39,7 +40,7 @@ pub struct Finding {
 }
 
 /// How serious a finding is.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum Severity {
     /// The finding fails the test.

@@ -8,7 +8,8 @@
 //! 4. `rules` derives findings with fixes, and `verification` judges the second run, which has the fixes applied.
 //! 5. [`Baseline`] marks the known findings, and [`report`] writes the result in every format.
 //!
-//! [`test()`] drives steps 3 and 4. Only `sources`, `project` and `runner` do any I/O.
+//! [`test()`] drives steps 3 and 4. Only `sources`, `project` and `runner` do any I/O. [`manual`] renders the
+//! documentation of each check and rule.
 
 mod baseline;
 mod change;
@@ -19,6 +20,7 @@ mod finding;
 #[cfg(test)]
 mod fixtures;
 mod inline_yaml;
+pub mod manual;
 pub mod model;
 mod observation;
 pub mod plan;
@@ -29,6 +31,8 @@ mod rule;
 mod rules;
 mod runner;
 mod schedule;
+#[cfg(test)]
+mod schemas;
 pub mod sources;
 pub mod target;
 mod timeline;
@@ -38,6 +42,7 @@ pub use baseline::Baseline;
 pub use check::Check;
 pub use engine::{Options, Outcome, test};
 pub use repository::Repository;
+pub use rule::Rule;
 pub use runner::{Progress, journal};
 
 /// The assumptions about every simulated app, unless the project file states other facts.

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::time::Duration;
 
+use schemars::JsonSchema;
 use serde::Serialize;
 use squall_lab::runner::{ProgramLog, Record};
 use squall_lab::scenario::{ALL_NODES, Step};
@@ -63,7 +64,7 @@ pub struct Observation {
 }
 
 /// A cause of failed requests.
-#[derive(Debug, Clone, PartialEq, Serialize)]
+#[derive(Debug, Clone, PartialEq, Serialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Cause {
     /// The kind of cause.
@@ -76,6 +77,7 @@ pub struct Cause {
     pub error: String,
     /// The time of the first failure, from the start of the run.
     #[serde(with = "squall_api::duration")]
+    #[schemars(with = "String")]
     pub at: Duration,
     /// The last log lines of the pod that failed the first request, if the pod runs a real program.
     #[serde(skip_serializing_if = "Vec::is_empty")]
@@ -83,7 +85,7 @@ pub struct Cause {
 }
 
 /// The part of a run that an observation comes from.
-#[derive(Debug, Clone, Default, PartialEq, Serialize)]
+#[derive(Debug, Clone, Default, PartialEq, Serialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Evidence {
     /// The number of the run, starting at 1.
@@ -92,9 +94,11 @@ pub struct Evidence {
     pub revisions: [u64; 2],
     /// The start time, from the start of the run.
     #[serde(with = "squall_api::duration")]
+    #[schemars(with = "String")]
     pub from: Duration,
     /// The end time, from the start of the run.
     #[serde(with = "squall_api::duration")]
+    #[schemars(with = "String")]
     pub to: Duration,
 }
 

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, anyhow};
+use schemars::JsonSchema;
 use serde::{Deserialize, Deserializer, de};
 use serde_json::Value;
 use squall_api::manifest;
@@ -20,58 +21,77 @@ use crate::target::{Target, TargetKind};
 pub const FILE_NAME: &str = "squall.yaml";
 
 /// The contents of a project file.
-#[derive(Debug, Clone, Default, Deserialize)]
+#[derive(Debug, Clone, Default, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
+#[schemars(title = "Squall project file", extend("type" = ["object", "null"]))]
 pub struct Project {
     /// The directory of the file, relative to the working directory. All paths in the file are relative to it.
     #[serde(skip)]
     pub directory: PathBuf,
     /// What to test when no path is given.
     #[serde(default, deserialize_with = "or_default")]
+    #[schemars(with = "Option<Vec<TargetEntry>>")]
     targets: Vec<TargetEntry>,
     /// The paths to exclude, in `.gitignore` syntax.
     #[serde(default, deserialize_with = "or_default")]
+    #[schemars(with = "Option<Vec<String>>")]
     exclude: Vec<String>,
     /// The Kubernetes version of the user's cluster.
     #[serde(default, deserialize_with = "read_version")]
+    #[schemars(extend("type" = ["string", "number", "null"], "pattern" = r"^v*1\.[0-9]+(\..*)?$"))]
     pub kube_version: Option<String>,
     /// The facts about each app, by workload name or `namespace/name`.
     #[serde(default, deserialize_with = "or_default")]
+    #[schemars(with = "Option<BTreeMap<String, Facts>>")]
     pub apps: BTreeMap<String, Facts>,
     /// The findings to ignore.
     #[serde(default, deserialize_with = "or_default")]
+    #[schemars(with = "Option<Vec<Ignore>>")]
     pub ignore: Vec<Ignore>,
 }
 
 /// A path, with the settings for rendering its contents.
-#[derive(Debug, Clone, Default, Deserialize)]
+#[derive(Debug, Clone, Default, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 struct TargetEntry {
+    /// A manifest file, a chart, a kustomization, or a directory to search.
     path: PathBuf,
     /// Distinguishes several entries for one path.
     name: Option<String>,
+    /// The namespace for Helm releases and for objects without a namespace.
     namespace: Option<String>,
+    /// The release name for Helm charts.
     release: Option<String>,
+    /// The values files for Helm charts.
     #[serde(default, deserialize_with = "or_default")]
+    #[schemars(with = "Option<Vec<PathBuf>>")]
     values: Vec<PathBuf>,
+    /// Values for Helm charts, such as `image.tag=v2`.
     #[serde(default, deserialize_with = "or_default")]
+    #[schemars(with = "Option<Vec<String>>")]
     set: Vec<String>,
+    /// Additional API versions to report to Helm charts.
     #[serde(default, deserialize_with = "or_default")]
+    #[schemars(with = "Option<Vec<String>>")]
     api_versions: Vec<String>,
+    /// The values of `${NAME}` placeholders in plain manifests.
     #[serde(default, deserialize_with = "or_default")]
+    #[schemars(with = "Option<BTreeMap<String, String>>")]
+    #[schemars(extend("additionalProperties" = {"type": ["string", "number", "boolean"]}))]
     variables: BTreeMap<String, String>,
 }
 
 /// Findings that the user has decided to accept.
-#[derive(Debug, Clone, Deserialize)]
+#[derive(Debug, Clone, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Ignore {
     /// The rule of the findings.
     pub rule: Rule,
-    /// The name or `namespace/name` of the workload; `None` matches any workload.
+    /// The name or `namespace/name` of the workload; without it, the entry matches any workload.
     pub workload: Option<String>,
     /// Why the findings are acceptable.
     #[serde(deserialize_with = "read_reason")]
+    #[schemars(extend("pattern" = r"\S"))]
     pub reason: String,
 }
 
@@ -123,7 +143,8 @@ impl Project {
         }
     }
 
-    /// Finds the targets of a test. The paths of `request` replace those of the file, and its options override the file's.
+    /// Finds the targets of a test. The paths of `request` replace those of the file, and its options override the
+    /// file's.
     ///
     /// # Errors
     /// As [`discover`].

@@ -1,7 +1,9 @@
-//! The rules, with the texts that describe each. `rules` has their logic.
+//! The rules, with the texts that describe each. `rules` has their logic, and `manual/rules` their documentation.
 
+use std::borrow::Cow;
 use std::fmt::{self, Display};
 
+use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 
 /// Declares [`Rule`] with the identifier, problem and remedy of each variant.
@@ -34,6 +36,12 @@ macro_rules! rules {
             pub const fn remedy(self) -> &'static str {
                 match self { $(Self::$variant => $remedy),* }
             }
+
+            /// Returns the sections of the rule's manual page, as Markdown.
+            #[must_use]
+            pub const fn documentation(self) -> &'static str {
+                match self { $(Self::$variant => include_str!(concat!("manual/rules/", $id, ".md"))),* }
+            }
         }
     };
 }
@@ -52,7 +60,7 @@ rules! {
     Readiness { "readiness", "New pods receive requests before they listen.",
         "Add a readiness probe." }
     Startup { "startup", "The liveness probe kills a version that starts slowly.",
-        "Add a startup probe, which holds back the liveness probe until the app has started." }
+        "Add a startup probe, which delays the liveness probe until the app has started." }
     DeepLiveness { "deep-liveness", "The liveness probe depends on a back end, so every pod restarts when that is down.",
         "Probe only the process itself." }
     DeepReadiness { "deep-readiness", "The readiness probe depends on a back end, so no pod is ready when that is down.",
@@ -76,7 +84,7 @@ rules! {
     Budget { "budget", "A drain evicts all pods at once.",
         "Add a PodDisruptionBudget." }
     BlockingBudget { "blocking-budget", "A PodDisruptionBudget allows no eviction, so a drain never finishes.",
-        "Cover each pod by one budget, which lets at least one pod go." }
+        "Cover each pod by one budget, which allows at least one eviction." }
     MinReady { "min-ready", "A version that crashes soon after it is ready replaces the pods that work.",
         "Set `minReadySeconds`." }
     Deadline { "deadline", "A slow rollout is reported as failed.",
@@ -92,7 +100,7 @@ rules! {
     Singleton { "singleton", "A workload runs as a single pod, and is down whenever that pod is replaced.",
         "Deploy when an outage matters least, or make the app able to replicate." }
     NoUsers { "no-users", "A workload receives no user traffic, so no requests were sent to it.",
-        "State `users: true` if one of its Services does carry user traffic." }
+        "Set `users: true` if one of its Services does carry user traffic." }
     BadVersion { "bad-version", "A version that passes its probes can still fail users, which no manifest prevents.",
         "Use a canary rollout, and let the ingress retry." }
     NodeFailure { "node-failure", "A dead node's pods receive requests until the node is marked as not ready.",
@@ -100,7 +108,7 @@ rules! {
     StatefulSetUndo { "stateful-set-undo", "A StatefulSet keeps waiting for a broken pod, even after an undo.",
         "Delete that pod after the undo." }
     Quota { "quota", "A rollout stalls while the quota of its namespace is full.",
-        "Leave room in the quota for the surge pods." }
+        "Keep enough of the quota free for the surge pods." }
 }
 
 impl Display for Rule {
@@ -125,17 +133,14 @@ impl<'de> Deserialize<'de> for Rule {
     }
 }
 
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::Check;
+impl JsonSchema for Rule {
+    fn schema_name() -> Cow<'static, str> {
+        "Rule".into()
+    }
 
-    #[test]
-    fn manual_describes_every_rule_and_check() {
-        let manual =
-            [include_str!("../../../docs/reference/test.md"), include_str!("../../../docs/test-rules.md")].concat();
-        for name in Rule::ALL.iter().map(|rule| rule.id()).chain(Check::ALL.iter().map(|check| check.name())) {
-            assert!(manual.contains(&format!("| `{name}` |")), "{name}");
-        }
+    fn json_schema(_: &mut SchemaGenerator) -> Schema {
+        let rules: Vec<Schema> =
+            Self::ALL.iter().map(|rule| json_schema!({"const": rule.id(), "description": rule.problem()})).collect();
+        json_schema!({"description": "The identifier of a rule.", "type": "string", "oneOf": rules})
     }
 }

@@ -30,11 +30,12 @@ pub struct TestArgs {
     /// Skip these checks
     #[arg(long, value_name = "CHECK", value_delimiter = ',')]
     pub skip: Vec<Check>,
-    /// Describe a check and print its scenario
+    /// Describe a check or a rule, and exit
     ///
-    /// Without a name, lists all checks. Pass "assumptions" to list what the test assumes about your workloads and
-    /// cluster.
-    #[arg(long, value_name = "CHECK", num_args = 0..=1, default_missing_value = "")]
+    /// For a check, also prints its scenario for your manifests. If a check and a rule have the same name, use
+    /// rules/NAME for the rule. Without a name, lists all checks. Pass "rules" to list all rules, or "assumptions" to
+    /// list what the test assumes about your workloads and cluster.
+    #[arg(long, value_name = "NAME", num_args = 0..=1, default_missing_value = "")]
     pub explain: Option<String>,
     /// Write each check's scenario and files to this directory, and exit
     #[arg(long, alias = "keep", value_name = "DIR")]

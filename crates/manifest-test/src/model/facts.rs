@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::time::Duration;
 
+use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::{Deserialize, Deserializer, Serialize, de};
 use serde_json::Value;
 use squall_api::{duration, manifest};
@@ -14,17 +15,20 @@ pub const PROCESS_IMAGE: &str = "process:";
 const MAX_DURATION: Duration = Duration::from_secs(30 * 60);
 
 /// Facts about an app. Squall assumes or infers what is absent.
-#[derive(Debug, Clone, Default, PartialEq, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields, default)]
 pub struct Facts {
     /// The real program that runs in the app's pods.
     #[serde(deserialize_with = "read_program")]
+    #[schemars(schema_with = "program_schema", skip_serializing_if = "Option::is_none")]
     pub process: Option<Program>,
-    /// The time until the app listens.
+    /// The time until the app listens, such as `20s`. At most 30 minutes.
     #[serde(deserialize_with = "read_duration")]
+    #[schemars(schema_with = "duration_schema", skip_serializing_if = "Option::is_none")]
     pub starts_in: Option<Duration>,
-    /// How long a request takes.
+    /// How long a request takes, such as `50ms`. At most 30 minutes.
     #[serde(deserialize_with = "read_duration")]
+    #[schemars(schema_with = "duration_schema", skip_serializing_if = "Option::is_none")]
     pub answers_in: Option<Duration>,
     /// What the app does on SIGTERM.
     pub on_sigterm: Option<Shutdown>,
@@ -37,7 +41,7 @@ pub struct Facts {
 }
 
 /// What an app does on SIGTERM.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum Shutdown {
     /// The app exits immediately.
@@ -49,7 +53,7 @@ pub enum Shutdown {
 }
 
 /// A real program, with the same fields as `process` in an image catalog.
-#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Program {
     /// The entry point. Items may be strings or numbers.
@@ -157,6 +161,16 @@ fn read_program<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<Pro
         Value::String(path) => Ok(Some(Program::at(&path))),
         fields => Program::deserialize(fields).map(Some).map_err(de::Error::custom),
     }
+}
+
+/// Returns the schema of the values that [`read_duration`] accepts.
+fn duration_schema(_: &mut SchemaGenerator) -> Schema {
+    json_schema!({"type": "string", "pattern": r"^(0|(([0-9]+\.?[0-9]*|\.[0-9]+)(ns|us|ms|s|m|h))+)$"})
+}
+
+/// Returns the schema of the values that [`read_program`] accepts: a path, or a [`Program`].
+fn program_schema(generator: &mut SchemaGenerator) -> Schema {
+    json_schema!({"anyOf": [{"type": "string"}, generator.subschema_for::<Program>()]})
 }
 
 #[cfg(test)]

@@ -1,5 +1,5 @@
-//! Decides which of the real programs that manifests name may run. A manifest is untrusted input, so it may name only files
-//! in system directories and in the project.
+//! Decides which of the real programs that manifests name may run. A manifest is untrusted input, so it may name only
+//! files in system directories and in the project.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -41,8 +41,8 @@ pub fn check(model: &mut Model, policy: &ProgramPolicy) {
     for (index, program) in stated.chain(images).collect::<Vec<_>>() {
         if let Some(path) = policy.forbidden_path(&program) {
             let message = format!(
-                "its program uses {}, which is outside the project directory or belongs to a cluster; if you trust this manifest, allow it with \
-                 --allow-path",
+                "its program uses {}, which is outside the project directory or belongs to a cluster; if you trust \
+                 this manifest, allow it with --allow-path",
                 path.display()
             );
             if rejected.insert(index) {

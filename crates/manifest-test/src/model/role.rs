@@ -33,7 +33,8 @@ const DATA_STORES: [&str; 22] = [
 ];
 /// The name suffixes of images that work with a data store but hold no data themselves.
 const DATA_TOOLS: [&str; 7] = ["-k8s", "-ui", "bouncer", "exporter", "express", "operator", "proxy"];
-/// The registered ports of SQL Server, Oracle, ZooKeeper, etcd, MySQL, PostgreSQL, AMQP, Redis, Cassandra, memcached and MongoDB.
+/// The registered ports of SQL Server, Oracle, ZooKeeper, etcd, MySQL, PostgreSQL, AMQP, Redis, Cassandra, memcached
+/// and MongoDB.
 const DATA_STORE_PORTS: [i32; 11] = [1433, 1521, 2181, 2379, 3306, 5432, 5672, 6379, 9042, 11211, 27017];
 /// Images that by default keep sessions or a database inside the pod.
 const LOCAL_STATE_IMAGES: [&str; 7] = ["dex", "gitea", "grafana", "jenkins", "keycloak", "prometheus", "pushgateway"];

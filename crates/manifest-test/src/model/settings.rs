@@ -1,5 +1,5 @@
-//! Reads what the arguments, variables and ConfigMaps of a workload reveal: the Services that it connects to, the ports that
-//! it may listen on, and how it shuts down.
+//! Reads what the arguments, variables and ConfigMaps of a workload reveal: the Services that it connects to, the ports
+//! that it may listen on, and how it shuts down.
 
 use std::collections::{BTreeSet, HashMap};
 

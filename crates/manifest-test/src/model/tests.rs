@@ -81,8 +81,9 @@ fn role_and_users_are_inferred() {
 
 #[test]
 fn entry_is_the_port_that_an_ingress_names() {
-    let ingress = "{apiVersion: networking.k8s.io/v1, kind: Ingress, metadata: {name: a}, spec: {rules: [{host: '*.example.com', \
-                   http: {paths: [{path: /cart, pathType: Prefix, backend: {service: {name: web, port: {name: shop}}}}]}}]}}";
+    let ingress = "{apiVersion: networking.k8s.io/v1, kind: Ingress, metadata: {name: a}, spec: {rules: [{host: \
+                   '*.example.com', http: {paths: [{path: /cart, pathType: Prefix, backend: {service: {name: web, \
+                   port: {name: shop}}}}]}}]}}";
     let ports = ["{port: 80, targetPort: 8080}", "{name: admin, port: 81}, {name: shop, port: 80, targetPort: 8080}"];
     let sidecar = ["containers:", "containers:\n      - {name: logs, image: logs}"];
     let workload = model(&edited(&[ports, sidecar, ["+", ingress]])).workloads.remove(0);

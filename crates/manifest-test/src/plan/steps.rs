@@ -72,7 +72,8 @@ impl Script<'_> {
         arms.collect()
     }
 
-    /// Labels the nodes with their zones and with the other topology keys of the pods, and applies the cluster-scoped objects.
+    /// Labels the nodes with their zones and with the other topology keys of the pods, and applies the cluster-scoped
+    /// objects.
     fn prepare_cluster(&self) -> Vec<Step> {
         let mut keys: BTreeSet<&str> = self.batch.workloads(self.model).flat_map(topology_keys).collect();
         keys.insert(ZONE_LABEL);
@@ -207,7 +208,8 @@ fn workload_steps(check: Check, workload: &Workload) -> Vec<Step> {
     let first_pod =
         Condition::Pods { image: Some(image.clone()), labels: [].into(), ready: Some(Count::AtLeast(1)), active: None };
     let first_pod_timeout = timing::first_pod_timeout(workload);
-    // `Recreate` records the new revision only after the old pods are gone. An earlier undo would fail or skip a revision.
+    // `Recreate` records the new revision only after the old pods are gone. An earlier undo would fail or skip a
+    // revision.
     let created =
         Condition::Pods { image: Some(image), labels: [].into(), ready: None, active: Some(Count::AtLeast(1)) };
     let recorded = (workload.strategy == Strategy::Recreate).then(|| wait(created, first_pod_timeout));

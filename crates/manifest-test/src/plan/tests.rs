@@ -61,7 +61,8 @@ fn cluster_specific_requirements_are_removed() {
 
 #[test]
 fn assumed_values_violate_no_limit_range_and_trip_no_probe() {
-    let range = "{apiVersion: v1, kind: LimitRange, metadata: {name: a}, spec: {limits: [{type: Container, min: {memory: 64Mi}}]}}";
+    let range = "{apiVersion: v1, kind: LimitRange, metadata: {name: a}, spec: {limits: [{type: Container, min: \
+                 {memory: 64Mi}}]}}";
     let memory =
         ["image: shop/web:1", "image: a\n        resources: {requests: {memory: 128Mi}, limits: {memory: 256Mi}}"];
     let pod = pod(&[memory, ["failureThreshold: 30", "failureThreshold: 1"], ["+", range]]);

@@ -1,5 +1,5 @@
-//! Turns the values that Squall substituted back into what the user wrote: `${APP}`, or `{{ .Release.Name }}-web`. A fix that
-//! copied the substituted value would match nothing on the user's cluster.
+//! Turns the values that Squall substituted back into what the user wrote: `${APP}`, or `{{ .Release.Name }}-web`. A
+//! fix that copied the substituted value would match nothing on the user's cluster.
 
 use std::collections::BTreeMap;
 

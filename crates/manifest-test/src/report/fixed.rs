@@ -6,8 +6,8 @@ use super::expressions::Expressions;
 use crate::engine::{Outcome, TargetOutcome};
 use crate::target::{Document, TargetKind};
 
-/// Returns every object that was read, and those that fixes add, as one YAML file. Decisions are not applied. Charts are
-/// rendered, and placeholders stay as the user wrote them.
+/// Returns every object that was read, and those that fixes add, as one YAML file. Decisions are not applied. Charts
+/// are rendered, and placeholders stay as the user wrote them.
 #[must_use]
 pub fn fixed_manifests(outcome: &Outcome) -> String {
     let documents = outcome.targets.iter().flat_map(fixed_documents);

@@ -13,6 +13,7 @@ mod summary;
 mod tests;
 mod text;
 
+use schemars::JsonSchema;
 use serde::Serialize;
 
 pub use crate::escape::visible;
@@ -31,8 +32,9 @@ use crate::rule::Rule;
 /// The result of a test. The JSON form is a stable public format, so some keys differ from the Rust field names.
 ///
 /// No string in a report contains control characters, except for line breaks in YAML.
-#[derive(Debug, Clone, Default, Serialize)]
+#[derive(Debug, Clone, Default, Serialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
+#[schemars(title = "Result of squall test", description = "The output of `squall test -o json`.")]
 pub struct Report {
     /// The overall result.
     pub verdict: Verdict,
@@ -47,13 +49,13 @@ pub struct Report {
     pub findings: Vec<FindingReport>,
     /// The workloads, charts and overlays that were not tested.
     pub skipped: Vec<SkippedReport>,
-    /// Everything that was not tested, including [`Self::skipped`], one sentence each.
+    /// Everything that was not tested, including the entries of `skipped`, one sentence each.
     pub untested: Vec<String>,
     /// The real programs that ran.
     pub programs: Vec<String>,
     /// The assumptions of the test.
     pub assumed: Vec<String>,
-    /// What went wrong in the lab.
+    /// Problems with the test machine, as opposed to the manifests.
     #[serde(rename = "doubts")]
     pub warnings: Vec<String>,
     /// The findings with a fix, in the format of earlier releases.
@@ -70,20 +72,20 @@ pub struct Report {
 }
 
 /// The overall result of a test.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum Verdict {
     /// Workloads were tested, and there is no new error.
     Pass,
     /// There is a new error.
     Fail,
-    /// No workload was tested, or the lab failed.
+    /// No workload was tested, or the test machine could not run the test.
     #[default]
     Inconclusive,
 }
 
 /// A chart, an overlay or a group of plain manifests.
-#[derive(Debug, Clone, Serialize)]
+#[derive(Debug, Clone, Serialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct TargetReport {
     /// The name of the target.
@@ -93,7 +95,7 @@ pub struct TargetReport {
 }
 
 /// A workload, and what happened to it.
-#[derive(Debug, Clone, Serialize)]
+#[derive(Debug, Clone, Serialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct WorkloadReport {
     /// The title of the workload, unique within its target.
@@ -112,7 +114,7 @@ pub struct WorkloadReport {
 }
 
 /// What happened to a workload in a check.
-#[derive(Debug, Clone, Serialize)]
+#[derive(Debug, Clone, Serialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Row {
     /// The check.
@@ -135,7 +137,7 @@ pub struct Row {
 }
 
 /// A finding.
-#[derive(Debug, Clone, Serialize)]
+#[derive(Debug, Clone, Serialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct FindingReport {
     /// The rule that produced the finding.
@@ -173,7 +175,7 @@ pub struct FindingReport {
 }
 
 /// Whether the user has accepted a finding.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum FindingStatus {
     /// The finding is not accepted.
@@ -185,7 +187,7 @@ pub enum FindingStatus {
 }
 
 /// A verified fix.
-#[derive(Debug, Clone, Serialize)]
+#[derive(Debug, Clone, Serialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct FixReport {
     /// The changes, as strategic merge patches or new objects.
@@ -197,7 +199,7 @@ pub struct FixReport {
 }
 
 /// A choice that the user has to make.
-#[derive(Debug, Clone, Serialize)]
+#[derive(Debug, Clone, Serialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct DecisionReport {
     /// The options and their consequences.
@@ -207,7 +209,7 @@ pub struct DecisionReport {
 }
 
 /// Something that was not tested.
-#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct SkippedReport {
     /// The file.
@@ -221,7 +223,7 @@ pub struct SkippedReport {
 }
 
 /// A finding with a fix, in the format of earlier releases.
-#[derive(Debug, Clone, Serialize)]
+#[derive(Debug, Clone, Serialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct FixSummary {
     /// The rule.
@@ -247,7 +249,7 @@ pub struct FixSummary {
 }
 
 /// A note or a decision, in the format of earlier releases.
-#[derive(Debug, Clone, Serialize)]
+#[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct NoteSummary {
     /// The title of the workload.
     pub app: String,

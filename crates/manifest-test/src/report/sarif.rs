@@ -5,6 +5,7 @@ use serde_json::{Value, json};
 use super::text::explanation;
 use super::{FindingReport, FindingStatus, Report, Verdict};
 use crate::finding::Severity;
+use crate::manual;
 use crate::repository::Repository;
 use crate::rule::Rule;
 
@@ -43,7 +44,7 @@ pub fn sarif(report: &Report, repository: &Repository) -> Value {
             skipped.line,
         )
     });
-    let rules = Rule::ALL.iter().map(|rule| descriptor(rule.id(), rule.problem(), rule.remedy()));
+    let rules = Rule::ALL.iter().map(|rule| rule_descriptor(*rule));
     let rules = rules.chain([descriptor(
         NOT_TESTED,
         "A workload, chart or overlay was not tested.",
@@ -62,6 +63,18 @@ pub fn sarif(report: &Report, repository: &Repository) -> Value {
             "results": findings.chain(skipped).collect::<Vec<_>>(),
         }],
     })
+}
+
+/// Describes a rule, with its whole manual page as the help. `helpUri` is omitted because it must be an absolute URI,
+/// and the manual has no fixed address.
+fn rule_descriptor(rule: Rule) -> Value {
+    let reference = manual::rule_reference(rule);
+    let mut descriptor = descriptor(rule.id(), rule.problem(), rule.remedy());
+    descriptor["help"] = json!({
+        "text": format!("{} See: {reference}", rule.remedy()),
+        "markdown": format!("{}\nSee: `{reference}`\n", manual::rule_page(rule)),
+    });
+    descriptor
 }
 
 fn descriptor(id: &str, problem: &str, remedy: &str) -> Value {

@@ -57,6 +57,18 @@ fn every_format_has_the_fix_and_the_skipped_workload_and_no_control_character() 
 }
 
 #[test]
+fn text_and_sarif_refer_to_the_page_of_the_rule() {
+    let report = report(&outcome(&edited(&[NO_HOOK]), CauseKind::EarlyEnd, 0));
+    let reference = "test --explain pre-stop (docs/reference/rules/pre-stop.md)";
+    assert!(text(&report).contains(reference), "{}", text(&report));
+    let sarif = sarif(&report, &Repository::default());
+    let rules = sarif["runs"][0]["tool"]["driver"]["rules"].as_array().unwrap();
+    let help = &rules.iter().find(|rule| rule["id"] == "pre-stop").unwrap()["help"];
+    assert!(help["text"].as_str().unwrap().contains(reference), "{help}");
+    assert!(help["markdown"].as_str().unwrap().contains("## Failing example"), "{help}");
+}
+
+#[test]
 fn fix_that_only_reduces_the_symptom_is_not_offered() {
     let outcome = outcome(&edited(&[NO_HOOK]), CauseKind::EarlyEnd, 19);
     let text = text(&report(&outcome));

@@ -2,6 +2,7 @@
 
 use super::{FindingReport, FindingStatus, Report, Row, Verdict, WorkloadReport};
 use crate::finding::Severity;
+use crate::manual;
 
 /// With more workloads than this, each gets one line instead of a table.
 const MAX_TABLES: usize = 3;
@@ -25,6 +26,7 @@ pub fn text(report: &Report) -> String {
         for finding in &open {
             lines.extend([String::new(), format!("{}  {} [{}]", finding.label(), finding.headline(), finding.rule)]);
             lines.extend(explanation(finding).into_iter().map(|line| format!("  {line}")));
+            lines.push(format!("  help: {}", manual::rule_reference(finding.rule)));
         }
         lines.extend((!open.is_empty()).then(String::new));
         for finding in findings.iter().filter(|finding| finding.status != FindingStatus::New) {

@@ -19,8 +19,9 @@ pub fn webhook(case: &Case<'_>) -> Option<Finding> {
     // mistake.
     let is_deliberate = document.kind() == "ValidatingWebhookConfiguration" || !document.text(&pointer).is_empty();
     let message = format!("no pod of {} can be created while the webhook {name} is down", case.workload.title);
-    let text = "failurePolicy: Ignore keeps rollouts going, but admits pods unchecked and unchanged whenever the webhook is \
-                down. If the webhook protects anything, write failurePolicy: Fail, and run it with several replicas.";
+    let text = "failurePolicy: Ignore keeps rollouts going, but admits pods unchecked and unchanged whenever the \
+                webhook is down. If the webhook protects anything, write failurePolicy: Fail, and run it with several \
+                replicas.";
     let finding = case.finding_in(webhook.document, Rule::Webhook, &pointer, message, checks).caused_by(name);
     Some(finding.advice_if(is_deliberate).with_decision(text, Vec::new()))
 }

@@ -56,7 +56,8 @@ pub fn second_pod(case: &Case<'_>) -> Result<Vec<Change>, &'static str> {
     }
     if workload.permissions.writes && !workload.elects_leader() {
         return Err(
-            "the app writes to the Kubernetes API and shows no leader election: check that it supports several replicas",
+            "the app writes to the Kubernetes API and shows no leader election: check that it supports several \
+             replicas",
         );
     }
     if case.model.blocking_budget(workload).is_some() {
@@ -114,7 +115,8 @@ pub fn spread(case: &Case<'_>) -> Option<Finding> {
     let requires_pod_affinity =
         case.written(&format!("{POD}/affinity/podAffinity/requiredDuringSchedulingIgnoredDuringExecution")).is_some();
     if requires_pod_affinity || case.has_exclusive_volume() || !case.has_kubernetes(SPREAD_POLICIES_SINCE) {
-        let text = "A topology spread constraint separates them, unless a required pod affinity or a shared volume ties them together.";
+        let text = "A topology spread constraint separates them, unless a required pod affinity or a shared volume \
+                    ties them together.";
         return Some(finding.with_decision(text, Vec::new()));
     }
     let is_strict = |check: Check| is_attracted && check == Check::NodeDies;
@@ -144,7 +146,8 @@ pub fn one_zone(case: &Case<'_>) -> Option<Finding> {
     let checks =
         case.showing(GAP, &[Check::Zone]).filter(|_| case.is_server() && case.workload.pin() == Some(Pin::Zone))?;
     let field = if case.workload.pod().node_selector.is_empty() { "affinity" } else { "nodeSelector" };
-    let text = "Allowing other zones avoids the outage. Traffic between zones may cost money, and a zonal volume cannot follow its pod.";
+    let text = "Allowing other zones avoids the outage. Traffic between zones may cost money, and a zonal volume \
+                cannot follow its pod.";
     let finding = case.finding(
         Rule::OneZone,
         &format!("{POD}/{field}"),
@@ -162,12 +165,13 @@ pub fn dead_node(case: &Case<'_>) -> Option<Finding> {
     let (how_long, text) = match seconds {
         Some(seconds) => (
             format!("for {seconds} s"),
-            "A smaller tolerationSeconds replaces them sooner (the default is 300), and also evicts them in a short network outage.",
+            "A smaller tolerationSeconds replaces them sooner (the default is 300), and also evicts them in a short \
+             network outage.",
         ),
         None => (
             "for ever".to_owned(),
-            "Replace this toleration by one for each taint that the pods need. Do not just remove it: it may be what admits \
-             them to their nodes.",
+            "Replace this toleration by one for each taint that the pods need. Do not just remove it: it may be what \
+             admits them to their nodes.",
         ),
     };
     let message = format!("pods stay on a dead node {how_long}, and are not replaced meanwhile");

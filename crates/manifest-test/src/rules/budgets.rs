@@ -45,8 +45,8 @@ pub fn missing(case: &Case<'_>) -> Option<Finding> {
     };
     let finding = case.finding(Rule::Budget, "", message, checks);
     if workload.shares_selector {
-        let text = "Its selector also matches other pods, which a budget would count and protect too. Give its pods a label of \
-                    their own, and add a budget with maxUnavailable: 1 for that label.";
+        let text = "Its selector also matches other pods, which a budget would count and protect too. Give its pods a \
+                    label of their own, and add a budget with maxUnavailable: 1 for that label.";
         return Some(finding.with_decision(text, Vec::new()));
     }
     // Only the workload's selector is immutable. Other labels, such as the version, change with the next release.
@@ -93,12 +93,14 @@ pub fn blocking(case: &Case<'_>) -> Option<Finding> {
     let finding = case
         .finding_in(budget.object.document, Rule::BlockingBudget, &pointer, message, checks)
         .caused_by("no-eviction");
-    // A single pod may be protected because it cannot have a second one, and a store of two members needs both for a quorum.
+    // A single pod may be protected because it cannot have a second one, and a store of two members needs both for a
+    // quorum.
     let smallest = if case.workload.kind == WorkloadKind::StatefulSet || case.workload.is_back_end { 3 } else { 2 };
     let expects_more = amount.as_int().is_some_and(|count| count > budget.pods);
     if budget.pods < smallest || budget.workloads.len() > 1 || budget.covers_untested || expects_more {
-        let text = "Add a pod if the app supports that. Otherwise allow one eviction (maxUnavailable: 1), which may cost a \
-                    short outage in each drain. Keep the budget only if an operator is to move these pods by hand.";
+        let text = "Add a pod if the app supports that. Otherwise allow one eviction (maxUnavailable: 1), which may \
+                    cost a short outage in each drain. Keep the budget only if an operator is to move these pods by \
+                    hand.";
         return Some(finding.with_decision(text, Vec::new()));
     }
     let value: Value = match (&budget.spec.max_unavailable, amount.as_str()) {
@@ -119,7 +121,8 @@ pub fn overlapping(case: &Case<'_>) -> Option<Finding> {
     let [first, second, ..] = case.workload.budgets.as_slice() else { return None };
     let [first, second] = [first, second].map(|index| &case.model.budgets[*index].object);
     let message = format!(
-        "the pods of {} are also covered by the budget {}, and Kubernetes evicts no pod that has two, so a drain never finishes",
+        "the pods of {} are also covered by the budget {}, and Kubernetes evicts no pod that has two, so a drain \
+         never finishes",
         case.workload.title, first.name,
     );
     let finding = case.finding_in(second.document, Rule::BlockingBudget, "/spec/selector", message, Vec::new());

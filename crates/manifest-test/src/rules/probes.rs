@@ -57,8 +57,8 @@ pub fn deep_liveness(case: &Case<'_>) -> Option<Finding> {
     case.workload.container().liveness_probe.as_deref().filter(|probe| is_deep(case, probe))?;
     let checks = case.showing(Symptom::Restarts, &[Check::BackEnd])?;
     let message = "the liveness probe depends on a back end, so every pod is restarted when that is down";
-    let text = "Probe only the process itself, for example with `tcpSocket`. The app must then reconnect to its back end by \
-                itself, since no restart will do that for it.";
+    let text = "Probe only the process itself, for example with `tcpSocket`. The app must then reconnect to its back \
+                end by itself, since no restart will do that for it.";
     let finding = case.finding(Rule::DeepLiveness, &case.in_container("/livenessProbe"), message, checks);
     Some(finding.advice_if(case.workload.entry.is_none()).with_decision(text, Vec::new()))
 }

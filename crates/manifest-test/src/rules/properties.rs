@@ -81,7 +81,8 @@ const CHOICES: [&[&str]; 18] = [
         "tolerations: [{operator: Exists}]",
         "nodeSelector: {topology.kubernetes.io/zone: a}",
         "topologySpreadConstraints: [{maxSkew: 2, topologyKey: example.com/rack, whenUnsatisfiable: ScheduleAnyway}]",
-        "affinity: {podAffinity: {preferredDuringSchedulingIgnoredDuringExecution: [{weight: 1, podAffinityTerm: {topologyKey: a}}]}}",
+        "affinity: {podAffinity: {preferredDuringSchedulingIgnoredDuringExecution: [{weight: 1, podAffinityTerm: \
+         {topologyKey: a}}]}}",
     ],
     &["", "", "", "volumes: [{name: data, persistentVolumeClaim: {claimName: data}}]"],
     &["web", "web", "web", "postgres"],
@@ -106,9 +107,12 @@ const CHOICES: [&[&str]; 18] = [
     &[
         "",
         "",
-        "{apiVersion: policy/v1, kind: PodDisruptionBudget, metadata: {name: web}, spec: {minAvailable: 80%, selector: {}}}",
-        "{apiVersion: policy/v1, kind: PodDisruptionBudget, metadata: {name: web}, spec: {minAvailable: 3, selector: {matchLabels: {app: web}}}}",
-        "{apiVersion: policy/v1, kind: PodDisruptionBudget, metadata: {name: web}, spec: {maxUnavailable: 1, selector: {matchLabels: {app: x}}}}",
+        "{apiVersion: policy/v1, kind: PodDisruptionBudget, metadata: {name: web}, spec: {minAvailable: 80%, \
+         selector: {}}}",
+        "{apiVersion: policy/v1, kind: PodDisruptionBudget, metadata: {name: web}, spec: {minAvailable: 3, selector: \
+         {matchLabels: {app: web}}}}",
+        "{apiVersion: policy/v1, kind: PodDisruptionBudget, metadata: {name: web}, spec: {maxUnavailable: 1, \
+         selector: {matchLabels: {app: x}}}}",
         "{apiVersion: policy/v1, kind: PodDisruptionBudget, metadata: {name: a}, spec: {maxUnavailable: 0%, \
          unhealthyPodEvictionPolicy: AlwaysAllow, selector: {matchExpressions: [{key: tier, operator: Exists}]}}}",
     ],

@@ -55,8 +55,8 @@ pub fn strategy(case: &Case<'_>) -> Option<Finding> {
             finding.with_fix(vec![case.set(pointer, value)], GAP, Some(trade_off))
         }
         None => finding.advice_if(case.has_exclusive_volume()).with_decision(
-            "Avoiding the outage needs an old and a new pod side by side. Check that its volumes, host ports, anti-affinity, \
-             maxSurge and quota allow that before you change the strategy.",
+            "Avoiding the outage needs an old and a new pod side by side. Check that its volumes, host ports, \
+             anti-affinity, maxSurge and quota allow that before you change the strategy.",
             Vec::new(),
         ),
     })
@@ -69,8 +69,8 @@ pub fn shared_disk(case: &Case<'_>) -> Option<Finding> {
     workload.limits().filter(|limits| limits.max_unavailable == 0 && workload.pin().is_none() && !has_pod_affinity)?;
     let claim = workload.claims().find(|claim| case.model.is_claim_shareable(workload, claim) == Some(false))?;
     let message = format!(
-        "a rollout starts the new pod while the old one holds the ReadWriteOnce claim {claim}: on another node it cannot \
-         attach the volume, and on the same node both pods use it"
+        "a rollout starts the new pod while the old one holds the ReadWriteOnce claim {claim}: on another node it \
+         cannot attach the volume, and on the same node both pods use it"
     );
     let text = "The strategy Recreate avoids both, and costs an outage in each rollout.";
     Some(
@@ -87,9 +87,9 @@ pub fn autoscaled(case: &Case<'_>) -> Option<Finding> {
     let checks = case.showing(Symptom::Shrunk, &[Check::Autoscaler])?;
     let message = format!("each apply resets the number of pods to {declared}, whatever the autoscaler has added");
     let text = format!(
-        "Removing `replicas` ends that, but the first apply without the field scales the workload down to 1 pod. So first \
-         remove the field with `kubectl apply edit-last-applied {}/{}`; with Helm or server-side apply, follow \"Migrating \
-         Deployments and StatefulSets to horizontal autoscaling\" in Kubernetes' documentation.",
+        "Removing `replicas` ends that, but the first apply without the field scales the workload down to 1 pod. So \
+         first remove the field with `kubectl apply edit-last-applied {}/{}`; with Helm or server-side apply, follow \
+         \"Migrating Deployments and StatefulSets to horizontal autoscaling\" in Kubernetes' documentation.",
         workload.object.kind.info().singular,
         workload.object.name,
     );

@@ -40,8 +40,8 @@ pub fn selector(case: &Case<'_>) -> Option<Finding> {
             Some(finding.with_fix(vec![change], Symptom::Unreachable, None))
         }
         None => {
-            let text = "Add the label to the pod template, or change the selector. Make sure that it then selects no other pods, \
-                        such as those of Jobs.";
+            let text = "Add the label to the pod template, or change the selector. Make sure that it then selects no \
+                        other pods, such as those of Jobs.";
             Some(
                 Finding { assumption: Some("nothing adds the label at run time"), ..finding }
                     .with_decision(text, Vec::new()),
@@ -76,7 +76,8 @@ fn is_meant_for(service: &Service, workload: &Workload) -> bool {
         && (stem(&service.object.name) == stem(&workload.object.name) || has_typo())
 }
 
-/// A Service points to a port that nothing in the pod mentions, while the pod declares another one that no Service uses.
+/// A Service points to a port that nothing in the pod mentions, while the pod declares another one that no Service
+/// uses.
 pub fn target_port(case: &Case<'_>) -> Option<Finding> {
     let workload = case.workload;
     let entry = workload.entry.as_ref()?;
@@ -112,7 +113,8 @@ pub fn target_port(case: &Case<'_>) -> Option<Finding> {
         workload.title
     );
     let text = format!(
-        "If the app listens on {number}, declare that port. If it listens on {declared}, every request fails until you change the Service:"
+        "If the app listens on {number}, declare that port. If it listens on {declared}, every request fails until \
+         you change the Service:"
     );
     let finding =
         Finding { assumption: Some("the app listens only on the ports that it declares"), ..finding(message) };

@@ -72,10 +72,12 @@ fn longer_hook(case: &Case<'_>, hook: &PreStop, pointer: &str) -> Result<Change,
     let seconds = ENDPOINT_PROPAGATION_SECONDS;
     match hook {
         _ if case.workload.grace_seconds() == 0 => Err(
-            "With a grace period of 0, no hook runs. Either allow 10 s and add a preStop sleep of 5 s, or accept the loss.",
+            "With a grace period of 0, no hook runs. Either allow 10 s and add a preStop sleep of 5 s, or accept the \
+             loss.",
         ),
         PreStop::None if !case.has_kubernetes(SLEEP_ACTION_SINCE) => Err(
-            "The `sleep` action needs Kubernetes 1.30. If the image has a `sleep` program, run `sleep 5` in a preStop hook.",
+            "The `sleep` action needs Kubernetes 1.30. If the image has a `sleep` program, run `sleep 5` in a preStop \
+             hook.",
         ),
         PreStop::None => Ok(case.set(pointer, json!({"sleep": {"seconds": seconds}}))),
         PreStop::Sleep { argument: None, .. } => Ok(case.set(&format!("{pointer}/sleep/seconds"), seconds)),
@@ -88,8 +90,8 @@ fn longer_hook(case: &Case<'_>, hook: &PreStop, pointer: &str) -> Result<Change,
             Ok(case.set(&pointer, command))
         }
         PreStop::Brief { .. } | PreStop::Opaque { .. } => Err(
-            "The hook must wait 5 s before it does anything else. A hook has only one handler, so that needs a shell and a \
-             `sleep` program in the image, or a delay in the app.",
+            "The hook must wait 5 s before it does anything else. A hook has only one handler, so that needs a shell \
+             and a `sleep` program in the image, or a delay in the app.",
         ),
     }
 }
@@ -107,7 +109,8 @@ pub fn grace_period(case: &Case<'_>) -> Option<Finding> {
     let message =
         format!("pods are killed after {grace} s, before their preStop hook of {} s has finished", time.as_secs());
     if grace >= needed && time.as_secs() > grace {
-        let text = "No new request is lost, but the app gets only 2 s to shut down. Shorten the hook, or raise the grace period.";
+        let text = "No new request is lost, but the app gets only 2 s to shut down. Shorten the hook, or raise the \
+                    grace period.";
         return Some(
             case.finding(Rule::GracePeriod, &pointer, message, Vec::new())
                 .advice_if(true)

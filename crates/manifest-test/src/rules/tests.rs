@@ -181,11 +181,12 @@ fn working_manifests_have_no_finding() {
 
 #[test]
 fn new_budget_has_the_selector_an_unused_name_and_no_namespace() {
-    let expected = "{apiVersion: policy/v1, kind: PodDisruptionBudget, metadata: {name: web-2}, \
-                    spec: {maxUnavailable: 1, selector: {matchLabels: {app: web}}, unhealthyPodEvictionPolicy: AlwaysAllow}}";
+    let expected = "{apiVersion: policy/v1, kind: PodDisruptionBudget, metadata: {name: web-2}, spec: \
+                    {maxUnavailable: 1, selector: {matchLabels: {app: web}}, unhealthyPodEvictionPolicy: \
+                    AlwaysAllow}}";
     assert_eq!(fixed(&[NO_BUDGET], 3, ""), yaml(expected));
-    let job = "{apiVersion: batch/v1, kind: Job, metadata: {name: a}, spec: {template: {metadata: {labels: {app: web}}, \
-               spec: {restartPolicy: Never, containers: [{name: a, image: a}]}}}}";
+    let job = "{apiVersion: batch/v1, kind: Job, metadata: {name: a}, spec: {template: {metadata: {labels: {app: \
+               web}}, spec: {restartPolicy: Never, containers: [{name: a, image: a}]}}}}";
     assert_eq!(summary(&[NO_BUDGET, ["+", job]]), "budget error decision");
 }
 
@@ -216,8 +217,9 @@ fn fixes_respect_the_fields_around_them() {
     let percent = ["{maxUnavailable: 1", "{minAvailable: 80%, unhealthyPodEvictionPolicy: AlwaysAllow"];
     let expected = "{minAvailable: 66%, unhealthyPodEvictionPolicy: AlwaysAllow, selector: {matchLabels: {app: web}}}";
     assert_eq!(fixed(&[percent], 2, "/spec"), yaml(expected));
-    let expected = "{maxSkew: 1, topologyKey: kubernetes.io/hostname, whenUnsatisfiable: ScheduleAnyway, nodeTaintsPolicy: Honor, \
-                    labelSelector: {matchLabels: {app: web}}, matchLabelKeys: [pod-template-hash]}";
+    let expected = "{maxSkew: 1, topologyKey: kubernetes.io/hostname, whenUnsatisfiable: ScheduleAnyway, \
+                    nodeTaintsPolicy: Honor, labelSelector: {matchLabels: {app: web}}, matchLabelKeys: \
+                    [pod-template-hash]}";
     assert_eq!(
         fixed(&[["topologySpreadConstraints:", "#"]], 0, "/spec/template/spec/topologySpreadConstraints/0"),
         yaml(expected)

@@ -40,7 +40,7 @@ pub fn notes(case: &Case<'_>) -> Vec<Finding> {
             )
         }),
         shows(Symptom::Stall, Check::Quota).then(|| {
-            (Rule::Quota, "a rollout stalls while the quota is full; leave room for its surge pods".to_owned())
+            (Rule::Quota, "a rollout stalls while the quota is full; keep enough free for the surge pods".to_owned())
         }),
     ];
     let note = |(rule, message): (Rule, String)| Finding {

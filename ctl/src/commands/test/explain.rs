@@ -11,7 +11,7 @@ use squall_manifest_test::project::{self, FILE_NAME};
 use squall_manifest_test::report::visible;
 use squall_manifest_test::sources::{Request, discover};
 use squall_manifest_test::target::Skipped;
-use squall_manifest_test::{ASSUMPTIONS, Check};
+use squall_manifest_test::{ASSUMPTIONS, Check, Rule, manual};
 
 use super::usage_error;
 use crate::failure::Failure;
@@ -19,6 +19,18 @@ use crate::output::{line, line_error};
 
 /// The `--explain` topic that lists the test's assumptions.
 const ASSUMPTIONS_TOPIC: &str = "assumptions";
+/// The `--explain` topic that lists the rules.
+const RULES_TOPIC: &str = "rules";
+
+/// Returns the page of the rule that `topic` names, or the list of rules. Returns `None` for any other topic.
+pub fn rule_text(topic: &str) -> Option<String> {
+    if topic == RULES_TOPIC {
+        let lines: Vec<String> = Rule::ALL.iter().map(|rule| format!("{rule:<18} {}", rule.problem())).collect();
+        return Some(lines.join("\n"));
+    }
+    let rule = manual::find_rule(topic)?;
+    Some(format!("{}\nManual: {}", manual::rule_page(rule), manual::rule_path(rule)))
+}
 
 /// Explains a check and prints its scenarios, lists the assumptions, or lists the checks.
 pub fn explain(topic: &str, checks: &[Check], models: &[Model]) -> Result<(), Failure> {
@@ -28,8 +40,16 @@ pub fn explain(topic: &str, checks: &[Check], models: &[Model]) -> Result<(), Fa
         models.iter().flat_map(plan::assumptions).for_each(|assumption| line(&visible(&assumption)));
         ASSUMPTIONS.into_iter().for_each(line);
     } else {
-        let check = topic.parse::<Check>().map_err(usage_error)?;
-        line(check.description());
+        let check = topic.parse::<Check>().map_err(|error| {
+            usage_error(format!("{error}\nto list the rules, run \"{} test --explain {RULES_TOPIC}\"", own_name()))
+        })?;
+        if models.is_empty() {
+            manual::check_page(check).lines().for_each(line);
+            line("");
+        } else {
+            line(check.description());
+        }
+        line(&format!("Manual: {}", manual::check_path(check)));
         for (index, (model, batch)) in batches(models).iter().enumerate() {
             let scenario = Plan::new(model, batch, &[check], Variant::Usual).scenario;
             line(if index == 0 { "" } else { "---" });

@@ -18,7 +18,7 @@ use squall_manifest_test::{Check, Options, Progress, Repository};
 use crate::cli::{FailOn, TestArgs};
 use crate::failure::{EXIT_USAGE, Failure};
 use crate::interruption::Interruption;
-use crate::output::line_error;
+use crate::output::{line, line_error};
 use outputs::Outputs;
 
 /// The default number of parallel clusters per CPU. The clusters are mostly idle.
@@ -46,6 +46,10 @@ async fn test(args: &TestArgs) -> Result<(), Failure> {
     let request = request(args);
     if args.init {
         return explain::init(request).await;
+    }
+    if let Some(text) = args.explain.as_deref().and_then(explain::rule_text) {
+        text.lines().for_each(line);
+        return Ok(());
     }
     let project = Project::find(&working_directory).map_err(|error| usage_error(format!("{error:#}")))?;
     if let Some(topic) =
@@ -194,7 +198,7 @@ fn exit_code(args: &TestArgs, report: &Report) -> u8 {
 fn show_progress(progress: Progress<'_>) {
     line_error(&visible(&match progress {
         Progress::Serving { workload, after } => {
-            format!("{workload}: takes requests {:.0} s after it was deployed, in a real cluster", after.as_secs_f64())
+            format!("{workload}: serves requests {:.0} s after deployment to the test cluster", after.as_secs_f64())
         }
         Progress::Observed { workload, check, observation } if observation.requests == 0 => {
             format!("{workload}: {check}: done")

@@ -184,7 +184,8 @@ impl<'a> Linker<'a> {
         }
     }
 
-    /// Returns the other units that are nearest to `unit` among those with a matching definition; none if `unit` has one.
+    /// Returns the other units that are nearest to `unit` among those with a matching definition; none if `unit` has
+    /// one.
     fn nearest(&self, unit: usize, key: &Key<'a>, matches: impl Fn(&Document) -> bool) -> Vec<usize> {
         let all = self.index.get(key).map_or(&[][..], Vec::as_slice);
         let position = all.partition_point(|definition| definition.unit < unit);

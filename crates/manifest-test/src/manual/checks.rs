@@ -1,0 +1,199 @@
+//! The text of each check's manual page.
+
+use crate::check::Check;
+use crate::rule::Rule;
+
+/// The parts of a check's page, in addition to [`Check::description`].
+pub struct CheckText {
+    /// The workloads for which [`Check::applies`] holds.
+    pub applies_to: &'static str,
+    /// What can go wrong in the event that the check reproduces.
+    pub problem: &'static str,
+    /// The rule whose failing example the page shows.
+    pub example: Rule,
+    /// The rules that report what the check exposes.
+    pub rules: &'static [Rule],
+    /// What the check does not show.
+    pub limits: &'static str,
+}
+
+/// Returns the text of a check.
+pub const fn text(check: Check) -> CheckText {
+    match check {
+        Check::Rollout => ROLLOUT,
+        Check::NeverReady => NEVER_READY,
+        Check::Crash => CRASH,
+        Check::Errors => ERRORS,
+        Check::NoImage => NO_IMAGE,
+        Check::SlowStart => SLOW_START,
+        Check::Undo => UNDO,
+        Check::Scale => SCALE,
+        Check::Drain => DRAIN,
+        Check::Failover => FAILOVER,
+        Check::NodeDies => NODE_DIES,
+        Check::NodeLost => NODE_LOST,
+        Check::Zone => ZONE,
+        Check::BackEnd => BACK_END,
+        Check::Webhook => WEBHOOK,
+        Check::Quota => QUOTA,
+        Check::Autoscaler => AUTOSCALER,
+    }
+}
+
+const ROLLOUT: CheckText = CheckText {
+    applies_to: "workloads with a rolling or `Recreate` strategy",
+    problem: "Every release replaces all pods. Requests fail if a pod receives them before it listens or \
+        after it exits, or if no pod is ready.",
+    example: Rule::PreStop,
+    rules: &[Rule::PreStop, Rule::Readiness, Rule::Strategy, Rule::Deadline, Rule::Stuck, Rule::LostRequests],
+    limits: "The new version behaves like the current one, so the check does not find incompatibilities \
+        between two versions.",
+};
+
+const NEVER_READY: CheckText = CheckText {
+    applies_to: "all workloads except data stores",
+    problem: "A release that never starts listening should stall while the old pods keep serving. Without \
+        a readiness probe, it replaces them instead.",
+    example: Rule::Readiness,
+    rules: &[Rule::Readiness, Rule::StatefulSetUndo],
+    limits: "Squall undoes the rollout itself. Kubernetes never does that automatically.",
+};
+
+const CRASH: CheckText = CheckText {
+    applies_to: "all workloads except data stores and StatefulSets",
+    problem: "A release that crashes soon after it becomes ready can replace working pods before the first \
+        crash is visible.",
+    example: Rule::MinReady,
+    rules: &[Rule::MinReady, Rule::BadVersion],
+    limits: "Squall chose the eight seconds. A version that crashes later than `minReadySeconds` still \
+        replaces working pods.",
+};
+
+const ERRORS: CheckText = CheckText {
+    applies_to: "workloads with users, except data stores",
+    problem: "Kubernetes rolls out any version that passes its probes. The check shows how many requests \
+        such a version fails before it is undone.",
+    example: Rule::BadVersion,
+    rules: &[Rule::BadVersion, Rule::PreStop],
+    limits: "No manifest prevents the error responses, so they produce only a note.",
+};
+
+const NO_IMAGE: CheckText = CheckText {
+    applies_to: "all workloads except data stores and StatefulSets",
+    problem: "A mistyped or unpushed image tag should stall the rollout while the old pods keep serving. \
+        If the strategy removes the old pods first, users see an outage until the undo.",
+    example: Rule::Strategy,
+    rules: &[],
+    limits: "The missing image is simulated. Squall does not check that your images exist in a registry.",
+};
+
+const SLOW_START: CheckText = CheckText {
+    applies_to: "all workloads except data stores",
+    problem: "An app sometimes starts slowly, for example with a cold cache. Its probes and its progress \
+        deadline must allow for that.",
+    example: Rule::Startup,
+    rules: &[Rule::Startup, Rule::Readiness, Rule::Deadline],
+    limits: "Squall chose the 40 seconds, so the findings of `startup` and `deadline` in this check are \
+        advice.",
+};
+
+const UNDO: CheckText = CheckText {
+    applies_to: "all workloads except data stores",
+    problem: "An undo deletes new pods that have only just started, and recreates old ones. It should not \
+        fail any request.",
+    example: Rule::PreStop,
+    rules: &[Rule::PreStop, Rule::Readiness, Rule::Strategy, Rule::LostRequests],
+    limits: "Both versions work. The check does not cover data that the new version has already migrated.",
+};
+
+const SCALE: CheckText = CheckText {
+    applies_to: "Deployments and StatefulSets that can scale up, except data stores and singletons",
+    problem: "An autoscaler or an operator may change the number of replicas during a rollout. That should \
+        not fail any request.",
+    example: Rule::PreStop,
+    rules: &[Rule::PreStop, Rule::Readiness, Rule::Strategy, Rule::LostRequests],
+    limits: "The load does not change, so the check does not measure capacity.",
+};
+
+const DRAIN: CheckText = CheckText {
+    applies_to: "all workloads",
+    problem: "Node upgrades evict pods. A workload must stay available during the evictions, and must not \
+        block them forever.",
+    example: Rule::Budget,
+    rules: &[Rule::Budget, Rule::BlockingBudget, Rule::Replicas, Rule::PreStop, Rule::Readiness, Rule::LostRequests],
+    limits: "The test cluster has four nodes, and storage follows a pod to any node.",
+};
+
+const FAILOVER: CheckText = CheckText {
+    applies_to: "workloads with a rolling or `Recreate` strategy",
+    problem: "A rollout pauses while the control plane elects new leaders. The workload should keep \
+        serving, and the rollout should then finish.",
+    example: Rule::PreStop,
+    rules: &[Rule::PreStop, Rule::Readiness, Rule::Strategy, Rule::LostRequests],
+    limits: "The check uses Squall's control plane. The failover of your cluster may take a different \
+        time.",
+};
+
+const NODE_DIES: CheckText = CheckText {
+    applies_to: "all workloads",
+    problem: "A node can fail without a drain. The workload stays available only if it has ready pods on \
+        other nodes.",
+    example: Rule::Replicas,
+    rules: &[Rule::Replicas, Rule::Spread, Rule::PreStop, Rule::NodeFailure],
+    limits: "Requests to the dead node fail until it is marked as not ready. No manifest prevents that, \
+        so they produce only a note.",
+};
+
+const NODE_LOST: CheckText = CheckText {
+    applies_to: "Deployments with their own toleration for a dead node, except singletons",
+    problem: "Pods on a dead node are replaced only when their toleration expires. A long toleration \
+        leaves the workload with fewer pods.",
+    example: Rule::DeadNode,
+    rules: &[Rule::DeadNode],
+    limits: "Tolerations from 31 to 300 seconds are not tested: they take too long to wait for, and do \
+        not exceed the default.",
+};
+
+const ZONE: CheckText = CheckText {
+    applies_to: "workloads with users",
+    problem: "A zone outage stops several nodes at once. The workload stays available only if it has ready \
+        pods in another zone.",
+    example: Rule::OneZone,
+    rules: &[Rule::OneZone, Rule::Replicas, Rule::Spread, Rule::NodeFailure],
+    limits: "The test cluster always has four nodes in three zones, whatever the layout of your cluster.",
+};
+
+const BACK_END: CheckText = CheckText {
+    applies_to: "workloads whose configuration names a database or a queue",
+    problem: "If a probe depends on a back end, an outage of the back end restarts all pods or removes \
+        them from the Service.",
+    example: Rule::DeepLiveness,
+    rules: &[Rule::DeepLiveness, Rule::DeepReadiness],
+    limits: "Squall assumes that a simulated app and its HTTP probes respond without their back ends. If \
+        the probes do not, set the fact `probesNeed`.",
+};
+
+const WEBHOOK: CheckText = CheckText {
+    applies_to: "workloads that an admission webhook intercepts",
+    problem: "An admission webhook that fails closed blocks the creation of pods while it is down.",
+    example: Rule::Webhook,
+    rules: &[Rule::Webhook],
+    limits: "Only webhooks that the tested manifests configure are considered.",
+};
+
+const QUOTA: CheckText = CheckText {
+    applies_to: "workloads in a namespace with a ResourceQuota",
+    problem: "A rolling update needs quota for its surge pods, and stalls without it.",
+    example: Rule::Quota,
+    rules: &[Rule::Quota],
+    limits: "Squall fills the quota itself, so a stall produces only a note.",
+};
+
+const AUTOSCALER: CheckText = CheckText {
+    applies_to: "workloads with an autoscaler",
+    problem: "If a manifest sets `replicas`, applying it removes the pods that the autoscaler has added, \
+        even under load.",
+    example: Rule::Autoscaled,
+    rules: &[Rule::Autoscaled, Rule::LostRequests],
+    limits: "The check does not test whether the autoscaler's metrics and thresholds suit your load.",
+};

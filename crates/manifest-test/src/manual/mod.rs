@@ -1,0 +1,81 @@
+//! The manual pages of the checks and rules, as Markdown.
+//!
+//! `--explain` and SARIF output include these pages, and `tests` writes them to `docs/reference`. The text of a rule is
+//! in `rules/ID.md`, and the text of a check is in `checks`.
+
+mod checks;
+#[cfg(test)]
+mod tests;
+
+use squall_cluster::own_name;
+
+use crate::check::Check;
+use crate::rule::Rule;
+
+/// The prefix that selects the rule if a check has the same name.
+const RULE_PREFIX: &str = "rules/";
+
+/// Returns the rule that an `--explain` topic names. The name of a check never selects a rule.
+#[must_use]
+pub fn find_rule(topic: &str) -> Option<Rule> {
+    let id = topic.strip_prefix(RULE_PREFIX).unwrap_or(topic);
+    Rule::ALL.iter().copied().find(|rule| rule.id() == id).filter(|_| topic.parse::<Check>().is_err())
+}
+
+/// Returns the command that prints the page of a rule, followed by the page's path.
+#[must_use]
+pub fn rule_reference(rule: Rule) -> String {
+    format!("{} test --explain {} ({})", own_name(), rule_topic(rule), rule_path(rule))
+}
+
+/// Returns the path of a rule's page in Squall's repository.
+#[must_use]
+pub fn rule_path(rule: Rule) -> String {
+    format!("docs/reference/rules/{rule}.md")
+}
+
+/// Returns the path of a check's page in Squall's repository.
+#[must_use]
+pub fn check_path(check: Check) -> String {
+    format!("docs/reference/checks/{check}.md")
+}
+
+/// Returns the page of a rule.
+#[must_use]
+pub fn rule_page(rule: Rule) -> String {
+    let fix = format!("## Fix\n\n{}\n\n", rule.remedy());
+    format!("# Rule `{rule}`\n\n{}\n\n{}", rule.problem(), rule.documentation().replacen("## Fix\n\n", &fix, 1))
+}
+
+/// Returns the page of a check.
+#[must_use]
+pub fn check_page(check: Check) -> String {
+    let text = checks::text(check);
+    let remedies: Vec<String> =
+        text.rules.iter().map(|rule| format!("- [`{rule}`](../rules/{rule}.md): {}", rule.remedy())).collect();
+    let fix = if remedies.is_empty() {
+        format!("No rule is based on this check. For the example: {}", text.example.remedy())
+    } else {
+        format!("The fix depends on the rule that reports the finding:\n\n{}", remedies.join("\n"))
+    };
+    let sections = [
+        format!("# Check `{check}`\n\n{}", check.description()),
+        format!("Applies to: {}.", text.applies_to),
+        format!("## Problem\n\n{}", text.problem),
+        format!("## Failing example\n\n{}", example(text.example)),
+        format!("## Fix\n\n{fix}"),
+        format!("## Limits\n\n{}\n", text.limits),
+    ];
+    sections.join("\n\n")
+}
+
+/// Returns the `--explain` topic of a rule.
+fn rule_topic(rule: Rule) -> String {
+    if rule.id().parse::<Check>().is_ok() { format!("{RULE_PREFIX}{rule}") } else { rule.id().to_owned() }
+}
+
+/// Returns the body of the "Failing example" section of a rule: a sentence and a manifest.
+fn example(rule: Rule) -> &'static str {
+    let mut sections = rule.documentation().split("\n## ");
+    sections.find_map(|section| section.strip_prefix("Failing example")).unwrap_or_default().trim()
+}

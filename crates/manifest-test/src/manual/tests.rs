@@ -1,0 +1,164 @@
+//! Tests that the failing examples fail, and that the pages in `docs/reference` are current.
+//!
+//! Run with `UPDATE_EXPECT=1` to write the pages.
+
+use std::collections::BTreeSet;
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use expect_test::expect_file;
+use squall_referee::evidence::{Blocker, CauseKind, Obstacle};
+
+use super::*;
+use crate::fixtures::{target, worst_behaviors};
+use crate::model::{Context, Model};
+use crate::observation::fixtures::{behavior, losing};
+use crate::observation::{Behavior, Observation, StartFailure};
+use crate::rules;
+
+const GENERATED: &str = "<!-- Generated from crates/manifest-test/src/manual. \
+    To update: UPDATE_EXPECT=1 cargo test -p squall-manifest-test -->\n\n";
+
+const RULES_INTRODUCTION: &str = "\
+# Rules
+
+A *rule* turns the manifests and the results of the [checks](../checks/index.md) into a finding. Use the names below
+under `ignore` in the [project file](../test.md#project-file). `squall test --explain RULE` prints a rule's page.
+
+A rule offers a [verified fix](../../concepts/manifest-tests.md#how-a-fix-is-verified) only if the change preserves
+everything that the manifest did. Otherwise it prints a [decision](../../concepts/manifest-tests.md#fixes-and-decisions).
+
+The failing examples are minimal, so most of them also trigger other rules.
+
+| Rule | Problem |
+| --- | --- |
+";
+
+const CHECKS_INTRODUCTION: &str = "\
+# Checks
+
+A *check* is an event that [`squall test`](../test.md) applies to a workload. [Rules](../rules/index.md) turn the results
+into findings. Select checks with `--only` and `--skip`. `squall test PATH --explain CHECK` prints a check's scenario.
+
+Checks that roll out a new version do not apply to workloads with the `OnDelete` strategy.
+
+| Check | What happens | Applies to |
+| --- | --- | --- |
+";
+
+const RULE_LINKS: &str = "\
+- [App facts](../test.md#app-facts), and how to ignore a rule in the [project file](../test.md#project-file)
+- [Which workloads have users](../../concepts/manifest-tests.md#which-workloads-have-users), and
+  [which are singletons](../../concepts/manifest-tests.md#which-workloads-are-singletons)
+- [All rules](index.md)
+";
+
+#[test]
+fn failing_example_of_each_rule_triggers_the_rule() {
+    for &rule in Rule::ALL {
+        let model = example_model(rule);
+        let found = found_rules(&model, &symptoms(rule, &model));
+        assert!(found.contains(&rule), "the example of {rule} triggers only {found:?}");
+    }
+}
+
+#[test]
+fn failing_example_of_each_check_needs_only_that_check() {
+    for &check in Check::ALL {
+        let text = checks::text(check);
+        let model = example_model(text.example);
+        assert!(check.applies(&model, &model.workloads[0]), "{check} does not apply to its example");
+        let mut behaviors = symptoms(text.example, &model);
+        for behavior in &mut behaviors {
+            behavior.observations.retain(|observed, _| *observed == check);
+        }
+        let found = found_rules(&model, &behaviors);
+        assert_eq!(found.contains(&text.example), text.rules.contains(&text.example), "{check}: {found:?}");
+    }
+}
+
+#[test]
+fn each_rule_has_all_sections_and_a_topic_that_selects_it() {
+    for &rule in Rule::ALL {
+        let headings: Vec<&str> = rule.documentation().lines().filter_map(|line| line.strip_prefix("## ")).collect();
+        assert_eq!(headings, ["Problem", "Failing example", "Fix", "Limits"], "{rule}");
+        assert_eq!(find_rule(&rule_topic(rule)), Some(rule));
+    }
+    assert_eq!(find_rule("webhook"), None, "the name of a check selects the check");
+}
+
+#[test]
+fn rule_pages_are_current() {
+    let mut index = RULES_INTRODUCTION.to_owned();
+    let mut pages = Vec::new();
+    for &rule in Rule::ALL {
+        index.push_str(&format!("| [`{rule}`]({rule}.md) | {} |\n", rule.problem()));
+        let checks = Check::ALL.iter().filter(|check| checks::text(**check).rules.contains(&rule));
+        let checks: Vec<String> = checks.map(|check| format!("[`{check}`](../checks/{check}.md)")).collect();
+        let checks = if checks.is_empty() { String::new() } else { format!("- Checks: {}\n", checks.join(", ")) };
+        pages.push((rule_path(rule), format!("{}\n## See also\n\n{checks}{RULE_LINKS}", rule_page(rule))));
+    }
+    assert_current("docs/reference/rules", index, pages);
+}
+
+#[test]
+fn check_pages_are_current() {
+    let mut index = CHECKS_INTRODUCTION.to_owned();
+    let mut pages = Vec::new();
+    for &check in Check::ALL {
+        let applies_to = checks::text(check).applies_to;
+        index.push_str(&format!("| [`{check}`]({check}.md) | {} | {applies_to} |\n", check.description()));
+        pages.push((check_path(check), check_page(check)));
+    }
+    assert_current("docs/reference/checks", index, pages);
+}
+
+/// Asserts that `dir` contains exactly the index and the pages, and that the table of contents lists each of them.
+fn assert_current(dir: &str, index: String, mut pages: Vec<(String, String)>) {
+    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
+    let summary = fs::read_to_string(root.join("docs/SUMMARY.md")).unwrap();
+    pages.push((format!("{dir}/index.md"), index));
+    for (path, text) in &pages {
+        expect_file![root.join(path)].assert_eq(&format!("{GENERATED}{text}"));
+        let link = format!("({})", path.trim_start_matches("docs/"));
+        assert!(summary.contains(&link), "docs/SUMMARY.md does not list {path}");
+    }
+    let expected: BTreeSet<PathBuf> = pages.iter().map(|(path, _)| root.join(path)).collect();
+    let present: BTreeSet<PathBuf> = fs::read_dir(root.join(dir)).unwrap().map(|entry| entry.unwrap().path()).collect();
+    assert_eq!(present, expected, "{dir} has a page that is not generated");
+}
+
+/// Returns the model of a rule's failing example.
+fn example_model(rule: Rule) -> Model {
+    let (_, manifest) = example(rule).split_once("```yaml\n").unwrap();
+    let model = Model::new(target(manifest.strip_suffix("```").unwrap()), &Context::default());
+    if !matches!(rule, Rule::Rejected | Rule::Duplicate) {
+        assert_eq!(model.problems, [], "the example of {rule} is invalid");
+    }
+    model
+}
+
+/// Returns behaviors with the symptom that a rule looks for. Most rules find theirs in [`worst_behaviors`].
+fn symptoms(rule: Rule, model: &Model) -> Vec<Behavior> {
+    let obstacle = |blocker| Obstacle { blocker, ..Obstacle::default() };
+    let stalled = |blocker| Observation { stall: Some(obstacle(blocker)), ..Observation::default() };
+    let (check, observation) = match rule {
+        Rule::NeverWorks => {
+            let failure = StartFailure::NotReady(obstacle(Some(Blocker::Unschedulable)));
+            return vec![Behavior { start_failure: Some(failure), ..Behavior::default() }];
+        }
+        Rule::Stuck => (Check::Rollout, stalled(Some(Blocker::PodsRejected))),
+        Rule::LostRequests => (Check::Rollout, losing(CauseKind::Gap, 9)),
+        Rule::BadVersion => (Check::Errors, losing(CauseKind::ErrorResponse, 9)),
+        Rule::NodeFailure => (Check::NodeDies, losing(CauseKind::Fault, 9)),
+        Rule::StatefulSetUndo => (Check::NeverReady, stalled(None)),
+        Rule::Quota => (Check::Quota, stalled(None)),
+        _ => return worst_behaviors(model),
+    };
+    assert!(check.applies(model, &model.workloads[0]), "{check} does not apply to the example of {rule}");
+    vec![behavior([(check, observation)])]
+}
+
+fn found_rules(model: &Model, behaviors: &[Behavior]) -> BTreeSet<Rule> {
+    rules::find(model, behaviors).iter().map(|finding| finding.rule).collect()
+}
