@@ -7,7 +7,7 @@ pub struct StatusReply {
     pub id: u64,
     #[prost(string, tag = "2")]
     pub name: ::prost::alloc::string::String,
-    /// The leader that this member knows; 0 for none.
+    /// The leader according to this member, or 0 if there is none.
     #[prost(uint64, tag = "3")]
     pub leader: u64,
     #[prost(uint64, tag = "4")]
@@ -22,7 +22,7 @@ pub struct StatusReply {
     /// A checksum of the whole state at `revision`; equal on all members that have reached it.
     #[prost(uint64, tag = "8")]
     pub state_hash: u64,
-    /// The member knows a leader that a quorum follows, and has applied every entry that it knows to be committed.
+    /// Whether the member knows a leader that a quorum follows, and has applied every entry that it knows to be committed.
     #[prost(bool, tag = "9")]
     pub ready: bool,
     #[prost(uint64, tag = "10")]
@@ -203,8 +203,8 @@ pub mod admin_client {
                 .insert(GrpcMethod::new("squall.admin.v1.Admin", "Status"));
             self.inner.unary(req, path, codec).await
         }
-        /// Adds a running apiserver to the Raft group and makes it a voter once it has caught up. Only the leader does this;
-        /// any other member answers with FAILED_PRECONDITION.
+        /// Adds a running apiserver to the Raft group and makes it a voter once it has caught up. Only the leader does this.
+        /// Any other member responds with FAILED_PRECONDITION.
         pub async fn add_member(
             &mut self,
             request: impl tonic::IntoRequest<super::AddMemberRequest>,
@@ -299,8 +299,8 @@ pub mod admin_client {
                 .insert(GrpcMethod::new("squall.admin.v1.Admin", "Snapshot"));
             self.inner.server_streaming(req, path, codec).await
         }
-        /// Streams the member's journal in pieces of any length (`journal/src`), from the newest whole state that is not after a
-        /// revision. It ends at the present, or follows.
+        /// Streams the member's journal in chunks of any length, starting at the newest full state at or before a revision.
+        /// The stream ends at the latest revision unless `follow` is set.
         pub async fn journal(
             &mut self,
             request: impl tonic::IntoRequest<super::JournalRequest>,
@@ -344,8 +344,8 @@ pub mod admin_server {
             &self,
             request: tonic::Request<super::StatusRequest>,
         ) -> std::result::Result<tonic::Response<super::StatusReply>, tonic::Status>;
-        /// Adds a running apiserver to the Raft group and makes it a voter once it has caught up. Only the leader does this;
-        /// any other member answers with FAILED_PRECONDITION.
+        /// Adds a running apiserver to the Raft group and makes it a voter once it has caught up. Only the leader does this.
+        /// Any other member responds with FAILED_PRECONDITION.
         async fn add_member(
             &self,
             request: tonic::Request<super::AddMemberRequest>,
@@ -381,8 +381,8 @@ pub mod admin_server {
             >
             + std::marker::Send
             + 'static;
-        /// Streams the member's journal in pieces of any length (`journal/src`), from the newest whole state that is not after a
-        /// revision. It ends at the present, or follows.
+        /// Streams the member's journal in chunks of any length, starting at the newest full state at or before a revision.
+        /// The stream ends at the latest revision unless `follow` is set.
         async fn journal(
             &self,
             request: tonic::Request<super::JournalRequest>,

@@ -35,7 +35,7 @@ pub mod manifest {
         Json(::prost::bytes::Bytes),
     }
 }
-/// An object of a kind that users define. Its type URL names the kind: `type.squall.dev/custom/GROUP/VERSION/...`.
+/// A custom resource. Its type URL names the kind: `type.squall.dev/custom/GROUP/VERSION/...`.
 #[derive(Clone, PartialEq, ::prost::Message)]
 pub struct CustomObject {
     #[prost(message, optional, tag = "1")]
@@ -43,7 +43,7 @@ pub struct CustomObject {
     /// A JSON object with all other fields, without apiVersion and kind.
     #[prost(bytes = "bytes", tag = "2")]
     pub json: ::prost::bytes::Bytes,
-    /// The version that a stored object has the form of: "v1". Earlier releases stored none.
+    /// The API version in which the object is stored: "v1". Earlier releases did not store it.
     #[prost(string, tag = "3")]
     pub version: ::prost::alloc::string::String,
 }
@@ -62,10 +62,10 @@ pub struct WriteOptions {
     /// Performs every step except the write itself.
     #[prost(bool, tag = "4")]
     pub dry_run: bool,
-    /// The recorded owner of the fields that are written. Empty: none.
+    /// The field manager to record for the written fields, or empty for none.
     #[prost(string, tag = "5")]
     pub field_manager: ::prost::alloc::string::String,
-    /// How far the writer's caches were when it decided. The journal keeps it.
+    /// The revisions of the caches on which the write is based. The journal records them.
     #[prost(message, optional, tag = "6")]
     pub shown: ::core::option::Option<super::super::journal::v1::Shown>,
 }
@@ -83,13 +83,13 @@ pub struct Fence {
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct WriteRequest {
-    /// At most 256 operations, each encoded on its own: they are counted before they are read.
+    /// At most 256 operations. Each is encoded separately, so that they can be counted before they are decoded.
     #[prost(bytes = "bytes", repeated, tag = "1")]
     pub operations: ::prost::alloc::vec::Vec<::prost::bytes::Bytes>,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct Operation {
-    /// Whom the caller stands in for; empty for nobody.
+    /// The user that the caller impersonates, if any.
     #[prost(message, optional, tag = "5")]
     pub impersonation: ::core::option::Option<Impersonation>,
     #[prost(oneof = "operation::Write", tags = "1, 2, 3, 4")]
@@ -109,7 +109,8 @@ pub mod operation {
         Delete(super::DeleteRequest),
     }
 }
-/// A user that a caller acts as, which needs a permission (Kubernetes: `Impersonate-User` and `Impersonate-Group`).
+/// A user that the caller impersonates, which requires a permission (Kubernetes: `Impersonate-User` and
+/// `Impersonate-Group`).
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct Impersonation {
     #[prost(string, tag = "1")]
@@ -119,7 +120,7 @@ pub struct Impersonation {
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct WriteReply {
-    /// The place of the operation in the request, counted from 0.
+    /// The 0-based index of the operation in the request.
     #[prost(uint32, tag = "1")]
     pub place: u32,
     #[prost(oneof = "write_reply::Outcome", tags = "2, 3")]
@@ -237,7 +238,7 @@ pub struct WatchReply {
     /// The revision of the change, from which a client can resume.
     #[prost(string, tag = "3")]
     pub resource_version: ::prost::alloc::string::String,
-    /// On a bookmark: all objects that existed when the watch began have been sent.
+    /// On a bookmark: all objects that existed when the watch started have been sent.
     #[prost(bool, tag = "4")]
     pub initial_events_end: bool,
 }
@@ -390,7 +391,7 @@ pub struct LogsReply {
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct MetricsRequest {
-    /// "pods" or "nodes" of the group metrics.k8s.io. With a name, only that one.
+    /// "pods" or "nodes" of the group metrics.k8s.io. A name selects a single object.
     #[prost(message, optional, tag = "1")]
     pub resource: ::core::option::Option<Resource>,
     #[prost(string, tag = "2")]
@@ -412,7 +413,7 @@ pub struct ObjectReply {
     /// Shown to the user as `Warning: ...`.
     #[prost(string, repeated, tag = "2")]
     pub warnings: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
-    /// After a delete: the object is gone. If false, it still has finalizers or a grace period.
+    /// Whether a delete removed the object. If false, the object still has finalizers or a grace period.
     #[prost(bool, tag = "3")]
     pub deleted: bool,
 }
@@ -645,8 +646,8 @@ pub mod objects_client {
                 .insert(GrpcMethod::new("squall.api.v1.Objects", "Create"));
             self.inner.unary(req, path, codec).await
         }
-        /// Creates a batch of events, because recording events must be cheap. If one event cannot be created, the others still
-        /// are.
+        /// Creates a batch of events, because recording events must be cheap. A failure of one event does not affect the
+        /// others.
         pub async fn record(
             &mut self,
             request: impl tonic::IntoRequest<super::RecordRequest>,
@@ -731,8 +732,8 @@ pub mod objects_client {
                 .insert(GrpcMethod::new("squall.api.v1.Objects", "Delete"));
             self.inner.unary(req, path, codec).await
         }
-        /// Executes several writes at the same time, each as if it had been sent alone. Returns the outcome of each as soon as
-        /// it is known.
+        /// Executes several writes concurrently, each as if it had been sent alone. Streams each outcome as soon as it is
+        /// known.
         pub async fn write(
             &mut self,
             request: impl tonic::IntoRequest<super::WriteRequest>,
@@ -804,7 +805,7 @@ pub mod objects_client {
                 .insert(GrpcMethod::new("squall.api.v1.Objects", "Logs"));
             self.inner.server_streaming(req, path, codec).await
         }
-        /// Returns what pods or nodes use (Kubernetes: the API group metrics.k8s.io).
+        /// Returns the resource usage of pods or nodes (Kubernetes: the API group metrics.k8s.io).
         pub async fn metrics(
             &mut self,
             request: impl tonic::IntoRequest<super::MetricsRequest>,
@@ -864,8 +865,8 @@ pub mod objects_server {
             &self,
             request: tonic::Request<super::CreateRequest>,
         ) -> std::result::Result<tonic::Response<super::ObjectReply>, tonic::Status>;
-        /// Creates a batch of events, because recording events must be cheap. If one event cannot be created, the others still
-        /// are.
+        /// Creates a batch of events, because recording events must be cheap. A failure of one event does not affect the
+        /// others.
         async fn record(
             &self,
             request: tonic::Request<super::RecordRequest>,
@@ -888,8 +889,8 @@ pub mod objects_server {
             >
             + std::marker::Send
             + 'static;
-        /// Executes several writes at the same time, each as if it had been sent alone. Returns the outcome of each as soon as
-        /// it is known.
+        /// Executes several writes concurrently, each as if it had been sent alone. Streams each outcome as soon as it is
+        /// known.
         async fn write(
             &self,
             request: tonic::Request<super::WriteRequest>,
@@ -910,7 +911,7 @@ pub mod objects_server {
             &self,
             request: tonic::Request<super::LogsRequest>,
         ) -> std::result::Result<tonic::Response<Self::LogsStream>, tonic::Status>;
-        /// Returns what pods or nodes use (Kubernetes: the API group metrics.k8s.io).
+        /// Returns the resource usage of pods or nodes (Kubernetes: the API group metrics.k8s.io).
         async fn metrics(
             &self,
             request: tonic::Request<super::MetricsRequest>,
@@ -1714,7 +1715,7 @@ pub mod access_client {
                 .insert(GrpcMethod::new("squall.api.v1.Access", "WhoAmI"));
             self.inner.unary(req, path, codec).await
         }
-        /// The kinds that users have defined.
+        /// Returns CustomResourceDefinitions.
         pub async fn kinds(
             &mut self,
             request: impl tonic::IntoRequest<super::KindsRequest>,
@@ -1763,7 +1764,7 @@ pub mod access_server {
             &self,
             request: tonic::Request<super::WhoAmIRequest>,
         ) -> std::result::Result<tonic::Response<super::WhoAmIReply>, tonic::Status>;
-        /// The kinds that users have defined.
+        /// Returns CustomResourceDefinitions.
         async fn kinds(
             &self,
             request: tonic::Request<super::KindsRequest>,

@@ -42,7 +42,7 @@ pub struct Exit {
     pub finished_at: i64,
     #[prost(string, tag = "3")]
     pub reason: ::prost::alloc::string::String,
-    /// The message that it left.
+    /// The termination message.
     #[prost(string, tag = "4")]
     pub message: ::prost::alloc::string::String,
 }
@@ -77,13 +77,13 @@ pub mod exec_input {
 pub struct ExecRequest {
     #[prost(string, tag = "1")]
     pub id: ::prost::alloc::string::String,
-    /// Empty for the process of the container.
+    /// The command to run. If empty, attaches to the container's process.
     #[prost(string, repeated, tag = "2")]
     pub command: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
-    /// Whether it reads its input.
+    /// Whether stdin is connected.
     #[prost(bool, tag = "3")]
     pub stdin: bool,
-    /// Whether a terminal is at the other end.
+    /// Whether the client is a terminal.
     #[prost(bool, tag = "4")]
     pub tty: bool,
 }
@@ -136,13 +136,13 @@ pub struct StartContainerRequest {
     pub image: ::prost::alloc::string::String,
     #[prost(int32, tag = "7")]
     pub attempt: i32,
-    /// The TCP ports that it declares.
+    /// The TCP ports that the container declares.
     #[prost(uint32, repeated, tag = "8")]
     pub ports: ::prost::alloc::vec::Vec<u32>,
-    /// Replaces the entry point of its image.
+    /// Replaces the image's entry point.
     #[prost(string, repeated, tag = "9")]
     pub command: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
-    /// Replaces the arguments of its image.
+    /// Replaces the image's arguments.
     #[prost(string, repeated, tag = "10")]
     pub args: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
     /// How long a second takes in the cluster's time, in nanoseconds.
@@ -150,41 +150,41 @@ pub struct StartContainerRequest {
     pub second_nanos: i64,
     #[prost(message, repeated, tag = "12")]
     pub environment: ::prost::alloc::vec::Vec<Variable>,
-    /// Whether somebody may write to its input. A shell then waits for its commands.
+    /// Whether stdin is kept open. If so, a shell waits for commands.
     #[prost(bool, tag = "13")]
     pub stdin: bool,
-    /// Whether it is to end by itself: an init container, or one that is not restarted.
+    /// Whether the container is expected to exit: an init container, or a container that is not restarted.
     #[prost(bool, tag = "14")]
     pub runs_once: bool,
-    /// The commands of its hooks.
+    /// The commands of the container's lifecycle hooks.
     #[prost(message, repeated, tag = "15")]
     pub hooks: ::prost::alloc::vec::Vec<Hook>,
-    /// The file for the message that it leaves when it ends.
+    /// The path of the termination message file.
     #[prost(string, tag = "16")]
     pub message_path: ::prost::alloc::string::String,
-    /// Whether the end of its log is the message of one that fails without any.
+    /// Whether to use the end of the log if the container fails without a termination message.
     #[prost(bool, tag = "17")]
     pub message_from_log: bool,
-    /// The whole name of its host, if its pod has a subdomain.
+    /// The fully qualified host name, if the pod has a subdomain.
     #[prost(string, tag = "18")]
     pub whole_host_name: ::prost::alloc::string::String,
-    /// The lines that its pod adds to the hosts file.
+    /// The entries that the pod adds to the hosts file.
     #[prost(message, repeated, tag = "19")]
     pub host_aliases: ::prost::alloc::vec::Vec<HostAlias>,
-    /// Absent if its image is simulated.
+    /// Absent if the image is simulated.
     #[prost(message, optional, tag = "20")]
     pub process: ::core::option::Option<Process>,
 }
-/// The settings of a container that only a real process has a use for.
+/// The container settings that apply only to a real process.
 #[derive(Clone, PartialEq, ::prost::Message)]
 pub struct Process {
-    /// Whether it has a terminal.
+    /// Whether the process has a terminal.
     #[prost(bool, tag = "1")]
     pub tty: bool,
-    /// Whether its input ends with the first one who attaches to it.
+    /// Whether stdin is closed when the first attached client disconnects.
     #[prost(bool, tag = "2")]
     pub stdin_once: bool,
-    /// The limit of its memory; 0 for none.
+    /// The memory limit, or 0 for none.
     #[prost(uint64, tag = "3")]
     pub memory_bytes: u64,
     #[prost(uint32, tag = "4")]
@@ -193,13 +193,13 @@ pub struct Process {
     pub group: u32,
     #[prost(string, tag = "6")]
     pub host_name: ::prost::alloc::string::String,
-    /// The text of its resolv.conf.
+    /// The contents of resolv.conf.
     #[prost(string, tag = "7")]
     pub resolver: ::prost::alloc::string::String,
-    /// The kernel parameters of its pod.
+    /// The pod's sysctls.
     #[prost(message, repeated, tag = "8")]
     pub sysctls: ::prost::alloc::vec::Vec<Variable>,
-    /// The container whose processes it sees; empty for none.
+    /// The container whose process namespace is shared, or empty for none.
     #[prost(string, tag = "9")]
     pub target: ::prost::alloc::string::String,
 }
@@ -217,7 +217,7 @@ pub struct Hook {
     #[prost(string, repeated, tag = "1")]
     pub command: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
 }
-/// A variable of a container's environment.
+/// An environment variable of a container.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct Variable {
     #[prost(string, tag = "1")]
@@ -229,7 +229,7 @@ pub struct Variable {
 pub struct StartContainerReply {
     #[prost(message, optional, tag = "1")]
     pub container: ::core::option::Option<Container>,
-    /// What is not as its pod says, in sentences for users.
+    /// User-facing warnings about pod settings that could not be applied.
     #[prost(string, repeated, tag = "2")]
     pub warnings: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
 }
@@ -294,10 +294,10 @@ pub struct ContainerUsage {
     /// The end of the measurement: nanoseconds since 1970.
     #[prost(int64, tag = "3")]
     pub measured_at: i64,
-    /// Its length in nanoseconds.
+    /// The length of the measurement window in nanoseconds.
     #[prost(int64, tag = "4")]
     pub window_nanos: i64,
-    /// In billionths of a processor.
+    /// CPU usage in billionths of a core.
     #[prost(int64, tag = "5")]
     pub cpu_nanos: i64,
     #[prost(int64, tag = "6")]
@@ -312,7 +312,7 @@ pub struct Endpoint {
 }
 #[derive(Clone, PartialEq, ::prost::Message)]
 pub struct ServicePort {
-    /// Says in a reply which port is meant: "service/namespace/name:port".
+    /// Identifies the port in replies: "service/namespace/name:port".
     #[prost(string, tag = "1")]
     pub name: ::prost::alloc::string::String,
     /// The endpoints that clients connect to: cluster address, external address, node port.
@@ -323,20 +323,20 @@ pub struct ServicePort {
     /// Sends each client to the same backend every time.
     #[prost(bool, tag = "4")]
     pub client_affinity: bool,
-    /// Whether it carries datagrams, and no connections.
+    /// Whether the protocol is UDP instead of TCP.
     #[prost(bool, tag = "5")]
     pub udp: bool,
 }
-/// A name that the cluster's DNS knows.
+/// A name in the cluster's DNS.
 #[derive(Clone, PartialEq, ::prost::Message)]
 pub struct HostName {
-    /// Without the domain of services: "web.default", "db-0.db.default".
+    /// The name without the service domain: "web.default", "db-0.db.default".
     #[prost(string, tag = "1")]
     pub name: ::prost::alloc::string::String,
-    /// Its addresses, or the name of another host that it stands for.
+    /// The addresses, or the host name for which this name is an alias.
     #[prost(string, repeated, tag = "2")]
     pub addresses: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
-    /// The ports of a service that have names: "\_http.\_tcp".
+    /// The named ports of a service: "\_http.\_tcp".
     #[prost(btree_map = "string, uint32", tag = "3")]
     pub ports: ::prost::alloc::collections::BTreeMap<
         ::prost::alloc::string::String,
@@ -352,7 +352,7 @@ pub struct SetServicesRequest {
 }
 #[derive(Clone, PartialEq, ::prost::Message)]
 pub struct SetServicesReply {
-    /// The frontends that were not bound as asked in this call.
+    /// The frontends that this call could not bind as requested.
     #[prost(message, repeated, tag = "1")]
     pub unbound: ::prost::alloc::vec::Vec<Unbound>,
 }
@@ -361,7 +361,7 @@ pub struct Unbound {
     /// The name of the port.
     #[prost(string, tag = "1")]
     pub name: ::prost::alloc::string::String,
-    /// The reason, and the address that serves in its place if there is one.
+    /// The reason, and the fallback address if there is one.
     #[prost(string, tag = "2")]
     pub reason: ::prost::alloc::string::String,
 }
@@ -456,7 +456,7 @@ pub mod runtime_client {
             self.inner = self.inner.max_encoding_message_size(limit);
             self
         }
-        /// Returns the whole state of the runtime. A kubelet that restarts begins with it.
+        /// Returns the whole state of the runtime. A restarted kubelet recovers from this state.
         pub async fn state(
             &mut self,
             request: impl tonic::IntoRequest<super::StateRequest>,
@@ -574,8 +574,8 @@ pub mod runtime_client {
                 .insert(GrpcMethod::new("squall.cri.v1.Runtime", "StopContainer"));
             self.inner.unary(req, path, codec).await
         }
-        /// Runs a command in a running container, or attaches to the process of the container. The first message says which; the
-        /// others are its input, which ends with them.
+        /// Runs a command in a running container, or attaches to the container's process. The first message is the request.
+        /// Later messages carry stdin, which is closed when the stream ends.
         pub async fn exec(
             &mut self,
             request: impl tonic::IntoStreamingRequest<Message = super::ExecInput>,
@@ -672,7 +672,7 @@ pub mod runtime_client {
                 .insert(GrpcMethod::new("squall.cri.v1.Runtime", "Logs"));
             self.inner.server_streaming(req, path, codec).await
         }
-        /// Returns what the running containers have used lately, but for those that are too young to say.
+        /// Returns the recent resource usage of the running containers, except those that are too new to measure.
         pub async fn usage(
             &mut self,
             request: impl tonic::IntoRequest<super::UsageRequest>,
@@ -734,7 +734,7 @@ pub mod runtime_server {
     /// Generated trait containing gRPC methods that should be implemented for use with RuntimeServer.
     #[async_trait]
     pub trait Runtime: std::marker::Send + std::marker::Sync + 'static {
-        /// Returns the whole state of the runtime. A kubelet that restarts begins with it.
+        /// Returns the whole state of the runtime. A restarted kubelet recovers from this state.
         async fn state(
             &self,
             request: tonic::Request<super::StateRequest>,
@@ -773,8 +773,8 @@ pub mod runtime_server {
             >
             + std::marker::Send
             + 'static;
-        /// Runs a command in a running container, or attaches to the process of the container. The first message says which; the
-        /// others are its input, which ends with them.
+        /// Runs a command in a running container, or attaches to the container's process. The first message is the request.
+        /// Later messages carry stdin, which is closed when the stream ends.
         async fn exec(
             &self,
             request: tonic::Request<tonic::Streaming<super::ExecInput>>,
@@ -806,7 +806,7 @@ pub mod runtime_server {
             &self,
             request: tonic::Request<super::LogsRequest>,
         ) -> std::result::Result<tonic::Response<Self::LogsStream>, tonic::Status>;
-        /// Returns what the running containers have used lately, but for those that are too young to say.
+        /// Returns the recent resource usage of the running containers, except those that are too new to measure.
         async fn usage(
             &self,
             request: tonic::Request<super::UsageRequest>,

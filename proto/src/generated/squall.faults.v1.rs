@@ -42,7 +42,7 @@ pub struct LinkFault {
     /// The bandwidth limit; 0 for none.
     #[prost(uint64, tag = "6")]
     pub bytes_per_second: u64,
-    /// Leaves the opposite direction alone.
+    /// Whether the opposite direction is unaffected.
     #[prost(bool, tag = "7")]
     pub one_way: bool,
 }
@@ -70,11 +70,11 @@ pub struct WatchFault {
     /// The object, such as `default/kubia`; empty for any.
     #[prost(string, tag = "2")]
     pub object: ::prost::alloc::string::String,
-    /// The delay; 0 until the fault is healed.
+    /// The delay. If 0, changes are held until the fault is healed.
     #[prost(uint64, tag = "3")]
     pub delay_ms: u64,
 }
-/// Ends the kubelet or the runtime of one node, in a process that has many. Healing starts it again.
+/// Stops the kubelet or the runtime of one node in a multi-node process. Healing starts it again.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct NodeFault {
     /// `node-17`.
@@ -88,7 +88,7 @@ pub struct NodeFault {
 pub struct Receipt {
     #[prost(uint64, tag = "1")]
     pub count: u64,
-    /// A text for people: `took effect 12 times`.
+    /// A human-readable summary: `took effect 12 times`.
     #[prost(string, tag = "2")]
     pub text: ::prost::alloc::string::String,
 }
@@ -136,26 +136,26 @@ pub mod tap_order {
         Askers(super::Askers),
         #[prost(message, tag = "2")]
         Ruling(super::Ruling),
-        /// Makes each open watch ask whether it goes on.
+        /// Makes each open watch send a step, so that the caller can decide whether it continues.
         #[prost(bool, tag = "3")]
         Prod(bool),
     }
 }
-/// The clients of a tap. What is empty fits all.
+/// Selects the clients that a tap intercepts. An empty field matches all clients.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct Askers {
     #[prost(string, tag = "1")]
     pub user: ::prost::alloc::string::String,
     #[prost(string, tag = "2")]
     pub group: ::prost::alloc::string::String,
-    /// A part of the user agent.
+    /// A substring of the user agent.
     #[prost(string, tag = "3")]
     pub agent: ::prost::alloc::string::String,
 }
-/// A request for objects.
+/// An intercepted API request.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct Call {
-    /// Tells it from the other requests of this process.
+    /// Unique among the requests of this process.
     #[prost(uint64, tag = "1")]
     pub id: u64,
     #[prost(string, tag = "2")]
@@ -164,7 +164,7 @@ pub struct Call {
     pub groups: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
     #[prost(string, tag = "4")]
     pub agent: ::prost::alloc::string::String,
-    /// As in a role: `create`, `watch`.
+    /// The RBAC verb: `create`, `watch`.
     #[prost(string, tag = "5")]
     pub verb: ::prost::alloc::string::String,
     /// The API group.
@@ -186,38 +186,38 @@ pub struct Call {
     pub labels: ::prost::alloc::string::String,
     #[prost(string, tag = "13")]
     pub fields: ::prost::alloc::string::String,
-    /// The resource version that a read asks for.
+    /// The resource version that a read requests.
     #[prost(string, tag = "14")]
     pub version: ::prost::alloc::string::String,
     #[prost(bool, tag = "15")]
     pub dry_run: bool,
-    /// The object or the patch of a write, as JSON if it can be read.
+    /// The object or patch of a write, as JSON if it can be decoded.
     #[prost(bytes = "bytes", tag = "16")]
     pub body: ::prost::bytes::Bytes,
 }
 /// A step of a request, which waits for a ruling.
 #[derive(Clone, PartialEq, ::prost::Message)]
 pub struct Step {
-    /// Names it in the ruling.
+    /// Identifies the step in its ruling.
     #[prost(uint64, tag = "1")]
     pub id: u64,
     #[prost(message, optional, tag = "2")]
     pub call: ::core::option::Option<Call>,
     #[prost(enumeration = "Stage", tag = "3")]
     pub stage: i32,
-    /// The HTTP status of the answer, and the message of a refusal.
+    /// The HTTP status of the response, and the error message if the request was rejected.
     #[prost(int32, tag = "4")]
     pub code: i32,
     #[prost(string, tag = "5")]
     pub message: ::prost::alloc::string::String,
-    /// The objects of the answer or of the event.
+    /// The objects in the response or watch event.
     #[prost(message, repeated, tag = "6")]
     pub objects: ::prost::alloc::vec::Vec<Sighting>,
     /// The revision of a list.
     #[prost(uint64, tag = "7")]
     pub revision: u64,
 }
-/// An object as a client is shown it.
+/// An object as it is sent to a client.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct Sighting {
     #[prost(string, tag = "1")]
@@ -228,7 +228,7 @@ pub struct Sighting {
     pub uid: ::prost::alloc::string::String,
     #[prost(uint64, tag = "4")]
     pub revision: u64,
-    /// Whether it is shown as deleted.
+    /// Whether the object is reported as deleted.
     #[prost(bool, tag = "5")]
     pub gone: bool,
     /// Empty in a list.
@@ -239,22 +239,22 @@ pub struct Sighting {
 pub struct Ruling {
     #[prost(uint64, tag = "1")]
     pub step: u64,
-    /// Without one, the request goes on.
+    /// Without a verdict, the request proceeds.
     #[prost(oneof = "ruling::Verdict", tags = "2, 3, 4")]
     pub verdict: ::core::option::Option<ruling::Verdict>,
 }
 /// Nested message and enum types in `Ruling`.
 pub mod ruling {
-    /// Without one, the request goes on.
+    /// Without a verdict, the request proceeds.
     #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Oneof)]
     pub enum Verdict {
-        /// The client gets an error with this HTTP status instead. It ends a watch.
+        /// Responds with an error that has this HTTP status. A watch is ended.
         #[prost(int32, tag = "2")]
         Answer(i32),
-        /// The client gets no answer. A watch ends without a word.
+        /// Drops the response. A watch is ended without an error.
         #[prost(bool, tag = "3")]
         Lose(bool),
-        /// A list that may be of any revision is of this one.
+        /// Serves a list that accepts any resource version at this older revision.
         #[prost(uint64, tag = "4")]
         Older(u64),
     }
@@ -266,7 +266,7 @@ pub enum Passage {
     Open = 0,
     /// No data passes and neither end gets an error, as if the cable were unplugged.
     Held = 1,
-    /// Existing and new connections are broken off.
+    /// Existing and new connections are reset.
     Reset = 2,
 }
 impl Passage {
@@ -320,15 +320,15 @@ impl NodePart {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, ::prost::Enumeration)]
 #[repr(i32)]
 pub enum Stage {
-    /// The request is permitted, and nothing has been done.
+    /// The request is authorized but has not been executed.
     Asked = 0,
-    /// The request has been done or refused, and its answer is about to be sent.
+    /// The request has been executed or rejected, and its response is about to be sent.
     Done = 1,
     /// A watch is about to send an event.
     Event = 2,
-    /// A watch is about to send one of the objects that it begins with.
+    /// A watch is about to send one of its initial objects.
     Initial = 3,
-    /// A watch is open, and has been prodded.
+    /// A watch is open, and the caller has sent `prod`.
     Open = 4,
 }
 impl Stage {
@@ -515,8 +515,8 @@ pub mod faults_client {
                 .insert(GrpcMethod::new("squall.faults.v1.Faults", "List"));
             self.inner.unary(req, path, codec).await
         }
-        /// Lets the caller rule on the requests of some clients of an apiserver, for as long as the stream is open. The first
-        /// order says whose. Each step of such a request waits for its ruling.
+        /// Intercepts the requests of selected clients of an apiserver while the stream is open. The first `TapOrder` selects
+        /// the clients. Each step of an intercepted request waits for a `Ruling` from the caller.
         pub async fn tap(
             &mut self,
             request: impl tonic::IntoStreamingRequest<Message = super::TapOrder>,
@@ -578,8 +578,8 @@ pub mod faults_server {
             >
             + std::marker::Send
             + 'static;
-        /// Lets the caller rule on the requests of some clients of an apiserver, for as long as the stream is open. The first
-        /// order says whose. Each step of such a request waits for its ruling.
+        /// Intercepts the requests of selected clients of an apiserver while the stream is open. The first `TapOrder` selects
+        /// the clients. Each step of an intercepted request waits for a `Ruling` from the caller.
         async fn tap(
             &self,
             request: tonic::Request<tonic::Streaming<super::TapOrder>>,

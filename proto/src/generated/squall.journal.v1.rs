@@ -7,18 +7,17 @@ pub struct Author {
     /// The authenticated user.
     #[prost(string, tag = "2")]
     pub user: ::prost::alloc::string::String,
-    /// The field manager. Over REST, that is the first word of the user agent unless the client names one.
+    /// The field manager. Over REST, it defaults to the first word of the user agent.
     #[prost(string, tag = "3")]
     pub manager: ::prost::alloc::string::String,
     /// The election that the writer had won, if only an elected leader may write.
     #[prost(message, optional, tag = "4")]
     pub elected: ::core::option::Option<Election>,
-    /// How far its caches were when it decided, if it says so.
+    /// The revisions of the caches on which the write was based, if the writer reported them.
     #[prost(message, optional, tag = "5")]
     pub shown: ::core::option::Option<Shown>,
 }
-/// How much of the cluster a controller had been shown: the revision up to which its cache of each kind was complete. Only of
-/// the kinds that rollouts are made of.
+/// The revision up to which each of a controller's caches was complete. Covers only the kinds involved in rollouts.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct Shown {
     #[prost(uint64, tag = "1")]
@@ -34,7 +33,7 @@ pub struct Shown {
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct Election {
-    /// The Lease that records it.
+    /// The namespace and name of the election's Lease.
     #[prost(string, tag = "1")]
     pub namespace: ::prost::alloc::string::String,
     #[prost(string, tag = "2")]

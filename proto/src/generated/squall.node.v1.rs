@@ -22,13 +22,13 @@ pub struct ExecRequest {
     pub pod_name: ::prost::alloc::string::String,
     #[prost(string, tag = "3")]
     pub container: ::prost::alloc::string::String,
-    /// Empty for the process of the container.
+    /// The command to run. If empty, attaches to the container's process.
     #[prost(string, repeated, tag = "4")]
     pub command: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
-    /// Whether it reads its input.
+    /// Whether stdin is connected.
     #[prost(bool, tag = "5")]
     pub stdin: bool,
-    /// Whether a terminal is at the other end.
+    /// Whether the client is a terminal.
     #[prost(bool, tag = "6")]
     pub tty: bool,
 }
@@ -206,8 +206,8 @@ pub mod kubelet_client {
                 .insert(GrpcMethod::new("squall.node.v1.Kubelet", "Logs"));
             self.inner.server_streaming(req, path, codec).await
         }
-        /// Runs a command in a container, or attaches to the process of the container. The first message says which; the others
-        /// are its input, which ends with them.
+        /// Runs a command in a container, or attaches to the container's process. The first message is the request. Later
+        /// messages carry stdin, which is closed when the stream ends.
         pub async fn exec(
             &mut self,
             request: impl tonic::IntoStreamingRequest<Message = super::ExecInput>,
@@ -234,7 +234,7 @@ pub mod kubelet_client {
                 .insert(GrpcMethod::new("squall.node.v1.Kubelet", "Exec"));
             self.inner.streaming(req, path, codec).await
         }
-        /// Carries bytes to a port of a pod and back. The first message says which.
+        /// Forwards bytes to and from a port of a pod. The first message selects the port.
         pub async fn forward(
             &mut self,
             request: impl tonic::IntoStreamingRequest<Message = super::ForwardInput>,
@@ -259,7 +259,7 @@ pub mod kubelet_client {
                 .insert(GrpcMethod::new("squall.node.v1.Kubelet", "Forward"));
             self.inner.streaming(req, path, codec).await
         }
-        /// Returns what the containers on the node have used lately.
+        /// Returns the recent resource usage of the containers on the node.
         pub async fn usage(
             &mut self,
             request: impl tonic::IntoRequest<super::super::super::cri::v1::UsageRequest>,
@@ -319,8 +319,8 @@ pub mod kubelet_server {
             >
             + std::marker::Send
             + 'static;
-        /// Runs a command in a container, or attaches to the process of the container. The first message says which; the others
-        /// are its input, which ends with them.
+        /// Runs a command in a container, or attaches to the container's process. The first message is the request. Later
+        /// messages carry stdin, which is closed when the stream ends.
         async fn exec(
             &self,
             request: tonic::Request<tonic::Streaming<super::ExecInput>>,
@@ -331,12 +331,12 @@ pub mod kubelet_server {
             >
             + std::marker::Send
             + 'static;
-        /// Carries bytes to a port of a pod and back. The first message says which.
+        /// Forwards bytes to and from a port of a pod. The first message selects the port.
         async fn forward(
             &self,
             request: tonic::Request<tonic::Streaming<super::ForwardInput>>,
         ) -> std::result::Result<tonic::Response<Self::ForwardStream>, tonic::Status>;
-        /// Returns what the containers on the node have used lately.
+        /// Returns the recent resource usage of the containers on the node.
         async fn usage(
             &self,
             request: tonic::Request<super::super::super::cri::v1::UsageRequest>,

@@ -73,10 +73,10 @@ pub struct VoteRequest {
     pub vote: ::core::option::Option<Vote>,
     #[prost(message, optional, tag = "2")]
     pub last: ::core::option::Option<LogId>,
-    /// Only asks whether a vote would be granted.
+    /// Whether this is a pre-vote, which only checks whether a vote would be granted.
     #[prost(bool, tag = "3")]
     pub pre_vote: bool,
-    /// The leader itself asked for this election.
+    /// Whether the leader requested this election.
     #[prost(bool, tag = "4")]
     pub leadership_transfer: bool,
 }
@@ -89,7 +89,7 @@ pub struct VoteReply {
     #[prost(message, optional, tag = "3")]
     pub last: ::core::option::Option<LogId>,
 }
-/// The rest is in the checksummed file (`apiserver/src/raft/snapshot/`).
+/// All other snapshot metadata is in the checksummed file (`apiserver/src/raft/snapshot/`).
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct SnapshotHead {
     #[prost(message, optional, tag = "1")]
@@ -418,7 +418,7 @@ pub mod raft_client {
                 .insert(GrpcMethod::new("squall.raft.v1.Raft", "ReadIndex"));
             self.inner.unary(req, path, codec).await
         }
-        /// Returns the last log id of a member. Members compare it to decide who takes over from a failed leader.
+        /// Returns the last log id of a member. Members compare these ids to decide which of them replaces a failed leader.
         pub async fn last_log(
             &mut self,
             request: impl tonic::IntoRequest<super::LastLogRequest>,
@@ -492,7 +492,7 @@ pub mod raft_server {
             &self,
             request: tonic::Request<super::ReadIndexRequest>,
         ) -> std::result::Result<tonic::Response<super::ReadIndexReply>, tonic::Status>;
-        /// Returns the last log id of a member. Members compare it to decide who takes over from a failed leader.
+        /// Returns the last log id of a member. Members compare these ids to decide which of them replaces a failed leader.
         async fn last_log(
             &self,
             request: tonic::Request<super::LastLogRequest>,
