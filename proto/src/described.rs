@@ -1,7 +1,7 @@
 //! Protobuf and JSON conversions for every Kubernetes API message.
 //!
-//! These functions are compiled here, once per message. The generic functions of prost and serde would be compiled
-//! again in each crate and for each format.
+//! These functions are not generic, so they are compiled only here, once per message. Calling prost's and serde's
+//! generic functions directly would compile them again in each crate and for each format.
 
 use std::fmt;
 

@@ -22,7 +22,7 @@
 //! ```
 
 #![warn(missing_docs)]
-// This crate reads untrusted numbers.
+// This crate reads untrusted numbers, so unchecked arithmetic is not allowed.
 #![warn(clippy::arithmetic_side_effects)]
 
 mod compat;
@@ -36,7 +36,8 @@ mod text;
 pub use quantity::canonical;
 pub use text::{format_rfc3339_micros, format_rfc3339_seconds};
 
-// Not `expect`: the lints that the generated code violates change from version to version.
+// This is `allow` instead of `expect`, because the lints that the generated code violates change from version to
+// version.
 #[allow(
     missing_docs,
     unused_qualifications,
@@ -53,5 +54,5 @@ mod generated {
 
 pub use generated::*;
 
-/// The prefix of the message name in the type URL of an `Any`: `type.squall.dev/apps.v1.Deployment`.
+/// The prefix of the message name in the type URL of an `Any`, as in `type.squall.dev/apps.v1.Deployment`.
 pub const TYPE_PREFIX: &str = "type.squall.dev/";

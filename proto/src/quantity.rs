@@ -1,4 +1,5 @@
-//! The canonical form in which Kubernetes stores a quantity: `0.5` becomes `500m`, and `1024Mi` becomes `1Gi`.
+//! The canonical form in which Kubernetes stores a quantity. For example, `0.5` becomes `500m`, and `1024Mi` becomes
+//! `1Gi`.
 
 /// The decimal suffixes and their powers of ten.
 const DECIMAL_SUFFIXES: [(&str, i32); 10] =
@@ -17,7 +18,7 @@ const SAFE_DIGITS: usize = 18;
 enum Format {
     /// With a decimal suffix, or none.
     Decimal,
-    /// With an exponent: `1e3`.
+    /// With an exponent, as in `1e3`.
     Exponent,
     /// With a binary suffix.
     Binary,
@@ -29,7 +30,7 @@ struct Parts<'a> {
     whole: &'a str,
     fraction: &'a str,
     format: Format,
-    /// The power of ten, or of two.
+    /// The exponent of the suffix. Its base is 2 for [`Format::Binary`], and 10 otherwise.
     power: i32,
 }
 

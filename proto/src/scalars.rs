@@ -1,4 +1,5 @@
-//! Messages with a custom JSON form: a time and a quantity are strings, an `IntOrString` is a number or a string.
+//! Messages with a custom JSON form. For example, a time and a quantity are strings, and an `IntOrString` is a number
+//! or a string.
 
 use std::fmt;
 
@@ -16,8 +17,8 @@ use crate::runtime::RawExtension;
 use crate::text::{format_rfc3339_micros, format_rfc3339_seconds};
 
 impl Time {
-    /// Converts from a timestamp and keeps the nanoseconds. The JSON has whole seconds only, but a cluster in `fast`
-    /// timing counts `minReadySeconds` in tenths of seconds.
+    /// Converts from a timestamp and keeps the nanoseconds. The JSON has whole seconds only, but controllers need more
+    /// precision: in a cluster with `fast` timing, each second of `minReadySeconds` lasts a tenth of a real second.
     #[must_use]
     pub fn from_timestamp(time: Timestamp) -> Self {
         let (seconds, nanos) = parts(time);
@@ -90,7 +91,7 @@ impl Serialize for Time {
 }
 
 impl<'de> Deserialize<'de> for Time {
-    /// Kubernetes: the JSON has whole seconds, and fractions in it are dropped.
+    /// As in Kubernetes, fractional seconds in the JSON are dropped.
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         let time = parse_time(deserializer)?.map(Self::from_timestamp).unwrap_or_default();
         Ok(Self { nanos: 0, ..time })

@@ -1,14 +1,14 @@
-//! A static description of every Kubernetes message: its JSON keys, their types and how patches merge them. Generated
-//! from the `.proto` files; strict validation and strategic merge patches walk it.
+//! A static description of every Kubernetes message: its JSON keys, their types and how patches merge them. It is
+//! generated from the `.proto` files. Strict field validation and strategic merge patches use it.
 
 /// A message and its fields.
 #[derive(Debug)]
 pub struct Message {
-    /// The protobuf name: `apps.v1.Deployment`.
+    /// The protobuf name, such as `apps.v1.Deployment`.
     pub name: &'static str,
     /// Whether the JSON form is custom instead of an object of the message's fields. For example, a time is a string.
     pub custom_json: bool,
-    /// Server-side apply treats the value as a whole.
+    /// Whether server-side apply treats the value as a whole.
     pub atomic: bool,
     /// The description that `explain` prints; may be empty.
     pub doc: &'static str,
@@ -27,9 +27,9 @@ pub struct Field {
     pub shape: Shape,
     /// The type of the value, or of each element.
     pub kind: Kind,
-    /// The field is always written, even if it has its zero value.
+    /// Whether the field is always written to JSON, even if it has its zero value.
     pub required: bool,
-    /// Absence differs from the zero value.
+    /// Whether the field is a pointer in Go, so that an absent value differs from the zero value.
     pub pointer: bool,
     /// How a strategic merge patch treats the field: `merge`, `replace`, `retainKeys`.
     pub patch_strategy: &'static [&'static str],
@@ -37,36 +37,37 @@ pub struct Field {
     pub merge_key: &'static str,
     /// The fields by which server-side apply matches list elements. Empty if elements are not owned individually.
     pub map_keys: &'static [&'static str],
-    /// Server-side apply matches the elements by their values.
+    /// Whether server-side apply matches the list elements by their values.
     pub set: bool,
-    /// Server-side apply treats the value as a whole.
+    /// Whether server-side apply treats the value as a whole.
     pub atomic: bool,
-    /// The default value as JSON, or empty. Only schema-defined kinds have defaults here.
+    /// The default value as JSON, or empty. Only schema-defined kinds (see [`Kept`]) have defaults here.
     pub default: &'static str,
     /// The description that `explain` prints; may be empty.
     pub doc: &'static str,
 }
 
-/// The description of a schema-defined kind.
+/// The description of a schema-defined kind. Such a kind is built in, but the apiserver handles it from this
+/// description instead of a Rust type.
 #[derive(Debug)]
 pub struct Kept {
-    /// The message of the objects: its index in [`MESSAGES`].
+    /// The index of the objects' message in [`MESSAGES`].
     pub message: usize,
     /// The API group; empty for the core group.
     pub group: &'static str,
-    /// The API version: `v1`.
+    /// The API version, such as `v1`.
     pub version: &'static str,
-    /// The kind in a manifest: `StatefulSet`.
+    /// The kind in a manifest, such as `StatefulSet`.
     pub kind: &'static str,
-    /// The singular in output: `statefulset`.
+    /// The singular in output, such as `statefulset`.
     pub singular: &'static str,
-    /// The plural in paths: `statefulsets`.
+    /// The plural in URL paths, such as `statefulsets`.
     pub plural: &'static str,
-    /// The abbreviations that users may type: `sts`.
+    /// The abbreviations that users may type, such as `sts`.
     pub short_names: &'static [&'static str],
     /// Whether objects live outside of namespaces.
     pub cluster: bool,
-    /// Whether `all` includes the kind.
+    /// Whether the category `all`, as in `kubectl get all`, includes the kind.
     pub in_all: bool,
     /// Whether the kind has a `status` subresource.
     pub status: bool,
@@ -76,11 +77,12 @@ pub struct Kept {
     pub generation: bool,
     /// Whether a PUT to a missing name creates the object.
     pub create_on_update: bool,
-    /// The Kubernetes behavior that Squall lacks for this kind, or empty.
+    /// A description of the Kubernetes behavior that Squall lacks for this kind, or empty. It is shown as a warning on
+    /// create.
     pub without: &'static str,
-    /// The fields that field selectors can use, besides those that every kind has: `spec.signerName`.
+    /// The fields that field selectors can use, such as `spec.signerName`, besides the name and namespace.
     pub selectable: &'static [&'static str],
-    /// The message of the kind as which objects are stored. Empty if they are stored as this kind.
+    /// If objects are converted to another kind for storage, the protobuf name of that kind. Otherwise empty.
     pub stored_as: &'static str,
     /// The columns of the table after the name.
     pub columns: &'static [Column],
@@ -125,7 +127,7 @@ pub enum Kind {
     Double,
     /// Bytes: base64 in JSON.
     Bytes,
-    /// A message: its index in [`MESSAGES`].
+    /// A message, given by its index in [`MESSAGES`].
     Message(usize),
 }
 
@@ -166,7 +168,7 @@ impl Message {
         })
     }
 
-    /// Returns the last part of the name: `Deployment`.
+    /// Returns the last part of the name, such as `Deployment`.
     #[must_use]
     pub fn short_name(&self) -> &'static str {
         self.name.rsplit('.').next().unwrap_or(self.name)

@@ -8,8 +8,8 @@ use squall_proto::rbac::v1::PolicyRule;
 
 /// Matches every verb, group, resource or path.
 pub const ALL: &str = "*";
-/// The maximum number of single permissions in a role that is checked for escalation. This is ten times the size of the
-/// largest known roles.
+/// The maximum number of single permissions (one verb on one resource, name or path) in a role that is checked for
+/// escalation. This is ten times the size of the largest known roles.
 const MAX_PERMISSIONS: usize = 10_000;
 /// The maximum number of comparisons between single permissions and rule entries for one request.
 const MAX_COMPARISONS: usize = 20_000_000;
@@ -21,7 +21,7 @@ pub enum Request<'a> {
     Resource {
         /// API group; empty for the core group.
         group: &'a str,
-        /// Plural name: `deployments`.
+        /// The plural name, such as `deployments`.
         resource: &'a str,
         /// The subresource, such as `scale`. Empty for the object itself.
         part: &'a str,
@@ -100,8 +100,8 @@ pub fn break_down(rules: &[PolicyRule]) -> Option<Vec<PolicyRule>> {
     Some(single)
 }
 
-/// Returns the single permissions that the owner's rules do not cover. Returns `None` if the check is too expensive: it
-/// compares each permission with each entry of the owner's rules.
+/// Returns the permissions in `single` that the rules in `owner` do not cover. The check compares each permission with
+/// each entry of those rules, and returns `None` if that would be too expensive.
 #[must_use]
 pub fn uncovered(owner: &[PolicyRule], single: Vec<PolicyRule>) -> Option<Vec<PolicyRule>> {
     let entry_count = |rule: &PolicyRule| {
@@ -178,7 +178,7 @@ pub fn text(rule: &PolicyRule) -> String {
     format!("{{{text}}}")
 }
 
-/// Returns the first resource of a rule with its group, as kubectl shows it: `deployments.apps/scale`.
+/// Returns the first resource of a rule with its group, as kubectl shows it, for example `deployments.apps/scale`.
 #[must_use]
 pub fn resource_text(rule: &PolicyRule) -> String {
     let Some(resource) = rule.resources.first() else { return String::new() };

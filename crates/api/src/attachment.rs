@@ -19,7 +19,7 @@ const NO_ATTACH_DRIVERS: [&str; 8] = [
 /// Whether the volumes of a provisioner have to be attached.
 #[must_use]
 pub fn attaches(provisioner: &str) -> bool {
-    // CSI driver names contain no slash.
+    // A name with a slash belongs to a provisioner that is not a CSI driver, such as `rancher.io/local-path`.
     !provisioner.is_empty() && !provisioner.contains('/') && !NO_ATTACH_DRIVERS.contains(&provisioner)
 }
 

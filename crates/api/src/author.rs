@@ -1,4 +1,4 @@
-//! The author of a change, as the journal records it.
+//! The author of a change, as recorded in the journal (the cluster's log of all changes).
 
 pub use squall_proto::squall::journal::v1::{Author, Election, Shown};
 

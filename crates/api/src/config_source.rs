@@ -17,7 +17,8 @@ pub struct ConfigSource<'a> {
     pub is_optional: bool,
 }
 
-/// Returns the sources that a container reads: first through its volumes, then through its environment.
+/// Returns the config maps and secrets that a container reads. Those in its volumes come before those in its
+/// environment.
 #[must_use]
 pub fn config_sources<'a>(pod: &'a Pod, container: &'a Container) -> Vec<ConfigSource<'a>> {
     let mut sources = volume_sources(pod, container);
@@ -57,7 +58,7 @@ fn volume_sources<'a>(pod: &'a Pod, container: &'a Container) -> Vec<ConfigSourc
     for volume in pod.spec.volumes.iter().filter(|volume| mounted(&volume.name)) {
         let source = &volume.volume_source;
         let mut add = |is_secret, name: &'a str, keys: Vec<&'a str>, optional: Option<bool>| {
-            // Without keys, the source itself must still exist.
+            // An empty key stands for the whole config map or secret.
             let keys = if keys.is_empty() { vec![""] } else { keys };
             let volume = volume.name.as_str();
             let is_optional = optional == Some(true);

@@ -8,7 +8,7 @@ use squall_proto::runtime::RawExtension;
 
 use crate::kinds::pod_spec::set_spec_defaults;
 
-/// The label of a revision with the hash of its data.
+/// The ControllerRevision label that holds the hash of the revision's data.
 pub const HASH_LABEL: &str = "controller.kubernetes.io/hash";
 /// The pod label that identifies the pod's revision.
 pub const REVISION_LABEL: &str = "controller-revision-hash";

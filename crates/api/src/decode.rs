@@ -1,7 +1,8 @@
-//! Decodes objects: from protobuf, and from JSON with Kubernetes' strict decoding, which reports unknown fields and
-//! values of the wrong type.
+//! Decodes objects from protobuf and from JSON. JSON decoding follows Kubernetes' strict decoding, which reports
+//! unknown fields and values of the wrong type.
 //!
-//! Walks the schema of the kind along with the JSON, because serde does not detect unknown keys next to inlined fields.
+//! To find them, this module walks the schema of the kind along with the JSON. Serde cannot do this, because it does
+//! not detect unknown keys in a struct with flattened fields.
 
 use std::fmt;
 use std::sync::Arc;
@@ -62,9 +63,9 @@ pub struct Decoded {
 pub enum DecodeError {
     /// A value is of the wrong type.
     Mismatch {
-        /// The message of Go's JSON decoder.
+        /// The message that Go's JSON decoder would report.
         text: String,
-        /// The message of Kubernetes' unstructured converter.
+        /// The message that Kubernetes' unstructured converter would report.
         found_in: String,
     },
     /// Unknown or duplicate fields, which strict validation rejects.
@@ -82,8 +83,8 @@ impl fmt::Display for DecodeError {
     }
 }
 
-/// Replaces an empty `managedFields` list with a list of one empty entry. Both forms reset the field managers, but a
-/// decoded object cannot distinguish an empty list from a missing list.
+/// Replaces an empty `managedFields` list with a list of one empty entry. Both forms reset the field managers, but
+/// after decoding, an empty list would look like a missing list, which resets nothing.
 fn preserve_empty_managed_fields(json: &mut Value) {
     if let Some(Value::Array(owners)) = json.pointer_mut("/metadata/managedFields")
         && owners.is_empty()
@@ -119,7 +120,7 @@ impl Object {
     }
 }
 
-/// The kind that an object must have and, for a custom resource, the definition of its version.
+/// The kind that an object must have. For a custom resource, it also holds the definition of the API version.
 #[derive(Debug, Clone, Copy)]
 pub struct ExpectedKind<'a> {
     /// The kind.
@@ -220,7 +221,8 @@ fn replace_null(json: &mut Value, field: &'static Field) {
     };
 }
 
-/// The findings of a walk over the JSON, which also replaces nulls within lists and maps.
+/// The state of a walk over the JSON, with the problems found so far. The walk also replaces nulls within lists and
+/// maps.
 #[derive(Default)]
 struct Walk {
     unknown: Vec<String>,
@@ -258,7 +260,7 @@ impl Walk {
             return self.record_mismatch(json, message.short_name(), path, &go_type(message.name));
         };
         for (key, value) in fields.iter_mut() {
-            // An embedded object may also have a type, such as a claim template in a StatefulSet.
+            // An embedded object may also have `apiVersion` and `kind`, for example a claim template in a StatefulSet.
             if matches!(key.as_str(), "apiVersion" | "kind") && (path.is_empty() || message.is_kind()) {
                 continue;
             }
@@ -383,7 +385,7 @@ fn kind_name(field: &Field) -> String {
     }
 }
 
-/// `core.v1.PodSpec` is `v1.PodSpec` in Go.
+/// Returns Go's name for a message, for example `v1.PodSpec` for `core.v1.PodSpec`.
 fn go_type(name: &str) -> String {
     let parts: Vec<&str> = name.rsplitn(3, '.').collect();
     match parts.as_slice() {

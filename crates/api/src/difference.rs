@@ -5,7 +5,7 @@ use serde_json::Value;
 /// A field that differs.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Difference {
-    /// The field: `spec.template.spec.containers[nodejs].image`.
+    /// The path of the field, such as `spec.template.spec.containers[nodejs].image`.
     pub path: String,
     /// The old value, or `None` if the field was added.
     pub before: Option<Value>,

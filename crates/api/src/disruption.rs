@@ -45,8 +45,8 @@ pub struct Budget {
 }
 
 impl Budget {
-    /// Returns how many pods may be evicted. As in Kubernetes, this is 0 if no pods are expected, which protects the
-    /// first pods until they are counted.
+    /// Returns how many pods may be evicted. As in Kubernetes, this is 0 if no pods are expected, so that new pods
+    /// cannot be evicted before the controller has counted them.
     #[must_use]
     pub fn allowed(&self) -> i32 {
         if self.expected > 0 { self.healthy.saturating_sub(self.desired).max(0) } else { 0 }
@@ -116,8 +116,8 @@ pub fn is_for(budget: &PodDisruptionBudget, pod: &Pod) -> bool {
             .is_some_and(|selector| selector.matches(&pod.metadata.labels))
 }
 
-/// Returns whether the budget depends on the desired replicas of the pods' controllers. Otherwise the number of
-/// existing pods is the expected count.
+/// Returns whether the budget depends on the desired replicas of the pods' controllers. If it does not, the expected
+/// count is the number of existing pods.
 #[must_use]
 pub fn is_relative(budget: &PodDisruptionBudget) -> bool {
     let spec = &budget.spec;
@@ -196,8 +196,8 @@ pub fn expected<'a>(
     expected_scale(pods, scale).map_or(0, |expected_scale| expected_scale.pods)
 }
 
-/// Computes the budget for its pods. `expected` is the total desired replicas of their controllers, and is used only if
-/// the budget [`is_relative`].
+/// Computes the counts of a budget from the pods that it selects. `expected` is the total desired replicas of their
+/// controllers, and is used only if the budget [`is_relative`].
 #[must_use]
 pub fn budget<'a>(
     budget: &PodDisruptionBudget,

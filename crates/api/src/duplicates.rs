@@ -7,7 +7,7 @@ use std::fmt;
 use serde::de::{DeserializeSeed, Deserializer, MapAccess, SeqAccess, Visitor};
 use serde_json::{Map, Value};
 
-/// Parses JSON. Also returns the paths of the keys that occur more than once: `spec.replicas`.
+/// Parses JSON. Also returns the paths of the keys that occur more than once, such as `spec.replicas`.
 pub fn from_slice(bytes: &[u8]) -> Result<(Value, Vec<String>), serde_json::Error> {
     let found = RefCell::default();
     let mut deserializer = serde_json::Deserializer::from_slice(bytes);
@@ -33,7 +33,7 @@ enum FieldPath<'a> {
 }
 
 impl FieldPath<'_> {
-    /// Writes the path: `spec.containers[0].name`.
+    /// Writes the path, such as `spec.containers[0].name`.
     fn write(&self, path: &mut String) {
         match self {
             Self::Root => {}

@@ -48,7 +48,7 @@ fn nanoseconds(number: &str, unit: u64) -> Option<u64> {
     whole.checked_mul(unit)?.checked_add(u64::try_from(part.as_nanos()).ok()?)
 }
 
-/// Formats a duration in Go's form, to the millisecond: `150ms`, `1.5s`, `2m40s`.
+/// Formats a duration in Go's form, to the millisecond, for example `150ms`, `1.5s` or `2m40s`.
 #[must_use]
 pub fn format(duration: Duration) -> String {
     let millis = duration.as_millis();

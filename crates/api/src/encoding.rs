@@ -1,5 +1,6 @@
 //! Decodes text files: UTF-8, or UTF-16 with a byte order mark (BOM) as Windows writes it. kubectl accepts the same
-//! encodings, but replaces invalid bytes. Squall rejects them and reports the line and the likely encoding.
+//! encodings, but replaces invalid bytes. Squall instead rejects a file with invalid bytes, and reports the line and
+//! the likely encoding.
 
 /// The BOM of little-endian UTF-16.
 const UTF16_LE_BOM: &[u8] = &[0xff, 0xfe];

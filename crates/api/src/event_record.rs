@@ -1,4 +1,5 @@
-//! Events as planners produce them. An event recorder turns these records into `Event` objects.
+//! Events as plain values, which the decision logic of a controller can produce without a client. An event recorder
+//! turns these records into `Event` objects.
 
 use crate::kinds::OneKind;
 use crate::metav1::v1::ObjectMeta;
@@ -23,7 +24,7 @@ pub struct EventRecord {
     pub object: ObjectId,
     /// The event's type.
     pub event_type: EventType,
-    /// The reason, in one word: `ScalingReplicaSet`.
+    /// The reason in one word, such as `ScalingReplicaSet`.
     pub reason: &'static str,
     /// A human-readable message.
     pub message: String,
@@ -32,9 +33,9 @@ pub struct EventRecord {
 /// The identity of the object that an event is about.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Default)]
 pub struct ObjectId {
-    /// The API version: `apps/v1`.
+    /// The API version, such as `apps/v1`.
     pub api_version: String,
-    /// The kind: `Deployment`.
+    /// The kind, such as `Deployment`.
     pub kind: &'static str,
     /// The namespace; empty for cluster-scoped kinds.
     pub namespace: String,
@@ -42,7 +43,7 @@ pub struct ObjectId {
     pub name: String,
     /// The UID, which distinguishes objects with the same name.
     pub uid: String,
-    /// The part of the object: `spec.containers{nodejs}`, or empty.
+    /// The part of the object that the event is about, such as `spec.containers{nodejs}`. Empty for the whole object.
     pub field_path: String,
 }
 

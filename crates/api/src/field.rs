@@ -11,7 +11,7 @@ use squall_proto::resource::Quantity;
 use crate::names::Rule;
 use crate::quantity::{self, Milli};
 
-/// A field path: `spec.template.spec.containers[0].name`.
+/// A field path, such as `spec.template.spec.containers[0].name`.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Path(String);
 
@@ -267,8 +267,8 @@ impl Errors {
         self.push(path, Problem::Internal, None, detail);
     }
 
-    /// Returns whether any error is severe enough that validation rules should be skipped (Kubernetes:
-    /// `hasBlockingErr`).
+    /// Returns whether any error is severe enough that the CEL validation rules of a custom resource should be skipped
+    /// (Kubernetes: `hasBlockingErr`).
     #[must_use]
     pub fn are_blocking(&self) -> bool {
         self.0.iter().any(|error| {
@@ -339,7 +339,7 @@ impl Errors {
     }
 }
 
-/// Formats a value: numbers and bools plain, strings quoted, the rest as compact JSON.
+/// Formats a value as compact JSON, so strings are quoted.
 fn json(value: &impl Serialize) -> String {
     serde_json::to_string(value).unwrap_or_else(|error| format!("<{error}>"))
 }

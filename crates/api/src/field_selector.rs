@@ -1,4 +1,4 @@
-//! Field selectors: `status.phase=Running,metadata.name!=x`.
+//! Field selectors, such as `status.phase=Running,metadata.name!=x`.
 
 use std::collections::BTreeSet;
 
@@ -7,7 +7,7 @@ use crate::kinds::Object;
 /// The maximum number of distinct terms, because each object is compared with all of them.
 const MAX_TERMS: usize = 64;
 
-/// A conjunction of equalities on fields.
+/// A list of `field=value` and `field!=value` terms, all of which must match.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct FieldSelector(BTreeSet<Term>);
 
@@ -37,7 +37,7 @@ impl FieldSelector {
         Ok(Self(terms))
     }
 
-    /// Adds an equality.
+    /// Adds the term `field=value`.
     pub fn require(&mut self, field: &str, value: &str) {
         self.0.insert(Term { field: field.to_owned(), value: value.to_owned(), equal: true });
     }
@@ -48,7 +48,7 @@ impl FieldSelector {
         self.0.is_empty()
     }
 
-    /// Returns the first field by which objects of this kind cannot be selected.
+    /// Returns the first field of the selector that the kind of `sample` does not support in selectors.
     #[must_use]
     pub fn unsupported(&self, sample: &Object) -> Option<&str> {
         self.0.iter().find(|term| sample.selectable(&term.field).is_none()).map(|term| term.field.as_str())

@@ -3,7 +3,7 @@
 use crate::field::{Errors, Path};
 use crate::names;
 
-/// Kubernetes: `standardFinalizers`.
+/// The finalizers that need no domain prefix (Kubernetes: `standardFinalizers`).
 const STANDARD_FINALIZERS: [&str; 3] = ["kubernetes", ORPHAN, FOREGROUND];
 const ORPHAN: &str = "orphan";
 const FOREGROUND: &str = "foregroundDeletion";

@@ -24,7 +24,8 @@ const ALPHABET: &[u8; 27] = crate::names::SUFFIX_ALPHABET;
 const FNV_OFFSET: u32 = 0x811c_9dc5;
 const FNV_PRIME: u32 = 0x0100_0193;
 
-/// Returns the hash of a template. `collisions` is the Deployment's count, absent before the first collision.
+/// Returns the hash of a template. `collisions` is the Deployment's `status.collisionCount`, which is `None` before the
+/// first hash collision.
 #[must_use]
 pub fn pod_template_hash(template: &PodTemplateSpec, collisions: Option<i32>) -> String {
     let mut bytes = dump(template).into_bytes();
@@ -35,7 +36,8 @@ pub fn pod_template_hash(template: &PodTemplateSpec, collisions: Option<i32>) ->
     safe_encode(bytes.iter().fold(FNV_OFFSET, |hash, byte| (hash ^ u32::from(*byte)).wrapping_mul(FNV_PRIME)))
 }
 
-/// Returns the hash of a ControllerRevision's data, which is part of its name. Kubernetes uses FNV-1 here, not FNV-1a.
+/// Returns the hash of a ControllerRevision's data. The hash is part of the revision's name. Kubernetes uses FNV-1
+/// here, not FNV-1a.
 #[must_use]
 pub fn data_hash(data: &[u8], collisions: i32) -> String {
     let count = collisions.to_string().into_bytes();

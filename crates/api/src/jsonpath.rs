@@ -14,7 +14,8 @@ pub struct Path {
 }
 
 impl Path {
-    /// Parses `.metadata.name`, `metadata.name` or `{.metadata.name}`: the forms in `--sort-by` and custom columns.
+    /// Parses a path in one of the forms that `--sort-by` and custom columns accept, such as `.metadata.name`,
+    /// `metadata.name` or `{.metadata.name}`.
     pub fn relaxed(text: &str) -> Result<Self, String> {
         let bare = text.strip_prefix('{').and_then(|text| text.strip_suffix('}')).unwrap_or(text);
         match bare.chars().next() {
@@ -47,9 +48,11 @@ impl Path {
     }
 }
 
-/// Returns whether a path can be parsed and evaluated in linear time. Such a path has only names, indexes, few
-/// wildcards and at most one unnested filter. Nested expressions may be parsed repeatedly, and index lists multiply the
-/// results.
+/// Returns whether a path can be parsed and evaluated in linear time. Such a path has only names, indexes, at most two
+/// wildcards, at most one `..`, and at most one filter, which is not nested.
+///
+/// Other paths can be slow: the parser may parse a nested expression repeatedly, and an index list such as `[0,0]`
+/// multiplies the number of results.
 #[must_use]
 pub fn is_simple(text: &str) -> bool {
     let mut depth = 0usize;

@@ -1,4 +1,4 @@
-//! Labels and label selectors: matching, the text form `app=kubia,tier in (a,b)`, validation.
+//! Labels and label selectors: matching, validation, and parsing of the text form, such as `app=kubia,tier in (a,b)`.
 
 use std::collections::BTreeMap;
 use std::fmt::{self, Display};
@@ -54,7 +54,7 @@ impl Selector {
         Self::default()
     }
 
-    /// Whether it matches everything.
+    /// Whether the selector matches everything.
     #[must_use]
     pub fn is_everything(&self) -> bool {
         self.0.is_empty()
@@ -70,7 +70,8 @@ impl Selector {
         Self(labels.iter().map(requirement).collect())
     }
 
-    /// Converts the selector of a workload. `None` if it matches nothing (Kubernetes: a nil selector).
+    /// Converts the selector of a workload. Returns `None` if the selector is missing or has an unknown operator. As in
+    /// Kubernetes, such a selector matches nothing.
     #[must_use]
     pub fn from_label_selector(selector: Option<&LabelSelector>) -> Option<Self> {
         let selector = selector?;
@@ -88,11 +89,11 @@ impl Selector {
         Some(Self(requirements))
     }
 
-    /// Returns the requirements that a label index can serve, as a key and its allowed values.
+    /// Returns the requirements that can be looked up in a label index, each as a key and its allowed values.
     pub fn indexable_requirements(&self) -> impl Iterator<Item = (&str, &[String])> {
         self.0.iter().filter_map(|Requirement { key, operator }| match operator {
             Operator::In(values) => Some((key.as_str(), values.as_slice())),
-            // These operators are rare, and an index of all keys would cost each write more than it saves.
+            // These operators are rare. Indexing them would slow down every write more than it would speed up reads.
             Operator::Exists | Operator::Greater(_) | Operator::Less(_) | Operator::NotIn(_) | Operator::Absent => None,
         })
     }

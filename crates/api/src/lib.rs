@@ -1,7 +1,7 @@
 //! The API objects: kinds, defaults, validation, selectors, patches, errors and table columns.
 //!
-//! This crate has no I/O, async code or clock: times and random sources are arguments. The server and `ctl` share it,
-//! so that both apply the same rules.
+//! This crate has no I/O, async code or clock: times and random sources are arguments. The apiserver and the CLI share
+//! this crate, so that both apply the same rules.
 //!
 //! # Example
 //!

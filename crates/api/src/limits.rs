@@ -15,7 +15,8 @@ pub struct Limits {
 }
 
 impl Limits {
-    /// Returns the limits of a Deployment. `Recreate` has none: it removes all old pods before it creates new ones.
+    /// Returns the limits of a Deployment. For `Recreate`, which removes all old pods before it creates new ones, the
+    /// limits do not apply and are both 0.
     #[must_use]
     pub fn of(deployment: &Deployment) -> Self {
         let desired = deployment.spec.replicas.unwrap_or(1);
@@ -31,8 +32,8 @@ impl Limits {
         }
     }
 
-    /// Resolves percentages. Kubernetes: maxSurge rounds up, maxUnavailable rounds down; if both are 0, one pod may be
-    /// unavailable.
+    /// Resolves percentages to pod counts. As in Kubernetes, `maxSurge` rounds up and `maxUnavailable` rounds down. If
+    /// both are 0, one pod may be unavailable.
     #[must_use]
     pub fn resolve(desired: i32, surge: &IntOrString, unavailable: &IntOrString) -> Self {
         let max_surge = resolve(surge, desired, Round::Up);

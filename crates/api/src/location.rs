@@ -11,7 +11,8 @@ pub use crate::compat::location::*;
 /// The location of a document in its file.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct SourceLocation {
-    /// The section of the file between two separators; empty if several documents share it.
+    /// The section of the file, which is the text between two `---` separators. Its text is empty if it holds several
+    /// concatenated JSON documents.
     section: Arc<Section>,
     /// The 1-based line on which the section starts.
     first: u64,
@@ -19,7 +20,8 @@ pub struct SourceLocation {
     pointer: String,
 }
 
-/// The text of a section. The lines of its fields are computed on first use, once for all items of a list.
+/// The text of a section. The line numbers of its fields are computed on first use, and are shared by all items of a
+/// `List`.
 #[derive(Debug, Default)]
 struct Section {
     text: Box<str>,
@@ -35,7 +37,7 @@ impl PartialEq for Section {
 impl Eq for Section {}
 
 impl SourceLocation {
-    /// Returns the location of a section that starts on line `first` and contains `documents` documents.
+    /// Returns the location of a section that starts on line `first_line` and contains `documents` documents.
     pub(crate) fn of(section: &str, first: u64, documents: usize) -> Self {
         let text = if documents == 1 { section.into() } else { "".into() };
         Self { section: Arc::new(Section { text, lines: OnceLock::new() }), first, pointer: String::new() }

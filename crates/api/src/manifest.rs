@@ -41,8 +41,8 @@ pub struct SyntaxError {
     pub message: String,
 }
 
-/// Like [`located_documents`], but continues after a document that cannot be parsed. The line of an error counts from
-/// the start of the file, whereas kubectl's messages count from the start of the document.
+/// Like [`located_documents`], but continues after a document that cannot be parsed. Errors have line numbers relative
+/// to the file, whereas kubectl's line numbers are relative to the document.
 #[must_use]
 pub fn located_documents_lenient(text: &str) -> (Vec<(Value, SourceLocation)>, Vec<SyntaxError>) {
     if text.len() > MAX_BYTES {
@@ -63,7 +63,7 @@ fn too_large() -> String {
     format!("the file is larger than {} MiB", MAX_BYTES >> 20)
 }
 
-/// The text between two separators.
+/// The text between two `---` separators.
 struct Section<'a> {
     text: &'a str,
     first_line: u64,
@@ -117,7 +117,7 @@ impl ParseError {
         Self { position: error.location().map(|at| (at.line(), at.column())), text }
     }
 
-    /// Formats the error with a file name: `hosts.yaml:3:5: unknown field`.
+    /// Formats the error with a file name, for example `hosts.yaml:3:5: unknown field`.
     #[must_use]
     pub fn in_file(&self, file: &str) -> String {
         format!("{file}:{}{self}", if self.position.is_some() { "" } else { " " })
@@ -125,7 +125,7 @@ impl ParseError {
 }
 
 impl fmt::Display for ParseError {
-    /// `3:5: unknown field`.
+    /// Formats the error with its position, for example `3:5: unknown field`.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         if let Some((line, column)) = self.position {
             write!(f, "{line}:{column}: ")?;
@@ -134,19 +134,20 @@ impl fmt::Display for ParseError {
     }
 }
 
-/// Deserializes one of Squall's own files, such as a scenario. Accepts the same syntax as manifests.
+/// Deserializes one of Squall's own YAML files, such as a fault scenario. Accepts the same syntax as manifests.
 pub fn typed<T: DeserializeOwned>(text: &str) -> Result<T, ParseError> {
     if let Some(text) = find_trailing_comma(text) {
         return Err(ParseError { position: None, text });
     }
     yaml::read(text).or_else(|error| {
-        // Manifests may also contain `3.0` for 3, and duplicate keys.
+        // Retry with the manifest parser, which also accepts `3.0` for 3, and duplicate keys.
         let plain = parse(text).ok().and_then(|value| yaml::read(&value.to_string()).ok());
         plain.ok_or_else(|| ParseError::of(&error))
     })
 }
 
-/// Parses the text between two separators: concatenated JSON documents, one YAML document, or both in that order.
+/// Parses the text between two `---` separators. It holds concatenated JSON documents, one YAML document, or JSON
+/// documents followed by one YAML document.
 fn parse_concatenated(text: &str) -> Result<Vec<Value>, String> {
     if !text.trim_start().starts_with('{') {
         return Ok(vec![parse(text)?]);
@@ -169,7 +170,7 @@ fn parse_concatenated(text: &str) -> Result<Vec<Value>, String> {
     Ok(values)
 }
 
-/// Parses the remaining text after a JSON error. It may be YAML, whose flow mappings also start with `{`.
+/// Parses the remaining text as YAML after a JSON error, because YAML flow mappings also start with `{`.
 fn parse_yaml_fallback(text: &str, rest: &str, error: &serde_json::Error) -> Result<Value, String> {
     if let Some(problem) = trailing_comma_message(text, error) {
         return Err(problem);
@@ -181,7 +182,7 @@ fn parse_yaml_fallback(text: &str, rest: &str, error: &serde_json::Error) -> Res
 /// Returns an error message if a JSON text has a trailing comma.
 fn find_trailing_comma(text: &str) -> Option<String> {
     let is_json = text.trim_start().starts_with('{');
-    // Parse into a `Value`, because ignored values are not checked for trailing commas.
+    // Parse into a `Value`, because `serde_json` does not report trailing commas in values that it skips.
     serde_json::from_str::<Value>(text).err().filter(|_| is_json).and_then(|error| trailing_comma_message(text, &error))
 }
 
@@ -218,7 +219,8 @@ fn whole_numbers(value: &mut Value) {
     }
 }
 
-/// Returns the error with its line: `line 2: mapping values are not allowed in this context`.
+/// Shortens a YAML error to its line number and message, for example `line 2: mapping values are not allowed in this
+/// context`.
 fn first_line(problem: &str) -> String {
     let first = problem.lines().next().unwrap_or_default();
     let first = first.strip_prefix("error: ").unwrap_or(first);
@@ -307,7 +309,7 @@ pub fn annotations_mut(manifest: &mut Value) -> Option<&mut Map<String, Value>> 
     object_if_null(metadata.as_object_mut()?.entry("annotations").or_insert(Value::Null)).as_object_mut()
 }
 
-/// Replaces null by an empty object: `annotations:` without a value is null.
+/// Replaces null with an empty object, because a YAML key without a value, such as `annotations:`, is null.
 fn object_if_null(value: &mut Value) -> &mut Value {
     if value.is_null() {
         *value = Value::Object(Map::new());

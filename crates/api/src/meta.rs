@@ -11,8 +11,8 @@ use crate::{annotations, finalizers, names};
 #[doc(hidden)]
 pub use crate::compat::meta::*;
 
-/// The API groups whose finalizers may have any name, as for custom kinds. Kubernetes validates these groups without
-/// its core rules.
+/// The API groups whose objects may have finalizers with any valid name, like custom resources. Kubernetes does not
+/// apply its standard finalizer check to these groups.
 const ANY_FINALIZER_GROUPS: [&str; 2] = ["admissionregistration.k8s.io", "apiextensions.k8s.io"];
 
 /// Validates the metadata of an object that is created or changed.
@@ -116,7 +116,7 @@ pub fn controller_reference<K: OneKind>(owner: &K) -> OwnerReference {
     }
 }
 
-/// Generates a name with a random suffix; `random` returns numbers below its argument.
+/// Generates a name with a random suffix. `random(n)` must return a number less than `n`.
 pub fn generate_name(prefix: &str, mut random: impl FnMut(usize) -> usize) -> String {
     let prefix = prefix.get(..names::MAX_GENERATED_PREFIX).unwrap_or(prefix);
     let suffix =

@@ -1,4 +1,4 @@
-//! The resource usage of pods and nodes in the `metrics.k8s.io` API. It is measured on request and never stored.
+//! The resource usage of pods and nodes in the `metrics.k8s.io` API. Usage is measured on request and never stored.
 
 use std::collections::BTreeMap;
 use std::time::Duration;

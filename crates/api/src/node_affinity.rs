@@ -5,7 +5,8 @@ use squall_proto::core::v1::{Node, NodeSelector, NodeSelectorRequirement, NodeSe
 /// The only node field that `matchFields` supports.
 const NAME_FIELD: &str = "metadata.name";
 
-/// Returns whether a pod may run on a node: its node selector and one of its required terms must match.
+/// Returns whether a pod may run on a node. The node must match the pod's node selector and, if the pod has required
+/// node affinity terms, at least one of them.
 #[must_use]
 pub fn allows(spec: &PodSpec, node: &Node) -> bool {
     let selected = spec.node_selector.iter().all(|(key, value)| node.metadata.labels.get(key) == Some(value));

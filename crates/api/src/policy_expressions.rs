@@ -22,7 +22,7 @@ pub const NAMESPACE: &str = "namespaceObject";
 /// The variable that holds the policy's own variables.
 pub const VARIABLES: &str = "variables";
 
-/// The prefix of the types that a mutation uses to build its fields: `Object.spec{replicas: 1}`.
+/// The prefix of the CEL types with which a mutation builds its fields, as in `Object.spec{replicas: 1}`.
 const OBJECT_TYPE: &str = "Object";
 /// The type of the operations of a JSON patch.
 const JSON_PATCH_TYPE: &str = "JSONPatch";
@@ -50,8 +50,9 @@ pub enum ResultType {
     Any,
 }
 
-/// Checks a new expression, whose static type must be the expected type. Expressions that use the policy's variables
-/// are exempt, because the types of those variables are unknown here.
+/// Validates an expression before it is stored. Unlike [`compile`], this rejects the result type `dyn` if a boolean or
+/// string is required. Expressions that use the policy's `variables` are exempt, because the types of those variables
+/// are unknown here.
 pub fn check(text: &str, scope: Scope, result_type: ResultType) -> Result<(), String> {
     let program = compile(text, scope, result_type)?;
     let (type_matches, name) = match result_type {

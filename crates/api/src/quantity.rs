@@ -2,8 +2,8 @@
 
 pub use squall_proto::resource::Quantity;
 
-/// A quantity in thousandths of its unit, so that `100m` of a CPU is a whole number. Finer amounts are rounded up
-/// (Kubernetes: a pod cannot request amounts finer than a thousandth).
+/// A quantity in thousandths of its unit, so that `100m` of a CPU is a whole number. Finer amounts are rounded up,
+/// because Kubernetes does not let a pod request less than a thousandth.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default)]
 pub struct Milli(pub i128);
 
@@ -22,7 +22,7 @@ impl Milli {
 }
 
 const SUFFIXES: [(&str, u32, u32); 15] = [
-    // suffix, power of 2, power of 10 above thousandths
+    // Columns: the suffix, `a` and `b`, where one unit is 2^a * 10^b thousandths.
     ("Ki", 10, 3),
     ("Mi", 20, 3),
     ("Gi", 30, 3),
@@ -96,13 +96,13 @@ fn ceil(value: i128, by: i128) -> i128 {
     value.saturating_add(by.saturating_sub(1)).checked_div(by).unwrap_or(value)
 }
 
-/// Formats an amount with decimal suffixes, as for CPUs: `500m`, `2`, `4k`.
+/// Formats an amount with decimal suffixes, as for CPUs, for example `500m`, `2` or `4k`.
 #[must_use]
 pub fn decimal(amount: Milli) -> String {
     shortest(amount, |two, _| two == 0)
 }
 
-/// Formats an amount with binary suffixes, as for bytes: `64Mi`, `1500`.
+/// Formats an amount with binary suffixes, as for bytes, for example `64Mi` or `1500`.
 #[must_use]
 pub fn binary(amount: Milli) -> String {
     shortest(amount, |two, ten| two > 0 || ten <= 3)

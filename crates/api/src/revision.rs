@@ -13,11 +13,12 @@ pub const REVISION: &str = "deployment.kubernetes.io/revision";
 pub const REVISION_HISTORY: &str = "deployment.kubernetes.io/revision-history";
 /// The annotation with the Deployment's replicas at the time when the ReplicaSet was scaled.
 pub const DESIRED: &str = "deployment.kubernetes.io/desired-replicas";
-/// The annotation with the maximum number of replicas at that time.
+/// The annotation with the Deployment's replicas plus `maxSurge` at the time when the ReplicaSet was scaled.
 pub const MAX_REPLICAS: &str = "deployment.kubernetes.io/max-replicas";
 /// The label that distinguishes the pods of one template from those of another.
 pub const HASH_LABEL: &str = "pod-template-hash";
-/// Annotations that are not copied: neither from a Deployment to its ReplicaSets, nor back by an undo.
+/// The annotations that are never copied from a Deployment to its ReplicaSets, or back to the Deployment by `rollout
+/// undo`.
 pub const OWN_ANNOTATIONS: [&str; 6] = [
     "kubectl.kubernetes.io/last-applied-configuration",
     REVISION,
@@ -41,8 +42,8 @@ pub fn without_hash(template: &PodTemplateSpec) -> PodTemplateSpec {
     template
 }
 
-/// Sorts a Deployment's ReplicaSets by age and returns the index of the new one: the oldest with the Deployment's
-/// template.
+/// Sorts a Deployment's ReplicaSets by age and returns the index of the "new" ReplicaSet, as Kubernetes calls it. This
+/// is the oldest ReplicaSet whose template equals the Deployment's current template.
 pub fn find_new<S: Borrow<ReplicaSet>>(deployment: &Deployment, owned: &mut [S]) -> Option<usize> {
     owned.sort_by_key(|set| {
         let meta = &set.borrow().metadata;

@@ -1,7 +1,7 @@
 //! Arithmetic on the untrusted times and durations in objects. Nothing here can panic or wrap.
 //!
-//! Seconds in objects are converted to real time: in a cluster with `fast` timing, one such second lasts a tenth of a
-//! real second.
+//! A cluster can run faster than real time. With `fast` timing, each second in an object, such as a probe period, lasts
+//! a tenth of a real second. [`lasts`] does this conversion.
 
 use std::ops::Add;
 use std::time::Duration;
@@ -9,7 +9,8 @@ use std::time::Duration;
 use jiff::{SignedDuration, Timestamp};
 use squall_proto::core::v1::Node;
 
-/// The node annotation with the divisor of seconds in objects (probe periods, minReadySeconds).
+/// The node annotation that says how much faster than real time the cluster runs. Seconds in objects, such as probe
+/// periods and `minReadySeconds`, are divided by its value.
 pub const DIVISOR: &str = "squall.dev/seconds-divided-by";
 
 /// Adds a signed number of seconds to a time, saturating at the limits of [`Timestamp`].

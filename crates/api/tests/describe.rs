@@ -11,7 +11,8 @@ use squall_api::{Kind, Object, manifest};
 /// Five minutes after the objects were created.
 const NOW: &str = "2026-11-23T21:35:07Z";
 
-/// Describes the first object of a section. The other objects are its related objects.
+/// Describes the first object in a section of `objects.yaml`. The other objects in the section are related to the
+/// first, such as its events and pods.
 fn described(part: &str) -> String {
     let mut objects = manifest::documents(part).unwrap().into_iter().map(|json| {
         let str_field = |field: &str| json[field].as_str().unwrap().to_owned();

@@ -1,8 +1,9 @@
-//! Compares CEL validation rules with Kubernetes.
+//! Compares the results of CEL validation rules with those of Kubernetes.
 //!
-//! The table holds the results of Kubernetes' own code (`apiextensions-apiserver` 0.36.3): the errors of a definition
-//! whose schema has a rule, and the errors of the rule for a new and an old value. It includes rules whose estimated
-//! cost is too high, with the factor. The first line has the schema and the value that most cases share.
+//! `expressions.jsonl` holds results from Kubernetes' own code (`apiextensions-apiserver` 0.36.3). Each case has the
+//! errors from validating a definition that contains a rule. It also has the errors from evaluating the rule on a new
+//! and an old value. Some rules exceed the cost budget, and their errors state by what factor. The first line has the
+//! schema and the value that most cases share.
 
 #![expect(clippy::unwrap_used, reason = "tests may panic")]
 

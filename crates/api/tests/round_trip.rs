@@ -1,4 +1,5 @@
-//! Converts every kind, with every field set, through all its forms: YAML, type, protobuf, type, JSON.
+//! Round-trips an object of every kind, with every field set: from YAML to the Rust type, to protobuf, back to the Rust
+//! type, and to JSON.
 
 #![expect(clippy::unwrap_used, reason = "tests may panic")]
 
@@ -157,7 +158,7 @@ fn differences(path: &str, expected: &Value, got: &Value) -> Vec<(String, Value,
     }
 }
 
-/// Regression test from fuzzing: fractional seconds before 1970 must not count backwards.
+/// Regression test from fuzzing: a time before 1970 with fractional seconds must survive a round trip.
 #[test]
 fn times_before_1970_read_back() {
     for time in ["0026-11-30T15:36:18.397780Z", "1969-12-31T23:59:59.999999Z", "1970-01-01T00:00:00.000001Z"] {
@@ -168,7 +169,8 @@ fn times_before_1970_read_back() {
     }
 }
 
-/// Regression test from fuzzing: a `Time` must not keep a fraction that its JSON lacks.
+/// Regression test from fuzzing: a `Time` must drop fractional seconds on input, because its JSON output has whole
+/// seconds only.
 #[test]
 fn fractions_of_whole_seconds_are_dropped() {
     let json = json!({"metadata": {"name": "a", "creationTimestamp": "2026-11-30T15:36:18.397780Z"}});

@@ -1,7 +1,8 @@
 //! Compares the validation of CRDs and their schemas with Kubernetes.
 //!
-//! The table holds the results of Kubernetes' own code (`apiextensions-apiserver` 0.36.3). For a schema or definition,
-//! it has the errors. For a value, it has the pruned fields, the stored value and the errors.
+//! `schemas.jsonl` holds results from Kubernetes' own code (`apiextensions-apiserver` 0.36.3). A case with only a
+//! schema or definition has the validation errors. A case with a value has the pruned fields, the stored value and the
+//! errors.
 
 #![expect(clippy::unwrap_used, reason = "tests may panic")]
 
@@ -19,8 +20,8 @@ fn sorted(errors: &Errors) -> Vec<String> {
     texts
 }
 
-/// Normalizes Kubernetes' errors where Squall differs on purpose: Kubernetes prints whole versions, has its own regular
-/// expression messages, and repeats errors.
+/// Normalizes Kubernetes' errors where Squall differs on purpose. Kubernetes prints entire `spec.versions` entries,
+/// words regular expression errors differently, and repeats errors.
 fn texts(value: &Value) -> Vec<String> {
     let mut texts: Vec<String> =
         value.as_array().into_iter().flatten().map(|text| comparable(text.as_str().unwrap())).collect();

@@ -48,7 +48,7 @@ struct Objects<K> {
     by_key: BTreeMap<Key, Arc<K>>,
     /// Objects by the UID of their controller. Objects without a controller are under the empty UID.
     by_owner: HashMap<String, BTreeMap<Key, Arc<K>>>,
-    /// Objects by the result of `group_of`.
+    /// Objects by the group that `group_of` assigns to them.
     by_group: HashMap<String, BTreeMap<Key, Arc<K>>>,
     group_of: fn(&K) -> &str,
 }
@@ -133,7 +133,8 @@ impl<K: Meta + TryFrom<Object, Error = Kind> + Send + Sync> Cache<K> {
         Self::grouped(|_| "")
     }
 
-    /// Creates an empty cache with an index by group, for [`Cache::group`].
+    /// Creates an empty cache that indexes each object by the string that `group_of` returns, such as a pod's node
+    /// name. [`Cache::group`] reads this index.
     #[must_use]
     pub fn grouped(group_of: fn(&K) -> &str) -> Self {
         let objects = Objects { by_key: BTreeMap::new(), by_owner: HashMap::new(), by_group: HashMap::new(), group_of };
@@ -141,8 +142,8 @@ impl<K: Meta + TryFrom<Object, Error = Kind> + Send + Sync> Cache<K> {
         Self { inner, transform: std::convert::identity }
     }
 
-    /// Returns a handle to this cache that applies `transform` to each object before storing it. client-go:
-    /// `SetTransform`.
+    /// Returns a handle to this cache that applies `transform` to each object before storing it, like `SetTransform` in
+    /// client-go.
     #[must_use]
     pub fn transformed(self, transform: fn(K) -> K) -> Self {
         Self { transform, ..self }
@@ -195,7 +196,8 @@ impl<K: Meta + TryFrom<Object, Error = Kind> + Send + Sync> Cache<K> {
                     let old = self.write().remove(&key);
                     changed(Change { old, new: None });
                 }
-                // Revision 0 means "not synced", but a list that precedes the first write is complete too.
+                // Revision 0 is reserved for "not synced". A list of a cluster without any writes has revision 0, so
+                // use at least 1.
                 self.advance_revision(revision.max(1));
             }
             Event::Progress(revision) => {
@@ -239,7 +241,7 @@ impl<K: Meta + TryFrom<Object, Error = Kind> + Send + Sync> Cache<K> {
     /// Waits until the cache is complete up to `revision`. Pass 1 to wait for the first sync.
     pub async fn wait_for(&self, revision: u64) {
         let mut current = self.inner.revision.subscribe();
-        // The sender lives as long as this cache.
+        // This cannot fail, because the sender lives as long as this cache.
         drop(current.wait_for(|current| *current >= revision).await);
     }
 

@@ -33,7 +33,7 @@ use crate::write_batch::WriteBatcher;
 const SERVER_NAME: &str = "apiserver.squall";
 /// The default deadline of a call, including retries.
 const DEFAULT_DEADLINE: Duration = Duration::from_secs(15);
-/// The deadline of a persistent client, which is effectively unlimited.
+/// The deadline of a client from [`Client::persistent`]. It is effectively unlimited.
 const PERSISTENT_DEADLINE: Duration = Duration::from_secs(24 * 60 * 60);
 /// The longest timeout of one attempt at one apiserver.
 const MAX_ATTEMPT_TIMEOUT: Duration = Duration::from_secs(12);
@@ -53,7 +53,8 @@ pub type RequestGate = Arc<dyn Fn() -> Pin<Box<dyn Future<Output = ()> + Send>> 
 #[derive(Clone)]
 pub struct Client {
     endpoints: Arc<Endpoints>,
-    /// Makes the server reject writes once another leader is elected.
+    /// Identifies the leader election that this process won. The apiserver rejects writes with this fence once another
+    /// leader is elected.
     fence: Option<proto::Fence>,
     /// The revisions of the caches on which this client's writes are based.
     based_on: Option<Shown>,
@@ -118,8 +119,8 @@ impl Client {
         Self { fence: Some(fence), ..self.clone() }
     }
 
-    /// Returns a client whose writes carry the cache revisions on which they are based. The journal records these
-    /// revisions.
+    /// Returns a client whose writes carry the cache revisions on which they are based. The journal (the cluster's log
+    /// of all changes) records these revisions.
     #[must_use]
     pub fn based_on(&self, based_on: Shown) -> Self {
         Self { based_on: Some(based_on), ..self.clone() }
@@ -323,8 +324,8 @@ impl Client {
     }
 
     /// Tries each apiserver in turn until one responds or the deadline passes. An apiserver without a quorum counts as
-    /// unreachable. If an apiserver lags behind the requested resource version, the next is tried. If all of them lag,
-    /// the call fails.
+    /// unreachable. If an apiserver lags behind the requested resource version, the next apiserver is tried. If all of
+    /// them lag, the call fails.
     async fn call_before<Q: Clone, A, F>(
         &self,
         deadline: Instant,

@@ -11,7 +11,8 @@ use squall_api::event_record::{EventRecord, EventType, ObjectId};
 /// previous.
 const AGGREGATE_THRESHOLD: usize = 10;
 const AGGREGATE_INTERVAL: Duration = Duration::from_secs(600);
-/// The token bucket of each object: its size, and the seconds that it takes to regain one token.
+/// Each object has a token bucket. `BURST` is the size of the bucket, and `REFILL_SECONDS` is the time to regain one
+/// token.
 const BURST: f64 = 25.0;
 const REFILL_SECONDS: f64 = 300.0;
 /// The maximum number of entries in each map of the correlator.

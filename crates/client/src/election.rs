@@ -1,5 +1,5 @@
-//! Leader election with a Lease. One of several processes is the leader, and its writes are rejected once another is
-//! elected.
+//! Leader election with a Lease. One of several processes is the leader. Its writes carry a fence, which names the
+//! election that it won, so the apiserver rejects them once another process is elected.
 //!
 //! The rules are those of client-go's `leaderelection`, so Squall and client-go candidates can compete for one Lease.
 
@@ -32,17 +32,19 @@ pub struct ElectorConfig {
     pub name: String,
     /// The unique identity of the candidate.
     pub identity: String,
-    /// How long this candidate's Lease is valid without renewal, measured by each observer's own clock.
+    /// How long the Lease stays valid without renewal while this candidate holds it. Other candidates measure this time
+    /// with their own clocks.
     pub duration: Duration,
-    /// How often the holder renews the Lease. A candidate checks it a little less often.
+    /// How often the holder renews the Lease. Other candidates check the Lease a little less often.
     pub retry: Duration,
-    /// The clock for the times in the Lease. Each observer decides by its own clock when the Lease has expired.
+    /// The clock for the timestamps in the Lease. Expiry does not depend on these timestamps, because each candidate
+    /// measures elapsed time locally.
     pub clock: fn() -> Timestamp,
 }
 
 impl ElectorConfig {
-    /// Returns whether this candidate may acquire a Lease whose record it has seen unchanged for `unchanged`.
-    /// client-go: `tryAcquireOrRenew`.
+    /// Returns whether this candidate may acquire a Lease. `unchanged` is how long the candidate has observed the same
+    /// `record`. See `tryAcquireOrRenew` in client-go.
     fn may_acquire(&self, record: &LeaseSpec, unchanged: Duration) -> bool {
         let holder = record.holder_identity.as_deref().unwrap_or_default();
         holder.is_empty() || holder == self.identity || unchanged >= self.validity(record)
@@ -52,7 +54,8 @@ impl ElectorConfig {
     /// `isLeaseValid`.
     fn validity(&self, record: &LeaseSpec) -> Duration {
         match record.lease_duration_seconds.unwrap_or(0) {
-            // The record has only whole seconds. If they match, assume that the holder has the same configuration.
+            // The record stores only whole seconds. If they match this candidate's duration, assume that the holder has
+            // the same configuration, including any fraction of a second.
             seconds if seconds == lease_seconds(self.duration) => self.duration,
             seconds => Duration::from_secs(u64::try_from(seconds).unwrap_or(0)),
         }
@@ -179,13 +182,14 @@ impl Elector {
 
     /// Renews the Lease as long as this candidate holds it. Returns when the Lease is lost.
     pub async fn hold(&mut self, term: &Term) {
-        // Kubernetes: renewDeadline is two thirds of the lease.
+        // As in Kubernetes, the renew deadline is two thirds of the Lease duration.
         let deadline_of = |duration: Duration| later(Instant::now(), duration.mul_f64(2.0 / 3.0));
         let mut deadline = deadline_of(self.config.duration);
         let mut last = None;
         loop {
             let duration = self.next_renewal(last.as_ref()).await;
-            // A renewal whose response is lost may still have shortened the Lease.
+            // A renewal may be applied even if its response is lost. If it requests a shorter duration, the Lease then
+            // expires earlier.
             deadline = deadline.min(deadline_of(duration));
             match self.renew(term, last.take(), duration).await {
                 Ok(Some(lease)) => (deadline, last) = (deadline_of(duration), Some(lease)),

@@ -20,10 +20,11 @@ use crate::watch::{Event, Selection, Watch};
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(1);
 const KEEPALIVE: Duration = Duration::from_secs(2);
 
-/// Creates a connection that connects on first use and reconnects whenever it breaks.
+/// A function that creates a channel to an endpoint. The channel connects on first use and reconnects whenever it
+/// breaks.
 pub type Connect = Arc<dyn Fn(Endpoint) -> Result<Channel, TransportError> + Send + Sync>;
 
-/// An address (`https://127.64.48.1:6443`) and its connection, which connects on first use.
+/// An address, such as `https://127.64.48.1:6443`, and its channel, which connects on first use.
 type Connection = (String, Channel);
 
 /// The known apiservers; never empty.
@@ -94,7 +95,7 @@ impl Endpoints {
             let is_current = current.checked_rem(len) == index.checked_rem(len);
             index.saturating_add(1).checked_rem(len).filter(|_| is_current)
         };
-        // No change means that another caller has switched.
+        // If the update fails, another caller has already switched.
         let _ = self.current.fetch_update(Ordering::Relaxed, Ordering::Relaxed, advance);
     }
 
@@ -127,8 +128,8 @@ fn new_connection(address: &str, connect: &Connect) -> Result<Connection, Error>
     Ok((address.to_owned(), channel))
 }
 
-/// Connects over TCP with TLS. If `link_port` is set, it replaces the port of each apiserver, so that the connection
-/// goes through a link proxy.
+/// Connects over TCP with TLS. If `link_port` is set, it replaces the port of each apiserver. The connection then goes
+/// through a link proxy, a TCP proxy that injects network faults.
 pub fn over_tls(tls: ClientTlsConfig, link_port: Option<u16>) -> Connect {
     // With tonic's own connector, the connect timeout would cover only TCP.
     Arc::new(move |endpoint| {
@@ -175,7 +176,7 @@ impl Client {
                 Ok(_) => continue,
                 Err(error) => return error,
             };
-            // The leader corrects invalid addresses in the slice.
+            // Invalid addresses are only logged, because the Raft leader soon corrects the slice.
             if let Ok(slice) = EndpointSlice::try_from(*object)
                 && let Err(error) = self.replace_endpoints(&addresses(&slice))
             {

@@ -40,14 +40,14 @@ pub struct Recorder {
 }
 
 impl Recorder {
-    /// Creates a recorder for a component (`deployment-controller`) on a host (a node's name, or empty). The returned
-    /// future creates the events; the caller must run it.
+    /// Creates a recorder for a component, such as `deployment-controller`. `host` is a node name, or empty. The
+    /// returned future creates the events; the caller must run it.
     pub fn new(client: Client, component: &'static str, host: &str) -> (Self, impl Future<Output = ()> + use<>) {
         Self::of_many(client, component, 1, host)
     }
 
-    /// Creates a recorder that one component shares across `hosts` hosts. It reports from `host`; use [`Recorder::on`]
-    /// for the others.
+    /// Creates a recorder that one component shares across several hosts, where `hosts` is their number. The recorder
+    /// reports events from `host`. Use [`Recorder::on`] for the other hosts.
     pub fn of_many(
         client: Client,
         component: &'static str,
@@ -160,7 +160,7 @@ fn event(source: &EventSource, record: &EventRecord, message: String, now: Times
         reporting_instance: source.host.clone(),
         ..Event::default()
     });
-    // Kubernetes: the object's name and the time in hexadecimal nanoseconds.
+    // As in Kubernetes, the event name is the object's name plus the time in hexadecimal nanoseconds.
     event.metadata.name = format!("{}.{:x}", object.name, now.as_nanosecond());
     event.metadata.namespace = namespace.to_owned();
     event

@@ -1,5 +1,5 @@
-//! Reads the cluster's journal from any apiserver. Fails over to another apiserver when the stream breaks or revisions
-//! are missing.
+//! Reads the cluster's journal from any apiserver. The journal is the log of all changes, with a full copy of the state
+//! at intervals. The reader fails over to another apiserver when the stream breaks or revisions are missing.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -32,13 +32,14 @@ pub struct Journal {
     stream: Option<Streaming<JournalPiece>>,
     /// The index of the current apiserver.
     index: usize,
-    /// The apiservers whose journals lack the next revision, or are damaged there.
+    /// The indexes of the apiservers whose journals lack the next revision, or are damaged at that revision.
     lacking: BTreeSet<usize>,
     /// The number of failovers since the last step.
     failovers: usize,
-    /// The initial state of a journal that starts late. It is returned after the missing revisions have been reported.
+    /// The first full state of a journal that starts after the requested revision. It is returned after the missing
+    /// revisions have been reported.
     pending_state: Option<Step>,
-    /// When to give up, unless following. Each response extends the deadline.
+    /// When to give up, unless `follows` is set. Each response extends the deadline.
     deadline: Instant,
     last_status: Status,
 }

@@ -74,8 +74,8 @@ impl Client {
         self.observe(|| RequestInfo { verb: "GET", resource, query: Vec::new(), sent: None }, response).await
     }
 
-    /// Lists a collection. Returns the revision of the list and its objects. Long lists are fetched in pages of the
-    /// same revision.
+    /// Lists a collection. Returns the revision of the list and its objects. Long lists are fetched in pages, which are
+    /// all read at the same revision.
     pub async fn list(
         &self,
         resource: &ResourceRef,
@@ -85,7 +85,8 @@ impl Client {
     ) -> Result<(String, Vec<Object>), Error> {
         let mut listed = self.list_once(resource, labels, fields, resource_version).await;
         if self.revision.is_some() {
-            // Another apiserver's journal may still have the revision.
+            // Past revisions are read from an apiserver's journal (its log of changes). If one journal no longer has
+            // the revision, another may.
             for index in 0..self.endpoints().len() {
                 if !matches!(&listed, Err(error) if error.is(Reason::Expired)) {
                     break;
@@ -122,7 +123,7 @@ impl Client {
             if page.continue_token.is_empty() {
                 return Ok((page.resource_version, objects));
             }
-            // The token contains the revision of the next page.
+            // The continue token already contains the revision.
             request.resource_version.clear();
             request.resource_version_match.clear();
             request.continue_token = page.continue_token;
@@ -303,7 +304,8 @@ impl Client {
         self.call(request, |mut client, request| async move { client.logs(request).await }).await
     }
 
-    /// Returns the resource usage of the named pod or node, or of all that match the selectors.
+    /// Returns the resource usage of the named pod or node. Without a name, returns the usage of all pods or nodes that
+    /// match the selectors.
     pub async fn usage(&self, target: &ResourceRef, labels: &str, fields: &str) -> Result<Vec<Metrics>, Error> {
         let group = metrics::GROUP.to_owned();
         let version = metrics::VERSION.to_owned();

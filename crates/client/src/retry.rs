@@ -17,7 +17,7 @@ pub fn retry_after(error: &squall_api::Error) -> Option<Duration> {
     u64::try_from(seconds).ok().filter(|seconds| is_transient && *seconds > 0).map(Duration::from_secs)
 }
 
-/// Sends a request and retries it while the server requests a retry and the deadline allows one.
+/// Sends a request. Retries it as long as the server responds with a retry delay that ends before `deadline`.
 pub async fn with_retries<A, F>(deadline: Instant, send: impl Fn() -> F) -> Result<A, Error>
 where
     F: Future<Output = Result<A, Error>>,

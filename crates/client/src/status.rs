@@ -19,7 +19,7 @@ pub fn api_error(status: &Status) -> Error {
     match status.code() {
         Code::DeadlineExceeded | Code::Cancelled => Error::timeout(message),
         Code::Unavailable | Code::Unknown => Error::unavailable(message),
-        // No retry delay, because an oversized message would fail again.
+        // This code can mean an oversized message, which would fail again, so set no retry delay.
         Code::ResourceExhausted => Error::new(Reason::TooManyRequests, message.to_owned(), None),
         Code::InvalidArgument => Error::bad_request(message),
         Code::Unimplemented => Error::new(Reason::MethodNotAllowed, message.to_owned(), None),

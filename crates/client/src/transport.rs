@@ -1,4 +1,4 @@
-//! Transport failures, which do not reveal whether the request was applied.
+//! Transport failures. After such a failure, the client does not know whether the request was applied.
 
 use tonic::{Code, Status};
 

@@ -65,12 +65,12 @@ fn is_transient(error: &squall_api::Error) -> bool {
 pub struct Watch {
     client: Client,
     selection: Selection,
-    /// The index of the apiserver, and the stream from it.
+    /// The index of the apiserver, and the stream from that apiserver.
     stream: Option<(usize, Streaming<proto::WatchReply>)>,
     /// The revision to resume from, or `None` to relist.
     position: Option<u64>,
     backoff: Duration,
-    /// The next event, held until the client's gate releases it.
+    /// The next event. It is held here while the client's gate, a hook that delays watch events, has not released it.
     held: Option<Event>,
 }
 

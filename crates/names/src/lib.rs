@@ -1,7 +1,7 @@
 //! The syntax of names, label keys and label values, with Kubernetes' own messages.
 
 #![warn(missing_docs)]
-// This crate reads numbers from untrusted input.
+// This crate reads untrusted input, so unchecked arithmetic is allowed only in tests.
 #![cfg_attr(not(test), warn(clippy::arithmetic_side_effects))]
 
 use std::net::IpAddr;
@@ -16,7 +16,7 @@ const LABEL_VALUE_REGEX: &str = "(([A-Za-z0-9][-A-Za-z0-9_.]*)?[A-Za-z0-9])?";
 /// A name validator. It returns the problems with a name, or an empty list if the name is valid.
 pub type Rule = fn(&str) -> Vec<String>;
 
-/// The characters of a generated name's random suffix: no vowels, no 0, 1 and 3.
+/// The characters of a generated name's random suffix. As in Kubernetes, vowels and the digits 0, 1 and 3 are excluded.
 pub const SUFFIX_ALPHABET: &[u8; 27] = b"bcdfghjklmnpqrstvwxz2456789";
 /// The length of a generated name's random suffix.
 pub const SUFFIX_LENGTH: usize = 5;
@@ -31,7 +31,8 @@ fn alphanumeric(c: char) -> bool {
     c.is_ascii_alphanumeric()
 }
 
-/// Whether the text is not empty, starts and ends with `edge`, and consists of `edge` and `inner` characters.
+/// Whether the text is not empty, starts and ends with a character that satisfies `edge`, and otherwise has only such
+/// characters and those in `inner`.
 fn matches_shape(text: &str, edge: fn(char) -> bool, inner: &[char]) -> bool {
     text.starts_with(edge) && text.ends_with(edge) && text.chars().all(|c| edge(c) || inner.contains(&c))
 }
@@ -40,7 +41,7 @@ fn too_long(text: &str, limit: usize) -> Option<String> {
     (text.len() > limit).then(|| format!("must be no more than {limit} bytes"))
 }
 
-/// Checks a DNS-1123 subdomain, 253 bytes at most: the names of most kinds.
+/// Checks a DNS-1123 subdomain of at most 253 bytes. The names of most kinds follow this rule.
 #[must_use]
 pub fn dns1123_subdomain(name: &str) -> Vec<String> {
     let shape = name.split('.').all(|part| matches_shape(part, lower, &['-']));
@@ -54,7 +55,7 @@ pub fn dns1123_subdomain(name: &str) -> Vec<String> {
     too_long(name, 253).into_iter().chain(violation).collect()
 }
 
-/// Checks a DNS-1123 label, 63 bytes at most: the names of namespaces and containers.
+/// Checks a DNS-1123 label of at most 63 bytes, such as the name of a namespace or container.
 #[must_use]
 pub fn dns1123_label(name: &str) -> Vec<String> {
     if name.contains('.') && name.len() <= 253 && dns1123_subdomain(name).is_empty() {
@@ -70,7 +71,7 @@ pub fn dns1123_label(name: &str) -> Vec<String> {
     too_long(name, 63).into_iter().chain(violation).collect()
 }
 
-/// Checks a DNS-1035 label, 63 bytes at most: the names of services.
+/// Checks a DNS-1035 label of at most 63 bytes. Unlike a DNS-1123 label, it must start with a letter.
 #[must_use]
 pub fn dns1035_label(name: &str) -> Vec<String> {
     let shape = matches_shape(name, lower, &['-']) && name.starts_with(|c: char| c.is_ascii_lowercase());
@@ -146,8 +147,8 @@ pub fn label_value(value: &str) -> Vec<String> {
     too_long(value, 63).into_iter().chain(violation).collect()
 }
 
-/// Checks the name of a port: at most 15 of `a-z`, `0-9` and `-`, with a letter, without `--` and without `-` at either
-/// end.
+/// Checks the name of a port. It has at most 15 characters from `a-z`, `0-9` and `-`, including at least one letter. It
+/// must not contain `--`, or start or end with `-`.
 #[must_use]
 pub fn port_name(name: &str) -> Vec<String> {
     let mut problems = Vec::new();

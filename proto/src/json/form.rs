@@ -5,7 +5,7 @@ use serde_json::Value;
 use super::{Fields, special};
 use crate::schema::{Field, KEPT, Kind, MESSAGES, Message, Shape};
 
-/// The maximum number of JSON objects within an object.
+/// The maximum number of JSON objects nested within one API object.
 pub const MAX_OBJECTS: usize = 100_000;
 
 /// Rejects values that contain too many objects. A two-byte `{}` can take much more memory once it is typed or
@@ -25,8 +25,8 @@ fn count_objects(json: &Value) -> usize {
     }
 }
 
-/// Normalizes the fields of an object to Go's form, and drops the metadata and unknown fields. The error names a value
-/// that does not have the schema's type.
+/// Normalizes the fields of an object to Go's form, and drops the metadata and unknown fields. The error names the
+/// field whose value does not have the schema's type.
 pub fn normalize(fields: &mut Fields, message: &'static Message) -> Result<(), String> {
     check_objects(fields.values())?;
     normalize_message(fields, message)?;

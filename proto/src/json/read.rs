@@ -8,8 +8,8 @@ use serde_json::Value;
 use super::{Fields, special};
 use crate::schema::{Field, Kind, MESSAGES, Message, Shape};
 
-/// Encodes the fields of an object, which must be in Go's form (see [`super::normalize`]). The error names the field
-/// that has the wrong type.
+/// Encodes the fields of an object, which must be in the form that Go serializes (see [`super::normalize`]). The error
+/// names the field that has the wrong type.
 pub fn to_protobuf(fields: &Fields, message: &'static Message) -> Result<Vec<u8>, String> {
     let mut out = Vec::new();
     write_fields(fields, message, &mut out)?;

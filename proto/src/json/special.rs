@@ -29,8 +29,8 @@ pub fn to_protobuf(message: &Message, value: &Value) -> Option<Result<Vec<u8>, S
     })
 }
 
-/// Converts protobuf to JSON. Returns `None` if the message has several JSON forms, in which case its last set field is
-/// its value.
+/// Converts protobuf to JSON. Returns `None` if the message has several JSON forms (see [`form_of`]). The JSON of such
+/// a message is the value of the last field that is set.
 pub fn from_protobuf(message: &Message, bytes: &[u8]) -> Option<Result<Value, String>> {
     fn decoded<T: prost::Message + Default + Serialize>(bytes: &[u8]) -> Result<Value, String> {
         let value = T::decode(bytes).map_err(|error| error.to_string())?;
@@ -48,8 +48,8 @@ pub fn from_protobuf(message: &Message, bytes: &[u8]) -> Option<Result<Value, St
     })
 }
 
-/// Returns the field that holds `value` in a message with several JSON forms, such as a schema or a list of names, a
-/// schema or a boolean, or a plain list.
+/// Returns the field that holds `value` in a message with several JSON forms. Such a message has one field per form.
+/// For example, `JSONSchemaPropsOrBool` is either a schema or a boolean.
 pub fn form_of(message: &'static Message, value: &Value) -> Result<&'static Field, String> {
     let fits = |field: &&Field| match value {
         Value::Array(_) => field.shape == Shape::List,

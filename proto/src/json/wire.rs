@@ -49,8 +49,8 @@ fn text(error: impl std::fmt::Display) -> String {
     error.to_string()
 }
 
-/// Returns the values of a message, each with the index of its field in the schema, sorted by that index. As protobuf
-/// requires, a message that was sent in several pieces is merged.
+/// Returns the values of a message, each with the index of its field in the schema, sorted by that index. Protobuf
+/// allows a message field to occur several times, so all occurrences in `pieces` are merged.
 pub fn values<'a>(pieces: &[Wire<'a>], message: &'static Message) -> Result<Vec<(usize, Wire<'a>)>, String> {
     let mut found = Vec::with_capacity(message.fields.len());
     for piece in pieces {

@@ -31,7 +31,7 @@ pub struct JsonView<'a> {
     extent: Extent,
 }
 
-/// Returns the fields of an object except its metadata, in Go's form.
+/// Returns the fields of an object except its metadata, in the form that Go serializes.
 pub fn from_protobuf(bytes: &[u8], message: &'static Message) -> Result<Fields, String> {
     let mut fields = Fields::new();
     for part in JsonView::new(message, bytes, Extent::Sent).parts()? {

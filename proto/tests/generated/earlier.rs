@@ -9,8 +9,8 @@ use prost_reflect::{Cardinality, DescriptorPool, FieldDescriptor, Kind, MethodDe
 use super::{SQUALL_FILES, load};
 
 const RELEASES_DIR: &str = "../tests/fixtures/releases";
-/// The packages that external programs use or that are stored. The others are used only between processes of one
-/// release.
+/// The packages whose messages are stored or are used by external programs. The other packages are used only between
+/// processes of the same release.
 const STABLE_PACKAGES: [&str; 4] = ["squall.admin.", "squall.api.", "squall.journal.", "squall.raft."];
 
 /// Formats a field as `3=name:string`, with a `*` if it is repeated.

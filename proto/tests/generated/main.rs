@@ -18,7 +18,7 @@ use schema::Schema;
 
 type Error = Box<dyn std::error::Error>;
 
-/// The Kubernetes files. Each is named after its package, except the last.
+/// The `.proto` files with Kubernetes' messages. Each is named after its package, except `time`.
 const KUBERNETES_FILES: [&str; 15] = [
     "apiextensions.v1",
     "apps.v1",
@@ -36,8 +36,8 @@ const KUBERNETES_FILES: [&str; 15] = [
     "runtime",
     "time",
 ];
-/// The directory of the schema-defined kinds, with one file per kind. Only the kinds that Squall's controllers use get
-/// Rust types.
+/// The directory of the schema-defined kinds, with one file per kind. The apiserver handles these kinds from their
+/// schema, so only those that Squall's controllers use get Rust types.
 const SCHEMA_DEFINED_DIR: &str = "kept/";
 const SQUALL_FILES: [&str; 8] =
     ["admin.v1", "api.v1", "cri.v1", "faults.v1", "journal.v1", "node.v1", "openapi.v2", "raft.v1"];
@@ -80,7 +80,7 @@ fn generate(out: &Path) -> Result<(), Error> {
             schema.add_type(&message);
         }
     }
-    // These types print themselves as JSON.
+    // Skip prost's `Debug` for these types, because `described.rs` implements it to print JSON.
     config.skip_debug(schema.typed().map(|name| format!(".{name}")));
     std::fs::write(out.join("described.rs"), schema.described()?)?;
     std::fs::write(out.join("schema.rs"), schema.finish()?)?;

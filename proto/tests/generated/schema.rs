@@ -16,7 +16,8 @@ fn comment(file: &prost_reflect::FileDescriptor, path: &[i32]) -> String {
     location.and_then(|location| location.leading_comments.as_deref()).unwrap_or_default().trim().replace('\n', "")
 }
 
-/// Returns the fields by which server-side apply matches list elements: the listed ones, or else the merge key.
+/// Returns the fields by which server-side apply matches list elements. These are the `list_map_keys`, or else the
+/// patch merge key.
 fn map_keys(rules: &Rules) -> Vec<String> {
     let merge_key = rules.patch_merge_key.clone();
     match rules.list_map_keys.as_slice() {

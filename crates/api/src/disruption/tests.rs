@@ -33,10 +33,10 @@ fn budget_counts_match_kubernetes() {
         (json!({"maxUnavailable": 9}), 3, 0, 3, (3, 0, 3)),
         // A single unready replica allows no disruption.
         (json!({"maxUnavailable": 1}), 0, 1, 1, (1, 0, 0)),
-        // Pods without a controller are not expected.
+        // If the pods have no controller, the expected count is 0.
         (json!({"maxUnavailable": 1}), 3, 0, 0, (0, 0, 0)),
         (json!({"minAvailable": "10%"}), 3, 0, 0, (0, 0, 0)),
-        // Without a limit, nothing is allowed.
+        // Without `minAvailable` or `maxUnavailable`, no disruption is allowed.
         (json!({}), 3, 0, 3, (0, 0, 0)),
         (json!({"minAvailable": 0}), 0, 0, 0, (0, 0, 0)),
     ] {

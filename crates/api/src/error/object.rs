@@ -7,21 +7,21 @@ use crate::field::{Errors, FieldError};
 use crate::kinds::Kind;
 
 impl Error {
-    /// `deployments.apps "kubia" not found`.
+    /// The object does not exist, as in `deployments.apps "kubia" not found`.
     #[must_use]
     pub fn not_found(kind: Kind, name: &str) -> Self {
         let message = format!("{} {name:?} not found", kind.info().plural_group());
         Self::new(Reason::NotFound, message, Some(resource_details(kind, name)))
     }
 
-    /// `deployments.apps "kubia" already exists`.
+    /// The name is taken, as in `deployments.apps "kubia" already exists`.
     #[must_use]
     pub fn already_exists(kind: Kind, name: &str) -> Self {
         let message = format!("{} {name:?} already exists", kind.info().plural_group());
         Self::new(Reason::AlreadyExists, message, Some(resource_details(kind, name)))
     }
 
-    /// `Operation cannot be fulfilled on deployments.apps "kubia": ...`.
+    /// A conflict, as in `Operation cannot be fulfilled on deployments.apps "kubia": ...`.
     #[must_use]
     pub fn conflict(kind: Kind, name: &str, detail: &str) -> Self {
         let message = format!("Operation cannot be fulfilled on {} {name:?}: {detail}", kind.info().plural_group());
@@ -46,7 +46,7 @@ impl Error {
         )
     }
 
-    /// `Deployment.apps "kubia" is invalid: spec.selector: Required value`.
+    /// The object failed validation, as in `Deployment.apps "kubia" is invalid: spec.selector: Required value`.
     #[must_use]
     pub fn invalid(kind: Kind, name: &str, errors: &Errors) -> Self {
         Self::invalid_of(kind.info().group, kind.info().kind, name, errors)
@@ -83,7 +83,7 @@ impl Error {
         Self::new(Reason::NotFound, message, Some(StatusDetails::default()))
     }
 
-    /// `pods "x" is forbidden: ...`.
+    /// The operation is not allowed, as in `pods "x" is forbidden: ...`.
     #[must_use]
     pub fn forbidden(kind: Kind, name: &str, detail: &str) -> Self {
         let message = format!("{} {name:?} is forbidden: {detail}", kind.info().plural_group());

@@ -29,7 +29,8 @@ pub enum Reason {
     Expired,
     /// The request timed out; a write may have happened.
     Timeout,
-    /// There is no quorum at the moment; the write did not happen, or can be retried with its request id.
+    /// The request cannot be served at the moment, for example because there is no quorum. It is safe to retry a write
+    /// with the same request ID, because the apiserver applies each request ID at most once.
     ServiceUnavailable,
     /// Too many requests at once.
     TooManyRequests,

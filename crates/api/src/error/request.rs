@@ -13,7 +13,7 @@ impl Error {
         Self::new(Reason::BadRequest, message.into(), None)
     }
 
-    /// The caller lacks a permission: `pods "x" is forbidden: User "eve" cannot ...`. `resource` is empty for a
+    /// The caller lacks a permission, as in `pods "x" is forbidden: User "eve" cannot ...`. `resource` is empty for a
     /// non-resource path.
     #[must_use]
     pub fn access_denied(group: &str, resource: &str, name: &str, detail: &str) -> Self {
@@ -85,7 +85,7 @@ impl Error {
         error
     }
 
-    /// `update is not supported on resources of kind "pods/binding"`.
+    /// The resource does not support the verb, as in `update is not supported on resources of kind "pods/binding"`.
     #[must_use]
     pub fn method_not_allowed(verb: &str, resource: &str) -> Self {
         Self::new(Reason::MethodNotAllowed, format!("{verb} is not supported on resources of kind {resource:?}"), None)
@@ -113,7 +113,7 @@ impl Error {
         Self::new(Reason::Invalid, message, Some(StatusDetails::default()))
     }
 
-    /// An invalid request that is not about a stored object: `ListOptions.meta.k8s.io "" is invalid: ...`.
+    /// An invalid request that is not about a stored object, as in `ListOptions.meta.k8s.io "" is invalid: ...`.
     #[must_use]
     pub fn invalid_request(group: &str, kind: &str, errors: &Errors) -> Self {
         Self::invalid_of(group, kind, "", errors)
@@ -177,7 +177,8 @@ impl Error {
         Self::new(Reason::TooManyRequests, message.into(), Some(details))
     }
 
-    /// An error that Kubernetes reports without a reason: `Error from server: failed to create typed patch object ...`.
+    /// An error that Kubernetes reports without a reason, such as `Error from server: failed to create typed patch
+    /// object ...`.
     #[must_use]
     pub fn unexplained(message: String) -> Self {
         let mut error = Self::new(Reason::InternalError, message, None);

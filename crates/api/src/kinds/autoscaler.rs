@@ -29,7 +29,7 @@ impl Side {
     }
 }
 
-/// The fields of each metric type, as the path in `v2` and the name in `v1`. `*` stands for `target` or `current`.
+/// For each metric type, pairs of a field's path in `v2` and its name in `v1`. `*` stands for `target` or `current`.
 const METRIC_TYPES: [(&str, FieldMapping); 5] = [
     (
         "resource",
@@ -123,7 +123,8 @@ fn percentage(metric: &Value, side: Side) -> Option<&Value> {
     resource.get(side.name())?.get("averageUtilization").filter(|percentage| percentage.is_number())
 }
 
-/// Returns a metric's type, its source object in either version, and the field name mapping of that type.
+/// Returns the name of a metric's type (such as `resource`), the metric's field with that name, and the field mapping
+/// of the type. Works for both `v1` and `v2` metrics.
 fn source(metric: &Value) -> Option<(&'static str, &Value, FieldMapping)> {
     METRIC_TYPES
         .iter()

@@ -22,7 +22,8 @@ const EVENT_FIELD_NAMES: [(&str, &str); 8] = [
 ];
 
 impl Kind {
-    /// Returns the kind as which objects of this kind are stored.
+    /// Returns the kind under which objects of this kind are stored. For example, an `events.k8s.io` Event is stored as
+    /// a core Event.
     #[must_use]
     pub fn stored(self) -> Self {
         match self {

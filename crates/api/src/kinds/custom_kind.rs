@@ -1,8 +1,8 @@
 //! Custom resource kinds, represented by the same type as built-in kinds.
 //!
 //! A custom kind is identified by its group, version, names and scope. Each such combination is interned once per
-//! process, so that a kind is cheap to copy and compare. The schema can change and is not part of the kind; see
-//! `definition`.
+//! process, so that a kind is cheap to copy and compare. The schema can change, so it is not part of the kind. It is in
+//! the `definition` module.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -13,7 +13,8 @@ use parking_lot::RwLock;
 use super::{KindInfo, Scope};
 use crate::names;
 
-/// The maximum number of custom kinds that a process interns. Each permanently takes a few hundred bytes.
+/// The maximum number of custom kinds that a process interns. Each kind takes a few hundred bytes, which are never
+/// freed.
 const MAX_CUSTOM_KINDS: usize = 65_536;
 
 /// A custom kind.

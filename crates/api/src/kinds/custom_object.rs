@@ -46,7 +46,8 @@ pub struct CustomObject {
     metadata: ObjectMeta,
     /// All other fields.
     fields: Map<String, Value>,
-    /// The definition's version that applies to the object. If it is `None`, nothing is validated.
+    /// The attached version: the API version of the `CustomResourceDefinition` whose schema applies to this object. If
+    /// it is `None`, nothing is validated.
     version: Option<Arc<Version>>,
     /// Whether some defaults were not applied because they exceeded the size limit.
     lacks_defaults: bool,
@@ -149,9 +150,10 @@ impl CustomObject {
         }
     }
 
-    /// Attaches `version` to a stored object, like [`Self::attach_version`]. If the object was stored in another
-    /// version and the kind has a conversion webhook, the object stays unchanged in its stored version, with no version
-    /// attached, until it is converted.
+    /// Attaches `version` to a stored object, like [`Self::attach_version`].
+    ///
+    /// There is one exception. If the object was stored in another version and the kind has a conversion webhook, the
+    /// object stays in its stored version. No version is attached until the webhook has converted it.
     pub(super) fn attach_version_on_read(&mut self, version: &Arc<Version>) -> Result<(), String> {
         let stored_version = match (version.webhook(), self.stored_in.as_str()) {
             (None, _) => version.kind().info().version,
@@ -175,7 +177,8 @@ impl CustomObject {
         version.clone_into(&mut self.stored_in);
     }
 
-    /// Returns whether a write would store the object in a different version, even if the object is unchanged.
+    /// Returns whether the object is stored in a version other than the current storage version, so that even a no-op
+    /// write would migrate it.
     pub(super) fn is_outdated(&self) -> bool {
         self.version.as_ref().is_some_and(|version| version.is_outdated(&self.stored_in))
     }
@@ -293,8 +296,8 @@ impl CustomObject {
         }
     }
 
-    /// As in Kubernetes, a status update of a custom resource cannot change labels or annotations, unlike for other
-    /// kinds.
+    /// Takes only the status from the update. As in Kubernetes, a status update cannot change the labels or annotations
+    /// of a custom resource, although it can for built-in kinds.
     pub(super) fn prepare_status_update(&mut self, old: &Self) -> StatusUpdate {
         if !self.has_status() {
             return StatusUpdate::Unsupported;
@@ -327,7 +330,7 @@ impl CustomObject {
     }
 
     pub(super) fn replicas_mut(&mut self) -> Option<&mut Option<i32>> {
-        // The replica count is untyped JSON here; see `scale`.
+        // The replica count of a custom resource is untyped JSON, at a path that `Version::scale` provides.
         None
     }
 
@@ -346,8 +349,8 @@ impl CustomObject {
 }
 
 impl Object {
-    /// Attaches `version` to an object from the store. An object that needs webhook conversion first keeps the kind of
-    /// its stored version and gets no version attached.
+    /// Attaches `version` to an object from the store. The exception is an object that a webhook must convert first: it
+    /// keeps the kind of its stored version, and no version is attached.
     pub fn attach_version_on_read(&mut self, version: Option<&Arc<Version>>) -> Result<(), String> {
         match (self, version) {
             (Self::Custom(object), Some(version)) => object.attach_version_on_read(version),
@@ -441,7 +444,8 @@ mod tests {
         let address = json!({"address": "a:80"});
         let empty = json!({});
         let both = ["v1", "v2"];
-        // Columns: the stored object, the version in which it is read, its spec there, and whether a write migrates it.
+        // Columns: the stored object, the version in which it is read, its spec in that version, and whether a write
+        // migrates it.
         let table: [(Stored<'_>, &str, &Value, bool); 8] = [
             (("Webhook", &both, "v1", &host), "v1", &host, true),
             (("Webhook", &both, "v2", &address), "v2", &address, false),

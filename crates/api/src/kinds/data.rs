@@ -2,7 +2,7 @@
 
 use crate::field::{Errors, Path};
 
-/// Kubernetes: the maximum size of a config map or secret.
+/// The maximum size of a config map or secret, as in Kubernetes.
 const MAX_BYTES: usize = 1 << 20;
 
 /// Validates the keys of the map in this field.
@@ -40,7 +40,7 @@ fn key_problems(key: &str) -> Vec<String> {
 /// Validates the total size of the values.
 pub(super) fn validate_size(bytes: usize, errors: &mut Errors) {
     if bytes > MAX_BYTES {
-        // Kubernetes names no field, which prints as `[]`.
+        // Kubernetes reports this error with an empty field path, which it prints as `[]`.
         errors.too_long(&Path::new("[]"), &format!("may not be more than {MAX_BYTES} bytes"));
     }
 }

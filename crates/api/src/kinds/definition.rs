@@ -1,4 +1,5 @@
-//! A compiled `CustomResourceDefinition`: the versions of its kind, with their schemas and settings.
+//! A `CustomResourceDefinition` that is compiled for serving: its schemas and printer column paths are parsed once, for
+//! each API version of its kind.
 
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
@@ -19,7 +20,7 @@ use crate::age;
 use crate::jsonpath;
 use crate::structural::{self, Root, Schema};
 
-/// A compiled definition.
+/// A `CustomResourceDefinition` with parsed schemas.
 #[derive(Debug)]
 pub struct Definition {
     revision: u64,
@@ -82,7 +83,8 @@ impl StorageHistory {
 pub struct PrinterColumn {
     /// The column as it was defined.
     pub column: CustomResourceColumnDefinition,
-    /// `None` if the path is no longer accepted. The column's cells are then empty.
+    /// The parsed JSONPath, or `None` if the stored path fails the current validation rules. The column's cells are
+    /// then empty.
     path: Option<jsonpath::Path>,
 }
 
@@ -109,7 +111,7 @@ impl PrinterColumn {
 }
 
 impl Definition {
-    /// Compiles a definition that was written at this revision. The error says why it cannot be served.
+    /// Compiles a definition that was written at this revision. The error explains why the definition cannot be served.
     pub fn of(definition: &CustomResourceDefinition, revision: u64) -> Result<Self, String> {
         let spec = &definition.spec;
         let is_terminating = definition.metadata.deletion_timestamp.is_some();
@@ -240,14 +242,14 @@ impl Version {
         self.webhook.as_ref()
     }
 
-    /// Returns the version name to store with an object of this version. Without a conversion webhook, all versions
-    /// have the same format, so this is the storage version.
+    /// Returns the version name to store with an object of this version. With a conversion webhook, that is this
+    /// version's own name. Without one, all versions have the same format, so it is the name of the storage version.
     pub(super) fn written_as(&self) -> &'static str {
         if self.webhook.is_some() { self.kind.info().version } else { self.storage_history.current }
     }
 
-    /// Guesses the version of an object that an earlier release stored without a version: the oldest version whose
-    /// schema has the most of the object's fields.
+    /// Guesses the version of an object that an earlier Squall release stored without a version. Picks the version
+    /// whose schema knows the most of the object's fields. On a tie, the oldest version wins.
     pub(super) fn guess_stored_version(&self, fields: &Map<String, Value>) -> &'static str {
         let unknown = |(_, schema): &&(&'static str, Arc<Schema>)| {
             structural::prune(&mut Value::Object(fields.clone()), schema, Root::Resource).len()

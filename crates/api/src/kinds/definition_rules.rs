@@ -30,7 +30,7 @@ pub(super) struct Update {
     pub(super) is_established: bool,
 }
 
-/// Checks a definition that may replace an old one.
+/// Validates a definition. On update, `old` is the definition that it replaces.
 pub(super) fn validate(
     definition: &CustomResourceDefinition,
     old: Option<&CustomResourceDefinition>,
@@ -91,8 +91,8 @@ fn validate_group(group: &str, path: &Path, errors: &mut Errors) {
     } else if !group.contains('.') {
         errors.invalid(path, &group, "should be a domain with at least one dot");
     } else if RESERVED_GROUPS.contains(&group) || Kind::ALL.iter().any(|kind| kind.info().group == group) {
-        // Kubernetes accepts such a definition. Here its objects would be stored among the built-in objects, whose
-        // controllers would delete them.
+        // Kubernetes accepts a definition in a built-in group. In Squall, its objects would be stored among the
+        // built-in objects, and the built-in controllers would delete them.
         errors.forbidden(path, "must not be a group of this cluster's own kinds");
     }
 }
@@ -166,7 +166,7 @@ fn validate_versions(
     }
 }
 
-/// Returns the version names for an error. Kubernetes prints the full versions, including their schemas.
+/// Returns the version names to show in an error. Kubernetes instead prints the full versions, including their schemas.
 fn names_of(spec: &CustomResourceDefinitionSpec) -> Vec<&str> {
     spec.versions.iter().map(|version| version.name.as_str()).collect()
 }

@@ -99,14 +99,16 @@ impl Resource for Deployment {
 
     fn prepare_update(&mut self, old: &Self) {
         self.status = old.status.clone();
-        // Changed annotations count too: that is how the controller observes a new change cause.
+        // An annotation change also increments the generation, so that the controller notices a new
+        // `kubernetes.io/change-cause`.
         if self.spec != old.spec || self.metadata.annotations != old.metadata.annotations {
             self.metadata.generation = old.metadata.generation.saturating_add(1);
         }
     }
 
     fn prepare_status_update(&mut self, old: &Self) -> StatusUpdate {
-        // Keeps the new annotations: the controller stores the revision this way, without a new generation.
+        // The new annotations are kept. This lets the controller store the revision annotation without incrementing the
+        // generation.
         self.spec = old.spec.clone();
         self.metadata.labels.clone_from(&old.metadata.labels);
         StatusUpdate::Taken

@@ -136,7 +136,7 @@ pub fn interval(event: &Event, now: Timestamp) -> String {
     format!("{} (x{count} over {first})", age::since(&last_seen(event), now))
 }
 
-/// Returns when the event occurred last.
+/// Returns when the event last occurred.
 #[must_use]
 pub fn last_seen(event: &Event) -> Time {
     if let Some(series) = &event.series {
@@ -145,7 +145,7 @@ pub fn last_seen(event: &Event) -> Time {
     if event.last_timestamp.is_zero() { first_seen(event) } else { event.last_timestamp }
 }
 
-/// Returns when the event occurred first.
+/// Returns when the event first occurred.
 fn first_seen(event: &Event) -> Time {
     match (event.first_timestamp.is_zero(), event.event_time.is_zero()) {
         (false, _) => event.first_timestamp,

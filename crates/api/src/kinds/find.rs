@@ -5,7 +5,7 @@ use std::sync::LazyLock;
 
 use super::{Kind, KindInfo};
 
-/// The kinds by group and plural. The store looks one up on each write.
+/// The kinds by group and plural. This is a map because the store looks up a kind on each write.
 static BY_GROUP_AND_PLURAL: LazyLock<HashMap<(&str, &str), Kind>> = LazyLock::new(|| {
     let names = Kind::ALL.iter().map(|kind| (kind.info().group, kind.info().plural));
     names

@@ -6,27 +6,27 @@ use crate::names::Rule;
 /// The fixed properties of a kind.
 #[derive(Debug)]
 pub struct KindInfo {
-    /// The kind in a manifest: `Deployment`.
+    /// The kind in a manifest, such as `Deployment`.
     pub kind: &'static str,
-    /// The API group: `apps`; empty for the core group.
+    /// The API group, such as `apps`. Empty for the core group.
     pub group: &'static str,
-    /// The API version: `v1`.
+    /// The API version, such as `v1`.
     pub version: &'static str,
-    /// The plural in paths: `deployments`.
+    /// The plural in URL paths, such as `deployments`.
     pub plural: &'static str,
-    /// The singular in output: `deployment`.
+    /// The singular in output, such as `deployment`.
     pub singular: &'static str,
-    /// The abbreviations that users may type: `deploy`.
+    /// The abbreviations that users may type, such as `deploy`.
     pub short_names: &'static [&'static str],
     /// Whether objects live in a namespace.
     pub scope: Scope,
-    /// The protobuf name: `apps.v1.Deployment`.
+    /// The protobuf message name, such as `apps.v1.Deployment`.
     pub message: &'static str,
-    /// The rule for names.
+    /// The validation rule for object names.
     pub name_rule: Rule,
     /// Whether a PUT to a missing name creates the object.
     pub create_on_update: bool,
-    /// Whether `all` includes the kind.
+    /// Whether the category `all`, as in `kubectl get all`, includes the kind.
     pub in_all: bool,
 }
 
@@ -40,25 +40,25 @@ pub enum Scope {
 }
 
 impl KindInfo {
-    /// Returns `apps/v1`, or `v1` for the core group.
+    /// Returns the `apiVersion`, such as `apps/v1`, or `v1` for the core group.
     #[must_use]
     pub fn api_version(&self) -> String {
         if self.group.is_empty() { self.version.to_owned() } else { format!("{}/{}", self.group, self.version) }
     }
 
-    /// Returns `deployments.apps`, or `pods` for the core group.
+    /// Returns the plural with its group, such as `deployments.apps`, or `pods` for the core group.
     #[must_use]
     pub fn plural_group(&self) -> String {
         qualified(self.plural, self.group)
     }
 
-    /// Returns `Deployment.apps`, or `Pod` for the core group.
+    /// Returns the kind with its group, such as `Deployment.apps`, or `Pod` for the core group.
     #[must_use]
     pub fn kind_group(&self) -> String {
         qualified(self.kind, self.group)
     }
 
-    /// Returns the prefix of an object's name in output: `deployment.apps`.
+    /// Returns the prefix of an object's name in output, such as `deployment.apps`.
     #[must_use]
     pub fn singular_group(&self) -> String {
         qualified(self.singular, self.group)
@@ -76,14 +76,14 @@ fn qualified(name: &str, group: &str) -> String {
 }
 
 impl Kind {
-    /// Returns the storage key prefix of a collection: `deployments.apps/default/`. An empty namespace means all
-    /// namespaces.
+    /// Returns the storage key prefix of a collection, such as `deployments.apps/default/`. An empty namespace means
+    /// all namespaces.
     #[must_use]
     pub fn collection(self, namespace: &str) -> String {
         self.key(namespace, "")
     }
 
-    /// Returns the storage key of an object: `deployments.apps/default/kubia`, `nodes/node-0`.
+    /// Returns the storage key of an object, such as `deployments.apps/default/kubia` or `nodes/node-0`.
     #[must_use]
     pub fn key(self, namespace: &str, name: &str) -> String {
         let KindInfo { plural, group, .. } = *self.info();

@@ -1,5 +1,9 @@
-//! The API kinds. Each kind has one file with its rules and an entry in the list of kinds, which lets the compiler find
-//! whatever a new kind lacks.
+//! The API kinds. There are three sorts:
+//!
+//! - A typed kind has a Rust type, a file with its rules, and an entry in the `kinds!` list in `object.rs`. The
+//!   compiler reports anything that is missing for a kind in that list.
+//! - A schema-defined kind is built in but has no Rust type. Its objects are held as JSON.
+//! - A custom kind is defined by a `CustomResourceDefinition`.
 
 mod amount;
 mod autoscaler;

@@ -100,7 +100,8 @@ impl Resource for Node {
     }
 }
 
-/// Whether a toleration covers a taint; an empty key or effect covers every key or effect.
+/// Returns whether a toleration tolerates a taint. An empty key or effect in the toleration matches every key or
+/// effect.
 #[must_use]
 pub fn covers(toleration: &Toleration, taint: &Taint) -> bool {
     let key = toleration.key.is_empty() || toleration.key == taint.key;

@@ -42,7 +42,7 @@ macro_rules! kinds {
         #[expect(missing_docs, reason = "the names are Kubernetes' own")]
         pub enum Kind {
             $($kind,)*
-            /// A schema-defined kind.
+            /// A schema-defined kind: a built-in kind without a Rust type, whose objects are held as JSON.
             Kept(SchemaDefinedKind),
             /// A custom resource kind.
             Custom(CustomKind),
@@ -100,7 +100,7 @@ macro_rules! kinds {
         #[expect(missing_docs, reason = "the names are Kubernetes' own")]
         pub enum Object {
             $($kind(Box<$kind>),)*
-            /// An object of a schema-defined kind.
+            /// An object of a schema-defined kind, held as JSON.
             Kept(Box<SchemaDefinedObject>),
             /// An object of a custom kind.
             Custom(Box<CustomObject>),
@@ -298,8 +298,8 @@ impl Object {
         json
     }
 
-    /// Formats the object as JSON text, in the order of its fields, with or without `kind` and `apiVersion` before
-    /// them.
+    /// Formats the object as JSON text, with the fields in declaration order. `typed` decides whether `kind` and
+    /// `apiVersion` come first or are omitted.
     #[must_use]
     pub fn to_json_text(&self, typed: Typed) -> Vec<u8> {
         let info = self.kind().info();
@@ -322,7 +322,8 @@ impl Object {
         each!(self, object => object.own_kind())
     }
 
-    /// Attaches a version of its definition to a custom resource. Does nothing for other objects.
+    /// Attaches an API version of its `CustomResourceDefinition` to a custom resource, so that the version's schema
+    /// applies. Does nothing for other objects.
     pub fn attach_version(&mut self, version: Option<&Arc<Version>>) {
         if let (Self::Custom(object), Some(version)) = (self, version) {
             object.attach_version(version);
@@ -370,8 +371,8 @@ impl Object {
             (Self::Custom(new), Self::Custom(old)) => new.validate_replacement(old, errors),
             // The rest of the object is unchanged.
             (Self::Kept(new), Self::Kept(_)) => rules::validate_status(new, errors),
-            // Skip pods, whose status changes most often. The spec is unchanged, but annotations are validated together
-            // with it.
+            // Pod status updates are frequent, so skip validation if the annotations are unchanged. The spec cannot
+            // change here, but changed annotations must be validated against the spec.
             (Self::Pod(new), Self::Pod(old)) if new.metadata.annotations == old.metadata.annotations => {}
             (Self::CustomResourceDefinition(new), Self::CustomResourceDefinition(old)) => {
                 new.validate_again(old, errors);

@@ -16,14 +16,14 @@ pub struct Summary {
     pub ready: usize,
     /// Number of containers and sidecars.
     pub total: usize,
-    /// The status in one word: "Running".
+    /// The status in one word, such as `Running`.
     pub text: String,
     restarts: i32,
     last_restart: Option<Timestamp>,
 }
 
 impl Summary {
-    /// Formats the restarts: `2 (5s ago)`.
+    /// Formats the RESTARTS column, such as `2 (5s ago)`.
     #[must_use]
     pub fn restarts(&self, now: Timestamp) -> String {
         match self.last_restart {

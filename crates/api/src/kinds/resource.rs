@@ -36,7 +36,7 @@ impl<K: Resource> OneKind for K {
 pub trait Resource:
     Meta + Message + Described + Default + Clone + PartialEq + Serialize + DeserializeOwned + 'static
 {
-    /// The kind, as an entry of the list of kinds.
+    /// The [`Kind`] of this type.
     const KIND: Kind;
     /// The fixed properties of the kind.
     const INFO: KindInfo;
@@ -49,7 +49,8 @@ pub trait Resource:
     /// Validates the object itself, without its metadata.
     fn validate(&self, _errors: &mut Errors) {}
 
-    /// Validates the object itself, without its metadata, when it replaces `old`.
+    /// Like [`Resource::validate`], for an update. A kind overrides this to skip checks on parts that are unchanged
+    /// from the old object.
     fn validate_again(&self, _old: &Self, errors: &mut Errors) {
         self.validate(errors);
     }
@@ -64,7 +65,8 @@ pub trait Resource:
     /// Prepares an update for storage: keeps the stored status and updates the generation.
     fn prepare_update(&mut self, _old: &Self) {}
 
-    /// Prepares an update of the status for storage: keeps everything else. Kinds without a status do not support it.
+    /// Prepares a status update for storage: everything except the status keeps its old value. Returns
+    /// [`StatusUpdate::Unsupported`] if the kind has no status subresource.
     fn prepare_status_update(&mut self, _old: &Self) -> StatusUpdate {
         StatusUpdate::Unsupported
     }

@@ -110,7 +110,7 @@ fn validate_hard(name: &str, amount: &Quantity, path: &Path, errors: &mut Errors
 }
 
 /// Returns whether a scope can be applied to a resource. Scopes select pods, so a scoped quota can limit only pods and
-/// their resources. `BestEffort` pods request no resources, so only their number can be limited.
+/// their compute resources. `BestEffort` pods request no resources, so only the number of such pods can be limited.
 fn scope_applies_to(scope: &str, resource: &str) -> bool {
     let is_pods = resource == "pods" || resource == "count/pods";
     match scope {
@@ -120,7 +120,7 @@ fn scope_applies_to(scope: &str, resource: &str) -> bool {
 }
 
 fn validate_scopes(spec: &ResourceQuotaSpec, path: &Path, errors: &mut Errors) {
-    // Kubernetes reports this error only once.
+    // Kubernetes reports this error once, even if several scopes are unsupported.
     if spec.scopes.iter().any(|scope| !SCOPES.contains(&scope.as_str())) {
         errors.invalid(path, &spec.scopes, "unsupported scope");
     }

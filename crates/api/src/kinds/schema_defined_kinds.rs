@@ -1,4 +1,5 @@
-//! Gives schema-defined kinds the properties, columns and validation that every kind has.
+//! Implements the properties, columns and validation that every kind has for the schema-defined kinds, which are
+//! built-in kinds without a Rust type.
 
 use std::sync::LazyLock;
 

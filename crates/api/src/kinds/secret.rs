@@ -60,7 +60,8 @@ impl Resource for Secret {
         (field == "type").then(|| self.r#type.clone())
     }
 
-    /// Warns if a TLS key or certificate is not PEM. Kubernetes also checks that they form a pair.
+    /// Warns if a TLS key or certificate is not PEM. Unlike Kubernetes, this does not check that the key matches the
+    /// certificate.
     fn warn(&self, _old: Option<&Self>, warnings: &mut Warnings) {
         let is_pem = |name: &str| {
             self.data.get(name).is_some_and(|bytes| bytes.windows(PEM_MARKER.len()).any(|part| part == PEM_MARKER))

@@ -5,7 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use squall_proto::core::v1::{Service, ServicePort, ServiceStatus};
 
-/// Fills in the addresses and ports that the server has allocated (Kubernetes: `patchAllocatedValues`).
+/// Copies the addresses and ports that the server allocated from `old` to `new`, if the update omits them (Kubernetes:
+/// `patchAllocatedValues`).
 pub fn keep_allocated(new: &mut Service, old: &Service) {
     if needs_cluster_ip(new) && needs_cluster_ip(old) {
         if new.spec.cluster_ip.is_empty() && new.spec.cluster_ips.is_empty() {
@@ -60,7 +61,8 @@ pub fn drop_unused(new: &mut Service, old: &Service) {
             to.ip_family_policy = None;
         }
     }
-    // As in Kubernetes, ports may be added or removed as long as there is no new node port.
+    // As in Kubernetes, node ports count as unchanged if the update introduces no new node port, even if it adds or
+    // removes ports.
     let numbers = |ports: &[ServicePort]| -> BTreeSet<i32> {
         ports.iter().map(|port| port.node_port).filter(|number| *number != 0).collect()
     };

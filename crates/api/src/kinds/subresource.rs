@@ -8,7 +8,7 @@ use super::{Kind, Object, StatusUpdate, Version};
 /// A subresource of a kind.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Subresource {
-    /// The name in paths: `scale`.
+    /// The name in URL paths, such as `scale`.
     pub name: &'static str,
     /// The kind of the objects that are sent and returned.
     pub kind: &'static str,

@@ -6,10 +6,10 @@ use serde_json::Value;
 
 use super::{Problem, decode_error, parse_json, type_mismatch};
 
-/// Kubernetes: the maximum number of operations in a patch.
+/// The maximum number of operations in a patch, as in Kubernetes.
 const MAX_OPERATIONS: usize = 10_000;
 
-/// Kubernetes: how many bytes the `copy` operations of a patch may add.
+/// The maximum number of bytes that the `copy` operations of a patch may add, as in Kubernetes.
 const MAX_COPIED_BYTES: usize = 3 << 20;
 /// The maximum nesting depth of a document, which equals the limit of the JSON parser.
 const MAX_DEPTH: usize = 128;
@@ -82,8 +82,8 @@ fn read(mut operation: Value) -> Result<PatchOperation, Problem> {
     serde_json::from_value(operation).map_err(|error| Problem::Inapplicable(error.to_string()))
 }
 
-/// Returns whether an operation tests a missing field for null. Kubernetes treats this as a match, and controllers rely
-/// on it to add the first finalizer.
+/// Returns whether an operation tests a missing field for null. Kubernetes treats this as a match. Controllers rely on
+/// such a test when they add the first finalizer to an object.
 fn tests_missing_field_for_null(operation: &PatchOperation, target: &Value) -> bool {
     let PatchOperation::Test(test) = operation else { return false };
     let parent = test.path.parent().and_then(|parent| target.pointer(parent.as_str()));
@@ -190,7 +190,7 @@ mod tests {
         assert!(patch.apply(&mut json!({})).is_err(), "there is no metadata");
     }
 
-    /// Without the limit, a 2.8 kB patch of such operations produces 7.4 GiB.
+    /// Without the size limit, a 2.8 kB patch that repeatedly copies a list into itself produces 7.4 GiB.
     #[test]
     fn copies_of_copies_are_bounded() {
         let copies = |from: &str, to: &str, count: usize| {

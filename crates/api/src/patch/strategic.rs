@@ -1,7 +1,10 @@
 //! Kubernetes' strategic merge patch: a merge patch that merges lists by the keys in the schema.
 //!
-//! Directives: `$patch` (replace, delete, merge) in an object or in an element of a list, `$retainKeys` in an object,
-//! `$deleteFromPrimitiveList/NAME` and `$setElementOrder/NAME` beside a list.
+//! A patch may contain these directives:
+//!
+//! - `$patch` (`replace`, `delete` or `merge`), in an object or in an element of a list.
+//! - `$retainKeys`, in an object.
+//! - `$deleteFromPrimitiveList/NAME` and `$setElementOrder/NAME`, next to the list `NAME`.
 
 use std::collections::{HashMap, HashSet};
 
@@ -118,7 +121,8 @@ fn retain_keys(target: &mut Object, patch: &mut Object) -> Result<(), Problem> {
     let Some(directive) = patch.remove(RETAIN_KEYS) else { return Ok(()) };
     let keys: Option<HashSet<&str>> = directive.as_array().and_then(|keys| keys.iter().map(Value::as_str).collect());
     let Some(keys) = keys else { return malformed("$retainKeys must be a list of names") };
-    // Kubernetes: a field that the patch removes need not be listed. kubectl sends both for the old member of a union.
+    // As in Kubernetes, a field that the patch sets to null need not be listed. For example, when kubectl switches a
+    // strategy to `Recreate`, it sends `rollingUpdate: null` and omits that field from `$retainKeys`.
     let is_unlisted =
         |(key, value): &(&String, &Value)| !value.is_null() && !key.starts_with('$') && !keys.contains(key.as_str());
     if let Some((unlisted, _)) = patch.iter().find(is_unlisted) {
@@ -243,8 +247,8 @@ fn merge_objects(
     Ok(ordered(merged, &kept, &old, merging))
 }
 
-/// Orders a merged list like Kubernetes: the elements in the patch follow the patch's order, and the others keep their
-/// order from the server.
+/// Orders a merged list as Kubernetes does. Elements that are in the patch follow `order`. The other elements keep
+/// their order from `server`, the list before the patch.
 fn ordered(merged: Vec<Value>, order: &[Value], server: &[Value], merging: ListMerge) -> Vec<Value> {
     let order = indexes(order, merging);
     let server = indexes(server, merging);
@@ -303,7 +307,7 @@ fn delete_from(target: &mut Object, list: &str, values: &Value) -> Result<(), Pr
     Ok(())
 }
 
-/// Returns the new part of the document: the patch without its directives and deletions.
+/// Returns a patch value without its directives and deletions, so that it can be inserted into the document.
 fn without_directives(value: Value) -> Value {
     match value {
         Value::Object(object) => Value::Object(clean_object(object)),

@@ -1,7 +1,8 @@
-//! Computes the strategic merge patch of `apply` from the last applied, the newly applied and the live configuration.
+//! Computes the strategic merge patch for client-side `apply` (Kubernetes: `CreateThreeWayMergePatch`). The inputs are
+//! the last applied configuration, the new configuration and the live object.
 //!
-//! Kubernetes: `CreateThreeWayMergePatch`. Fields that only the server has stay: defaults, fields set by others,
-//! status.
+//! The patch preserves fields that only the live object has, such as defaults, the status, and fields set by other
+//! clients.
 
 use serde_json::{Map, Value, json};
 use squall_proto::schema::{Field, Message};
@@ -12,8 +13,11 @@ use super::strategic::{
     DELETE_FROM, ListMerge, Object, PATCH, RETAIN_KEYS, SET_ORDER, Schema, element, merging, replaces,
 };
 
-/// Returns the patch that deletes from `current` the fields that `original` had and `modified` no longer has, and sets
-/// the fields of `modified` that `current` lacks or has with another value. An empty object if there is nothing to do.
+/// Returns the patch to apply to `current`, the live object. `original` is the last applied configuration, and
+/// `modified` is the new configuration.
+///
+/// The patch deletes the fields that are in `original` but not in `modified`. It sets the fields of `modified` that are
+/// missing or different in `current`. It is an empty object if there is nothing to do.
 #[must_use]
 pub fn three_way(kind: Kind, original: &Value, modified: &Value, current: &Value) -> Value {
     let schema = Message::find(kind.info().message);
@@ -55,7 +59,8 @@ fn is_set(object: &Object, key: &str) -> bool {
     object.get(key).is_some_and(|value| !value.is_null())
 }
 
-/// Returns the patch of a nested object. In a union, only the applied fields may stay, which `$retainKeys` ensures.
+/// Returns the patch of a nested object. If the object is a union, such as a Deployment strategy, the patch includes
+/// `$retainKeys`, so that only the applied fields remain.
 fn nested(original: &Value, modified: &Object, current: &Object, field: Option<&'static Field>) -> Object {
     let empty = Map::new();
     let mut patch = objects(original.as_object().unwrap_or(&empty), modified, current, element(field));
@@ -83,7 +88,7 @@ fn lists(patch: &mut Object, key: &str, lists: Lists<'_>, field: Option<&'static
             by_key(patch, key, lists, name, field);
         }
         ListMerge::ByKey(_) if !is_up_to_date(original, modified, current) => {
-            // The elements are not distinct, so the directive replaces the whole list.
+            // The merge keys are not unique, so replace the whole list.
             let directive = json!({PATCH: "replace"});
             patch.insert(key.to_owned(), modified.iter().cloned().chain([directive]).collect());
         }
@@ -102,8 +107,8 @@ fn are_distinct(list: &[Value], name: &str) -> bool {
     keys.len() == list.len()
 }
 
-/// Returns whether the live value of an atomic list is already up to date. If the same list was applied before, the
-/// live elements may have additional defaulted fields.
+/// Returns whether the live value of an atomic list (a list that is replaced as a whole) is already up to date. If the
+/// same list was applied before, the live elements may have additional fields that the server defaulted.
 fn is_up_to_date(original: &[Value], modified: &[Value], current: &[Value]) -> bool {
     modified == current || (original == modified && covers(&current.into(), &modified.into()))
 }

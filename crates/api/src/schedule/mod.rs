@@ -1,5 +1,5 @@
-//! CronJob schedules. `syntax` parses them like `robfig/cron`, the parser that Kubernetes uses, and `times` computes
-//! their start times.
+//! CronJob schedules. The `syntax` module parses them like `robfig/cron`, the parser that Kubernetes uses. The `times`
+//! module computes their start times.
 
 mod syntax;
 mod times;

@@ -35,7 +35,7 @@ const DESCRIPTORS: [(&str, &str); 7] = [
 ];
 
 impl Schedule {
-    /// Parses a schedule. Its times are in UTC, unless a time zone comes first: `TZ=Asia/Seoul 0 9 * * *`.
+    /// Parses a schedule. Its times are in UTC, unless it starts with a time zone, as in `TZ=Asia/Seoul 0 9 * * *`.
     pub fn parse(text: &str) -> Result<Self, String> {
         let Some(rest) = text.strip_prefix("TZ=").or_else(|| text.strip_prefix("CRON_TZ=")) else {
             return Ok(Self { starts: starts(text)?, zone: TimeZone::UTC });
@@ -139,7 +139,7 @@ pub(super) fn bit(number: i64) -> u64 {
     u32::try_from(number).ok().and_then(|number| 1_u64.checked_shl(number)).unwrap_or(0)
 }
 
-/// Parses a number or a name; the first name stands for `first`.
+/// Parses a number, or a name such as `jan`. The first entry of `names` has the value `first`.
 fn number(text: &str, names: &[&str], first: i64) -> Result<i64, String> {
     if let Some((_, number)) = names.iter().zip(first..).find(|(name, _)| text.eq_ignore_ascii_case(name)) {
         return Ok(number);

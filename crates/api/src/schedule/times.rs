@@ -1,7 +1,7 @@
 //! Computes the start times of a schedule.
 //!
-//! As in cron, a local time that a daylight saving change skips does not occur on that day, and a repeated local time
-//! occurs twice.
+//! Daylight saving changes work as in cron. If the clocks skip a scheduled time, there is no start on that day. If they
+//! repeat a scheduled time, there are two starts.
 
 use jiff::civil::{Date, DateTime};
 use jiff::tz::TimeZone;
@@ -70,7 +70,8 @@ impl Schedule {
             let rest = from.saturating_sub(before).checked_rem(seconds)?;
             return Timestamp::from_second(from.saturating_sub(rest)).ok();
         }
-        // Binary search: a second has a later start in the interval exactly if it precedes the last start.
+        // Binary search for the last start. `comes_after` is true for every second before that start, and false from
+        // that start on.
         while from.saturating_sub(before) > 1 {
             let middle = before.midpoint(from);
             if comes_after(Timestamp::from_second(middle).ok()?) {
@@ -109,7 +110,8 @@ impl Fields {
                 time = day.to_zoned_datetime(zone.clone()).ok()?.timestamp().max(minutes_later(time, 1)?);
                 continue;
             }
-            // During the first hour of a non-matching day, the clocks may still be set back into the previous day.
+            // Do not skip a non-matching day during its first hour, because the clocks may still be set back into the
+            // previous day.
             let minutes = if is_day { self.minutes_left(local) } else { MINUTE.saturating_sub(local.minute().into()) };
             if minutes == 0 {
                 return Some(time);
@@ -158,21 +160,21 @@ mod tests {
     const DAYS: [FieldCase; 2] = [("*", |_| true), ("4-9,29", |d| (4..10).contains(&d) || d == 29)];
     const WEEKDAYS: [FieldCase; 3] = [("?", |_| true), ("sun", |w| w == 0), ("SAT", |w| w == 6)];
 
-    /// The start times of three-day periods around clock changes.
+    /// Each entry is a time zone and the start of a three-day test period. Most periods contain a clock change.
     const CHANGES: [(&str, &str); 11] = [
         ("UTC", "2026-02-27T12:00:00Z"),
         ("Europe/Berlin", "2026-03-28T00:00:00Z"),
         ("Europe/Berlin", "2026-10-24T00:00:00Z"),
         ("America/New_York", "2026-10-31T00:00:00Z"),
-        // By half an hour.
+        // The clocks change by half an hour.
         ("Australia/Lord_Howe", "2026-04-03T12:00:00Z"),
         ("Australia/Lord_Howe", "2026-10-02T12:00:00Z"),
-        // At midnight.
+        // The clocks change at midnight.
         ("America/Sao_Paulo", "2018-11-03T00:00:00Z"),
         ("America/Sao_Paulo", "2018-02-17T00:00:00Z"),
-        // A minute after midnight.
+        // The clocks change a minute after midnight.
         ("America/St_Johns", "2010-11-06T00:00:00Z"),
-        // By a whole day.
+        // The clocks skip a whole day.
         ("Pacific/Apia", "2011-12-29T00:00:00Z"),
         ("Asia/Kathmandu", "2026-01-01T00:00:00Z"),
     ];

@@ -19,13 +19,15 @@ pub use writer::write;
 /// The bound (2^53) below which an `f64` represents every integer exactly.
 const MAX_EXACT_INTEGER: f64 = 9_007_199_254_740_992.0;
 
-/// The maximum number of overflowing floats in a document. Each one causes another parse.
+/// The maximum number of floats in a document that overflow an `f64`. Each such float is quoted, and the document is
+/// then parsed again.
 const MAX_TOO_LARGE: usize = 100;
 
 /// The key whose value is merged into the mapping that contains it.
 const MERGE_KEY: &str = "<<";
 
-/// Returns the options for parsing `text`. Kubernetes: `defaultMode: 0400` is octal, as in YAML 1.1.
+/// Returns the options for parsing `text`. As in Kubernetes and YAML 1.1, a number with a leading zero is octal, for
+/// example `defaultMode: 0400`.
 fn options(text: &str, duplicate_keys: DuplicateKeyPolicy) -> Options {
     serde_saphyr::options! { duplicate_keys: duplicate_keys, legacy_octal_numbers: true, budget: Some(budget(text)) }
 }
@@ -176,7 +178,7 @@ impl<'de> Deserialize<'de> for Key {
 
 /// Formats a float like Go, with the fewest digits that identify it as an `f32`.
 fn format_float_key(number: f64) -> String {
-    #[expect(clippy::cast_possible_truncation, reason = "Kubernetes: keys have this precision")]
+    #[expect(clippy::cast_possible_truncation, reason = "Kubernetes formats float keys with `f32` precision")]
     let number = number as f32;
     let text = format!("{number:e}");
     match text.split_once('e').and_then(|(digits, power)| Some((digits, power.parse::<i32>().ok()?))) {
@@ -192,7 +194,7 @@ mod tests {
     use super::*;
     use serde_json::json;
 
-    /// The results of kubectl 1.32.
+    /// The expected values are the results of kubectl 1.32.
     #[test]
     fn keys_follow_yaml_1_1() {
         for (key, expected) in [
@@ -224,7 +226,7 @@ mod tests {
         }
     }
 
-    /// The results of kubectl 1.32.
+    /// The expected values are the results of kubectl 1.32.
     #[test]
     fn merge_keys_apply_in_document_order() {
         for (mapping, expected) in [

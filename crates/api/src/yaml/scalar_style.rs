@@ -1,5 +1,6 @@
-//! Chooses the YAML style of a string like kubectl. Double quotes are used for strings that would parse as another type
-//! or contain unprintable characters, and single quotes for strings that contain YAML indicators.
+//! Chooses the YAML style of a string like kubectl. A string gets double quotes if it would parse as another type or
+//! contains unprintable characters. It gets single quotes if it contains YAML indicators, such as `: ` or a leading
+//! `*`.
 
 use jiff::civil::Date;
 

@@ -9,7 +9,7 @@ use crate::cel::go;
 /// A line ends at the first space after this column.
 const FOLD_WIDTH: usize = 80;
 
-/// A longer key is written on its own line after a `?`.
+/// The maximum length of an ordinary key. A longer key is written on its own line after a `?`.
 const MAX_SIMPLE_KEY_BYTES: usize = 128;
 
 /// Formats a document.
@@ -200,7 +200,7 @@ mod tests {
         assert_eq!(parse(&written).unwrap(), document, "{written}");
     }
 
-    /// The results of kubectl 1.37.
+    /// The expected values are the results of kubectl 1.37.
     #[test]
     fn string_quoting_matches_kubectl() {
         PLAIN.split('¦').for_each(|text| check(text, text));

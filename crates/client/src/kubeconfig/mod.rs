@@ -27,7 +27,7 @@ pub const DIR: &str = ".squall";
 const FILE_NAME: &str = "kubeconfig";
 
 /// Returns the nearest `.squall` directory in `start` or one of its ancestors. Directories owned by other users are
-/// skipped, because their clusters could read what is sent to them.
+/// skipped, because such a user could read everything that is sent to their cluster.
 #[must_use]
 pub fn nearest_dir(start: &Path) -> Option<PathBuf> {
     let is_owned_by_user = |path: &Path| {
@@ -142,7 +142,7 @@ const fn is_false(value: &bool) -> bool {
 pub struct ClusterEntry {
     /// The name of the cluster and of its context.
     pub name: String,
-    /// The URLs of the apiservers: `https://127.64.48.1:6443`.
+    /// The URLs of the apiservers, such as `https://127.64.48.1:6443`.
     pub endpoints: Vec<String>,
     /// The CA's certificate (PEM).
     pub ca: Vec<u8>,
@@ -195,8 +195,8 @@ impl Kubeconfig {
         }
     }
 
-    /// Sets the server URL to an address that any running apiserver serves. Kubernetes clients use only this URL, while
-    /// [`Kubeconfig::current`] still returns the individual apiservers.
+    /// Sets the server URL, normally to an address on which any running apiserver can be reached. Kubernetes clients
+    /// use only this URL, while [`Kubeconfig::current`] still returns the individual apiservers.
     #[must_use]
     pub fn with_server(mut self, server: &str) -> Self {
         for named in &mut self.clusters {
@@ -238,8 +238,9 @@ impl Kubeconfig {
         Ok(self)
     }
 
-    /// Reads and merges several files, and also returns the path of the first. If several files define a name, the
-    /// first definition wins. As in kubectl, missing files are skipped unless all are missing.
+    /// Reads and merges several files. Returns the path of the first existing file, and the merged kubeconfig. If
+    /// several files define a name, the first definition wins. As in kubectl, missing files are skipped unless all are
+    /// missing.
     pub fn read_all(paths: &[PathBuf]) -> Result<(PathBuf, Self), Error> {
         let mut existing = paths.iter().filter(|path| path.exists());
         let Some(first) = existing.next().or(paths.first()) else { return Err(missing("file", "")) };
@@ -337,7 +338,8 @@ impl Kubeconfig {
             return Err(missing("certificate authority for the cluster", &context.cluster));
         }
         let endpoints = cluster.extensions.iter().find(|extension| extension.name == ENDPOINTS_EXTENSION);
-        // Earlier releases wrote a bare list, which Java clients reject.
+        // Earlier releases wrote the extension as a bare list, so accept that form too. It is now an object, because
+        // Java clients reject a list.
         let endpoints = endpoints.map(|named| named.extension.get("endpoints").unwrap_or(&named.extension));
         let endpoints = endpoints.and_then(|endpoints| serde_json::from_value(endpoints.clone()).ok());
         Ok(ClusterEntry {

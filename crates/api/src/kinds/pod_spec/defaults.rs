@@ -30,7 +30,7 @@ pub fn set_spec_defaults(spec: &mut PodSpec) {
 /// Fills in the defaults that only pods get, and templates do not.
 pub fn set_pod_defaults(spec: &mut PodSpec) {
     if let Some(grace) = spec.termination_grace_period_seconds.as_mut().filter(|grace| **grace < 0) {
-        // Kubernetes turns a negative grace period into the shortest one.
+        // Kubernetes replaces a negative grace period with 1 second.
         *grace = 1;
     }
     for container in spec.init_containers.iter_mut().chain(&mut spec.containers) {
@@ -84,8 +84,8 @@ fn set_variable_defaults(variable: &mut EnvVar) {
     }
 }
 
-/// Returns Kubernetes' default pull policy: `Always` for the tag `latest` or no tag, and `IfNotPresent` for another
-/// tag, a digest or an invalid image name.
+/// Returns Kubernetes' default pull policy. It is `Always` if the tag is `latest` or missing. It is `IfNotPresent` for
+/// any other tag, a digest or an invalid image name.
 fn default_pull_policy(image: &str) -> &'static str {
     if image.is_empty() || image.contains(char::is_whitespace) {
         return "IfNotPresent";

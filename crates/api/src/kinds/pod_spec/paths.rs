@@ -17,7 +17,8 @@ pub(super) fn descending(text: &str, path: &Path, errors: &mut Errors) {
     no_backsteps(text, path, errors);
 }
 
-/// Validates a relative path that stays within its directory and does not start with `..` like the kubelet's `..data`.
+/// Validates a relative path that stays within its directory. The path must not start with `..`, because the kubelet
+/// reserves such names, for example `..data`.
 pub(super) fn not_reserved(text: &str, path: &Path, errors: &mut Errors) {
     descending(text, path, errors);
     if text.starts_with("..") && !text.starts_with("../") {

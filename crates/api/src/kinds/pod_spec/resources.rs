@@ -124,7 +124,7 @@ pub fn validate_amount(resource: &str, amount: &Quantity, path: &Path, errors: &
     }
 }
 
-/// Whether an amount consists of whole pages.
+/// Returns whether an amount is a multiple of the huge page size `size`.
 fn is_multiple(amount: i128, size: &str) -> bool {
     let size = quantity::parse(&Quantity { string: size.to_owned() }).map_or(0, |Milli(size)| size);
     size > 0 && size.checked_rem(1_000) == Some(0) && amount.checked_rem(size) == Some(0)
@@ -193,7 +193,8 @@ fn pod_level_name(resource: &str, path: &Path, errors: &mut Errors) {
 }
 
 fn validate_claims(claims: &[ResourceClaim], known: &BTreeSet<&str>, path: &Path, errors: &mut Errors) {
-    // The claims referenced as a whole, the claims referenced by request, and the (claim, request) pairs.
+    // `whole` has the claims that are referenced without a request name. `partly` has the claims that are referenced
+    // with one, and `parts` has those (claim, request) pairs.
     let mut whole = HashSet::new();
     let mut partly = HashSet::new();
     let mut parts = HashSet::new();

@@ -39,7 +39,7 @@ pub(super) fn validate_pod(spec: &PodSpec, path: &Path, errors: &mut Errors) {
         errors.one_of(&path.child("supplementalGroupsPolicy"), policy, &["Merge", "Strict"]);
     }
     if let Some(policy) = &context.se_linux_change_policy {
-        // In Kubernetes, the other policy requires a feature gate that is off.
+        // In Kubernetes, the policy `MountOption` requires a feature gate that is off by default.
         errors.one_of(&path.child("seLinuxChangePolicy"), policy, &["Recursive"]);
     }
 }

@@ -41,8 +41,8 @@ pub fn has_resources(spec: &PodSpec) -> bool {
     names.any(|name| resources::is_pod_level_resource(name))
 }
 
-/// Returns the requests or limits of a pod as a LimitRange counts them. Pod-level resources override the container
-/// totals.
+/// Returns the total requests or limits of a pod without its overhead, as a LimitRange counts them. Pod-level resources
+/// override the container totals.
 pub fn without_overhead<'a>(spec: &'a PodSpec, side: Side, defaults: &[(&'a str, Milli)]) -> Totals<'a> {
     let mut sum = container_totals(spec, side, defaults);
     let total = spec.resources.iter().flat_map(|resources| amounts(side(resources)));
@@ -50,8 +50,8 @@ pub fn without_overhead<'a>(spec: &'a PodSpec, side: Side, defaults: &[(&'a str,
     sum
 }
 
-/// Returns the peak total of the containers. Containers and sidecars run together, and each other init container runs
-/// only with the sidecars that started before it.
+/// Returns the peak total of the containers. Regular containers and sidecars all run together. An ordinary init
+/// container runs only with the sidecars that started before it.
 pub(super) fn container_totals<'a>(spec: &'a PodSpec, side: Side, defaults: &[(&'a str, Milli)]) -> Totals<'a> {
     let needs = |resources: &'a ResourceRequirements| {
         let own = side(resources);

@@ -70,8 +70,8 @@ fn validate_annotations(
     }
 }
 
-/// Validates that `activeDeadlineSeconds` is only set or lowered. Returns whether validation should continue, as in
-/// Kubernetes.
+/// Validates that an update only sets or lowers `activeDeadlineSeconds`. Returns `false` if the value was raised,
+/// because Kubernetes then skips the remaining checks.
 fn validate_deadline(new: &PodSpec, old: &PodSpec, path: &Path, errors: &mut Errors) -> bool {
     match (new.active_deadline_seconds, old.active_deadline_seconds) {
         (Some(now), Some(before)) if now > before => {
@@ -126,7 +126,7 @@ fn reset_images(containers: &mut [Container], old: &[Container]) {
     }
 }
 
-/// Validates the node selection of a pod with scheduling gates, which may only be narrowed.
+/// Validates the node selector and node affinity of a pod with scheduling gates. An update may only narrow them.
 fn validate_gated(normalized: &mut PodSpec, old: &PodSpec, path: &Path, errors: &mut Errors) {
     if old.node_selector.iter().any(|(key, value)| normalized.node_selector.get(key) != Some(value)) {
         let detail = "only additions to spec.nodeSelector are allowed (no mutations or deletions)";

@@ -104,8 +104,8 @@ fn is_dns(domain: &str) -> bool {
     })
 }
 
-/// Validates that if one container is a host process container, all containers are, and that the pod uses the host
-/// network.
+/// Validates host process containers. If a pod has one, all of its containers must be host process containers, and the
+/// pod must use the host network.
 pub(super) fn validate_host_process(spec: &PodSpec, path: &Path, errors: &mut Errors) {
     let pod_setting = spec.security_context.as_ref().and_then(|c| c.windows_options.as_ref()?.host_process);
     let mut count = 0_usize;

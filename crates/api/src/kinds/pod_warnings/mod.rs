@@ -30,7 +30,7 @@ const NON_FUNCTIONAL_ANNOTATIONS: [(&str, &str); 3] = [
 /// The resources that are measured in whole bytes.
 const BYTE_RESOURCES: [&str; 2] = ["memory", "ephemeral-storage"];
 
-/// Warns about a pod, or about the template at a path.
+/// Adds warnings for a pod or a pod template. `path` is the path of the template, or empty for a pod.
 pub fn warn(annotations: &BTreeMap<String, String>, spec: &PodSpec, path: &Path, warnings: &mut Warnings) {
     let spec_path = path.child("spec");
     let annotations_path = path.child("metadata").child("annotations");
@@ -62,7 +62,8 @@ pub fn warn(annotations: &BTreeMap<String, String>, spec: &PodSpec, path: &Path,
     }
 }
 
-/// Adds warnings for a workload: about its name on create, and about its template when its spec changes.
+/// Adds warnings for a workload. The name is checked on create. The template is checked on create and whenever the spec
+/// changes.
 pub fn warn_workload(
     new: &ObjectMeta,
     template: Option<&PodTemplateSpec>,

@@ -8,8 +8,8 @@ use crate::field::Path;
 use crate::kinds::pod_spec::containers_of;
 use crate::warnings::Warnings;
 
-/// The maximum number of earlier declarations that a port is compared with, which bounds the cost of thousands of
-/// duplicates.
+/// The maximum number of earlier declarations that a port is compared with. The limit keeps a pod with thousands of
+/// duplicate ports cheap to check.
 const MAX_COMPARISONS: usize = 64;
 
 pub(super) fn warn(spec: &PodSpec, path: &Path, warnings: &mut Warnings) {

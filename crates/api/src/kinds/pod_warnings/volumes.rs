@@ -8,7 +8,8 @@ use super::warn_fractional_bytes;
 use crate::field::Path;
 use crate::warnings::Warnings;
 
-/// The maximum number of earlier paths that a path is compared with, which bounds the cost of thousands of files.
+/// The maximum number of earlier paths that a path is compared with. The limit keeps a volume with thousands of files
+/// cheap to check.
 const MAX_COMPARISONS: usize = 256;
 
 pub(super) fn warn(volumes: &[Volume], path: &Path, warnings: &mut Warnings) {

@@ -1,7 +1,8 @@
-//! Table cells of schema-defined kinds. Each column's description is a template with placeholders in braces.
+//! Table cells of schema-defined kinds (built-in kinds that are held as JSON). Each column is defined by a template
+//! with placeholders in braces.
 //!
-//! `{.spec.type}` is the value of a field, `{count .spec.taints}` is the result of a function, and `{.spec.class|none}`
-//! has a fallback for a missing value.
+//! For example, `{.spec.type}` is the value of a field, and `{count .spec.taints}` is the result of a function.
+//! `{.spec.class|none}` prints `none` if the value is missing.
 
 use jiff::Timestamp;
 use serde::Deserialize;

@@ -90,8 +90,8 @@ fn set_if_unset(fields: &mut Fields, name: &str, value: Value) {
     }
 }
 
-/// As in Kubernetes, a container's default limit is the maximum, and its default request is the default limit, or else
-/// the minimum.
+/// Applies the defaults of a LimitRange item for containers. As in Kubernetes, `default` falls back to `max`.
+/// `defaultRequest` falls back to `default`, and then to `min`.
 fn fill_limits(item: &mut Fields) {
     for (name, sources) in [("default", &["max"][..]), ("defaultRequest", &["default", "min"])] {
         let mut amounts = item.get(name).and_then(Value::as_object).cloned().unwrap_or_default();
@@ -106,7 +106,8 @@ fn fill_limits(item: &mut Fields) {
     }
 }
 
-/// As in Kubernetes, an autoscaler may by default double the pods or add four in 15 s, and may remove all of them.
+/// Applies Kubernetes' default scaling behavior. Every 15 seconds, an autoscaler may double the number of pods or add
+/// four pods, whichever is more. When scaling down, it may remove all surplus pods at once.
 fn fill_behavior(behavior: &mut Fields) {
     let percent = json!({"type": "Percent", "value": 100, "periodSeconds": 15});
     let pods = json!({"type": "Pods", "value": 4, "periodSeconds": 15});

@@ -1,4 +1,5 @@
-//! The identifier of a schema-defined kind, which is as cheap to copy and compare as other kinds.
+//! The identifier of a schema-defined kind: a built-in kind that is described by a schema instead of a Rust type. The
+//! identifier is an index, so it is cheap to copy and compare.
 
 use std::fmt;
 
@@ -19,7 +20,7 @@ impl SchemaDefinedKind {
 
     /// Returns the kind whose objects have this message type, or the first kind if there is none.
     pub(super) fn of(message: &'static Message) -> Self {
-        // Compare by name, because each crate may have its own copy of a constant.
+        // Compare names instead of pointers, because each crate may have its own copy of a constant.
         Self(KEPT.iter().position(|description| MESSAGES[description.message].name == message.name).unwrap_or_default())
     }
 
@@ -34,12 +35,12 @@ impl SchemaDefinedKind {
         &KEPT[self.0]
     }
 
-    /// Returns the name of the kind: `StatefulSet`.
+    /// Returns the name of the kind, such as `StatefulSet`.
     pub fn name(self) -> &'static str {
         self.description().kind
     }
 
-    /// Returns the message of the kind's objects.
+    /// Returns the protobuf message type of the kind's objects.
     pub(super) fn message(self) -> &'static Message {
         &MESSAGES[self.description().message]
     }

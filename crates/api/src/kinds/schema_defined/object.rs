@@ -1,4 +1,5 @@
-//! An object of a schema-defined kind: typed metadata, and all other fields as JSON in the form that Go serializes.
+//! An object of a schema-defined kind, which is a built-in kind without a Rust type. The metadata is typed. All other
+//! fields are held as JSON, in the form that Go serializes.
 
 use jiff::Timestamp;
 use prost::Message;
@@ -135,7 +136,8 @@ impl SchemaDefinedObject {
         }
         Some(match (self.at(field), field) {
             (Some(Value::String(text)), _) => text.clone(),
-            // In Kubernetes, this selector field has a different name than the object's field.
+            // For Jobs, Kubernetes maps the selector field `status.successful` to the object's field
+            // `status.succeeded`.
             (_, "status.successful") => self.at("status.succeeded").map_or_else(|| "0".to_owned(), ToString::to_string),
             _ => String::new(),
         })

@@ -10,7 +10,7 @@ use super::field_ref::at;
 use super::object::SchemaDefinedObject;
 
 const STATUS: &str = "status";
-/// Kubernetes: the annotation in which a DaemonSet counts the changes of its template.
+/// The annotation in which Kubernetes counts the changes to a DaemonSet's template.
 const TEMPLATE_GENERATION: &str = "deprecated.daemonset.template.generation";
 /// The labels that associate pods with their Job. The first name of each pair is the legacy name.
 const JOB_NAME_LABELS: [&str; 2] = ["job-name", "batch.kubernetes.io/job-name"];
@@ -45,7 +45,7 @@ pub(super) fn create(object: &mut SchemaDefinedObject) {
     }
 }
 
-/// Restores the empty fields that Go serializes, and applies the defaults.
+/// Adds back the empty fields that Go always serializes, such as `status: {}`, and applies the defaults.
 fn restore_form(object: &mut SchemaDefinedObject) {
     let message = object.kind().message();
     // This cannot fail, because every value already has the right type.
@@ -57,7 +57,7 @@ fn restore_form(object: &mut SchemaDefinedObject) {
 pub(super) fn update(object: &mut SchemaDefinedObject, old: &SchemaDefinedObject) {
     let description = object.kind().description();
     if description.kind == "CertificateSigningRequest" {
-        // As in Kubernetes, the signing request cannot be changed.
+        // As in Kubernetes, an update cannot change the spec or status of a signing request.
         object.fields.clone_from(&old.fields);
         return;
     }

@@ -15,7 +15,7 @@ const UNSET: &str = "<unset>";
 const NONE: &str = "<none>";
 const UNKNOWN: &str = "<unknown>";
 
-/// Evaluates a cell function on the whole object.
+/// Evaluates a function from a column template, such as `job-status`, that reads several fields of the object.
 pub(super) fn text(object: &SchemaDefinedObject, function: &str, argument: &str, now: Timestamp) -> String {
     match function {
         "phase" if object.metadata.deletion_timestamp.is_some() => "Terminating".to_owned(),

@@ -1,5 +1,6 @@
-//! Rust types for the schema-defined kinds that Squall's controllers use. An object is converted when a controller
-//! reads it. Validation and defaults still come from the schema, not from these types.
+//! Rust types for the schema-defined kinds (built-in kinds that are held as JSON) that Squall's controllers use. An
+//! object is converted when a controller reads it. Validation and defaults still come from the schema, not from these
+//! types.
 
 use squall_proto::apps::v1::{ControllerRevision, DaemonSet, StatefulSet};
 use squall_proto::autoscaling::v2::HorizontalPodAutoscaler;

@@ -107,7 +107,7 @@ fn volume(object: &SchemaDefinedObject, spec: &FieldRef<'_>, warnings: &mut Warn
     }
 }
 
-/// Warns about a claim for a fractional number of bytes.
+/// Warns if a claim requests a fractional number of bytes. `reported` provides the field path for the warning.
 fn claim_size(reported: &FieldRef<'_>, spec: &FieldRef<'_>, warnings: &mut Warnings) {
     for field in ["requests", "limits"] {
         let Some(size) = spec.child("resources").child(field).child("storage").typed::<Quantity>() else { continue };

@@ -34,7 +34,7 @@ pub(super) fn ephemeral(source: &EphemeralVolumeSource, path: &Path, errors: &mu
     claim(&template.spec, &path.child("spec"), errors);
 }
 
-/// Validates the name that a claim will have.
+/// Validates `claim`, the generated name of an ephemeral volume's claim.
 pub(super) fn name(claim: &str, volume: &str, path: &Path, errors: &mut Errors) {
     for problem in dns1123_subdomain(claim) {
         errors.invalid(&path.child("name"), &volume, &format!("PVC name {claim:?}: {problem}"));

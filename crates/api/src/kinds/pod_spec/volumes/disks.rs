@@ -21,7 +21,8 @@ pub fn aws(source: &AwsElasticBlockStoreVolumeSource, path: &Path, errors: &mut 
     partition(source.partition, path, errors);
 }
 
-/// Validates a partition number. Despite its message, Kubernetes allows 0, which means the whole disk.
+/// Validates a partition number. Kubernetes allows 0, which means the whole disk, although its error message says
+/// "between 1 and 255".
 fn partition(partition: i32, path: &Path, errors: &mut Errors) {
     if !(0..=255).contains(&partition) {
         errors.invalid(&path.child("partition"), &partition, "must be between 1 and 255, inclusive");

@@ -61,7 +61,7 @@ pub(super) fn validate<'a>(
     valid
 }
 
-/// Validates that projected tokens are used only with a service account name.
+/// Validates that a pod with a projected service account token also sets `serviceAccountName`.
 pub(super) fn validate_tokens(spec: &PodSpec, path: &Path, errors: &mut Errors) {
     if !spec.service_account_name.is_empty() {
         return;
@@ -93,7 +93,7 @@ impl Sources<'_> {
         self.check_named(source, name, name, rule);
     }
 
-    /// Like `check`, for the few sources that Kubernetes names differently in the error about multiple sources.
+    /// Like `check`, for the few sources that have a different name in Kubernetes' "more than 1 volume type" error.
     fn check_named<T>(
         &mut self,
         source: Option<&T>,

@@ -1,4 +1,4 @@
-//! Volumes whose files come from several sources.
+//! Validates projected volumes, whose files come from several sources.
 
 use std::collections::HashSet;
 
@@ -53,7 +53,8 @@ impl<'a> Files<'a> {
         }
     }
 
-    /// Registers a file path. If another source already uses it, reports an error with `value`.
+    /// Registers a file path. If another source already uses the path, reports an error that shows `value` as the
+    /// invalid value.
     fn register(&mut self, file: &'a str, value: &str) {
         if !file.is_empty() && !self.seen.insert(file) {
             self.errors.invalid(self.volume, &value, "conflicting duplicate paths");

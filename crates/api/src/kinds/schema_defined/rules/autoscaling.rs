@@ -9,7 +9,7 @@ use crate::field::Errors;
 use crate::kinds::pod_spec::container_name;
 use crate::{names, quantity};
 
-/// The metric source fields in Kubernetes' order, each with its type.
+/// The fields that can hold a metric's source, in Kubernetes' order, each with the matching value of `type`.
 const SOURCES: [(&str, &str); 5] = [
     ("object", "Object"),
     ("external", "External"),

@@ -66,7 +66,7 @@ pub(super) fn request(new: &SchemaDefinedObject, old: Option<&SchemaDefinedObjec
     }
 }
 
-/// Validates the name of a signer: `example.com/signer`.
+/// Validates the name of a signer, such as `example.com/signer`.
 fn signer(name: &FieldRef<'_>, errors: &mut Errors) {
     let path = &name.path;
     if name.text() == LEGACY_SIGNER {

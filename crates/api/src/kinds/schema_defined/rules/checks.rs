@@ -81,7 +81,7 @@ pub fn max_length(path: &Path, length: usize, max: usize, errors: &mut Errors) {
     }
 }
 
-/// Validates a path that begins with a domain: `example.com/name`.
+/// Validates a path that begins with a domain, such as `example.com/name`.
 pub fn domain_path(field: &FieldRef<'_>, errors: &mut Errors) {
     let path = &field.path;
     let text = field.text();
@@ -100,7 +100,7 @@ pub fn domain_path(field: &FieldRef<'_>, errors: &mut Errors) {
     }
 }
 
-/// Validates the name of the controller that manages an object, which is a domain-prefixed path.
+/// Validates the name of the controller that manages an object. The name must be a domain-prefixed path.
 pub fn manager(field: &FieldRef<'_>, errors: &mut Errors) {
     if field.is_set() {
         domain_path(field, errors);

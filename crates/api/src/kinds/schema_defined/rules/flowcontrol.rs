@@ -240,9 +240,10 @@ fn queues(queuing: &FieldRef<'_>, errors: &mut Errors) {
     }
 }
 
-/// Returns the hash bits that shuffle sharding needs to deal a hand of queues from a deck, as in Kubernetes.
+/// Returns the number of hash bits that shuffle sharding needs to choose `hand` queues out of `deck` queues, as in
+/// Kubernetes.
 fn entropy(deck: i64, hand: i64) -> u32 {
-    // A larger hand always exceeds the limit.
+    // A hand of more than 64 queues always exceeds `HASH_BITS`, so the rest need not be counted.
     let cards = (0..hand.min(64)).map(|dealt| deck.saturating_sub(dealt).max(1));
     #[expect(clippy::cast_precision_loss, reason = "at most ten million")]
     let bits: f64 = cards.map(|cards| (cards as f64).log2()).sum();

@@ -1,4 +1,4 @@
-//! The text form of the completion indexes of an indexed Job: `0,2-4`.
+//! The text form of the completion indexes of an indexed Job, such as `0,2-4`.
 
 /// Counts the indexes; each must be below `completions`. The error is Kubernetes' own message.
 pub(super) fn count(text: &str, completions: i64) -> Result<i64, String> {

@@ -42,7 +42,7 @@ pub(super) fn validate(spec: &FieldRef<'_>, errors: &mut Errors) {
     }
 }
 
-/// Returns the elements of a list, or none if there are too many.
+/// Returns the elements of a list. If there are more than `max`, reports an error and returns no elements.
 fn bounded_items<'a>(list: &FieldRef<'a>, max: usize, errors: &mut Errors) -> Vec<FieldRef<'a>> {
     if list.len() > max {
         errors.too_many(&list.path, list.len(), max);

@@ -94,7 +94,8 @@ pub(super) fn volume(new: &SchemaDefinedObject, old: Option<&SchemaDefinedObject
     }
 }
 
-/// Returns the immutable part of a volume's source. The secret for volume expansion can be added later.
+/// Returns the immutable part of a volume's source. `controllerExpandSecretRef` is left out, because it can be added
+/// later.
 fn source(spec: &FieldRef<'_>) -> Vec<Value> {
     let sources = SOURCES.iter().map(|(name, _)| spec.child(name).value.clone());
     let without_secret = |mut source: Value| {

@@ -51,7 +51,7 @@ fn webhook(hook: &FieldRef<'_>, errors: &mut Errors) {
     match_conditions(&hook.child("matchConditions"), Scope::Webhook, errors);
 }
 
-/// Validates a name with at least three segments: `hook.example.com`.
+/// Validates a name with at least three segments, such as `hook.example.com`.
 fn full_name(name: &FieldRef<'_>, errors: &mut Errors) {
     if !required(name, "", errors) {
         return;
@@ -88,8 +88,8 @@ fn client(config: &FieldRef<'_>, errors: &mut Errors) {
     }
 }
 
-/// The maximum length of a service path, in bytes. Kubernetes has no limit, but reports every invalid segment of the
-/// path.
+/// The maximum length of a service path, in bytes. Kubernetes has no such limit. Squall needs one because each invalid
+/// segment causes an error that repeats the whole path.
 const MAX_PATH_BYTES: usize = 4_096;
 
 /// Validates a service path, whose segments must be DNS names.
