@@ -51,19 +51,20 @@ async fn run_manager(flags: ControllerManagerFlags, stopping: CancellationToken)
     }
 }
 
-/// Returns the Lease timing for an idle leader, which renews together with the nodes so that an idle cluster writes all
-/// Leases at once. The Lease lasts three such periods, so a standby never takes over sooner than it would from a busy
-/// leader. Returns `None` if nodes renew so rarely that failover would be slow.
+/// Returns how the leader renews its Lease while the cluster is idle. It renews at the same time as the nodes, so that
+/// all Lease writes happen together. The Lease then lasts for three renewal periods, so a standby never takes over
+/// sooner than it would in a busy cluster. Returns `None` if nodes renew so rarely that failover would be slow.
 fn idle_renewal(timing: &Timing, is_idle: watch::Receiver<bool>) -> Option<IdleRenewal> {
     let period = timing.node_renew;
     (period <= Duration::from_secs(1)).then(|| IdleRenewal { is_idle, period, duration: period.saturating_mul(3) })
 }
 
-/// Publishes whether the cluster is idle: for `idle_after`, nothing has changed except Leases and nodes, whose
-/// heartbeats never stop.
+/// Publishes whether the cluster is idle. It is idle when only Leases and nodes have changed for `idle_after`. Those
+/// two kinds are ignored because their heartbeats never stop.
 async fn track_idleness(caches: &Caches, idle_after: Duration, idle: watch::Sender<bool>) -> Infallible {
     loop {
-        // Resubscribe in each iteration, because only the first change matters in a busy cluster.
+        // Resubscribe in each iteration, which discards any backlog. One change is enough to show that the cluster is
+        // busy.
         let mut changes = caches.changes();
         let activity = async {
             while changes.recv().await.is_ok_and(|change| matches!(change.kind, CachedKind::Lease | CachedKind::Node)) {

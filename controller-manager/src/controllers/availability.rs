@@ -2,7 +2,7 @@
 //!
 //! The timestamp in a pod's `Ready` condition comes from its node's clock. With clock skew, the pod would become
 //! available too early or too late (Kubernetes issue 29229). The controller therefore times every transition that it
-//! observes, and uses the node's timestamp only for transitions that happened before it started.
+//! observes. It uses the node's timestamp only for transitions that happened before the controller started.
 
 use std::collections::HashMap;
 use std::time::{Duration, Instant};
@@ -19,8 +19,8 @@ use crate::runtime::Key;
 /// Returns the time until the pod becomes available, or `None` if it is not ready.
 ///
 /// The pod must be ready for `min_ready`. `ready_for` is how long it has been ready, if the controller observed the
-/// transition. Each pod has its own deadline (in Kubernetes issue 108266, all pods were checked when the first was due,
-/// and never again).
+/// transition. Each pod has its own deadline. This avoids Kubernetes issue 108266, where all pods were checked only
+/// once, at the first pod's deadline.
 pub fn until_available(
     pod: &Pod,
     ready_for: Option<Duration>,
@@ -47,7 +47,8 @@ enum State {
     NotReady,
     /// The pod was already ready when its owner was first observed.
     ReadyBefore(Time),
-    /// The pod was observed becoming ready. Holds the time in its condition and the time on the controller's clock.
+    /// The controller observed the pod becoming ready. Holds the transition time from the pod's `Ready` condition, and
+    /// the time of the observation on the controller's clock.
     Ready(Time, Instant),
 }
 
@@ -85,8 +86,8 @@ fn ready_since(pod: &Pod) -> Option<Time> {
     pod_condition(pod, "Ready").filter(|ready| ready.status == "True").map(|ready| ready.last_transition_time)
 }
 
-/// Returns the new state of a pod. `previous` is its last state; the outer `None` means that the owner has not been
-/// observed before.
+/// Returns the new state of a pod. `previous` is `None` if the pod's owner has not been observed before, and
+/// `Some(None)` if only the pod is new.
 fn next_state(previous: Option<Option<State>>, ready: Option<Time>, now: Instant) -> State {
     match (previous, ready) {
         (_, None) => State::NotReady,

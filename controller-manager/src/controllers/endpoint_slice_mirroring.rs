@@ -13,9 +13,9 @@ use super::endpoint_slice::{MANAGED_BY, SERVICE_NAME};
 use crate::runtime::{Action, CachedKind, Caches, Controller, Key, ObjectChange, Plan};
 
 const MANAGER: &str = "endpointslicemirroring-controller.k8s.io";
-/// Endpoints with this label are not mirrored, because their author manages the slices.
+/// Endpoints objects with this label are not mirrored, because whoever created them also manages their slices.
 const SKIP_MIRROR_LABEL: &str = "endpointslice.kubernetes.io/skip-mirror";
-/// Endpoints with this annotation are leader election locks of older clients.
+/// Older clients use Endpoints objects with this annotation as leader election locks. Such objects are not mirrored.
 const LEADER_ANNOTATION: &str = "control-plane.alpha.kubernetes.io/leader";
 /// Annotations that apply only to the Endpoints and are not copied.
 const UNCOPIED_ANNOTATIONS: [&str; 2] =

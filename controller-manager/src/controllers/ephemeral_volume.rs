@@ -1,5 +1,5 @@
 //! Creates the PersistentVolumeClaims for generic ephemeral volumes. The pod owns these claims, so they are deleted
-//! with it.
+//! with the pod.
 
 use std::sync::Arc;
 

@@ -107,11 +107,11 @@ const CONTROLLERS: &[(&str, StartFn)] = &[
     ("namespace-controller", |caches, client, _| start(namespace::NamespaceController, caches, client.clone())),
 ];
 
-/// A controller whose work is done by the apiservers. Its name is still accepted for compatibility.
+/// The name of a former controller whose work the apiservers now do. The name is still accepted for compatibility.
 const MOVED_CONTROLLER: &str = "customresourcedefinition-controller";
 
-/// Returns the controllers selected by `patterns`: a name, `*` for all controllers, or `-NAME` to exclude a controller.
-/// Fails if a pattern names an unknown controller.
+/// Returns the controllers selected by `patterns`. Each pattern is a controller name, `*` for all controllers, or
+/// `-NAME` to exclude a controller. Fails if a pattern names an unknown controller.
 pub fn select(patterns: &[String]) -> Result<Vec<StartFn>, String> {
     let is_known = |pattern: &str| {
         ["*", MOVED_CONTROLLER].contains(&pattern) || CONTROLLERS.iter().any(|(name, _)| *name == pattern)

@@ -44,8 +44,8 @@ pub struct CurrentRevision {
     pub revision: ControllerRevision,
     /// The collision count after the action.
     pub collisions: Option<i32>,
-    /// Creates the revision, or renumbers an older revision to be the newest. `None` if the revision is already the
-    /// newest.
+    /// The action that creates the revision, or that renumbers an older revision to be the newest. `None` if the
+    /// revision is already the newest.
     pub action: Option<Action>,
 }
 
@@ -109,8 +109,8 @@ impl<K: OneKind> Snapshot<'_, K> {
 }
 
 /// Returns the revisions that may be relevant to an owner: its own revisions, orphaned revisions in its namespace, and
-/// revisions whose names could collide with a new revision. Filters before converting, because a namespace can have
-/// many unrelated revisions.
+/// revisions whose names could collide with a new revision. The cached objects are filtered before they are converted
+/// to typed revisions, because a namespace can have many unrelated revisions.
 pub fn relevant(caches: &Caches, owner: &ObjectMeta) -> Vec<ControllerRevision> {
     let prefix = format!("{}-", owner.name);
     let is_relevant = |meta: &ObjectMeta| match meta::controller_of(meta) {

@@ -18,8 +18,8 @@ pub struct TtlAfterFinishedController {
 /// A Job that may have to be deleted.
 pub struct Observed {
     job: Job,
-    /// Whether the Job's CronJob has not recorded it yet. If the Job were deleted now, the CronJob would create it
-    /// again.
+    /// Whether the Job belongs to a CronJob whose status does not record this run yet. If the Job were deleted now, the
+    /// CronJob would create it again.
     is_unrecorded: bool,
 }
 
@@ -113,7 +113,7 @@ mod tests {
             (Some(30), "Failed", 500, false, None),
             (Some(0), "Complete", 100, false, None),
             (Some(0), "Complete", 100, true, seconds(1)),
-            // The clock that recorded the finish time is ahead.
+            // The finish time was recorded by a clock that runs ahead of the controller's clock.
             (Some(30), "Complete", 90, false, seconds(40)),
         ] {
             let plan =

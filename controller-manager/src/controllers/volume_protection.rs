@@ -1,5 +1,5 @@
-//! Prevents the deletion of claims that pods use and of volumes that are bound, with a finalizer that is removed after
-//! the last use.
+//! Prevents the deletion of claims that pods use, and of volumes that are bound. Each such object has a finalizer,
+//! which is removed once the object is no longer in use.
 
 use std::time::Duration;
 
@@ -120,7 +120,7 @@ impl Controller for VolumeProtection {
     }
 }
 
-/// Returns whether any pod uses a terminating claim. `cache_synced` is whether the pod cache has caught up with the
+/// Returns whether any pod uses a terminating claim. `cache_synced` tells whether the pod cache has caught up with the
 /// claim's deletion.
 fn claim_usage<'a>(claim: &PersistentVolumeClaim, pods: impl Iterator<Item = &'a Pod>, cache_synced: bool) -> Usage {
     let mut found = Usage::Unused;
@@ -128,7 +128,7 @@ fn claim_usage<'a>(claim: &PersistentVolumeClaim, pods: impl Iterator<Item = &'a
         if !pod.spec.node_name.is_empty() {
             return Usage::InUse;
         }
-        // An unscheduled pod may already have a node that the stale cache does not show.
+        // The cache shows this pod as unscheduled. If the cache is stale, the pod may have been scheduled since.
         if !cache_synced {
             found = Usage::Unknown;
         }
@@ -138,8 +138,8 @@ fn claim_usage<'a>(claim: &PersistentVolumeClaim, pods: impl Iterator<Item = &'a
 
 fn uses(pod: &Pod, claim: &PersistentVolumeClaim) -> bool {
     let meta = &pod.metadata;
-    // As in Kubernetes, ignore a force-deleted pod for its ephemeral claim. Its kubelet is finished with it, and the
-    // pod's deletion may be waiting for the claim.
+    // As in Kubernetes, a force-deleted pod does not count as a user of its own ephemeral claim. The kubelet has
+    // finished with the pod, and the pod's deletion may be waiting for the claim's deletion.
     let is_shut_down = meta.deletion_timestamp.is_some() && meta.deletion_grace_period_seconds == Some(0);
     claims(pod).any(|used| {
         used.name == claim.metadata.name && (!used.is_ephemeral || (!is_shut_down && check_owner(pod, claim).is_ok()))
@@ -159,7 +159,8 @@ fn plan(observed: Observed) -> Plan {
             finalizer,
         },
         (true, true, Usage::Unknown) => return Plan { requeue_after: Some(CACHE_SYNC_RETRY), ..Plan::default() },
-        // The apiserver adds the finalizer to new objects. This object predates that.
+        // The apiserver adds the finalizer to new objects, but this object was created by an earlier version that did
+        // not.
         (false, false, _) => {
             object.meta_mut().finalizers.push(finalizer.to_owned());
             Action::Update(Box::new(object))

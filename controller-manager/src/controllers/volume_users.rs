@@ -14,7 +14,8 @@ pub enum IndexKey {
     Claim(String, String),
     /// A volume name. Maps to its VolumeAttachments.
     Volume(String),
-    /// A volume's unique driver name. Maps to the nodes that list it as attached.
+    /// The name that a volume has in a node's status, for example `kubernetes.io/csi/DRIVER^HANDLE`. Maps to the nodes
+    /// that list the volume as attached.
     AttachedName(String),
     /// A node name. Maps to the volumes that have an attachment to the node.
     Node(String),

@@ -166,7 +166,7 @@ impl Action {
 /// The actions to perform, and when to reconcile again.
 #[derive(Debug, Clone, PartialEq, Default)]
 pub struct Plan {
-    /// The actions, in execution order.
+    /// The actions, in execution order. If an action fails, the remaining actions are skipped.
     pub actions: Vec<Action>,
     /// The requeue delay. A change can trigger the next reconciliation sooner.
     pub requeue_after: Option<Duration>,

@@ -1,4 +1,7 @@
-//! The watch caches that all controllers read. Standby replicas also keep them in sync.
+//! The watch caches that all controllers read. Standby replicas also keep their caches in sync.
+//!
+//! Kinds with a generated Rust type have typed caches. All other kinds are stored as JSON in the untyped caches:
+//! built-in kinds that are defined only by a schema (schema-defined kinds), and custom resources.
 
 use std::ops::Deref;
 use std::sync::Arc;
@@ -211,8 +214,8 @@ macro_rules! caches {
     };
 }
 
-/// The kinds for which only metadata is cached. Only the garbage collector reads them, and each can hold a megabyte of
-/// data. The executor updates them with a patch.
+/// The kinds for which only metadata is cached. Only the garbage collector reads them, and one such object can hold a
+/// megabyte of data. The executor updates these objects with a patch, so that their data is preserved.
 pub(super) const METADATA_ONLY: [Kind; 2] = [Kind::ConfigMap, Kind::Secret];
 
 fn strip_to_metadata<K: Meta + Default>(mut full: K) -> K {
@@ -223,8 +226,8 @@ fn strip_to_metadata<K: Meta + Default>(mut full: K) -> K {
     stripped
 }
 
-/// Strips the fields of a pod that only its kubelet reads. The status is kept in full, because controllers write it
-/// back. The executor updates the other fields with a patch.
+/// Strips the fields of a pod that only its kubelet reads. The status is kept in full, because controllers replace it
+/// as a whole. The executor writes other changes as a patch, so that the stripped fields are preserved.
 fn strip_pod(mut pod: Pod) -> Pod {
     let spec = &mut pod.spec;
     let status = &mut pod.status;
@@ -305,7 +308,7 @@ impl Caches {
                 change.new.as_ref().map(|new| new.meta()),
             );
             let change = ObjectChange { kind, old: meta(change.old), new: meta(change.new) };
-            // On a standby replica, no controller is subscribed.
+            // Sending fails if no controller is subscribed, which is normal on a standby replica.
             drop(self.changes.send(change));
         };
         cache.follow(client.clone(), Selection::all(kind.kind()), publish).await

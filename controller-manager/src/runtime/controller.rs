@@ -1,4 +1,5 @@
-//! Runs a controller: turns changes into keys, observes and plans each key, and performs the plans.
+//! Runs a controller. Each change to an object is mapped to the keys of the objects to reconcile. For each key, the
+//! controller observes the caches and makes a plan, which the executor then performs.
 
 use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
@@ -20,7 +21,7 @@ use super::caches::{CachedKind, Caches, ObjectChange};
 use super::executor::{Executor, WrittenRevisions};
 use super::queue::{Attempt, Key, Queue};
 
-/// After a full resync, pause for this multiple of the time that the resync took.
+/// After a full resync, pause for this many times as long as the resync took.
 const RESYNC_COOLDOWN_FACTOR: u32 = 10;
 
 /// A controller, which maps changes to keys, observes the state of a key, and plans actions from that state.
@@ -33,8 +34,9 @@ pub trait Controller: Send + Sync + 'static {
     /// Number of keys that are reconciled in parallel.
     const WORKERS: usize = 1;
 
-    /// Returns the schema-defined kinds that [`Self::observe`] reads. Reconciliation starts only after their caches
-    /// have caught up with the typed caches.
+    /// Returns the schema-defined kinds that [`Self::observe`] reads. These are built-in kinds, such as Job, that are
+    /// cached as JSON instead of in a typed cache. Reconciliation starts only after their caches have caught up with
+    /// the typed caches.
     fn schema_defined_kinds(&self) -> Vec<Kind> {
         Vec::new()
     }
@@ -45,7 +47,7 @@ pub trait Controller: Send + Sync + 'static {
     /// Returns all existing keys. They are reconciled at startup and after missed changes.
     fn all_keys(&self, caches: &Caches) -> Vec<Key>;
 
-    /// Fetches state that is not cached from the apiservers. Runs before [`Self::observe`].
+    /// Queries the apiservers for state that is not in the caches. Runs before [`Self::observe`].
     fn prepare(&self, _: &Caches, _: &Key, _: &Client) -> impl Future<Output = ()> + Send {
         std::future::ready(())
     }
@@ -95,16 +97,17 @@ struct Runner<C> {
 struct KeyState {
     written: WrittenRevisions,
     failure: Option<String>,
-    /// The kinds that have a write with an unknown outcome.
+    /// The kinds for which a write failed with an unknown outcome, such as a timeout.
     uncertain: BTreeSet<CachedKind>,
 }
 
 impl<C: Controller> Runner<C> {
     /// Turns changes into queued keys. Queues all keys after missed changes.
     async fn watch_changes(self: Arc<Self>) {
-        // The typed caches contain all writes of previous leaders, but the schema-defined caches may lag behind.
-        // Waiting for the lowest typed revision is enough. The highest would add seconds, because Leases change
-        // constantly and an idle cache catches up late.
+        // The typed caches contain all writes of previous leaders, but the caches of schema-defined kinds may lag
+        // behind. It is enough for them to reach the lowest revision of any typed cache. Waiting for the highest
+        // revision would take seconds, because Leases advance it constantly and a cache without changes learns of new
+        // revisions only periodically.
         let revision = CachedKind::ALL.iter().map(|kind| self.caches.reached(*kind)).min().unwrap_or_default();
         for kind in self.controller.schema_defined_kinds() {
             self.caches.wait_for(CachedKind::Untyped(kind), revision).await;
@@ -121,7 +124,7 @@ impl<C: Controller> Runner<C> {
                     changes = self.caches.changes();
                     let start = Instant::now();
                     self.add_all();
-                    // Pause so that repeated resyncs do not themselves cause the lag.
+                    // Pause, because back-to-back resyncs would make the controller fall behind again.
                     tokio::time::sleep(start.elapsed().saturating_mul(RESYNC_COOLDOWN_FACTOR)).await;
                 }
                 Err(RecvError::Closed) => return,

@@ -29,7 +29,8 @@ pub fn served_kinds(definition: &CustomResourceDefinition) -> Vec<CustomKind> {
             is_namespaced: spec.scope == "Namespaced",
         })
     };
-    // Conversion webhooks are not called, so the apiserver serves only the storage version of such a definition.
+    // If the definition needs a conversion webhook, use only its storage version, which can be read without a
+    // conversion.
     let storage_version_only = spec.conversion.as_ref().is_some_and(|conversion| conversion.strategy == "Webhook");
     let usable = spec.versions.iter().filter(|version| version.served && (version.storage || !storage_version_only));
     usable.filter_map(|version| kind(&version.name)).collect()
@@ -59,7 +60,8 @@ impl Caches {
     fn sync_watches(&self, client: &Client, tasks: &mut JoinSet<()>, running: &mut BTreeMap<Kind, AbortHandle>) {
         let definitions = self.definitions.all();
         let established = definitions.iter().filter(|definition| has_condition(definition, "Established"));
-        // Keep watching the same version for as long as it is served.
+        // Watch one version of each definition. Keep the version that is already being watched for as long as it is
+        // served.
         let desired: Vec<Kind> = established
             .filter_map(|definition| {
                 let kinds: Vec<Kind> = served_kinds(definition).into_iter().map(Kind::Custom).collect();

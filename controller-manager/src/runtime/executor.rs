@@ -16,7 +16,7 @@ use squall_client::{Api, Client, DeleteRequest, Error, Reason, Reply, ResourceRe
 use super::action::Action;
 use super::caches::{CachedKind, METADATA_ONLY};
 
-/// The field manager for replica counts that a controller sets (Kubernetes: the user agent).
+/// The field manager for replica counts that a controller sets. Kubernetes derives this name from the user agent.
 const FIELD_MANAGER: &str = "kube-controller-manager";
 
 /// The highest revision written, by kind.
@@ -30,7 +30,8 @@ pub struct Executor {
 }
 
 impl Executor {
-    /// Creates an executor. The client's writes should be fenced by the leader Lease.
+    /// Creates an executor. The client should be fenced by the leader Lease, so that the apiservers reject its writes
+    /// after this replica loses leadership.
     #[must_use]
     pub fn new(client: Client, recorder: Recorder) -> Self {
         Self { client, recorder }
@@ -48,7 +49,7 @@ impl Executor {
         &self.client
     }
 
-    /// Returns the current revision of the store, which is at least that of any previous write.
+    /// Returns the current revision of the store, which is at least as high as the revision of any previous write.
     pub async fn revision(&self) -> Result<u64, Error> {
         let namespaces = ResourceRef::collection(Kind::Namespace, "");
         let (revision, _) = self.client.list(&namespaces, "", "metadata.name=default", "").await?;
@@ -227,8 +228,8 @@ impl Executor {
         reply.map(Some)
     }
 
-    /// Updates an object that was read from a cache, unless it has changed since. Fields that the cache strips are
-    /// preserved.
+    /// Updates an object that was read from a cache, unless it has changed since. If the cache strips fields from this
+    /// kind, sends a patch so that those fields are preserved.
     async fn update(&self, resource: &ResourceRef, object: &Object) -> Result<Reply, Error> {
         let is_pod = object.kind() == Kind::Pod;
         if !is_pod && !METADATA_ONLY.contains(&object.kind()) {
@@ -239,8 +240,8 @@ impl Executor {
             .map(|field| (field.to_owned(), full["metadata"][field].clone()));
         let mut patch = json!({"metadata": Map::from_iter(changed)});
         if is_pod {
-            // The StatefulSet controller tries to correct a pod's volumes. As in Kubernetes, the apiserver rejects
-            // that.
+            // Include the volumes, because the StatefulSet controller tries to correct them. As in Kubernetes, the
+            // apiserver rejects such a change.
             patch["spec"] = json!({"volumes": full["spec"]["volumes"]});
         }
         self.client.patch(resource, &patch, Default::default()).await

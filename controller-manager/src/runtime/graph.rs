@@ -86,7 +86,7 @@ impl Graph {
         }
     }
 
-    /// Removes an object whose kind is no longer cached. Its existence becomes unknown.
+    /// Removes an object whose kind is no longer cached. The object is then reported as unseen, not as deleted.
     pub fn forget(&self, kind: CachedKind, meta: &ObjectMeta) {
         let mut state = self.state();
         let object = ObjectRef::of(kind, meta);

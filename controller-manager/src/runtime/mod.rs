@@ -1,7 +1,8 @@
-//! The runtime that all controllers share: the caches, the work queue, and the executor that performs their plans.
+//! The runtime that all controllers share: the caches, the work queue, and the executor that performs the controllers'
+//! plans.
 //!
-//! A controller observes the caches and returns a plan, without side effects. The runtime never reconciles a key before
-//! the caches contain the controller's last write for that key.
+//! A key identifies an object to reconcile. For each key, a controller observes the caches and returns a plan, without
+//! side effects. The runtime never reconciles a key before the caches contain the controller's last write for that key.
 
 mod action;
 mod caches;

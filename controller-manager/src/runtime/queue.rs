@@ -12,7 +12,7 @@ use tokio::time::Instant;
 
 /// Backoff after the first failure (Kubernetes: 5 ms, doubled each time).
 const INITIAL_BACKOFF: Duration = Duration::from_millis(5);
-/// Maximum backoff. Kubernetes waits up to 1,000 s, too long for a local lab.
+/// Maximum backoff. Kubernetes waits up to 1,000 s, which is too long for a local test cluster.
 const MAX_BACKOFF: Duration = Duration::from_secs(10);
 
 /// Identifies an object to reconcile, by namespace and name.

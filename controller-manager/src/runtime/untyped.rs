@@ -1,4 +1,5 @@
-//! The caches of the kinds without generated types: schema-defined kinds and custom resources.
+//! The caches of the kinds that are stored as JSON: custom resources and schema-defined kinds. A schema-defined kind is
+//! a built-in kind, such as Job, that the apiserver handles through its schema.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

@@ -45,7 +45,7 @@ impl Accumulator {
             MacroKind::Filter => Self::List { keeps_element: true, items: Vec::new() },
             MacroKind::TransformMap => Self::Map { merges: false, map: BTreeMap::new() },
             MacroKind::TransformMapEntry => Self::Map { merges: true, map: BTreeMap::new() },
-            // The other macros are not loops, or they loop like `map`.
+            // `map` collects its results in a list. The other macros here either do the same or do not loop at all.
             MacroKind::Map | MacroKind::OptMap | MacroKind::OptFlatMap | MacroKind::SortBy | MacroKind::Bind => {
                 Self::List { keeps_element: false, items: Vec::new() }
             }

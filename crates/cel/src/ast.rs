@@ -52,9 +52,9 @@ pub enum Literal {
 pub struct Select {
     pub operand: Box<Expr>,
     pub field: String,
-    /// `has(operand.field)`.
+    /// Whether this is a presence test: `has(operand.field)`.
     pub is_test: bool,
-    /// `operand.?field`.
+    /// Whether this is an optional selection: `operand.?field`.
     pub is_optional: bool,
 }
 
@@ -79,7 +79,7 @@ pub struct Entry {
     pub value: Element,
 }
 
-/// An object of a named type: `Object.spec{replicas: 1}`.
+/// An object of a named type, for example `Object.spec{replicas: 1}`.
 #[derive(Debug, Clone)]
 pub struct Message {
     pub name: String,
@@ -92,7 +92,7 @@ pub struct Macro {
     pub kind: MacroKind,
     /// The list, map or optional value.
     pub range: Expr,
-    /// The names of the loop variables: either one, or two (the index or key, and the value).
+    /// The names of the loop variables. With two variables, the first is the index or key and the second is the value.
     pub variables: Vec<String>,
     /// The filter condition of `map` and the `transform…` macros, if present.
     pub filter: Option<Expr>,

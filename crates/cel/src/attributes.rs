@@ -1,7 +1,8 @@
 //! Evaluates attributes: identifiers, field selections, indexing, and conditionals that choose between attributes.
 //!
-//! cel-go treats `a.b[c]` as one attribute, which costs 1 plus 1 for each qualifier. As an index or a conditional
-//! branch, an attribute is charged only for its qualifiers. A qualifier that an empty optional skips is free.
+//! Costs follow cel-go, which treats `a.b[c]` as one attribute with two qualifiers, `.b` and `[c]`. An attribute costs
+//! 1, plus 1 for each qualifier. An attribute that is used as an index or as a conditional branch is charged only for
+//! its qualifiers. A qualifier is free if it is skipped because an optional is empty.
 
 use crate::eval::{Evaluator, Outcome, error};
 use crate::functions::Overload;
@@ -117,8 +118,8 @@ mod tests {
 
     use crate::{Program, Value, Variable};
 
-    /// `Observe` in cel-go's `runtimecost.go` charges 1 for an attribute and 1 for each qualifier. `evalWatchAttr` does
-    /// not observe an attribute that is an index or a branch.
+    /// `Observe` in cel-go's `runtimecost.go` charges 1 for an attribute and 1 for each qualifier. `evalWatchAttr`
+    /// omits the first charge for an attribute that is used as an index or a branch.
     #[test]
     fn attribute_cost_counts_qualifiers() {
         let data = [("m", json!({"a": {"b": 1}})), ("l", json!([1, 2])), ("i", json!(1))];

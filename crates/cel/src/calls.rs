@@ -24,8 +24,8 @@ pub fn select_overload(
     overloads.iter().find(fits).copied().ok_or_else(|| no_overload(function, values))
 }
 
-/// Returns the error for a call without a matching overload. cel-go includes the function and argument types, except
-/// for its oldest functions.
+/// Returns the error for a call without a matching overload. cel-go's message includes the function name and the
+/// argument types, except for operators and a few old functions.
 fn no_overload(function: &str, values: &[Value]) -> String {
     match function {
         "contains" | "startsWith" | "endsWith" | "matches" | "find" | "findAll" => NO_OVERLOAD.to_owned(),
@@ -64,7 +64,8 @@ fn has_type(value: &Value, kind: &Type) -> bool {
     }
 }
 
-/// Functions whose cost depends on the overload. cel-go charges 1 if the overload is not known at compile time.
+/// Functions whose cost depends on the overload. cel-go charges only 1 for them if the overload is not known at compile
+/// time.
 const COST_DEPENDS_ON_OVERLOAD: [&str; 9] = ["_+_", "_<_", "_<=_", "_>_", "_>=_", "@in", "bytes", "sort", "string"];
 
 /// Returns the cost that is charged before a call (Kubernetes' `CallCost` and cel-go's `costCall`). `candidates` is the
@@ -75,9 +76,9 @@ pub fn call_cost(function: &str, candidates: usize, overload: &Overload, args: &
         _ if candidates > 1 && COST_DEPENDS_ON_OVERLOAD.contains(&function) => {
             values.iter().map(min_cost).fold(1, u64::max)
         }
-        // cel-go looks up constants in a hash table.
+        // `in` with a constant list is cheap, because cel-go uses a hash table for it.
         ("@in", [_, Checked { node: Typed::Constant { .. }, .. }], [_, list]) => list.size() / COMPARISONS_PER_UNIT,
-        // These functions are charged for their result instead.
+        // These functions are charged after the call, in `result_cost`.
         ("join" | "slice", ..) => 0,
         ("isSorted" | "sum" | "max" | "min" | "indexOf" | "lastIndexOf", _, [target, ..]) => traversal_cost(target),
         ("_==_", _, [Value::Library(_), _]) => 1,
@@ -117,8 +118,8 @@ pub fn pairwise_cost(items: &[Value]) -> u64 {
     pairs.saturating_mul(2).saturating_add(string_cost).saturating_add(NEW_LIST.max).saturating_add(1)
 }
 
-/// Returns the cost of sorting a list whose type was unknown at compile time. cel-go charges 1 regardless of the
-/// length.
+/// Returns the cost of sorting a list whose type was unknown at compile time. The cost is the list's length, whereas
+/// cel-go charges only 1.
 pub fn dynamic_sort_cost(items: &[Value]) -> u64 {
     u64::try_from(items.len()).unwrap_or(u64::MAX).max(1)
 }
@@ -138,13 +139,14 @@ fn containment_cost(function: &str, range: Cidr, other: &Value) -> u64 {
     tenth(bytes.saturating_mul(2)).saturating_add(parsing).saturating_add(masking)
 }
 
-/// How many values can be compared, elements copied, or bytes written for one unit of cost.
+/// The number of values that can be compared for one unit of cost. The next two constants do the same for copied
+/// elements and written bytes.
 const COMPARISONS_PER_UNIT: u64 = 32;
 const COPIES_PER_UNIT: u64 = 32;
 const BYTES_PER_UNIT: u64 = 256;
 
-/// Returns the additional cost of a call's result, beyond what was already `paid`. Kubernetes charges for the result of
-/// `join` only, so a cheap call can build a string of gigabytes there.
+/// Returns the additional cost of a call's result, beyond what was already `paid`. Kubernetes charges only `join` for
+/// its result, so other cheap calls can build a string of gigabytes in Kubernetes.
 pub fn result_cost(function: &str, result: &Value, paid: u64) -> u64 {
     match (function, result) {
         ("join", text) => Range::of(text.size()).scaled(0.2).max,

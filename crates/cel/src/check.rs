@@ -309,8 +309,8 @@ impl Checker {
         Checked { at, kind: Type::map(key, value), declaration: None, node: Typed::Map(checked) }
     }
 
-    /// Checks an object of a named type, which is treated as a map of its fields. The consumer of the value validates
-    /// the fields.
+    /// Checks an object of a named type, such as `Object.spec{replicas: 1}`. The object is treated as a map. Its fields
+    /// are validated later, by the code that uses the value.
     fn message(&mut self, at: usize, Message { name, fields }: Message) -> Checked {
         let namespaced_function = name.split('.').next().unwrap_or_default();
         let is_known = |variable: &Variable| {
@@ -407,7 +407,7 @@ fn type_named(name: &str) -> Option<&'static str> {
         "google.protobuf.Duration",
         "optional_type",
     ];
-    // Only the two `net` library types can be named in rules.
+    // Of the library types, only the two `net` types (IP and CIDR) can be referred to by name in an expression.
     let libraries = functions::LIBRARY_TYPES.iter().map(|(_, name)| name).filter(|name| name.starts_with("net."));
     NAMES.iter().chain(libraries).find(|known| **known == name).copied()
 }

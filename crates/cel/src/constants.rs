@@ -11,13 +11,13 @@ use crate::value::Value;
 const CONVERSIONS: [&str; 10] =
     ["bool", "bytes", "double", "duration", "dyn", "int", "string", "timestamp", "type", "uint"];
 
-/// Replaces constant lists, maps and conversions with their values. An expression that fails is kept, so that it fails
-/// at run time.
+/// Replaces constant lists, maps and conversions with their values. If evaluating such an expression fails, the
+/// expression is left unchanged, so that the error occurs at run time.
 pub fn fold(expr: &mut Checked) {
     expr.for_each_child(&mut fold);
     let is_foldable = match &expr.node {
         Typed::List(items) => items.iter().all(|(item, is_optional)| is_constant(item) && !is_optional),
-        // An object of a named type is built in each evaluation.
+        // Fold only real maps. An object of a named type is also a `Typed::Map`, but is rebuilt in each evaluation.
         Typed::Map(entries) if matches!(expr.kind, Type::Map(..)) => {
             entries.iter().all(|(key, value, is_optional)| is_constant(key) && is_constant(value) && !is_optional)
         }

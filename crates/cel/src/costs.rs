@@ -1,5 +1,5 @@
-//! The cost of a call as a function of its argument sizes. The numbers match Kubernetes and cel-go, because they decide
-//! which rules are accepted.
+//! The cost of a call as a function of its argument sizes. The numbers must match Kubernetes and cel-go, because the
+//! cost decides which validation rules are accepted.
 
 use crate::range::Range;
 
@@ -18,8 +18,8 @@ pub struct Arg {
     pub literal: Option<u64>,
 }
 
-/// The cost of a call, excluding its arguments, and the size of its result if that can be derived from the argument
-/// sizes.
+/// The cost of a call, excluding the cost of evaluating its arguments. Also holds the size of the result, if it can be
+/// derived from the argument sizes.
 #[derive(Debug, Clone, Copy)]
 pub struct CallCost {
     pub cost: Range,
@@ -34,7 +34,8 @@ const PATTERN_COST: f64 = 0.25;
 pub const NEW_LIST: Range = Range::of(10);
 /// The cost of an authorization check, which limits an expression to two checks.
 const AUTHORIZATION_COST: Range = Range::of(350_000);
-/// The cost of one selector requirement, which has at least two characters and allocates a list and an object.
+/// The cost of one selector requirement, for which a list and an object are allocated. A requirement has at least two
+/// characters, so a selector has at most half as many requirements as characters.
 const REQUIREMENT_COST: f64 = 50.0;
 /// The length of the longest regular expression of a named format.
 const MAX_FORMAT_PATTERN_LENGTH: f64 = 128.0;
@@ -168,8 +169,8 @@ fn joined_size(args: &[Arg]) -> Range {
     args.get(1).map_or(texts, |separator| texts.plus(separator.size.times(between)))
 }
 
-/// Returns the cost of a containment check. An address has 4 or 16 bytes and is compared twice, and a string argument
-/// is parsed first.
+/// Returns the cost of a CIDR containment check. The check traverses an address of 4 or 16 bytes twice. A string
+/// argument adds the cost of parsing it.
 fn containment_cost(function: &str, overload: &str, other: Range) -> Range {
     let address = Range { min: 4, max: 16 };
     let mut cost = address.plus(address).scaled(CHARACTER_COST);

@@ -41,7 +41,7 @@ impl Declaration {
             }
             (shape, Json::String(text)) => string_value(shape, text),
             (_, Json::Bool(value)) => Value::Bool(*value),
-            // Schema validation rejects data that does not have its declared type.
+            // Schema validation has already rejected data that does not match its declared type.
             _ => Value::Null,
         }
     }

@@ -1,4 +1,5 @@
-//! The `==` operator. A Kubernetes library type can only be compared with the same type.
+//! The `==` operator. A value of a Kubernetes library type, such as a quantity, can be compared only with a value of
+//! the same type.
 
 use crate::value::Value;
 

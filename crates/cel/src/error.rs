@@ -19,7 +19,8 @@ impl Problem {
     }
 }
 
-/// Maximum number of problems to report. Each repeats its source line, so more would dwarf the expression.
+/// Maximum number of problems to report. Each problem repeats its source line, so the limit keeps the message from
+/// growing much larger than the expression.
 pub const MAX_SHOWN: usize = 16;
 
 /// Formats problems in source order, each with its source line and a position marker.

@@ -69,8 +69,8 @@ struct Estimator<'a> {
 static KEY: Declaration = Declaration { shape: Shape::String, most: 0, least_bytes: 2 };
 
 impl<'a> Estimator<'a> {
-    /// Follows one step from `path`. A step from an expression without a path starts at the root, because cel-go drops
-    /// the first path element.
+    /// Follows one field or element `step` from `path`. If the expression has no path, the result is the root and the
+    /// step is ignored. This matches cel-go, which takes the first path element for the variable's name and drops it.
     fn descend(
         &self,
         path: &SchemaPath<'a>,
@@ -279,7 +279,8 @@ impl<'a> Estimator<'a> {
         }));
     }
 
-    /// Estimates `cel.bind`. cel-go expands it to a comprehension over an empty list, and charges for that list too.
+    /// Estimates `cel.bind`. cel-go expands the macro to a comprehension over an empty list, and also charges for
+    /// creating that list.
     fn bind(&mut self, target: Estimate<'a>, name: &'a str, body: &'a Checked) -> Estimate<'a> {
         self.locals.push(Local { name, path: target.path, size: target.size, entry: target.entry });
         let body = self.estimate(body);

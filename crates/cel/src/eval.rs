@@ -102,7 +102,8 @@ impl<'a, 'p> Evaluator<'a, 'p> {
         Ok(result)
     }
 
-    /// Evaluates `&&` or `||`. A term with the decisive value determines the result, even if other terms fail.
+    /// Evaluates `&&` or `||`. `decisive_value` is `false` for `&&` and `true` for `||`. A term with that value
+    /// determines the result, even if other terms fail.
     fn logical(&mut self, terms: impl Iterator<Item = &'a Checked>, decisive_value: bool) -> Outcome {
         let mut failure = None;
         for term in terms {

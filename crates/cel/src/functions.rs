@@ -9,7 +9,8 @@ use crate::types::Type;
 /// One signature of a function.
 #[derive(Debug, Clone)]
 pub struct Overload {
-    /// The signature as written in the table. Cost calculations use it to identify the overload.
+    /// The signature as written in `FUNCTIONS`, for example `size(string) -> int`. Cost calculations use it to identify
+    /// the overload.
     pub text: &'static str,
     /// Whether the overload is a method, as in `x.f()`.
     pub is_member: bool,
@@ -25,7 +26,7 @@ pub fn find(name: &str) -> Option<&'static [Overload]> {
     TABLE.get(name).map(Vec::as_slice)
 }
 
-/// The library types: each type's name in the table, and its name in error messages.
+/// The Kubernetes library types, as `(name in signatures, name in error messages)`.
 pub const LIBRARY_TYPES: [(&str, &str); 12] = [
     ("Quantity", "kubernetes.Quantity"),
     ("URL", "kubernetes.URL"),
@@ -111,7 +112,7 @@ fn table() -> BTreeMap<&'static str, Vec<Overload>> {
     table
 }
 
-/// Leaks a signature. The table is built only once per process.
+/// Leaks a signature to get a `'static` string. The leak is bounded, because the table is built only once per process.
 fn leak(text: String) -> &'static str {
     Box::leak(text.into_boxed_str())
 }

@@ -1,4 +1,5 @@
-//! Formats strings and numbers as Go does. Error messages quote their inputs, and `string(1e6)` is `1e+06`.
+//! Formats strings and numbers as Go does, so that error messages and results match Kubernetes. For example,
+//! `string(1e6)` is `1e+06`.
 
 use std::fmt::Write;
 
@@ -32,8 +33,9 @@ fn push_escaped(text: &mut String, c: char) {
     };
 }
 
-/// Returns whether a character is a letter, mark, number, punctuation, symbol or space. Rust's `escape_debug` escapes
-/// all other characters, and escapes a mark only at the start of a string.
+/// Returns whether a character is a letter, mark, number, punctuation, symbol or space. These are the characters that
+/// Rust's `escape_debug` leaves unescaped. It does escape a mark at the start of a string, so the check puts an `a` in
+/// front.
 fn is_printable(c: char) -> bool {
     if c.is_ascii() { (' '..='~').contains(&c) } else { format!("a{c}").escape_debug().count() == 2 }
 }

@@ -1,8 +1,11 @@
 //! Regular expressions with Go's syntax, for schema patterns and CEL's `matches`.
 //!
-//! The `regex` crate accepts almost the same syntax. [`translate`] rewrites a pattern where the two differ: in Go,
-//! `\d`, `\w`, `\s` and `\b` are ASCII-only, a brace that does not start a repetition is a literal, and character
-//! classes have no set operations. Syntax that only the crate accepts is rejected.
+//! The `regex` crate accepts almost the same syntax. [`translate`] rewrites a pattern where the two differ:
+//! - In Go, `\d`, `\w`, `\s` and `\b` match only ASCII.
+//! - In Go, a brace that does not start a repetition is a literal.
+//! - In Go, character classes have no set operations.
+//!
+//! Syntax that only the `regex` crate accepts is rejected.
 
 use std::iter::Peekable;
 use std::str::Chars;
@@ -255,8 +258,8 @@ impl Translator<'_> {
         Err(format!("invalid or unsupported Perl syntax: `(?{flags}`"))
     }
 
-    /// Translates a repetition count after its opening brace, or else writes the brace as a literal. Returns whether it
-    /// was a count.
+    /// Translates a repetition count such as `{2,3}`, after its opening brace. If no count follows, writes the brace as
+    /// a literal and returns `false`.
     fn count(&mut self) -> Result<bool, String> {
         let max_len = "1000,1000}".len();
         let text: String = self.rest.clone().take(max_len).collect();

@@ -20,7 +20,7 @@ pub enum TokenKind {
     End,
 }
 
-/// The operators and punctuation. A longer symbol must precede its prefixes.
+/// The operators and punctuation. The first match wins, so a symbol such as `<=` must come before its prefix `<`.
 const SYMBOLS: [&str; 28] = [
     "&&", "||", "==", "!=", "<=", ">=", ".?", "[?", "<", ">", "+", "-", "*", "/", "%", "!", "(", ")", "[", "]", "{",
     "}", ".", ",", ":", "?", "=", "|",
@@ -215,8 +215,8 @@ impl Lexer {
         Ok(TokenKind::Literal(Literal::Double(value)))
     }
 
-    /// Parses an integer literal. The magnitude of `i64::MIN` is out of range without its sign, so the parser checks
-    /// that the sign is present.
+    /// Parses an integer literal without its sign. 9223372036854775808 is valid only after a minus sign. It is returned
+    /// as `i64::MIN`, and the parser checks that the sign is present.
     fn integer(&mut self, start: usize, digits: &str, radix: u32) -> Result<TokenKind, Problem> {
         let value = u64::from_str_radix(digits, radix);
         if matches!(self.peek(0), Some('u' | 'U')) {

@@ -11,8 +11,8 @@ use crate::typed::Checked;
 use crate::value::Value;
 use crate::{Failure, NO_OVERLOAD, calls, library};
 
-/// The costs of a comprehension. cel-go expands a macro to a loop that reads and updates an accumulator in each
-/// iteration.
+/// The costs of a comprehension. cel-go expands a macro to a loop that reads and updates an accumulator (`accu`) in
+/// each iteration. The comments in `LoopCosts::of` show the expansions that the costs come from.
 struct LoopCosts {
     /// The cost of checking the loop condition before each iteration.
     condition: u64,
@@ -26,18 +26,18 @@ struct LoopCosts {
 impl LoopCosts {
     fn of(kind: MacroKind, body: &Checked) -> Self {
         let (condition, iteration, on_match, end) = match kind {
-            // `@not_strictly_false(accu)`, and `accu && body`.
+            // The loop condition is `@not_strictly_false(accu)`, and the step is `accu && body`.
             MacroKind::All => (2, 1, 0, 1),
-            // `@not_strictly_false(!accu)`, and `accu || body`.
+            // The loop condition is `@not_strictly_false(!accu)`, and the step is `accu || body`.
             MacroKind::Exists => (3, 1, 0, 1),
-            // `body ? accu + 1 : accu`, and `accu == 1`.
+            // The step is `body ? accu + 1 : accu`, and the result is `accu == 1`.
             MacroKind::ExistsOne => (0, 0, 2, 2),
-            // `body ? accu + [x] : accu`.
+            // The step is `body ? accu + [x] : accu`.
             MacroKind::Filter => (0, 0, NEW_LIST.saturating_add(3), 1),
-            // `cel.@mapInsert(accu, key, body)`, or without the key.
+            // The step is `cel.@mapInsert(accu, key, body)`. `transformMapEntry` omits the key.
             MacroKind::TransformMap => (0, 3, 0, 1),
             MacroKind::TransformMapEntry => (0, 2, 0, 1),
-            // `accu + [body]`. A constant list costs nothing.
+            // The step is `accu + [body]`. Creating the list is free if the body is constant.
             _ if is_constant(body) => (0, 2, 0, 1),
             _ => (0, NEW_LIST.saturating_add(2), 0, 1),
         };
@@ -129,7 +129,7 @@ impl<'a> Evaluator<'a, '_> {
     }
 
     /// Evaluates `x.optMap(v, e)`, which expands to `x.hasValue() ? optional.of(e with v = x.value()) :
-    /// optional.none()`. The first use of `v` is therefore charged for `x` again.
+    /// optional.none()`. The expansion evaluates `x` twice, so the first use of `v` is charged the cost of `x` again.
     fn optional(&mut self, kind: MacroKind, range: &'a Checked, name: &'a str, body: &'a Checked) -> Outcome {
         let before = self.remaining_budget();
         let Value::Optional(inner) = self.eval(range)? else { return Err(error(NO_OVERLOAD)) };
@@ -190,9 +190,9 @@ mod tests {
         Program::compile(expression, variables).unwrap().eval(values, 1_000_000)
     }
 
-    /// The expected costs are the sums that cel-go observes in its macro expansions (`parser/macro.go`), where
-    /// constants are free. For example, `l.map(x, x)` costs 1 for `l`, 1 for the result, and five times `accu + [x]`: 1
-    /// for `accu`, 10 for the list, 1 for `x` and 1 for the addition.
+    /// The expected costs are those of cel-go's macro expansions (`parser/macro.go`), in which constants are free. For
+    /// example, `l.map(x, x)` costs 1 for `l`, 1 for the result, and 13 for each of its five steps. A step is `accu +
+    /// [x]`, which costs 1 for `accu`, 10 for the list, 1 for `x` and 1 for the addition.
     #[test]
     fn macro_costs_match_their_expansions() {
         for (expression, cost) in [

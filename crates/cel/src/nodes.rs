@@ -1,10 +1,10 @@
-//! Constructors for syntax tree nodes (calls, selections and macros) that enforce the depth limit.
+//! Constructors for syntax tree nodes: calls, selections and macros. The constructors enforce the depth limit.
 
 use crate::ast::{Call, Expr, Literal, Macro, MacroKind, Node, Select};
 use crate::error::Problem;
 
-/// Maximum nesting depth of an expression. cel-go allows 250, but no rule in the operators that were surveyed exceeds
-/// 40.
+/// Maximum nesting depth of an expression. cel-go allows 250, but a survey of the validation rules in real Kubernetes
+/// operators found none deeper than 40.
 pub(super) const MAX_DEPTH: usize = 120;
 
 pub(super) fn too_deep(at: usize) -> Problem {
@@ -106,7 +106,8 @@ fn match_macro(name: &str, args: usize, names: usize) -> Option<(MacroKind, usiz
         let (kind, may_filter) = MacroKind::named(name, variables)?;
         let unfiltered_args = variables.saturating_add(1);
         let fits = args == unfiltered_args || (may_filter && args == unfiltered_args.saturating_add(1));
-        // If a variable is not an identifier, report the error for the form with the fewest variables.
+        // Match even if a variable is not an identifier, so that `expand` reports the error. The form with the fewest
+        // variables is tried first.
         (fits && (names >= variables || variables == 1 || args > 2)).then_some((kind, variables))
     })
 }

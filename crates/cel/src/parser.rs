@@ -32,7 +32,7 @@ pub const RESERVED: [&str; 16] = [
 const EXPRESSION_START_TOKENS: &str = "{'[', '{', '(', '.', '-', '!', 'true', 'false', 'null', NUM_FLOAT, NUM_INT, \
                                        NUM_UINT, STRING, BYTES, IDENTIFIER}";
 
-/// Binary operators and their precedence, lowest first. All are left-associative.
+/// Binary operators as `(symbol, function name, precedence)`, lowest precedence first. All are left-associative.
 const BINARY: [(&str, &str, u8); 14] = [
     ("||", "_||_", 1),
     ("&&", "_&&_", 2),

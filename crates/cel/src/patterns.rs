@@ -9,13 +9,14 @@ use crate::go_regex;
 
 /// Maximum number of cached patterns. An evicted pattern is compiled and charged again.
 const MAX_CACHED_PATTERNS: usize = 64;
-/// The cost of compiling a pattern, per byte. cel-go does not charge for this, but it compiles each pattern only once.
+/// The cost of compiling a pattern, per byte. cel-go does not charge for compilation, because it compiles each pattern
+/// only once.
 const COMPILE_COST_PER_BYTE: u64 = 10;
 /// Maximum size of a compiled pattern, in bytes.
 pub const MAX_PROGRAM: usize = 1 << 20;
 
-/// A cache of compiled regular expressions. The evaluations for one object share it, so that each pattern is compiled
-/// and charged once.
+/// A cache of compiled regular expressions. All rules that validate one object share a cache, so that each pattern is
+/// compiled and charged only once.
 #[derive(Debug, Default)]
 pub struct Patterns(BTreeMap<Arc<str>, Option<Regex>>);
 

@@ -14,7 +14,7 @@ pub struct Local<'a> {
 pub enum Binding<'a> {
     /// A value, or the error from computing it.
     Evaluated(Outcome),
-    /// A value and a cost, which is charged on first use.
+    /// A value that is already computed, and the cost to charge when it is first used.
     Uncharged(Value, u64),
     /// An expression that is evaluated on first use, in the scope where the variable was bound.
     Lazy(&'a Checked),

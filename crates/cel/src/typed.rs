@@ -45,7 +45,7 @@ pub enum Typed {
         /// The arguments. For a method call, the first argument is the receiver.
         args: Vec<Checked>,
     },
-    /// The elements, each with whether it is optional.
+    /// The elements, as `(element, is_optional)` pairs.
     List(Vec<(Checked, bool)>),
     Map(Vec<(Checked, Checked, bool)>),
     Macro {

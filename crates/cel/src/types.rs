@@ -48,7 +48,7 @@ impl Type {
         Self::Optional(Arc::new(inner))
     }
 
-    /// Returns the type inside an optional, or the type itself, and whether it was optional.
+    /// Returns `(inner type, true)` for an optional type, and `(self, false)` for any other type.
     pub fn unwrapped(&self) -> (&Self, bool) {
         match self {
             Self::Optional(inner) => (inner, true),
@@ -123,7 +123,7 @@ impl fmt::Display for Type {
     }
 }
 
-/// The type and size limits of schema data, as rules see it.
+/// The type and size limits of data that has an OpenAPI schema, as CEL expressions see them.
 #[derive(Debug, Clone)]
 pub struct Declaration {
     /// The type of the data.
@@ -224,8 +224,8 @@ pub fn is_reserved(name: &str) -> bool {
     RESERVED.contains(&name) || ["true", "false", "null", "in", "while"].contains(&name)
 }
 
-/// Escapes a field name for use in rules, or returns `None` if it cannot be escaped (Kubernetes: property names that
-/// are not `[a-zA-Z_.-/][a-zA-Z0-9_.-/]*` are not accessible).
+/// Escapes a field name for use in expressions, for example `a-b` becomes `a__dash__b`. Returns `None` if the name
+/// cannot be escaped. As in Kubernetes, only names that match `[a-zA-Z_.-/][a-zA-Z0-9_.-/]*` are accessible.
 #[must_use]
 pub fn escape(name: &str) -> Option<String> {
     if is_reserved(name) {

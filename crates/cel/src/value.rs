@@ -112,8 +112,9 @@ impl From<&Json> for Value {
 }
 
 impl Value {
-    /// Returns the named values for the variables of [`crate::Variable::authorizer`]: an authorizer for the
-    /// requesting user, and a check that is preset to the request's resource.
+    /// Returns the names and values of the two variables that [`crate::Variable::authorizer`] declares. `authorizer`
+    /// checks the permissions of the requesting user. `authorizer.requestResource` is a check whose resource is already
+    /// set to that of the request.
     #[must_use]
     pub fn authorizer(authorizer: &Authorizer, request: AccessCheck) -> [(&'static str, Self); 2] {
         let value =

@@ -4,12 +4,14 @@ use std::sync::Arc;
 
 use crate::types::{Declaration, Type};
 
-/// The type name of a variable that stands for a family of named object types.
+/// The type name of a marker variable, such as `Object`, that lets expressions construct objects like
+/// `Object.spec{replicas: 1}`.
 pub const MESSAGES: &str = "message";
 /// The name of the marker variable that enables `cel.bind`. It is not a valid identifier, so no expression can
 /// reference it.
 const BINDINGS: &str = "@bind";
-/// The names of the authorizer variable, and of the check that is preset to the request's resource.
+/// The names of the two authorization variables. The second is a check whose resource is already set to that of the
+/// request.
 pub const AUTHORIZER: &str = "authorizer";
 pub const REQUEST_RESOURCE: &str = "authorizer.requestResource";
 

@@ -87,8 +87,8 @@ impl Model {
         found
     }
 
-    /// Executes a step and makes it visible to the next plan. A write to the node's status conflicts if the status
-    /// changed after it was read.
+    /// Executes a step and updates the caches, so that the next plan sees the result. A write to the node's status
+    /// conflicts if the status changed after the controller read it.
     fn step(&mut self, step: Step, remaining_steps: &[Step]) {
         let Step::Write(write, node) = step else { unreachable!("{step:?}") };
         let is_status_write = matches!(write, Write::AddToStatus | Write::RemoveFromStatus);

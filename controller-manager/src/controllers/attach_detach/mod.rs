@@ -37,17 +37,18 @@ use plan::{VolumeWaits, plan};
 
 /// Attaches and detaches volumes.
 pub struct AttachDetachController {
-    /// How long to wait before force-detaching a volume from a node that is down and may still write to it.
+    /// How long to wait before force-detaching a volume from a node that is down. Such a node may still write to the
+    /// volume.
     force_detach_timeout: Duration,
     state: Mutex<State>,
 }
 
 #[derive(Default)]
 struct State {
-    /// Volume names by the UID of the pod or attachment that uses them. Needed after a deletion, when only the object's
-    /// metadata is known.
+    /// The names of the volumes that each pod or attachment uses, by its UID. A deletion event carries only the
+    /// object's metadata, so the names must be remembered.
     volumes: HashMap<String, Vec<String>>,
-    /// Wait state by volume name.
+    /// The pending detaches and blocked attaches of each volume, by volume name.
     waits: HashMap<String, VolumeWaits>,
     users: VolumeIndex,
 }
@@ -59,7 +60,8 @@ impl AttachDetachController {
         Self { force_detach_timeout: timing.seconds(360), state: Mutex::default() }
     }
 
-    /// Records the volumes of a pod or attachment, so that they are known after its deletion, and returns them.
+    /// Records the volumes of a pod or attachment, so that they are still known after it is deleted. Returns `volumes`
+    /// unchanged.
     fn remember_volumes(&self, uid: &str, volumes: Vec<String>) -> Vec<String> {
         if !volumes.is_empty() {
             self.state.lock().volumes.insert(uid.to_owned(), volumes.clone());

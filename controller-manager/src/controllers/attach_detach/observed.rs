@@ -48,7 +48,7 @@ pub fn observe(caches: &Caches, users: &mut VolumeIndex, name: &str) -> Option<O
         find(caches, attachment_kind(), "", attachment).filter(is_own)
     });
     let volume = find(caches, Volume::kind(), "", name);
-    // A volume can be deleted before it is detached. The attachment also records the driver and the handle.
+    // A volume can be deleted before it is detached. In that case, read the driver and the handle from the attachment.
     let (driver, handle) = match (&volume, attached.first()) {
         (Some(volume), _) => (text(volume, "spec.csi.driver"), text(volume, "spec.csi.volumeHandle")),
         (None, Some(item)) => (text(item, "spec.attacher"), text(item, "status.attachmentMetadata.volumeHandle")),

@@ -38,8 +38,8 @@ impl VolumeWaits {
     }
 }
 
-/// Detaches the volume from nodes that no longer need it, and attaches it to nodes that do, unless another node holds
-/// it exclusively.
+/// Detaches the volume from nodes that no longer need it, and attaches it to nodes that need it. An exclusive volume is
+/// not attached while another node still has it.
 pub fn plan(observed: &Observed, waits: &mut VolumeWaits, now: Instant, force_detach_timeout: Duration) -> Plan {
     let unique_name = name_of(&observed.driver, &observed.handle);
     let (used, unused): (Vec<&VolumeNode>, Vec<&VolumeNode>) =
@@ -130,7 +130,8 @@ impl VolumeNode {
         Action::Sequential(steps)
     }
 
-    /// Creates the attachment or, once it is attached, adds the volume to the node's status for the kubelet.
+    /// Creates the VolumeAttachment if it does not exist. After the driver has attached the volume, adds the volume to
+    /// the node's status, which tells the kubelet to mount it.
     fn attach(&self, observed: &Observed, unique_name: &str) -> Option<Action> {
         let volume = &observed.volume;
         let node = self.node.as_ref()?;

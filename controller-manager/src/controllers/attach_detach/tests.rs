@@ -1,4 +1,4 @@
-//! Tests the plans for single situations.
+//! Tests the attach and detach plans for individual cases.
 
 use std::sync::Arc;
 use std::time::Instant;

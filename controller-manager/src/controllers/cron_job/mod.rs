@@ -49,7 +49,7 @@ pub struct Observed {
     pub cron_job: CronJob,
     /// The Jobs that the CronJob controls, sorted by name.
     pub jobs: Vec<Job>,
-    /// The names of other Jobs in the namespace that have this CronJob's name prefix.
+    /// The names of Jobs in the namespace that start with this CronJob's name, but that this CronJob does not control.
     pub taken_names: Vec<String>,
     /// When the schedule changed, if the controller observed the change.
     pub schedule_changed_at: Option<Timestamp>,

@@ -29,7 +29,8 @@ pub fn plan(observed: &Observed, timing: &Timing, now: Timestamp) -> Plan {
     if !is_inactive && let Some(schedule) = schedule(cron_job, &mut plan.actions) {
         Evaluation { observed, schedule, timing, now }.start_due_job(&mut status, &mut plan);
     }
-    // Record the scheduled time in the status before deleting the Job that proves it ran.
+    // Update the status before deleting old Jobs. Until the status records a scheduled time, its Job is the only
+    // evidence that the run happened.
     if status != cron_job.status {
         actions.push(Action::UpdateStatus(Box::new(CronJob { status, ..cron_job.clone() }.into())));
     }
@@ -61,8 +62,8 @@ fn schedule(cron_job: &CronJob, actions: &mut Vec<Action>) -> Option<Schedule> {
             }
         },
     };
-    // As in Kubernetes, only a CronJob created before validation rejected `TZ` can have it in its schedule. It
-    // overrides `timeZone`.
+    // As in Kubernetes, validation rejects `TZ` in a schedule, so only a CronJob created before that rule can have it.
+    // `TZ` overrides `timeZone`.
     let has_own_zone = text.contains("TZ");
     if has_own_zone {
         let message = format!(
@@ -97,7 +98,8 @@ impl Evaluation<'_> {
         if Mutant::ForgetTimes.is_on() {
             status.last_schedule_time = None;
         }
-        // Intervals (`@every 5m`) are also measured from the last scheduled time, or else from the creation time.
+        // Find the latest due time after the last scheduled time, or after the creation time if no Job has run. An
+        // interval such as `@every 5m` is measured from the same point.
         let last = last_schedule_time(status).unwrap_or(cron_job.metadata.creation_timestamp);
         let last = Timestamp::from_second(last.seconds).unwrap_or(Timestamp::MIN);
         let latest = self.schedule.latest(last, self.now);
@@ -127,8 +129,8 @@ impl Evaluation<'_> {
         self.create_job(start_due_job, status, plan);
     }
 
-    /// Returns the cutoff for missed runs. A scheduled time must be within the starting deadline and after the last
-    /// schedule change.
+    /// Returns the time at or before which missed runs are skipped. A run starts only if its scheduled time is within
+    /// the starting deadline and after the last schedule change.
     fn earliest(&self) -> Timestamp {
         let deadline = self.observed.cron_job.spec.starting_deadline_seconds;
         let deadline = deadline.map(|seconds| self.now.checked_sub(self.timing.seconds(seconds)));

@@ -1,7 +1,7 @@
 //! Tracks the schedule of each CronJob and when it last changed.
 //!
-//! A new schedule also matches times before the change. Those times were not missed and must not start a Job
-//! (Kubernetes issues 57853 and 63371).
+//! A new schedule may also match times before the change. Those times do not count as missed runs and must not start a
+//! Job (Kubernetes issues 57853 and 63371).
 
 use std::collections::HashMap;
 

@@ -9,7 +9,7 @@ use squall_server::Timing;
 use super::{Observed, plan};
 use crate::runtime::Action;
 
-/// A CronJob created at second 0, so the Job for the third minute is named `tick-3`.
+/// A simulated CronJob named `tick`. It is created at the Unix epoch, so the Job for minute 3 is named `tick-3`.
 #[derive(Clone)]
 pub struct Simulation {
     pub cron_job: CronJob,
@@ -37,8 +37,8 @@ impl Simulation {
         Self { cron_job, jobs: Vec::new(), created: Vec::new(), schedule_changed_at: None }
     }
 
-    /// Reconciles until nothing changes. Returns the Jobs that were created (`+3`) and deleted (`-2`), and the reasons
-    /// of other events.
+    /// Reconciles until nothing changes. Returns a trace of what happened: `+3` means that Job `tick-3` was created,
+    /// `-2` means that `tick-2` was deleted, and any other word is the reason of an event.
     pub fn settle(&mut self, second: i64) -> String {
         let mut done = Vec::new();
         for _ in 0..9 {

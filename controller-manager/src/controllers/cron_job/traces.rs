@@ -84,8 +84,8 @@ fn starting_deadline_skips_late_runs() {
         ("*/2 * * * *", Some(10), 130, ""),
         ("*/2 * * * *", Some(0), 120, ""),
         ("*/2 * * * *", None, 239, "+2"),
-        // Kubernetes measures an interval from the deadline, so it never starts a Job if the interval is longer than
-        // the deadline.
+        // Kubernetes measures an `@every` interval from `now - startingDeadlineSeconds`, so it never starts a Job if
+        // the interval is longer than the deadline. Squall does start the Job.
         ("@every 2m", Some(10), 125, "+2"),
     ] {
         let mut sim = Simulation::new(schedule, "Allow");

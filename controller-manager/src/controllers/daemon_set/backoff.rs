@@ -1,5 +1,5 @@
-//! Exponential backoff for deleting failed daemon pods. The node may reject the replacement too, so each successive
-//! failed pod is kept longer.
+//! Exponential backoff for deleting failed daemon pods. Deleting a failed pod triggers its replacement, which the node
+//! may reject too. Each successive failed pod is therefore kept longer.
 
 use std::collections::HashMap;
 use std::time::{Duration, Instant};
@@ -28,17 +28,17 @@ struct OwnerState {
     nodes: HashMap<String, LastFailure>,
 }
 
-/// The last failed pod that was released for deletion on a node.
+/// The most recent failed pod on a node whose backoff has expired.
 struct LastFailure {
     uid: String,
     at: Instant,
-    /// Minimum time after `at` before the next failed pod is deleted.
+    /// Minimum time after `released_at` before the next failed pod on the node is deleted.
     delay: Duration,
 }
 
 impl FailureBackoff {
-    /// Returns the remaining backoff of each failed pod, by UID. A pod with no remaining backoff is recorded as
-    /// deleted.
+    /// Returns the remaining backoff of each failed pod, by UID. When a pod's backoff has expired, this assumes that
+    /// the caller deletes the pod, and starts the backoff for the next failure on its node.
     pub fn observe<'a>(
         &self,
         owner: &Key,

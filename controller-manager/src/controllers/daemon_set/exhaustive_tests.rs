@@ -1,8 +1,8 @@
 //! Exhaustive test of rolling updates, from every initial state of up to three nodes.
 //!
-//! A node is eligible, has a `NoSchedule` or `NoExecute` taint, or is deleted, and it has any mix of old and new pods.
-//! From each state, the update must respect the availability limits and end with one new, available pod on each
-//! eligible node.
+//! Each node is in one of four states: eligible, tainted with `NoSchedule`, tainted with `NoExecute`, or deleted. It
+//! starts with any mix of old and new pods. From each state, the update must respect the availability limits and end
+//! with one new, available pod on each eligible node.
 
 use std::time::Duration;
 
@@ -11,7 +11,7 @@ use super::manage::manage;
 use super::node_pods::{Changes, DaemonPod, Health, NodePods};
 use super::rolling::{Limits, roll};
 
-/// The possible initial pods of a node. `true` marks an updated pod.
+/// The possible initial pods of a node, as `(is_new, health)` pairs.
 const INITIAL_PODS: [&[(bool, Health)]; 11] = [
     &[],
     &[(false, Health::Available)],

@@ -1,5 +1,5 @@
-//! Keeps one pod on each eligible node, regardless of its template. Creates missing pods, and deletes terminal and
-//! surplus pods.
+//! Keeps one pod on each eligible node, whether or not that pod uses the latest template. Creates missing pods, and
+//! deletes terminal and surplus pods.
 
 use std::cmp::Reverse;
 
@@ -15,7 +15,7 @@ pub fn manage(nodes: &[NodePods], allow_surge: bool) -> Changes {
             Fit::Eligible if node.pods.is_empty() => changes.create.push(node.index),
             Fit::Eligible | Fit::KeepExisting => keep_one(node, allow_surge, &mut changes),
             Fit::Ineligible => changes.delete.extend(node.active_pods().map(|pod| pod.index)),
-            // The pod garbage collector deletes the bound pods.
+            // Delete only the unbound pods. The pod garbage collector deletes pods that are bound to a deleted node.
             Fit::NodeDeleted => {
                 changes.delete.extend(node.active_pods().filter(|pod| !pod.is_bound).map(|pod| pod.index))
             }
@@ -30,7 +30,8 @@ fn keep_one(node: &NodePods, allow_surge: bool, changes: &mut Changes) {
     let (in_backoff, terminal): (Vec<DaemonPod>, Vec<DaemonPod>) =
         terminal.into_iter().partition(|pod| matches!(pod.health, Health::Failed(wait) if !wait.is_zero()));
     changes.delete.extend(terminal.iter().map(|pod| pod.index));
-    // Wait for the backoff. In Kubernetes issue 124388, surge kept creating pods while failed pods waited for deletion.
+    // Do not create a replacement while a failed pod is in backoff. In Kubernetes issue 124388, surge kept creating
+    // pods while failed pods waited for deletion.
     if allow_surge && node.fit == Fit::Eligible && running.is_empty() && in_backoff.is_empty() {
         changes.create.push(node.index);
     }
@@ -43,7 +44,8 @@ fn keep_one(node: &NodePods, allow_surge: bool, changes: &mut Changes) {
     }
 }
 
-/// Returns the pods to delete during a surge. One new and one old pod are kept until the old pod is no longer needed.
+/// Returns the pods to delete during a surge. A node keeps at most one new pod and one old pod. The old pod is deleted
+/// too if it is unready or the new pod is available.
 fn surge_surplus(running: &[DaemonPod]) -> Vec<usize> {
     let (new, old): (Vec<DaemonPod>, Vec<DaemonPod>) = running.iter().copied().partition(|pod| pod.is_new);
     let mut surplus: Vec<usize> = new.iter().skip(1).chain(old.iter().skip(1)).map(|pod| pod.index).collect();

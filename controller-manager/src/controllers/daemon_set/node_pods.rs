@@ -7,7 +7,8 @@ use super::fit::Fit;
 /// The health of a pod, ordered from worst to best.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Health {
-    /// The pod failed. Holds the remaining backoff before it is deleted, because its replacement may fail too.
+    /// The pod failed. Holds the remaining backoff before the pod is deleted. The backoff exists because a replacement
+    /// may fail too.
     Failed(Duration),
     /// The pod succeeded, although a daemon pod should run forever.
     Succeeded,
@@ -39,7 +40,7 @@ pub struct NodePods {
     /// The node's index in the observed nodes.
     pub index: usize,
     pub fit: Fit,
-    /// The pods, with bound pods first and then by age, oldest first. Excludes terminal pods that are being deleted,
+    /// The pods, sorted with bound pods first and then oldest first. Excludes terminal pods that are being deleted,
     /// because they no longer use node resources.
     pub pods: Vec<DaemonPod>,
 }

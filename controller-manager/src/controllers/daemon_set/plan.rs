@@ -23,8 +23,8 @@ use crate::controllers::revisions::{self, CurrentRevision, Naming, Snapshot};
 use crate::runtime::ownership::{claim, claim_action};
 use crate::runtime::{Action, Plan};
 
-/// Maximum number of pods to create, and to delete, in one reconciliation. The same as for other workloads, and twice
-/// Kubernetes' limit.
+/// Maximum number of pod creations in one reconciliation, and also the maximum number of deletions. Squall uses the
+/// same limit for all workloads; Kubernetes' limit for DaemonSets is 250.
 const BURST_REPLICAS: usize = 500;
 /// Delay after a reconciliation, per 100 nodes.
 const COOLDOWN_PER_100_NODES: Duration = Duration::from_millis(2);

@@ -5,8 +5,8 @@ use squall_api::controller_revision::REVISION_LABEL;
 use squall_api::core::v1::{Pod, PodSpec, Toleration};
 use squall_api::{meta, node_affinity};
 
-/// The pod label that holds the pod's template generation, and the DaemonSet annotation that holds the latest template
-/// generation.
+/// The template generation is stored in two places. This pod label holds the generation that the pod was created from.
+/// The DaemonSet annotation below holds the latest generation.
 const GENERATION_LABEL: &str = "pod-template-generation";
 const GENERATION_ANNOTATION: &str = "deprecated.daemonset.template.generation";
 

@@ -41,8 +41,8 @@ impl Limits {
     }
 }
 
-/// Plans the next step of the update. Call this only when `manage` has nothing to do. Deleted nodes do not block the
-/// update, whereas Kubernetes waits until their pods are deleted.
+/// Plans the next step of the update. Call this only when `manage` has nothing to do. Pods on deleted nodes do not
+/// block the update, whereas Kubernetes waits until those pods are deleted.
 pub fn roll(nodes: &[NodePods], limits: Limits) -> Changes {
     match limits.max_surge {
         0 => delete_then_create(nodes, limits.max_unavailable),
@@ -109,7 +109,8 @@ fn create_then_delete(nodes: &[NodePods], max_surge: usize) -> Changes {
             (true, _, _) => surging = surging.saturating_add(1),
             (false, true, true) => candidates.push(node.index),
             (false, true, false) => changes.create.push(node.index),
-            // In Kubernetes issue 118823, a node that was no longer eligible blocked the update forever.
+            // This node cannot get a new pod, so its old pod is removed without a replacement. In Kubernetes issue
+            // 118823, such a node blocked the update forever.
             (false, false, true) => removable.push(pod),
             (false, false, false) => changes.delete.push(pod),
         }

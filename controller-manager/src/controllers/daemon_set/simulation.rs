@@ -24,7 +24,8 @@ pub struct Simulation {
     /// The pods, oldest first.
     pub pods: Vec<Pod>,
     pub revisions: Vec<ControllerRevision>,
-    /// The pod versions on each node after each change: `1` is available, `1?` is not ready, and `1!` is terminating.
+    /// The pod versions on each node after each change. For version 1, `1` is an available pod, `1?` is not ready, `1!`
+    /// is terminating, and `1x` has failed. `+` joins the pods of one node, and `-` is a node without pods.
     pub trace: Vec<String>,
     /// The reasons of the recorded events.
     pub events: Vec<&'static str>,

@@ -1,8 +1,8 @@
 //! Exhaustive test of one rollout step, from every state of a Deployment with up to eight replicas.
 //!
-//! For each state, the step must respect `maxSurge` and `maxUnavailable`, and must make progress unless a replica is
-//! still becoming available. Each change reduces `old + |new - desired|`, so every rollout finishes after a bounded
-//! number of changes.
+//! For each state, the step must respect `maxSurge` and `maxUnavailable`. It must also make progress, unless a replica
+//! is still becoming available. Progress means reducing `old replicas + |new replicas - desired replicas|`, so every
+//! rollout finishes after a bounded number of steps.
 
 use squall_api::intstr::IntOrString;
 

@@ -15,7 +15,8 @@ struct Scaling {
     recreate: bool,
 }
 
-/// Counts the steps of a rollout from v1 to v2, including those in which one more replica becomes available.
+/// Counts the steps of a rollout from v1 to v2. A step is either a reconciliation or one more replica becoming
+/// available.
 fn count_steps(replicas: i32, surge: &str, unavailable: &str) -> usize {
     let mut sim = Simulation::new(replicas, surge, unavailable);
     sim.settle(|_| true);
@@ -27,8 +28,8 @@ fn count_steps(replicas: i32, surge: &str, unavailable: &str) -> usize {
     count
 }
 
-/// Rolls out v2, applies `change` part way through, and runs until nothing changes. Returns the simulation and the
-/// highest total that was allowed at any time.
+/// Rolls out v2, applies `change` part way through, and runs until nothing changes. Returns the simulation, and the
+/// highest total number of replicas that the strategy allowed at any time.
 fn run(replicas: i32, surge: &str, unavailable: &str, change: Scaling) -> (Simulation, i32) {
     let mut sim = Simulation::new(replicas, surge, unavailable);
     sim.settle(|_| true);

@@ -170,8 +170,9 @@ impl Reconciliation<'_> {
         }
     }
 
-    /// Returns the index of the new ReplicaSet, and plans its creation if it does not exist. If its name is taken,
-    /// returns `Err` with a plan that increments the collision count, which changes the hash.
+    /// Returns the index of the new ReplicaSet, and plans its creation if it does not exist. If the name is already
+    /// taken, returns `Err` with a plan that increments the collision count. The next attempt then gets a different
+    /// hash, and so a different name.
     fn get_or_create_new(
         &self,
         sets: &mut Vec<Arc<ReplicaSet>>,
@@ -202,7 +203,8 @@ impl Reconciliation<'_> {
         Ok(index)
     }
 
-    /// Reports that the previous attempt to create the new ReplicaSet failed. The creation is still retried.
+    /// Returns the event and status update that report a failed previous attempt to create the new ReplicaSet, if there
+    /// was one. The caller still retries the creation.
     fn creation_failed(&self, name: &str) -> Vec<Action> {
         const REASON: &str = "ReplicaSetCreateError";
         let Some(failure) = &self.observed.failure else { return Vec::new() };
@@ -245,9 +247,9 @@ impl Reconciliation<'_> {
         }
     }
 
-    /// Like [`Self::resize`], but updates the replica annotations even if the size is unchanged. With one active
-    /// ReplicaSet, Kubernetes keeps the stale annotations and detects a scaling event forever (Kubernetes issue
-    /// 102551).
+    /// Like [`Self::resize`], but updates the replica annotations even if the size is unchanged. When only one
+    /// ReplicaSet is active, Kubernetes keeps the stale annotations, so it sees a scaling event forever and the rollout
+    /// hangs (Kubernetes issue 102551).
     fn resize_and_annotate(&self, set: &mut Arc<ReplicaSet>, desired: i32, actions: &mut Vec<Action>) {
         if !self.resize(set, desired, actions) {
             self.update_size_and_annotations(set, desired, actions);
@@ -292,7 +294,8 @@ impl Reconciliation<'_> {
     fn scale_proportionally(&self, sets: &mut [Arc<ReplicaSet>], active: &mut [usize], actions: &mut Vec<Action>) {
         let allowed = if self.limits.desired > 0 { self.limits.max_total() } else { 0 };
         let total = total(active.iter().map(|index| size(&sets[*index])));
-        // Sort largest first. On a tie, the newer ReplicaSet grows first and the older ReplicaSet shrinks first.
+        // Sort by size, largest first. Among equal sizes, put the newer ReplicaSet first when scaling up, and the older
+        // one first when scaling down.
         active.sort_by_key(|index| {
             let age = i32::try_from(*index).unwrap_or(i32::MAX);
             (Reverse(size(&sets[*index])), if allowed > total { age.saturating_neg() } else { age })

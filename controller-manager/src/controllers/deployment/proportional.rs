@@ -3,19 +3,20 @@
 
 use squall_api::counts::total;
 
-/// An active ReplicaSet. Callers list these largest first.
+/// A ReplicaSet whose requested size is not 0. Callers pass the ReplicaSets sorted by size, largest first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct ActiveSet {
     /// `spec.replicas`.
     pub spec: i32,
-    /// The total that was allowed when the ReplicaSet was last resized, or 0 if unknown.
+    /// The Deployment's maximum total of replicas (`replicas + maxSurge`) when this ReplicaSet was last resized, or 0
+    /// if unknown.
     pub max_before: i32,
     /// Number of replicas that can be removed without losing availability: the unavailable replicas of an old
     /// ReplicaSet.
     pub expendable: i32,
 }
 
-/// Returns the new size of each ReplicaSet. `allowed` is the total that is allowed now.
+/// Returns the new size of each ReplicaSet. `allowed` is the Deployment's current maximum total of replicas.
 #[must_use]
 pub fn scale(sets: &[ActiveSet], allowed: i32) -> Vec<i32> {
     let mut sets = sets.to_vec();
@@ -35,7 +36,8 @@ fn remove_expendable(sets: &mut [ActiveSet], allowed: i32) {
         remaining = remaining.saturating_sub(down);
     }
     let removed = excess.saturating_sub(remaining);
-    // `max_before` must not be smaller than the remaining total, or the ReplicaSet would grow.
+    // Each ReplicaSet is later scaled by `allowed / max_before`. Reduce `max_before` by the removed replicas, but keep
+    // it at least at the remaining total. Otherwise a ReplicaSet could grow during a scale-down.
     for set in sets.iter_mut().filter(|set| removed > 0 && set.max_before > 0) {
         set.max_before = set.max_before.max(total).saturating_sub(removed).max(1);
     }
@@ -157,8 +159,9 @@ mod tests {
             context()
         );
         if !annotations_match && !removes_expendable {
-            // If the annotated totals differ from the actual total, Kubernetes shrinks some ReplicaSets while others
-            // grow. If they are smaller, the sum can exceed the limit.
+            // If the annotated totals differ from the actual total, Kubernetes' algorithm shrinks some ReplicaSets
+            // while it grows others. If the annotated totals are smaller, the sum can even exceed the limit. The
+            // remaining checks do not apply to these cases.
             return;
         }
         let moves_in_right_direction =

@@ -57,7 +57,8 @@ fn copy_annotations(deployment: &Deployment, annotations: &mut BTreeMap<String, 
     annotations.extend(copied.map(|(key, value)| (key.clone(), value.clone())));
 }
 
-/// Returns the new ReplicaSet with updated annotations and `minReadySeconds`, or `None` if it is already up to date.
+/// Returns a copy of `set` with the Deployment's annotations, revision and `minReadySeconds`, or `None` if `set` is
+/// already up to date.
 pub fn synced(deployment: &Deployment, set: &ReplicaSet, current_revision: i64) -> Option<ReplicaSet> {
     let mut synced = set.clone();
     let annotations = &mut synced.metadata.annotations;

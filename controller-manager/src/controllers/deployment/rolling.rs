@@ -1,9 +1,10 @@
 //! The arithmetic of a rolling update: (1) [`new_size`] scales up the new ReplicaSet, and (2) [`old_sizes`] scales down
 //! the old ReplicaSets.
 //!
-//! For example, with 3 replicas, `maxSurge: 1` and `maxUnavailable: 0`, the total can be 3+1=4, so the new ReplicaSet
-//! starts with 1 replica (1). While that replica is unavailable, 4-3-1=0 old replicas can be removed (2). Once it is
-//! available, 4-3-0=1 can be removed (2), which allows the next new replica (1).
+//! For example, take 3 replicas, `maxSurge: 1` and `maxUnavailable: 0`. The total can be 3 + 1 = 4, so step (1) gives
+//! the new ReplicaSet 1 replica. Step (2) can remove `total - minimum available - unavailable new` old replicas. That
+//! is 4 - 3 - 1 = 0 while the new replica is unavailable, and 4 - 3 - 0 = 1 once it is available. Removing that old
+//! replica lets step (1) add the next new replica.
 
 use squall_api::counts;
 pub use squall_api::limits::Limits;
@@ -95,7 +96,7 @@ mod tests {
         // The old ReplicaSet requests 3 replicas, but its status still includes 2 that are being deleted.
         let new = Sizes::of(4, 3);
         let old = Sizes::of(3, 5);
-        assert_eq!(old_sizes(&limits(6, "25%", "25%"), new, &[old]), [2], "3 new and 2 old replicas are 6 minus 1");
+        assert_eq!(old_sizes(&limits(6, "25%", "25%"), new, &[old]), [2], "3 new and 2 old replicas make the minimum of 5 available replicas");
     }
 
     #[test]

@@ -99,8 +99,8 @@ impl Simulation {
         acted
     }
 
-    /// Makes one more replica available in the oldest ReplicaSet that has an unavailable replica. Returns `false` if
-    /// there is none.
+    /// Makes one more replica available in the oldest ReplicaSet that has an unavailable replica and that
+    /// `may_become_available` accepts. Returns `false` if there is no such ReplicaSet.
     pub fn make_one_available(&mut self, may_become_available: impl Fn(&ReplicaSet) -> bool) -> bool {
         let waiting =
             |set: &&mut ReplicaSet| set.status.available_replicas < set.status.replicas && may_become_available(set);

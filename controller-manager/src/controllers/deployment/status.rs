@@ -28,8 +28,8 @@ fn condition<'a>(status: &'a DeploymentStatus, condition_type: &str) -> Option<&
     status.conditions.iter().find(|condition| condition.r#type == condition_type)
 }
 
-/// Sets a condition, unless its status and reason are the same as before. The transition time changes only with the
-/// status.
+/// Sets a condition, unless its status and reason are the same as before. The transition time changes only when the
+/// condition's status changes.
 pub fn set_condition(
     status: &mut DeploymentStatus,
     condition_type: &str,

@@ -41,8 +41,8 @@ fn rollout_steps_match_kubernetes() {
     }
 }
 
-/// Like the previous test, but v4 is applied halfway through the rollout of v2. Kubernetes issues 28145 and 98457: a
-/// rollover counted the same pods twice.
+/// Like the previous test, but v4 is applied halfway through the rollout of v2 (a rollover). In Kubernetes issues 28145
+/// and 98457, a rollover counted the same pods twice.
 #[test]
 fn rollover_steps_match_kubernetes() {
     let mut sim = Simulation::new(10, "25%", "25%");

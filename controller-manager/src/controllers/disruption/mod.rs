@@ -1,7 +1,7 @@
 //! The disruption controller, which maintains the PodDisruptionBudget status that the Eviction API relies on.
 //!
-//! `scale` finds the expected number of pods. `stale` resets the `DisruptionTarget` condition of pods that were not
-//! disrupted after all.
+//! `scale` finds the expected number of pods. `stale` resets the `DisruptionTarget` condition of pods that were marked
+//! for disruption but never deleted.
 
 mod scale;
 mod stale;
@@ -19,7 +19,8 @@ use squall_server::Timing;
 
 use crate::runtime::{Action, CachedKind, Caches, Controller, Key, ObjectChange, Plan};
 
-/// The prefix of a key that names a pod. It cannot collide with the name of a PodDisruptionBudget.
+/// The prefix of a work queue key that names a pod instead of a PodDisruptionBudget. Object names cannot contain `/`,
+/// so the two kinds of keys cannot collide.
 const POD_KEY_PREFIX: &str = "pods/";
 /// Keeps the status of PodDisruptionBudgets up to date.
 pub struct DisruptionController {

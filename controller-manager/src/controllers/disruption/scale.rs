@@ -7,8 +7,9 @@ use squall_api::{Kind, Object};
 
 use crate::runtime::Caches;
 
-/// Returns the scale that determines the number of pods of a controller, or `None` if the controller has been deleted.
-/// Fails if the controller has no scale.
+/// Returns the scale that determines how many pods `owner` should have, or `None` if `owner` has been deleted. For
+/// example, a ReplicaSet that belongs to a Deployment uses the Deployment's scale. Fails if the owner's kind has no
+/// scale subresource.
 pub fn of_controller(caches: &Caches, namespace: &str, owner: &OwnerReference) -> Result<Option<Scale>, String> {
     let Some(kind) = caches.kind_of(&owner.api_version, &owner.kind) else {
         return Err(format!("no matches for kind {:?} in version {:?}", owner.kind, owner.api_version));
@@ -62,8 +63,8 @@ mod tests {
     use serde_json::json;
     use squall_api::apps::v1::{Deployment, ReplicaSet};
 
-    /// Returns caches with a Deployment and its ReplicaSet, a ReplicaSet whose Deployment is deleted, a ReplicaSet
-    /// owned by a Rollout, and a StatefulSet.
+    /// Returns caches that contain a Deployment with its ReplicaSet, a ReplicaSet whose Deployment is deleted, a
+    /// ReplicaSet that a Rollout owns, and a StatefulSet.
     fn caches() -> Caches {
         let caches = Caches::new();
         let meta = |name: &str| json!({"namespace": "a", "name": name, "uid": name});

@@ -45,7 +45,7 @@ pub fn find_port(port: &ServicePort, pod: &Pod) -> Option<i32> {
     }
 }
 
-/// Returns the pod's hostname, if its subdomain is this Service.
+/// Returns the pod's `spec.hostname` if its `spec.subdomain` is the name of this Service.
 pub fn hostname(service: &Service, pod: &Pod) -> Option<String> {
     let is_in_subdomain = !pod.spec.hostname.is_empty()
         && pod.spec.subdomain == service.metadata.name

@@ -15,7 +15,8 @@ use crate::runtime::Action;
 const MAX_ENDPOINTS_PER_SLICE: usize = 100;
 const HEADLESS: &str = "service.kubernetes.io/headless";
 
-/// Returns the actions that bring the slices up to date. There is always one slice, even without endpoints.
+/// Returns the actions that bring the slices up to date. A Service always keeps at least one slice, even if it has no
+/// endpoints.
 pub fn reconcile(service: &Service, groups: Vec<Group>, slices: &[&EndpointSlice]) -> Vec<Action> {
     let empty_group =
         || Group { ports: slices.first().map(|slice| slice.ports.clone()).unwrap_or_default(), endpoints: vec![] };
@@ -25,7 +26,7 @@ pub fn reconcile(service: &Service, groups: Vec<Group>, slices: &[&EndpointSlice
     for group in groups {
         let (matching, others): (Vec<_>, Vec<_>) = remaining.into_iter().partition(|slice| slice.ports == group.ports);
         remaining = others;
-        // Reuse an empty placeholder slice for the first endpoints.
+        // If no slice has this group's ports, reuse an empty placeholder slice.
         let placeholder = remaining.iter().position(|slice| matching.is_empty() && slice.endpoints.is_empty());
         let matching = placeholder.map(|at| vec![remaining.remove(at)]).unwrap_or(matching);
         actions.extend(fill(service, group, &matching));

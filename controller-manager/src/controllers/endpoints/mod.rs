@@ -1,5 +1,5 @@
-//! The Endpoints controller. Endpoints is the predecessor of EndpointSlice, with one object per Service, and older
-//! clients still read it.
+//! The Endpoints controller. The Endpoints kind is the predecessor of EndpointSlice and has one object per Service.
+//! Older clients still read it.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

@@ -39,15 +39,17 @@ enum OwnerState {
     Deleted,
     /// The owner is being deleted in the foreground and waits for its dependents, including this object.
     WaitingForDependents,
-    /// The owner has not been observed, but the cache of its kind may be older than the dependent.
+    /// The owner is not in the cache, but it may still exist: the cache of the owner's kind has not yet reached the
+    /// dependent's resource version.
     Unseen,
-    /// The owner's kind is not defined, at least not yet.
+    /// The owner's kind is not defined. A CustomResourceDefinition may still define it later.
     UnknownKind,
     /// The owner's kind is namespaced but the dependent is cluster-scoped, so the lookup cannot succeed.
     Invalid,
 }
 
-/// Encodes the kind and the name of the object in the name of the key.
+/// Returns the work queue key of an object. The key's name holds both the resource and the object name, for example
+/// `deployments.apps/web`.
 fn key(object_ref: &ObjectRef) -> Key {
     Key::new(&object_ref.namespace, format!("{}/{}", object_ref.kind.info().plural_group(), object_ref.name))
 }
@@ -78,7 +80,8 @@ impl Controller for GarbageCollector {
         match (change.old.as_deref(), change.new.as_deref()) {
             (old, Some(new)) => {
                 if old.is_none() {
-                    // Dependents that were observed before this object may have an invalid reference to it.
+                    // The object is new to the cache. Recheck the dependents that were observed before it, because
+                    // their references to it may turn out to be invalid.
                     keys.extend(dependents(new).iter().map(key));
                 }
                 let finalizing = new.deletion_timestamp.is_some()
@@ -98,7 +101,8 @@ impl Controller for GarbageCollector {
             (Some(deleted), None) => keys.extend(dependents(deleted).iter().map(key)),
             (None, None) => {}
         }
-        // An owner that was waiting for this object may no longer be blocked.
+        // The owners of this object may be waiting for it in a foreground deletion. Enqueue them, because the change
+        // may have unblocked them.
         for owner in change.old.iter().flat_map(|old| &old.owner_references) {
             if let Lookup::Found(object_ref) = caches.graph.find(&owner.uid)
                 && caches.meta(object_ref.kind, &object_ref.namespace, &object_ref.name, is_deleting_dependents)
@@ -187,7 +191,8 @@ fn owner_state(owner: &OwnerReference, dependent: &ObjectMeta, caches: &Caches) 
             }
         }
         Lookup::Found(_) | Lookup::Deleted => OwnerState::Deleted,
-        // If the cache has reached the dependent's revision, it would contain the owner.
+        // An owner is created before a dependent refers to it. If the cache has reached the dependent's revision and
+        // does not contain the owner, the owner must have been deleted.
         Lookup::Unseen if caches.reached(kind) >= revision(dependent) => OwnerState::Deleted,
         Lookup::Unseen => OwnerState::Unseen,
     }
@@ -214,8 +219,8 @@ mod tests {
         ObjectMeta { namespace: namespace.to_owned(), name: name.to_owned(), uid, ..ObjectMeta::default() }
     }
 
-    /// Returns caches with an existing ConfigMap `a/here`, a ConfigMap that waits for its dependents, a deleted
-    /// ConfigMap, and a namespace.
+    /// Returns caches with a namespace `a` and three ConfigMaps: `here` exists, `waiting` waits for its dependents, and
+    /// `gone` is deleted.
     fn caches() -> Caches {
         let caches = Caches::new();
         let mut waiting = meta("a", "waiting");

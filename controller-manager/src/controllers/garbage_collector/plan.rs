@@ -9,8 +9,8 @@ use squall_api::metav1::v1::OwnerReference;
 use super::{FOREGROUND_FINALIZER, Item, ORPHAN_FINALIZER, OwnerState, has_finalizer};
 use crate::runtime::{Action, Plan};
 
-/// Delay before an unobserved owner is looked up again. Watches report progress every few seconds, so the owner is
-/// eventually known to exist or to be deleted.
+/// Delay before an unobserved owner is looked up again. Watches report their current revision every few seconds, so the
+/// cache eventually catches up and shows whether the owner exists.
 const UNSEEN_OWNER_RETRY: Duration = Duration::from_millis(100);
 /// Delay before an owner of an unknown kind is looked up again, in case the kind has been defined.
 const UNKNOWN_KIND_RETRY: Duration = Duration::from_secs(30);
@@ -49,8 +49,8 @@ pub fn plan(item: &Item) -> Plan {
         () if has_finalizer(meta, FOREGROUND_FINALIZER) => "Foreground",
         () => "Background",
     };
-    // Delete only if unchanged. The object's cache may lag behind its owner's cache, and the object may have gained
-    // another owner.
+    // Delete the object only if it has not changed. Its cached copy may be stale, and the current object may have
+    // gained another owner.
     plan.actions.push(Action::DeleteUnchanged { object: Box::new(item.object.clone()), propagation });
     plan
 }

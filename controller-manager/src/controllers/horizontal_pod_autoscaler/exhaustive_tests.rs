@@ -12,7 +12,7 @@ use squall_server::Timing;
 
 use super::replicas::{Load, Sample, Target, Tolerances};
 
-/// The state of a pod: its usage of the 100m that it requests, or the reason why the usage is unknown.
+/// The state of a pod that requests 100m: either its usage in milli-units, or the reason why its usage is unknown.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum State {
     Uses(i64),

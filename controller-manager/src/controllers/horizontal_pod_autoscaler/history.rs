@@ -9,7 +9,7 @@ use squall_api::timing::left;
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct ScalingHistory {
     recommendations: Vec<(Timestamp, i32)>,
-    /// The time and size of each change. The size is negative for a scale-down.
+    /// The time of each change, and the number of replicas that it added. The number is negative for a scale-down.
     changes: Vec<(Timestamp, i32)>,
     /// The last requested change. It is added to `changes` once the target has the new size.
     pending_change: Option<PendingChange>,

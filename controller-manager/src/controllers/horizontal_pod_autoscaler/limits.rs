@@ -98,7 +98,8 @@ impl Limits<'_> {
 
     fn limit_by_policies(&self, request: ScaleRequest, behavior: &HorizontalPodAutoscalerBehavior) -> (i32, Reason) {
         if request.desired > request.current {
-            // Do not scale down just because previous policies allowed the target to grow faster.
+            // The policy limit can be below the current size, for example if earlier policies allowed faster growth. A
+            // scale-up must not shrink the target in that case.
             let rate_limit =
                 self.policy_limit(request.current, behavior.scale_up.as_ref(), Direction::Up).max(request.current);
             let (max, reason) = if request.max > rate_limit { (rate_limit, UP_LIMIT) } else { (request.max, TOO_MANY) };
@@ -117,7 +118,7 @@ impl Limits<'_> {
         (request.desired, IN_RANGE)
     }
 
-    /// Returns the furthest replica count that the policies allow in one direction.
+    /// Returns the highest replica count that the policies allow when scaling up, or the lowest when scaling down.
     fn policy_limit(&self, current: i32, rules: Option<&HpaScalingRules>, direction: Direction) -> i32 {
         let Some(rules) = rules else { return current };
         let sizes = rules.policies.iter().map(|policy| self.single_policy_limit(current, policy, direction));
@@ -130,7 +131,8 @@ impl Limits<'_> {
         chosen.unwrap_or(current)
     }
 
-    /// Returns the furthest replica count that one policy allows, relative to the count at the start of its period.
+    /// Returns the highest or lowest replica count that one policy allows. The policy applies to the count at the start
+    /// of its period.
     fn single_policy_limit(&self, current: i32, policy: &HpaScalingPolicy, direction: Direction) -> i32 {
         let period: Duration = self.timing.seconds(policy.period_seconds.into());
         let start = current.saturating_sub(self.history.net_change(period, self.now));
@@ -151,7 +153,8 @@ enum Direction {
     Down,
 }
 
-/// Applies the default limit: one reconciliation can at most double the replica count, or raise it to four.
+/// Applies the limit for an autoscaler without `behavior`: one reconciliation can scale up to at most twice the current
+/// count or to four replicas, whichever is more.
 fn default_limit(request: ScaleRequest) -> (i32, Reason) {
     let rate_limit = request.current.saturating_mul(2).max(4);
     let (max, reason) = if request.max > rate_limit { (rate_limit, UP_LIMIT) } else { (request.max, TOO_MANY) };

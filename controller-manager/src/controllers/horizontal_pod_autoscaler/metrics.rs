@@ -34,7 +34,8 @@ pub struct Failure {
     pub summary: String,
 }
 
-/// Evaluates one metric. `load` must be complete except for its samples.
+/// Evaluates one metric. `load` provides the pods and settings; this function fills in its resource, container and
+/// samples.
 pub fn read(spec: &MetricSpec, observed: &Observed, load: &Load<'_>) -> Result<Reading, Failure> {
     if let Some(source) = &spec.resource {
         let resource = source.name.as_str();

@@ -1,8 +1,8 @@
 //! The HorizontalPodAutoscaler controller, which scales an object based on the resource usage of its pods.
 //!
-//! `plan` drives one reconciliation. `scale` finds the target, and `usage` and `requests` read what its pods use and
-//! request. `metrics` and `replicas` calculate the desired replica count, and `limits` restricts the rate of change
-//! using `history`.
+//! `plan` drives one reconciliation. `scale` finds the target. `usage` reads what the target's pods use, and `requests`
+//! reads what they request. `metrics` and `replicas` calculate the desired replica count. `limits` restricts the rate
+//! of change, based on the past changes in `history`.
 
 #[cfg(test)]
 mod exhaustive_tests;

@@ -26,7 +26,7 @@ use crate::runtime::{Action, Plan};
 const SYNC_PERIOD_SECONDS: i64 = 15;
 /// The longest stabilization window that a spec can have.
 const MAX_WINDOW_SECONDS: i64 = 3_600;
-/// Kubernetes: `--horizontal-pod-autoscaler-tolerance`.
+/// How far usage can deviate from its target without scaling (Kubernetes: `--horizontal-pod-autoscaler-tolerance`).
 const TOLERANCE: f64 = 0.1;
 
 /// Returns the plan for an autoscaler and its updated history.
@@ -46,7 +46,8 @@ pub fn plan(observed: &Observed, timing: &Timing, now: Timestamp) -> (Plan, Scal
     };
     let Reconciliation { status, mut actions, history, .. } = reconciliation;
     let status_update = (status != autoscaler.status).then(|| update_status(autoscaler, status));
-    // After a failed change, write the status before retrying. Otherwise, write the status after the change succeeds.
+    // A failed action skips the rest of the plan. If the last attempt to scale failed, write the status first, so that
+    // it reports the failure. Otherwise scale first, so that the status reports only a change that succeeded.
     let (first, second) =
         if observed.failure.is_some() { (status_update, scale_action) } else { (scale_action, status_update) };
     actions.extend(first.into_iter().chain(second));
@@ -169,7 +170,7 @@ impl Reconciliation<'_> {
         Some(DesiredSize { replicas: decision.replicas, reason, metrics })
     }
 
-    /// Reports an error if the selector is empty or overlaps with that of another autoscaler.
+    /// Reports an error if the target's selector is empty, or if it selects pods that another autoscaler also controls.
     fn check_selector(&mut self, scale: &Scale) -> Result<(), String> {
         if scale.selector.is_empty() {
             let problem = "selector is required".to_owned();
@@ -191,9 +192,11 @@ impl Reconciliation<'_> {
         Ok(())
     }
 
-    /// Evaluates all metrics. Returns the highest replica count with the name of its metric, and the status of each
-    /// metric. Returns `None` if there are not enough metrics; the target is never scaled down while a metric is
-    /// unknown.
+    /// Evaluates all metrics. Returns `((replicas, metric name), statuses)`: the highest recommended replica count, the
+    /// metric that recommends it, and the status of each metric.
+    ///
+    /// Returns `None` if no metric is available, or if some metric is unavailable and the others recommend scaling
+    /// down.
     fn read_metrics(&mut self, current: i32) -> Option<((i32, String), Vec<MetricStatus>)> {
         let observed = self.observed;
         let specs = &observed.autoscaler.spec.metrics;

@@ -1,7 +1,7 @@
 //! Calculates the replica count that a load needs (Kubernetes: `replica_calculator.go`).
 //!
-//! Pods that have no metrics or have just started dampen the change. They count as idle when scaling up, and pods
-//! without metrics count as busy when scaling down.
+//! Pods with unknown usage dampen the change. When scaling up, pods that have no metrics or have just started count as
+//! idle. When scaling down, pods that have no metrics count as busy.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -171,10 +171,11 @@ impl Load<'_> {
         let since = ready.last_transition_time.timestamp();
         let seconds = |seconds| self.timing.seconds(seconds);
         if left(seconds(CPU_INITIALIZATION_SECONDS), start.timestamp(), self.now).is_zero() {
-            // The pod has never been ready.
+            // After the initialization period, a pod counts as initializing only if it has never been ready.
             is_unready && !left(seconds(INITIAL_READINESS_DELAY_SECONDS), start.timestamp(), since).is_zero()
         } else {
-            // The measurement started before the pod was ready.
+            // During the initialization period, a pod counts as initializing if it is unready, or if the measurement
+            // started before it became ready.
             is_unready || !left(sample.window, since, sample.time).is_zero()
         }
     }

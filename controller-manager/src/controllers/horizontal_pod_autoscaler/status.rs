@@ -11,7 +11,7 @@ pub const SCALING_ACTIVE: &str = "ScalingActive";
 /// Whether the allowed range or a policy limits the replica count that the metrics recommend.
 pub const SCALING_LIMITED: &str = "ScalingLimited";
 
-/// Sets a condition. Its transition time changes only with its value.
+/// Sets a condition. Its transition time changes only when `is_true` changes.
 pub fn set_condition(
     status: &mut HorizontalPodAutoscalerStatus,
     condition_type: &str,

@@ -1,4 +1,4 @@
-//! Golden traces of a Deployment's size after each reconciliation, under a load that its pods share.
+//! Golden traces of a Deployment's size after each reconciliation. The total load is spread evenly over its ready pods.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

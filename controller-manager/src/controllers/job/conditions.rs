@@ -27,8 +27,8 @@ pub fn is_finished(job: &Job) -> bool {
     TERMINAL.iter().any(|condition_type| find_true(&job.status, condition_type).is_some())
 }
 
-/// Sets the status, reason and message of a condition. Returns `true` if anything changed. A `False` condition is not
-/// added if it does not exist yet.
+/// Sets the status, reason and message of a condition. Returns `true` if anything changed. If the condition does not
+/// exist yet and `value` is `False`, nothing is added.
 pub fn set(
     status: &mut JobStatus,
     condition_type: &str,

@@ -17,7 +17,8 @@ struct Case {
     failing: usize,
     /// The number of writes after which the controller crashes.
     max_writes: usize,
-    /// Whether pods finish between any two reconciliations, instead of only when the controller is idle.
+    /// Whether a pod finishes after every reconciliation. If `false`, pods finish only when the controller has nothing
+    /// to write.
     is_busy: bool,
 }
 
@@ -76,9 +77,11 @@ fn cases() -> impl Iterator<Item = Case> {
     })
 }
 
-/// Kubernetes issue 105200: a pod was counted twice. Issue 130103: a single-pod Job created two pods, because the
-/// controller saw the finalizer removal before the status update. Issue 109485: pods kept their finalizers after the
-/// Job failed.
+/// Regression test for three Kubernetes issues:
+/// - 105200: a pod was counted twice.
+/// - 130103: a single-pod Job created two pods, because the controller saw the finalizer removal before the status
+///   update.
+/// - 109485: pods kept their finalizers after the Job failed.
 #[test]
 fn each_pod_is_counted_once_despite_controller_crashes() {
     for case in cases() {

@@ -1,5 +1,5 @@
-//! Per-index failure tracking (`backoffLimitPerIndex`). Each pod has annotations that count the previous failures of
-//! its index, so a failed pod must be kept until its replacement exists.
+//! Per-index failure tracking (`backoffLimitPerIndex`). The number of previous failures of an index is stored only in
+//! annotations on its latest pod. A failed pod must therefore be kept until its replacement exists.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -27,7 +27,7 @@ fn previous_failures(pod: &Pod) -> usize {
     count(pod, FAILURE_COUNT_ANNOTATION).saturating_add(count(pod, IGNORED_FAILURE_COUNT_ANNOTATION))
 }
 
-/// Returns whether the pod's failure fails its index permanently.
+/// Returns whether the pod has failed in a way that marks its index as permanently failed.
 pub fn fails_index(pod: &JobPod<'_>, limit: usize, rules: &Rules<'_>) -> bool {
     pod.has_failed(rules)
         && match effect(rules.failure_policy, pod.pod) {
@@ -37,7 +37,8 @@ pub fn fails_index(pod: &JobPod<'_>, limit: usize, rules: &Rules<'_>) -> bool {
         }
 }
 
-/// Returns the last failed pod of each index that needs a replacement. `settled` holds the indexes that do not.
+/// Returns the last failed pod of each index that needs a replacement pod. `settled` holds the indexes that need no
+/// replacement.
 pub fn pods_to_replace<'a>(pods: &[JobPod<'a>], settled: &Indexes, rules: &Rules<'_>) -> BTreeMap<usize, JobPod<'a>> {
     let mut last: BTreeMap<usize, JobPod<'a>> = BTreeMap::new();
     let order = |pod: &JobPod<'_>| (previous_failures(pod.pod), finished_time(pod.pod));

@@ -1,4 +1,4 @@
-//! Sets of completion indexes, in the format of a Job's status and success policy: `0,2-4`.
+//! Sets of completion indexes, in the format that a Job's status and success policy use, for example `0,2-4`.
 
 use std::fmt::{self, Display};
 
@@ -10,7 +10,7 @@ pub struct Indexes {
 }
 
 impl Indexes {
-    /// Parses the indexes below `end`. Skips invalid entries.
+    /// Parses a set of indexes. Skips invalid entries, and drops indexes that are `end` or higher.
     pub fn parse(text: &str, end: usize) -> Self {
         let interval = |part: &str| {
             let (first, last) = part.split_once('-').unwrap_or((part, part));

@@ -1,5 +1,5 @@
-//! In-memory state for each Job: the failures of deleted pods, and a more precise start time than the status has. After
-//! a restart, the controller rebuilds this state from the pods and the status.
+//! In-memory state for each Job: its pod failures, including those of pods that are already deleted, and its precise
+//! start time. After a restart, the controller rebuilds this state from the remaining pods and the Job's status.
 
 use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
@@ -29,7 +29,7 @@ struct Record {
     /// The UIDs of the finished pods that `failures` includes.
     added: HashSet<String>,
     failures: Failures,
-    /// The start time in the status, and the precise time at which it was first observed.
+    /// The start time in the status, and the controller's more precise estimate of it.
     started_at: Option<(Time, Timestamp)>,
 }
 
@@ -69,8 +69,9 @@ impl Record {
         self.failures = self.failures.with_finished(new);
     }
 
-    /// Records when the Job started. The status has a resolution of one second, which is ten seconds of cluster time
-    /// with `fast` timing.
+    /// Records when the Job started. The start time in the status is rounded down to a second. That is too coarse for
+    /// Squall's `fast` timing, where timeouts run ten times faster. This therefore uses the time of the first
+    /// observation, clamped to that second.
     fn record_start(&mut self, stored: Option<Time>, now: Timestamp) {
         if self.started_at.map(|(stored, _)| stored) != stored {
             let exact = |stored: Time| now.clamp(stored.timestamp(), shifted(stored.timestamp(), 1));

@@ -1,7 +1,8 @@
 //! The Job controller, which runs pods until enough of them have succeeded or too many have failed.
 //!
 //! `plan` drives one reconciliation. `outcome` decides whether the Job is finished, `parallelism` decides which pods to
-//! create or delete, and `tracking` counts each finished pod exactly once. `snapshot` holds their shared input.
+//! create or delete, and `tracking` counts each finished pod exactly once. All three read the Job and its pods from a
+//! `snapshot`.
 
 mod backoff;
 mod conditions;
@@ -47,11 +48,12 @@ pub struct JobController {
     tracker: JobTracker,
 }
 
-/// The object that a key names.
+/// The object that a work queue key refers to.
 pub enum Observed {
     /// An unfinished Job.
     Job(Box<ObservedJob>),
-    /// A pod that has the tracking finalizer, but no Job that would remove it.
+    /// A pod that has the tracking finalizer (`batch.kubernetes.io/job-tracking`), but no Job that would remove the
+    /// finalizer.
     AbandonedPod(Arc<Pod>),
 }
 

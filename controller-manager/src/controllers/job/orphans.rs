@@ -1,5 +1,5 @@
-//! Removes the tracking finalizer from pods that no Job will count, because their Job is finished or deleted or they
-//! have no Job.
+//! Removes the tracking finalizer from abandoned pods. The finalizer keeps a pod until its Job has counted it. A pod is
+//! abandoned if it has no Job, or if its Job is finished or deleted.
 
 use serde_json::Value;
 use squall_api::batch::v1::Job;
@@ -13,7 +13,8 @@ use super::pods::{is_tracked, untracked};
 use super::rules::is_external_manager;
 use crate::runtime::{Action, Caches, Key};
 
-/// The prefix of a key that names a pod. A Job's name cannot contain a slash.
+/// The prefix of a work queue key that names a pod instead of a Job. A Job's name cannot contain a slash, so the keys
+/// cannot collide.
 const POD_KEY_PREFIX: &str = "pod/";
 
 /// Returns the key of a pod.
@@ -38,8 +39,8 @@ pub fn is_abandoned(caches: &Caches, pod: &ObjectMeta) -> bool {
         }
 }
 
-/// Returns whether a Job still counts its pods or is managed by an external controller. This runs on every pod change,
-/// so it avoids converting the Job to its typed form.
+/// Returns whether a Job still counts its pods or is managed by an external controller. This function runs on every pod
+/// change, so it reads the Job's JSON instead of converting it to a typed `Job`.
 fn is_counting(caches: &Caches, namespace: &str, name: &str, uid: &str) -> bool {
     let job = caches.untyped.cache(Job::kind()).and_then(|cache| cache.get(namespace, name));
     let Some(Object::Kept(job)) = job.as_deref().map(|job| &job.0) else { return false };

@@ -1,4 +1,5 @@
-//! Decides whether a Job has finished and why: it failed too often, exceeded its deadline, or enough pods succeeded.
+//! Decides whether a Job has finished and why: its pods failed too often, it exceeded its deadline, or enough pods
+//! succeeded.
 
 use std::time::Duration;
 
@@ -46,8 +47,8 @@ impl Outcome {
     }
 }
 
-/// Returns the Job's outcome if it is decided regardless of the running pods. `time_left` is the time until the active
-/// deadline, if there is one.
+/// Returns the Job's outcome if the pods that are still running can no longer change it. `time_left` is the time until
+/// the active deadline, if the Job has one.
 pub fn decide(snapshot: &Snapshot<'_>, time_left: Option<Duration>) -> Option<Outcome> {
     recorded(&snapshot.job.status)
         .or_else(|| by_failure_policy(snapshot))
@@ -81,8 +82,8 @@ fn by_limits(snapshot: &Snapshot<'_>, time_left: Option<Duration>) -> Option<Out
     is_late.then(|| Outcome::failure("DeadlineExceeded", "Job was active longer than specified deadline"))
 }
 
-/// Returns whether the containers of running pods have restarted too often. As in Kubernetes, reaching the limit is
-/// enough, unless the limit is zero.
+/// Returns whether the containers of running pods have restarted too often. As in Kubernetes, this is true as soon as
+/// the restart count equals the backoff limit. A limit of zero is treated as one.
 fn restarted_too_often(snapshot: &Snapshot<'_>) -> bool {
     let running =
         snapshot.in_stage(Stage::Active).chain(snapshot.in_stage(Stage::Terminating)).map(|pod| &pod.pod.status);
@@ -109,8 +110,8 @@ fn by_success_policy(snapshot: &Snapshot<'_>) -> Option<Outcome> {
     Some(Outcome::success("SuccessPolicy", &format!("Matched rules at index {rule}")))
 }
 
-/// Returns a successful outcome if the Job has enough completions and no `active` pods. A Job without `completions`
-/// waits for its remaining pods to exit.
+/// Returns a successful outcome if the Job has enough completions and `active` is 0. A Job without `spec.completions`
+/// needs only one success, but still waits for its remaining pods to exit.
 pub fn completion(snapshot: &Snapshot<'_>, active: usize) -> Option<Outcome> {
     let is_enough = snapshot
         .rules

@@ -62,15 +62,15 @@ fn desired_active(snapshot: &Snapshot<'_>, active: usize) -> usize {
     }
 }
 
-/// Returns the pods to delete: pods without a valid index, duplicate pods of an index, and the least advanced pods
-/// beyond `desired`.
+/// Returns the pods to delete: pods without a valid index, and duplicate pods of an index. If more than `desired` pods
+/// remain, also returns those that have made the least progress.
 fn surplus<'a>(snapshot: &Snapshot<'_>, active: &[JobPod<'a>], desired: usize) -> Vec<JobPod<'a>> {
     let mut order = active.to_vec();
     order.sort_by_cached_key(progress);
     let mut taken = BTreeSet::new();
     let mut needed = Vec::new();
     let mut surplus = Vec::new();
-    // Start with the most advanced pod.
+    // Visit the pods with the most progress first, so that they are the ones that keep their index.
     for pod in order.into_iter().rev() {
         let is_needed = !snapshot.rules.is_indexed || (pod.is_countable && taken.insert(pod.index));
         match is_needed {
@@ -83,8 +83,8 @@ fn surplus<'a>(snapshot: &Snapshot<'_>, active: &[JobPod<'a>], desired: usize) -
     surplus
 }
 
-/// Returns a sort key for how far a pod has progressed (Kubernetes: `ActivePods`). Untracked pods sort first, because
-/// they were already chosen for deletion.
+/// Returns a sort key for how far a pod has progressed (Kubernetes: `ActivePods`). Pods without the tracking finalizer
+/// sort first, because an earlier reconciliation already chose them for deletion.
 fn progress(&JobPod { pod, is_tracked, .. }: &JobPod<'_>) -> impl Ord + use<> {
     let phase = match pod.status.phase.as_str() {
         "Pending" => 0,

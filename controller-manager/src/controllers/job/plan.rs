@@ -83,9 +83,10 @@ struct JobUpdate<'a> {
     change: PodChanges<'a>,
     /// Active pods to delete because the Job's outcome is decided.
     to_stop: Vec<JobPod<'a>>,
-    /// Active pods that need the tracking finalizer again. The controller removed it to delete them, but crashed first.
+    /// Active pods that need the tracking finalizer again. The controller removes the finalizer just before it deletes
+    /// a surplus pod. If it crashes in between, the pod keeps running without the finalizer.
     to_retrack: Vec<JobPod<'a>>,
-    /// Counted pods, whose tracking finalizer can be removed.
+    /// Pods whose result is recorded in the status, so that their tracking finalizer can be removed.
     to_release: Vec<JobPod<'a>>,
     status: JobStatus,
     events: Vec<EventRecord>,
@@ -175,8 +176,9 @@ impl<'a> JobUpdate<'a> {
         self.events.push(EventRecord { object, event_type, reason, message: message.to_owned() });
     }
 
-    /// Returns the actions in execution order. After a failed reconciliation, pod creation comes last so that another
-    /// failure does not block the other actions.
+    /// Returns the actions in execution order. A failed action skips the rest of the plan. If the previous
+    /// reconciliation failed, pod creation therefore comes last, so that a repeated failure does not block the other
+    /// actions.
     fn actions(mut self, failure: Option<&str>) -> Vec<Action> {
         let new: Vec<Action> =
             self.change.missing.iter().map(|index| template::create(self.snapshot, *index)).collect();
@@ -187,7 +189,8 @@ impl<'a> JobUpdate<'a> {
         let (first, last) = if failure.is_some() { (None, new) } else { (new, None) };
         let all = |actions: Vec<Action>| (!actions.is_empty()).then_some(Action::Concurrent(actions));
         let surplus = self.change.surplus.iter().map(|pod| {
-            // The pod will not be counted. The update conflicts if the pod has finished in the meantime.
+            // Remove the finalizer first, so that the deleted pod is not counted as failed. The update conflicts if the
+            // pod has finished in the meantime.
             let untrack = pod.is_tracked.then(|| Action::Update(Box::new(untracked(pod.pod).into())));
             Action::Sequential(untrack.into_iter().chain([self.delete(pod.pod)]).collect())
         });
@@ -201,7 +204,8 @@ impl<'a> JobUpdate<'a> {
         let before = all(surplus.collect()).into_iter().chain(all(to_retrack.collect())).chain(early);
         let mut actions: Vec<Action> = before.chain(first).chain(status_update).collect();
         actions.extend(self.events.iter().cloned().map(Action::Record));
-        // The outcome is in the status by now, so a restarted controller finishes the Job for the same reason.
+        // Stop the pods only after the status records the outcome. A controller that restarts here then finishes the
+        // Job for the same reason.
         actions.extend(all(self.to_stop.iter().map(|pod| self.delete(pod.pod)).collect()));
         actions.extend(late.into_iter().chain(last));
         actions

@@ -80,12 +80,13 @@ impl<'a> JobPod<'a> {
     }
 
     /// Returns whether the pod counts as failed. As in Kubernetes, a terminating pod also counts as failed, because it
-    /// may never report a result, unless the Job waits for pods to terminate.
+    /// may never report a result. The exception is a Job that waits for pods to terminate before replacing them.
     pub fn has_failed(&self, rules: &Rules<'_>) -> bool {
         self.stage == Stage::Failed || (self.stage == Stage::Terminating && !rules.waits_for_termination)
     }
 
-    /// Returns whether the pod has finished and was counted. A pod that the Job deleted was never counted.
+    /// Returns whether the pod has finished and was counted. A terminating pod is excluded, because the controller also
+    /// removes the finalizer from surplus pods without counting them.
     pub fn was_counted(&self) -> bool {
         !self.is_tracked && is_pod_terminal(self.pod) && self.pod.metadata.deletion_timestamp.is_none()
     }

@@ -23,8 +23,8 @@ pub struct Simulation {
     pub job: Job,
     pub pods: Vec<Pod>,
     pub second: i64,
-    /// All writes: `+0` for a created pod, `-0` for a deletion, `~0` for a finalizer removal, the counts of each status
-    /// update, and the reasons of the Job's events.
+    /// A log of all writes and events. For pod 0, `+0` is its creation, `-0` its deletion, and `~0` the removal of its
+    /// finalizer. A status update appears in the format of [`Self::counts`], and an event appears as its reason.
     pub trace: Vec<String>,
     /// The total number of pods created.
     pub created: usize,
@@ -130,7 +130,8 @@ impl Simulation {
         }
     }
 
-    /// Formats the status counts, with uncounted pods after a plus, followed by the true conditions.
+    /// Formats the status as `active/succeeded/failed`, followed by the conditions that are true. Uncounted pods appear
+    /// after a plus, for example `0/0+1/0,SuccessCriteriaMet`.
     pub fn counts(&self) -> String {
         let status = &self.job.status;
         let uncounted = status.uncounted_terminated_pods.clone().unwrap_or_default();

@@ -78,7 +78,8 @@ fn count_finished(job: &Job, rules: &Rules<'_>, pods: &[JobPod<'_>]) -> (usize, 
     let uncounted = status.uncounted_terminated_pods.as_ref();
     let lists = uncounted.map(|uncounted| [uncounted.succeeded.as_slice(), uncounted.failed.as_slice()]);
     let [succeeded, failed] = lists.unwrap_or_default();
-    // A deleted pod can still succeed after it was counted as failed.
+    // Skip pods that are in either uncounted list. A terminating pod can be recorded as failed and still succeed later,
+    // and it must not count twice.
     let known: HashSet<&str> = succeeded.iter().chain(failed).map(String::as_str).collect();
     let new = || pods.iter().filter(|pod| pod.is_tracked && pod.is_countable && !known.contains(pod.uid()));
     let is_failure =

@@ -14,8 +14,8 @@ use super::simulation::Simulation;
 use super::{ObservedJob, plan};
 use crate::runtime::Action;
 
-/// Runs a Job and lets the controller settle after each step. Returns the simulation and one trace per step, after the
-/// initial trace.
+/// Runs a Job and lets the controller settle after each step. Returns the simulation and its traces: one for the Job's
+/// creation, then one for each step.
 fn run(spec: &Value, steps: &[Step]) -> (Simulation, Vec<String>) {
     let mut sim = Simulation::new(spec);
     let mut traces = vec![sim.settle()];
@@ -38,8 +38,8 @@ enum Step {
 }
 use Step::{Deleted, Exits, Waits};
 
-/// A trace lists created pods (`+0`), status updates (active/succeeded/failed, with uncounted pods after a plus),
-/// finalizer removals (`~0`) and deletions (`-0`).
+/// A trace lists pod creations (`+0`), finalizer removals (`~0`), pod deletions (`-0`) and status updates. A status
+/// update is written as `active/succeeded/failed`, with uncounted pods after a plus.
 #[test]
 fn job_steps_match_kubernetes() {
     const DONE: &str = "SuccessCriteriaMet,Complete Completed";

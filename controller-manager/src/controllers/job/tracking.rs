@@ -1,10 +1,12 @@
 //! Counts each finished pod exactly once, even if the controller crashes at any point.
 //!
-//! 1. The UID of a finished pod is recorded in the Job's status. Only then is the pod's finalizer removed.
+//! 1. The UID of a finished pod is recorded in `status.uncountedTerminatedPods` of the Job. Only then is the pod's
+//!    finalizer removed.
 //! 2. Once the finalizer is gone, the UID is removed from the status and the counter is incremented.
 //!
-//! For example, while pod `a` is counted, the status shows `succeeded: 0, uncounted: [a]`, then `succeeded: 1,
-//! uncounted: []`. In an indexed Job, a succeeded pod is recorded by its index instead of its UID, which is idempotent.
+//! For example, when pod `a` succeeds, the status first shows `succeeded: 0, uncounted: [a]`, and then `succeeded: 1,
+//! uncounted: []`. An indexed Job records a succeeded pod by its index instead of its UID. Recording an index twice has
+//! no effect, so the second step is not needed.
 
 use std::collections::HashSet;
 

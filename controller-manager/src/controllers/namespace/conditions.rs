@@ -12,7 +12,8 @@ use squall_api::metav1::v1::Time;
 const REMAINING: &str = "NamespaceContentRemaining";
 const FINALIZERS: &str = "NamespaceFinalizersRemaining";
 
-/// The conditions, in Kubernetes' order: the type, and the reason and message when nothing is wrong.
+/// The conditions in Kubernetes' order, as `(type, reason, message)`. The reason and message apply when nothing is
+/// wrong.
 const CONDITIONS: [(&str, &str, &str); 5] = [
     ("NamespaceDeletionDiscoveryFailure", "ResourcesDiscovered", "All resources successfully discovered"),
     ("NamespaceDeletionGroupVersionParsingFailure", "ParsedGroupVersions", "All legacy kube types successfully parsed"),

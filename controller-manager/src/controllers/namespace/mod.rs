@@ -14,7 +14,8 @@ use squall_api::{Kind, Object};
 
 use crate::runtime::{Action, CachedKind, Caches, Controller, Key, ObjectChange, Plan};
 
-/// The equivalent finalizer that earlier versions of Squall stored in a namespace's `metadata.finalizers`.
+/// Earlier versions of Squall stored this finalizer in a namespace's `metadata.finalizers`, instead of the `kubernetes`
+/// finalizer in `spec.finalizers`.
 const LEGACY_FINALIZER: &str = "squall.dev/namespace-content";
 const RETRY_INTERVAL: Duration = Duration::from_millis(200);
 
@@ -85,8 +86,9 @@ fn plan(observed: &Observed, now: Timestamp) -> Plan {
     if !observed.caches_synced {
         return Plan { requeue_after: Some(RETRY_INTERVAL), ..Plan::default() };
     }
-    // Kinds that no controller reads are not cached, so they are deleted last, when no new objects can be added. Custom
-    // resources are also deleted last, because their controllers may need the other objects.
+    // Two groups of kinds are deleted last, in bulk. Kinds that no controller reads are not cached, so they are deleted
+    // now that no new objects can be added. Custom resources are deleted last because their controllers may need the
+    // other objects.
     let uncached = Kind::all_stored().filter(|kind| kind.info().is_namespaced() && CachedKind::of(*kind).is_none());
     let uncached = observed.custom_kinds.iter().copied().chain(uncached);
     let name = &namespace.metadata.name;

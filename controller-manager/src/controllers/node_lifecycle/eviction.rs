@@ -24,7 +24,7 @@ pub fn evict(node: &Node, pods: &[Arc<Pod>], cluster_timing: &Timing, now: Times
     }
 }
 
-/// Records an event for each pod whose scheduled deletion is cancelled because its taints are removed.
+/// Records an event for each pod whose pending eviction is cancelled because the node's taints are removed.
 pub fn cancellation_events(before: &Node, after: &Node, pods: &[Arc<Pod>]) -> Vec<Action> {
     let has_pending_eviction = |node: &Node, pod: &Pod| {
         let mut used = no_execute(node).filter_map(|taint| toleration(pod, taint));
@@ -49,8 +49,8 @@ fn time_left(node: &Node, pod: &Pod, cluster_timing: &Timing, now: Timestamp) ->
     no_execute(node).filter_map(left).min()
 }
 
-/// Returns the pod's toleration for a taint. As in Kubernetes, the first match applies, regardless of the durations of
-/// later matches.
+/// Returns the pod's toleration for a taint. As in Kubernetes, the first matching toleration applies, even if a later
+/// one has a different duration.
 fn toleration<'a>(pod: &'a Pod, taint: &Taint) -> Option<&'a Toleration> {
     pod.spec.tolerations.iter().find(|toleration| covers(toleration, taint))
 }

@@ -22,15 +22,16 @@ pub struct HealthMonitor {
     summary: Option<(Instant, Arc<ZoneSummary>)>,
 }
 
-/// How long the zone summary is cached, per node. Every node's reconciliation needs the summary, and computing it
-/// visits every node.
+/// The zone summary is cached for this long times the number of nodes. Every node's reconciliation needs the summary,
+/// and computing it visits every node.
 const SUMMARY_TTL_PER_NODE: Duration = Duration::from_micros(50);
 
 /// How much of the cluster is unhealthy. As in Kubernetes, no pod is evicted if all nodes are unhealthy, because a
 /// network fault is the likelier cause. If most of a zone is unhealthy, eviction slows down or stops.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Disruption {
-    /// A minority of the zone is unhealthy, or the whole zone is while other zones are healthy.
+    /// Eviction runs at the normal rate. Either a minority of the zone is unhealthy, or the whole zone is unhealthy
+    /// while another zone has healthy nodes.
     Normal,
     /// Most of the zone is unhealthy.
     Partial {
@@ -78,9 +79,9 @@ impl HealthMonitor {
         self.known.retain(|node| existing.contains(node.as_str()));
     }
 
-    /// Returns whether another node in the zone may be tainted for eviction now and, if so, records the eviction. As in
-    /// Kubernetes, the rate is one node every 10 seconds, or every 100 seconds in a large zone that is mostly
-    /// unhealthy.
+    /// Returns whether the zone's rate limit allows tainting `node` for eviction now. If so, records the eviction. As
+    /// in Kubernetes, the limit is one node every 10 seconds. In a zone that is mostly unhealthy, the limit is one node
+    /// every 100 seconds if the zone is large, and no node otherwise.
     pub fn try_start_eviction(&mut self, node: &Node, disruption: Disruption, timing: &Timing) -> bool {
         let seconds = match disruption {
             Disruption::Normal => 10,
@@ -109,7 +110,7 @@ pub struct ZoneSummary {
 }
 
 impl ZoneSummary {
-    /// Summarizes all nodes, each given with whether it is healthy.
+    /// Summarizes all nodes, given as `(node, is_healthy)` pairs.
     pub fn of<'a>(nodes: impl Iterator<Item = (&'a Node, bool)>) -> Self {
         let mut summary = Self::default();
         for (node, healthy) in nodes {
@@ -131,7 +132,7 @@ impl ZoneSummary {
         let (size, unhealthy) = self.zones.get(zone(node)).copied().unwrap_or_default();
         match () {
             () if !self.any_healthy => Disruption::Full,
-            // Kubernetes' threshold: at least 55% of the zone, and more than two nodes.
+            // Kubernetes' threshold: more than two nodes and at least 55% of the zone are unhealthy.
             () if unhealthy > 2 && unhealthy < size && unhealthy.saturating_mul(100) >= size.saturating_mul(55) => {
                 Disruption::Partial { large: size > 50 }
             }

@@ -76,9 +76,10 @@ impl Controller for NodeLifecycleController {
             health.heartbeat_age(&node.metadata.name, &heartbeat(node, lease.as_deref()))
         };
         let age = heartbeat_age(&mut health, &node);
-        // Heartbeats are not synchronized: when the first node exceeds the grace period, the last node may have been
-        // silent for one heartbeat less. A node that has missed more than two heartbeats therefore counts as unhealthy,
-        // as does a node that was already marked before the controller started.
+        // For the zone summary, a node counts as unhealthy after half of the grace period. Heartbeats are not
+        // synchronized, so in a common outage one node exceeds the grace period before the others do. The others must
+        // already count as unhealthy by then. A node whose `Ready` condition is `False` or `Unknown` also counts as
+        // unhealthy, because it may have been marked before the controller started.
         let unhealthy_after = self.timing.node_grace.checked_div(2).unwrap_or_default();
         let summary = health.summary(caches.nodes.len(), |health| {
             let nodes = caches.nodes.all();
@@ -136,8 +137,8 @@ fn plan(observed: &Observed, timing: &Timing, now: Timestamp) -> Plan {
         plan.actions.push(Action::Update(Box::new(changed.into())));
         return plan;
     }
-    // If all nodes are silent, their pods may still be serving. A control plane outage must not leave Services without
-    // endpoints.
+    // If all nodes have stopped sending heartbeats, the control plane is probably cut off and the pods may still be
+    // serving. Keep them ready in that case, so that Services do not lose their endpoints.
     if observed.disruption != Disruption::Full && !matches!(ready_status(node), "" | "True") {
         let ready = observed.pods.iter().filter(|pod| is_pod_ready(pod));
         plan.actions.extend(ready.flat_map(|pod| mark_not_ready(pod, now)));
@@ -259,7 +260,7 @@ mod tests {
             ..Toleration::default()
         });
         tainted.pods = vec![Arc::new(pod.clone())];
-        // The plan keeps no state between calls, so this also holds across controller restarts.
+        // The time of the first observation is stored in the taint, so the deadline also survives a controller restart.
         tainted.node = Arc::new(updated(at(&tainted, 100)));
         assert!(at(&tainted, 129).actions.is_empty());
         assert!(matches!(at(&tainted, 130).actions.last(), Some(Action::Delete { .. })));

@@ -1,4 +1,5 @@
-//! The annotations through which the binder, the scheduler and the provisioner communicate.
+//! The annotations through which the binder (the PersistentVolume controller), the scheduler and the provisioner
+//! communicate.
 
 /// Marks a claim whose binding has completed at least once.
 pub const BIND_COMPLETED: &str = "pv.kubernetes.io/bind-completed";
@@ -8,7 +9,8 @@ pub const BOUND_BY_CONTROLLER: &str = "pv.kubernetes.io/bound-by-controller";
 pub const PROVISIONED_BY: &str = "pv.kubernetes.io/provisioned-by";
 /// Names the node selected for the first pod that uses a claim.
 pub const SELECTED_NODE: &str = "volume.kubernetes.io/selected-node";
-/// Names the provisioner that must create a claim's volume. Some provisioners still read the beta annotation.
+/// Name the provisioner that must create a claim's volume. Both keys are set, because some provisioners still read the
+/// beta annotation.
 pub const STORAGE_PROVISIONER_KEYS: [&str; 2] =
     ["volume.beta.kubernetes.io/storage-provisioner", "volume.kubernetes.io/storage-provisioner"];
 /// The legacy way to set the StorageClass of a claim or volume. It takes precedence over the spec.

@@ -12,8 +12,8 @@ use super::matching::is_bound_to;
 use super::volume::Volume;
 use crate::runtime::Action;
 
-/// Returns the next writes of a binding, or nothing if it is complete. Each object is written at most once, because a
-/// second write would need the resource version that the first returns.
+/// Returns the next writes of a binding, or nothing if it is complete. Each object is written at most once per call,
+/// because a second write would need the resource version that results from the first write.
 pub fn bind(volume: &Volume, claim: &PersistentVolumeClaim, now: Timestamp) -> Vec<Action> {
     if let Some(reserved) = with_claim_ref(volume, claim) {
         return vec![Action::Update(Box::new(reserved))];
@@ -33,7 +33,8 @@ pub fn with_claim_ref(volume: &Volume, claim: &PersistentVolumeClaim) -> Option<
     let info = PersistentVolumeClaim::kind().info();
     let reference = json!({"kind": info.kind, "apiVersion": info.api_version(), "namespace": meta.namespace,
         "name": meta.name, "uid": meta.uid, "resourceVersion": meta.resource_version});
-    // As in Kubernetes, a volume that a user pre-bound to the claim stays pre-bound if the binding is undone.
+    // As in Kubernetes, a volume that a user pre-bound does not get the bound-by-controller annotation. It therefore
+    // stays pre-bound if the binding is undone.
     let annotations = if is_prebound { json!({}) } else { json!({BOUND_BY_CONTROLLER: YES}) };
     Some(volume.patched(json!({"metadata": {"annotations": annotations}, "spec": {"claimRef": reference}})))
 }
@@ -58,8 +59,8 @@ pub fn set_claim_phase(claim: &PersistentVolumeClaim, phase: &str, volume: Optio
     match volume {
         Some(volume) => {
             status.access_modes.clone_from(&volume.access_modes);
-            // As in Kubernetes, copy the capacity only on a phase change, because the file system's size may later
-            // differ from the volume's.
+            // As in Kubernetes, copy the capacity only on a phase change. After a resize, the claim reports the size of
+            // the file system, which can differ from the volume's capacity.
             if status.phase != phase {
                 status.capacity.clone_from(&volume.capacity);
                 status.current_volume_attributes_class_name.clone_from(&volume.attributes_class);

@@ -63,8 +63,10 @@ fn volumes_of(caches: &Caches, uid: &str) -> Vec<Key> {
     read_all(caches, Volume::kind(), |volume| refers(volume).then(|| key(&volume.metadata)))
 }
 
-/// Returns the claims affected by a change to a volume: the claim that the volume references, all unbound claims if the
-/// volume is free, or the claims that reference the volume if it was deleted.
+/// Returns the claims affected by a change to a volume:
+/// - If the volume references a claim, that claim.
+/// - If the volume is free, all unbound claims.
+/// - If the volume was deleted, the claims that reference it.
 fn claims_of(caches: &Caches, volume: &str) -> Vec<Key> {
     match find_volume(caches, volume) {
         Some(Volume { claim: Some(claim), .. }) => vec![Key::new(claim.namespace, claim.name)],
@@ -138,7 +140,8 @@ pub fn observe_claim(caches: &Caches, key: &Key) -> Option<claims::Observed> {
     let mut pods = if is_delayed { caches.pods.in_namespace(&key.namespace) } else { Vec::new() };
     pods.retain(|pod| !is_pod_terminal(pod) && pods::uses(pod, &key.name));
     let waiting = pods.iter().filter(|pod| pod.spec.node_name.is_empty());
-    // Earlier releases ran pods regardless of their claims. Such a running pod counts as the first consumer.
+    // Earlier releases of Squall ran pods without binding their claims. If such a pod is running, it counts as the
+    // claim's first consumer.
     let running = pods.iter().find(|pod| pod.status.phase == "Running");
     let selected_node = annotations.get(SELECTED_NODE).or_else(|| running.map(|pod| &pod.spec.node_name));
     let nodes = match selected_node {

@@ -33,7 +33,8 @@ pub struct Observed {
     pub cache_synced: bool,
     /// The names of the unscheduled pods that use the claim.
     pub waiting_pods: Vec<String>,
-    /// The nodes that a volume can be provisioned for: the first consumer's node, or all nodes if binding is immediate.
+    /// The nodes that a volume can be provisioned for. With `WaitForFirstConsumer`, this is the node of the first pod
+    /// that uses the claim. With immediate binding, it is all nodes.
     pub nodes: Vec<Arc<Node>>,
 }
 

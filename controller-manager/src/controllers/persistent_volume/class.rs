@@ -33,7 +33,8 @@ impl StorageClass {
         Kind::find("storage.k8s.io", "storageclasses")
     }
 
-    /// Converts an object, or returns `None` if it is not a schema-defined object.
+    /// Reads a StorageClass from an object, or returns `None` if the object is not stored as JSON with a schema (a
+    /// [`SchemaDefinedObject`]).
     pub fn read(object: &Object) -> Option<Self> {
         let Object::Kept(fields) = object else { return None };
         let text = |path: &str| fields.at(path).and_then(Value::as_str).unwrap_or_default().to_owned();

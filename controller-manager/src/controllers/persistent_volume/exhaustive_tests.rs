@@ -28,7 +28,7 @@ fn simulations() -> Vec<Simulation> {
     simulations
 }
 
-/// Checks that every binding is bidirectional, and that no pending claim has a matching volume.
+/// Checks that each bound claim and its volume refer to each other, and that no pending claim has a matching volume.
 fn check_final_state(sim: &Simulation) {
     for (name, claim) in &sim.claims {
         let volume = sim.volumes.get(&claim.spec.volume_name);

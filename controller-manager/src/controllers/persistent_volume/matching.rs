@@ -1,4 +1,5 @@
-//! Finds the volume that best matches a claim, for the binder and the scheduler (Kubernetes: `FindMatchingVolume`).
+//! Finds the volume that best matches a claim (Kubernetes: `FindMatchingVolume`). Both the binder (the PersistentVolume
+//! controller) and the scheduler use this search.
 
 use std::cmp::Ordering;
 
@@ -41,7 +42,8 @@ pub fn find_best_match<'a>(
         Search::Immediate | Search::PreboundOnly => true,
     };
     if let Some(prebound) = prebound.first() {
-        // A pre-bound volume is the only candidate, even if this node cannot access it.
+        // If a volume is pre-bound to the claim, no other volume is considered. If this node cannot access that volume,
+        // there is no match.
         return Some(*prebound).filter(|prebound| is_accessible(prebound));
     }
     let fits = |volume: &&Volume| {

@@ -1,8 +1,8 @@
-//! The PersistentVolume controller, which binds claims to volumes and reclaims volumes after their claims are deleted.
-//! A simulated `provisioner` creates the volumes.
+//! The PersistentVolume controller (the binder), which binds claims to volumes and reclaims volumes after their claims
+//! are deleted. A simulated `provisioner` creates the volumes.
 //!
-//! `cached` collects the state that `claims`, `volumes` and `provision` plan from. The scheduler also uses `matching`
-//! to find volumes, and `binding` to start a binding.
+//! `cached` collects the state from the caches. `claims`, `volumes` and `provision` make plans from that state. The
+//! scheduler also uses `matching` to find volumes, and `binding` to start a binding.
 
 pub mod annotations;
 pub mod binding;
@@ -35,7 +35,7 @@ pub struct PersistentVolumeController {
     pub timing: Timing,
 }
 
-/// The observed state of a key. The key of a volume has an empty namespace.
+/// The observed state of a claim or a volume. A work queue key with an empty namespace refers to a volume.
 pub enum Observed {
     Claim(Box<claims::Observed>),
     Volume(Box<volumes::Observed>),

@@ -29,7 +29,8 @@ pub fn uses(pod: &Pod, claim: &str) -> bool {
     claims(pod).any(|used| used.name == claim)
 }
 
-/// Checks that the pod owns the claim. Otherwise, the claim merely has the same name as the pod's ephemeral claim.
+/// Checks that the pod owns the claim. An unrelated claim can happen to have the name that the pod's ephemeral volume
+/// would use.
 pub fn check_owner(pod: &Pod, claim: &PersistentVolumeClaim) -> Result<(), String> {
     match controller_of(&claim.metadata) {
         Some(owner) if owner.uid == pod.metadata.uid => Ok(()),

@@ -31,7 +31,7 @@ const TOPOLOGY_LABELS: [(&str, &str); 7] = [
     ("kubernetes.io/azure-disk", ZONE_LABEL),
 ];
 
-/// Provisions a volume for a claim, if the binder has requested one.
+/// Provisions a volume for a claim, if the binder (the PersistentVolume controller) has requested one.
 pub fn provision(observed: &claims::Observed) -> Plan {
     let claim = &observed.claim;
     let requested = STORAGE_PROVISIONER_KEYS.iter().find_map(|annotation| claim.metadata.annotations.get(*annotation));
@@ -78,8 +78,8 @@ fn node_affinity_terms(
     let label = TOPOLOGY_LABELS.iter().find(|(name, _)| *name == class.provisioner).map(|(_, label)| *label);
     let allowed = nodes.iter().filter(|node| class.allows(node));
     let domains: BTreeSet<&String> = allowed.filter_map(|node| node.metadata.labels.get(label?)).collect();
-    // As in Kubernetes, a volume provisioned before its pod is scheduled gets an arbitrary topology, derived from the
-    // claim.
+    // As in Kubernetes, a volume that is provisioned before its pod is scheduled goes to an arbitrary zone or host. The
+    // claim's UID determines which one.
     let sum = claim.metadata.uid.bytes().map(usize::from).fold(0, usize::wrapping_add);
     let domain = sum.checked_rem(domains.len()).and_then(|nth| domains.into_iter().nth(nth));
     let Some((label, domain)) = label.zip(domain) else { return class.topologies.clone() };
@@ -106,7 +106,8 @@ fn volume(
         "volumeMode": volume_mode(claim),
     });
     let fields = spec.as_object_mut()?;
-    // A CSI driver name cannot contain a slash. Other provisioners use a host directory, as in a kind cluster.
+    // If the provisioner's name is a valid CSI driver name (for example, it has no slash), create a CSI volume.
+    // Otherwise use a host directory, as `kind` clusters do.
     if names::dns1123_subdomain(&class.provisioner.to_lowercase()).is_empty() {
         fields.insert("csi".to_owned(), json!({"driver": class.provisioner, "volumeHandle": name}));
         fields.insert("mountOptions".to_owned(), class.mount_options.clone());

@@ -11,7 +11,7 @@ use crate::runtime::{Caches, Controller, Key, ObjectChange, Plan};
 /// Provisions volumes for claims, and deletes the volumes after they are released.
 pub struct VolumeProvisioner;
 
-/// The observed state of a key. The key of a volume has an empty namespace.
+/// The observed state of a claim or a volume. A work queue key with an empty namespace refers to a volume.
 pub enum Observed {
     Claim(Box<claims::Observed>),
     Volume(Box<Volume>),

@@ -1,4 +1,5 @@
-//! Test simulation of a store of claims and volumes, with a binder that can be stopped after any write.
+//! Test simulation of a store of claims and volumes. The binder (the PersistentVolume controller) can be stopped after
+//! any write.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;

@@ -1,4 +1,5 @@
-//! Golden traces: the claims and volumes after each write of the binder.
+//! Golden traces of the claims and volumes after each write of the PersistentVolume controller. For example,
+//! `c=Bound:v` means that claim `c` is in phase `Bound` and refers to volume `v`.
 
 use serde_json::json;
 

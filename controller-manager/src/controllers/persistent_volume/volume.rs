@@ -1,4 +1,5 @@
-//! A typed view of a PersistentVolume. The kind has no generated type, so changes are merged into its JSON.
+//! A typed view of a PersistentVolume. The kind has no generated Rust type, so changes are applied as merge patches to
+//! the object's JSON.
 
 use std::collections::BTreeMap;
 
@@ -21,7 +22,8 @@ pub struct Volume {
     pub capacity: BTreeMap<String, Quantity>,
     /// The access modes, such as `ReadWriteOnce`.
     pub access_modes: Vec<String>,
-    /// The `claimRef`. Without a UID, the volume is only pre-bound to a claim with this name.
+    /// The `claimRef`. If the reference has no UID, the volume is not bound yet, only reserved for a claim with that
+    /// name.
     pub claim: Option<ObjectReference>,
     /// The name of the StorageClass, or an empty string.
     pub class: String,
@@ -41,7 +43,8 @@ impl Volume {
         Kind::find("", "persistentvolumes")
     }
 
-    /// Converts an object, or returns `None` if it is not a schema-defined object.
+    /// Reads a volume from an object, or returns `None` if the object is not schema-defined (stored as JSON with a
+    /// schema).
     pub fn read(object: &Object) -> Option<Self> {
         let Object::Kept(fields) = object else { return None };
         let value = |path: &str| fields.at(path).cloned().unwrap_or_default();

@@ -32,7 +32,7 @@ pub fn plan(observed: &Observed, now: Timestamp) -> Plan {
     let Some(reference) = volume.claim.as_ref().filter(|reference| !reference.uid.is_empty()) else {
         return set_phase("Available");
     };
-    // The claim may have been recreated with the same name.
+    // Compare UIDs, because the claim may have been recreated with the same name.
     let claim = observed.claim.as_ref().filter(|claim| claim.metadata.uid == reference.uid);
     let Some(claim) = claim else {
         if !observed.cache_synced && !is_released(volume) {
@@ -100,8 +100,9 @@ fn reclaim(volume: &Volume, now: Timestamp) -> Plan {
     Plan::of(released.into_iter().chain(follow_up).collect())
 }
 
-/// Returns whether this controller can delete the volume, or `false` if its provisioner must. Errors match those of
-/// Kubernetes' in-tree plugins, which can delete only a few kinds of volume.
+/// Returns `true` if this controller can delete the volume, or `false` if the volume's provisioner must delete it.
+/// Fails if neither can. The errors match those of Kubernetes' in-tree plugins, which can delete only a few kinds of
+/// volume.
 fn is_deletable(volume: &Volume) -> Result<bool, String> {
     match volume.spec_str("hostPath.path") {
         _ if volume.is_provisioned() || volume.spec_str("csi.driver").is_some() => Ok(false),

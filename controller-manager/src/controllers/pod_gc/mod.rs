@@ -48,8 +48,8 @@ impl PodGarbageCollector {
         Self { timing, missing: Mutex::default() }
     }
 
-    /// Returns whether a node has been missing for long enough to count as deleted. The node cache may lag behind the
-    /// pod cache.
+    /// Returns whether a node has been missing for long enough to count as deleted. The wait is needed because the node
+    /// cache may lag behind the pod cache.
     fn is_node_deleted(&self, node: &str) -> bool {
         let mut missing = self.missing.lock();
         missing.entry(node.to_owned()).or_insert_with(Instant::now).elapsed() >= self.timing.seconds(40)
@@ -114,7 +114,8 @@ fn is_out_of_service(node: &Node) -> bool {
 
 fn plan(observed: Observed, now: Timestamp) -> Vec<Action> {
     let Observed { orphaned, mut terminated } = observed;
-    // As in Kubernetes, delete evicted pods before pods that controllers may still count.
+    // As in Kubernetes, delete evicted pods first, because controllers may still need to count the other terminated
+    // pods.
     let is_evicted = |pod: &Pod| pod.status.phase == "Failed" && pod.status.reason == "Evicted";
     terminated
         .sort_by_key(|pod| (!is_evicted(pod), pod.metadata.creation_timestamp.seconds, pod.metadata.name.clone()));
@@ -125,8 +126,8 @@ fn plan(observed: Observed, now: Timestamp) -> Vec<Action> {
     if actions.is_empty() { Vec::new() } else { vec![Action::Concurrent(actions)] }
 }
 
-/// Force-deletes a pod. A non-terminal pod is first marked `Failed`, because no kubelet will report its result to the
-/// controllers that wait for it.
+/// Force-deletes a pod. A non-terminal pod is first marked `Failed`. Controllers may be waiting for the pod's result,
+/// and no kubelet will report one.
 fn delete(pod: &Pod, reason: Option<OrphanReason>, now: Timestamp) -> Action {
     let deletion = Action::ForceDelete {
         namespace: pod.metadata.namespace.clone(),

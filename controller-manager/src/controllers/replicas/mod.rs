@@ -87,7 +87,8 @@ pub struct Observed {
     /// How long each pod has been ready on the controller's clock, by UID. Only includes pods that were observed
     /// becoming ready.
     pub ready_for: HashMap<String, Duration>,
-    /// Number of active pods on each node, over all ReplicaSets with the same controller.
+    /// The number of active pods on each node, by node name. Counts the pods of all ReplicaSets that belong to the same
+    /// Deployment as this owner.
     pub related_on_node: HashMap<String, usize>,
     /// The error of the previous reconciliation, if it failed.
     pub failure: Option<String>,
@@ -294,7 +295,8 @@ where
     let orphans = caches.pods.controlled_by("");
     pods.extend(orphans.into_iter().filter(|pod| pod.metadata.namespace == owner.meta.namespace));
     let mut related_on_node = HashMap::new();
-    // The placement of pods matters only if some have to be deleted.
+    // The number of pods per node is used only to choose which pods to delete, so count them only if there are too many
+    // pods.
     let surplus = pods.len() > usize::try_from(owner.replicas).unwrap_or(0);
     if let Some(deployment) = meta::controller_of(&owner.meta).filter(|_| surplus) {
         for set in caches.replica_sets.controlled_by(&deployment.uid) {

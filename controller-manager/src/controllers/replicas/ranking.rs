@@ -10,12 +10,13 @@ use squall_api::metav1::v1::Time;
 
 const DELETION_COST: &str = "controller.kubernetes.io/pod-deletion-cost";
 
-/// Sorts pods in the order of their deletion. `related` counts, by node, the active pods of the same Deployment.
+/// Sorts pods so that the first pod is the first to delete. `related` holds the number of active pods of the same
+/// Deployment on each node.
 pub fn sort(pods: &mut [&Pod], related: &HashMap<String, usize>, now: Timestamp) {
     pods.sort_by(|one, other| compare(one, other, related, now));
 }
 
-/// Kubernetes: `ActivePodsWithRanks`.
+/// Compares two pods for deletion (Kubernetes: `ActivePodsWithRanks`).
 fn compare(one: &Pod, other: &Pod, related: &HashMap<String, usize>, now: Timestamp) -> Ordering {
     let assigned = |pod: &Pod| !pod.spec.node_name.is_empty();
     let phase = |pod: &Pod| match pod.status.phase.as_str() {

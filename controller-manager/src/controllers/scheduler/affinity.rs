@@ -65,7 +65,8 @@ fn satisfies_pod_affinity(
     if !terms.iter().all(|term| has_topology_label(node_info, term)) {
         return false;
     }
-    // As in Kubernetes, the first pod of a group with affinity to itself can be scheduled anywhere.
+    // As in Kubernetes, a pod that matches its own affinity terms can be scheduled anywhere while no other pod matches
+    // them. Otherwise the first pod of such a group could never be scheduled.
     let counts = |node_info: &NodeInfo<'_>| {
         terms.iter().any(|term| has_topology_label(node_info, term)) && has_matching_pod(node_info)
     };
@@ -106,7 +107,7 @@ pub fn pod_preference(pod: &Pod, node_info: &NodeInfo<'_>, node_infos: &[NodeInf
     weights.fold(0, i64::saturating_add)
 }
 
-/// Returns the nodes in the same topology domain as this one.
+/// Returns the nodes that are in the same topology domain as `node_info`.
 fn in_domain<'r, 'a>(
     term: &PodAffinityTerm,
     node_info: &NodeInfo<'_>,
@@ -142,7 +143,7 @@ fn is_empty(selector: &LabelSelector) -> bool {
 }
 
 /// Resolves the namespace selectors in a pod's affinity terms by adding the matching namespaces to each term's list.
-/// Few pods have such selectors.
+/// The pod is cloned only if it has such a selector, which is rare.
 pub fn resolve_namespaces(pod: &mut Arc<Pod>, namespaces: &[Arc<Namespace>]) {
     let selects = |term: &PodAffinityTerm| term.namespace_selector.as_ref().is_some_and(|selector| !is_empty(selector));
     if !pod.spec.affinity.as_deref().is_some_and(|affinity| terms(affinity).any(selects)) {

@@ -11,8 +11,8 @@ use super::rejection::Rejection;
 use super::storage::Storage;
 use super::{affinity, spread};
 
-/// Returns how many feasible nodes to find before scoring. As in Kubernetes, this is at least 100, and a decreasing
-/// percentage as the cluster grows.
+/// Returns how many feasible nodes to find before scoring. As in Kubernetes, this is a percentage of all nodes that
+/// shrinks as the cluster grows, but at least 100 nodes.
 pub fn num_feasible_nodes_to_find(nodes: usize) -> usize {
     let percentage = 50_usize.saturating_sub(nodes / 125).max(5);
     (nodes.saturating_mul(percentage) / 100).max(100)
@@ -75,8 +75,9 @@ pub fn choose(
     Err(FitError { message: unavailable_message(node_infos.len(), &texts.join(", ")), preemption_candidates })
 }
 
-/// Returns the best of the nodes that a pod selects by name, as DaemonSet pods do, without visiting the other nodes. If
-/// the pod fits on none of them, the caller searches all nodes to collect their reasons.
+/// Fast path for a pod that selects nodes by name, as DaemonSet pods do. Returns the best of the named nodes without
+/// running the filters on the other nodes. If the pod fits on none of them, the caller checks all nodes to collect the
+/// reasons for rejection.
 fn best_named(node_infos: &[NodeInfo<'_>], pod_info: &PodInfo<'_>, filter: &Filter<'_, '_>) -> Option<usize> {
     let names = node_affinity::named(&pod_info.pod.spec)?;
     let named = node_infos.iter().enumerate().filter(|(_, node_info)| names.contains(&node_info.name()));

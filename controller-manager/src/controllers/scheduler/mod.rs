@@ -33,11 +33,10 @@ use preemption::priority;
 use round::Round;
 use storage::Storage;
 
-/// The minimum batch size, which limits how many pods one round binds. Each placement accounts for the previous
-/// placements in the round.
+/// The minimum batch size. The batch size is the maximum number of pods that one scheduling round binds.
 const MIN_BATCH_SIZE: usize = 256;
-/// The batch size grows by one for this many scheduled pods, to amortize the cost of counting all scheduled pods in
-/// each round.
+/// In a large cluster, the batch size is the number of scheduled pods divided by this value. Each round counts all
+/// scheduled pods, and a larger batch amortizes that cost.
 const SCHEDULED_PODS_PER_BATCH_SLOT: usize = 16;
 /// Minimum time between two rounds, per scheduled pod. Each round counts all scheduled pods, so 10,000 pods add 20 ms.
 const COOLDOWN_PER_POD: Duration = Duration::from_micros(2);
@@ -62,7 +61,7 @@ pub struct Observed {
     storage_unsynced: bool,
 }
 
-/// Returns the only key: all pods are scheduled together.
+/// Returns the scheduler's only work queue key. One reconciliation (a round) handles all waiting pods.
 fn singleton_key() -> Key {
     Key::new("", "pods")
 }
@@ -90,7 +89,8 @@ impl Controller for Scheduler {
         if waiting.is_empty() {
             return None;
         }
-        // After a leader change, pods without claims do not need to wait for the storage caches.
+        // The caches are still loading just after a leader change. Pods without claims are scheduled anyway, because
+        // they do not depend on the storage caches.
         let storage_unsynced = !Storage::is_synced(caches);
         waiting.retain(|pod| !storage_unsynced || pods::claims(pod).next().is_none());
         let mut scheduled = caches.pods.all();
@@ -147,8 +147,8 @@ fn plan(observed: Observed, now: Timestamp) -> Plan {
         plan.requeue(RETRY_INTERVAL);
     }
     plan.actions = round.reports;
-    // Write a preemptor's nomination before evicting its victims, so that a restarted scheduler does not evict more
-    // pods.
+    // The status updates come first, so a preempting pod's nominated node is stored before its victims are evicted. A
+    // restarted scheduler then waits for those victims instead of evicting more pods.
     let batches = [round.evictions, round.bindings].into_iter().filter(|actions| !actions.is_empty());
     plan.actions.extend(batches.map(Action::Concurrent));
     plan

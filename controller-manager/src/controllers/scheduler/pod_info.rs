@@ -1,4 +1,5 @@
-//! A pod's scheduling requirements, extracted from its spec once because they are compared with many nodes.
+//! A pod's scheduling requirements. They are extracted from the pod's spec only once, because they are compared with
+//! many nodes.
 
 use squall_api::core::v1::Pod;
 use squall_api::kinds::pod_spec::{Totals, is_sidecar, pod_requests};
@@ -24,7 +25,7 @@ pub struct PodInfo<'a> {
     pub ports: Vec<HostPort>,
     /// The pod's claims. Only set for a pod that is being scheduled.
     pub claims: Claims,
-    /// Whether no scheduled pod has anti-affinity, in which case the search for anti-affinity terms is skipped.
+    /// Whether to skip checking the anti-affinity terms of existing pods. Set when no scheduled pod has anti-affinity.
     pub skip_existing_anti_affinity: bool,
 }
 

@@ -36,7 +36,7 @@ pub fn priority(pod: &Pod) -> i32 {
     pod.spec.priority.unwrap_or(0)
 }
 
-/// Returns whether a pod may preempt other pods now. A pod that has already preempted waits for its victims to
+/// Returns whether a pod may preempt other pods now. A pod that has already evicted victims waits for them to
 /// terminate, unless its nominated node is no longer suitable.
 pub fn may_preempt(pod: &Pod, node_infos: &[NodeInfo<'_>], candidates: &[usize]) -> bool {
     let is_terminating_victim = |other: &&Pod| {
@@ -72,7 +72,8 @@ pub fn select_victims<'a>(
 /// highest priority, the sum of priorities, the number of pods, and how long the highest-priority pod has run.
 fn cost(victims: &Victims<'_>) -> (usize, i32, i64, usize, Reverse<(i64, i32)>) {
     let highest = victims.pods.iter().map(|pod| priority(pod)).max().unwrap_or(i32::MIN);
-    // Make all priorities positive, so that fewer pods with negative priority cost less than more pods.
+    // Shift all priorities so that none is negative. Otherwise, evicting more pods with negative priority would lower
+    // the sum and look cheaper.
     let above_zero = |pod: &&Pod| i64::from(priority(pod)).saturating_add(i64::from(i32::MAX)).saturating_add(1);
     let sum = victims.pods.iter().map(above_zero).fold(0, i64::saturating_add);
     let oldest = victims.pods.iter().filter(|pod| priority(pod) == highest).map(|pod| start_time(pod)).min();

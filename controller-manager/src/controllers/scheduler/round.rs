@@ -1,4 +1,5 @@
-//! One scheduling round. Each placement reduces the capacity available to the following pods.
+//! One scheduling round, which places a batch of waiting pods. Each placement reduces the capacity available to the
+//! following pods.
 
 use std::collections::HashSet;
 use std::sync::Arc;
@@ -25,8 +26,8 @@ pub struct Round<'a> {
     lowest_priority: Option<i32>,
     /// The UIDs of the pods evicted in this round.
     evicted: HashSet<&'a str>,
-    /// The UIDs of the controllers for whose pods preemption failed. Their other pods are identical, so they are
-    /// skipped.
+    /// The UIDs of the controllers that have a pod for which preemption failed in this round. Preemption is not tried
+    /// for their other pods, because those pods are identical.
     preemption_failed: HashSet<&'a str>,
     /// Whether no scheduled pod has anti-affinity.
     no_anti_affinity: bool,
@@ -96,14 +97,16 @@ impl<'a> Round<'a> {
                 nominated
             }
         };
-        // Reserve capacity on a nominated node too, because the following pods have no higher priority.
+        // Reserve capacity on a nominated node too. Pods are scheduled in priority order, so no later pod in this round
+        // may take that capacity.
         if let Some(node_info) = index.and_then(|index| self.node_infos.get_mut(index)) {
             node_info.add_pod(&pod_info);
             self.no_anti_affinity &= node_info.pods_with_anti_affinity.is_empty();
         }
     }
 
-    /// Binds a pod to its node, or first requests volumes on that node for its unbound claims.
+    /// Binds a pod to its node. If the pod has unbound claims, requests volumes on that node instead; a later round
+    /// binds the pod.
     fn assign(&mut self, pod_info: &PodInfo<'a>, index: usize) {
         let Some(node_info) = self.node_infos.get(index) else { return };
         if pod_info.claims.has_unbound() {

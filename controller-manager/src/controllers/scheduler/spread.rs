@@ -32,7 +32,8 @@ pub fn violation(pod: &Pod, node_info: &NodeInfo<'_>, node_infos: &[NodeInfo<'_>
 }
 
 /// Returns how crowded the node's topology domains are according to the pod's `ScheduleAnyway` constraints. Lower is
-/// better. As in Kubernetes, a pod without constraints is spread from its siblings by host and by zone.
+/// better. As in Kubernetes, a pod without constraints prefers hosts and zones that have few pods of the same
+/// controller.
 pub fn score(pod: &Pod, node_info: &NodeInfo<'_>, node_infos: &[NodeInfo<'_>]) -> f64 {
     let soft = constraints_with(pod, "ScheduleAnyway");
     if pod.spec.topology_spread_constraints.is_empty() {
@@ -59,8 +60,8 @@ fn zone_score(pod: &Pod, node_info: &NodeInfo<'_>, node_infos: &[NodeInfo<'_>]) 
     f64_of(in_domain) * weight(zones.len())
 }
 
-/// Returns the weight of a constraint. As in Kubernetes, it grows with the number of domains, because each domain then
-/// has fewer pods.
+/// Returns the weight of a constraint. As in Kubernetes, the weight grows with the number of domains. This compensates
+/// for each domain having fewer pods.
 #[expect(clippy::cast_precision_loss, reason = "there are fewer nodes than 2^52")]
 fn weight(domains: usize) -> f64 {
     (domains as f64 + 2.0).ln()

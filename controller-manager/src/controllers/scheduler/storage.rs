@@ -44,7 +44,7 @@ pub struct Claims {
 
 /// How a `WaitForFirstConsumer` claim gets its volume.
 enum VolumeSource<'a> {
-    /// A node is already selected, and the binder is working on the claim.
+    /// A node is already selected for the claim, and the PersistentVolume controller is binding it.
     InProgress,
     /// The claim is bound to this existing volume.
     Existing(&'a Volume),
@@ -209,7 +209,8 @@ impl Storage {
         Some(sources)
     }
 
-    /// Assigns volumes to a pod's claims for the chosen node. Returns the writes that trigger the binder.
+    /// Assigns volumes to a pod's claims for the chosen node. Returns the writes that make the PersistentVolume
+    /// controller bind the claims.
     pub fn assign(&mut self, claims: &Claims, node: &Node) -> Vec<Action> {
         let mut actions = Vec::new();
         let mut assigned_volumes = Vec::new();

@@ -32,7 +32,7 @@ pub fn plain_nodes(names: &[&str]) -> Vec<Arc<Node>> {
     names.iter().map(|name| node(name, json!({}))).collect()
 }
 
-/// Returns the node of each bound pod, sorted by pod name, and the plan.
+/// Runs one scheduling round. Returns the nodes chosen for the pods, in the order of the pod names, and the plan.
 fn schedule(nodes: Vec<Arc<Node>>, waiting: Vec<Arc<Pod>>) -> (Vec<String>, Plan) {
     let existing = waiting.iter().filter(|pod| !pod.spec.node_name.is_empty()).cloned().collect();
     let waiting = waiting.into_iter().filter(|pod| pod.spec.node_name.is_empty()).collect();

@@ -8,7 +8,8 @@ use squall_api::core::v1::{LoadBalancerIngress, Service};
 
 use crate::runtime::{Action, CachedKind, Caches, Controller, Key, ObjectChange, Plan};
 
-/// Offset of the external address from the cluster IP. The two address ranges have the same size.
+/// The external address of a Service is its cluster IP plus this offset. The offset equals the size of the default
+/// cluster IP range (a /20), so the external range directly follows that range.
 const EXTERNAL_IP_OFFSET: u32 = 16 << 8;
 
 /// Assigns external addresses to services.
@@ -51,7 +52,7 @@ impl Controller for ServiceController {
     }
 }
 
-/// Derives the external address from the cluster IP, which makes it unique.
+/// Derives the external address from the cluster IP. Cluster IPs are unique, so external addresses are unique too.
 fn ingress(service: &Service) -> Vec<LoadBalancerIngress> {
     let address = service.spec.cluster_ip.parse::<Ipv4Addr>().ok().filter(|_| service.spec.r#type == "LoadBalancer");
     let external = address.and_then(|address| u32::from(address).checked_add(EXTERNAL_IP_OFFSET)).map(Ipv4Addr::from);

@@ -32,9 +32,9 @@ pub struct ActionBuilder<'a> {
     pub replicas: &'a [Replica<'a>],
     /// The existing claims, by name.
     pub claims: &'a BTreeMap<String, PersistentVolumeClaim>,
-    /// The current revision.
+    /// The revision in `status.currentRevision`, which the pods used before the update began.
     pub current: PodRevision<'a>,
-    /// The update revision.
+    /// The revision in `status.updateRevision`, which has the latest template.
     pub newest: PodRevision<'a>,
 }
 

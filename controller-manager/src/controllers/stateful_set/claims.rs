@@ -56,8 +56,8 @@ impl ClaimOwners {
         Self { set, pod, desired, is_retained: !deletes_when_scaled && !deletes_when_deleted, deletes_when_scaled }
     }
 
-    /// Returns whether the claim is about to be deleted with a previous pod of the same name. The new pod must wait for
-    /// a new claim.
+    /// Returns whether the claim is owned by a previous pod of the same name, and so is about to be garbage collected.
+    /// The new pod must wait for a new claim.
     pub fn is_pending_deletion(&self, claim: &PersistentVolumeClaim) -> bool {
         self.deletes_when_scaled && has_stale(claim, &self.pod)
     }
@@ -172,7 +172,7 @@ mod tests {
         );
     }
 
-    /// In Kubernetes, a pod that was recreated before its old claim was deleted lost its volume while running.
+    /// In Kubernetes, a pod could be recreated before its old claim was deleted. The running pod then lost its volume.
     #[test]
     fn claim_owned_by_earlier_pod_is_not_modified() {
         let set = set("Retain", "Delete");

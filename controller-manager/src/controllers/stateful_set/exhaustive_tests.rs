@@ -1,11 +1,11 @@
 //! Exhaustive test of the next steps from every pod state of a small StatefulSet.
 //!
-//! Each step reduces the remaining work, and a state without steps is either complete or waiting for an unavailable
-//! pod. Every change therefore completes or, as in Kubernetes, is blocked by a broken pod.
+//! Each step must reduce the remaining work. A state without steps must be either complete or waiting for an
+//! unavailable pod. Every update or scaling therefore completes unless, as in Kubernetes, a broken pod blocks it.
 
 use super::order::{DesiredState, Member, State, Step, UpdateStrategy};
 
-/// The pod states without failures, and all pod states. The flag marks a terminating pod.
+/// Pod states as `(state, is_terminating)` pairs. `HEALTHY` has only the states without failures.
 const HEALTHY: &[(State, bool)] = &[(State::Pending, false), (State::Available, false)];
 const ALL: &[(State, bool)] = &[
     (State::Pending, false),
@@ -17,8 +17,8 @@ const ALL: &[(State, bool)] = &[
 
 type Visit<'a> = &'a mut dyn FnMut(&[Member]);
 
-/// Visits every combination of pods with ordinals in `ordinal..end`. Each pod is either missing, or is old or updated
-/// and in one of `states`.
+/// Visits every combination of pods with ordinals in `ordinal..end`. Each pod is either missing or in one of `states`.
+/// An existing pod is either old or updated.
 fn for_each_state(ordinal: i32, end: i32, states: &[(State, bool)], pods: &mut Vec<Member>, visit: Visit<'_>) {
     if ordinal == end {
         return visit(pods);
@@ -127,7 +127,8 @@ impl Case {
         let before = self.available(pods);
         let needed = match self.max_unavailable {
             Some(number) => desired.saturating_sub(usize::try_from(number).unwrap()),
-            // As in Kubernetes, an update of parallel pods ignores the pods with lower ordinals.
+            // As in Kubernetes, an update without `maxUnavailable` checks only the pods with higher ordinals. It can
+            // therefore take down one more pod while a lower pod is unavailable.
             None => desired.min(before).saturating_sub(1),
         };
         assert!(self.available(&now) >= needed.min(before), "too few available pods: {}", context());
@@ -189,8 +190,8 @@ fn on_delete_strategy_deletes_no_pods() {
 
 const NO_STEPS: [Step; 0] = [];
 
-/// Returns the next creations and deletions. Each letter in `pods` is an `o`ld or `n`ew pod, in upper case if the pod
-/// is available.
+/// Returns the next creations and deletions. Each letter in `pods` is one pod: `o` for old and `n` for new. The letter
+/// is in upper case if the pod is available.
 fn next(desired: &DesiredState, pods: &str) -> Vec<Step> {
     let state = |is_available: bool| if is_available { State::Available } else { State::Unavailable };
     let member = |(ordinal, letter): (i32, char)| Member {
@@ -227,8 +228,8 @@ fn broken_old_pods_are_replaced_despite_max_unavailable() {
     assert_eq!(next(&rolling(3, false, Some(2)), "OOO"), [Step::Delete(2), Step::Delete(1)]);
 }
 
-/// Kubernetes issues 123918 and 57865: a StatefulSet did not scale down if its last pod was broken, or ready but not
-/// yet available.
+/// Kubernetes issues 123918 and 57865: a StatefulSet did not scale down if its last pod was broken, or if that pod was
+/// ready but not yet available.
 #[test]
 fn scale_down_deletes_last_pod_even_if_unavailable() {
     assert_eq!(next(&rolling(1, false, None), "NNn"), [Step::Delete(2)]);

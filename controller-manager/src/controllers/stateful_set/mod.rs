@@ -1,7 +1,7 @@
 //! The StatefulSet controller, which manages pods with stable names, ordering and their own PersistentVolumeClaims.
 //!
-//! `plan` drives one reconciliation. `order` decides which pods to act on next, and `actions` turns those steps into
-//! writes. `identity` and `claims` build each pod and its claims, and `status` computes the status. The template
+//! `plan` drives one reconciliation. `order` decides the next step for each pod, and `actions` turns those steps into
+//! writes. `identity` builds each pod, `claims` builds its claims, and `status` computes the status. The template
 //! history is in `controllers/revisions.rs`.
 
 mod actions;

@@ -1,9 +1,12 @@
 //! Decides which pods of a StatefulSet to create, replace and remove next.
 //!
-//! With `OrderedReady`, a pod is created once all lower ordinals are available, a surplus pod is removed once all
-//! desired pods are available, and an update starts once no surplus pod remains. A pod that never becomes available
-//! therefore blocks all later steps, even the update that would fix it (Kubernetes issue 67250). With `Parallel`, only
-//! updates wait.
+//! With `OrderedReady`, each step waits:
+//! - A pod is created once all lower ordinals are available.
+//! - A surplus pod is removed once all desired pods are available.
+//! - An update starts once no surplus pod remains.
+//!
+//! A pod that never becomes available therefore blocks all later steps, even the update that would fix it (Kubernetes
+//! issue 67250). With `Parallel`, only updates wait for other pods.
 
 use squall_api::apps::v1::StatefulSet;
 use squall_api::intstr::IntOrString;
@@ -19,7 +22,7 @@ pub struct Member {
     pub state: State,
     /// Whether the pod is being deleted.
     pub is_terminating: bool,
-    /// Whether the pod uses the update revision.
+    /// Whether the pod uses the update revision, which has the latest template.
     pub is_updated: bool,
 }
 
@@ -54,7 +57,8 @@ pub struct DesiredState {
     pub start: i32,
     /// The number of pods.
     pub replicas: i32,
-    /// The number of leading pods that are created from the current revision instead of the update revision.
+    /// The number of pods, counted from the lowest ordinal, that are created from the current (old) revision instead of
+    /// the update revision.
     pub current: i32,
     /// Whether the pod management policy is `Parallel`, so that creations and removals do not wait for other pods.
     pub is_parallel: bool,
@@ -116,7 +120,8 @@ impl DesiredState {
         }
     }
 
-    /// Returns the desired ordinals, limited so that one batch of pods can be created when `pods` pods already exist.
+    /// Returns the desired ordinals. `pods` is the number of existing pods; the result has at most one batch more than
+    /// that.
     pub fn ordinals(&self, pods: usize) -> impl Iterator<Item = i32> + use<> {
         let start = self.start;
         (0..self.replicas).map_while(move |index| start.checked_add(index)).take(pods.saturating_add(MAX_BATCH_SIZE))
@@ -173,8 +178,8 @@ impl DesiredState {
         steps
     }
 
-    /// Deletes surplus pods, or only the last one if the pods are ordered. As in Kubernetes, an unavailable surplus pod
-    /// waits for unavailable surplus pods with lower ordinals.
+    /// Deletes surplus pods. With `OrderedReady`, deletes only the pod with the highest ordinal. As in Kubernetes, if
+    /// that pod is unavailable, it is not deleted while a surplus pod with a lower ordinal is also unavailable.
     fn remove(&self, surplus: &[Member]) -> Vec<Step> {
         let first_unavailable = surplus.iter().find(|pod| !pod.is_available());
         let is_due = |pod: &&Member| pod.is_available() || first_unavailable == Some(*pod);
@@ -190,7 +195,8 @@ impl DesiredState {
         let Some(max_unavailable) = max_unavailable else {
             let last = self.start.saturating_add(self.replicas).saturating_sub(1);
             let mut slots = (first..=last).rev().zip(desired_pods.iter().rev());
-            // An ordinal without a pod is about to get one.
+            // Find the highest ordinal that is not finished updating. If its pod is missing or unavailable, wait for
+            // that pod instead of deleting another.
             let next = slots.find(|(ordinal, pod)| pod.ordinal != *ordinal || pod.is_outdated() || !pod.is_available());
             let outdated = next.filter(|(ordinal, pod)| pod.ordinal == *ordinal && pod.is_outdated());
             return outdated.map(|(ordinal, _)| Step::Delete(ordinal)).into_iter().collect();

@@ -1,4 +1,5 @@
-//! Golden traces of the order in which a StatefulSet's pods are created and deleted.
+//! Golden traces of the order in which a StatefulSet's pods are created (`+0`) and deleted (`-0`). The number is the
+//! pod's ordinal.
 
 use std::time::Duration;
 
@@ -178,7 +179,7 @@ fn claim_is_created_before_pod_and_owned_per_retention_policy() {
         (owners(&sim, "data-db-0"), owners(&sim, "data-db-1")),
         (vec!["StatefulSet".into()], vec!["Pod".into()])
     );
-    // The garbage collector has not deleted the claim yet, so a new pod would lose it.
+    // The garbage collector has not deleted the old claim yet. The new pod must wait, because it would lose that claim.
     sim.set.spec.replicas = Some(2);
     assert_eq!(sim.settle(all), "");
     sim.claims.remove("data-db-1");

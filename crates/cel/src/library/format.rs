@@ -35,7 +35,8 @@ pub fn call(function: &str, args: &[Value]) -> Option<Outcome> {
     Some(expand(format, items.len(), write).map(|(text, _)| Value::from(text.as_str())))
 }
 
-/// Expands each clause with `write`. Returns the string and the number of arguments used.
+/// Replaces each clause in `format` with the result of `write`, which receives the clause and the index of its
+/// argument. `count` is the number of arguments. Returns the string and the number of arguments used.
 pub fn expand<E: From<String>>(
     format: &str,
     count: usize,
@@ -81,7 +82,7 @@ fn parse_clause(text: &str) -> Result<(Clause, &str), String> {
         Some('o') => Clause::Octal,
         Some('x') => Clause::Hexadecimal,
         Some('X') => Clause::UpperHexadecimal,
-        // cel-go reports only the first byte.
+        // cel-go reports only the first byte of the unknown character.
         other => {
             let byte = other.map_or(0, |c| c.encode_utf8(&mut [0; 4]).bytes().next().unwrap_or(0));
             return Err(format!("unrecognized formatting clause \"{}\"", char::from(byte)));

@@ -45,8 +45,9 @@ fn signed(value: f64, write: impl Fn(f64) -> String) -> String {
     }
 }
 
-/// The minimum and maximum number of fractional digits. They differ for a precision above 255, because the library that
-/// Kubernetes uses truncates the minimum to 8 bits and the maximum to 16 bits.
+/// The minimum and maximum number of fractional digits. Both come from the clause's precision. They differ for a
+/// precision above 255, because the Go library that Kubernetes uses stores the minimum in 8 bits and the maximum in 16
+/// bits.
 struct Digits {
     min: usize,
     /// `None` means the shortest representation that round-trips.

@@ -1,5 +1,5 @@
-//! The functions that Kubernetes adds to CEL, with matching behavior and messages: `k8s.io/apiserver/pkg/cel/library`
-//! as of 1.36, and the cel-go extensions that it enables.
+//! The functions that Kubernetes adds to CEL: `k8s.io/apiserver/pkg/cel/library` as of 1.36, and the cel-go extensions
+//! that Kubernetes enables. Behavior and error messages match Kubernetes.
 
 mod format;
 mod format_check;

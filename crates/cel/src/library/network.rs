@@ -47,7 +47,7 @@ pub fn call_cidr_method(range: Cidr, function: &str, args: &[Value]) -> Option<O
         ("prefixLength", []) => Ok(Value::Int(range.length.into())),
         ("masked", []) => Ok(Value::Library(LibraryValue::Cidr(range.masked()))),
         ("containsIP", [Value::Library(LibraryValue::Ip(ip))]) => Ok(Value::Bool(range.contains(*ip))),
-        // As in Kubernetes, the parse error is discarded.
+        // As in Kubernetes, an invalid address is reported as a missing overload instead of a parse error.
         ("containsIP", [Value::String(text)]) => match ip(text) {
             Ok(ip) => Ok(Value::Bool(range.contains(ip))),
             Err(_) => Err(NO_OVERLOAD.to_owned()),

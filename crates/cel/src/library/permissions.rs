@@ -46,7 +46,7 @@ pub fn call_method(access: &Access, function: &str, args: &[Value]) -> Option<Ou
                 (*text).clone_into(field);
             }))
         }
-        // RBAC ignores selectors.
+        // Selectors do not change the check, because RBAC ignores them.
         (CheckState::Resource, "fieldSelector" | "labelSelector", [_]) => wrap(access.clone()),
         (CheckState::Path | CheckState::Resource, "check", [verb]) => wrap(access.decide(verb)),
         (CheckState::Decision(reason), "allowed", []) => Ok(Value::Bool(reason.is_some())),

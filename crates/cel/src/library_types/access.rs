@@ -25,10 +25,12 @@ pub struct AccessCheck {
     pub name: String,
 }
 
-/// Returns the reason why an action is allowed, or `None` if it is denied.
+/// A function that decides whether an action is allowed. It returns the reason why the action is allowed, or `None` if
+/// it is denied.
 pub type Authorizer = Arc<dyn Fn(&AccessCheck) -> Option<String> + Send + Sync>;
 
-/// How much of a check has been specified, or the check's decision.
+/// The stage that a chain of calls has reached. For example, `authorizer.group('')` is in the `Group` stage, and
+/// `check` produces a `Decision`.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub enum CheckState {
     Authorizer,

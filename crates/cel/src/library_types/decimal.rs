@@ -2,8 +2,8 @@
 
 use std::cmp::Ordering;
 
-/// Maximum number of digits in a sum. Kubernetes has no limit, but a short input such as `1e999999999` would need a
-/// billion digits.
+/// Maximum number of digits in a sum. Kubernetes has no limit. Without one, adding 1 to a short input such as
+/// `1e999999999` would need a billion digits.
 const MAX_DIGITS: i64 = 4096;
 
 /// The number `0.<digits>` times ten to the power of `point`.

@@ -22,8 +22,8 @@ pub use crate::library_types::quantity::Quantity;
 pub use crate::library_types::semver::Version;
 pub use crate::library_types::url::{Url, problem as url_problem};
 
-/// Maximum length of a quantity or version string. Kubernetes has no limit, but comparing long values costs no more
-/// than comparing short values, so the length must be bounded.
+/// Maximum length of a quantity or version string. Kubernetes has no limit. Comparing long values takes more time but
+/// is charged the same cost as comparing short ones, so the length must be bounded.
 const MAX_TEXT_LENGTH: usize = 4096;
 
 /// A value of a Kubernetes library type.

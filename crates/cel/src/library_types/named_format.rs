@@ -80,8 +80,8 @@ impl NamedFormat {
     }
 }
 
-/// Replaces a trailing hyphen and the preceding character with a letter, as Kubernetes does, because the name continues
-/// after the prefix.
+/// Replaces a trailing hyphen and the preceding character with a letter, as Kubernetes does. A name cannot end with a
+/// hyphen, but a prefix can, because more characters will follow it.
 fn mask_trailing_dash(prefix: &str) -> String {
     let before = prefix.strip_suffix('-').and_then(|before| before.get(..before.len().checked_sub(1)?));
     before.map_or_else(|| prefix.to_owned(), |before| format!("{before}a"))

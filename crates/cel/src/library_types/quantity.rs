@@ -1,6 +1,6 @@
-//! Resource quantities. A small quantity is a 64-bit integer with a power of ten, and any other is an
-//! arbitrary-precision decimal. As in Kubernetes, rules can observe the difference: neither `1.0` nor a number with
-//! more than 18 digits is an integer.
+//! Resource quantities. A small quantity is stored as a 64-bit integer times a power of ten. Any other quantity is
+//! stored as an arbitrary-precision decimal. As in Kubernetes, the representation is visible to expressions:
+//! `isInteger()` is false for `1.0` and for a number with more than 18 digits.
 
 use std::cmp::Ordering;
 
@@ -11,8 +11,8 @@ use crate::library_types::decimal::{Decimal, digits};
 #[derive(Debug, Clone)]
 pub struct Quantity {
     amount: Amount,
-    /// Whether this is the result of `add` or `sub`. On the right of `==`, Kubernetes treats such a result as a
-    /// different type.
+    /// Whether this is the result of `add` or `sub`. In Kubernetes, `==` fails with a type error if its right operand
+    /// is such a result.
     pub is_sum: bool,
 }
 
@@ -246,7 +246,8 @@ impl Amount {
     }
 }
 
-/// Returns a power of ten like Go's `math.Pow10`, which multiplies two table entries beyond 10^31.
+/// Returns a power of ten with the same rounding as Go's `math.Pow10`. Above 10^31, Go computes the result as the
+/// product of two table entries.
 fn power_of_ten(exponent: i32) -> f64 {
     let power = |exponent: i32| format!("1e{exponent}").parse::<f64>().unwrap_or(0.0);
     let small = exponent.checked_rem(32).unwrap_or(0);

@@ -34,7 +34,7 @@ enum Form {
     Reference,
 }
 
-/// Maximum number of query parameters. Go returns no parameters for a longer query.
+/// Maximum number of query parameters. If a query has more, Go returns no parameters at all.
 const MAX_PARAMETERS: usize = 10_000;
 
 /// Returns the parse error if a string is not a valid URL.
@@ -129,7 +129,8 @@ fn parse_host(scheme: &str, text: &str) -> Result<Vec<u8>, String> {
         Some(_) => return Err("invalid IP-literal".to_owned()),
         None => {}
     }
-    // Some database URLs have several hosts, each with its own port.
+    // Some database URLs have several hosts, each with its own port. For schemes other than HTTP, only the text after
+    // the last colon is therefore checked as a port.
     let colon = if matches!(scheme, "http" | "https") { text.find(':') } else { text.rfind(':') };
     check_port(colon.and_then(|colon| text.get(colon..)).unwrap_or_default())?;
     Part::Host.unescaped(text)
@@ -175,7 +176,8 @@ fn parameters(query: &str) -> Parameters {
 }
 
 impl Url {
-    /// Parses a URL. Like Kubernetes, this parses twice: first as a request URI, then with its fragment.
+    /// Parses a URL. Like Kubernetes, this parses the text twice: first as a request URI to validate it, then as a URI
+    /// reference to split off the fragment.
     pub fn parse(text: &str) -> Result<Self, String> {
         parse(text)
     }
