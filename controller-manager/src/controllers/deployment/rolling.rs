@@ -96,7 +96,7 @@ mod tests {
         // The old ReplicaSet requests 3 replicas, but its status still includes 2 that are being deleted.
         let new = Sizes::of(4, 3);
         let old = Sizes::of(3, 5);
-        assert_eq!(old_sizes(&limits(6, "25%", "25%"), new, &[old]), [2], "3 new and 2 old replicas make the minimum of 5 available replicas");
+        assert_eq!(old_sizes(&limits(6, "25%", "25%"), new, &[old]), [2], "3 new and 2 old replicas must remain");
     }
 
     #[test]
