@@ -20,8 +20,9 @@ use crate::holds;
 /// The timeout of a DevTools request.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(60);
 
-/// A script that returns the coordinates of the element that `find` returns, or null. It blocks clicks on other
-/// elements until `wasHit` is called to check whether the click reached the target.
+/// A script that returns the coordinates of the element that `find` returns, or null if there is no such element. The
+/// script also blocks clicks on all other elements until `wasHit` is called. `wasHit` returns whether the click reached
+/// the element.
 const LOCATE_SCRIPT: &str = "(find) => {
     const element = find();
     if (element === null) return null;

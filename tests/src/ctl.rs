@@ -74,7 +74,7 @@ impl Ctl {
         &self.binary
     }
 
-    /// Returns a transcript shell in which `ctl` runs this binary.
+    /// Returns a shell for running transcripts (recorded commands), in which the command `ctl` runs this binary.
     #[must_use]
     pub fn shell(&self, kubeconfig: &Path) -> Shell {
         Shell {
@@ -85,7 +85,7 @@ impl Ctl {
         }
     }
 
-    /// Returns a transcript shell in which `squall` runs the all-in-one binary.
+    /// Returns a shell for running transcripts, in which the command `squall` runs the all-in-one binary.
     #[must_use]
     pub fn squall_shell(&self, kubeconfig: &Path) -> Shell {
         let binary = self.binary.with_file_name("squall");

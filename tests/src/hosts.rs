@@ -12,7 +12,8 @@ use crate::ctl::Output;
 /// A set of hosts at `10.0.0.1`, `10.0.0.2` and so on. Commands run as root.
 pub struct Hosts {
     names: Vec<String>,
-    /// The namespace of the bridge, which is also the prefix of the hosts' namespaces.
+    /// The name of the network namespace that holds the bridge. The names of the hosts' namespaces start with this
+    /// name.
     switch: String,
     dir: PathBuf,
     path: String,

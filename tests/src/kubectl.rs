@@ -67,7 +67,7 @@ impl Kubectl {
         &self.binary
     }
 
-    /// Returns a transcript shell in which `kubectl` runs this binary.
+    /// Returns a shell for running transcripts (recorded commands), in which the command `kubectl` runs this binary.
     #[must_use]
     pub fn shell(&self, dir: &Path, kubeconfig: &Path) -> Shell {
         Shell {

@@ -47,7 +47,8 @@ impl Lab {
         Self::start_in(tempfile::tempdir()?, options).await
     }
 
-    /// Starts one apiserver, one controller-manager and two nodes, with `images` in addition to the built-in images.
+    /// Starts one apiserver, one controller-manager and two nodes. `images` is the YAML text of an image catalog, which
+    /// is added to the built-in images.
     pub async fn with_images(images: &str) -> anyhow::Result<Self> {
         let dir = tempfile::tempdir()?;
         let file = dir.path().join("images.yaml");

@@ -1,4 +1,4 @@
-//! The harness of the black-box tests: one cluster per test, and `ctl` run the way a user runs it.
+//! The harness of the black-box tests. Each test starts its own cluster, and runs `ctl` the way a user does.
 
 pub mod browser;
 mod ctl;

@@ -1,7 +1,7 @@
 //! Random manifests, for tests that compare two ways of producing the same object.
 //!
-//! Each manifest is generated independently, so two manifests with the same name differ in the fields they set, in
-//! union members (a volume's source, a probe's handler), and in list elements.
+//! Each manifest is generated independently. Two manifests with the same name can therefore set different fields,
+//! choose different members of a union (such as a volume's source), and have different list elements.
 
 use fastrand::Rng;
 use serde_json::{Map, Value, json};

@@ -1,4 +1,7 @@
-//! Finds processes by their working directory, to detect and kill processes leaked by a launcher or a test.
+//! Finds processes by their working directory, to detect and kill leaked processes.
+//!
+//! A launcher is a command that starts a cluster. The members of the cluster are its server processes, such as
+//! `apiserver-0`.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -43,7 +46,8 @@ pub fn limit_file_size(pid: i32, bytes: u64) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Returns the directory of the cluster that a launcher started, which is the working directory of its members.
+/// Returns the directory of the cluster that the process `launcher` started. All members use it as their working
+/// directory.
 pub fn cluster_dir(launcher: Option<u32>) -> Option<PathBuf> {
     let launcher = launcher?.to_string();
     let mut members = all_pids().filter(|pid| parent_pid(*pid).as_ref() == Some(&launcher));

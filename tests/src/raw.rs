@@ -44,7 +44,7 @@ pub struct RawClient {
 }
 
 impl RawClient {
-    /// Creates a connector that uses the credentials of a kubeconfig entry.
+    /// Creates a client that uses the credentials of a kubeconfig entry.
     pub fn new(entry: ClusterEntry) -> anyhow::Result<Self> {
         let address = entry.endpoints.first().and_then(|url| url.strip_prefix("https://"));
         let address = address.context("no apiserver")?.to_owned();

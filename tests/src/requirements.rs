@@ -30,7 +30,7 @@ pub fn require(what: &str, is_available: bool) -> bool {
     }
 }
 
-/// Calls [`require`] with the result of a search for `what`, and returns that result.
+/// Calls [`require`] to check that `found` is `Some`, and returns `found`. `what` names the tool that was searched for.
 #[must_use]
 pub fn require_some<T>(what: &str, found: Option<T>) -> Option<T> {
     if require(what, found.is_some()) { found } else { None }

@@ -11,7 +11,7 @@ use crate::Output;
 /// A shell in which a command name is bound to a specific binary.
 #[derive(Debug, Clone)]
 pub struct Shell {
-    /// The command name: `ctl` or `kubectl`.
+    /// The command name: `ctl`, `squall` or `kubectl`.
     pub name: String,
     /// The path of the binary.
     pub binary: PathBuf,
@@ -24,8 +24,8 @@ pub struct Shell {
 impl Shell {
     /// Runs a command.
     pub async fn run(&self, command: &str) -> anyhow::Result<Output> {
-        // Put the binary's directory on `PATH`, so that subprocesses find the binary if its file name is the command
-        // name.
+        // Put the binary's directory on `PATH`, because subprocesses do not see the shell function defined below. They
+        // find the binary only if its file name equals the command name.
         let path = std::env::var("PATH").unwrap_or_default();
         let search_path = self.binary.parent().map_or(path.clone(), |dir| format!("{}:{path}", dir.display()));
         // No `pipefail` for real kubectl, which fails when a later command in the pipeline stops reading its output.
@@ -50,8 +50,8 @@ impl Shell {
     }
 }
 
-/// The commands of a transcript. In the text, each command follows `$ ` and precedes its output, `[stderr]` lines and
-/// `[exit N]`.
+/// The commands of a transcript. In the text, a command is a line that starts with `$ `. It is followed by its standard
+/// output, its `[stderr]` lines and an `[exit N]` line.
 #[derive(Debug)]
 pub struct Transcript {
     commands: Vec<String>,

@@ -26,7 +26,7 @@ use crate::Lab;
 /// Returns the response body for a review, or `None` to never respond.
 type Handler = dyn Fn(&Value) -> Option<String> + Send + Sync;
 
-/// A webhook that is configured by URL.
+/// A running webhook server. The apiserver reaches it by URL, not through a Service.
 pub struct Webhook {
     url: String,
     /// The CA bundle (PEM).

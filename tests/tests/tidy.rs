@@ -1,5 +1,9 @@
-//! Tests rules that no linter enforces: dependency directions between and inside crates, file lengths, module docs, the
-//! completeness of lists and documentation tables, and the links, paths and code in Markdown files.
+//! Tests repository rules that no linter enforces:
+//!
+//! - Dependencies between crates, and between the directories of a crate, point in the allowed direction.
+//! - Files are short and have module documentation.
+//! - Lists in the code and tables in the documentation are complete.
+//! - The links, paths and code excerpts in Markdown files are valid.
 
 #![expect(clippy::unwrap_used, clippy::panic, reason = "tests panic on failure")]
 
@@ -17,7 +21,7 @@ use squall_tests::modules::{Graph, files_with_extension, sources};
 /// The maximum length of a file, without its tests.
 const MAX_LINES: usize = 450;
 const VAGUE_FILE_NAMES: [&str; 6] = ["util", "utils", "common", "helpers", "misc", "prelude"];
-/// Libraries that only one crate may depend on, each with that crate.
+/// Libraries that only one crate may depend on. Each entry is a library and the crate that may use it.
 const EXCLUSIVE_DEPENDENCIES: [(&str, &str); 3] =
     [("openraft", "apiserver"), ("prost-build", "proto"), ("rcgen", "cluster")];
 

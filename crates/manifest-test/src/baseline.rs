@@ -1,7 +1,10 @@
 //! The baseline: a file of known findings, which do not fail a test.
 //!
-//! Format 2 has a header, and then a line for each finding with its rule, its subject and its cause, separated by tabs.
-//! Format 1 has no header, and a line `WORKLOAD: CHECK`, `WORKLOAD: never works` or an error message for each finding.
+//! The current format, format 2, starts with a header. Each following line describes one finding with three
+//! tab-separated fields: the rule, the affected object and the cause.
+//!
+//! Format 1 has no header. Each line describes one finding as `WORKLOAD: CHECK`, as `WORKLOAD: never works`, or with
+//! the finding's error message.
 
 use std::collections::BTreeSet;
 
@@ -12,7 +15,7 @@ use crate::report::visible;
 use crate::repository::Repository;
 use crate::rule::Rule;
 
-/// The first line of a baseline, up to its version.
+/// The first line of a baseline, without the format version that follows it.
 const HEADER: &str = "# squall test baseline, format ";
 const VERSION: &str = "2";
 

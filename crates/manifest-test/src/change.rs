@@ -1,4 +1,4 @@
-//! A change to the documents of a target.
+//! A change to the YAML documents under test, such as a proposed fix.
 
 use serde_json::{Map, Value};
 

@@ -11,8 +11,8 @@ use squall_lab::scenario::WorkloadKind;
 
 use crate::model::{Model, Role, Strategy, Workload, items};
 
-/// The dead-node tolerations, in seconds, that `node-lost` skips: too long to wait for, but no longer than Kubernetes'
-/// default.
+/// The range of dead-node tolerations, in seconds, for which the `node-lost` check is skipped. These tolerations take
+/// too long to wait for, and are no longer than Kubernetes' default.
 const ORDINARY_TOLERATION: std::ops::RangeInclusive<i64> = 31..=300;
 
 /// Declares [`Check`] with the name, title, duration and description of each variant.
@@ -107,7 +107,8 @@ impl Check {
         match self {
             Self::Rollout | Self::Failover => rolls,
             Self::NeverReady | Self::SlowStart | Self::Undo => has_versions,
-            // A StatefulSet keeps waiting for its broken pod after an undo, which `never-ready` already shows.
+            // Skip StatefulSets. After an undo, a StatefulSet keeps waiting for its broken pod, and the `never-ready`
+            // check already shows that.
             Self::Crash | Self::NoImage => has_versions && workload.kind != WorkloadKind::StatefulSet,
             Self::Errors => has_versions && has_users,
             Self::Scale => {

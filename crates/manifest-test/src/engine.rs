@@ -1,4 +1,5 @@
-//! Drives a test: runs the checks on every target, derives the findings, and verifies the fixes.
+//! Drives a test: runs the checks on every target (a chart, an overlay or a group of manifests), derives the findings,
+//! and verifies the fixes.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
@@ -22,7 +23,7 @@ const VERIFICATION_ATTEMPTS: usize = 2;
 /// The options of a test.
 #[derive(Debug, Clone)]
 pub struct Options {
-    /// The checks to run where they apply.
+    /// The selected checks. Each runs only on the workloads that it applies to.
     pub checks: Vec<Check>,
     /// The number of clusters to run in parallel.
     pub clusters: usize,
@@ -41,9 +42,9 @@ pub struct Options {
 pub struct Outcome {
     /// The result of each target.
     pub targets: Vec<TargetOutcome>,
-    /// Problems in the lab that make the result uncertain.
+    /// Problems with the test clusters, not with the manifests, that make the result uncertain.
     pub warnings: Vec<String>,
-    /// The HTML section of each run, with the run's number.
+    /// The timeline of each run for the HTML report: the number of the run, and its HTML section.
     pub timelines: Vec<(usize, String)>,
     /// How long the test took.
     pub duration: Duration,
@@ -60,7 +61,8 @@ pub struct TargetOutcome {
     pub findings: Vec<Finding>,
 }
 
-/// Tests targets. The future is boxed, so that it is compiled here and not in the crate that awaits it.
+/// Tests the target of each model. The future is boxed so that its code is compiled in this crate, not in the crate
+/// that awaits it.
 #[must_use]
 pub fn test(models: Vec<Model>, options: &Options, progress: ProgressCallback) -> LocalBoxFuture<'_, Outcome> {
     Box::pin(async move {
@@ -143,7 +145,7 @@ async fn observe(
     Outcome { targets, warnings, ..Outcome::default() }
 }
 
-/// Repeats the checks of the fixes that are not verified yet, with all fixes applied. Returns the warnings of the runs.
+/// Applies all fixes, and reruns the checks for each fix that is not verified yet. Returns the warnings of the runs.
 async fn verify(targets: &mut [TargetOutcome], options: &Options, runner: &mut Runner<'_>) -> BTreeSet<String> {
     let is_pending = |finding: &Finding| finding.fix().is_some_and(|fix| !fix.verification.is_verified());
     let fixed: BTreeMap<usize, Model> = (targets.iter().enumerate())
@@ -216,7 +218,8 @@ fn split(mut jobs: Vec<Job<'_>>, clusters: usize) -> Vec<Job<'_>> {
     split.collect()
 }
 
-/// Merges the results of jobs into one behavior per target and workload.
+/// Merges the results of jobs into one behavior per workload. The key is the index of the target and the index of the
+/// workload.
 fn merge(jobs: &[Job<'_>], results: Vec<RunResult>) -> BTreeMap<[usize; 2], Behavior> {
     let mut behaviors: BTreeMap<[usize; 2], Behavior> = BTreeMap::new();
     for (job, result) in jobs.iter().zip(results) {

@@ -19,7 +19,7 @@ pub struct Finding {
     pub severity: Severity,
     /// The index of the affected workload; `None` for a finding about a file or another object.
     pub workload: Option<usize>,
-    /// The object or container at the location.
+    /// The name of the object or container that `location` points to.
     pub object: String,
     /// The line to change.
     pub location: Location,
@@ -94,9 +94,9 @@ pub struct Fix {
 /// A measurable effect of a problem.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Symptom {
-    /// Requests that failed for one kind of cause.
+    /// Requests that failed because of the given kind of cause.
     Lost(CauseKind),
-    /// Requests that failed.
+    /// Requests that failed for any cause.
     AnyLost,
     /// A step that did not finish.
     Stall,
@@ -110,19 +110,19 @@ pub enum Symptom {
     Shrunk,
     /// Container restarts.
     Restarts,
-    /// Working pods that a broken version replaced, in excess of what the strategy allows.
+    /// Working pods that a broken version replaced, beyond the number that the strategy allows.
     Replaced {
-        /// `maxUnavailable`.
+        /// The number of pods that the strategy allows to be replaced (`maxUnavailable`).
         tolerated: usize,
     },
     /// No request could be sent at all.
     Unreachable,
 }
 
-/// The result for one fix of a second run with all fixes applied.
+/// Whether one fix worked, according to a second run in which all fixes were applied.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Verification {
-    /// The symptom in each check that was repeated.
+    /// The symptom before and after the fixes, for each check that was repeated.
     pub comparisons: Vec<Comparison>,
     /// What got worse for the workload.
     pub regressions: Vec<String>,
@@ -161,7 +161,8 @@ impl Symptom {
 }
 
 impl Verification {
-    /// Whether the symptom is gone from every repeated check, and nothing got worse. A smaller symptom is not enough.
+    /// Whether the symptom is gone from every repeated check, and nothing got worse. It is not enough that the symptom
+    /// is reduced.
     #[must_use]
     pub fn is_verified(&self) -> bool {
         let is_gone = self.comparisons.iter().all(|comparison| comparison.after == Some(0));

@@ -51,7 +51,8 @@ pub const DATABASE: &str = "
 {apiVersion: v1, kind: Service, metadata: {name: db}, spec: {selector: {app: db}, ports: [{port: 5432}]}}
 ";
 
-/// Returns [`GOOD`] with some edits. `+` as the old text appends a document.
+/// Returns [`GOOD`] with some edits. Each edit is an old text and its replacement. If the old text is `+`, the
+/// replacement is appended as a new document.
 pub fn edited(edits: &[[&str; 2]]) -> String {
     edits.iter().fold(GOOD.to_owned(), |text, [old, new]| {
         assert!(*old == "+" || text.contains(old), "{old}");

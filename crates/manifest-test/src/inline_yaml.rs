@@ -4,7 +4,7 @@ use serde_json::Value;
 
 use crate::escape::is_invisible;
 
-/// Returns a value as YAML on one line: `{sleep: {seconds: 5}}`.
+/// Returns a value as YAML on one line, for example `{sleep: {seconds: 5}}`.
 pub fn scalar(value: &Value) -> String {
     match value {
         Value::Object(fields) => {

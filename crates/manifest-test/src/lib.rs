@@ -1,11 +1,16 @@
 //! `squall test`: finds the manifests of a repository, deploys them to test clusters, and reports what users would see.
 //!
+//! A *target* is a set of objects that are deployed together, such as a chart. A *check* is an event that is applied to
+//! a workload, such as a rollout. A *rule* turns the results of checks into *findings*.
+//!
 //! The modules, in the order in which data flows through them:
 //!
 //! 1. [`project`] reads `squall.yaml`, and [`sources`] turns paths into [`target`]s.
 //! 2. [`model`] validates the documents of a target and builds its typed model.
-//! 3. [`plan`] makes a scenario of a model and some [`Check`]s. `runner` runs it, and `observation` reads the record.
-//! 4. `rules` derives findings with fixes, and `verification` judges the second run, which has the fixes applied.
+//! 3. [`plan`] turns a model and some [`Check`]s into a scenario for the crash lab (`squall_lab`). `runner` runs the
+//!    scenario, and `observation` reads the record of the run.
+//! 4. `rules` derives findings and proposes fixes. The checks then run again with the fixes applied, and `verification`
+//!    compares the two runs.
 //! 5. [`Baseline`] marks the known findings, and [`report`] writes the result in every format.
 //!
 //! [`test()`] drives steps 3 and 4. Only `sources`, `project` and `runner` do any I/O. [`manual`] renders the
@@ -45,7 +50,7 @@ pub use repository::Repository;
 pub use rule::Rule;
 pub use runner::{Progress, journal};
 
-/// The assumptions about every simulated app, unless the project file states other facts.
+/// The assumptions about every simulated app. The user can override them with facts in the project file, `squall.yaml`.
 pub const ASSUMPTIONS: [&str; 6] = [
     "an app listens wherever its Services and probes point, and keeps running",
     "an app listens one second after it starts (a new version without a readiness probe: three), and responds at once",

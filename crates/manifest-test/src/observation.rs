@@ -1,4 +1,7 @@
 //! Extracts each workload's behavior in each check from the record of a run.
+//!
+//! A run executes a scenario on a test cluster. The scenario has several arms: lists of steps that run in parallel. See
+//! [`crate::plan`] for how workloads and checks map to arms.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
@@ -59,7 +62,7 @@ pub struct Observation {
     pub shrunk: usize,
     /// The number of container restarts.
     pub restarts: usize,
-    /// Where the check is in the record.
+    /// The part of the run's record that covers this check.
     pub evidence: Evidence,
 }
 
@@ -107,7 +110,7 @@ pub struct Evidence {
 pub struct RunResult {
     /// The behavior of each observed workload, by index.
     pub behaviors: BTreeMap<usize, Behavior>,
-    /// What went wrong in the lab, as opposed to the manifests.
+    /// What went wrong with the test cluster, as opposed to the manifests.
     pub warnings: Vec<String>,
 }
 
@@ -157,7 +160,7 @@ pub fn read(model: &Model, plan: &Plan, record: &Record, run: usize) -> RunResul
     result
 }
 
-/// Returns why a workload did not start, if that can be the fault of its manifests or its program.
+/// Returns why a workload did not start. Returns `None` unless its manifests or its program could be the cause.
 fn start_failure(workload: &Workload, workload_arm: &WorkloadArm, arm: &ArmRecord) -> Option<StartFailure> {
     let last = arm.steps.last().filter(|_| arm.steps.len() <= workload_arm.setup_steps)?;
     let is_real = workload.program().is_some();
@@ -238,12 +241,13 @@ impl Reader<'_> {
         })
     }
 
-    /// Whether a drain timed out while a pod on its node was not even terminating. A slow shutdown does not count.
+    /// Whether a drain timed out while a pod on the drained node had not even started to terminate. A pod that only
+    /// shuts down slowly does not count.
     fn is_eviction_rejected(&self, span: &Range<Duration>) -> bool {
         let arms = self.plan.scenario.arms.iter().zip(&self.record.arms).take(self.plan.namespace_arms);
         let namespace_arms = arms.filter(|(_, arm)| arm.namespace() == self.arm.namespace());
         namespace_arms.flat_map(|(planned, arm)| planned.steps.iter().zip(&arm.steps)).any(|(step, record)| {
-            // A budget is meant to slow down a drain of all nodes at once.
+            // Ignore the drain of all nodes at once. A PodDisruptionBudget is meant to slow that drain down.
             let Step::Drain(drain) = step else { return false };
             let has_timed_out = drain.node != ALL_NODES && record.missed.is_some() && span.contains(&record.to);
             has_timed_out && self.timeline.at(record.to).values().any(|pod| pod.node == drain.node)

@@ -143,8 +143,8 @@ impl Project {
         }
     }
 
-    /// Finds the targets of a test. The paths of `request` replace those of the file, and its options override the
-    /// file's.
+    /// Finds the targets of a test. If `request` has paths, they replace the paths in the project file. The options of
+    /// `request` override the options in the project file.
     ///
     /// # Errors
     /// As [`discover`].
@@ -202,7 +202,8 @@ impl Project {
         Ok(all)
     }
 
-    /// Returns the workload names in the file that no model has. They are probably misspelled.
+    /// Returns the workload names that appear in the project file but in none of the models. They are probably
+    /// misspelled.
     #[must_use]
     pub fn unknown_workloads(&self, models: &[Model]) -> Vec<&String> {
         let objects = models.iter().flat_map(|model| &model.objects);
@@ -297,7 +298,7 @@ fn read_version<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<Str
     Ok(version)
 }
 
-/// Returns the minor number of a Kubernetes version: 31 for `v1.31.2`.
+/// Returns the minor number of a Kubernetes version, for example 31 for `v1.31.2`.
 ///
 /// # Errors
 /// If the text is not such a version.

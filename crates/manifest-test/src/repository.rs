@@ -10,7 +10,8 @@ pub struct Repository {
 }
 
 impl Repository {
-    /// Finds the closest directory with `.git`. Without one, the working directory is the root.
+    /// Finds the repository root: the closest directory, at or above `working_directory`, that contains `.git`. If
+    /// there is none, the working directory is the root.
     #[must_use]
     pub fn around(working_directory: &Path) -> Self {
         let root = working_directory.ancestors().find(|directory| directory.join(".git").exists());

@@ -1,4 +1,5 @@
-//! The rules, with the texts that describe each. `rules` has their logic, and `manual/rules` their documentation.
+//! The list of rules, with the texts that describe each rule. Their logic is in the `rules` module, and their
+//! documentation is in `manual/rules`.
 
 use std::borrow::Cow;
 use std::fmt::{self, Display};

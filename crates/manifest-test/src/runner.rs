@@ -14,7 +14,8 @@ use crate::model::{Model, ProgramPolicy};
 use crate::observation::{self, Observation, RunResult};
 use crate::plan::{Batch, Plan, Variant, real_time};
 
-/// The free disk space required before a run, and the free space below which a finished run's files may be incomplete.
+/// The free disk space that a run needs to start. If less than [`SPACE_TO_FINISH`] is free after a run, its files may
+/// be incomplete.
 const SPACE_TO_START: u64 = 32 << 20;
 const SPACE_TO_FINISH: u64 = 1 << 20;
 
@@ -25,7 +26,7 @@ pub enum Progress<'a> {
     Serving {
         /// The title of the workload.
         workload: &'a str,
-        /// The time since the deployment, in real cluster time.
+        /// The time since the workload was deployed, converted to the time on a real cluster.
         after: Duration,
     },
     /// A check has finished for a workload.
@@ -61,7 +62,7 @@ pub struct Runner<'a> {
     /// The directory for the files of the runs.
     pub directory: &'a Path,
     pub programs: &'a ProgramPolicy,
-    /// The HTML section of each run by its number; `None` if no report needs them.
+    /// The number and HTML section of each run; `None` if no report needs them.
     pub timelines: Option<Vec<(usize, String)>>,
     /// The number of runs so far.
     pub runs: usize,
@@ -138,14 +139,14 @@ impl Runner<'_> {
     }
 }
 
-/// The journal of a run, relative to its directory.
+/// The path of a run's journal (the apiserver's record of every change), relative to the run's directory.
 const JOURNAL: &str = "cluster/data/apiserver-0/journal";
 
 fn run_directory(directory: &Path, run: usize) -> PathBuf {
     directory.join(format!("run-{run}"))
 }
 
-/// Returns the journal of a run in the directory of a test.
+/// Returns the path of a run's journal. `directory` is the directory of the whole test.
 #[must_use]
 pub fn journal(directory: &Path, run: usize) -> PathBuf {
     run_directory(directory, run).join(JOURNAL)

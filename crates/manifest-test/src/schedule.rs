@@ -2,7 +2,7 @@
 
 use crate::check::Check;
 
-/// Splits checks into at most `clusters` groups of similar duration. Each group keeps the order of the reports.
+/// Splits checks into at most `clusters` groups of similar duration. Within a group, the checks are in report order.
 pub fn distribute(checks: &[Check], clusters: usize) -> Vec<Vec<Check>> {
     let mut groups: Vec<Vec<Check>> = vec![Vec::new(); clusters.max(1)];
     let mut longest_first = checks.to_vec();

@@ -1,4 +1,5 @@
-//! What is tested together: the documents of one chart, one kustomize overlay or one group of plain manifests.
+//! A target is what is tested together: the documents of one chart, one kustomize overlay or one group of plain
+//! manifests.
 
 use std::fmt::{self, Display};
 
@@ -6,7 +7,7 @@ use serde_json::Value;
 use squall_api::location::SourceLocation;
 use squall_api::manifest;
 
-/// The namespace of objects that name none, unless the user chooses another one.
+/// The namespace for objects that do not specify one, unless the user chooses another default.
 pub const DEFAULT_NAMESPACE: &str = "default";
 
 /// Documents that are deployed together, and tested separately from all others.
@@ -16,7 +17,7 @@ pub struct Target {
     pub name: String,
     /// How the documents were produced.
     pub kind: TargetKind,
-    /// The namespace of the objects that name none.
+    /// The namespace for objects that do not specify one.
     pub namespace: String,
     /// The objects, in the order in which they would be applied.
     pub documents: Vec<Document>,
@@ -46,7 +47,8 @@ pub enum TargetKind {
 pub struct Document {
     /// The object as it would be sent to a cluster.
     pub json: Value,
-    /// The object with `${VAR}` or `{{ .Release.Name }}` where Squall has substituted a value; `None` if it has not.
+    /// A copy of the object that keeps expressions such as `${VAR}` or `{{ .Release.Name }}` instead of the values that
+    /// Squall substituted. `None` if nothing was substituted.
     pub symbolic: Option<Value>,
     /// The file that the user edits to change the object.
     pub file: String,
@@ -79,20 +81,21 @@ impl Document {
         manifest::meta(&self.json, "name")
     }
 
-    /// Returns the object's namespace, or `default` if it names none.
+    /// Returns the object's namespace, or the argument `default` if the object does not specify one.
     #[must_use]
     pub fn namespace_or<'a>(&'a self, default: &'a str) -> &'a str {
         Some(manifest::meta(&self.json, "namespace")).filter(|name| !name.is_empty()).unwrap_or(default)
     }
 
-    /// Returns the kind and the name: `Deployment web`.
+    /// Returns the kind and the name, for example `Deployment web`.
     #[must_use]
     pub fn title(&self) -> String {
         let name = Some(self.name()).filter(|name| !name.is_empty()).unwrap_or(self.text("/metadata/generateName"));
         format!("{} {name}", self.kind()).trim().to_owned()
     }
 
-    /// Returns the location of a field by its JSON pointer, or that of the closest parent that exists.
+    /// Returns the location of the field at a JSON pointer. If the field does not exist, returns the location of its
+    /// closest existing parent.
     #[must_use]
     pub fn location(&self, pointer: &str) -> Location {
         Location { file: self.file.clone(), line: self.position.line(pointer).max(1) }
@@ -119,14 +122,14 @@ impl Display for Location {
 pub struct ReadError {
     /// Where the error is.
     pub location: Location,
-    /// What is wrong. The output of Helm or kustomize is complete, so it may have several lines.
+    /// What is wrong. The message includes the full output of Helm or kustomize, so it may have several lines.
     pub message: String,
 }
 
 /// Something that may contain workloads and was not tested, through no fault of the manifests.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Skipped {
-    /// What was skipped: `Rollout shop`, `chart charts/web`.
+    /// What was skipped, for example `Rollout shop` or `chart charts/web`.
     pub what: String,
     /// Where it is defined.
     pub location: Location,

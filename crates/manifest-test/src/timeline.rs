@@ -12,7 +12,7 @@ use crate::plan::WORKLOAD_ANNOTATION;
 /// The pods of a workload over time.
 #[derive(Default)]
 pub struct Timeline {
-    /// Each change of the non-terminating pods: its time, and the pods by name.
+    /// The state after each pod change: the time, and the non-terminating pods by name.
     pub states: Vec<(Duration, BTreeMap<String, PodState>)>,
     /// The times at which the Deployment reported `ProgressDeadlineExceeded`.
     pub deadlines: Vec<Duration>,

@@ -1,4 +1,4 @@
-//! Decides what to repeat with the fixes applied, and whether each fix worked.
+//! Decides which checks to repeat after the fixes are applied, and whether each fix worked.
 
 use std::collections::BTreeSet;
 
@@ -12,7 +12,8 @@ use crate::target::Target;
 
 /// The number of checks that are repeated for one fix.
 const CHECKS_PER_FIX: usize = 2;
-/// The number of additional lost requests that counts as noise, on top of half the first run's losses.
+/// A margin for noise. The second run may lose 50% more requests than the first run, plus this number, before it counts
+/// as a regression.
 const LOSS_TOLERANCE: usize = 5;
 
 /// Returns a target with some fixes applied.
@@ -22,19 +23,21 @@ pub fn apply<'a>(target: &Target, fixes: impl IntoIterator<Item = &'a Fix>) -> T
     target
 }
 
-/// Returns the checks in which the symptom of a finding must be gone. `workload` is from the fixed model.
+/// Returns the checks to repeat for a finding. Its fix is verified if the symptom is gone in all of them. `workload`
+/// belongs to the model `fixed`, which has the fixes applied.
 pub fn deciding_checks(finding: &Finding, fixed: &Model, workload: &Workload, selected: &[Check]) -> Vec<Check> {
     if finding.checks.is_empty() {
         return selected.iter().copied().find(|check| check.applies(fixed, workload)).into_iter().collect();
     }
-    // When a node fails, which pods are hit is random.
+    // Avoid checks in which a node fails, because it is random which pods are affected.
     let is_repeatable = |check: &Check| !matches!(check, Check::NodeDies | Check::Zone);
     let repeatable: Vec<Check> = finding.checks.iter().copied().filter(is_repeatable).collect();
     let checks = if repeatable.is_empty() { &finding.checks } else { &repeatable };
     checks.iter().copied().take(CHECKS_PER_FIX).collect()
 }
 
-/// Returns the checks that any fix may make worse: the rollout, and the drain if the user has selected it.
+/// Returns the checks that are always repeated, because any fix may make them worse. These are the rollout and, if the
+/// user has selected it, the drain.
 pub fn guard_checks(selected: &[Check]) -> BTreeSet<Check> {
     selected.iter().copied().filter(|check| *check == Check::Drain).chain([Check::Rollout]).collect()
 }

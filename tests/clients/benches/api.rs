@@ -1,5 +1,5 @@
 //! Measures the speed of the API over gRPC and REST, and the memory cost of pods. Absolute figures depend on the
-//! machine; compare the two within one run.
+//! machine, so compare gRPC with REST within one run.
 //!
 //! `cargo build --release --workspace && cargo bench --workspace --bench api`
 

@@ -1,5 +1,6 @@
-//! Measures apiserver memory and write latency for 100,000 objects of schema-defined kinds, compared with ConfigMaps of
-//! the same number and size. Each kind gets its own cluster.
+//! Measures apiserver memory and write latency for 100,000 objects of schema-defined kinds (built-in kinds that have a
+//! schema instead of a Rust type). The baseline is the same number of ConfigMaps of the same size. Each kind gets its
+//! own cluster.
 //!
 //! `cargo build --release --workspace && cargo bench --workspace --bench kept`
 

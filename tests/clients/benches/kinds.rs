@@ -19,7 +19,7 @@ use squall_client_tests::client_for;
 use squall_client_tests::load::{CONCURRENT, Rest, config_map, median, memory, payload};
 
 const KINDS: usize = 1_000;
-/// The number of extra objects of the first kind.
+/// The number of objects that the first kind has in addition to [`OBJECTS_PER_KIND`].
 const FIRST_KIND_OBJECTS: usize = 10_000;
 const OBJECTS_PER_KIND: usize = 40;
 const ROUNDS: usize = 15;

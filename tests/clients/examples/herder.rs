@@ -1,7 +1,8 @@
-//! A `kube` operator that has the classic bug named by its argument, or no bug. `squall explore` must find each bug
-//! (`tests/explore.rs`).
+//! An example operator, built with `kube`, that can be started with one of several classic bugs. Its argument names the
+//! bug; without an argument, the operator is correct. `squall explore` must find each bug (see `tests/explore.rs`).
 //!
-//! A Herd owns one key, `size` members, and one migration for each version it has had. All of these are ConfigMaps.
+//! The operator manages the custom resource Herd. A Herd owns three sorts of ConfigMaps: one "key", `size` "members",
+//! and one "migration" for each version that the Herd has had.
 
 use std::sync::Arc;
 use std::time::{Duration, SystemTime};
@@ -41,7 +42,8 @@ struct Herder {
 }
 
 impl Herder {
-    /// Creates a child object. With a `number`, the name is deterministic, so creation is idempotent.
+    /// Creates a child object and returns its name. With a `number`, the name is deterministic, so creation is
+    /// idempotent. Without one, the apiserver generates the name.
     async fn create_child(&self, herd: &Herd, part: &str, number: Option<usize>) -> kube::Result<String> {
         let prefix = format!("{}-{part}-", herd.name_any());
         let name = number.map(|number| format!("{prefix}{number}"));
@@ -66,17 +68,20 @@ impl Herder {
     async fn reconcile(&self, name: &str) -> kube::Result<Action> {
         let Some(herd) = self.herds.get_opt(name).await? else { return Ok(Action::await_change()) };
         let status = herd.status.clone().unwrap_or_default();
-        // With a generated name, a crash between creating the key and recording it leads to a second key.
+        // The bug `records-late` uses a generated name. A crash between creating the key and recording it then leads to
+        // a second key.
         if status.key.is_empty() {
             let key = self.create_child(&herd, "key", (self.bug != "records-late").then_some(0)).await?;
             self.record(&herd, json!({"key": key})).await?;
         }
-        // The cache may not yet contain recently created objects.
+        // The cache may not yet contain recently created objects. The bug `trusts-cache` uses generated names, so it
+        // creates those objects again.
         let is_member = |map: &&Arc<ConfigMap>| map.labels().get("part").is_some_and(|part| part == "member");
         for number in self.cache.state().iter().filter(is_member).count()..herd.spec.size {
             self.create_child(&herd, "member", (self.bug != "trusts-cache").then_some(number)).await?;
         }
-        // A controller can miss intermediate versions.
+        // A controller can miss intermediate versions. The bug `sees-all` creates the migration of the latest version
+        // only.
         if herd.spec.version > status.version {
             let first = if self.bug == "sees-all" { herd.spec.version } else { status.version + 1 };
             for version in first..=herd.spec.version {
@@ -84,7 +89,7 @@ impl Herder {
             }
             self.record(&herd, json!({"version": herd.spec.version})).await?;
         }
-        // Each status change triggers another reconcile.
+        // The bug `notes-the-time` changes the status on every reconcile, and each change triggers another reconcile.
         if self.bug == "notes-the-time" {
             self.record(&herd, json!({"at": format!("{:?}", SystemTime::now())})).await?;
         }
@@ -103,7 +108,8 @@ async fn main() -> kube::Result<()> {
     cache.wait_until_ready().await.ok();
     let herder = Herder { bug: std::env::args().nth(1).unwrap_or_default(), herds: herds.clone(), maps, cache };
     let reconcile = |herd: Arc<Herd>, herder: Arc<Herder>| async move {
-        // Simulates calls to external systems. The delay hides the stale cache unless a fault is injected.
+        // Simulates calls to external systems. The delay lets the cache catch up, so the bug shows only when a fault is
+        // injected.
         tokio::time::sleep(Duration::from_millis(if herder.bug == "trusts-cache" { 200 } else { 0 })).await;
         herder.reconcile(&herd.name_any()).await
     };

@@ -1,5 +1,6 @@
-//! Shared code of the tests that use `kube`, a third-party client. This is a separate crate because `kube` enables
-//! extra features in Squall's dependencies, and the binaries must be tested with the features they ship with.
+//! Shared code of the tests that use `kube`, a third-party client. These tests are in a separate crate because `kube`
+//! enables extra features in Squall's dependencies. Squall's binaries must be tested with only the features that they
+//! ship with.
 
 #![expect(clippy::unwrap_used, reason = "tests panic on failure")]
 

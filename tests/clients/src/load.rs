@@ -46,7 +46,7 @@ pub fn median(mut times: Vec<Duration>) -> f64 {
 pub struct Rest(pub Client);
 
 impl Rest {
-    /// Sends a GET, and returns the body and the time in milliseconds.
+    /// Sends a GET request. Returns the response body and the latency in milliseconds.
     pub async fn get(&self, path: &str) -> (Vec<u8>, f64) {
         let started = Instant::now();
         let response = self.0.send(Request::get(path).body(Body::empty()).unwrap()).await.unwrap();
@@ -64,7 +64,7 @@ impl Rest {
         assert!(status.is_success(), "{path}: {status} {}", String::from_utf8_lossy(&body));
     }
 
-    /// Creates objects, [`CONCURRENT`] at a time.
+    /// Creates objects, [`CONCURRENT`] at a time. Each item is a collection path and an object.
     pub async fn create_all(&self, objects: impl Iterator<Item = (String, Value)>) {
         let creating = objects.map(async |(path, object)| self.create(&path, &object).await);
         stream::iter(creating).buffer_unordered(CONCURRENT).for_each(|()| async {}).await;

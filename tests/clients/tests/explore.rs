@@ -1,5 +1,5 @@
-//! Tests `squall explore` on an operator with one classic bug at a time (`examples/herder.rs`), and API faults in
-//! scenarios.
+//! Tests that `squall explore` finds each bug of the example operator in `examples/herder.rs`. Also tests that a chaos
+//! scenario can inject faults into single API requests.
 
 #![expect(clippy::unwrap_used, reason = "tests panic on failure")]
 
@@ -34,7 +34,8 @@ steps:
 quiet: 600ms
 patience: 5s
 "#;
-/// The bugs that only a fault exposes, each with its fault plan and the rule that it violates.
+/// The bugs that only a fault exposes. Each entry has the bug, the fault plan (`--plan`) that exposes it, and the rule
+/// that the operator then violates.
 const PLANS: [(&str, &str, &str); 4] = [
     ("records-late", "1 crash-after POST configmaps one-key-* #1", "second-child"),
     ("records-late", "1 lose-answer POST configmaps one-key-* #1", "second-child"),

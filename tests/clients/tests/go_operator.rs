@@ -1,5 +1,7 @@
-//! Tests a controller-runtime operator (`tests/go`) with only the RBAC rights of its manifest, across a Raft leader
-//! crash, and under `squall explore`. Skipped if Go is not installed, unless `CI` is set.
+//! Tests a controller-runtime operator (`tests/go`) that has only the RBAC rights of its manifest. One test crashes the
+//! Raft leader, and the other runs the operator under `squall explore`.
+//!
+//! If Go is not installed, the tests are skipped locally and fail in CI.
 
 #![expect(clippy::unwrap_used, reason = "tests panic on failure")]
 
@@ -23,7 +25,7 @@ fn built() -> Option<PathBuf> {
     }
     let dir = Path::new(env!("CARGO_MANIFEST_DIR")).join("../go");
     let program = Path::new(env!("CARGO_TARGET_TMPDIR")).join("go-operator");
-    // Disable optimizations: optimizing the dependencies takes far longer than the test runs.
+    // Disable optimizations, because optimizing the dependencies takes far longer than running the test.
     let build_args = ["build", "-gcflags=all=-N -l -dwarf=false", "-ldflags=-s -w", "-o"];
     let built = Command::new("go")
         .envs([("CGO_ENABLED", "0"), ("GOGC", "400")])

@@ -145,7 +145,7 @@ async fn stalled_connections_do_not_block_other_clients() {
     for _ in 0..20 {
         assert_serving(&lab, pid).await;
         for stream in &mut slow {
-            // One more byte at a time; writing fails once the connection has been closed.
+            // Send one more byte of the request. The write fails if the server has closed the connection.
             let _ = stream.write_all(b"a").await;
         }
     }

@@ -149,7 +149,8 @@ fn retry(_: std::sync::Arc<ConfigMap>, _: &kube::Error, _: std::sync::Arc<Client
 async fn kube_controller_survives_leader_crash() {
     let mut lab = Lab::with_size(3, 1, 0).await.unwrap();
     let leader = lab.raft_leader().await.unwrap();
-    // kube supports only one address. In production that is a load balancer; here it is a member that is not killed.
+    // `kube` supports only one address. In production, that address belongs to a load balancer. This test uses an
+    // apiserver that it does not kill.
     let client = client_for(&lab, (leader.index + 1) % 3).await;
     let maps: Api<ConfigMap> = Api::default_namespaced(client.clone());
     let ours = watcher::Config::default().labels("of=kube");

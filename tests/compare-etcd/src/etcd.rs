@@ -13,7 +13,7 @@ use squall_cluster::{Authority, Subject, Usage};
 use tokio::process::{Child, Command};
 use tonic::transport::{Certificate, Channel, ClientTlsConfig, Endpoint, Identity};
 
-// Not `expect`: the lints that the generated code violates change from version to version.
+// Use `allow` instead of `expect`, because the generated code violates different lints in different versions.
 #[allow(unused_qualifications, clippy::all, clippy::allow_attributes, missing_docs, reason = "generated code")]
 mod pb {
     tonic::include_proto!("etcdserverpb");
@@ -36,7 +36,7 @@ fn url(certificates: Option<&Certificates>, port: u16) -> String {
 }
 
 impl Etcd {
-    /// Starts three members of `binary` and waits for a leader. With `tls`, clients and peers use mutual TLS.
+    /// Starts three etcd members from `binary` and waits for a leader. With `tls`, clients and peers use mutual TLS.
     pub async fn start(binary: &Path, tls: bool) -> anyhow::Result<Self> {
         let dir = tempfile::tempdir()?;
         let certificates = tls.then(|| Certificates::create(dir.path())).transpose()?;
@@ -102,7 +102,8 @@ impl Etcd {
         pids.filter_map(Usage::of_process).map(|usage| usage.peak_mib()).fold(0.0, f64::max)
     }
 
-    /// Runs one load. Returns its results and the CPU time of all members per operation, in microseconds.
+    /// Runs one load against the leader. Returns the statistics of the load, and the CPU time that all members together
+    /// used per operation, in microseconds.
     pub async fn run(
         &self,
         load: &Load,

@@ -5,8 +5,8 @@
 //! etcd carry plain bytes, without TLS unless `--tls` is given. Both serve from their leaders over the same number of
 //! connections.
 //!
-//! Run `cargo build --release`, then `cargo run --release -p squall-compare-etcd`: Squall's binaries must be in the
-//! same directory as this one.
+//! Run `cargo build --release`, then `cargo run --release -p squall-compare-etcd`. The first command is needed because
+//! this benchmark looks for Squall's binaries next to its own binary.
 
 #![expect(clippy::print_stdout, clippy::print_stderr, reason = "a command-line benchmark prints its results")]
 
@@ -106,7 +106,7 @@ async fn compare(arguments: &Arguments) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Prints the medians over the rounds; a ratio is the median of the rounds' ratios.
+/// Prints the medians over the rounds. Each ratio is computed per round, and the median of those ratios is printed.
 fn print_row(name: &str, clients: usize, ours: &[Sample], theirs: &[Sample]) -> anyhow::Result<()> {
     for sample in ours.iter().chain(theirs) {
         if let Some(error) = &sample.figures.first_error {

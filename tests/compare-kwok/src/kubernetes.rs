@@ -16,7 +16,7 @@ use crate::processes::Processes;
 use crate::programs::Kubectl;
 use crate::programs::{self, Ports};
 
-/// The maximum number of attempts of a command, which amounts to two minutes.
+/// The maximum number of attempts of a command. With [`RETRY_INTERVAL`], the attempts take about two minutes.
 const MAX_ATTEMPTS: usize = 600;
 const RETRY_INTERVAL: Duration = Duration::from_millis(200);
 

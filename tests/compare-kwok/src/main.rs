@@ -1,10 +1,12 @@
-//! Compares Squall with Kubernetes: the same kubectl creates and rolls one Deployment on each, in alternation.
+//! Compares Squall with Kubernetes. The same kubectl creates a Deployment and rolls it to a new image, alternately on
+//! each cluster.
 //!
-//! Squall runs as usual, with three members that replicate and sync their log. Kubernetes runs one apiserver and one
+//! Squall runs as usual, with three apiservers that replicate and sync their log. Kubernetes runs one apiserver and one
 //! etcd, and KWOK simulates its kubelets.
 //!
-//! Run `cargo build --release`, then `cargo run --release -p squall-compare-kwok -- --programs DIR`: Squall's binaries
-//! must be in the same directory as this one. `tests/compare-kwok/programs.sh DIR` builds the Kubernetes binaries.
+//! Run `cargo build --release`, then `cargo run --release -p squall-compare-kwok -- --programs DIR`. The first command
+//! is needed because this benchmark looks for Squall's binaries next to its own binary. `tests/compare-kwok/programs.sh
+//! DIR` builds the Kubernetes binaries.
 
 #![expect(clippy::print_stdout, clippy::print_stderr, reason = "a command-line benchmark prints its results")]
 
@@ -119,7 +121,7 @@ async fn step(kubectl: &Kubectl, processes: &Processes, command: &[&str]) -> any
     Ok(Step { seconds: seconds(start.elapsed()), cpu_seconds: seconds(processes.cpu().saturating_sub(cpu)) })
 }
 
-/// Prints the medians over the rounds; a ratio is the median of the rounds' ratios.
+/// Prints the medians over the rounds. Each ratio is computed per round, and the median of those ratios is printed.
 fn print_row(pods: usize, name: &str, ours: &[Sample], theirs: &[Sample], step: fn(&Sample) -> Step) {
     let columns = |value: fn(Step) -> f64| {
         let median_of = |samples: &[Sample]| median(samples.iter().map(|sample| value(step(sample))).collect());

@@ -1,5 +1,8 @@
-//! Damages each data file of a member in each way, on one member and on two. The member must either recover or fail to
-//! start, no acknowledged write may be lost, and the commands that `ctl cluster up` prints must repair the cluster.
+//! Tests apiservers whose data files are damaged. Every file is damaged in every way on one apiserver, and some cases
+//! are repeated on two apiservers.
+//!
+//! A damaged apiserver (member) must either recover or fail to start. No acknowledged write may be lost, and the
+//! commands that `ctl cluster up` prints must repair the cluster.
 
 #![expect(clippy::unwrap_used, clippy::panic, reason = "tests panic on failure")]
 
@@ -13,9 +16,11 @@ use squall_client::{Api, wait_for};
 use squall_cluster::{Cluster, Lifetime};
 use squall_tests::{Ctl, Output, Scratch};
 
-/// More than the number of log entries retained after a snapshot. Sequential writes get one entry each.
+/// The total number of writes. Each write is one log entry, and the total exceeds the number of entries that the log
+/// retains after a snapshot.
 const WRITES: usize = 2_600;
-/// The number of writes before the old copy is taken; fewer than the log has purged by the end.
+/// The number of writes before the outdated copy of the cluster directory is taken. By the end, the log has purged more
+/// entries than this.
 const EARLY_WRITES: usize = 200;
 
 const UP: &str = "cluster up --detach --apiservers 3 --controller-managers 1 --nodes 0";
@@ -64,11 +69,11 @@ impl File {
     /// Returns whether a member starts despite this damage, because it has all the data it needs in other files.
     fn recovers_from(self, damage: Damage) -> bool {
         match (self, damage) {
-            // The old copy is identical: the file changes only when the log is created.
+            // The outdated copy of this file is identical, because the file changes only when the log is created.
             (Self::Mark, Damage::Stale) => true,
-            // The mark only serves to detect a truncated log, and this log is intact.
+            // `log.mark` serves only to detect a truncated log, and the log is intact in this case.
             (Self::LogMark, damage) => damage != Damage::FromOtherMember,
-            // All members have the same state.
+            // All members have the same state, so their snapshots are interchangeable.
             (Self::Snapshot, Damage::FromOtherMember) => true,
             _ => false,
         }
@@ -151,7 +156,8 @@ impl Fixture {
     }
 }
 
-/// Replaces the file at `path` with the corresponding file from the directory `from`, keeping the replacement's name.
+/// Deletes the file at `path`, and copies the corresponding file from the data directory `from` in its place. The copy
+/// keeps its own file name.
 fn replace_from(file: File, from: &Path, path: &Path) {
     let other = file.path(from);
     fs::remove_file(path).unwrap();
@@ -258,8 +264,8 @@ async fn damaged_files_are_recovered_or_rejected_and_printed_steps_repair_them()
     }
 }
 
-/// Removes the log directory, the snapshot directory, or both. A member that started anyway could vote twice in one
-/// term.
+/// Removes the log directory, the snapshot directory, or both. If the member started without its log, it could vote
+/// twice in one Raft term.
 #[tokio::test]
 async fn member_without_its_log_does_not_start() {
     let fixture = prepare().await;

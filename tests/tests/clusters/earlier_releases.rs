@@ -23,7 +23,7 @@ struct Release {
     newly_running: &'static [NewlyRunning],
 }
 
-/// A command that waits for a workload, and a query with its expected output after the wait.
+/// A check that a workload now runs: after the command `wait` succeeds, `query` must print `expected`.
 struct NewlyRunning {
     wait: &'static str,
     query: &'static str,

@@ -1,4 +1,5 @@
-//! Tests that an apiserver that cannot write to disk stops while the others continue, and rejoins once it can write.
+//! Tests an apiserver that cannot write to disk. It must stop while the other apiservers continue, and rejoin them once
+//! it can write again.
 
 use std::collections::BTreeSet;
 use std::fs;

@@ -16,8 +16,10 @@ fn hosts_yaml(hosts: &[(&str, u8)]) -> String {
     format!("timing: fast\nhosts:\n{}", hosts.collect::<String>())
 }
 
-/// Runs the steps of a plan in order, and returns the `cluster join` processes, which keep running. Steps labeled
-/// `here` run on the host named by `here`.
+/// Runs the steps that `cluster plan` printed, in order. Returns the `cluster join` processes, which keep running.
+///
+/// Each step is labeled with a host name or with the word "here". The parameter `here` is the host that runs the
+/// latter.
 async fn run_plan(hosts: &Hosts, plan: &str, here: &str) -> anyhow::Result<Vec<Child>> {
     let mut joined = Vec::new();
     let steps = plan.lines().filter_map(|line| line.strip_prefix("  ")?.split_once(' '));

@@ -1,5 +1,5 @@
-//! Tests the journal: every apiserver records every change with its author, even across crashes, and can replay any
-//! revision.
+//! Tests the journal, which is an apiserver's record of every change and its author. Every apiserver must record every
+//! change, even across crashes, and must be able to replay any revision.
 
 use std::path::Path;
 
@@ -69,7 +69,7 @@ async fn every_apiserver_journals_every_change_across_crashes() {
     for endpoint in &entry.endpoints {
         journals.push(read_journal(&entry, endpoint).await.unwrap());
     }
-    // Reading has already checked that the revisions are consecutive.
+    // `read_journal` has already checked that the revisions are consecutive.
     let common = journals.iter().map(Vec::len).min().unwrap();
     assert!(journals.iter().all(|journal| journal[0].0 == 1 && journal[..common] == journals[0][..common]));
     let gates = journals[0].iter().filter(|(_, key, user)| key == "gates.lab.example.com/default/g" && user == "admin");

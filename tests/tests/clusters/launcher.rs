@@ -1,4 +1,5 @@
-//! Tests how cluster processes react when the launcher, another member or another cluster exits or freezes.
+//! Tests how the processes of a cluster (its members) react when another process exits or freezes. That process can be
+//! a member, or the launcher: the `cluster up` command that started the members.
 
 use std::time::Duration;
 
@@ -119,7 +120,7 @@ async fn client_fails_over_from_frozen_apiserver_within_deadline() {
     let lab = Lab::with_size(3, 1, 0).await.unwrap();
     for (index, member) in lab.cluster.members().into_iter().take(3).enumerate() {
         lab.cluster.pause(member).unwrap();
-        // Use a new connection: the kernel accepts it on behalf of the frozen process, which never responds.
+        // Use a new connection. The kernel accepts it on behalf of the frozen process, which never responds.
         let client = lab.cluster.client().unwrap().with_first_endpoint(index).with_deadline(Duration::from_secs(10));
         let nodes = client.list(&ResourceRef::collection(Kind::Node, ""), "", "", "").await;
         assert!(nodes.is_ok(), "{member} is frozen: {nodes:?}");

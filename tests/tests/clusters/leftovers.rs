@@ -1,5 +1,5 @@
-//! Tests launchers that are interrupted, race each other, or find a partly broken cluster. No process may be leaked,
-//! and no healthy process may be stopped.
+//! Tests launchers (commands such as `cluster up`, which start a cluster's processes) that are interrupted, race each
+//! other, or find a partly broken cluster. No process may be leaked, and no healthy process may be stopped.
 
 use std::fs;
 
@@ -183,7 +183,7 @@ async fn down_stops_all_processes_despite_corrupt_state_files() {
     ctl.succeed(UP).await.unwrap();
     let original = fs::read_to_string(&cluster_json).unwrap();
 
-    // A corrupt member record does not hide the process.
+    // A process is still found if its record in `members/` is corrupt.
     let before = running_members(&ctl).await.unwrap();
     for damaged in ["{", r#"{"process": {"pid": 1, "started": 0}}"#] {
         fs::write(&record, damaged).unwrap();
@@ -212,7 +212,8 @@ async fn down_stops_all_processes_despite_corrupt_state_files() {
 async fn partly_created_directory_is_recreated() {
     let (dir, ctl) = Scratch::new().unwrap();
     fs::create_dir_all(dir.path().join(".squall/pki")).unwrap();
-    // A user's file with the same name as the marker file must not cause anything to be removed.
+    // The file `unfinished` marks a partly created cluster. If a user's file happens to have that name, nothing must be
+    // removed.
     fs::write(dir.path().join(".squall/unfinished"), "mine").unwrap();
     let rejected = ctl.run(UP).await.unwrap();
     assert!(rejected.code == 1 && rejected.stderr.contains("belongs to no cluster"), "{rejected:?}");

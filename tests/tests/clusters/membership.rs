@@ -69,8 +69,8 @@ async fn all_apiservers_are_replaced_under_load() {
 
     let names: Vec<String> = lab.cluster.members().into_iter().take(3).map(|member| member.to_string()).collect();
     assert_eq!(names, ["apiserver-3", "apiserver-4", "apiserver-5"]);
-    // Commands find the new apiservers through the kubeconfig; controllers and kubelets through the `kubernetes`
-    // Service.
+    // Commands find the new apiservers through the kubeconfig. Controllers and kubelets find them through the
+    // `kubernetes` Service.
     lab.client = lab.cluster.client().unwrap();
     let stored = lab.list(Kind::ConfigMap).await.unwrap();
     let stored = stored.iter().filter(|object| object.meta().name.starts_with("written-")).count();
@@ -96,7 +96,8 @@ async fn invalid_membership_changes_are_rejected_without_effect() {
         assert_eq!((output.stderr.as_str(), output.code), (expected, 1), "{command}");
     }
 
-    // The new apiserver cannot bind its address and is removed again; the next one gets a new index.
+    // The new apiserver cannot bind its address, so it is removed again. The next apiserver that is added gets a new
+    // index.
     let address = lab.cluster.apiserver_url(1).trim_start_matches("https://").to_owned();
     let taken = std::net::TcpListener::bind(&address).unwrap();
     let output = ctl.run("cluster add apiserver").await.unwrap();

@@ -8,9 +8,10 @@ use squall_tests::Lab;
 
 /// The size of the object, close to the maximum.
 const OBJECT_BYTES: usize = 900_000;
-/// Far fewer than the 2,000 log entries that a count limit alone would retain.
+/// The number of writes. It is far below 2,000, the limit on the number of retained log entries, so only the limit on
+/// their size applies.
 const WRITES: usize = 80;
-/// Far below the memory needed to retain every version, and far above what the store needs.
+/// The memory limit: far less than retaining every version of the object would take, and far more than the store needs.
 const MAX_PEAK_MIB: f64 = 500.0;
 
 /// While a member is frozen, the leader must retain the entries that the member is missing, or a snapshot.

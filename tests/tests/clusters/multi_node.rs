@@ -1,5 +1,5 @@
-//! Tests the multi-node kubelet: each node has its own identity, and can be killed, restarted and partitioned on its
-//! own.
+//! Tests the multi-node kubelet: one process, named `crowd-0`, that runs all nodes. Each node must still have its own
+//! identity, and it must be possible to kill, restart and partition a single node.
 
 use squall_tests::{Scratch, holds, running_members, wait_for};
 

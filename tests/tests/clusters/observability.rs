@@ -49,7 +49,8 @@ impl Collector {
         (collector, address)
     }
 
-    /// Returns the spans in the trace of the only write by `ctl`, grouped by span name.
+    /// Returns the spans in the trace of the single write that `ctl` made, grouped by span name. Each span is paired
+    /// with the name of its process.
     fn write_spans(&self) -> BTreeMap<String, Vec<(String, Span)>> {
         let spans = self.0.lock().unwrap().clone();
         let trace = spans.iter().find(|(process, span)| process == "ctl" && span.name == "write");

@@ -1,5 +1,6 @@
-//! Runs hostile request and connection patterns against an apiserver while monitoring its memory, its longest stall,
-//! its leadership and the writes of another client. The same limits apply to every pattern.
+//! Runs hostile patterns of requests and connections against an apiserver. During each pattern, the test monitors the
+//! apiserver's memory, its longest stall and its Raft term, and the write latency of another client. The same limits
+//! apply to every pattern.
 
 #![expect(clippy::unwrap_used, clippy::print_stderr, reason = "tests panic on failure and print their measurements")]
 
@@ -270,8 +271,8 @@ async fn idle_connections_do_not_lock_out_other_clients() {
         .await;
 }
 
-/// Opens an HTTP/2 connection. Unread responses are limited by the flow-control window. The returned task responds to
-/// pings until the connection closes.
+/// Opens an HTTP/2 connection whose flow-control window limits how much unread response data the server can send.
+/// Returns the request sender, and a task that responds to pings until the connection closes.
 async fn connect_http2(
     raw: &RawClient,
     identity: Identity,
@@ -342,7 +343,8 @@ async fn unread_watches_of_a_large_object_use_bounded_memory() {
                     let path = format!("https://x{CONFIG_MAPS}?watch=true&fieldSelector=metadata.name=content-1");
                     sender.ready().await.unwrap();
                     let request = hyper::Request::get(path).body(Empty::new()).unwrap();
-                    // A client that exceeds its budget is rejected, or its stream is reset.
+                    // If the client exceeds its memory budget on the server, the request is rejected or its stream is
+                    // reset.
                     match sender.send_request(request).await {
                         Ok(response) if response.status() == 200 => unread.push(response),
                         Ok(response) => assert_eq!(response.status(), 429),

@@ -1,5 +1,5 @@
-//! Tests that large reads can resume: a watch continues on another member when its member crashes, and a paginated list
-//! stays at its revision however much changes between pages.
+//! Tests that large reads can resume. A watch continues on another apiserver (member) when its apiserver crashes. A
+//! paginated list stays at its revision, no matter how many writes happen between its pages.
 
 #![expect(clippy::unwrap_used, reason = "tests panic on failure")]
 

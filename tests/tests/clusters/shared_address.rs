@@ -1,4 +1,5 @@
-//! Tests the address that all apiservers of a cluster share.
+//! Tests the shared address: a single address at which any apiserver of the cluster can accept a connection. It is the
+//! `server` in the kubeconfig.
 
 #![expect(clippy::unwrap_used, reason = "tests panic on failure")]
 
@@ -25,8 +26,8 @@ async fn shared_address_serves_while_any_apiserver_runs() {
     let mut lab = Lab::with_size(3, 1, 0).await.unwrap();
     let rest = Rest::from_kubeconfig(&lab.cluster.kubeconfig()).unwrap();
     wait_until_serving(&rest).await;
-    // After the loop, every apiserver that originally opened the address is gone, so the listener must have been handed
-    // over.
+    // The loop restarts every apiserver. If the address still works at the end, the listener was handed over from the
+    // original processes to the new ones.
     for index in 0..3 {
         let apiserver = MemberName { role: Role::Apiserver, index };
         lab.cluster.kill(apiserver).unwrap();

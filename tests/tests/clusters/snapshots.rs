@@ -24,7 +24,7 @@ async fn restored_cluster_has_the_snapshot_state() {
     let status: Value = serde_json::from_str(&status.stdout).unwrap();
     let metadata = fs::metadata(dir.path().join("kept")).unwrap();
     assert_eq!(status["bytes"], metadata.len());
-    // Snapshots and logs contain Secrets.
+    // Only the owner may read snapshots and Raft logs, because they contain Secrets.
     assert_eq!(metadata.permissions().mode() & 0o777, 0o600);
     let data = dir.path().join(".squall/data/apiserver-0/log");
     for file in fs::read_dir(data).unwrap() {

@@ -153,7 +153,8 @@ async fn privilege_escalation_is_rejected() {
     assert_eq!(admin.request("POST", ROLES, &role("nodes", "more")).await.0, 201);
 }
 
-/// A label aggregates one role into another. A user who may only edit roles must not gain admin rights that way.
+/// A label can aggregate one role into another. A user who may only edit roles must not gain admin rights by adding
+/// such a label.
 #[tokio::test]
 async fn escalation_through_aggregation_label_is_rejected() {
     let lab = Lab::with_size(1, 1, 0).await.unwrap();

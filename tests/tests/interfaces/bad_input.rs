@@ -7,7 +7,7 @@ use squall_api::Kind;
 use squall_tests::processes::processes_in;
 use squall_tests::{Ctl, Lab, Scratch, holds, running_members, wait_for};
 
-/// Returns a Deployment with `spec` inserted as a line.
+/// Returns the YAML of a Deployment. The parameter `spec` is inserted as a line of the Deployment's spec.
 fn deployment(spec: &str) -> String {
     format!(
         "apiVersion: apps/v1\nkind: Deployment\nmetadata: {{name: k3}}\nspec:\n  {spec}\n  selector: {{matchLabels: {{app: kubia}}}}\n  \

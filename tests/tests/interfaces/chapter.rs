@@ -1,6 +1,7 @@
-//! Runs the tour in `docs/` and the transcripts in `tests/ctl`, and compares the output of each command.
+//! Runs the commands in `docs/tour.md` and in the transcripts in `tests/ctl`. The output of each command must match the
+//! output recorded in the file.
 //!
-//! `UPDATE_TRANSCRIPTS=1` rewrites both.
+//! `UPDATE_TRANSCRIPTS=1` rewrites the recorded output in all of these files.
 
 #![expect(clippy::unwrap_used, reason = "tests panic on failure")]
 

@@ -44,7 +44,7 @@ async fn closed_pipes_and_ctrl_c_exit_cleanly() {
         let unread = shell.run(&format!("ctl {command} | true")).await.unwrap();
         assert_eq!(unread.code, 0, "{command}: {unread:?}");
     }
-    // Output that is not a terminal has no colors.
+    // Output has no colors unless it goes to a terminal.
     for command in ["ctl --help", "ctl get po", "ctl rollout status deployment kubia", "NO_COLOR=1 ctl frobnicate"] {
         let output = shell.run(command).await.unwrap();
         assert!(!format!("{}{}", output.stdout, output.stderr).contains('\u{1b}'), "{command}");

@@ -11,7 +11,8 @@ use squall_tests::{Lab, Rest, Webhook, wait_for};
 const CRDS: &str = "/apis/apiextensions.k8s.io/v1/customresourcedefinitions";
 const JSON: &str = "application/json";
 
-/// Handles a ConversionReview: converts `spec.host` and `spec.port` in v1 to `spec.address` in v2, and back.
+/// Handles a ConversionReview. Converts between v1, which has `spec.host` and `spec.port`, and v2, which has
+/// `spec.address`.
 fn handle_review(review: &Value, should_fail: bool) -> String {
     let request = &review["request"];
     let version = request["desiredAPIVersion"].as_str().unwrap();

@@ -1,4 +1,5 @@
-//! Tests custom resources: every member serves them while their CRD exists, and enforces its schema.
+//! Tests custom resources. Every apiserver (member) must serve them while their CRD exists, and must enforce the CRD's
+//! schema.
 
 #![expect(clippy::unwrap_used, reason = "tests panic on failure")]
 
@@ -192,7 +193,8 @@ async fn crds_are_validated_and_name_conflicts_are_reported() {
     other["spec"]["names"]["plural"] = json!("wodgets");
     let (code, rejected) = rest.request("POST", CRDS, &json!({"metadata": {"name": "x"}, "spec": other["spec"]})).await;
     assert!(code == 422 && message(&rejected).contains("must be spec.names.plural+\".\"+spec.group"), "{rejected}");
-    // A custom kind with the name of a built-in kind would share its keys in the store.
+    // A custom kind with the name of a built-in kind is rejected, because the two kinds would use the same keys in the
+    // store.
     let mut lease = definition();
     lease["metadata"] = json!({"name": "leases.coordination.k8s.io",
         "annotations": {"api-approved.kubernetes.io": "https://example.com"}});
@@ -289,8 +291,8 @@ async fn deletion_cascades_from_crd_namespace_and_owner() {
 const OPERATORS: usize = 15;
 
 /// Both `ctl apply` and kubectl's server-side apply accept the CRDs, service accounts and RBAC rules of fifteen popular
-/// operators. `tests/operators.yaml` has the names, subresources and columns of their published CRDs, with much smaller
-/// schemas.
+/// operators. The CRDs in `tests/operators.yaml` have the same names, subresources and columns as the published ones,
+/// but much smaller schemas.
 #[tokio::test]
 async fn operator_manifests_are_accepted_by_ctl_and_kubectl() {
     let file = Path::new(env!("CARGO_MANIFEST_DIR")).join("operators.yaml");

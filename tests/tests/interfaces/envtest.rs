@@ -1,5 +1,5 @@
-//! Tests Squall as a replacement for envtest's binaries, started, queried and stopped the way controller-runtime does
-//! it.
+//! Tests Squall as a replacement for envtest's `etcd` and `kube-apiserver` binaries. The tests start, query and stop
+//! the binaries the way controller-runtime does.
 
 #![expect(clippy::unwrap_used, reason = "tests panic on failure")]
 
@@ -15,10 +15,10 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tokio::process::{Child, Command};
 
-/// An emulated envtest suite: its certificates, its processes and a client.
+/// An emulation of a Go test suite that uses envtest. It holds the certificates, the processes and a client.
 struct Suite {
     dir: TempDir,
-    /// The shell that starts the binaries. Killing it orphans them.
+    /// The shell that starts the binaries. Killing the shell leaves the binaries running without a parent.
     parent: Child,
     kubectl: Ctl,
 }
@@ -121,7 +121,7 @@ async fn envtest_serves_the_api_without_controllers() {
         serde_json::from_str(&suite.succeed("get pods,configmaps,serviceaccounts -n mine -o json").await).unwrap();
     let names: Vec<&Value> = all["items"].as_array().unwrap().iter().map(|item| &item["metadata"]["name"]).collect();
     assert_eq!(names, ["alone"], "only the suite creates objects");
-    // The suite itself acts as the controllers.
+    // No controllers run, so the test suite writes the status itself.
     let status = r#"{"status":{"replicas":1,"readyReplicas":1}}"#;
     suite.succeed(&format!("patch deployment web -n mine --subresource=status --type=merge -p {status}")).await;
     suite.succeed("delete namespace mine --wait=false").await;

@@ -1,5 +1,5 @@
-//! Sends the CEL validation cases (`api/tests/expressions.jsonl`) to a real apiserver over REST and gRPC: each CRD and,
-//! if the CRD is accepted, its object.
+//! Sends the CEL validation cases (`crates/api/tests/expressions.jsonl`) to a real apiserver over REST and gRPC. For
+//! each case, the test sends the CRD. If the CRD is accepted, it then sends the case's object.
 
 #![expect(clippy::unwrap_used, reason = "tests panic on failure")]
 
@@ -24,7 +24,7 @@ struct Case {
     errors: Vec<String>,
 }
 
-/// Returns the cases that have no old value. Each case gets its own kind.
+/// Returns the cases that create an object, as opposed to updating one. Each case gets its own kind.
 fn cases() -> Vec<Case> {
     let mut lines = CASES.lines().map(|line| serde_json::from_str::<Value>(line).unwrap());
     let common = lines.next().unwrap();
@@ -71,8 +71,8 @@ fn fields(status: &Status) -> BTreeSet<String> {
     causes.map(|cause| cause.field.clone()).collect()
 }
 
-/// Returns whether a response names the same fields as Kubernetes. The messages are compared in
-/// `api/tests/expressions.rs`.
+/// Returns whether a response names the same fields as the errors that Kubernetes reports. The error messages are
+/// compared in `crates/api/tests/expressions.rs`.
 fn matches_expected(code: i32, status: &Status, errors: &[String]) -> bool {
     let expected: BTreeSet<String> =
         errors.iter().filter_map(|error| error.split_once(": ")).map(|(field, _)| field.to_owned()).collect();

@@ -1,5 +1,6 @@
-//! Tests that a second manifest of an object fully replaces the first, with real kubectl's `apply`, `apply
-//! --server-side`, `edit` and `replace`. The stored object must equal one created from the second manifest alone.
+//! Tests that a second manifest of an object fully replaces the first. Real kubectl sends the second manifest with
+//! `apply`, `apply --server-side`, `edit` or `replace`. The stored object must equal an object that was created from
+//! the second manifest alone.
 
 #![expect(clippy::unwrap_used, clippy::panic, reason = "tests panic on failure")]
 
@@ -14,8 +15,8 @@ use squall_tests::{Lab, Scratch};
 
 /// The number of manifest pairs per update method in a normal test run.
 const QUICK_PAIRS: usize = 60;
-/// The number of clusters in the long test, and of pairs per cluster. One cluster has too few Service IPs for all
-/// pairs.
+/// The number of clusters in the long test. The pairs are spread over several clusters, because one cluster has too few
+/// Service IPs for all of them.
 const CLUSTERS: u64 = 8;
 const PAIRS_PER_CLUSTER: usize = 250;
 
@@ -53,8 +54,9 @@ fn list(items: &[Value]) -> String {
     json!({"apiVersion": "v1", "kind": "List", "items": items}).to_string()
 }
 
-/// Returns whether Kubernetes rejects this pair with server-side apply: no manager owns the defaulted `rollingUpdate`,
-/// so it remains set alongside the type `Recreate`.
+/// Returns whether Kubernetes rejects this pair with server-side apply. This happens when the second manifest switches
+/// to the strategy `Recreate`. No field manager owns the defaulted `rollingUpdate` field, so the field stays set, which
+/// is invalid with `Recreate`.
 fn conflicts_with_default(first: &Value, second: &Value) -> bool {
     let has_default =
         first["spec"]["strategy"]["type"] != "Recreate" && first["spec"]["strategy"]["rollingUpdate"].is_null();

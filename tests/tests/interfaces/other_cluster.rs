@@ -1,5 +1,5 @@
-//! Tests that a non-Squall cluster is read over REST and never written. A proxy in front of a Squall cluster poses as
-//! that cluster.
+//! Tests that `ctl` reads a cluster that is not Squall over REST, and never writes to it. To imitate such a cluster,
+//! the test puts a proxy in front of a Squall cluster.
 
 use std::convert::Infallible;
 use std::sync::Arc;

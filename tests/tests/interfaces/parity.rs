@@ -6,8 +6,8 @@ use squall_tests::{Lab, holds, wait_for};
 
 const KUBIA: &str = include_str!("../../../examples/chapter/kubia-deployment-and-service-v1.yaml");
 const RC: &str = include_str!("../../../examples/chapter/kubia-rc-and-service-v2.yaml");
-/// The kubectl version to compare with. `ctl` reproduces the output of 1.32; the test notes where the two versions
-/// differ.
+/// The kubectl version to compare with. `ctl` reproduces the output of kubectl 1.32, so the test allows for the known
+/// differences between these two versions.
 const VERSION: &str = "1.36";
 
 const OTHER_OBJECTS: &str = "
@@ -108,7 +108,7 @@ async fn kubectl_and_ctl_print_the_same_output() {
     assert!(differences.is_empty(), "{}", differences.join("\n"));
 }
 
-/// Removes lines that only one version prints: 1.32 lists the secrets of a service account.
+/// Removes the lines about a service account's secrets, which kubectl 1.32 prints and 1.36 does not.
 fn without_version_differences(text: &str) -> String {
     let is_common = |line: &&str| ["Mountable secrets:", "Tokens:"].iter().all(|start| !line.starts_with(start));
     text.lines().filter(is_common).collect::<Vec<_>>().join("\n")

@@ -20,7 +20,7 @@ async fn merge_strategic_and_json_patches_apply() {
         let output = ctl.run(&format!("patch deployment kubia {arguments}")).await.unwrap();
         assert_eq!((output.code, output.stdout.as_str()), (0, printed), "{arguments}: {}", output.stderr);
     }
-    // A controller may write between the read and the patch, which looks like a change.
+    // Retry, because a controller may write between `ctl`'s read and its patch. `ctl` then reports a change.
     wait_for("a patch that changes nothing", || async {
         let output = ctl.run("patch deployment kubia -p {\"spec\":{\"paused\":false}}").await.unwrap();
         holds(output.stdout == "deployment.apps/kubia patched (no change)\n", output.stdout)

@@ -1,4 +1,4 @@
-//! Tests the all-in-one `squall` binary, including in a chroot that contains nothing else but `/proc`.
+//! Tests the all-in-one `squall` binary. One test runs it in a chroot that contains only the binary and `/proc`.
 
 #![expect(clippy::unwrap_used, reason = "tests panic on failure")]
 

@@ -29,8 +29,8 @@ spec:
     readinessProbe: {httpGet: {path: /, port: 8080}, periodSeconds: 1}
 ";
 
-/// Opens a WebSocket with the given subprotocol, if not empty. If the upgrade is rejected, returns the status code and
-/// body.
+/// Opens a WebSocket. `protocol` is the subprotocol to request, or empty for none. If the upgrade is rejected, the
+/// error has the status code and the response body.
 async fn open(lab: &Lab, path: &str, protocol: &str) -> Result<Socket, (u16, String)> {
     let raw = RawClient::new(Kubeconfig::read(&lab.cluster.kubeconfig()).unwrap().current().unwrap()).unwrap();
     let stream = raw.connect(Identity::User, Protocol::Http1).await.unwrap();

@@ -1,5 +1,5 @@
-//! Tests service account tokens: every member accepts them, and they become invalid when their account or bound object
-//! is deleted.
+//! Tests service account tokens. Every apiserver (member) accepts them. A token becomes invalid when its account, or
+//! the object that it is bound to, is deleted.
 
 #![expect(clippy::unwrap_used, reason = "tests panic on failure")]
 

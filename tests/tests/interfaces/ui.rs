@@ -12,7 +12,7 @@ use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader, Lines};
 use tokio::net::TcpStream;
 use tokio::process::{Child, ChildStdout};
 
-/// The number of steps in the chapter lesson that have a button.
+/// The number of steps that have a button in the UI's guided lesson.
 const STEPS: usize = 11;
 
 /// A running `ctl ui` process.
@@ -28,7 +28,7 @@ impl UiServer {
         Ok(Self { process, lines })
     }
 
-    /// Returns the next link that the process prints.
+    /// Returns the next URL that the process prints.
     async fn link(&mut self) -> anyhow::Result<String> {
         loop {
             let line = self.lines.next_line().await?.context("ctl ui exited")?;
@@ -73,8 +73,8 @@ async fn chapter_lesson_can_be_completed_in_the_browser() {
         wait_for_step(&browser, step).await.unwrap();
         match step {
             4 => {
-                // Delete the update's ReplicationController from outside. The lesson must notice and return to this
-                // step.
+                // Delete the ReplicationController of the rolling update behind the lesson's back. The lesson must
+                // notice this, and offer to repeat the step.
                 ctl.succeed("delete rc kubia-v2").await.unwrap();
                 browser.click("[data-phase=Astray] [value=again]").await.unwrap();
                 wait_for_step(&browser, step).await.unwrap();
@@ -90,7 +90,8 @@ async fn chapter_lesson_can_be_completed_in_the_browser() {
     browser.wait_for_text("complete: 3 of 3 run v1").await.unwrap();
     assert_eq!(browser.evaluate(&exists(".dead, #faults li")).await.unwrap(), false);
 
-    // The timeline shows the processes and requests at each mark, and so does a recording opened without a server.
+    // Clicking a mark on the timeline shows the processes and requests at that moment. This also works in a saved
+    // recording that is opened without a server.
     let is_at_kill = format!("{} && {}", exists(".managers .dead"), exists(".columns .v2"));
     let kill = "#marks [data-tip*='controller-manager'].fault";
     browser.evaluate(&format!("document.querySelector({kill:?}).click()")).await.unwrap();
@@ -187,7 +188,7 @@ impl Session {
     }
 }
 
-/// Goes through the chapter lesson, pausing for `pace` at each step. The lesson must wait throughout each pause.
+/// Goes through the UI's guided lesson, pausing for `pace` at each step. The lesson must not advance during a pause.
 async fn read_slowly(pace: Duration) -> anyhow::Result<()> {
     let (_dir, ctl) = Scratch::new()?;
     ctl.succeed("cluster up --detach").await?;

@@ -156,14 +156,15 @@ async fn invalid_objects_get_kubernetes_errors_over_rest_and_grpc() {
     let lab = Lab::with_size(1, 1, 0).await.unwrap();
     let entry = Kubeconfig::read(&lab.cluster.kubeconfig()).unwrap().current().unwrap();
     let raw = RawClient::new(entry).unwrap();
-    // Some pods refer to this service account. Cases that refer to an account or class with an invalid name are
-    // skipped, because such an object cannot exist.
+    // Some pods refer to this service account. The filter below skips cases that refer to a service account or class
+    // with an invalid name, because the referenced object cannot be created.
     lab.create("{apiVersion: v1, kind: ServiceAccount, metadata: {name: d}}").await.unwrap();
     let cases: Vec<Case> = cases()
         .into_iter()
         .filter(|case| {
             let names = ["serviceAccountName", "priorityClassName", "runtimeClassName"];
-            // As in Kubernetes, admission checks these fields against the pod's classes before validation runs.
+            // Skip pods that set these fields. As in Kubernetes, admission compares the fields with the pod's
+            // PriorityClass and RuntimeClass, and rejects the pod before validation runs.
             let is_set_by_class =
                 ["preemptionPolicy", "overhead"].iter().any(|name| !case.object["spec"][name].is_null());
             names.iter().all(|name| case.object["spec"][name] != "A") && !(case.kind == Kind::Pod && is_set_by_class)

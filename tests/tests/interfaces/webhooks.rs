@@ -19,8 +19,8 @@ fn allowed(review: &Value, extra: Value) -> String {
     json!({"apiVersion": review["apiVersion"], "kind": "AdmissionReview", "response": response}).to_string()
 }
 
-/// A validating webhook. Rejects objects with a key named `bad` and deletes of objects labeled `keep=yes`, and adds a
-/// warning to every other request.
+/// A validating webhook. It rejects an object that has a key named `bad`, and the deletion of an object labeled
+/// `keep=yes`. It adds a warning to every other request.
 fn validate(review: &Value) -> Option<String> {
     let request = &review["request"];
     let object = &request["object"];

@@ -1,4 +1,7 @@
-//! Tests `squall chaos`: scenarios pass, and fail when the protection that they test is disabled; reports render.
+//! Tests `squall chaos`, which runs scenarios: files with steps, faults and expectations.
+//!
+//! Each built-in scenario tests one protection in Squall, such as leader fencing. The scenario must pass, and must fail
+//! with its mutant: a Squall process in which that protection is disabled.
 
 #![expect(
     clippy::unwrap_used,
@@ -13,11 +16,12 @@ use squall_tests::{Ctl, Output, Scratch, require};
 
 use crate::SERIAL;
 
-/// The common prefix of the two stale-read findings. A client detects stale state either by rereading a key or through
-/// a counter.
+/// The common prefix of the two findings about stale reads. One comes from a client that rereads a key, and the other
+/// from a client that reads a counter.
 const STALE_READ: &str = "a read of";
 
-/// Every built-in scenario, and the finding expected when its protection is disabled. `|` separates alternatives.
+/// Every built-in scenario, with the finding that is expected when the scenario's protection is disabled. `|` separates
+/// alternative findings.
 const SCENARIOS: [(&str, &str); 23] = [
     ("controller-killed", "with the same template"),
     ("controller-paused", "no leader writes after another has been elected"),
@@ -45,15 +49,16 @@ const SCENARIOS: [(&str, &str); 23] = [
     ("volume-moves", "no two nodes hold a volume with ReadWriteOnce"),
 ];
 
-/// The number of leading scenarios that are fast enough for every test run.
+/// The number of scenarios at the start of [`SCENARIOS`] that are fast enough for every test run.
 const FAST_SCENARIO_COUNT: usize = 6;
 
-/// The directory of the incident scenarios.
+/// The directory of the scenarios that reproduce production incidents.
 const INCIDENTS_DIR: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../examples/incidents");
 /// The incidents that are fast enough for every test run.
 const FAST_INCIDENTS: [&str; 2] = ["recreate-downtime", "reddit-node-labels"];
 
-/// The maximum number of runs for a scenario to be conclusive, or for a mutant to fail.
+/// The maximum number of runs. A scenario is repeated while its result is inconclusive, and a mutant is repeated until
+/// it fails.
 const MAX_ATTEMPTS: usize = 3;
 /// The exit code of an inconclusive run.
 const INCONCLUSIVE: i32 = 4;
@@ -121,11 +126,11 @@ async fn expect_pass(ctl: &Ctl, scenario: &str) -> Result<(), String> {
     if (result.code, verdict.as_str()) == (0, "pass") { Ok(()) } else { Err(format!("{verdict}: {reasons}")) }
 }
 
-/// Runs a scenario, which must pass, and then its mutant until the mutant fails with `finding`. Returns the number of
-/// mutant runs and the first failure reason.
+/// Runs a scenario, which must pass. Then reruns it with its mutant until it fails with `finding`. Returns the number
+/// of runs with the mutant, and the first reason of the failure.
 async fn check_with_mutant(ctl: &Ctl, scenario: &str, finding: &str) -> Result<(usize, String), String> {
     expect_pass(ctl, scenario).await?;
-    // A protection only matters with unlucky timing, which does not occur in every run.
+    // Repeat the run, because a missing protection shows only with unlucky timing.
     for attempts in 1..=MAX_ATTEMPTS {
         let mutant = ctl.run(&format!("chaos run {scenario} --mutant own -o json")).await.unwrap();
         let (verdict, reasons) = outcome(&mutant);
@@ -182,7 +187,8 @@ fn incident(name: &str) -> String {
     format!("{INCIDENTS_DIR}/{name}.yaml")
 }
 
-/// An incident passes if its flawed arm fails as described and its fixed arm does not.
+/// An incident scenario has two step lists (arms): one with the flaw and one with the fix. It passes if only the arm
+/// with the flaw fails, and fails as the scenario describes.
 #[tokio::test]
 async fn fast_incidents_pass() {
     let _serial = SERIAL.lock().await;
@@ -227,7 +233,8 @@ fn scenario_table_lists_every_built_in_scenario() {
     assert_eq!(listed, built_in);
 }
 
-/// A scenario that kills a user's controller with its child processes, restarts it, and partitions it.
+/// A scenario that tests a user's own controller. It kills the controller and the controller's child processes,
+/// restarts the controller, and then cuts its network connection.
 const CUSTOM_CONTROLLER_SCENARIO: &str = "
 name: own
 title: The user's own controller is killed and cut off

@@ -14,7 +14,7 @@ async fn fault_command_injects_lists_and_heals_faults() {
     let linked = "--kubeconfig .squall/run/client-0.kubeconfig --request-timeout=1s get ns";
     let rejected = ctl.run(linked).await.unwrap();
     assert!(rejected.code == 1 && rejected.stderr.starts_with("Unable to connect"), "{rejected:?}");
-    // The admin's connection is not cut.
+    // The admin's kubeconfig does not go through the link proxy, so the cut does not affect it.
     ctl.succeed("get ns").await.unwrap();
     for command in ["clock kubelet-0 -1h", "hold controller-manager-0 --kind Pod", "disk apiserver-0 --sync 5ms"] {
         let done = ctl.run(&format!("fault {command}")).await.unwrap();
@@ -24,7 +24,7 @@ async fn fault_command_injects_lists_and_heals_faults() {
     let list = ctl.run("fault list -o json").await.unwrap();
     let list: Value = serde_json::from_str(&list.stdout).unwrap();
     let names: Vec<&str> = list.as_array().unwrap().iter().filter_map(|fault| fault["name"].as_str()).collect();
-    // A paused process cannot be queried for its faults.
+    // The clock fault of `kubelet-0` is not listed, because a paused process cannot be queried for its faults.
     assert_eq!(names, ["cut-1/0", "disk-1", "hold-1", "kubelet-0"]);
     let healed = ctl.run("fault heal cut-1").await.unwrap();
     assert!(healed.stdout.contains("connections kept waiting"), "{healed:?}");
@@ -35,7 +35,8 @@ async fn fault_command_injects_lists_and_heals_faults() {
     assert_eq!(healed.stdout, "runtime-0 healed (not running)\nkubelet-0 healed (not running)\n", "{healed:?}");
     ctl.succeed("fault kill controller-manager-0").await.unwrap();
     for _ in 0..2 {
-        // The second round finds the faults of the process that the first round resumed.
+        // The first round resumes the paused kubelet. Only the second round can then find and heal the kubelet's clock
+        // fault.
         ctl.succeed("fault heal --all").await.unwrap();
     }
     assert_eq!(ctl.run("fault list").await.unwrap().stdout, "no active faults\n");

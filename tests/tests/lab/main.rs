@@ -1,4 +1,4 @@
-//! Tests of the crash lab through the CLI: scenarios, manual faults, the demo, the soak and manifest tests.
+//! Tests of the commands that inject faults: `squall chaos`, `fault`, `demo`, `soak` and `test`.
 
 mod chaos;
 mod demo;

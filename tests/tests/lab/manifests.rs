@@ -6,8 +6,8 @@ use squall_tests::Ctl;
 
 use crate::SERIAL;
 
-/// Three bugs: `web` stops all pods before it starts a new one, `api` is unreachable, and the ConfigMap `typo` is
-/// invalid.
+/// Manifests with three bugs: `web` stops all pods before it starts a new one, `api` is unreachable, and the ConfigMap
+/// `typo` is invalid.
 const SHOP: &str = "
 apiVersion: apps/v1
 kind: Deployment
@@ -154,8 +154,8 @@ async fn real_process_is_tested_and_its_log_is_shown_with_lost_requests() {
     assert!(page.contains("» client error: ") && page.contains("s  listening"));
 }
 
-/// A workload that follows all recommendations. The first `@` is a placeholder for pod fields, the second for container
-/// fields.
+/// A workload that follows all recommendations. The first `@` is a placeholder for pod fields. The second `@` is a
+/// placeholder for container fields.
 const WORKING: &str = "
 apiVersion: apps/v1
 kind: Deployment

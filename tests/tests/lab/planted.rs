@@ -1,5 +1,5 @@
-//! Tests that `squall test` finds each planted fault with the expected rule, and reports no problems for manifests that
-//! follow all recommendations.
+//! Tests `squall test` with planted faults: mistakes that `fixtures/planted.yaml` edits into correct manifests. Each
+//! mistake must be reported by the expected rule. The unedited manifests must have no errors or warnings.
 
 use std::path::Path;
 

@@ -14,7 +14,8 @@ use tokio::io::{AsyncBufReadExt, BufReader};
 
 use crate::SERIAL;
 
-/// A Deployment without a preStop hook, with the baseline (format 1) and result that release 7c5fff9 wrote for it.
+/// A Deployment without a preStop hook. The next two constants are the baseline (format 1) and the JSON result that
+/// release 7c5fff9 wrote for this Deployment.
 const WEB: &str = include_str!("../../fixtures/7c5fff9/web.yaml");
 const OLD_BASELINE: &str = include_str!("../../fixtures/7c5fff9/baseline.txt");
 const OLD_RESULT: &str = include_str!("../../fixtures/7c5fff9/result.json");

@@ -1,4 +1,7 @@
-//! Tests user-written scenarios that cause an outage, the reasons in their verdicts, and API faults.
+//! Tests `squall chaos run` with user-written scenarios that cause an outage, and checks the reasons that the verdict
+//! gives. Also tests faults that are injected into API requests.
+//!
+//! A scenario has one or more arms: lists of steps that run in parallel, each in its own namespace.
 
 #![expect(clippy::unwrap_used, clippy::panic, reason = "tests panic on failure")]
 
@@ -61,7 +64,8 @@ struct Run {
     _dir: TempDir,
 }
 
-/// The maximum number of runs of a scenario that is inconclusive, for example because the machine is too busy.
+/// The maximum number of runs of a scenario. A run is repeated if it is inconclusive, for example because the machine
+/// is too busy.
 const MAX_ATTEMPTS: usize = 3;
 
 /// Runs a scenario, and repeats it while it is inconclusive. Returns the last run.
@@ -214,7 +218,7 @@ async fn load_reaches_every_service_type_and_exited_program_fails_its_arm() {
     assert!(!run.reasons.contains("ingress"), "{}", run.reasons);
 }
 
-/// If the arm continued, each expectation would wait for a minute.
+/// The test also limits the duration. If the arm continued after the failed step, it would wait for a minute.
 #[tokio::test]
 async fn failed_step_stops_its_arm_and_is_reported_with_its_last_line() {
     let _serial = SERIAL.lock().await;

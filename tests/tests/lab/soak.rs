@@ -1,4 +1,4 @@
-//! Tests `squall soak` with runs of up to a minute.
+//! Tests `squall soak`, which checks the store's consistency while apiservers fail. The runs take up to a minute.
 
 use rustix::process::Signal;
 use serde_json::Value;

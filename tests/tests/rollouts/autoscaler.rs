@@ -1,4 +1,5 @@
-//! Tests that the HorizontalPodAutoscaler scales a Deployment by CPU usage, both annotated and measured.
+//! Tests that the HorizontalPodAutoscaler scales a Deployment by CPU usage. The usage is either set with an annotation
+//! or derived from the requests that the pods serve.
 
 #![expect(clippy::unwrap_used, reason = "tests panic on failure")]
 

@@ -5,7 +5,7 @@ use squall_tests::{Lab, Traffic, holds, wait_for};
 const KUBIA: &str = include_str!("../../../examples/chapter/kubia-deployment-and-service-v1.yaml");
 const V3_PROBED: &str = include_str!("../../../examples/chapter/kubia-deployment-v3-with-readinesscheck.yaml");
 
-/// Chapter section 9.3.6: the readiness probe alone stops the rollout of a bad version.
+/// As in section 9.3.6 of "Kubernetes in Action", the readiness probe alone stops the rollout of a bad version.
 #[tokio::test]
 async fn bad_version_is_stopped_by_readiness_probe_and_undone() {
     let lab = Lab::start().await.unwrap();
@@ -48,7 +48,7 @@ async fn bad_version_is_stopped_by_readiness_probe_and_undone() {
     );
 }
 
-/// Chapter section 9.3.3: without a probe the bad version is rolled out, and then rolled back.
+/// As in section 9.3.3 of "Kubernetes in Action", a bad version without a probe is rolled out, and then rolled back.
 #[tokio::test]
 async fn bad_version_without_probe_rolls_out_and_is_undone() {
     let lab = Lab::start().await.unwrap();

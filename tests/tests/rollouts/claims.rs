@@ -4,7 +4,8 @@
 
 use squall_tests::{Ctl, Lab, holds, wait_for};
 
-/// One claim that is provisioned immediately, and one of the default class, which waits for its first consumer.
+/// Two claims. The claim `now` is provisioned immediately. The claim `later` has the default StorageClass, so it waits
+/// for its first consumer.
 const CLAIMS: &str = "
 apiVersion: storage.k8s.io/v1
 kind: StorageClass

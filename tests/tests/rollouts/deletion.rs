@@ -95,7 +95,8 @@ async fn foreground_deletion_handles_owner_cycle() {
     .unwrap();
 }
 
-/// The garbage collector sees only the owners and finalizers of a Secret, and must not drop its other fields.
+/// The garbage collector caches only the owners and finalizers of a Secret. When it updates the Secret, it must not
+/// drop the other fields.
 #[tokio::test]
 async fn orphaning_a_secret_removes_only_its_owner_reference() {
     let lab = Lab::with_size(1, 1, 0).await.unwrap();
@@ -105,7 +106,8 @@ async fn orphaning_a_secret_removes_only_its_owner_reference() {
     let owners = json!([{"apiVersion": "v1", "kind": "ConfigMap", "name": "owner", "uid": uid}]);
     let metadata = json!({"name": "key", "namespace": "default", "annotations": {"a": "b"}, "ownerReferences": owners});
     create(&lab, Kind::Secret, json!({"metadata": metadata, "data": {"key": "c2VjcmV0"}})).await;
-    // Once the collector has deleted a later Secret, it has also seen the first one.
+    // Create a second Secret, whose owner does not exist. Once the garbage collector has deleted it, the collector has
+    // also seen the first Secret.
     let missing_owner = json!([{"apiVersion": "v1", "kind": "ConfigMap", "name": "gone", "uid": "0"}]);
     let metadata = json!({"name": "lost", "namespace": "default", "ownerReferences": missing_owner});
     create(&lab, Kind::Secret, json!({"metadata": metadata})).await;

@@ -151,7 +151,8 @@ async fn cron_job_runs_once_per_schedule_across_clock_jumps_and_crashes() {
     assert_eq!(ctl.run_with_input("apply -f -", SCHEDULED).await.unwrap().code, 0);
     ctl.succeed("fault clock controller-managers 24h").await.unwrap();
     let first = wait_for_jobs(&ctl, 1).await;
-    // The clocks go back by a day, and a new leader passes the same scheduled time again.
+    // Healing sets the clocks back by a day. A new leader then reaches the same scheduled time again, and must not
+    // start a second Job for it.
     ctl.succeed("fault kill controller-leader").await.unwrap();
     ctl.succeed("fault heal --all").await.unwrap();
     ctl.succeed("fault clock controller-managers 24h").await.unwrap();

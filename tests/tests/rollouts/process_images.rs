@@ -1,5 +1,5 @@
-//! Tests pods that run real programs, in namespace sandboxes where Linux allows them and as unsandboxed processes. The
-//! programs come from the host.
+//! Tests pods that run real programs from the host, with images named `process:PATH`. The programs run either
+//! unsandboxed or, where Linux allows it, in a namespace sandbox.
 
 #![expect(clippy::unwrap_used, reason = "tests panic on failure")]
 
@@ -298,7 +298,7 @@ async fn processes_are_killed_with_their_runtime_supervisor_or_cluster() {
         .await
         .unwrap();
     wait_for_process_count(&sleeper, 1).await;
-    // Stop all processes before killing them, so that none can clean up after another.
+    // Freeze all processes before killing them, so that no process can clean up after another.
     let all = processes_in(cluster.scratch.path());
     for signal in [Signal::STOP, Signal::KILL] {
         all.iter().for_each(|pid| send_signal(u32::try_from(*pid).ok(), signal).unwrap());

@@ -1,4 +1,4 @@
-//! Tests that a ResourceQuota holds under concurrent requests to any member, and that a rollout reports quota
+//! Tests that a ResourceQuota holds under concurrent requests to different apiservers, and that a rollout reports quota
 //! rejections.
 
 #![expect(clippy::unwrap_used, reason = "tests panic on failure")]

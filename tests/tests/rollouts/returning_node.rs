@@ -85,7 +85,8 @@ async fn returning_node_becomes_ready_once_and_its_pods_stay_running() {
             }
         }
     };
-    // Wait for several heartbeats: the regression was a flap within 400 ms of the return, before the second heartbeat.
+    // Wait for several heartbeats. In an earlier bug, the node's readiness flapped within 400 ms of its return, before
+    // its second heartbeat.
     let leases: Api<Lease> = Api::new(lab.client.clone(), "kube-node-lease");
     let heartbeats = RefCell::new(BTreeSet::new());
     let recovered = async {

@@ -1,5 +1,7 @@
-//! Kills the client-side `rolling-update` after each step, and tests the state it leaves and the result of resuming or
-//! rolling back. Each case has its own namespace in a shared cluster.
+//! Kills the client-side `rolling-update` after each of its steps. Tests the state that the command leaves behind, and
+//! the result of resuming or rolling back. Each case has its own namespace in a shared cluster.
+//!
+//! In this file, "controller" means a ReplicationController.
 
 #![expect(clippy::unwrap_used, clippy::panic, reason = "tests panic on failure")]
 
@@ -18,8 +20,13 @@ const FAST_POLL_FLAGS: &str = "--update-period=50ms --poll-interval=50ms";
 /// The number of cases that run concurrently.
 const CONCURRENT_CASES: usize = 4;
 
-/// The steps of an update of three pods, in order, with the state left if the client is killed after the step: the
-/// sizes of the old and new controllers (`None` if absent), and the number of labeled old pods.
+/// The steps of an update of three pods, in order, with the state that remains if the client is killed after the step.
+/// Each entry has:
+///
+/// - the name of the step
+/// - the size of the old controller, or `None` if it does not exist
+/// - the size of the new controller, or `None` if it does not exist
+/// - the number of old pods that have the `deployment` label
 const STEPS: [(&str, Option<i32>, Option<i32>, usize); 15] = [
     ("template:1", Some(3), None, 0),
     ("pod:1", Some(3), None, 1),
@@ -140,8 +147,8 @@ async fn update_killed_after_any_step_stalls_until_rerun() {
             let again = case.update("kubia-v1 kubia-v2 --image=luksa/kubia:v2").await;
             let text = format!("{}{}", again.stdout, again.stderr);
             match step {
-                // The update's annotations are already removed from the new controller, so the old controller is never
-                // deleted.
+                // The killed client had already removed the update's annotations from the new controller. The rerun
+                // therefore fails, and the old controller is never deleted.
                 "unmarked:1" => {
                     assert!(text.contains("Missing/unexpected annotations for controller kubia-v2"), "{step}: {text}");
                     case.wait_for_sizes("the old controller to be empty", &[("kubia-v1", 0), ("kubia-v2", 3)]).await;

@@ -7,7 +7,8 @@ use squall_client::{DeleteParams, Event, Selection, Watch};
 use squall_tests::{Lab, Traffic, holds, wait_for};
 
 const KUBIA: &str = include_str!("../../../examples/chapter/kubia-deployment-and-service-v1.yaml");
-/// Pods with a readiness probe, which keep serving on shutdown until every node has removed their endpoint.
+/// A Deployment whose pods have a readiness probe. On shutdown, the pods keep serving until every node has removed
+/// their endpoint.
 const CAREFUL: &str = include_str!("../../../examples/careful/deployment.yaml");
 
 #[tokio::test]

@@ -1,4 +1,5 @@
-//! What a real program can read and write: under Landlock, in namespaces, and on a machine that has neither.
+//! Tests what a real program in a pod can read and write: under Landlock, in namespaces, and on a machine that has
+//! neither.
 //!
 //! These tests need Landlock, `python3`, `kubectl` and `unshare`, and fail without them.
 
@@ -15,10 +16,12 @@ use squall_tests::{Ctl, Output, Scratch};
 use tempfile::TempDir;
 use tokio::process::Command;
 
-/// Runs its arguments with a limit of zero namespaces. The limit applies only inside the user namespace of the test.
+/// A shell script that sets the limits on new namespaces to zero, and then runs its arguments. The limits apply only
+/// inside the test's own user namespace.
 const DISABLE_NAMESPACES: &str =
     r#"for n in user net mnt pid; do echo 0 >/proc/sys/user/max_${n}_namespaces; done; exec "$@""#;
-/// Runs its arguments with a seccomp filter under which `landlock_create_ruleset` (444) fails with `ENOSYS` (38).
+/// A Python script that runs its arguments under a seccomp filter. The filter makes `landlock_create_ruleset` (444)
+/// fail with `ENOSYS` (38).
 const DISABLE_LANDLOCK: &str = "
 import ctypes, os, struct, sys
 code = [(0x20, 0, 0, 0), (0x15, 0, 1, 444), (0x06, 0, 0, 0x50000 + 38), (0x06, 0, 0, 0x7fff0000)]
@@ -26,7 +29,8 @@ program = ctypes.create_string_buffer(b''.join(struct.pack('HBBI', *line) for li
 prctl = ctypes.CDLL(None).prctl
 assert prctl(38, 1, 0, 0, 0) == 0 and prctl(22, 2, struct.pack('HP', len(code), ctypes.addressof(program)), 0, 0) == 0
 os.execvp(sys.argv[1], sys.argv[1:])";
-/// The content of private files, and the value of one of the user's environment variables.
+/// A marker that programs must not be able to read. It is stored in private files and in one of the user's environment
+/// variables.
 const SECRET: &str = "private-to-the-user";
 
 /// The kernel features that a cluster can use.

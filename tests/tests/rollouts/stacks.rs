@@ -23,7 +23,8 @@ const WORKLOADS: [[&str; 3]; 7] = [
     ["shop", "deployment/shop", "shop=example.com/shop:v2"],
 ];
 
-/// The expected logs of containers that derive their role from their name or wait for a dependency.
+/// The expected logs of containers that derive their role from their name or wait for a dependency. Each entry has a
+/// namespace, the arguments of `logs`, and the expected text.
 const EXPECTED_LOGS: [[&str; 3]; 6] = [
     ["blog", "mysql-1 -c number", "server-id=101\n"],
     ["cache", "redis-cache-0", "redis-cache-0 is the master\n"],
@@ -88,7 +89,7 @@ async fn ready_pods_outside(lab: &Lab, node: &str) -> usize {
 /// Drains the node of `kafka-0`, and waits until its pods are ready on other nodes.
 async fn drain_kafka_node(lab: &Lab, ctl: &Ctl) {
     let node = ctl.succeed("get pod kafka-0 -n queue -o jsonpath={.spec.nodeName}").await.unwrap().stdout;
-    // Only the DaemonSet's pod is not replaced.
+    // Subtract the DaemonSet's pod on this node, which is the only pod that is not replaced elsewhere.
     let all = ready_pods_outside(lab, "").await - 1;
     ctl.succeed(&format!("drain {node} --ignore-daemonsets --delete-emptydir-data --timeout=240s")).await.unwrap();
     wait_for("the pods of the drained node to serve elsewhere", || async {

@@ -97,7 +97,7 @@ async fn stateful_set_keeps_order_and_identity() {
         .unwrap();
 }
 
-/// Kubernetes issue 67250.
+/// Reproduces the behavior that is described in Kubernetes issue 67250.
 #[tokio::test]
 async fn broken_update_is_stuck_until_its_pod_is_deleted() {
     let mut lab = Lab::with_size(1, 2, 3).await.unwrap();

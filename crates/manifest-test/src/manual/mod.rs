@@ -1,7 +1,7 @@
 //! The manual pages of the checks and rules, as Markdown.
 //!
-//! `--explain` and SARIF output include these pages, and `tests` writes them to `docs/reference`. The text of a rule is
-//! in `rules/ID.md`, and the text of a check is in `checks`.
+//! `--explain` and SARIF output include these pages, and the `tests` module writes them to `docs/reference`. The text
+//! of a rule is in `rules/ID.md`, and the text of a check is in the `checks` module.
 
 mod checks;
 #[cfg(test)]
@@ -12,10 +12,11 @@ use squall_cluster::own_name;
 use crate::check::Check;
 use crate::rule::Rule;
 
-/// The prefix that selects the rule if a check has the same name.
+/// The prefix of an `--explain` topic that selects a rule. It is needed if a check has the same name as the rule.
 const RULE_PREFIX: &str = "rules/";
 
-/// Returns the rule that an `--explain` topic names. The name of a check never selects a rule.
+/// Returns the rule that an `--explain` topic names. Returns `None` if the topic is the name of a check, even if a rule
+/// has the same name.
 #[must_use]
 pub fn find_rule(topic: &str) -> Option<Rule> {
     let id = topic.strip_prefix(RULE_PREFIX).unwrap_or(topic);

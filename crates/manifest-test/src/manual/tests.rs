@@ -138,7 +138,7 @@ fn example_model(rule: Rule) -> Model {
     model
 }
 
-/// Returns behaviors with the symptom that a rule looks for. Most rules find theirs in [`worst_behaviors`].
+/// Returns behaviors with the symptom that a rule looks for. For most rules, [`worst_behaviors`] has that symptom.
 fn symptoms(rule: Rule, model: &Model) -> Vec<Behavior> {
     let obstacle = |blocker| Obstacle { blocker, ..Obstacle::default() };
     let stalled = |blocker| Observation { stall: Some(obstacle(blocker)), ..Observation::default() };

@@ -29,7 +29,7 @@ const REMOVED: [(&str, u32); 21] = [
     ("flowcontrol.apiserver.k8s.io/v1beta3", 32),
 ];
 
-/// Substrings of the names of kinds that are recent enough for clusters to still serve their alpha or beta versions.
+/// Parts of the names of recent kinds. A cluster may still serve the alpha or beta versions of these kinds.
 const RECENT_KINDS: [&str; 4] = ["AdmissionPolicy", "IPAddress", "ServiceCIDR", "VolumeAttributesClass"];
 
 /// The classification of an `apiVersion` and `kind` that Squall does not serve.
@@ -86,7 +86,8 @@ pub fn classify(api_version: &str, kind: &str, kubernetes_minor: Option<u32>) ->
     Unserved::Unknown
 }
 
-/// Returns the minor version that removed a kind. Some beta versions are in use again, for newer kinds.
+/// Returns the minor version of Kubernetes that removed a kind from an API version. The kind matters because some
+/// removed beta versions are in use again for newer kinds.
 fn removed_in(api_version: &str, kind: &str) -> Option<u32> {
     match (api_version, kind) {
         ("extensions/v1beta1", "Ingress")

@@ -1,4 +1,4 @@
-//! What the user states about an app, in annotations of its pod template or in the project file.
+//! Facts: what the user states about an app, in annotations of its pod template or in the project file (`squall.yaml`).
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -9,7 +9,7 @@ use serde::{Deserialize, Deserializer, Serialize, de};
 use serde_json::Value;
 use squall_api::{duration, manifest};
 
-/// The prefix of an image that is a real program.
+/// The prefix of an image name that refers to a real program on the host, for example `process:./web`.
 pub const PROCESS_IMAGE: &str = "process:";
 /// The maximum duration in a fact.
 const MAX_DURATION: Duration = Duration::from_secs(30 * 60);

@@ -8,7 +8,7 @@ use squall_api::core::v1::Container;
 const BASE_IMAGES: [&str; 4] = ["alpine", "busybox", "debian", "ubuntu"];
 /// Commands that do nothing but print and exit.
 const TRIVIAL_COMMANDS: [&str; 4] = ["echo", "exit", "false", "true"];
-/// Commands that do not wait for what they trigger.
+/// Commands that return at once, without waiting for the effect that they trigger.
 const BRIEF_COMMANDS: [&str; 8] = ["echo", "kill", "killall", "nginx", "pkill", "rm", "touch", "true"];
 
 /// What the `preStop` hook of a container does.
@@ -20,8 +20,8 @@ pub enum PreStop {
     Sleep {
         /// The duration of the sleep.
         time: Duration,
-        /// The index of the `exec.command` item that contains the duration, and the duration as written; `None` for a
-        /// `sleep` action.
+        /// Where the duration is written: the index of the `exec.command` item, and the text of the duration. `None` if
+        /// the hook is a `sleep` action.
         argument: Option<(usize, String)>,
     },
     /// The hook runs commands that return at once, such as `nginx -s quit`, and perhaps sleeps between them.
@@ -80,7 +80,7 @@ pub fn exits_at_once(container: &Container) -> bool {
     (is_base_image || !container.command.is_empty()) && is_plain && statements(&line).iter().all(is_trivial)
 }
 
-/// Returns the last part of an image's repository: `redis` for `docker.io/bitnami/redis:7`.
+/// Returns the last part of an image's repository, for example `redis` for `docker.io/bitnami/redis:7`.
 #[must_use]
 pub fn repository_name(image: &str) -> &str {
     base_name(image.split('@').next().unwrap_or_default()).split(':').next().unwrap_or_default()
@@ -90,8 +90,8 @@ fn base_name(path: &str) -> &str {
     path.rsplit('/').next().unwrap_or_default()
 }
 
-/// Splits a command into simple statements, each a list of words. Quoting is ignored, so a statement may be split too
-/// often; that only makes the analysis more conservative.
+/// Splits a command into simple statements, each a list of words. Quoting is ignored, so a statement may be split into
+/// too many parts. That only makes the analysis more conservative.
 fn statements(command: &[String]) -> Vec<Vec<&str>> {
     match command {
         [shell, flags, script] if shell.ends_with("sh") && flags.starts_with('-') && flags.contains('c') => {

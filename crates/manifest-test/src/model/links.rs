@@ -26,7 +26,7 @@ pub struct Service {
     pub spec: ServiceSpec,
     /// The indexes of the workloads that the Service selects.
     pub workloads: Vec<usize>,
-    /// Whether the Service selects no pod of the target, tested or not.
+    /// Whether the Service selects no pod at all in the target, counting the pods that are not tested.
     pub selects_nothing: bool,
     /// Whether the Service selects pods that are not tested.
     pub selects_untested: bool,
@@ -146,7 +146,8 @@ impl PodIndex {
         index
     }
 
-    /// Returns the documents whose pods have all `required` labels and match a selector.
+    /// Returns the indexes of the documents whose pods match `selector`. `required` holds labels that the selector
+    /// requires, and only serves to narrow the search.
     fn select(&self, namespace: &str, required: &Labels, selector: &Selector) -> Vec<usize> {
         let lists = required.iter().map(|(key, value)| self.by_label.get(&[namespace, key, value].map(str::to_owned)));
         let shortest =
@@ -161,7 +162,7 @@ fn pod_labels(document: &Document) -> Option<Labels> {
     Some(labels.iter().filter_map(|(key, value)| Some((key.clone(), value.as_str()?.to_owned()))).collect())
 }
 
-/// Fills in the Services and budgets of a model, and the links of its workloads.
+/// Fills in the Services and budgets of a model, and connects each workload to its Services, budgets and autoscaler.
 pub fn connect(model: &mut Model) {
     connect_autoscalers(model);
     model.quota_namespaces = model.objects_of("ResourceQuota").map(|quota| quota.namespace.clone()).collect();

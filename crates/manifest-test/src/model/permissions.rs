@@ -1,4 +1,5 @@
-//! What the RBAC rules of a target allow each service account to do. This shows which workloads are controllers.
+//! Works out what the RBAC rules in the manifests allow each service account to do. The result shows which workloads
+//! are controllers.
 
 use std::collections::HashMap;
 
@@ -50,7 +51,8 @@ pub fn by_account(model: &Model) -> HashMap<[String; 2], Permissions> {
     for binding in model.objects_of("RoleBinding").chain(model.objects_of("ClusterRoleBinding")) {
         let role_namespace = if text(&binding.json, "/roleRef/kind") == "Role" { &binding.namespace } else { "" };
         let name = text(&binding.json, "/roleRef/name");
-        // A role that is defined elsewhere, such as `edit`, may allow anything.
+        // If the manifests do not define the role (for example `edit`), assume that it allows writes, unless its name
+        // suggests otherwise.
         let is_read_only = name == "view" || name.starts_with("system:") || name.ends_with("-reader");
         let granted = roles
             .get(&[role_namespace, name])

@@ -1,5 +1,5 @@
-//! Decides which of the real programs that manifests name may run. A manifest is untrusted input, so it may name only
-//! files in system directories and in the project.
+//! Decides whether a real program that a manifest names (for example, with the image `process:./web`) may run. A
+//! manifest is untrusted input, so it may name only files in system directories and in the project.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -27,7 +27,7 @@ pub struct ProgramPolicy {
     pub allowed: Vec<PathBuf>,
 }
 
-/// Lists the programs that may run in the model, and rejects the objects that name a forbidden program.
+/// Records the programs that may run in [`Model::programs`], and rejects the objects that name a forbidden program.
 pub fn check(model: &mut Model, policy: &ProgramPolicy) {
     if policy.mode == ProcessImages::Off {
         return simulate_all(model);
@@ -84,8 +84,8 @@ pub fn images(object: &Value) -> impl Iterator<Item = &str> {
 }
 
 impl ProgramPolicy {
-    /// Returns the first of a program's paths that resolves, through any symbolic links, outside the allowed
-    /// directories.
+    /// Returns the first of a program's paths that is outside the allowed directories or inside a cluster directory.
+    /// Symbolic links are resolved first.
     fn forbidden_path(&self, program: &Program) -> Option<PathBuf> {
         if self.mode == ProcessImages::Plain {
             return None;
@@ -104,7 +104,7 @@ impl ProgramPolicy {
             self.project.parent().is_some() && std::env::home_dir().is_none_or(|home| !home.starts_with(&self.project));
         let allowed: Vec<PathBuf> =
             allowed.chain(is_project.then_some(&*self.project)).filter_map(|path| path.canonicalize().ok()).collect();
-        // A path that does not exist exposes nothing, and the pod will report it.
+        // Ignore paths that do not exist. They expose nothing, and the pod reports the error when it starts.
         let mut existing = paths.iter().filter_map(|path| path.canonicalize().ok());
         let is_cluster = |path: &Path| {
             path.iter().any(|name| name == CLUSTER_DIRECTORY)

@@ -46,7 +46,7 @@ pub enum Role {
     Server,
     /// Must not get a second pod. May have users.
     Singleton(Singleton),
-    /// A data store with several members. Clients know the members and reconnect.
+    /// A data store with several replicas. Its clients know all replicas and reconnect by themselves.
     ReplicatedStore,
     /// Watches the Kubernetes API and has no users.
     Controller {
@@ -60,7 +60,7 @@ pub enum Role {
 /// Why a workload must not get a second pod.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Singleton {
-    /// The user has stated it as a fact.
+    /// The user has stated that the workload is a singleton.
     Stated,
     /// The workload is a StatefulSet with one pod, or its image is a data store.
     DataStore,
@@ -74,7 +74,8 @@ pub enum Singleton {
     Unelected,
 }
 
-/// Fills in the entry, the main container and the role of each workload.
+/// Fills in the main container and the role of each workload, and its entry: the Service port through which users reach
+/// it.
 pub fn assign(model: &mut Model) {
     let routes = traffic::routes(model);
     let accounts = permissions::by_account(model);
@@ -85,7 +86,8 @@ pub fn assign(model: &mut Model) {
         let account = Some(workload.pod().service_account_name.as_str()).filter(|name| !name.is_empty());
         let key = [&workload.object.namespace, account.unwrap_or("default")].map(str::to_owned);
         workload.permissions = accounts.get(&key).copied().unwrap_or_default();
-        // A controller like this has a Service only for metrics scraping, whatever the port is called.
+        // A workload that watches the API, uses `Recreate`, has no claims and has no dependents is a controller. Its
+        // Service exists only for metrics scraping, regardless of the port's name.
         let is_lone_controller = workload.permissions.watches
             && workload.strategy == Strategy::Recreate
             && workload.claims().next().is_none()
@@ -150,7 +152,7 @@ fn singleton(workload: &Workload, elects_leader: bool) -> Option<Singleton> {
 fn is_data_store(workload: &Workload) -> bool {
     let image = repository_name(&workload.container().image);
     let is_tool = DATA_TOOLS.iter().any(|suffix| image.ends_with(suffix));
-    // `postgres`, `postgresql`, `mongodb` and `mysql57`, but not `consulting`.
+    // Matches `postgres`, `postgresql`, `mongodb` and `mysql57`, but not `consulting`.
     let names_a_store = |word: &str| {
         let word = word.trim_end_matches(|c: char| c.is_ascii_digit());
         DATA_STORES.iter().any(|store| word.strip_prefix(store).is_some_and(|rest| ["", "db", "ql"].contains(&rest)))

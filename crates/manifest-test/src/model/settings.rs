@@ -9,7 +9,8 @@ use squall_lab::scenario::WorkloadKind;
 
 use super::{Model, Object, Workload};
 
-/// The options with which well-known servers keep serving for a while after SIGTERM, in lower case without separators.
+/// The options that make well-known servers keep serving for a while after SIGTERM. They are written in lower case and
+/// without separators.
 const SHUTDOWN_DELAYS: [&str; 5] =
     ["lameduck", "requestacceptgracetimeout", "shutdowndelay", "shutdowngraceperiod", "waitbeforeshutdown"];
 /// The flags that precede a host name in the commands of probes.
@@ -101,7 +102,8 @@ pub fn read(model: &mut Model) {
     }
 }
 
-/// Joins a name and its value into one setting, in which the name cannot be mistaken for a host.
+/// Joins a name and its value as `-NAME=VALUE`. The leading dash keeps a name such as `DB` from being mistaken for a
+/// host name.
 fn assignment(name: &str, value: &str) -> String {
     format!("-{}={value}", name.replace(['_', '.'], "-"))
 }
@@ -162,7 +164,8 @@ fn probed_hosts(probe: &Probe) -> Vec<&str> {
 }
 
 impl Model {
-    /// Returns the Service of a dependency that an `exec` probe of a workload connects to.
+    /// Returns the Service that an `exec` probe connects to, if that Service belongs to one of the workload's
+    /// dependencies.
     #[must_use]
     pub fn probed_dependency(&self, workload: &Workload, probe: &Probe) -> Option<&super::Service> {
         let services = workload.dependencies.iter().flat_map(|index| &self.workloads[*index].services);

@@ -1,4 +1,5 @@
-//! Finds the Service port through which users reach a workload. Metrics and health ports have no users.
+//! Finds the entry of a workload: the Service port through which users reach it. Metrics and health ports have no
+//! users.
 
 use std::collections::HashMap;
 
@@ -8,7 +9,7 @@ use squall_api::intstr::IntOrString;
 
 use super::{Model, Service, Workload, items, repository_name, text};
 
-/// The words that mark a port or a Service as one for monitoring.
+/// The words that mark a port or a Service as used for monitoring.
 const OPERATIONAL_WORDS: [&str; 18] = [
     "debug",
     "exporter",
@@ -61,7 +62,7 @@ pub struct Route {
     port: Value,
 }
 
-/// The routes by namespace and name of their Service.
+/// The routes, keyed by the namespace and name of their Service.
 pub type Routes = HashMap<[String; 2], Route>;
 
 /// Returns the first route to each Service.
@@ -115,7 +116,8 @@ fn collect_names<'a>(value: &'a Value, names: &mut Vec<&'a str>) {
     }
 }
 
-/// Returns the best candidate for the entry of a workload: an exposed port before any other, a headless Service last.
+/// Returns the best candidate for the entry of a workload. Exposed ports are preferred, and a headless Service is the
+/// last choice.
 pub fn entry(model: &Model, workload: &Workload, routes: &Routes) -> Option<Entry> {
     let mut candidates = Vec::new();
     for index in &workload.services {
@@ -174,7 +176,7 @@ fn carries_users(workload: &Workload, service: &Service, port: &ServicePort) -> 
     !is_operational && !is_for_peers
 }
 
-/// Whether the name of a port marks it as one for metrics, health checks or debugging.
+/// Whether the name of a port shows that the port is used for metrics, health checks or debugging.
 #[must_use]
 pub fn is_operational_port(name: &str) -> bool {
     name.split('-').any(|part| {
@@ -208,7 +210,7 @@ impl Workload {
         declared.find(|declared| declared.name == name).map(|declared| declared.container_port)
     }
 
-    /// Returns the container that declares a port, or else the one that probes it.
+    /// Returns the container that declares a port, or else the container whose probes use the port.
     #[must_use]
     pub fn owner_of_port(&self, number: i32) -> Option<&Container> {
         let declares = |container: &&Container| container.ports.iter().any(|port| port.container_port == number);

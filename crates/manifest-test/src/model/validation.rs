@@ -54,7 +54,7 @@ pub struct Problem {
 pub enum ProblemKind {
     /// A file cannot be read, or a cluster rejects an object.
     Rejected,
-    /// A chart or a dump has a field that its kind does not have. Helm 3 drops such a field with a warning.
+    /// An object in a chart or in `kubectl get` output has an unknown field. Helm 3 drops such a field with a warning.
     IgnoredField,
     /// Two documents define the same object differently.
     Conflict,
@@ -124,7 +124,7 @@ fn report_duplicates(model: &mut Model) {
         let Some(earlier) = latest.insert(key, index) else { continue };
         superseded.insert(earlier);
         let earlier = &target.documents[earlier];
-        // Charts create a temporary copy of an object for their hooks.
+        // Do not report duplicates that are Helm hooks. Charts often define a temporary copy of an object as a hook.
         if is_helm_hook(earlier) || is_helm_hook(document) {
             continue;
         }
@@ -200,7 +200,8 @@ fn accept(model: &mut Model, index: usize, kind: Kind) -> Result<(), Rejection> 
     let mut errors = Errors::default();
     meta::validate(kind, object.meta(), &mut errors);
     object.validate(&mut errors);
-    // The server has generated the selector of an existing Job, and would not accept it in a request.
+    // Ignore the errors of a Job that was exported from a cluster. It has a server-generated selector, which validation
+    // rejects in a new Job.
     let is_existing_job = is_from_cluster && kind.info().kind == "Job";
     if let Some(first) = errors.iter().next().filter(|_| !is_existing_job) {
         return Err(Rejection { field: first.cause().field, message: first.to_string() });
@@ -210,7 +211,8 @@ fn accept(model: &mut Model, index: usize, kind: Kind) -> Result<(), Rejection> 
     Ok(())
 }
 
-/// Returns the path of the innermost field that cannot be decoded by itself. The decoder's message has no list indexes.
+/// Returns the path of the innermost field that cannot be decoded by itself. The path in the decoder's error message is
+/// not enough, because it has no list indexes.
 fn undecodable_field(kind: Kind, json: &Value) -> String {
     let mut path: Vec<(String, bool)> = Vec::new();
     let mut current = json;

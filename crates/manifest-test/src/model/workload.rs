@@ -66,18 +66,19 @@ pub struct Workload {
     pub autoscaler: Option<Autoscaler>,
     /// Where users reach the workload; `None` if it has no users.
     pub entry: Option<Entry>,
-    /// Whether other workloads are behind the entry's Service too, such as per-zone copies or a canary.
+    /// Whether the Service in `entry` also selects other workloads, such as per-zone copies or a canary.
     pub has_peers: bool,
     /// What can be inferred from the workload's configuration.
     pub settings: Settings,
     /// The permissions of the workload's service account.
     pub permissions: Permissions,
-    /// The indexes of the workload's databases and queues: the workloads that it connects to and that connect to no
-    /// others.
+    /// The indexes of the workload's databases and queues. These are the workloads that this workload connects to, and
+    /// that do not connect to any other workload themselves.
     pub dependencies: Vec<usize>,
     /// What kind of program the workload is.
     pub role: Role,
-    /// Whether this is a data store that the user runs but does not develop. Broken versions of it are not tested.
+    /// Whether this is a data store that the user runs but does not develop. The checks that roll out a broken version
+    /// skip such a workload.
     pub is_back_end: bool,
 }
 
@@ -108,12 +109,12 @@ pub enum Pin {
     Zone,
 }
 
-/// The part of a cluster in which only one pod of a workload can run.
+/// The part of a cluster that can hold at most one pod of a workload.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Exclusion {
-    /// A node: because of a host port, or of required anti-affinity.
+    /// At most one pod per node, because of a host port or required anti-affinity.
     Node,
-    /// A zone: because of required anti-affinity.
+    /// At most one pod per zone, because of required anti-affinity.
     Zone,
 }
 
@@ -208,8 +209,8 @@ impl Workload {
         })
     }
 
-    /// Describes a readiness or startup probe that can never succeed, because its container does not declare the port
-    /// name.
+    /// Returns an error message if a readiness or startup probe uses a port name that its container does not declare.
+    /// Such a probe can never succeed.
     fn undeclared_probe_port(&self) -> Option<String> {
         self.running_containers().find_map(|container| {
             let mut ports =
@@ -247,7 +248,7 @@ impl Workload {
         self.facts.process.clone().or_else(|| Program::from_image(&self.container().image))
     }
 
-    /// Whether the pods elect a leader, according to the settings or, failing that, the permissions.
+    /// Whether the pods elect a leader. If the settings do not say, the permission to write Leases decides.
     #[must_use]
     pub fn elects_leader(&self) -> bool {
         self.settings.leader_election.unwrap_or(self.permissions.holds_leases)
@@ -279,7 +280,7 @@ impl Workload {
         claims.map(|claim| claim.claim_name.as_str())
     }
 
-    /// Whether the workload keeps data in a volume that is not a claim: a disk, a network file system or a host
+    /// Whether the workload keeps data in a volume that is not a claim, such as a disk, a network file system or a host
     /// directory.
     #[must_use]
     pub fn has_inline_disk(&self) -> bool {
@@ -302,8 +303,8 @@ impl Workload {
         )
     }
 
-    /// Returns whether the pods are pinned to one node or zone. Returns `None` if the workload has peers, which may
-    /// serve from elsewhere.
+    /// Returns the node or zone restriction of the pods, if they have one. Returns `None` if other workloads share the
+    /// Service, because those may serve from another node or zone.
     #[must_use]
     pub fn pin(&self) -> Option<Pin> {
         if self.has_peers {
@@ -313,7 +314,7 @@ impl Workload {
         let affinity = pod.affinity.as_ref().and_then(|affinity| affinity.node_affinity.as_ref());
         let required =
             affinity.and_then(|affinity| affinity.required_during_scheduling_ignored_during_execution.as_ref());
-        // Several terms are alternatives.
+        // Several terms are alternatives, so only a single term can pin the pods.
         let terms = required.map(|required| required.node_selector_terms.as_slice()).filter(|terms| terms.len() == 1);
         let expressions = terms.into_iter().flatten().flat_map(|term| &term.match_expressions);
         let single = expressions.filter(|expression| expression.operator == "In" && expression.values.len() == 1);
@@ -339,8 +340,8 @@ impl Workload {
         (!self_terms.is_empty() || ports.any(|port| port.host_port != 0 || pod.host_network)).then_some(Exclusion::Node)
     }
 
-    /// Returns the index of the toleration that keeps the pods on a dead node, and its duration in seconds (`None`
-    /// means forever).
+    /// Finds the toleration that keeps the pods on a dead node. Returns its index and its duration in seconds. A
+    /// duration of `None` means forever.
     #[must_use]
     pub fn dead_node_toleration(&self) -> Option<(usize, Option<i64>)> {
         // Kubernetes uses the first toleration that matches a taint.

@@ -1,4 +1,5 @@
-//! The simulated images of the workloads: the current version of each, and the versions that the checks roll out.
+//! The simulated images of the workloads. Each workload has an image for its current version, and one for each version
+//! that a check rolls out.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -11,9 +12,9 @@ use super::timing::{lab_seconds, lab_time};
 use crate::check::Check;
 use crate::model::{Model, Program, Shutdown, Workload, images};
 
-/// The image of every other long-running container of a pod.
+/// The image of all long-running containers other than the main container.
 pub const SIDECAR: &str = "squall.test/other/sidecar:current";
-/// The image of a container that runs a trivial command, or none, and exits.
+/// The image of a container that exits at once, after running a trivial command or no command.
 pub const TASK: &str = "squall.test/other/task:current";
 /// The tag of the version that is deployed first.
 pub const CURRENT: &str = "current";
@@ -42,7 +43,8 @@ pub fn for_check(workload: &Workload, check: Check) -> String {
 /// Returns the entries of the image catalog.
 pub fn catalog(model: &Model, batch: &Batch, checks: &[Check]) -> Vec<Map<String, Value>> {
     let mut entries = vec![json!({"name": SIDECAR}), json!({"name": TASK, "nature": "shell"})];
-    // These programs have passed the policy, which may allow more than the runtime would for an image without an entry.
+    // Add an entry for each `process:` image. The program policy has already allowed these programs, but the runtime
+    // applies stricter rules to an image that has no catalog entry.
     let named: BTreeSet<&str> =
         model.objects.iter().filter(|_| !model.programs.is_empty()).flat_map(|object| images(&object.json)).collect();
     entries.extend(

@@ -1,10 +1,16 @@
-//! Turns a model and some checks into a [`Scenario`] for the lab.
+//! Turns a model and some checks into a [`Scenario`] for the crash lab, which runs it on a test cluster. A scenario
+//! consists of arms: lists of steps that run in parallel.
 //!
-//! The lab does not deploy the user's objects unchanged. `pods` replaces each container with a simulated one and
-//! removes what only the user's cluster can provide. `size` shrinks large workloads, `objects` chooses what to deploy,
-//! `references` adds the objects that the manifests expect to exist, and `assumptions` lists these changes for the
-//! report. `images` describes the versions of each app, `timing` derives timeouts, and `steps` defines the steps of
-//! each check.
+//! The user's objects are adapted before they are deployed:
+//!
+//! - `pods` replaces each container with a simulated one, and removes what only the user's cluster can provide.
+//! - `size` shrinks large workloads.
+//! - `objects` chooses what to deploy.
+//! - `references` adds the objects that the manifests expect to exist.
+//! - `assumptions` lists these changes for the report.
+//!
+//! In addition, `images` describes the versions of each app, `timing` derives timeouts, and `steps` defines the steps
+//! of each check.
 
 mod assumptions;
 mod images;
@@ -33,7 +39,7 @@ use crate::model::{Model, Workload};
 
 /// The zone of each node. The first zone has two nodes.
 pub const ZONES: [&str; 4] = ["zone-a", "zone-a", "zone-b", "zone-c"];
-/// The number of workloads on one cluster, apart from their dependencies.
+/// The maximum number of observed workloads on one cluster. Their dependencies do not count.
 const BATCH_SIZE: usize = 12;
 /// The timeout of a whole scenario. Each step has its own timeout, so this is only a safety net.
 const SCENARIO_TIMEOUT: Duration = Duration::from_secs(60 * 60);
@@ -45,7 +51,7 @@ const SETTLE_TIME: Duration = Duration::from_secs(20);
 pub struct Batch {
     /// The indexes of the workloads that are observed.
     pub observed: BTreeSet<usize>,
-    /// The indexes of all deployed workloads: the observed ones and those that affect them.
+    /// The indexes of all deployed workloads. These are the observed workloads and the workloads that affect them.
     pub deployed: BTreeSet<usize>,
 }
 
@@ -55,7 +61,7 @@ pub enum Variant {
     /// The default cluster.
     #[default]
     Usual,
-    /// A refused connection is retried at another pod, as some ingress controllers do.
+    /// A refused connection is retried at another pod, as some ingress controllers would do.
     Retries,
     /// The cluster has an additional tainted node, like a control-plane node.
     TaintedNode,
@@ -70,7 +76,8 @@ pub struct Plan {
     pub files: BTreeMap<String, String>,
     /// The arms of the observed workloads.
     pub workloads: Vec<WorkloadArm>,
-    /// The number of arms at the start of the scenario that set up the namespaces and inject the faults.
+    /// The number of leading arms in the scenario that belong to namespaces. These arms deploy the objects and inject
+    /// the faults.
     pub namespace_arms: usize,
 }
 
@@ -87,7 +94,7 @@ pub struct WorkloadArm {
     pub setup_steps: usize,
 }
 
-/// The steps of a check in a [`WorkloadArm`], as indexes.
+/// The range of steps in a [`WorkloadArm`] that belongs to one check. `start` and `end` are step indexes.
 #[derive(Debug, Clone, Copy)]
 pub struct Window {
     /// The check.
@@ -98,7 +105,8 @@ pub struct Window {
     pub end: usize,
 }
 
-/// Splits the workloads of a model into batches. Real programs may need any other workload, so they are never split.
+/// Splits the workloads of a model into batches. A model with real programs is not split, because a real program may
+/// need any other workload.
 #[must_use]
 pub fn batches(model: &Model) -> Vec<Batch> {
     let indexes: Vec<usize> = (0..model.workloads.len()).collect();

@@ -37,7 +37,7 @@ pub fn namespace_file(namespace: &str) -> String {
     format!("in-{namespace}.yaml")
 }
 
-/// Returns the name of the file that applies an autoscaled workload again.
+/// Returns the name of the file with an autoscaled workload, which the `autoscaler` check applies again.
 pub fn workload_file(workload: &Workload) -> String {
     format!("workload-{}.yaml", workload.title)
 }
@@ -53,7 +53,7 @@ impl Deployment {
             false => batch.workloads(model).flat_map(|workload| workload.services.iter().copied()).collect(),
         };
         objects.extend(services.iter().map(|index| lab_service(&model.services[*index])));
-        // Kubernetes does not evict a pod that has several budgets. A rule reports that case; deploy only the first
+        // Kubernetes does not evict a pod that has several budgets, and a rule reports that case. Deploy only the first
         // budget, so that the drain can proceed.
         let budgets: BTreeSet<usize> =
             batch.workloads(model).flat_map(|workload| workload.budgets.iter().copied()).collect();

@@ -1,8 +1,8 @@
-//! Builds the pod template that the test cluster runs in place of the user's.
+//! Builds the pod template that the test cluster runs in place of the user's template.
 //!
-//! Squall cannot know what a command or a script does in the user's image, so it assumes that the program works: it
-//! listens wherever Services and probes point, and keeps running. Anything that only the user's cluster provides is
-//! assumed to be available.
+//! Squall cannot know what a command or a script does in the user's image, so it assumes that the program works. That
+//! is, the program listens wherever Services and probes point, and keeps running. Anything that only the user's cluster
+//! provides is assumed to be available.
 
 use std::collections::BTreeSet;
 
@@ -20,9 +20,9 @@ use crate::model::{HOSTNAME_LABEL, Model, Pin, Program, Workload, ZONE_LABEL, ex
 pub const WORKLOAD_ANNOTATION: &str = "squall.test/workload";
 /// The first port assigned to containers that have no port.
 const SPARE_PORT: i32 = 29_000;
-/// The minimum time before a probe may kill a container whose start time is assumed.
+/// The minimum time before a probe may kill a container, if the user has not stated how long the app takes to start.
 const START_ALLOWANCE_SECONDS: i32 = 10;
-/// Requests that exceed the largest cloud machines: 500 CPUs (often a typo for `500m`) and 32 TiB.
+/// Resource requests that exceed the largest cloud machines: 500 CPUs (often a typo for `500m`) and 32 TiB of memory.
 const IMPOSSIBLE_REQUESTS: [(&str, Milli); 2] = [("cpu", Milli(500_000)), ("memory", Milli((32 << 40) * 1_000))];
 /// The tags that conventionally denote a nonexistent image.
 const MISSING_TAGS: [&str; 4] = [":does-not-exist", ":missing", ":nonexistent", ":not-found"];
@@ -92,7 +92,8 @@ fn relax_scheduling(pod: &mut PodSpec, workload: &Workload) {
         if let Some(nodes) = &mut affinity.node_affinity {
             nodes.required_during_scheduling_ignored_during_execution = None;
         }
-        // The pods that this pod must run next to may not be deployed in this cluster.
+        // Turn required pod affinity into a preference, because the pods that it refers to may not be deployed in this
+        // cluster.
         if let Some(pods) = &mut affinity.pod_affinity {
             let required = std::mem::take(&mut pods.required_during_scheduling_ignored_during_execution);
             let preferred =
@@ -142,14 +143,16 @@ pub fn empty_directory() -> VolumeSource {
     VolumeSource { empty_dir: Some(EmptyDirVolumeSource::default()), ..VolumeSource::default() }
 }
 
-/// Removes extended resources. Unless `keeps_standard` is set, also removes everything else except the memory limit.
+/// Removes extended resources, such as GPUs. Unless `keeps_standard` is set, also removes all other requests and limits
+/// except the memory limit.
 fn reduce_resources(resources: &mut ResourceRequirements, keeps_standard: bool) {
     let is_standard = |name: &str| ["cpu", "memory", "ephemeral-storage"].contains(&name);
     resources.claims.clear();
     resources.limits.retain(|name, _| is_standard(name) && (keeps_standard || name == "memory"));
     resources.requests.retain(|name, _| is_standard(name) && keeps_standard);
     if !keeps_standard && resources.limits.contains_key("memory") {
-        // Keep the limit, which is enforced for real programs, but stop it from becoming the default request.
+        // Keep the limit, which is enforced for real programs. Set an explicit request of zero, because the request
+        // would otherwise default to the limit.
         resources.requests.insert("memory".to_owned(), quantity::Quantity { string: "0".to_owned() });
     }
 }
@@ -186,7 +189,8 @@ fn declare_probed_ports(container: &mut Container, workload: &Workload, index: u
     add_ports(container, &missing);
 }
 
-/// Makes each probe succeed when the container listens, unless the probe connects to a dependency.
+/// Makes each probe succeed when the container listens. A probe that connects to a dependency succeeds when that
+/// dependency listens.
 fn simulate_probes(container: &mut Container, model: &Model, workload: &Workload) {
     let own_port =
         container.ports.iter().find(|port| port.protocol == "TCP").map_or(SPARE_PORT, |port| port.container_port);
@@ -204,7 +208,8 @@ fn simulate_probes(container: &mut Container, model: &Model, workload: &Workload
         probe.initial_delay_seconds = timing::shortened(workload, probe.initial_delay_seconds);
         probe.period_seconds = timing::shortened(workload, probe.period_seconds);
     }
-    // The start time is only assumed, so no probe may kill the container because of it.
+    // If the app's start time is only assumed, delay these probes so that they cannot kill the container while it
+    // starts.
     let killers =
         [&mut container.liveness_probe, &mut container.startup_probe].into_iter().filter_map(Option::as_deref_mut);
     for probe in killers.filter(|_| workload.facts.starts_in.is_none()) {
@@ -237,7 +242,8 @@ fn simulated_handler(probe: &Probe, own_port: i32, model: &Model, workload: &Wor
     handler
 }
 
-/// Replaces the program of a container with a simulated server (`server_image`) or with a task that succeeds.
+/// Replaces the program of a container with the simulated server `server_image`. If that is `None`, the program becomes
+/// a task that succeeds.
 fn simulate_program(container: &mut Container, server_image: Option<String>) {
     container.lifecycle = timing::hook_time(container).map(|time| {
         let command = vec!["sleep".to_owned(), time.as_secs_f64().to_string()];

@@ -19,7 +19,7 @@ pub struct Reference {
     pub name: String,
 }
 
-/// The objects that pods refer to, each with the keys that they need.
+/// The objects that pods refer to, each with the data keys that the pods need from it.
 pub type References = BTreeMap<Reference, BTreeSet<String>>;
 
 /// Adds the non-optional references of an object's pods.
@@ -50,7 +50,7 @@ pub fn collect_references(object: &Value, references: &mut References) {
 }
 
 impl Reference {
-    /// Returns the reference that an object satisfies.
+    /// Returns a reference to an object.
     pub fn to(object: &Object) -> Self {
         Self { kind: object.kind_name(), namespace: object.namespace.clone(), name: object.name.clone() }
     }

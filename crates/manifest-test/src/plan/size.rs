@@ -1,4 +1,5 @@
-//! Shrinks workloads to what the test cluster can run, and keeps the meaning of the numbers that depend on their size.
+//! Shrinks workloads to what the test cluster can run. Numbers that depend on the size, such as `maxUnavailable`, are
+//! scaled to match.
 
 use squall_lab::scenario::WorkloadKind;
 
@@ -7,7 +8,7 @@ use crate::model::{Exclusion, Workload};
 
 /// The maximum number of pods that a workload is tested with.
 const MAX_REPLICAS: i32 = 8;
-/// The number of pods that a user or an autoscaler adds.
+/// The number of pods that the `scale` and `autoscaler` checks add.
 pub const ADDED_REPLICAS: i32 = 2;
 
 /// Returns the number of pods with which a workload is tested.
@@ -28,8 +29,8 @@ pub fn capacity(workload: &Workload) -> i32 {
     }
 }
 
-/// Converts `count` out of `real` pods to a count out of `tested` pods. Zero stays zero, all pods stay all pods, and
-/// any other count stays between the two.
+/// Scales `count` from a workload with `real` pods to one with `tested` pods. Zero maps to zero, and `real` maps to
+/// `tested`. Any other count maps to a value in between.
 pub fn scale(count: i32, real: i32, tested: i32) -> i32 {
     if count <= 0 || count >= real {
         return if count <= 0 { 0 } else { tested };

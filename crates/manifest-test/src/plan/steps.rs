@@ -1,7 +1,8 @@
 //! The steps of each check: what happens to the cluster, and what happens to each workload meanwhile.
 //!
-//! Each namespace has an arm that deploys its objects; the first of these arms also injects the faults. Each workload
-//! has an arm that sends it requests and rolls it out. All arms synchronize at a barrier before and after each check.
+//! Steps are grouped into arms, which run in parallel. Each namespace has an arm that deploys its objects, and the
+//! first of these arms also injects the faults. Each workload has an arm that sends requests to the workload and rolls
+//! it out. All arms synchronize at a barrier before and after each check.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -20,9 +21,10 @@ use super::{Batch, Variant, Window, WorkloadArm, ZONES, images, node_name};
 use crate::check::Check;
 use crate::model::{HOSTNAME_LABEL, Model, Strategy, Workload, ZONE_LABEL, is_zone_label};
 
-/// The number of clients that the workloads of a cluster share. Each workload gets at least two.
+/// The total number of clients, which is divided among the workloads of a cluster. Each workload gets at least two.
 const CLIENTS: usize = 4;
-/// The delay between two requests of a client: a base delay, plus an increment for each workload in the cluster.
+/// The base delay between two requests of a client. [`REQUEST_DELAY_PER_WORKLOAD`] is added for each workload in the
+/// cluster.
 const REQUEST_DELAY: Duration = Duration::from_millis(10);
 const REQUEST_DELAY_PER_WORKLOAD: Duration = Duration::from_millis(2);
 /// How long a Service may take to respond once its pods are ready.
@@ -72,8 +74,8 @@ impl Script<'_> {
         arms.collect()
     }
 
-    /// Labels the nodes with their zones and with the other topology keys of the pods, and applies the cluster-scoped
-    /// objects.
+    /// Labels the nodes with their zones and with any other topology keys that the pods use. Then applies the
+    /// cluster-scoped objects.
     fn prepare_cluster(&self) -> Vec<Step> {
         let mut keys: BTreeSet<&str> = self.batch.workloads(self.model).flat_map(topology_keys).collect();
         keys.insert(ZONE_LABEL);
@@ -195,7 +197,7 @@ impl Script<'_> {
     }
 }
 
-/// Returns the steps of a check for a workload that it applies to.
+/// Returns the steps that a workload's arm runs during a check. The check must apply to the workload.
 fn workload_steps(check: Check, workload: &Workload) -> Vec<Step> {
     let kind = workload.object.kind.info().singular;
     let name = workload.object.name.as_str();
@@ -208,8 +210,8 @@ fn workload_steps(check: Check, workload: &Workload) -> Vec<Step> {
     let first_pod =
         Condition::Pods { image: Some(image.clone()), labels: [].into(), ready: Some(Count::AtLeast(1)), active: None };
     let first_pod_timeout = timing::first_pod_timeout(workload);
-    // `Recreate` records the new revision only after the old pods are gone. An earlier undo would fail or skip a
-    // revision.
+    // With `Recreate`, the Deployment records the new revision only after the old pods are gone. An undo before that
+    // would fail or skip a revision, so wait for a new pod first.
     let created =
         Condition::Pods { image: Some(image), labels: [].into(), ready: None, active: Some(Count::AtLeast(1)) };
     let recorded = (workload.strategy == Strategy::Recreate).then(|| wait(created, first_pod_timeout));
@@ -320,7 +322,7 @@ fn allow_failure(step: Step) -> Step {
     }
 }
 
-/// Applies a file server-side, because the annotation of client-side apply limits the size of an object.
+/// Applies a file server-side. Client-side apply would reject large objects, because it stores a copy in an annotation.
 fn apply(file: &str) -> Step {
     allow_failure(ctl(&["apply", "--server-side", "--force-conflicts", "-f", file]))
 }
@@ -354,7 +356,8 @@ fn rolled_out(workload: &Workload, image: Option<String>) -> Condition {
     Condition::RolledOut(Rollout { of: workload.kind, name: workload.object.name.clone(), image })
 }
 
-/// Kills a victim after a delay and restarts it after an outage. Both durations are in seconds on a real cluster.
+/// Kills a node or a leader after a delay, and restarts it after an outage. Both durations are in seconds on a real
+/// cluster.
 fn kill(name: &str, victim: Victim, delay_seconds: u64, outage_seconds: u64) -> Step {
     Step::Fault(Box::new(FaultStep {
         name: name.to_owned(),

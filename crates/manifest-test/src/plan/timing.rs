@@ -1,5 +1,7 @@
-//! Derives the timeouts of a workload's steps from its own settings, so that a slow rollout is not mistaken for a stuck
-//! one.
+//! Derives the timeouts of a workload's steps from the workload's settings, so that a slow rollout is not mistaken for
+//! a stuck one.
+//!
+//! The test cluster runs ten times faster than a real cluster. Names with `lab` refer to time on the test cluster.
 
 use std::time::Duration;
 
@@ -10,9 +12,10 @@ use crate::model::{PreStop, Shutdown, Workload};
 
 /// The speed of the test cluster relative to a real cluster.
 const SPEED: u32 = 10;
-/// The longest `preStop` sleep of a simulated container. Every node has dropped the endpoint long before.
+/// The longest `preStop` sleep of a simulated container. A longer sleep would change nothing, because every node has
+/// dropped the endpoint by then.
 pub const MAX_HOOK: Duration = Duration::from_secs(10);
-/// How long a hook is assumed to take when Squall cannot tell.
+/// How long a `preStop` hook is assumed to take if its duration is unknown.
 const ASSUMED_HOOK: Duration = Duration::from_secs(5);
 /// The longest grace period of a simulated pod, in seconds.
 pub const MAX_GRACE_SECONDS: i64 = 30;
@@ -22,7 +25,8 @@ const MAX_WAIT_SECONDS: i32 = 30;
 const DEFAULT_DEADLINE_SECONDS: i32 = 600;
 /// The time for scheduling a pod, pulling its images and starting it.
 const POD_OVERHEAD: Duration = Duration::from_secs(10);
-/// The margin added to every timeout for a busy machine and for the start of a real program, in test cluster time.
+/// The margin that is added to every timeout, in test cluster time. It allows for a busy machine and for the start of a
+/// real program.
 const MARGIN: Duration = Duration::from_secs(20);
 /// The maximum timeout of a step, in test cluster time.
 const MAX_TIMEOUT: Duration = Duration::from_secs(10 * 60);
@@ -43,8 +47,8 @@ pub fn lab_seconds(real: u64) -> Duration {
     lab_time(Duration::from_secs(real))
 }
 
-/// Caps a delay that only slows a rollout. The value is unchanged for a real program or a workload with a tight
-/// progress deadline.
+/// Caps a delay whose only effect is to slow a rollout, such as `minReadySeconds`. The delay is not capped for a real
+/// program, or for a workload whose progress deadline is shorter than the default.
 pub fn shortened(workload: &Workload, seconds: i32) -> i32 {
     let is_tight = workload.progress_deadline_seconds.is_some_and(|deadline| deadline < DEFAULT_DEADLINE_SECONDS);
     if is_tight || workload.program().is_some() { seconds } else { seconds.min(MAX_WAIT_SECONDS) }

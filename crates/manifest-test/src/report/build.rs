@@ -21,7 +21,7 @@ use crate::repository::Repository;
 use crate::rule::Rule;
 use crate::target::{Document, Skipped, TargetKind};
 
-/// The kinds that change what users see on a real cluster, and have no effect on the test cluster.
+/// The kinds that affect traffic or admission on a real cluster, but have no effect on the test cluster.
 const UNENFORCED_KINDS: [&str; 3] = ["MutatingAdmissionPolicy", "NetworkPolicy", "ValidatingAdmissionPolicy"];
 
 impl Report {
@@ -49,7 +49,7 @@ impl Report {
             report.untested.extend(prefixed(untested_objects(target)));
             report.assumed.extend(prefixed(plan::assumptions(model)));
             report.programs.extend(all_visible(&model.programs));
-            // A shared directory may be part of several targets.
+            // Report a finding about a file only once, because a shared directory may be part of several targets.
             let is_first = |finding: &&Finding| {
                 finding.workload.is_some() || seen.insert((finding.location.clone(), finding.message.clone()))
             };
@@ -137,7 +137,7 @@ fn describe_target(model: &Model) -> String {
     }
 }
 
-/// Returns the finding, if any, that a workload does not work at all.
+/// Returns the finding that says that a workload does not work at all, if there is one.
 fn fatal_finding(target: &TargetOutcome, index: usize) -> Option<&Finding> {
     let has_no_endpoints =
         target.model.workloads[index].entry.as_ref().is_some_and(|entry| entry.container_port.is_none());
@@ -213,7 +213,7 @@ fn workload_report(target: &TargetOutcome, index: usize) -> Option<WorkloadRepor
             && !matches!(finding.status, Status::Ignored(_))
     });
     let bad: BTreeSet<Check> = errors.flat_map(|finding| finding.checks.iter().copied()).collect();
-    // Omit the rows of an unreachable workload: it loses no requests, which would be misleading.
+    // Omit the rows of an unreachable workload. They would show no lost requests, which would be misleading.
     let observations = target.behaviors[index].observations.iter().filter(|_| failure.is_none());
     let rows: Vec<Row> =
         observations.map(|(check, observation)| row(*check, observation, bad.contains(check))).collect();

@@ -1,5 +1,8 @@
-//! Turns the values that Squall substituted back into what the user wrote: `${APP}`, or `{{ .Release.Name }}-web`. A
-//! fix that copied the substituted value would match nothing on the user's cluster.
+//! Turns the values that Squall substituted back into the expressions that the user wrote, such as `${APP}` or `{{
+//! .Release.Name }}-web`.
+//!
+//! A fix often copies values, such as labels, from a workload. With the substituted values, the fix would match nothing
+//! on the user's cluster.
 
 use std::collections::BTreeMap;
 
@@ -15,7 +18,8 @@ use crate::target::Document;
 pub struct Expressions(BTreeMap<[String; 2], Value>);
 
 impl Expressions {
-    /// Returns the expressions of the finding's workload, which is where the finding's changes copy their values from.
+    /// Returns the expressions in the document of the finding's workload. The finding's changes copy their values from
+    /// that document.
     pub fn for_finding(model: &Model, finding: &Finding) -> Self {
         finding
             .workload
@@ -29,8 +33,8 @@ impl Expressions {
             for field in ["spec", "metadata"] {
                 expressions.collect(field, &document.json[field], &symbolic[field]);
             }
-            // Collect the selector last, so that it wins if another field has the same name and value as one of its
-            // labels.
+            // Collect the selector last. If another field has the same name and value as a selector label, the label's
+            // expression then wins.
             expressions.collect("", &document.json["spec"]["selector"], &symbolic["spec"]["selector"]);
         }
         expressions
@@ -67,7 +71,8 @@ impl Expressions {
                 fields.iter().map(|(name, value)| (name.clone(), self.restore_value(name, value))).collect()
             }
             Value::Array(items) => items.iter().map(|item| self.restore_value(field, item)).collect(),
-            // A fix chooses its own numbers; only ports are copied.
+            // Leave numbers other than ports unchanged. A fix chooses them itself, and does not copy them from the
+            // manifest.
             Value::Number(_) if field != "port" => value.clone(),
             _ => self.0.get(&[field.to_owned(), value.to_string()]).unwrap_or(value).clone(),
         }

@@ -6,8 +6,9 @@ use super::expressions::Expressions;
 use crate::engine::{Outcome, TargetOutcome};
 use crate::target::{Document, TargetKind};
 
-/// Returns every object that was read, and those that fixes add, as one YAML file. Decisions are not applied. Charts
-/// are rendered, and placeholders stay as the user wrote them.
+/// Returns one YAML file with every object that was read and every object that a fix adds. Only verified fixes are
+/// applied, not the changes that need the user's decision. Charts are rendered, and `${NAME}` placeholders stay as the
+/// user wrote them.
 #[must_use]
 pub fn fixed_manifests(outcome: &Outcome) -> String {
     let documents = outcome.targets.iter().flat_map(fixed_documents);

@@ -7,7 +7,7 @@ use super::text::{explanation, footnotes, notes};
 use super::{FindingReport, Report, Row, WorkloadReport};
 use crate::finding::Severity;
 
-/// Returns the page. `timelines` has the section of each run, by its number.
+/// Returns the page. Each item of `timelines` is the number of a run and its HTML section.
 #[must_use]
 pub fn html(report: &Report, timelines: &[(usize, String)]) -> String {
     let body = html! {

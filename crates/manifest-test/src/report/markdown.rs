@@ -66,7 +66,7 @@ fn escaped(text: &str) -> String {
             '&' => escaped.push_str("&amp;"),
             '<' => escaped.push_str("&lt;"),
             '>' => escaped.push_str("&gt;"),
-            // A mention would notify a user.
+            // Escape `@`, because a mention would notify a user.
             '@' => escaped.push_str("&#64;"),
             '\\' | '`' | '*' | '_' | '[' | ']' | '|' | '#' | '~' | '!' => escaped.extend(['\\', character]),
             other => escaped.push(other),
@@ -75,7 +75,8 @@ fn escaped(text: &str) -> String {
     escaped
 }
 
-/// Returns a code block whose fence is longer than any run of backticks in it; nothing for an empty text.
+/// Returns a code block whose fence is longer than any run of backticks in `text`. Returns an empty string if `text` is
+/// empty.
 fn code(language: &str, text: &str) -> String {
     let longest = text.split(|character| character != '`').map(str::len).max().unwrap_or(0);
     let fence = "`".repeat(longest.max(2) + 1);

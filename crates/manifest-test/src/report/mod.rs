@@ -1,4 +1,5 @@
-//! The result of a test. `build` writes all text once, into a [`Report`]; each output format only lays that text out.
+//! The result of a test. The `build` module composes all text once, into a [`Report`]. Each output format only lays out
+//! that text.
 
 mod build;
 mod expressions;
@@ -286,7 +287,7 @@ impl FindingReport {
         self.severity == Severity::Error && self.status == FindingStatus::New
     }
 
-    /// Whether the finding is an error or advice that the user has not accepted.
+    /// Whether the finding is an error or advice (not a note), and the user has not accepted it.
     #[must_use]
     pub fn is_open(&self) -> bool {
         self.severity != Severity::Note && self.status == FindingStatus::New

@@ -82,7 +82,7 @@ fn block(value: &Value, indentation: usize) -> String {
     fields.into_iter().map(line).collect()
 }
 
-/// Returns a change as one line of YAML, starting at the first field that the document lacks.
+/// Returns a change as one line of YAML. The line starts at the outermost field that the document does not have yet.
 pub fn one_line(target: &Target, change: &Change) -> String {
     let (document, pointer, value) = match change {
         Change::Add(object) => return scalar(object),

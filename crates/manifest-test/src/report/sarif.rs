@@ -1,4 +1,4 @@
-//! The report as SARIF 2.1.0, which code hosts show at the lines of the findings.
+//! The report as SARIF 2.1.0. Code hosts such as GitHub show each finding at its line.
 
 use serde_json::{Value, json};
 
@@ -9,7 +9,7 @@ use crate::manual;
 use crate::repository::Repository;
 use crate::rule::Rule;
 
-/// The rule of the results for skipped workloads.
+/// The SARIF rule ID for workloads that were not tested.
 const NOT_TESTED: &str = "not-tested";
 
 /// Returns the report as SARIF, with paths relative to the root of the repository.
@@ -86,7 +86,7 @@ fn descriptor(id: &str, problem: &str, remedy: &str) -> Value {
     })
 }
 
-/// SARIF reads braces as placeholders and brackets as links, unless they are escaped.
+/// Returns a SARIF message. Braces and brackets are escaped, because SARIF reads them as placeholders and links.
 fn message(text: &str) -> Value {
     json!({"text": text.replace('{', "{{").replace('}', "}}").replace("](", "\\](")})
 }

@@ -42,7 +42,7 @@ pub fn judge(report: &Report) -> (Verdict, String) {
     (verdict, parts.join("; "))
 }
 
-/// Returns a number with a regular noun: `1 pod`, `2 pods`.
+/// Returns a number followed by a noun in the singular or plural, for example `1 pod` or `2 pods`.
 pub fn count(number: usize, noun: &str) -> String {
     format!("{number} {noun}{}", if number == 1 { "" } else { "s" })
 }

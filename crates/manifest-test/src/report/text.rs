@@ -4,7 +4,7 @@ use super::{FindingReport, FindingStatus, Report, Row, Verdict, WorkloadReport};
 use crate::finding::Severity;
 use crate::manual;
 
-/// With more workloads than this, each gets one line instead of a table.
+/// If there are more workloads than this, each workload gets one line instead of a table.
 const MAX_TABLES: usize = 3;
 /// The maximum number of checks on a workload's line.
 const MAX_CHECKS_ON_LINE: usize = 4;
@@ -51,7 +51,7 @@ pub fn footnotes(report: &Report) -> impl Iterator<Item = (&'static str, &String
     lists.into_iter().flat_map(|(label, texts)| texts.iter().map(move |text| (label, text)))
 }
 
-/// Returns the notes among some findings. A note that several workloads share appears once.
+/// Returns the findings that have the severity `Note`, as sentences. A note that several workloads share appears once.
 pub fn notes(findings: &[&FindingReport]) -> Vec<String> {
     let mut groups: Vec<(&FindingReport, Vec<&str>)> = Vec::new();
     for note in
@@ -87,7 +87,8 @@ pub fn explanation(finding: &FindingReport) -> Vec<String> {
     lines
 }
 
-/// Returns the checks that exposed a workload's finding, and the basis of the finding.
+/// Returns a line that names the checks that exposed a finding, and what the finding is based on (such as the manifests
+/// or an assumption). Returns `None` if the finding is not about a workload.
 pub fn evidence(finding: &FindingReport) -> Option<String> {
     let checks: Vec<&str> = finding.checks.iter().map(|check| check.name()).collect();
     let seen = if checks.is_empty() { String::new() } else { format!("seen in: {}; ", checks.join(", ")) };

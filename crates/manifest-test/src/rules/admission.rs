@@ -6,7 +6,7 @@ use crate::finding::{Finding, Symptom};
 use crate::model::text;
 use crate::rule::Rule;
 
-/// No pod can be created while a webhook that must respond is down.
+/// Reports a webhook that fails closed, so that no pod can be created while it is down.
 pub fn webhook(case: &Case<'_>) -> Option<Finding> {
     let checks = case.showing(Symptom::Stall, &[Check::Webhook])?;
     let mut webhooks = case.model.webhooks.iter();
@@ -15,8 +15,8 @@ pub fn webhook(case: &Case<'_>) -> Option<Finding> {
     let name = text(&webhook.json, "/name");
     let pointer = format!("/webhooks/{}/failurePolicy", webhook.index);
     let document = case.model.document(webhook.document);
-    // A validating webhook enforces a policy, and an explicit `Fail` is deliberate. Only an inherited default is a
-    // mistake.
+    // Failing closed is deliberate if the webhook is a validating one, which enforces a policy, or if the manifest sets
+    // `Fail` explicitly. It is an error only if it comes from the default.
     let is_deliberate = document.kind() == "ValidatingWebhookConfiguration" || !document.text(&pointer).is_empty();
     let message = format!("no pod of {} can be created while the webhook {name} is down", case.workload.title);
     let text = "failurePolicy: Ignore keeps rollouts going, but admits pods unchecked and unchanged whenever the \

@@ -1,4 +1,5 @@
-//! How many pods there are, and where they run when a node or a zone fails.
+//! Rules about the number of pods and their placement, which decide whether a workload survives the failure of a node
+//! or a zone.
 
 use serde_json::{Value, json};
 use squall_lab::scenario::WorkloadKind;
@@ -17,7 +18,7 @@ const DEFAULT_TOLERATION_SECONDS: i64 = 300;
 /// The minor version of Kubernetes from which `nodeTaintsPolicy` and `matchLabelKeys` are on by default.
 const SPREAD_POLICIES_SINCE: u32 = 27;
 
-/// The only pod goes down with its node.
+/// Reports a workload whose only pod goes down with its node.
 pub fn replicas(case: &Case<'_>) -> Option<Finding> {
     let workload = case.workload;
     if !case.is_server()
@@ -48,7 +49,7 @@ pub fn replicas(case: &Case<'_>) -> Option<Finding> {
 /// The downside of a second pod.
 const SECOND_POD_TRADE_OFF: &str = "two pods serve side by side; if the app cannot do that, state `singleton: true`";
 
-/// Returns the changes that give a workload a second pod, or why that may not be safe.
+/// Returns the changes that give a workload a second pod. If a second pod may not be safe, the error gives the reason.
 pub fn second_pod(case: &Case<'_>) -> Result<Vec<Change>, &'static str> {
     let workload = case.workload;
     if !case.is_server() || workload.has_peers || workload.pin() == Some(Pin::Node) {
@@ -79,7 +80,7 @@ pub fn second_pod(case: &Case<'_>) -> Result<Vec<Change>, &'static str> {
     Ok([minimum].into_iter().chain(declared).collect())
 }
 
-/// Pods that share a node or a zone go down together.
+/// Reports pods that all run on one node or in one zone, and go down together.
 pub fn spread(case: &Case<'_>) -> Option<Finding> {
     let workload = case.workload;
     let pod = workload.pod();
@@ -100,7 +101,8 @@ pub fn spread(case: &Case<'_>) -> Option<Finding> {
             && constraints.all(|constraint| constraint.topology_key != key_of(*check))
     });
     let domain = if *checks.first()? == Check::Zone { "in one zone" } else { "on one node" };
-    // The scheduler spreads pods by default. Unless an affinity outweighs that, the pods were co-located by chance.
+    // The scheduler spreads pods by default. Unless an affinity outweighs that, the pods were co-located by chance, and
+    // the finding is only advice.
     let is_attracted = pod.affinity.as_ref().is_some_and(|affinity| {
         let prefers_nodes = affinity
             .node_affinity
@@ -126,7 +128,7 @@ pub fn spread(case: &Case<'_>) -> Option<Finding> {
             "maxSkew": 1,
             "topologyKey": key_of(*check),
             "whenUnsatisfiable": if is_strict(*check) { "DoNotSchedule" } else { "ScheduleAnyway" },
-            // Otherwise a control-plane node counts as an empty node that no pod can use.
+            // Without `Honor`, a tainted control-plane node counts as an empty node, although no pod can use it.
             "nodeTaintsPolicy": "Honor",
             "labelSelector": selector,
         });
@@ -141,7 +143,7 @@ pub fn spread(case: &Case<'_>) -> Option<Finding> {
     Some(finding.with_fix(changes.collect(), Symptom::Concentrated, trade_off))
 }
 
-/// Pods that must run in one zone go down with it.
+/// Reports pods that are restricted to one zone, and go down with that zone.
 pub fn one_zone(case: &Case<'_>) -> Option<Finding> {
     let checks =
         case.showing(GAP, &[Check::Zone]).filter(|_| case.is_server() && case.workload.pin() == Some(Pin::Zone))?;
@@ -157,7 +159,7 @@ pub fn one_zone(case: &Case<'_>) -> Option<Finding> {
     Some(finding.with_decision(text, Vec::new()))
 }
 
-/// Pods that tolerate a dead node for a long time are not replaced.
+/// Reports pods that tolerate a dead node for so long that they are not replaced.
 pub fn dead_node(case: &Case<'_>) -> Option<Finding> {
     let (index, seconds) = case.workload.dead_node_toleration()?;
     let is_long = seconds.is_none_or(|seconds| seconds > DEFAULT_TOLERATION_SECONDS);

@@ -1,4 +1,4 @@
-//! PodDisruptionBudgets: how many pods a drain may evict at once.
+//! Rules about PodDisruptionBudgets, which limit how many pods a drain may evict at once.
 
 use serde_json::{Value, json};
 use squall_api::manifest;
@@ -17,7 +17,7 @@ use crate::target::TargetKind;
 /// The minor version of Kubernetes from which `unhealthyPodEvictionPolicy` is on by default.
 const EVICTION_POLICY_SINCE: u32 = 27;
 
-/// Without a budget, drains may evict every pod at once.
+/// Reports a workload without a budget. Drains may then evict all of its pods at once.
 pub fn missing(case: &Case<'_>) -> Option<Finding> {
     let workload = case.workload;
     let is_replicated = match workload.role {
@@ -49,10 +49,11 @@ pub fn missing(case: &Case<'_>) -> Option<Finding> {
                     label of their own, and add a budget with maxUnavailable: 1 for that label.";
         return Some(finding.with_decision(text, Vec::new()));
     }
-    // Only the workload's selector is immutable. Other labels, such as the version, change with the next release.
+    // Reuse the workload's selector, because it is immutable. Other pod labels, such as the version, change with the
+    // next release.
     let mut spec = json!({"maxUnavailable": 1, "selector": case.written("/spec/selector")?});
     if case.is_server() && case.has_kubernetes(EVICTION_POLICY_SINCE) {
-        // Otherwise pods that crash would block every drain.
+        // Without this policy, crashing pods would block every drain.
         spec["unhealthyPodEvictionPolicy"] = "AlwaysAllow".into();
     }
     let budget =
@@ -64,7 +65,8 @@ pub fn missing(case: &Case<'_>) -> Option<Finding> {
     ))
 }
 
-/// Returns the metadata of a new budget: an unused name, and a namespace only if the workload hard-codes one.
+/// Returns the metadata of a new budget. The name is not in use yet. The namespace is set only if the workload's
+/// manifest hard-codes one.
 fn metadata(case: &Case<'_>) -> Value {
     let object = &case.workload.object;
     let target = &case.model.target;
@@ -79,7 +81,7 @@ fn metadata(case: &Case<'_>) -> Value {
     metadata
 }
 
-/// A budget that allows no eviction blocks every drain.
+/// Reports a budget that allows no eviction, and so blocks every drain.
 pub fn blocking(case: &Case<'_>) -> Option<Finding> {
     let budget = case.model.blocking_budget(case.workload)?;
     let checks = case.showing(Symptom::EvictionRejected, &[Check::Drain])?;
@@ -93,8 +95,8 @@ pub fn blocking(case: &Case<'_>) -> Option<Finding> {
     let finding = case
         .finding_in(budget.object.document, Rule::BlockingBudget, &pointer, message, checks)
         .caused_by("no-eviction");
-    // A single pod may be protected because it cannot have a second one, and a store of two members needs both for a
-    // quorum.
+    // Propose no fix for very small workloads. The budget may protect a single pod because the app cannot run twice. A
+    // data store with two replicas needs both for a quorum.
     let smallest = if case.workload.kind == WorkloadKind::StatefulSet || case.workload.is_back_end { 3 } else { 2 };
     let expects_more = amount.as_int().is_some_and(|count| count > budget.pods);
     if budget.pods < smallest || budget.workloads.len() > 1 || budget.covers_untested || expects_more {
@@ -116,7 +118,7 @@ pub fn blocking(case: &Case<'_>) -> Option<Finding> {
     ))
 }
 
-/// Kubernetes does not evict a pod that several budgets cover.
+/// Reports pods that several budgets cover. Kubernetes does not evict such pods.
 pub fn overlapping(case: &Case<'_>) -> Option<Finding> {
     let [first, second, ..] = case.workload.budgets.as_slice() else { return None };
     let [first, second] = [first, second].map(|index| &case.model.budgets[*index].object);

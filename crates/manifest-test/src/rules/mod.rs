@@ -1,7 +1,8 @@
 //! Derives findings from the model and the observations. Every function here is pure.
 //!
 //! A rule proposes a fix only if the change preserves everything that the manifest did, and is safe on any cluster.
-//! Otherwise the rule describes the decision that the user has to make. The modules group the rules by topic.
+//! Otherwise the rule describes the decision that the user has to make. The modules group the rules by topic, and the
+//! doc comment of each rule function states the problem that it reports.
 
 mod admission;
 mod availability;
@@ -93,7 +94,7 @@ struct Case<'a> {
 }
 
 impl Case<'_> {
-    /// Returns the subset of `checks` that show a symptom; `None` if it is empty.
+    /// Returns those of `checks` in which the workload showed a symptom, or `None` if there are no such checks.
     fn showing(&self, symptom: Symptom, checks: &[Check]) -> Option<Vec<Check>> {
         let shows = |check: &Check| {
             self.behavior.observations.get(check).is_some_and(|observation| symptom.measure(observation) > 0)
@@ -101,7 +102,7 @@ impl Case<'_> {
         Some(checks.iter().copied().filter(shows).collect::<Vec<_>>()).filter(|checks| !checks.is_empty())
     }
 
-    /// Returns an error at a field of the workload.
+    /// Returns an error finding that is located at a field of the workload.
     fn finding(&self, rule: Rule, pointer: &str, message: impl Into<String>, checks: Vec<Check>) -> Finding {
         let finding = self.finding_in(self.workload.object.document, rule, pointer, message, checks);
         match pointer.starts_with(&self.in_container("")) {
@@ -113,7 +114,7 @@ impl Case<'_> {
         }
     }
 
-    /// Returns an error at a field of any document.
+    /// Returns an error finding that is located at a field of the given document.
     fn finding_in(
         &self,
         document: usize,
@@ -147,7 +148,8 @@ impl Case<'_> {
         self.workload.role == Role::Server
     }
 
-    /// Whether a new pod takes over from an old one in a rollout, so that probes and hooks can prevent every loss.
+    /// Whether a rollout runs a new pod alongside the old one. Only then can probes and hooks prevent all lost
+    /// requests.
     fn hands_over(&self) -> bool {
         self.is_server() || self.workload.role == Role::Singleton(Singleton::LocalState)
     }

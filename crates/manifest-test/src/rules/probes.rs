@@ -1,4 +1,4 @@
-//! Probes: which pods receive requests, and which are restarted.
+//! Rules about probes, which decide whether a pod receives requests and whether it is restarted.
 
 use serde_json::json;
 use squall_api::core::v1::Probe;
@@ -12,7 +12,7 @@ use crate::rule::Rule;
 /// How long the proposed startup probe waits, in seconds.
 const STARTUP_SECONDS: u32 = 300;
 
-/// Without a readiness probe, a pod receives requests as soon as it runs.
+/// Reports a missing readiness probe. Without one, a pod receives requests as soon as it runs.
 pub fn readiness(case: &Case<'_>) -> Option<Finding> {
     let workload = case.workload;
     let is_gated = workload.running_containers().any(|container| container.readiness_probe.is_some())
@@ -31,11 +31,11 @@ pub fn readiness(case: &Case<'_>) -> Option<Finding> {
     Some(Finding { assumption, ..finding }.with_fix(vec![change], symptom, None))
 }
 
-/// A liveness probe kills an app that starts slowly, unless a startup probe holds it back.
+/// Reports a liveness probe that kills a slowly starting app, because there is no startup probe to delay it.
 pub fn startup(case: &Case<'_>) -> Option<Finding> {
     let container = case.workload.container();
     let liveness = container.liveness_probe.as_deref().filter(|_| container.startup_probe.is_none())?;
-    // The slow start is only Squall's assumption, so report it only if users would wait for the rollout.
+    // The slow start is only Squall's assumption, so report it only for a workload that has users.
     let checks = case.showing(Symptom::Restarts, &[Check::SlowStart]).filter(|_| case.workload.entry.is_some())?;
     let mut probe = case.written(&case.in_container("/livenessProbe"))?.as_object()?.clone();
     probe.remove("initialDelaySeconds");
@@ -52,7 +52,7 @@ pub fn startup(case: &Case<'_>) -> Option<Finding> {
     Some(finding.with_fix(vec![case.set(&pointer, probe)], Symptom::Restarts, Some(trade_off)))
 }
 
-/// A liveness probe that depends on a back end restarts every pod when that is down.
+/// Reports a liveness probe that depends on a back end. Every pod is restarted when the back end is down.
 pub fn deep_liveness(case: &Case<'_>) -> Option<Finding> {
     case.workload.container().liveness_probe.as_deref().filter(|probe| is_deep(case, probe))?;
     let checks = case.showing(Symptom::Restarts, &[Check::BackEnd])?;
@@ -63,7 +63,7 @@ pub fn deep_liveness(case: &Case<'_>) -> Option<Finding> {
     Some(finding.advice_if(case.workload.entry.is_none()).with_decision(text, Vec::new()))
 }
 
-/// A readiness probe that depends on a back end takes every pod out of service when that is down.
+/// Reports a readiness probe that depends on a back end. No pod is ready when the back end is down.
 pub fn deep_readiness(case: &Case<'_>) -> Option<Finding> {
     case.workload.container().readiness_probe.as_deref().filter(|probe| is_deep(case, probe))?;
     let checks = case.showing(Symptom::AnyLost, &[Check::BackEnd])?;

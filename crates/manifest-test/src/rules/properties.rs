@@ -126,7 +126,8 @@ const CHOICES: [&[&str]; 18] = [
     ],
 ];
 
-/// The rules that can propose a fix, each with the pointer suffixes of the fields that it may change.
+/// The rules that can propose a fix. Each entry lists the existing fields that the rule's fix may change, as suffixes
+/// of JSON pointers.
 const EDITS: [(Rule, &[&str]); 13] = [
     (Rule::Selector, &["/selector/app"]),
     (Rule::TargetPort, &["/targetPort"]),
@@ -143,7 +144,7 @@ const EDITS: [(Rule, &[&str]); 13] = [
     (Rule::Deadline, &["/progressDeadlineSeconds"]),
 ];
 
-/// Collects the pointers of the values of `old` that `new` lacks or has changed.
+/// Collects the JSON pointers of the values in `old` that are missing or different in `new`.
 fn differences(old: &Value, new: &Value, pointer: &str, found: &mut Vec<String>) {
     match old {
         Value::Object(fields) => fields

@@ -1,4 +1,4 @@
-//! How a rollout replaces pods, how fast it goes, and when it counts as failed.
+//! Rules about rollouts: how they replace pods, how fast they go, and when they count as failed.
 
 use squall_api::intstr::IntOrString;
 use squall_api::limits::rounded_up;
@@ -22,7 +22,7 @@ const DEFAULT_DEADLINE_SECONDS: i32 = 600;
 /// The shortest progress deadline, in seconds, that leaves room for [`MIN_READY_SECONDS`].
 const SUFFICIENT_DEADLINE_SECONDS: i32 = 120;
 
-/// A strategy that removes all pods before new ones are ready.
+/// Reports a strategy that removes all pods before new ones are ready.
 pub fn strategy(case: &Case<'_>) -> Option<Finding> {
     let workload = case.workload;
     let limits = workload.limits();
@@ -39,7 +39,7 @@ pub fn strategy(case: &Case<'_>) -> Option<Finding> {
         }
     };
     let finding = case.finding(Rule::Strategy, pointer, message, checks).caused_by(cause);
-    // An additional pod may find no node, or no quota.
+    // A surge pod is safe only if it is certain to get a node and quota.
     let may_surge = workload.exclusion().is_none()
         && !case.model.quota_namespaces.contains(&workload.object.namespace)
         && limits.is_none_or(|limits| limits.max_surge > 0);
@@ -62,7 +62,8 @@ pub fn strategy(case: &Case<'_>) -> Option<Finding> {
     })
 }
 
-/// If the new pod must be ready before the old pod is removed, it cannot attach the old pod's volume on another node.
+/// Reports a rolling update with a ReadWriteOnce claim. The old pod is kept until the new pod is ready, but on another
+/// node the new pod cannot attach the volume.
 pub fn shared_disk(case: &Case<'_>) -> Option<Finding> {
     let workload = case.workload;
     let has_pod_affinity = workload.pod().affinity.as_ref().is_some_and(|affinity| affinity.pod_affinity.is_some());
@@ -80,7 +81,8 @@ pub fn shared_disk(case: &Case<'_>) -> Option<Finding> {
     )
 }
 
-/// Applying a manifest with `replicas` removes what an autoscaler has added.
+/// Reports an autoscaled workload whose manifest sets `replicas`. Applying the manifest removes the pods that the
+/// autoscaler has added.
 pub fn autoscaled(case: &Case<'_>) -> Option<Finding> {
     let workload = case.workload;
     let declared = workload.declared_replicas.filter(|_| workload.autoscaler.is_some())?;
@@ -96,7 +98,8 @@ pub fn autoscaled(case: &Case<'_>) -> Option<Finding> {
     Some(case.finding(Rule::Autoscaled, "/spec/replicas", message, checks).with_decision(text, Vec::new()))
 }
 
-/// A version that crashes after a few seconds replaces working pods, if each new pod counts as available at once.
+/// Reports a `minReadySeconds` that is too short. Each new pod then counts as available almost at once, so a version
+/// that crashes after a few seconds replaces working pods.
 pub fn min_ready(case: &Case<'_>) -> Option<Finding> {
     let workload = case.workload;
     let tested = tested_replicas(workload);
@@ -113,8 +116,8 @@ pub fn min_ready(case: &Case<'_>) -> Option<Finding> {
     let checks = case.showing(symptom, &[Check::Crash]).filter(|_| is_short)?;
     let pointer = "/spec/minReadySeconds";
     let message = "a version that crashes a few seconds after it is ready replaces the pods that work";
-    // Any positive value catches some crashes, and so does a slow readiness probe. The simulated crash after eight
-    // seconds is an arbitrary choice, so it is then not an error.
+    // Any positive `minReadySeconds` catches some crashes, and so does a slow readiness probe. In those cases the
+    // finding is only advice, because the simulated crash time of eight seconds is arbitrary.
     let probe = workload.container().readiness_probe.as_deref();
     let delay = probe.map_or(0, |probe| probe.initial_delay_seconds.saturating_add(probe.period_seconds));
     let has_some_delay = workload.min_ready_seconds > 0 || delay > QUICK_PROBE_SECONDS;
@@ -132,7 +135,7 @@ pub fn min_ready(case: &Case<'_>) -> Option<Finding> {
     })
 }
 
-/// A rollout is reported as failed although it is only slow.
+/// Reports a progress deadline so short that a rollout that is only slow counts as failed.
 pub fn deadline(case: &Case<'_>) -> Option<Finding> {
     let seconds = case.workload.progress_deadline_seconds.filter(|seconds| *seconds < DEFAULT_DEADLINE_SECONDS)?;
     let mut checks = case.showing(Symptom::DeadlineExceeded, &[Check::Rollout, Check::SlowStart])?;

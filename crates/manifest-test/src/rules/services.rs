@@ -1,4 +1,4 @@
-//! Services that do not reach the pods that they are meant for.
+//! Rules about Services that do not reach the pods that they are meant for.
 
 use squall_api::core::v1::{ContainerPort, ServicePort};
 use squall_api::labels::Labels;
@@ -12,10 +12,12 @@ use crate::rule::Rule;
 /// The name suffixes that only indicate the kind of an object.
 const KIND_SUFFIXES: [&str; 4] = ["-deploy", "-deployment", "-service", "-svc"];
 
-/// A Service selects no pod, although its name shows that it is meant for a workload that has no other Service.
+/// Reports a Service that selects no pod but is evidently meant for this workload. The workload must have no other
+/// Service.
 pub fn selector(case: &Case<'_>) -> Option<Finding> {
     let workload = case.workload;
-    // An app that may change objects may also label its own pods, as some databases do with their leader.
+    // Skip an app that may change objects, because it may add the label to its pods at run time. Some databases label
+    // their leader that way.
     if !workload.services.is_empty() || workload.permissions.writes {
         return None;
     }
@@ -30,7 +32,8 @@ pub fn selector(case: &Case<'_>) -> Option<Finding> {
         .caused_by(&service.object.name);
     let corrected: Option<Labels> =
         service.spec.selector.keys().map(|key| Some((key.clone(), labels.get(key)?.clone()))).collect();
-    // A label that is missing or quite different may be set at run time, or belong to pods that come later.
+    // Propose a fix only for a one-letter typo. A label that is missing or very different may be set at run time, or
+    // may belong to pods that are deployed later.
     match corrected.filter(|corrected| {
         edit_distance(service, workload) == Some(1) && !case.model.selects_others(corrected, workload)
     }) {
@@ -55,7 +58,7 @@ pub fn selector(case: &Case<'_>) -> Option<Finding> {
 fn edit_distance(service: &Service, workload: &Workload) -> Option<usize> {
     let digits = |text: &str| text.chars().filter(char::is_ascii_digit).collect::<String>();
     let distances = service.spec.selector.iter().map(|(key, value)| {
-        // `web-1` and `web-2` are different apps.
+        // Values with different digits, such as `web-1` and `web-2`, are different apps and not typos.
         let label = workload.template.metadata.labels.get(key).filter(|label| digits(label) == digits(value))?;
         Some(strsim::damerau_levenshtein(label, value))
     });
@@ -76,8 +79,8 @@ fn is_meant_for(service: &Service, workload: &Workload) -> bool {
         && (stem(&service.object.name) == stem(&workload.object.name) || has_typo())
 }
 
-/// A Service points to a port that nothing in the pod mentions, while the pod declares another one that no Service
-/// uses.
+/// Reports a Service whose target port is not mentioned anywhere in the pod. The pod must declare another port that no
+/// Service uses, or the target port must be an undeclared name.
 pub fn target_port(case: &Case<'_>) -> Option<Finding> {
     let workload = case.workload;
     let entry = workload.entry.as_ref()?;
@@ -102,7 +105,7 @@ pub fn target_port(case: &Case<'_>) -> Option<Finding> {
             None => finding.with_decision("Give that name to the port on which the app serves its users.", Vec::new()),
         });
     };
-    // `ports` is only informational, so an undeclared port proves nothing by itself.
+    // A container's `ports` list is only informational, so an undeclared port proves nothing by itself.
     let is_mentioned = workload.owner_of_port(number).is_some()
         || u16::try_from(number).is_ok_and(|port| workload.settings.ports.contains(&port));
     let has_responded = case.is_real() && case.behavior.start_failure.is_none();
@@ -121,11 +124,12 @@ pub fn target_port(case: &Case<'_>) -> Option<Finding> {
     Some(finding.advice_if(!serves_users(workload, port)).with_decision(text, change(port)))
 }
 
-/// Another port of a Service points to a name that none of its pods declares, so that port has no endpoints.
+/// Reports a Service port whose target is a port name that none of the pods declares. Such a port has no endpoints.
+/// [`target_port`] handles the port that serves users, and this rule handles all others.
 pub fn undeclared_port_name(case: &Case<'_>) -> Option<Finding> {
     let entry = case.workload.entry.as_ref();
     let services = case.workload.services.iter().map(|index| (*index, &case.model.services[*index]));
-    // The first workload behind a Service reports for all of them.
+    // If a Service selects several workloads, report the problem only for the first one.
     let mut own =
         services.filter(|(_, service)| service.workloads.first() == Some(&case.index) && !service.selects_untested);
     own.find_map(|(service_index, service)| {
@@ -152,7 +156,8 @@ pub fn undeclared_port_name(case: &Case<'_>) -> Option<Finding> {
     })
 }
 
-/// Returns the only declared port that may be for users and that no Service points to.
+/// Returns the declared container port that may serve users and that no Service points to. Returns `None` unless there
+/// is exactly one.
 fn unused_port<'a>(case: &Case<'a>) -> Option<&'a ContainerPort> {
     let workload = case.workload;
     let service_ports = workload.services.iter().flat_map(|index| &case.model.services[*index].spec.ports);
@@ -164,7 +169,8 @@ fn unused_port<'a>(case: &Case<'a>) -> Option<&'a ContainerPort> {
     unused.next().filter(|_| unused.next().is_none())
 }
 
-/// Whether a port is evidently the one for users: by its name, or since its root page or the bare port is probed.
+/// Whether a port evidently serves users. That is the case if its name is `http` or `web`. An unnamed port serves users
+/// if a probe opens a plain connection to it or requests `/` from it.
 fn serves_users(workload: &Workload, port: &ContainerPort) -> bool {
     let is_probed = workload.running_containers().flat_map(probes).any(|probe| {
         let is_this_port =

@@ -1,4 +1,4 @@
-//! What a pod does between its deletion and its exit.
+//! Rules about what a pod does between its deletion and its exit.
 
 use std::time::Duration;
 
@@ -18,14 +18,15 @@ const CHECKS: [Check; 7] =
     [Check::Rollout, Check::Drain, Check::Failover, Check::Scale, Check::Undo, Check::Errors, Check::NodeDies];
 /// How long a pod should keep serving after its deletion, so that every node has dropped its endpoint.
 const ENDPOINT_PROPAGATION_SECONDS: u8 = 5;
-/// A hook of this length is enough for the nodes of the test cluster, unless the machine is busy.
+/// A `preStop` hook of this length is enough for the nodes of the test cluster to drop the endpoint, unless the machine
+/// is busy.
 const MARGINAL_HOOK: Duration = Duration::from_secs(2);
 /// Kubernetes' default grace period.
 const DEFAULT_GRACE_SECONDS: u64 = 30;
 /// The minor version of Kubernetes from which the `sleep` action is on by default.
 const SLEEP_ACTION_SINCE: u32 = 30;
 
-/// Pods that exit at once lose the requests that nodes still send them.
+/// Reports pods that exit too soon after their deletion, and so lose the requests that nodes still send them.
 pub fn pre_stop(case: &Case<'_>) -> Option<Finding> {
     let workload = case.workload;
     let stated = workload.facts.on_sigterm.or(workload.settings.delays_shutdown.then_some(Shutdown::Drain));
@@ -39,7 +40,7 @@ pub fn pre_stop(case: &Case<'_>) -> Option<Finding> {
         PreStop::Opaque { .. } => return None,
     };
     let mut checks = case.showing(EARLY_END, &CHECKS)?;
-    // Nothing takes over from a singleton whose node is drained or fails.
+    // Ignore drains and node failures for a singleton. No other pod takes over, so a hook cannot prevent the loss.
     checks.retain(|check| case.is_server() || !matches!(check, Check::Drain | Check::NodeDies));
     if checks.is_empty() || current.as_secs() >= ENDPOINT_PROPAGATION_SECONDS.into() {
         return None;
@@ -67,7 +68,8 @@ pub fn pre_stop(case: &Case<'_>) -> Option<Finding> {
     Some(finding.with_fix([change].into_iter().chain(longer).collect(), EARLY_END, Some(trade_off)))
 }
 
-/// Returns the change that makes the hook at `pointer` sleep long enough, or what the user has to decide instead.
+/// Returns the change that makes the hook at `pointer` sleep long enough. If there is no safe change, the error
+/// describes what the user has to decide.
 fn longer_hook(case: &Case<'_>, hook: &PreStop, pointer: &str) -> Result<Change, &'static str> {
     let seconds = ENDPOINT_PROPAGATION_SECONDS;
     match hook {
@@ -96,7 +98,7 @@ fn longer_hook(case: &Case<'_>, hook: &PreStop, pointer: &str) -> Result<Change,
     }
 }
 
-/// A hook that outlasts the grace period is killed, and the app with it.
+/// Reports a `preStop` hook that takes longer than the grace period. The kubelet then kills both the hook and the app.
 pub fn grace_period(case: &Case<'_>) -> Option<Finding> {
     let (PreStop::Sleep { time, .. } | PreStop::Brief { sleeps: time } | PreStop::Opaque { sleeps: time }) =
         PreStop::of(case.workload.container())

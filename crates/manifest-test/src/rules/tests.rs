@@ -27,7 +27,7 @@ const CLAIM: &str = "{apiVersion: v1, kind: PersistentVolumeClaim, metadata: {na
 const VOLUME: [&str; 2] =
     [POD_FIELD, "volumes: [{name: a, persistentVolumeClaim: {claimName: data}}]\n      containers:"];
 
-/// Returns the findings with a specific cause, given the worst possible behavior.
+/// Returns the findings for the worst possible behavior, without notes and without the catch-all rule `lost-requests`.
 fn findings(model: &Model) -> Vec<Finding> {
     let mut findings = find(model, &worst_behaviors(model));
     findings.retain(|finding| finding.severity != Severity::Note && finding.rule != Rule::LostRequests);
@@ -160,18 +160,18 @@ fn working_manifests_have_no_finding() {
             "1, selector: {matchLabels: {app: web}}",
             "1, selector: {matchExpressions: [{key: app, operator: In, values: [web]}]}",
         ]],
-        // The budget also counts pods that are not tested.
+        // The budget does not block drains, because it also counts pods that are not tested.
         &[["{maxUnavailable: 1", "{minAvailable: 4"], ["+", ROLLOUT]],
         // Singletons never get a second pod or a rolling update.
         &[recreate, NO_HOOK, NO_BUDGET],
         &[recreate, VOLUME, ["+", CLAIM]],
         &[["replicas: 3", "replicas: 1\n  strategy: {rollingUpdate: {maxSurge: 0, maxUnavailable: 1}}"]],
         &[ONE_POD, NO_BUDGET, ["shop/web:1", "redis:7"]],
-        // Scrapes are not users.
+        // Metrics scrapes do not count as user traffic.
         &[ONE_POD, NO_HOOK, NO_BUDGET, ["{port: 80,", "{name: http-metrics, port: 80,"]],
         // A Service may be for pods that are deployed elsewhere.
         &[["{name: web}\nspec: {selector: {app: web}", "{name: mail}\nspec: {selector: {app: mail}"]],
-        // The user name of a probe is not a host.
+        // A user name in a probe's command is not mistaken for a host name.
         &[["+", DATABASE], [READINESS, "readinessProbe: {exec: {command: [check, -U, db]}}"]],
     ];
     for edits in cases {

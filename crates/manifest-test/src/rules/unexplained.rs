@@ -11,7 +11,7 @@ use crate::rule::Rule;
 /// The maximum number of diagnosis lines in a finding.
 const MAX_DIAGNOSIS_LINES: usize = 3;
 
-/// The pods of a workload never become ready, or its real program never responds.
+/// Reports a workload whose pods never become ready, or whose real program never responds.
 pub fn never_works(case: &Case<'_>) -> Option<Finding> {
     let failure = case.behavior.start_failure.as_ref().filter(|failure| !failure.is_lab_limit(case.workload))?;
     Some(match failure {
@@ -26,10 +26,11 @@ pub fn never_works(case: &Case<'_>) -> Option<Finding> {
     })
 }
 
-/// An ordinary rollout does not finish.
+/// Reports an ordinary rollout that does not finish.
 pub fn stuck(case: &Case<'_>) -> Option<Finding> {
     let stall = case.behavior.observations.get(&Check::Rollout)?.stall.as_ref();
-    // A simulated rollout that merely times out is the lab's problem, and becomes a warning.
+    // If the rollout of a simulated app times out without a known blocker, the test cluster is at fault. That case is
+    // reported as a warning instead.
     let obstacle = stall.filter(|obstacle| obstacle.blocker.is_some() || case.is_real())?;
     let is_for_lack_of_nodes = obstacle.blocker == Some(Blocker::Unschedulable);
     let finding = case.finding(
@@ -43,7 +44,8 @@ pub fn stuck(case: &Case<'_>) -> Option<Finding> {
 }
 
 fn with_diagnosis(finding: Finding, obstacle: &Obstacle) -> Finding {
-    // The workload comes first, and then its pods, which mostly have the same problem.
+    // The diagnosis lists the workload first and then its pods. Keep only the first pod, because the others usually
+    // have the same problem.
     let lines = obstacle.diagnosis.iter().take(2).flat_map(|text| text.lines());
     let cause = match obstacle.blocker {
         Some(Blocker::PodsRejected) => "pods-rejected",
@@ -54,13 +56,15 @@ fn with_diagnosis(finding: Finding, obstacle: &Obstacle) -> Finding {
     Finding { details: lines.take(MAX_DIAGNOSIS_LINES).map(str::to_owned).collect(), ..finding }.caused_by(cause)
 }
 
-/// Requests fail in a routine check, and none of the workload's `findings` is about that check.
+/// Reports requests that fail in a routine check (such as a rollout or a drain), if none of the workload's `findings`
+/// explains that check.
 pub fn lost_requests(case: &Case<'_>, findings: &[Finding]) -> Vec<Finding> {
     let is_explained = |check: &Check| findings.iter().any(|finding| finding.checks.contains(check));
     let observations = case.behavior.observations.iter();
     let open = observations.filter(|(check, _)| case.is_server() && check.is_routine() && !is_explained(check));
     let found = open.filter_map(|(check, observation)| {
-        // A simulated app with the right hooks and probes loses isolated requests only when this machine is overloaded.
+        // For a simulated app, count only the requests that found no ready pod. With the right hooks and probes, other
+        // losses happen only when this machine is overloaded.
         let counts = |breaker| breaker == CauseKind::Gap || (case.is_real() && breaker != CauseKind::Fault);
         let cause = observation
             .causes
@@ -69,7 +73,7 @@ pub fn lost_requests(case: &Case<'_>, findings: &[Finding]) -> Vec<Finding> {
             .filter(|_| case.is_real() || observation.stall.is_none())?;
         let message = format!("{} requests fail in the check {check}: {}", cause.lost, describe_breaker(cause.breaker));
         let finding = case.finding(Rule::LostRequests, "", message, vec![*check]);
-        // If the workload has peers, they may have caused the loss.
+        // If other workloads share the Service, they may have caused the loss.
         Some(
             finding.advice_if(case.workload.has_peers).caused_by(format!("{check}/{:?}", cause.breaker).to_lowercase()),
         )

@@ -3,8 +3,10 @@
 use anyhow::Context;
 use tokio::sync::oneshot;
 
-/// Runs `work` on a detached thread. Tokio's `spawn_blocking` would not do: the runtime waits for such tasks when it
-/// shuts down, so a read from a pipe that nobody closes would keep the process alive after SIGTERM.
+/// Runs `work` on a detached thread.
+///
+/// Tokio's `spawn_blocking` is not suitable, because the runtime waits for such tasks when it shuts down. A read from a
+/// pipe that is never closed would then keep the process alive after SIGTERM.
 pub async fn run<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> anyhow::Result<T> {
     /// Parsing is recursive, and needs as much stack as it has on the main thread.
     const STACK_BYTES: usize = 16 << 20;

@@ -1,4 +1,5 @@
-//! The steps of a discovery: walk, read, render, and give each target a unique name.
+//! Discovers the targets to test. Walks the given paths, reads the manifests, renders charts and kustomizations, and
+//! gives each target a unique name.
 
 use std::collections::HashSet;
 use std::path::PathBuf;
@@ -18,7 +19,7 @@ const MAX_RENDERED: usize = 1_000;
 /// The number of Helm and kustomize processes that run at the same time.
 const CONCURRENT_PROGRAMS: usize = 4;
 
-/// What is known before Helm or kustomize runs.
+/// The charts, overlays and plain manifests that were found, before Helm or kustomize runs.
 struct Inventory {
     charts: Vec<Entry>,
     overlays: Vec<kustomize::Overlay>,
@@ -53,7 +54,8 @@ pub async fn discover(request: &Request) -> anyhow::Result<Discovery> {
     let is_alone = request.paths.len() == 1 && is_named == [true] && targets.is_empty() && named.is_none();
     let results: Vec<_> = stream::iter(jobs).buffered(CONCURRENT_PROGRAMS).collect::<Vec<_>>().boxed().await;
 
-    // In `squall test chart secret.yaml`, the file supplies what the chart expects to exist.
+    // Files without workloads supplement a chart. For example, in `squall test chart secret.yaml`, the file supplies a
+    // Secret that the chart expects to exist.
     let supplement = named.as_mut().filter(|named| !named.documents.iter().any(workload::is_workload));
     let mut supplement = supplement.map(|named| Supplement { named, is_used: false });
     for (result, is_named) in results.into_iter().zip(is_named) {
@@ -97,7 +99,8 @@ fn take_inventory(request: &Request) -> anyhow::Result<Inventory> {
     Ok(Inventory { charts: found.charts, overlays: selection.overlays, plain })
 }
 
-/// Named files without workloads, which are tested with each named chart or kustomization.
+/// The files that the user named and that contain no workloads. Their objects are added to each chart or kustomization
+/// that the user named.
 struct Supplement<'a> {
     named: &'a mut Target,
     is_used: bool,
@@ -112,8 +115,8 @@ impl Supplement<'_> {
     }
 }
 
-/// Renames targets that share a directory, such as a kustomization and the files that it does not list. Charts and
-/// kustomizations keep their names.
+/// Renames targets that have the same name because they share a directory. An example is a kustomization and the other
+/// files in its directory. Charts and kustomizations keep their names.
 fn make_names_unique(targets: &mut [Target]) {
     targets.sort_by_key(|target| target.kind == TargetKind::Manifests);
     let mut taken = HashSet::new();

@@ -1,4 +1,4 @@
-//! Manifests from a web server on this machine.
+//! Downloads manifests from a web server on this machine.
 
 use std::io::{Read, Write};
 use std::net::{TcpStream, ToSocketAddrs};

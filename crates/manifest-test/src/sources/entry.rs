@@ -1,4 +1,4 @@
-//! A file or directory that the walk has found.
+//! A file or directory that was found while searching for manifests.
 
 use std::path::PathBuf;
 

@@ -1,4 +1,5 @@
-//! The paths that a walk skips: those matched by `.gitignore` files and by the user's exclude patterns.
+//! The paths that the search for manifests skips: those that match a `.gitignore` file or one of the user's exclude
+//! patterns.
 
 use std::path::Path;
 use std::rc::Rc;
@@ -6,7 +7,8 @@ use std::rc::Rc;
 use anyhow::Context;
 use ignore::gitignore::{Gitignore, GitignoreBuilder};
 
-/// Returns whether `.gitignore` files, outermost first, ignore an absolute path. The innermost match decides.
+/// Returns whether an absolute path is ignored. `ignores` lists the `.gitignore` files, outermost first. The innermost
+/// match decides.
 pub fn is_ignored(ignores: &[Rc<Gitignore>], absolute: &Path) -> bool {
     let is_directory = absolute.is_dir();
     let mut matches = ignores.iter().rev().map(|ignore| ignore.matched(absolute, is_directory));
@@ -20,8 +22,10 @@ pub fn gitignore_in(directory: &Path) -> Option<Rc<Gitignore>> {
     file.is_file().then(|| Rc::new(Gitignore::new(file).0))
 }
 
-/// Returns the `.gitignore` files between the root of the repository and a named directory, outermost first. Without a
-/// repository, the working directory counts as the root. Returns none if they ignore the named directory itself.
+/// Returns the `.gitignore` files between the root of the repository and a directory that the user named, outermost
+/// first. Without a repository, the working directory counts as the root.
+///
+/// If these files ignore the directory itself, the result is empty, so that the directory is still searched.
 pub fn ignores_above(directory: &Path) -> Vec<Rc<Gitignore>> {
     let repository = directory.ancestors().find(|ancestor| ancestor.join(".git").exists()).map(Path::to_owned);
     let Some(root) = repository.or_else(|| std::env::current_dir().ok()) else { return Vec::new() };

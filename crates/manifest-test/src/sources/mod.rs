@@ -1,7 +1,8 @@
-//! Finds the manifests at the paths that the user names, and divides them into targets.
+//! Finds the manifests at the paths that the user names, and divides them into targets: sets of objects that are
+//! deployed together.
 //!
-//! `walk` lists charts, kustomizations and other files. `helm` and `kustomize` render the first two, and `plain` reads
-//! and groups the rest. Nothing here validates an object or changes a file.
+//! The `walk` module lists charts, kustomizations and other files. `helm` renders the charts, `kustomize` builds the
+//! kustomizations, and `plain` reads and groups the other files. Nothing here validates an object or changes a file.
 
 mod request;
 

@@ -10,7 +10,7 @@ pub fn normalize(path: &Path) -> PathBuf {
     for component in path.components() {
         match component {
             Component::CurDir => {}
-            // The parent of a symbolic link is that of its target.
+            // After a symbolic link, `..` leads to the parent of the link's target.
             Component::ParentDir if normal.is_symlink() => {
                 normal = relative_to_working_directory(&normal.join("..")).unwrap_or_else(|| normal.join(".."));
             }
@@ -23,7 +23,8 @@ pub fn normalize(path: &Path) -> PathBuf {
     if normal.as_os_str().is_empty() { PathBuf::from(".") } else { normal }
 }
 
-/// Resolves a path. The result is relative if the path was, and if it is below the working directory.
+/// Resolves the symbolic links in a path. The result is relative if `path` is relative and resolves to below the
+/// working directory. Otherwise it is absolute.
 fn relative_to_working_directory(path: &Path) -> Option<PathBuf> {
     let real = path.canonicalize().ok()?;
     let working_directory = std::env::current_dir().ok().filter(|_| path.is_relative());

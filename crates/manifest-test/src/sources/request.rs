@@ -10,7 +10,7 @@ use crate::target::{DEFAULT_NAMESPACE, Skipped, Target};
 pub struct Request {
     /// Files, directories and packaged charts. `-` is standard input.
     pub paths: Vec<PathBuf>,
-    /// The namespace of objects that name none, and of Helm releases.
+    /// The namespace for Helm releases, and for objects that do not specify one.
     pub namespace: Option<String>,
     /// The options for every chart.
     pub helm: HelmOptions,
@@ -38,16 +38,16 @@ pub struct HelmOptions {
 /// What was found.
 #[derive(Debug, Default)]
 pub struct Discovery {
-    /// What can be tested, sorted by name.
+    /// The targets that can be tested, sorted by name.
     pub targets: Vec<Target>,
-    /// What may contain workloads and cannot be tested.
+    /// The files, charts and overlays that may contain workloads but cannot be tested.
     pub skipped: Vec<Skipped>,
     /// The number of YAML and JSON files that are not manifests.
     pub other_files: usize,
 }
 
 impl Request {
-    /// Returns the namespace of objects that name none.
+    /// Returns the namespace for objects that do not specify one.
     #[must_use]
     pub fn default_namespace(&self) -> &str {
         self.namespace.as_deref().filter(|name| !name.is_empty()).unwrap_or(DEFAULT_NAMESPACE)

@@ -6,9 +6,9 @@ use serde_json::Value;
 use squall_api::location::SourceLocation;
 use squall_api::manifest;
 
-/// A placeholder for the output of a directive during conversion.
+/// The character that stands for the output of a directive while [`without_directives`] converts a template.
 const OUTPUT: char = '\u{1}';
-/// The words that begin a directive without output.
+/// The keywords that start a directive that produces no output.
 const CONTROL_WORDS: [&str; 6] = ["if", "else", "end", "range", "with", "define"];
 
 /// The maximum number of times that a template is parsed.
@@ -43,7 +43,8 @@ pub fn outlines(template: &str) -> Vec<Outline> {
     outlines.into_values().collect()
 }
 
-/// Parses a converted template. Lines that the parser rejects, such as the second branch of a condition, are left out.
+/// Parses the result of [`without_directives`]. Lines that the parser rejects, such as the second branch of a
+/// condition, are left out.
 fn parse_approximately(text: &str) -> Vec<(Value, SourceLocation)> {
     let mut lines: Vec<&str> = text.lines().collect();
     let mut parsed = Vec::new();
@@ -64,7 +65,7 @@ fn parse_approximately(text: &str) -> Vec<(Value, SourceLocation)> {
     parsed
 }
 
-/// Returns the value of a line such as `kind: Deployment` that is not indented.
+/// Returns the value of a line such as `kind: Deployment`, if the line has this key and is not indented.
 pub fn top_level_value<'a>(line: &'a str, key: &str) -> Option<&'a str> {
     let value = line.strip_prefix(key)?.strip_prefix(':')?.split_whitespace().next()?;
     Some(value.trim_matches(['"', '\'']))
@@ -76,7 +77,7 @@ pub fn position_at(line: u64) -> SourceLocation {
     manifest::located_documents(&text).unwrap_or_default().pop().map(|(_, position)| position).unwrap_or_default()
 }
 
-/// Converts a template to something close to YAML that has the same lines. The output of a directive becomes `x`.
+/// Converts a template to approximate YAML with the same line numbers. The output of each directive becomes `x`.
 pub fn without_directives(template: &str) -> String {
     let mut marked = String::new();
     let mut rest = template;
@@ -88,7 +89,7 @@ pub fn without_directives(template: &str) -> String {
         let inner = &directive[..end];
         let is_control = start.split([' ', '}', '-', '\n']).next().is_some_and(|word| CONTROL_WORDS.contains(&word));
         marked.push_str(before);
-        // The output of `nindent` is on lines of its own.
+        // Add no marker for `nindent`, because its output goes on separate lines.
         if !is_control && comment_length == 0 && !inner.contains("nindent") {
             marked.push(OUTPUT);
         }

@@ -1,4 +1,5 @@
-//! Lists the charts, kustomizations and other YAML and JSON files below the named paths. It reads no manifest.
+//! Lists the charts, kustomizations and other YAML and JSON files below the paths that the user named. This module does
+//! not parse manifests.
 
 use std::collections::{HashSet, VecDeque};
 use std::fs;
@@ -18,9 +19,10 @@ use crate::target::Skipped;
 const MAX_ENTRIES: usize = 1_000_000;
 /// The maximum number of YAML and JSON files.
 const MAX_FILES: usize = 50_000;
-/// Directories that are only walked if they are named.
+/// Directories that are walked only if the user names them.
 const NEVER_WALKED: [&str; 3] = [".git", ".squall", "node_modules"];
-/// The directories that belong to a chart at the root of a repository.
+/// The subdirectories that are part of a chart. If a chart is at the root of a repository, all other subdirectories are
+/// still walked.
 const CHART_DIRECTORIES: [&str; 6] = ["templates", "charts", "crds", "ci", "files", "tests"];
 /// The path that stands for standard input.
 pub const STDIN: &str = "-";
@@ -61,7 +63,7 @@ pub fn walk(request: &Request) -> anyhow::Result<Found> {
 struct Walker {
     found: Found,
     named_directories: HashSet<PathBuf>,
-    /// The real paths of the files and directories that were visited.
+    /// The canonical paths of the files and directories that were visited.
     visited: HashSet<PathBuf>,
     entries: usize,
 }
@@ -76,7 +78,7 @@ struct Pending {
 }
 
 impl Walker {
-    /// Records a named file, or returns a directory to walk.
+    /// Handles a path that the user named. A file is recorded, and a directory is returned so that it can be walked.
     fn add_named(&mut self, path: &Path) -> anyhow::Result<Option<Entry>> {
         if path.to_str().is_some_and(|text| text == STDIN || download::is_url(text)) {
             self.add_file(Entry { path: path.to_owned(), real: path.to_owned(), is_named: true });
@@ -124,8 +126,8 @@ impl Walker {
         let count_before = self.count();
         let skipped_before = self.found.skipped.len();
         let directories = self.walk_tree(start(Some(ignores_above(&root.real))), exclusions)?;
-        // A directory of generated manifests is often ignored by a pattern such as `build/*`. The user named it, so
-        // walk it again without the `.gitignore` files.
+        // If nothing was found, walk the directory again without the `.gitignore` files. The user may have named a
+        // directory of generated manifests, which a pattern such as `build/*` ignores.
         if self.count() == count_before && !root.real.join(".git").exists() {
             for directory in &directories {
                 self.visited.remove(directory);
@@ -136,8 +138,8 @@ impl Walker {
         Ok(())
     }
 
-    /// Walks depth first and returns the directories that it visited. Symbolic links come last, so that a file is known
-    /// by its own path if that is in the tree.
+    /// Walks depth first and returns the visited directories. Symbolic links are visited last, so that a file that is
+    /// in the tree is reported under its own path and not under a link's path.
     fn walk_tree(&mut self, root: Pending, exclusions: &Exclusions) -> anyhow::Result<Vec<PathBuf>> {
         let mut directories = Vec::new();
         let mut queue = VecDeque::from([root]);
@@ -159,7 +161,8 @@ impl Walker {
         Ok(directories)
     }
 
-    /// Records what a directory is, and returns the entries in it that are to be visited.
+    /// Records whether a directory is a chart or a kustomization, and returns its entries that still have to be
+    /// visited.
     fn visit(&mut self, pending: &Pending, exclusions: &Exclusions) -> anyhow::Result<Vec<Pending>> {
         let is_named = self.named_directories.contains(&pending.entry.real);
         let directory = Entry { is_named, ..pending.entry.clone() };

@@ -4,7 +4,7 @@ use serde_json::Value;
 
 use crate::target::Document;
 
-/// The kinds that run pods, with the well-known custom ones.
+/// The kinds that run pods, including well-known custom kinds.
 const KINDS: [&str; 10] = [
     "Deployment",
     "StatefulSet",
@@ -38,7 +38,7 @@ pub fn pod_template(document: &Document) -> Option<&Value> {
     }
 }
 
-/// Returns the items of the list at a JSON pointer; none if there is no such list.
+/// Returns the items of the list at a JSON pointer. The slice is empty if there is no such list.
 pub fn items<'a>(value: &'a Value, pointer: &str) -> &'a [Value] {
     value.pointer(pointer).and_then(Value::as_array).map_or(&[], Vec::as_slice)
 }

@@ -20,7 +20,7 @@ pub fn release(options: &HelmOptions) -> &str {
     options.release.as_deref().unwrap_or(DEFAULT_RELEASE)
 }
 
-/// Fails if a values file does not exist, which is not the fault of any chart.
+/// Fails if a values file does not exist. This is checked up front, so that the error is not blamed on a chart.
 pub fn check_values_files(options: &HelmOptions) -> anyhow::Result<()> {
     for file in &options.values {
         // Helm also accepts URLs, and several files separated by commas.
@@ -54,7 +54,8 @@ pub fn template(chart: &Path, release: &str, request: &Request) -> Command {
     command
 }
 
-/// Returns what an installation finds in `.Capabilities.APIVersions`: `policy/v1` and `policy/v1/PodDisruptionBudget`.
+/// Returns the values of `.Capabilities.APIVersions` during a real installation, such as `policy/v1` and
+/// `policy/v1/PodDisruptionBudget`.
 fn served_api_versions() -> BTreeSet<String> {
     let infos = Kind::ALL.iter().map(|kind| kind.info());
     infos.flat_map(|info| [info.api_version(), format!("{}/{}", info.api_version(), info.kind)]).collect()

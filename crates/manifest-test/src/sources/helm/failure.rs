@@ -5,7 +5,7 @@ use crate::sources::request::HelmOptions;
 /// Why a library chart is not tested.
 pub const LIBRARY: &str = "it is a library chart, which cannot be installed; test a chart that uses it";
 
-/// A position that Helm names.
+/// A position in a template, as named in a Helm error.
 #[derive(Debug, PartialEq, Eq)]
 pub struct Position {
     /// The template's path, which begins with the name of the chart: `web/templates/deployment.yaml`.
@@ -14,7 +14,8 @@ pub struct Position {
     pub line: Option<u64>,
 }
 
-/// Returns what the user has to do, if the failure is not a fault of the chart.
+/// Returns a reason to skip the chart, which says what the user has to do. Returns `None` if the chart itself is at
+/// fault.
 pub fn reason_to_skip(output: &str, chart: &str, options: &HelmOptions) -> Option<String> {
     let rest_of_line = |marker: &str| output.split_once(marker).and_then(|(_, rest)| rest.lines().next());
     if let Some(names) = rest_of_line("missing in charts/ directory: ") {
@@ -26,7 +27,8 @@ pub fn reason_to_skip(output: &str, chart: &str, options: &HelmOptions) -> Optio
     output.contains("library charts are not installable").then(|| LIBRARY.to_owned())
 }
 
-/// Whether a chart failed to render because it needs values, through `required`, `fail` or its schema.
+/// Whether a chart failed to render because it requires values and the user gave none. A chart requires values with
+/// `required`, `fail` or its schema.
 pub fn needs_values(output: &str, options: &HelmOptions) -> bool {
     let has_values = !options.values.is_empty() || !options.set.is_empty();
     !has_values && (output.contains("execution error at") || output.contains("values don't meet the specifications"))
@@ -37,7 +39,8 @@ pub fn position(output: &str) -> Option<Position> {
     let error = output.find("Error:").map_or(output, |start| &output[start..]);
     let word = error.split([' ', '\n', '(', ')', '"']).find(|word| word.contains("/templates/"))?;
     let mut parts = word.split(':');
-    // The line in "YAML parse error on FILE: … line 2" counts in the rendered text, so it is not used.
+    // Ignore the line number in "YAML parse error on FILE: … line 2". It refers to the rendered text, not to the
+    // template.
     Some(Position { source: parts.next()?.to_owned(), line: parts.next().and_then(|line| line.parse().ok()) })
 }
 

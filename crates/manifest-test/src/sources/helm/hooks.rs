@@ -11,8 +11,8 @@ enum Phase {
     After { weight: i64 },
 }
 
-/// Removes the hooks that run in neither an installation nor an upgrade, and sorts the objects in the order that Helm
-/// applies them.
+/// Removes the hooks that run in neither an installation nor an upgrade. Sorts the remaining objects in the order in
+/// which Helm applies them.
 pub fn arrange(documents: &mut Vec<Document>) {
     documents.retain(|document| phase(document).is_some());
     documents.sort_by_cached_key(phase);

@@ -17,8 +17,8 @@ const SOURCE_MARKER: &str = "---\n# Source: ";
 /// The templates of a chart. Each is read once.
 pub struct Origins {
     chart: PathBuf,
-    /// `Chart.yaml`, or the archive. Used as the location of templates that are not files, such as those of packaged
-    /// subcharts.
+    /// The path of `Chart.yaml`, or of the chart's archive. It serves as the location of templates that are not files
+    /// on disk, such as the templates of packaged subcharts.
     definition: PathBuf,
     templates: HashMap<String, Template>,
 }
@@ -27,7 +27,7 @@ struct Template {
     file: String,
     by_kind: HashMap<String, Candidates>,
     by_title: HashMap<String, SourceLocation>,
-    /// The position of objects whose kind is not literal in the template.
+    /// The position to use for an object whose kind is computed, and so does not appear literally in the template.
     fallback: SourceLocation,
 }
 
@@ -62,7 +62,7 @@ impl Origins {
         }
     }
 
-    /// Returns the location of a position in an error of Helm.
+    /// Converts a position from a Helm error to a file location.
     pub fn locate(&mut self, position: &Position) -> Location {
         let line = position.line.filter(|_| self.file_of(&position.source).is_some());
         let template = self.template(&position.source);
@@ -108,8 +108,9 @@ impl Template {
         template
     }
 
-    /// Returns the position that has the object's name, or else the next position of its kind. Positions are reused
-    /// cyclically, for templates with loops.
+    /// Returns the position of a rendered object in the template. An object with the same kind and name is preferred.
+    /// Otherwise, the objects of that kind are used in turn. They are reused cyclically, because a template with a loop
+    /// renders several objects from one position.
     fn position_of(&mut self, document: &Document) -> SourceLocation {
         let Some(candidates) = self.by_kind.get_mut(document.kind()) else { return self.fallback.clone() };
         let next = candidates.positions.get(candidates.used % candidates.positions.len().max(1));

@@ -1,4 +1,5 @@
-//! Finds the values of a rendered chart that contain the release name, by rendering it again under another name.
+//! Finds the field values in a rendered chart that contain the release name. To do so, the chart is rendered a second
+//! time with another release name.
 
 use serde_json::Value;
 use squall_api::manifest;

@@ -80,7 +80,7 @@ async fn run(overlay: &Overlay) -> Outcome {
 }
 
 fn read(output: &str, overlay: &Overlay, location: &Location, target: &mut Target) {
-    // The whole output may be larger than the limit for one file.
+    // Parse each document separately, because the whole output may exceed the parser's size limit for one file.
     for section in output.split("\n---\n") {
         let (documents, errors) =
             manifest::located_documents_lenient(&format!("{}\n", section.strip_suffix('\n').unwrap_or(section)));
@@ -93,7 +93,8 @@ fn read(output: &str, overlay: &Overlay, location: &Location, target: &mut Targe
     origin::assign(overlay, &mut target.documents);
 }
 
-/// Returns what the user has to do, if the failure is not a fault of the kustomization.
+/// Returns a reason to skip the kustomization, which says what the user has to do. Returns `None` if the kustomization
+/// itself is at fault.
 fn reason_to_skip(output: &str, name: &str, included: &[&Kustomization]) -> Option<String> {
     let mut remotes = included.iter().flat_map(|kustomization| &kustomization.remotes);
     if let Some(remote) = remotes.find(|remote| output.contains(remote.as_str())) {
@@ -101,7 +102,8 @@ fn reason_to_skip(output: &str, name: &str, included: &[&Kustomization]) -> Opti
             "the remote resource {remote} cannot be fetched; check that `kustomize build {name}` works on this machine"
         ));
     }
-    // These options run programs, download charts into the user's directory, or read files outside it.
+    // Squall does not pass these options itself, because they run programs, download charts into the user's directory,
+    // or read files outside that directory.
     let options = if output.contains("--enable-helm") {
         "--enable-helm"
     } else if output.contains("external plugins disabled") {

@@ -14,7 +14,7 @@ use crate::target::{Document, Location, ReadError};
 const FILE_NAMES: [&str; 3] = ["kustomization.yaml", "kustomization.yml", "Kustomization"];
 /// The fields that list files and directories with objects.
 const RESOURCE_FIELDS: [&str; 3] = ["resources", "bases", "components"];
-/// The fields that list other files and directories, as paths or as objects with a `path`.
+/// The fields that list other input files and directories. Each item is a path, or an object with a `path` field.
 const INPUT_FIELDS: [&str; 9] = [
     "patches",
     "patchesStrategicMerge",
@@ -44,11 +44,11 @@ pub struct Kustomization {
     pub namespace: String,
     /// The directories that it includes.
     pub directories: Vec<Directory>,
-    /// The real paths of all files that it reads.
+    /// The canonical paths of all files that the kustomization reads.
     pub inputs: Vec<PathBuf>,
     /// The resources that are fetched from the network.
     pub remotes: Vec<String>,
-    /// The objects in its resource files and those of its generators, with only their kind, name and namespace.
+    /// The objects that its resource files and generators define. Only their kind, name and namespace are kept.
     pub objects: Vec<Document>,
     /// The syntax errors in the file and in its resource files.
     pub errors: Vec<ReadError>,
@@ -113,7 +113,8 @@ impl Kustomization {
         Some(this)
     }
 
-    /// Records an entry of a list, and returns its path if it is a file.
+    /// Records a file, directory or remote resource that the kustomization lists. Returns the path if the entry is a
+    /// file.
     fn add_input(&mut self, directory: &Path, entry: &str) -> Option<PathBuf> {
         let path = paths::normalize(&directory.join(entry));
         match path.canonicalize() {

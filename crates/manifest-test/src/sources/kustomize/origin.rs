@@ -12,7 +12,7 @@ const MAX_INCLUSIONS: usize = 10_000;
 /// The maximum length of the name of an object.
 const MAX_NAME_BYTES: usize = 253;
 
-/// An object's kind, namespace and name. The namespace is empty in keys that match any.
+/// An object's kind, namespace and name. A key with an empty namespace matches any namespace.
 #[derive(Clone, PartialEq, Eq, Hash)]
 struct Key<'a> {
     kind: &'a str,
@@ -28,7 +28,8 @@ struct Inclusion<'a> {
     namespace: &'a str,
 }
 
-/// Sets the file and position of each built object to those of its source, falling back to the kustomization file.
+/// Sets the file and position of each built object to where the object is defined. If the definition is not found, the
+/// kustomization file is used.
 pub fn assign(overlay: &Overlay, documents: &mut [Document]) {
     let Some(root) = overlay.graph.get(&overlay.real) else { return };
     let mut by_built_name = HashMap::new();
@@ -48,7 +49,8 @@ pub fn assign(overlay: &Overlay, documents: &mut [Document]) {
         let key = |namespace, name: &str| Key { kind: document.kind(), namespace, name: name.to_owned() };
         let exact =
             [document.namespace_or(""), ""].into_iter().find_map(|it| by_built_name.get(&key(it, document.name())));
-        // Generators append a hash, and components and transformers may add to names too.
+        // Fall back to a part of the name. Generators append a hash to names, and components and transformers may
+        // extend names too.
         let partial = || parts(document.name()).into_iter().find_map(|part| by_own_name.get(&key("", part)));
         let source = exact.or_else(partial).copied().unwrap_or(&fallback);
         let file = source.file.clone();
@@ -76,7 +78,8 @@ fn inclusions<'a>(graph: &'a Graph, root: &'a Kustomization) -> Vec<Inclusion<'a
     all
 }
 
-/// Returns the runs of dash-separated words in a name, longest first.
+/// Returns every sequence of consecutive dash-separated words in a name, longest first. For example, `a-b` yields
+/// `a-b`, `a` and `b`.
 fn parts(name: &str) -> Vec<&str> {
     let dashes = || name.match_indices('-').map(|(at, _)| at).take_while(|at| *at < MAX_NAME_BYTES);
     let starts = [0].into_iter().chain(dashes().map(|at| at + 1));

@@ -9,7 +9,8 @@ use crate::sources::entry::Entry;
 use crate::sources::{paths, workload};
 use crate::target::Skipped;
 
-/// The kustomizations that were found and all that they include, by the real path of their directory.
+/// The kustomizations that were found, and all kustomizations that they include. The key is the canonical path of the
+/// directory.
 #[derive(Debug, Default)]
 pub struct Graph(HashMap<PathBuf, Kustomization>);
 
@@ -29,21 +30,22 @@ pub struct Overlay {
 pub struct Selection {
     /// The kustomizations to test.
     pub overlays: Vec<Overlay>,
-    /// The components with workloads that no overlay includes, and the templates of kustomizations.
+    /// The kustomizations that cannot be tested: unrendered templates, and components that have workloads but that no
+    /// overlay includes.
     pub skipped: Vec<Skipped>,
     inputs: HashSet<PathBuf>,
     inputs_of_named: HashSet<PathBuf>,
 }
 
 impl Selection {
-    /// Returns whether a file is the input of a kustomization, and so not a plain manifest. For a file that the user
-    /// named, only kustomizations that were named too count.
+    /// Returns whether a file is the input of a kustomization, and so is not a plain manifest. If the user named the
+    /// file, only kustomizations that the user also named are considered.
     pub fn uses(&self, file: &Entry) -> bool {
         if file.is_named { &self.inputs_of_named } else { &self.inputs }.contains(&file.real)
     }
 }
 
-/// Chooses among the directories that have a kustomization file.
+/// Chooses the kustomizations to test among the directories that have a kustomization file.
 pub fn select(found: &[Entry]) -> Selection {
     let graph = Arc::new(Graph::read(found));
     let is_deployable = |entry: &&Entry| graph.get(&entry.real).is_some_and(|it| !it.is_component && !it.is_template);
@@ -115,7 +117,8 @@ impl Graph {
         self.0.get(real)
     }
 
-    /// Returns the kustomizations in `starts` and all that they include, except those that were visited before.
+    /// Returns the kustomizations in `starts` and all kustomizations that they include. Those already in `visited` are
+    /// left out.
     pub fn visit<'a>(
         &'a self,
         starts: impl IntoIterator<Item = &'a Path>,

@@ -83,7 +83,7 @@ pub enum Expected {
 pub struct Field<'a> {
     /// The JSON pointer.
     pub pointer: String,
-    /// The field's key; for the item of a list, that of the list.
+    /// The field's key. For an item of a list, this is the key of the list.
     pub key: &'a str,
     /// The key of the object that has the field.
     pub parent: &'a str,
@@ -93,9 +93,10 @@ pub struct Field<'a> {
     pub expected: Expected,
 }
 
-/// Returns whether a name, an image or a number of an object is a Go or Jinja directive.
+/// Returns whether an object has a Go or Jinja directive in a field that expects a name, an image or a number.
 pub fn has_template_directive(document: &Document) -> bool {
-    // Custom resources such as workflows have templates of their own.
+    // In a custom resource, only check the metadata. Resources such as workflows use the same syntax for their own
+    // templates.
     let counts = |field: &Field<'_>| is_built_in(document) || field.pointer.starts_with("/metadata/");
     containing(document, "{{").iter().any(|field| field.expected != Expected::Text && counts(field))
 }

@@ -26,7 +26,7 @@ impl Assumed {
         self.has_encrypted_values |= other.has_encrypted_values;
     }
 
-    /// Returns one line for all variables, and one for all encrypted values.
+    /// Describes the assumptions: one line for all variables, and one line for all encrypted values.
     pub fn describe(&self) -> Vec<String> {
         let listed = self.variables.iter().take(MAX_LISTED);
         let mut values: Vec<String> = listed.map(|(name, value)| format!("{name}={value}")).collect();
@@ -90,7 +90,7 @@ fn expand(field: &Field<'_>, document: &Document, request: &Request, assumed: &m
     }
     text.push_str(&field.text[position..]);
     let typed = match field.expected {
-        // A port may also be a name, and `maxSurge` a percentage.
+        // Keep the text if it is not a number. A port may also be a name, and `maxSurge` may be a percentage.
         Expected::Port | Expected::Integer => text.parse::<i64>().ok().map(Value::from),
         Expected::Boolean => text.parse::<bool>().ok().map(Value::from),
         Expected::Name | Expected::Quantity | Expected::Base64 | Expected::Text => None,

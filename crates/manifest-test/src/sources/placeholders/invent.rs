@@ -1,7 +1,7 @@
-//! Makes up a valid value for a variable that has none.
+//! Makes up a valid value for a `${VAR}` placeholder that the user did not set.
 //!
-//! A value depends only on the variable's name and on the field, so files agree with each other wherever they are read.
-//! Numbers are ordinary ones, so that a made-up value does not cause a finding.
+//! A value depends only on the variable's name and on the field, so different files get matching values. Numbers are
+//! typical for their field, so that a made-up value does not cause a finding.
 
 use serde_json::Value;
 
@@ -9,11 +9,12 @@ use super::field::{Expected, Field};
 use super::syntax::Placeholder;
 use crate::target::Document;
 
-/// `placeholder` in base64.
+/// The word "placeholder" in base64.
 pub const BASE64: &str = "cGxhY2Vob2xkZXI=";
 /// The variables that stand for the namespace that the manifests are applied to.
 const NAMESPACE_VARIABLES: [&str; 5] = ["NAMESPACE", "NS", "K8S_NAMESPACE", "KUBE_NAMESPACE", "KUBERNETES_NAMESPACE"];
-/// The maximum length of a made-up name. It is that of a port name, and leaves room for what surrounds a placeholder.
+/// The maximum length of a made-up name. This is the limit for a port name, and it leaves room for the text around a
+/// placeholder in other names.
 const MAX_NAME_LENGTH: usize = 15;
 
 /// Returns a value for a placeholder in a field of a document.
@@ -45,7 +46,7 @@ pub fn value(placeholder: &Placeholder<'_>, field: &Field<'_>, document: &Docume
     }
 }
 
-/// Returns a DNS label that resembles the variable: `app-name` for `APP_NAME`.
+/// Returns a DNS label that resembles the variable, for example `app-name` for `APP_NAME`.
 fn name(variable: &str) -> String {
     let words: Vec<&str> = variable.split('_').filter(|word| !word.is_empty()).collect();
     let name = words.join("-").to_lowercase();
@@ -81,7 +82,7 @@ fn integer(key: &str) -> u32 {
 }
 
 fn quantity(field: &Field<'_>, document: &Document) -> String {
-    // A request must not exceed its limit, so either takes the value of the other.
+    // A request must not exceed its limit. If only one of the two is a placeholder, give it the value of the other.
     let other = match field.parent {
         "requests" => field.pointer.replace("/requests/", "/limits/"),
         _ => field.pointer.replace("/limits/", "/requests/"),

@@ -5,7 +5,7 @@ use serde_json::Value;
 use super::invent::BASE64;
 use crate::target::Document;
 
-/// Gives an encrypted Secret made-up values, and returns whether the document was one.
+/// Replaces the values of a SOPS-encrypted Secret with made-up values. Returns whether the document was such a Secret.
 pub fn replace_encrypted_values(document: &mut Document) -> bool {
     if document.kind() != "Secret" || document.json.as_object_mut().and_then(|fields| fields.remove("sops")).is_none() {
         return false;

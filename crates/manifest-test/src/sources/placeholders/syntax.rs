@@ -6,7 +6,7 @@ use serde_json::Value;
 use squall_api::location::SourceLocation;
 use squall_api::manifest::{self, SyntaxError};
 
-/// The maximum length of a placeholder, which keeps the search for its end linear.
+/// The maximum length of a placeholder. Without a limit, searching for the closing braces could take quadratic time.
 const MAX_BYTES: usize = 512;
 /// Private-use characters that stand for the braces of a placeholder while a file is parsed.
 const OPEN: &str = "\u{e000}";

@@ -1,4 +1,4 @@
-//! Decides whether a file that the walk found is meant to be applied to a cluster.
+//! Decides whether a YAML or JSON file in a searched directory is meant to be applied to a cluster.
 
 use std::path::Path;
 
@@ -13,7 +13,8 @@ use crate::target::Document;
 
 /// The first characters of the files that `squall test` writes.
 const OWN_OUTPUT: &str = "# Written by \"squall test";
-/// The API groups of files that configure tools. Groups that end in `.config.k8s.io` are of this kind too.
+/// The API groups of files that configure tools and are not applied to a cluster. Groups that end in `.config.k8s.io`
+/// are treated the same way.
 const TOOL_GROUPS: [&str; 17] = [
     "builtin",
     "skaffold",
@@ -87,7 +88,7 @@ fn is_object(document: &Document) -> bool {
     let is_meant = match (api_version, document.kind()) {
         ("", kind) => has_metadata && is_built_in_kind(kind),
         (_, "") => has_metadata && Kind::ALL.iter().any(|known| known.info().api_version() == api_version),
-        // Values files have `kind` and `apiVersion` too, but no `spec`.
+        // Helm values files may have `kind` and `apiVersion` too, but they have no `spec`.
         (_, kind) => {
             has_metadata
                 || is_built_in_kind(kind) && ["spec", "data"].iter().any(|key| document.json.get(key).is_some())
@@ -112,7 +113,8 @@ pub fn resembles_manifest(text: &str) -> bool {
     }
 }
 
-/// Directives in ConfigMap data or annotations do not make a template: they are for the program that reads them.
+/// Returns whether a file is an unrendered template. Directives in ConfigMap data or annotations do not count, because
+/// they are meant for the program that reads them.
 fn is_template(text: &str, objects: &[&Document], errors: &[SyntaxError]) -> bool {
     let has_directive = |line: &str| ["{{", "{%", "<%"].iter().any(|marker| line.contains(marker));
     let lines: Vec<&str> = text.lines().collect();
@@ -132,8 +134,8 @@ fn is_template(text: &str, objects: &[&Document], errors: &[SyntaxError]) -> boo
         || !errors.is_empty() && manifest::located_documents_lenient(&template::without_directives(text)).1.is_empty()
 }
 
-/// Returns whether objects are strategic merge patches. A workload that only lacks its selector is a broken manifest,
-/// unless the file's name or directory indicates a patch.
+/// Returns whether objects are strategic merge patches. A workload that lacks only its selector counts as a broken
+/// manifest, unless the file's name or directory indicates a patch.
 fn is_patch(path: &Path, objects: &[&Document]) -> bool {
     let workloads: Vec<&Document> = objects.iter().copied().filter(|object| workload::is_workload(object)).collect();
     if objects.iter().any(|object| has_patch_directive(&object.json)) {

@@ -1,4 +1,7 @@
-//! Merges linked units into groups, nearest first. Two units that define the same object are never merged.
+//! Merges units (usually directories of manifests) into groups, each of which becomes a target.
+//!
+//! Two units are merged if an object in one refers to an object in the other, starting with the closest directories.
+//! Two units that define the same object are never merged.
 
 use std::collections::{BTreeSet, HashSet};
 use std::path::{Path, PathBuf};
@@ -11,14 +14,14 @@ use super::unit::{Identity, Unit};
 pub struct Group<'a> {
     /// The indexes of the units that belong to this group only.
     pub members: BTreeSet<usize>,
-    /// The indexes of units without workloads that other groups may have too, such as the configuration that `dev` and
-    /// `prod` share.
+    /// The indexes of units that have no workloads and that other groups may use too. An example is the configuration
+    /// that `dev` and `prod` share.
     pub borrowed: BTreeSet<usize>,
     identities: HashSet<Identity<'a>>,
 }
 
 struct Groups<'a> {
-    /// Groups that were merged into others are empty.
+    /// The groups by index. A group that was merged into another one is left empty.
     groups: Vec<Group<'a>>,
     /// The index of the group of each unit.
     group_of: Vec<usize>,
@@ -59,7 +62,8 @@ pub fn group<'a>(units: &'a [Unit], named_directories: &[PathBuf], namespace: &'
             }
         }
     }
-    // A unit that is tested with workloads elsewhere needs no target of its own, unless it has errors to report.
+    // A unit that a group with workloads has borrowed is tested there. It needs no target of its own, unless it has
+    // errors to report.
     let is_needed = |member: &usize| {
         let unit = &units[*member];
         !lent.contains(member) || unit.is_named || unit.files.iter().any(|file| !file.errors.is_empty())
@@ -88,7 +92,8 @@ impl Groups<'_> {
         }
     }
 
-    /// Returns the unit that represents a named directory: the directory's own files, or else the only group below it.
+    /// Returns the unit that represents a directory that the user named. This is the unit with the directory's own
+    /// files. Without such files, it is a unit of the only group below the directory.
     fn main_unit(&self, units: &[Unit], directory: &Path) -> Option<usize> {
         let directory = directory.strip_prefix(".").unwrap_or(directory);
         let is_below = |index: &usize| !units[*index].is_named && units[*index].path.starts_with(directory);

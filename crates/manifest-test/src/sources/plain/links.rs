@@ -1,4 +1,5 @@
-//! Finds the units that belong together, because an object in one refers to an object in the other.
+//! Finds the units (usually directories of manifests) that belong together, because an object in one unit refers to an
+//! object in the other.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeSet, HashMap};
@@ -11,8 +12,8 @@ use super::references::{self, Reference};
 use super::unit::Unit;
 use crate::target::Document;
 
-/// The number of definitions that are considered on each side of a unit, in the order of paths. The nearest directories
-/// are next to each other in that order, and the limit keeps the search linear.
+/// The number of definitions that are considered before and after a unit, with units sorted by path. Nearby directories
+/// are adjacent in that order, and the limit keeps the search linear.
 const WINDOW: usize = 64;
 /// The kinds that many independent apps use.
 const SHARED_KINDS: [&str; 5] =
@@ -24,11 +25,12 @@ const NAMESPACE_WIDE_KINDS: [&str; 3] = ["Namespace", "ResourceQuota", "LimitRan
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Link {
     distance: Distance,
-    /// The index of the unit that needs the other one.
+    /// The index of the unit that needs the provider.
     pub user: usize,
-    /// The index of the unit that it needs.
+    /// The index of the unit that provides the needed object.
     pub provider: usize,
-    /// Whether the provider only has objects that many apps share. Such a link does not merge its users into one app.
+    /// Whether the needed object is one that many apps share, such as a Namespace. Such a link does not merge the units
+    /// that need the object into one app.
     pub is_shared: bool,
 }
 
@@ -61,7 +63,7 @@ struct Linker<'a> {
     links: BTreeSet<Link>,
 }
 
-/// Returns the links between units, which are sorted by path.
+/// Returns the links between units. `units` must be sorted by path.
 pub fn find(units: &[Unit]) -> BTreeSet<Link> {
     let mut linker = Linker { units, index: HashMap::new(), links: BTreeSet::new() };
     if units.len() < 2 {
@@ -102,7 +104,7 @@ fn label<'a>(key: &'a str, value: &'a Value) -> Key<'a> {
     Key::PodLabel { key, value: value.as_str().unwrap_or_default() }
 }
 
-/// An object without a namespace may be applied to any.
+/// Returns whether an object may be in `namespace`. An object without a namespace may be applied to any namespace.
 fn may_be_in(document: &Document, namespace: &str) -> bool {
     namespace.is_empty() || document.namespace_or(namespace) == namespace
 }
@@ -116,7 +118,8 @@ impl<'a> Linker<'a> {
             } else if self.units[unit].has_workloads {
                 self.join(unit, nearest.first().copied());
             } else {
-                // An autoscaler or an Ingress serves each of several copies of a workload.
+                // A unit without workloads, such as one with an autoscaler or an Ingress, is linked to every nearest
+                // copy of the workload.
                 self.serve(unit, &nearest);
             }
         }
@@ -142,7 +145,8 @@ impl<'a> Linker<'a> {
         self.serve(unit, &self.nearest(unit, &rarest, is_selected));
     }
 
-    /// Links each unit to the directories above it that have its namespace or a quota for it.
+    /// Links each unit to the parent directories that define its Namespace, or a ResourceQuota or LimitRange for that
+    /// namespace.
     fn link_parents(&mut self) {
         let mut parents: HashMap<&Path, Vec<Definition<'a>>> = HashMap::new();
         for (unit, content) in self.units.iter().enumerate().filter(|(_, unit)| !unit.is_named) {
@@ -151,7 +155,7 @@ impl<'a> Linker<'a> {
         }
         for (unit, content) in self.units.iter().enumerate().filter(|(_, unit)| !unit.is_alternative) {
             let mut namespaces: BTreeSet<&str> = content.documents().map(|it| it.namespace_or("")).collect();
-            // Objects without a namespace next to objects with one are usually cluster-scoped.
+            // If some objects have a namespace, the objects without one are usually cluster-scoped.
             if namespaces.len() > 1 {
                 namespaces.remove("");
             }
@@ -159,7 +163,8 @@ impl<'a> Linker<'a> {
                 let document = parent.document;
                 let namespace =
                     if document.kind() == "Namespace" { document.name() } else { document.namespace_or("") };
-                // A parent with workloads of its own may have the namespace only for those.
+                // If the parent directory has workloads of its own, its namespace may be meant only for them. Then
+                // require an exact match.
                 let is_open = namespace.is_empty() || namespaces.contains("");
                 namespaces.contains(namespace) || is_open && !self.units[parent.unit].has_workloads
             };
@@ -171,7 +176,8 @@ impl<'a> Linker<'a> {
         }
     }
 
-    /// Links sibling directories such as `deployments` and `services`, each of which has the kind that it is named for.
+    /// Links sibling directories that are named after the kind of object that they contain, such as `deployments` and
+    /// `services`.
     fn link_layouts_by_kind(&mut self) {
         let mut first_sibling: HashMap<Option<&Path>, usize> = HashMap::new();
         for (unit, content) in self.units.iter().enumerate() {
@@ -184,8 +190,8 @@ impl<'a> Linker<'a> {
         }
     }
 
-    /// Returns the other units that are nearest to `unit` among those with a matching definition; none if `unit` has
-    /// one.
+    /// Returns the nearest units that have a matching definition. Returns no units if `unit` has such a definition
+    /// itself.
     fn nearest(&self, unit: usize, key: &Key<'a>, matches: impl Fn(&Document) -> bool) -> Vec<usize> {
         let all = self.index.get(key).map_or(&[][..], Vec::as_slice);
         let position = all.partition_point(|definition| definition.unit < unit);
@@ -199,7 +205,7 @@ impl<'a> Linker<'a> {
         units.dedup();
         let min_distance = units.iter().map(|other| self.distance(unit, *other)).min();
         units.retain(|other| Some(self.distance(unit, *other)) == min_distance);
-        // Of equally near definitions, one without workloads of its own is more likely meant for others.
+        // Among equally near units, prefer one without workloads. Its objects are more likely meant for other units.
         units.sort_by_key(|other| (self.units[*other].has_workloads, self.units[*other].path.iter().count()));
         units
     }

@@ -13,7 +13,7 @@ const HOST_WORDS: [&str; 8] = ["HOST", "ADDR", "SERVER", "SERVICE", "ENDPOINT", 
 pub struct Reference<'a> {
     /// The kind of the object.
     pub kind: &'a str,
-    /// Its namespace; empty if the manifests leave it open.
+    /// The namespace of the object; empty if the manifests do not specify one.
     pub namespace: &'a str,
     /// Its name.
     pub name: &'a str,
@@ -84,7 +84,8 @@ impl<'a> Search<'a> {
         self.found.push(Reference { kind, namespace, name: text("name") });
     }
 
-    /// Adds the Services that a setting names, as in `http://api`, `api:8080`, `api.shop.svc` and `API_HOST=api`.
+    /// Adds the Services that a setting refers to, for example `http://api`, `api:8080`, `api.shop.svc` or
+    /// `API_HOST=api`.
     fn add_hosts(&mut self, setting: &str, text: &'a str) {
         let setting = setting.to_uppercase();
         let is_host_setting = HOST_WORDS.iter().any(|word| setting.contains(word));

@@ -1,4 +1,4 @@
-//! Turns the files of a walk into targets.
+//! Turns plain manifest files into targets: sets of objects that are deployed together.
 
 use std::path::{Path, PathBuf};
 
@@ -19,7 +19,7 @@ const MAX_TOTAL_BYTES: usize = 256 << 20;
 /// The plain manifests of a request.
 #[derive(Debug, Default)]
 pub struct Manifests {
-    /// The target of the files that the user named, if it has no other files.
+    /// The target with the files that the user named, if no other files were grouped with them.
     pub named: Option<Target>,
     /// The other targets.
     pub targets: Vec<Target>,
@@ -86,7 +86,8 @@ fn target(group: &Group<'_>, units: &[Unit], request: &Request) -> Target {
     target
 }
 
-/// Returns the directory that contains the group and nothing else; or else the first one with workloads.
+/// Returns the name of a group's target. This is the directory that contains the group and nothing else. If there is no
+/// such directory, it is the group's first directory with workloads.
 fn name(group: &Group<'_>, units: &[Unit]) -> String {
     let members: Vec<&Unit> = group.members.iter().map(|member| &units[*member]).collect();
     if let [only] = members[..]

@@ -1,4 +1,4 @@
-//! Divides files into units, which are never split between targets. A unit is usually a directory.
+//! Divides manifest files into units: sets of files that are always tested together. A unit is usually a directory.
 
 use std::collections::{BTreeMap, HashMap, HashSet};
 use std::path::{Path, PathBuf};
@@ -7,14 +7,15 @@ use super::file::ManifestFile;
 use crate::sources::workload;
 use crate::target::Document;
 
-/// Two files in a directory are alternatives, such as `install.yaml` and `install-ha.yaml`, if they define this many of
-/// the same objects and one of those is a workload. A smaller overlap is more likely an accidental duplicate.
+/// The number of objects that two files in a directory must both define to count as alternatives, such as
+/// `install.yaml` and `install-ha.yaml`. One of those objects must be a workload. A smaller overlap is more likely an
+/// accidental duplicate.
 const MIN_SHARED_BY_ALTERNATIVES: usize = 3;
 
 /// Files that are always tested together.
 #[derive(Debug, Default)]
 pub struct Unit {
-    /// The directory; or the file, if it is one of several alternatives.
+    /// The path of the directory. If the unit is one of several alternative files, the path of that file.
     pub path: PathBuf,
     /// The files.
     pub files: Vec<ManifestFile>,
@@ -26,7 +27,7 @@ pub struct Unit {
     pub has_workloads: bool,
 }
 
-/// What makes two documents definitions of the same object.
+/// The identity of an object. Two documents with the same identity define the same object.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub struct Identity<'a> {
     kind: &'a str,
@@ -37,7 +38,8 @@ pub struct Identity<'a> {
 impl<'a> Identity<'a> {
     /// Returns the identity of a document, if it has a name.
     pub fn of(document: &'a Document, default_namespace: &'a str) -> Option<Self> {
-        // Copies of a workload for several environments often differ only in their namespace.
+        // Ignore the namespace of a workload, because its copies for several environments often differ only in their
+        // namespace.
         let namespace = if workload::is_workload(document) { "" } else { document.namespace_or(default_namespace) };
         (!document.name().is_empty()).then(|| Self { kind: document.kind(), namespace, name: document.name() })
     }
