@@ -22,7 +22,7 @@ pub struct Context {
     pub client: Client,
     /// The cluster and the user of the kubeconfig.
     pub entry: ClusterEntry,
-    /// The kubeconfig that contains `entry`, with the server address for Kubernetes clients.
+    /// The kubeconfig that contains `entry`. It also has the server address that standard Kubernetes clients use.
     pub config: Kubeconfig,
     pub namespace: String,
     /// The namespace given with `--namespace`, if any.
@@ -74,7 +74,7 @@ impl Context {
         })
     }
 
-    /// Returns a copy of the context that reads objects as of `moment`.
+    /// Returns a copy of the context that reads objects as of `moment`, which is the value of `--at`.
     pub async fn at(&self, moment: Option<&str>) -> Result<Self, Failure> {
         let past = match moment {
             Some(text) => Some(point_in_time::find(&self.client, text).await?),
@@ -167,8 +167,8 @@ fn from_environment() -> Vec<PathBuf> {
     std::env::split_paths(&listed).filter(|path| !path.as_os_str().is_empty()).collect()
 }
 
-/// Returns the directory of the cluster that a command works on: `--dir` if set, otherwise the nearest existing cluster
-/// directory, otherwise `.squall` in the working directory.
+/// Returns the directory of the cluster that a command works on. This is `--dir` if it is set. Otherwise, it is the
+/// nearest `.squall` in the working directory or a parent. If there is none, it is `.squall` in the working directory.
 pub fn cluster_dir(dir: &DirArgs) -> Result<PathBuf, Failure> {
     let cwd = std::env::current_dir().map_err(anyhow::Error::from)?;
     let default = Path::new(squall_client::DIR);

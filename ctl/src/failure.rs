@@ -4,7 +4,7 @@ use squall_api::error::Reason;
 use squall_client::Error;
 use squall_cluster::own_name;
 
-/// Why a command failed: one complete message for each failure.
+/// Why a command failed. It holds one message for each operation that failed.
 #[derive(Debug)]
 pub struct Failure {
     texts: Vec<String>,

@@ -26,7 +26,7 @@ use tokio::runtime::Builder;
 
 use cli::{Cli, Command};
 
-/// The number of worker threads for commands that run clients and recorders in the background.
+/// The number of worker threads for the commands that run many background tasks: `chaos`, `ui` and `watch`.
 const WORKER_THREADS: usize = 3;
 
 /// Parses the command line and runs the command. Messages use the name by which the binary was invoked.
@@ -35,8 +35,8 @@ pub fn main() -> ExitCode {
     if let Some(program) = std::env::args_os().next().as_deref().and_then(envtest::EnvtestBinary::from_arg0) {
         return program.main();
     }
-    // A minimal container may have no temporary directory. A failure is reported later by the code that needs the
-    // directory.
+    // A minimal container may have no temporary directory. If the directory cannot be created, the code that needs it
+    // reports the error later.
     drop(std::fs::create_dir_all(std::env::temp_dir()));
     let parsed = cli::command().try_get_matches().and_then(|matches| Cli::from_arg_matches(&matches));
     let cli = match parsed {
@@ -46,8 +46,8 @@ pub fn main() -> ExitCode {
             return output::report_usage(&cli::with_hint(error, &args));
         }
     };
-    // Use several threads so that fault injection does not delay clients and recorders, and polling the cluster does
-    // not delay the UI.
+    // These commands use several threads. In `chaos`, fault injection must not delay the clients and recorders. In `ui`
+    // and `watch`, polling the cluster must not delay the display.
     let runtime = match cli.command {
         Command::Chaos(_) | Command::Ui(_) | Command::Watch(_) => {
             Builder::new_multi_thread().worker_threads(WORKER_THREADS).enable_all().build()

@@ -86,7 +86,7 @@ pub async fn read(
     Ok(documents)
 }
 
-/// Like [`read`], for a command that needs at least one document. `command` is the name of that command.
+/// Like [`read`], but fails if there are no documents. `command` is the command name to use in the error.
 pub async fn read_required(
     context: &Context,
     args: &ManifestArgs,
@@ -118,8 +118,8 @@ pub fn validation(text: &str) -> Result<&'static str, Failure> {
     }
 }
 
-/// Expands `-f a.yaml,b.yaml` and `-f '*.yaml'` to paths. An existing file whose name contains these characters is used
-/// as is.
+/// Expands a comma-separated list, such as `a.yaml,b.yaml`, or a glob, such as `*.yaml`, to paths. If a file with that
+/// exact name exists, the name is not expanded.
 fn expand_paths(path: &Path) -> Vec<PathBuf> {
     match path.to_str() {
         Some(text) if text.contains(',') && !path.exists() => {
@@ -146,7 +146,8 @@ fn matches_glob(name: &str, pattern: &str) -> bool {
     let pattern: Vec<char> = pattern.chars().collect();
     let mut at = 0;
     let mut next = 0;
-    // The position of the last `*` in the pattern, and the position in the name at which the rest was last tried.
+    // The point to backtrack to after a mismatch, as `(index of the latest * in the pattern, index in the name where
+    // the text matched by that * ends)`. Each retry lets the `*` match one more character.
     let mut star = None;
     while let Some(letter) = name.get(at) {
         match (pattern.get(next), star) {

@@ -31,8 +31,8 @@ impl OnExisting {
 /// Number of attempts before a conflict is reported.
 pub const MAX_ATTEMPTS: usize = 5;
 
-/// Returns the options for a write. With `--dry-run=client`, they request a server dry run, in case a command sends the
-/// write anyway.
+/// Returns the options for a write. A client dry run should not send the write at all. In case a command does, the
+/// options request a server dry run, so that nothing is stored.
 pub fn write_options(dry_run: DryRun, field_manager: Option<&str>) -> WriteOptions {
     WriteOptions {
         dry_run: dry_run != DryRun::None,
@@ -41,8 +41,9 @@ pub fn write_options(dry_run: DryRun, field_manager: Option<&str>) -> WriteOptio
     }
 }
 
-/// Returns the object after the change, or `None` if the change has no effect. With `--dry-run=client`, computes it
-/// without writing to the server.
+/// Fetches an object, applies `change` to it and writes it back, retrying after a conflict.
+///
+/// Returns the changed object, or `None` if the change has no effect. With `--dry-run=client`, nothing is written.
 pub async fn modify(
     context: &Context,
     resource: &ResourceRef,
@@ -100,7 +101,8 @@ pub fn change_pod_spec(
     Ok(*spec != before)
 }
 
-/// Applies `change` to the pod spec in the template of a schema-defined kind, such as a StatefulSet.
+/// Applies `change` to the pod spec of a schema-defined kind, such as a StatefulSet. Such a kind is stored as JSON
+/// instead of a Rust type.
 fn change_schema_defined_spec(
     object: &mut SchemaDefinedObject,
     change: impl FnOnce(&mut PodSpec) -> Result<(), Failure>,

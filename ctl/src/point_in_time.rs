@@ -1,4 +1,5 @@
-//! Resolves `--at` to a point in the cluster's history. The value is a revision, a time, or a duration ago.
+//! Resolves `--at` to a point in the cluster's history. The value is a revision, a time, or a duration such as `30s`,
+//! which means 30 seconds ago.
 
 use jiff::{SignedDuration, Timestamp};
 use squall_client::Client;
@@ -30,7 +31,7 @@ fn parse(text: &str, now: Timestamp) -> Option<Spec> {
     now.checked_sub(ago).ok().map(Spec::Time)
 }
 
-/// Resolves `text` using the cluster's journal.
+/// Resolves `text` using the journal, in which the apiservers record every change.
 pub async fn find(client: &Client, text: &str) -> Result<PointInTime, Failure> {
     let invalid = || {
         Failure::error(format!(
@@ -46,13 +47,15 @@ pub async fn find(client: &Client, text: &str) -> Result<PointInTime, Failure> {
         let found = PointInTime { revision: change.revision, time };
         match spec {
             Spec::Revision(revision) if change.revision >= revision => return Ok(PointInTime { revision, time }),
-            // The clocks of apiservers can differ slightly. Use the last revision before the first one that is too new.
+            // The apiservers' clocks can differ slightly, so the times may not be in order. Stop at the first change
+            // that is too new, and use the revision before it.
             Spec::Time(spec) if time > spec => break,
             _ => last = Some(found),
         }
     }
     match (spec, last) {
-        // A journal file starts at this revision, and nothing has changed since.
+        // The revision exists although no change was read. It is the revision at which a journal file starts, and
+        // nothing has changed since.
         (Spec::Revision(revision), _) if journal.player().revision() == Some(revision) => {
             Ok(PointInTime { revision, time: Timestamp::now() })
         }

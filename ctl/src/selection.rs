@@ -14,7 +14,7 @@ use crate::kinds::Kinds;
 use crate::manifests::{self, Depth};
 use crate::suggest;
 
-/// The first types that `squall get all` lists. The other types in the `all` category follow.
+/// The types that `squall get all` lists first, before the other types in the `all` category.
 const ALL: [Kind; 5] = [Kind::Pod, Kind::ReplicationController, Kind::Service, Kind::Deployment, Kind::ReplicaSet];
 
 /// Returns the types of `squall get all`.
@@ -27,7 +27,7 @@ fn all(known: &Kinds) -> Vec<Kind> {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Target {
     pub kind: Kind,
-    /// Empty: all objects of the type.
+    /// The object names. An empty list means all objects of the type.
     pub names: Vec<String>,
 }
 
@@ -130,7 +130,8 @@ impl Namespaces {
     }
 }
 
-/// Returns the namespace in which to look for `kind`. It is empty for cluster-scoped kinds and for all namespaces.
+/// Returns the namespace in which to look for `kind`. The result is empty if the kind is cluster-scoped, or if all
+/// namespaces are searched.
 pub fn namespace_of(kind: Kind, context: &Context, namespaces: Namespaces) -> String {
     match namespaces {
         Namespaces::Current if kind.info().is_namespaced() => context.namespace.clone(),
@@ -171,7 +172,7 @@ pub struct Selected {
     pub file: Option<String>,
 }
 
-/// Returns the selected objects, in the order of the arguments. A type alone needs `--all` or a selector.
+/// Returns the selected objects, in the order of the arguments. A type without a name requires `--all` or a selector.
 pub async fn select(
     context: &Context,
     query: Query<'_>,
@@ -262,7 +263,8 @@ pub fn nothing_found(context: &Context, targets: &[Target], namespaces: Namespac
     }
 }
 
-/// Fetches the objects of a target. API errors of named objects, like missing ones, are added to `failures`.
+/// Fetches the objects of a target. If the target has names, an API error for one name, such as NotFound, is added to
+/// `failures`.
 pub async fn fetch(
     context: &Context,
     target: &Target,

@@ -35,7 +35,7 @@ pub fn sort(objects: &mut [Object], path: Option<&str>) -> Result<(), Failure> {
     Ok(())
 }
 
-/// A sort key. Keys of different variants sort in this order.
+/// A sort key. Keys of different variants sort in the order in which the variants are declared.
 enum Key {
     Nothing,
     Amount(i128),

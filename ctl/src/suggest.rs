@@ -39,7 +39,7 @@ pub async fn find_by_name(context: &Context, name: &str) -> Option<String> {
 
 fn types() -> impl Iterator<Item = &'static str> {
     Kind::all_stored().map(Kind::info).flat_map(|info| {
-        // Names of three letters or fewer are within edit distance of almost anything.
+        // Skip short names of up to three letters, because almost any short word would look like a misspelling of one.
         let short = info.short_names.iter().copied().filter(|name| name.len() > 3);
         [info.plural, info.singular].into_iter().chain(short)
     })

@@ -1,7 +1,8 @@
 //! The multi-call `squall` binary, which contains the CLI and every server.
 //!
-//! It runs a server if it is invoked by that server's name, for example through a symlink named `apiserver`, or if the
-//! name is its first argument, as in `squall apiserver serve`. Otherwise it runs the CLI.
+//! The binary runs a server when it is invoked under that server's name, for example through a symlink named
+//! `apiserver`. It also runs a server when the first argument is the server's name, as in `squall apiserver serve`.
+//! Otherwise it runs the CLI.
 
 use std::ffi::OsStr;
 use std::io::Write;
@@ -12,7 +13,7 @@ use std::process::{Command, ExitCode};
 use mimalloc::MiMalloc;
 use squall_cluster::Programs;
 
-/// With glibc's allocator, a busy server spent more than a quarter of its time allocating.
+/// Use mimalloc, because with glibc's allocator a busy server spent more than a quarter of its time allocating.
 #[global_allocator]
 static ALLOCATOR: MiMalloc = MiMalloc;
 

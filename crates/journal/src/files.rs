@@ -20,13 +20,16 @@ const EXTENSION: &str = "journal";
 const UNFINISHED: &str = "new";
 /// The extension of a file whose initial state cannot be read.
 const DAMAGED: &str = "damaged";
-/// The minimum size of the changes in a file before a new file is started. A file is always read from its start.
+/// The minimum size of the changes in a file before a new file is started. Files must not grow without limit, because a
+/// reader always has to replay a file from its start.
 const MIN_FILE_BYTES: u64 = 16 << 20;
 /// The size of the read and write buffers.
 const BUFFER_BYTES: usize = 256 << 10;
-/// The number of bytes written between syncs. The store's log is on the same disk, and larger syncs would delay it.
+/// The number of bytes written between syncs. The store's Raft log is on the same disk, and larger syncs would delay
+/// writes to that log.
 const SYNC_INTERVAL_BYTES: u64 = 1 << 20;
-/// While writing a full state, the writer sleeps for this multiple of each sync's duration.
+/// While writing a full state, the writer sleeps after each sync to leave the disk to the Raft log. The sleep is this
+/// multiple of the sync's duration.
 const SYNC_SLEEP_FACTOR: u32 = 2;
 
 /// A change to append to the journal.
@@ -59,7 +62,7 @@ pub struct Position {
 #[derive(Debug)]
 pub struct Files {
     dir: PathBuf,
-    /// The oldest files are deleted when the total size exceeds this.
+    /// The oldest files are deleted when the total size exceeds this limit.
     max_bytes: u64,
     newest: Option<Newest>,
     damage: Option<Damage>,
@@ -88,10 +91,10 @@ pub fn list(dir: &Path) -> io::Result<Vec<(u64, PathBuf)>> {
 }
 
 impl Files {
-    /// Opens the journal in `dir` for appending after its last complete record. Truncates anything after that record,
-    /// and sets aside files whose initial state is incomplete.
+    /// Opens the journal in `dir` for appending after its last complete record, and truncates anything after that
+    /// record. Files whose initial state is incomplete are renamed to `.damaged`.
     pub fn open(dir: &Path, max_bytes: u64) -> io::Result<Self> {
-        // The journal contains every Secret.
+        // Only the owner may read the directory, because the journal contains every Secret.
         DirBuilder::new().recursive(true).mode(0o700).create(dir)?;
         for entry in fs::read_dir(dir)? {
             let path = entry?.path();
@@ -124,8 +127,8 @@ impl Files {
         self.newest.as_ref().map(|newest| newest.position)
     }
 
-    /// Returns whether a new file should be started, because replaying the newest file takes much longer than reading a
-    /// state.
+    /// Returns whether a new file should be started. This is the case when the changes in the newest file are much
+    /// larger than its initial state, so that replaying them is slow.
     #[must_use]
     pub fn is_full(&self) -> bool {
         let is_full = |newest: &Newest| {
@@ -233,8 +236,8 @@ fn write_state<'a>(
     Ok(len)
 }
 
-/// Truncates a file after its last complete record. Returns the open file, or `None` if its initial state is
-/// incomplete, and any corruption found.
+/// Truncates a file after its last complete record. Returns the open file and any corruption that was found. The file
+/// is `None` if its initial state is incomplete.
 fn resume(first_revision: u64, path: &Path) -> io::Result<(Option<Newest>, Option<Damage>)> {
     let mut input = File::open(path)?;
     let mut buffer = BytesMut::new();
@@ -261,7 +264,7 @@ fn resume(first_revision: u64, path: &Path) -> io::Result<(Option<Newest>, Optio
 /// The result of scanning a file up to its last complete record.
 struct Scan {
     len: u64,
-    /// Length of the state.
+    /// The length of the initial state, in bytes.
     state: u64,
     /// The number of state entries still to be read, or `None` before the state starts.
     remaining: Option<u64>,

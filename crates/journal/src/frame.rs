@@ -42,7 +42,7 @@ fn read_header(buffer: &[u8]) -> Result<Option<(usize, u32)>, Damage> {
     };
     let len = u32::from_le_bytes(*len);
     let checksum = rest.first_chunk::<4>().copied().unwrap_or_default();
-    // A zero length is what a power failure leaves in a part of the file that was never written.
+    // Reject a zero length too. After a power failure, parts of the file that were never written can read as zeros.
     match usize::try_from(len).ok().filter(|len| (1..=MAX_RECORD_LEN).contains(len)) {
         Some(len) => Ok(Some((len, u32::from_le_bytes(checksum)))),
         None => Err(Damage(format!("invalid record length {len}"))),

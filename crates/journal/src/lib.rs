@@ -1,10 +1,13 @@
-//! The journal: every change to the store by revision, with its author, in files that can be read while they grow.
+//! The journal records every change to the store, with its revision and its author. Its files can be read while they
+//! grow.
 //!
 //! A journal is a sequence of files. Each file starts with a full state of the store at some revision, followed by the
-//! later changes, so a file can be read alone or in sequence with others. `files` appends, and `player` reads. Both use
-//! `frame` to detect corruption, and `packing` to store a value as a delta from its previous value.
+//! later changes. A file can therefore be read alone or in sequence with others.
+//!
+//! The `files` module writes a journal, and the `player` module reads it. The `frame` module detects corruption. The
+//! `packing` module stores each value as a delta from its previous value.
 
-// This crate reads numbers from untrusted input.
+// This crate does arithmetic on numbers from untrusted input, so overflow must be handled explicitly.
 #![cfg_attr(not(test), warn(clippy::arithmetic_side_effects))]
 
 mod files;

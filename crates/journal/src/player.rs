@@ -1,4 +1,4 @@
-//! Replays a journal incrementally, and maintains the resulting state.
+//! Replays a journal incrementally, and maintains the resulting state of the store.
 
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
@@ -62,7 +62,7 @@ pub struct Player {
 struct PartialState {
     revision: u64,
     remaining: u64,
-    /// Whether the player has already reached this state's revision.
+    /// Whether the player has already reached this state's revision. If so, the entries are skipped.
     is_known: bool,
     values: BTreeMap<Arc<str>, Value>,
 }
@@ -91,7 +91,8 @@ impl Player {
         self.buffer.is_empty() && self.state.is_none()
     }
 
-    /// Prepares to continue with another copy of the journal, from the start of any of its files.
+    /// Discards partial input, so that the player can continue with another apiserver's copy of the journal. The new
+    /// input must begin at the start of a file.
     pub fn switch_source(&mut self) {
         (self.buffer, self.state) = (BytesMut::new(), None);
     }

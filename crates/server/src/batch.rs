@@ -40,8 +40,9 @@ impl<I: Send + 'static, A: Send + 'static> Batcher<I, A> {
         Arc::new(Self { bounds, pending: Mutex::default() })
     }
 
-    /// Sends an item of size `bytes` together with the other items that are ready, and returns its response. The `send`
-    /// function of the first item is used for all. Returns `None` if the item was dropped without a response.
+    /// Sends an item of size `bytes` together with the other items that are ready, and returns the item's response. The
+    /// whole batch is sent with the `send` function of the caller that submitted first. Returns `None` if the item was
+    /// dropped without a response.
     pub async fn submit<S>(
         self: &Arc<Self>,
         item: I,

@@ -1,5 +1,8 @@
-//! Connections to nodes and their pods. In a cluster with breakable links they go through a gateway: the client first
-//! sends the address of its target, and the gateway confirms when it is connected.
+//! Connections to nodes and their pods.
+//!
+//! In a cluster that was created with `--links`, these connections go through a gateway, so that faults can cut them.
+//! The client first sends the address of its target. The gateway sends a confirmation once it has connected to the
+//! target.
 
 use std::io;
 use std::net::{Ipv4Addr, SocketAddr, SocketAddrV4};
@@ -28,7 +31,7 @@ impl Gateway {
     /// Connects to a target.
     ///
     /// # Errors
-    /// If nothing listens at the target. A gateway that cannot connect closes the connection.
+    /// If nothing listens at the target. The gateway signals this by closing the connection.
     pub async fn dial(self, target: SocketAddr) -> io::Result<TcpStream> {
         let (Some(gateway), SocketAddr::V4(target)) = (self.address, target) else {
             let stream = privileged_ports::connect(target).await?;

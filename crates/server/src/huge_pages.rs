@@ -1,7 +1,7 @@
 //! Enables transparent huge pages only after the process has grown.
 //!
-//! Huge pages make a large process faster, but a small process larger: an idle apiserver uses 39 MiB without them and
-//! 66 MiB with them.
+//! Huge pages make a large process faster, but they waste memory in a small process. For example, an idle apiserver
+//! uses 39 MiB without them and 66 MiB with them.
 
 use std::fs;
 use std::time::Duration;

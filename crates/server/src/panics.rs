@@ -1,9 +1,10 @@
 //! Aborts the process on a panic, except in request handlers.
 //!
-//! A panic in a request handler, or while streaming its response, does not abort the process, because the client could
-//! repeat the request on other members and crash them too. Any other panic leaves the process in an unknown state, such
-//! as a store with half an entry applied or a controller that has stopped. The process then aborts immediately, so that
-//! its launcher or user sees the cause.
+//! A panic in a request handler, or while streaming its response, does not abort the process. Otherwise a client that
+//! retried the request would crash the other apiservers too.
+//!
+//! Any other panic leaves the process in an unknown state, such as a store with half an entry applied or a controller
+//! that has stopped. The process then aborts immediately, so that whoever started it sees the cause.
 
 use std::any::Any;
 use std::cell::Cell;

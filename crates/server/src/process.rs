@@ -24,12 +24,12 @@ const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(4);
 /// The default log filter.
 const DEFAULT_LOG_FILTER: &str = "info,openraft=warn";
 
-/// The main future of a process. The library boxes it so that it is compiled there; a binary that polled the unboxed
-/// future would compile all of it again.
+/// The main future of a process. It is boxed so that its code is compiled in the library that creates it. A binary that
+/// polled the unboxed future would compile all of that code again.
 pub type Work = Pin<Box<dyn Future<Output = anyhow::Result<()>>>>;
 
-/// Runs `work` until it returns or a signal arrives. On a signal, the token that `work` receives is cancelled: it
-/// should drain and return.
+/// Runs `work` until it returns or a signal arrives. On a signal, the token that `work` receives is cancelled. `work`
+/// should then finish its current requests and return.
 pub fn run(flags: &ProcessFlags, work: impl FnOnce(CancellationToken) -> Work) -> ExitCode {
     panics::abort_on_panic();
     huge_pages::disable();

@@ -1,11 +1,11 @@
 //! A listening socket that is shared by several processes.
 //!
-//! The kernel gives each connection to a process that accepts it. To clients, the processes look like one address
-//! behind a load balancer with health checks: a dead or frozen process accepts nothing, and an unhealthy process leaves
-//! connections to the others.
+//! The kernel gives each connection to one of the processes that are accepting. To clients, the processes look like one
+//! address behind a load balancer with health checks. A dead or frozen process accepts nothing, and an unhealthy
+//! process leaves connections to the others.
 //!
-//! The first process opens the socket. Each later process receives it from the others over a Unix socket, which is
-//! shared in the same way.
+//! The first process opens the socket. Each later process receives it from a running process over a Unix socket, called
+//! the handover socket. The handover socket is passed along too, so any running process can serve the next one.
 
 use std::future::poll_fn;
 use std::io::{self, ErrorKind, IoSlice, IoSliceMut};
@@ -38,10 +38,10 @@ const ATTEMPTS_BEFORE_WARNING: usize = 100;
 const UNHEALTHY_ACCEPT_DELAY: Duration = Duration::from_millis(100);
 
 /// Accepts connections on an address that is shared with other processes. `handover` is the path of the Unix socket
-/// over which they pass the listener; any process that can open it can listen.
+/// over which they pass the listener. Any process that can open that path can get the listener.
 ///
-/// An unhealthy process accepts only the connections that no other process takes, so that its response can report the
-/// problem.
+/// An unhealthy process accepts only the connections that no other process takes. If all processes are unhealthy, the
+/// client therefore gets an error response instead of a timeout.
 pub fn accept_shared(
     address: SocketAddr,
     handover: PathBuf,
@@ -60,7 +60,7 @@ pub fn accept_shared(
 
 struct SharedListener {
     listener: TcpListener,
-    /// The socket on which other processes request both sockets.
+    /// The Unix socket on which other processes request a copy of `listener` and of this socket.
     handover: UnixListener,
 }
 

@@ -7,11 +7,12 @@ use crate::flags::TimingProfile;
 /// The intervals and timeouts of controllers and kubelets, in wall-clock time.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Timing {
-    /// The divisor of seconds in objects (probe periods, grace periods, minReadySeconds).
+    /// The factor by which durations in objects are shortened, such as probe periods, grace periods and
+    /// `minReadySeconds`.
     pub divisor: u32,
     /// How long a leader's Lease lasts.
     pub leader_lease: Duration,
-    /// How often a leader renews its Lease, and a candidate checks it.
+    /// How often a leader renews its Lease. Candidates check the Lease at the same interval.
     pub leader_retry: Duration,
     /// How long a node's Lease lasts.
     pub node_lease: Duration,
@@ -23,9 +24,10 @@ pub struct Timing {
     pub node_monitor: Duration,
     /// How long a node may be silent before its state is unknown.
     pub node_grace: Duration,
-    /// The first delay before a crashed container restarts or a failed pull is retried; doubles each time.
+    /// The first delay before a crashed container restarts or a failed pull is retried. The delay doubles with each
+    /// failure.
     pub backoff_first: Duration,
-    /// The longest such delay.
+    /// The maximum delay before such a restart or retry.
     pub backoff_max: Duration,
 }
 
@@ -77,8 +79,8 @@ impl Timing {
     }
 }
 
-/// Returns the time until the clock reaches the next multiple of `period`. When all processes renew their Leases at
-/// such times, the apiservers handle them with fewer wake-ups and syncs.
+/// Returns the time until the clock reaches the next multiple of `period`. Processes use this to renew their Leases at
+/// the same moments, so that the apiservers need fewer wake-ups and disk syncs.
 #[must_use]
 pub fn until_next_tick(period: Duration, now: SystemTime) -> Duration {
     let now = now.duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default();

@@ -1,5 +1,5 @@
-//! TLS: every connection is encrypted. Servers present a certificate of the cluster's CA, and so do clients that
-//! authenticate.
+//! TLS for all connections. Every server presents a certificate signed by the cluster's CA. A client can authenticate
+//! with such a certificate too.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -39,7 +39,8 @@ pub fn client(files: &TlsFlags) -> anyhow::Result<ClientTlsConfig> {
     Ok(kubelet_client(files)?.domain_name(SERVER_NAME))
 }
 
-/// Returns the configuration of a client of kubelets, whose certificates name their addresses.
+/// Returns the configuration of a client that connects to kubelets. A kubelet's certificate is verified against the
+/// kubelet's address.
 pub fn kubelet_client(files: &TlsFlags) -> anyhow::Result<ClientTlsConfig> {
     let identity = Identity::from_pem(read(&files.cert)?, read(&files.key)?);
     Ok(ClientTlsConfig::new().identity(identity).ca_certificate(Certificate::from_pem(read(&files.ca)?)))

@@ -1,5 +1,6 @@
 //! Certificate verification for servers that users run. As in Go's TLS client, a certificate is trusted if a listed CA
-//! signed it, or if it is itself in the list, as with test suites and self-signed servers.
+//! signed it, or if the certificate itself is in the list. The second case covers self-signed servers, which test
+//! suites often use.
 
 use std::sync::Arc;
 

@@ -1,8 +1,9 @@
 //! Authenticates browsers with single-use links.
 //!
-//! The UI has cluster-admin permissions, and other users of the machine can connect to its port. Browsers send cookies
-//! to every port of an address, including ports where another user listens. The UI is therefore served under an
-//! unguessable path, and the cookie is scoped to that path.
+//! The UI has cluster-admin permissions, and other users of the machine can connect to its port. A cookie alone is not
+//! enough protection: browsers send cookies to every port of an address, so another user could collect the cookie by
+//! listening on another port. The UI is therefore served under an unguessable path, and the cookie is scoped to that
+//! path.
 //!
 //! A second unguessable path serves a read-only view. Anyone who knows that path can use it, any number of times.
 

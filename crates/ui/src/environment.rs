@@ -1,4 +1,5 @@
-//! The state outside the store: processes, active faults, commands that were run, and load.
+//! The state that the UI shows but the cluster's store does not hold: processes, active faults, commands that were run,
+//! and load.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::path::Path;
@@ -11,19 +12,21 @@ use squall_why::Explanation;
 
 use crate::load::Period;
 
-/// The explanations from `why` by workload UID, each with the workload's fingerprint at the time.
+/// The explanations from `squall why`, by workload UID. Each is paired with the workload's fingerprint, a hash of the
+/// state that was explained.
 pub type Explanations = Arc<BTreeMap<String, (u64, Explanation)>>;
 
 /// The state outside the store at one point in time.
 #[derive(Debug, Clone, Default)]
 pub struct Environment {
-    /// Every member.
+    /// Every member, which is one process of the cluster.
     pub members: Vec<MemberReport>,
-    /// Whether the links between members can be cut.
+    /// Whether the traffic between members goes through proxies, so that faults can cut it.
     pub has_links: bool,
     /// Every active fault.
     pub faults: Vec<InjectedFault>,
-    /// The errors for the kinds that the user may not read in an external cluster.
+    /// The Forbidden errors for the kinds that the user may not read. This applies only to clusters that Squall does
+    /// not run.
     pub left_out: Vec<String>,
     /// The commands that were run from the UI, oldest first.
     pub commands: Vec<Command>,
@@ -68,7 +71,7 @@ pub enum Phase {
     Reading,
     /// Waiting for the cluster after the button was pressed.
     Doing,
-    /// Waiting for the user, because the cluster has left the state that the step describes.
+    /// Waiting for the user, because the cluster is no longer in the state that the step describes.
     Astray,
     /// Waiting for the cluster while the earlier steps are replayed.
     SettingUp,
@@ -126,7 +129,8 @@ impl Environment {
     /// Returns the processes that are stopped or frozen.
     pub(crate) fn outages(&self) -> impl Iterator<Item = (MemberName, ProcessState)> {
         let own = self.members.iter().map(|report| (report.member, report.state));
-        // A node of a multi-node kubelet is not a member, so its outage appears only as a fault.
+        // If one process runs all nodes, a single node is not a member. The outage of such a node appears only in the
+        // list of faults.
         let is_shared = |fault: &&InjectedFault| {
             fault.is_process_fault() && self.members.iter().all(|report| report.member != fault.member)
         };
@@ -134,7 +138,7 @@ impl Environment {
         own.filter(|(_, state)| *state != ProcessState::Running).chain(shared)
     }
 
-    /// Returns the state of a node's process with this role.
+    /// Returns the state of a node's kubelet or runtime, depending on `role`.
     pub(crate) fn state_on(&self, node: &str, role: Role) -> ProcessState {
         let index = node.strip_prefix("node-").and_then(|index| index.parse().ok());
         let matches = |member: MemberName| member == MULTI_NODE || (member.role == role && Some(member.index) == index);

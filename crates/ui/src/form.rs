@@ -6,7 +6,8 @@ use squall_lab::faults::Fault;
 /// The maximum length of a command line, in bytes.
 const MAX_COMMAND_BYTES: usize = 4 << 10;
 
-/// A JSON template for each fault, with default parameters. `OF` is replaced by the victim.
+/// A JSON template for each fault, with default parameters. `OF` is replaced by the victim, which is the process or
+/// node to affect.
 const FAULT_TEMPLATES: [(&str, &str); 11] = [
     ("kill", r#"{"kill":OF}"#),
     ("terminate", r#"{"terminate":OF}"#),
@@ -69,7 +70,8 @@ pub struct Form {
     kill: Option<u64>,
     load: Option<String>,
     lesson: Option<LessonAction>,
-    /// The text of an input field: a suffix for the command's last argument, or a path for a lesson.
+    /// The text of an input field. For a command, the text is appended to the last argument. For a lesson, it is the
+    /// path of the manifests.
     word: Option<String>,
 }
 
@@ -126,7 +128,7 @@ mod tests {
         let inject = |word: &str, of: &str| {
             Form { inject: Some(word.to_owned()), of: Some(of.to_owned()), ..Form::default() }.into_action()
         };
-        // API faults need more parameters than a victim.
+        // The form has only a victim field, which is not enough for an API fault.
         for row in squall_lab::faults::all().into_iter().filter(|row| row.key != "api") {
             let victim = if row.key == "hold" { "controller-leader" } else { "raft-leader" };
             assert!(

@@ -9,9 +9,10 @@ use crate::environment::{Environment, Load, display_name};
 use crate::load::{Backends, PERIOD, Period, RequestRecord, Trouble};
 use crate::marks::MarkKind;
 
-/// The number of periods that the UI shows: one minute.
+/// The number of periods that the UI shows, which add up to one minute. Requests are counted in periods of half a
+/// second.
 pub const VISIBLE_PERIODS: usize = 120;
-/// How many periods (one hour) and environment snapshots are retained.
+/// The number of periods that are retained, which add up to one hour.
 const MAX_PERIODS: usize = 7_200;
 const MAX_SNAPSHOTS: usize = 2_000;
 /// A failure counts as a new outage after this many periods without failures.
@@ -20,7 +21,7 @@ const OUTAGE_GAP_PERIODS: usize = 12;
 /// The past environments. All times are in Unix milliseconds.
 #[derive(Debug, Default)]
 pub struct History {
-    /// A snapshot for each time that the environment changed, without commands and periods.
+    /// A snapshot for each time that the environment changed. Snapshots omit the commands and the request counts.
     snapshots: VecDeque<(i64, Environment)>,
     periods: VecDeque<Period>,
     /// The last known leader of each role.
@@ -52,8 +53,8 @@ impl History {
         events
     }
 
-    /// Counts requests in the periods in which they were sent. If a new outage started, returns the end of its first
-    /// period.
+    /// Counts each request in the period in which it was sent. If these requests start a new outage, returns the end
+    /// time of the outage's first period.
     pub fn count(
         &mut self,
         records: Vec<RequestRecord>,
@@ -118,7 +119,7 @@ fn outages(before: &Environment, now: &Environment) -> Vec<MarkKind> {
     gone.chain(back).collect()
 }
 
-/// Returns an event for each other fault that was injected or healed.
+/// Returns an event for each fault that was injected or healed. Stopped and frozen processes are left to `outages`.
 fn faults(before: &Environment, now: &Environment) -> Vec<MarkKind> {
     let [before, now] = [before, now].map(|env| {
         let others = env.faults.iter().rev().filter(|fault| !fault.is_process_fault());

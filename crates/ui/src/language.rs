@@ -1,5 +1,4 @@
-//! The languages of the UI. Each text is written in both languages where it is used, so a translation cannot be
-//! forgotten.
+//! The languages of the UI. The code that uses a text gives it in both languages, so a translation cannot be forgotten.
 
 use serde::Deserialize;
 

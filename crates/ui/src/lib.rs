@@ -1,13 +1,24 @@
 //! The web UI and the terminal view, which show a cluster at any revision.
 //!
-//! - State: `timeline` stores the changes from the journal, with their `marks`, and `view` is the state at one
-//!   revision. `environment` holds what the store does not know, such as processes and faults, and `history` records it
-//!   over time. `member_poller` and `stalled` keep it current. `load` sends requests to a Service.
-//! - Rendering: `page` turns the state into HTML in a `language`, with a `status_line` for each workload. `summary`
-//!   describes one change. `terminal` draws the same state in a terminal.
-//! - Serving: `server` has the routes, `auth` decides who has access, `viewer` computes the updates for each browser,
-//!   and `recording` exports the timeline as one file.
-//! - Interaction: `form` parses user actions, `actions` performs them, and `lesson` provides guided tutorials.
+//! These modules hold the state:
+//! - `timeline` stores the changes from the journal, which is the apiserver's record of every write.
+//! - `marks` picks out the notable changes, and `view` is the state at one revision.
+//! - `environment` holds what the store does not know, such as processes and faults. `history` records the environment
+//!   over time.
+//! - `member_poller` and `stalled` keep the environment current.
+//! - `load` sends requests to a Service.
+//!
+//! These modules render the state:
+//! - `page` produces the HTML, and `language` translates its texts.
+//! - `status_line` describes one workload, and `summary` describes one change.
+//! - `terminal` draws the same state in a terminal.
+//!
+//! These modules serve the browser:
+//! - `server` has the routes, and `auth` decides who has access.
+//! - `viewer` computes the updates for each browser.
+//! - `recording` exports the timeline as one file.
+//! - `form` parses user actions, and `actions` performs them.
+//! - `lesson` provides guided tutorials.
 
 mod actions;
 mod auth;

@@ -18,9 +18,10 @@ use crate::view::{ClusterView, Pod, PodState};
 
 /// The number of requests per second.
 pub const RATE: u32 = 100;
-/// The length of a period in milliseconds.
+/// The length of a period in milliseconds. Requests are counted per period.
 pub const PERIOD: i64 = 500;
-/// The number of periods that count as recent, and the number of those in which a pending request is not yet lost.
+/// The number of periods that count as recent. In the newest `GRACE_PERIODS` of them, a pending request does not yet
+/// count as lost.
 const RECENT_PERIODS: usize = 6;
 const GRACE_PERIODS: usize = 2;
 /// The maximum number of distinct pods and failure reasons tracked per period.
@@ -41,7 +42,7 @@ pub struct Period {
     pub failed: usize,
     /// The number of failures by error and responding version.
     pub reasons: BTreeMap<(String, String), usize>,
-    /// For each pod that named itself in a response, whether its last response succeeded.
+    /// For each pod whose name appeared in a response body, whether its last response succeeded.
     pub pods: BTreeMap<String, bool>,
     /// A problem with the Service's pods during the period.
     pub trouble: Option<Trouble>,
@@ -52,7 +53,7 @@ pub struct Period {
 pub enum Trouble {
     /// No pod is ready.
     NoPod,
-    /// A pod that counts as ready is on this node, which is down.
+    /// The named node is down, but one of its pods still counts as ready.
     DeadNode(String),
     /// A pod is terminating.
     Terminating,
@@ -64,7 +65,8 @@ impl Period {
         self.sent.saturating_sub(self.succeeded.values().sum::<usize>() + self.failed)
     }
 
-    /// Counts the outcome of a request to these pods.
+    /// Counts the outcome of one request. `pods` are the Service's pods, which are used to find the version that
+    /// responded.
     pub fn count(&mut self, response: &Result<String, String>, pods: &Backends<'_>) {
         let (Ok(text) | Err(text)) = response;
         let words = text.split(|letter: char| !letter.is_alphanumeric() && letter != '-').take(MAX_SEARCHED_WORDS);
@@ -132,7 +134,7 @@ pub struct Recent<'a> {
     pub failed: BTreeMap<&'a str, usize>,
     /// The number of requests that failed, or that have waited too long.
     pub lost: usize,
-    /// For each pod that named itself in a response, whether its last response succeeded.
+    /// For each pod whose name appeared in a response body, whether its last response succeeded.
     pub pods: BTreeMap<&'a str, bool>,
 }
 
@@ -168,7 +170,8 @@ impl<'a> Recent<'a> {
     }
 }
 
-/// The time at which a request was sent, and its outcome once it is known.
+/// The time at which a request was sent, in Unix milliseconds, and its outcome. Each request is recorded twice: with
+/// `None` when it is sent, and with the response body or the error when it finishes.
 pub type RequestRecord = (i64, Option<Result<String, String>>);
 
 /// Sends requests to a Service until it is dropped.

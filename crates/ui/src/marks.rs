@@ -32,7 +32,7 @@ pub enum MarkKind {
     Frozen(String),
     /// A member or node is running again.
     Resumed(String),
-    /// Another kind of fault was injected. Holds its description.
+    /// A fault other than a stopped or frozen process was injected. Holds its description.
     FaultInjected(String),
     /// A fault was healed. Holds its description.
     Healed(String),
@@ -78,7 +78,7 @@ impl MarkKind {
 #[derive(Debug, Default)]
 pub struct Marks {
     all: VecDeque<Mark>,
-    /// The controller-manager that wrote last.
+    /// The controller-manager that made the most recent write.
     writer: Option<MemberName>,
 }
 
@@ -88,7 +88,8 @@ impl Marks {
         self.all.iter().cloned().collect()
     }
 
-    /// Adds a mark. A leader change is observed both in the journal and by polling, but is marked only once.
+    /// Adds a mark. A leader change is reported twice, by the journal and by polling, so the second report replaces the
+    /// first.
     pub fn add(&mut self, mark: Mark) {
         if let Some(duplicate) = self.find_duplicate(&mark.kind) {
             self.all.remove(duplicate);
@@ -106,7 +107,8 @@ impl Marks {
         (self.all.get(last)?.kind == *kind).then_some(last)
     }
 
-    /// Applies a change to `view`, and adds marks for the events that the change starts.
+    /// Applies a change to `view`. Adds a mark if the change starts a rollout, marks a node as not ready, or comes from
+    /// a new leader.
     pub fn apply(&mut self, change: &Change, view: &mut ClusterView) {
         let key = &change.key;
         let revision = view.deployments.get(key).map_or(0, |item| item.revision);

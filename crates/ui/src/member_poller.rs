@@ -1,4 +1,4 @@
-//! Polls the members and faults of the cluster, more often after a change.
+//! Polls the cluster's members (processes) and faults. It polls more often after a change.
 
 use std::path::Path;
 use std::time::{Duration, Instant};
@@ -10,10 +10,11 @@ use tokio::time::sleep;
 
 use crate::environment::Environment;
 
-/// The interval between polls of the members after a recent change, and when idle.
+/// The interval between polls after a recent change. Otherwise `IDLE_POLL_INTERVAL` applies.
 const ACTIVE_POLL_INTERVAL: Duration = Duration::from_millis(200);
 const IDLE_POLL_INTERVAL: Duration = Duration::from_secs(3);
-/// The interval between checks of the members' process states, which sends them no requests.
+/// The interval between checks of whether the members' processes are running. These checks are cheap, because they send
+/// no requests.
 const PROCESS_CHECK_INTERVAL: Duration = Duration::from_millis(500);
 /// How long after a change to keep polling at the short interval.
 const ACTIVE_PERIOD: Duration = Duration::from_secs(5);

@@ -21,7 +21,7 @@ const PLAYER: &str = include_str!("../assets/player.js");
 /// The content security policy of a recording, which loads no external resources.
 const POLICY: &str = "default-src 'none'; script-src 'unsafe-inline'; style-src 'unsafe-inline'; img-src data:";
 
-/// The minimum time between frames in milliseconds, and the maximum number of frames.
+/// The minimum time between frames, in milliseconds.
 const FRAME_INTERVAL_MS: i64 = 250;
 const MAX_FRAMES: usize = 1_200;
 

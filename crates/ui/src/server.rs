@@ -35,7 +35,7 @@ use crate::viewer::Viewer;
 
 /// The maximum size of a form, in bytes.
 const MAX_FORM_BYTES: usize = 16 << 10;
-/// The keep-alive interval. A proxy or browser may close an idle stream.
+/// The keep-alive interval. Without keep-alive messages, a proxy or browser may close an idle stream.
 const KEEP_ALIVE: Duration = Duration::from_secs(10);
 /// How long a card waits for an explanation from `why`.
 const EXPLAIN_TIMEOUT: Duration = Duration::from_secs(1);
@@ -53,9 +53,9 @@ pub struct AppState {
     pub watchers: Arc<Semaphore>,
     /// The changes of the store.
     pub timeline: Arc<Timeline>,
-    /// The past environments.
+    /// The past states of processes, faults and load.
     pub history: parking_lot::Mutex<History>,
-    /// The current environment.
+    /// The current state of processes, faults and load.
     pub env: watch::Receiver<Environment>,
     /// Sends user actions to the action runner.
     pub actions: mpsc::Sender<ActionRequest>,
@@ -165,7 +165,8 @@ struct ViewQuery {
     key: String,
     /// The revision, for a card in the past.
     revision: Option<u64>,
-    /// The time within a revision. Processes can start and stop without a write.
+    /// The time to show, in Unix milliseconds. A revision alone is not enough, because processes can start and stop
+    /// without a write.
     time: Option<i64>,
 }
 
@@ -215,7 +216,8 @@ let parts = ClientState::default().diff(ctx.regions(&marks));
 
 async fn card((State(state), Extension(access), Query(query)): ViewRequest) -> Response {
     let options = ViewOptions { language: query.lang, access };
-    // Processes and links have no explanation, and without a quorum nothing has one. The card is shown anyway.
+    // The explanation is optional. Only API objects have one, and it cannot be computed while the apiservers have no
+    // quorum.
     let explanation = tokio::time::timeout(EXPLAIN_TIMEOUT, explain(&state, query.revision, &query.key))
         .await
         .ok()
@@ -245,7 +247,8 @@ async fn run_blocking<T: IntoResponse + Send + 'static>(render: impl FnOnce() ->
 }
 
 impl AppState {
-    /// Calls `render` with the context at a revision, the actual revision and its time.
+    /// Calls `render` with three arguments: the context at `revision`, the revision that is actually shown, and its
+    /// time. The shown revision differs if `revision` is outside the retained range.
     fn render_at<T>(
         &self,
         revision: u64,
@@ -279,7 +282,7 @@ async fn why(
     }
 }
 
-/// Explains what an object was waiting for at a revision, or is now.
+/// Explains what an object was waiting for at `revision`. Without a revision, explains what it is waiting for now.
 async fn explain(state: &AppState, revision: Option<u64>, key: &str) -> anyhow::Result<Explanation> {
     let (collection, rest) = key.split_once('/').context("the key does not refer to an object")?;
     let (namespace, name) = rest.split_once('/').unwrap_or(("", rest));

@@ -1,4 +1,5 @@
-//! Finds stalled workloads, and queries `why` for their explanations.
+//! Finds stalled workloads, and gets their explanations from the `squall_why` crate. A workload is stalled if it is
+//! incomplete and has not changed between two checks.
 
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
@@ -11,10 +12,12 @@ use crate::environment::Explanations;
 use crate::timeline::Timeline;
 use crate::view::{ClusterView, WorkloadPhase};
 
-/// The minimum time between `why` queries, and the age at which an explanation is refreshed even if nothing changed.
+/// The minimum time between queries for explanations. After `MAX_EXPLANATION_AGE`, an explanation is refreshed even if
+/// nothing changed.
 const MIN_QUERY_INTERVAL: Duration = Duration::from_secs(1);
 const MAX_EXPLANATION_AGE: Duration = Duration::from_secs(15);
-/// A query of a large cluster is slow, so wait this many times its duration before the next.
+/// A query of a large cluster is slow, so the delay before the next query is this multiple of the last query's
+/// duration.
 const QUERY_BACKOFF_FACTOR: u32 = 10;
 
 /// Queries `why` whenever a workload has stalled, and publishes the explanations.
@@ -54,7 +57,7 @@ pub async fn explain_stalled(timeline: &Timeline, client: &Client, explanations:
     }
 }
 
-/// Returns the fingerprints of the incomplete workloads, by UID.
+/// Returns the fingerprints of the incomplete workloads, by UID. A fingerprint is a hash of a workload's state.
 fn incomplete_workloads(view: &ClusterView) -> BTreeMap<String, u64> {
     let incomplete = view.apps().into_iter().filter(|app| app.phase != WorkloadPhase::Complete);
     incomplete.map(|app| (app.uid.to_owned(), app.fingerprint())).collect()

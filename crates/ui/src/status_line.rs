@@ -10,7 +10,8 @@ use crate::language::{Language, Text, localize};
 use crate::load::Recent;
 use crate::view::{App, PodState, WorkloadPhase};
 
-/// The gates of `why` that do not resolve by themselves, with their descriptions.
+/// The problems that do not resolve by themselves, as `(gate, description)`. A gate is the name that `squall why` gives
+/// to a problem.
 const CAUSES: [(&str, Text); 9] = [
     ("Image", ["the image cannot be pulled", "이미지를 가져올 수 없음"]),
     ("CrashLoop", ["a container keeps crashing", "컨테이너가 계속 비정상 종료됨"]),
@@ -85,7 +86,8 @@ impl<'a> StatusLine<'a> {
         Self { severity: Severity::Bad, text, explanation }
     }
 
-    /// Returns the explanation from `why` without its countdowns, which would go stale while it is displayed.
+    /// Returns the explanation from `squall why` without its countdown, because a countdown would go stale on the
+    /// screen.
     pub fn reason(&self) -> Option<&str> {
         let explanation = self.explanation.filter(|explanation| explanation.gate != Some("MinReadySeconds"))?;
         Some(explanation.message_without_countdown())
@@ -108,7 +110,8 @@ fn cause(app: &App<'_>, explanation: Option<&Explanation>, language: Language) -
     let known = CAUSES.iter().find(|(gate, _)| explanation.is_some_and(|explanation| explanation.gate == Some(gate)));
     let failing = app.pods.iter().find(|pod| pod.state == PodState::Failing && pod.version == app.version());
     match (known, failing) {
-        // A StatefulSet waits for every new pod, so this gate is a problem only if a pod is failing.
+        // The `NewTemplate` gate also appears during a normal StatefulSet rollout, so report it only if a pod is
+        // failing.
         (Some((gate, text)), _) if *gate != "NewTemplate" || failing.is_some() => Some(language.of(*text).to_owned()),
         (_, Some(pod)) if app.kind != "Job" => {
             let status = &pod.status;
@@ -220,8 +223,8 @@ mod tests {
     use crate::environment::Explanations;
     use crate::view::ClusterView;
 
-    /// Returns a view of a three-pod Deployment that is updating to v2, with ready pods of these versions and this
-    /// status.
+    /// Returns a view of a three-replica Deployment that is updating to v2. It has one ready pod for each entry of
+    /// `versions`, and `status` is the Deployment's status.
     fn view(versions: &[u8], status: &Value) -> ClusterView {
         let template = |version| json!({"spec": {"containers": [{"image": format!("a:v{version}")}]}});
         let meta = |uid: &str, owner: &str, revision: u8| {

@@ -1,4 +1,5 @@
-//! Describes a journal change: its author, and the fields that it changed.
+//! Describes one change from the journal, which is the apiserver's record of every write. The description has the
+//! author and the changed fields.
 
 use serde_json::Value as Json;
 use squall_api::author::Author;
@@ -49,7 +50,8 @@ impl Summary {
     }
 }
 
-/// Names the author of a change: the elected leader's process, or the user.
+/// Names the author of a change. For a write by an elected leader, this is the leader's process name. Otherwise it is
+/// the user name.
 #[must_use]
 pub fn writer(author: &Author) -> String {
     let writer = author.elected.as_ref().map_or(&author.user, |election| &election.holder);

@@ -1,4 +1,5 @@
-//! The changes of a cluster from its journal, stored so that any revision can be shown again.
+//! Stores a cluster's changes, so that any revision can be shown again. The changes come from the journal, which is the
+//! apiserver's record of every write.
 
 use std::collections::VecDeque;
 use std::ops::RangeInclusive;
@@ -19,7 +20,7 @@ use crate::view::ClusterView;
 pub const DEFAULT_MAX_BYTES: usize = 256 << 20;
 /// If no change arrives for this long, the timeline is assumed to have caught up with the journal.
 const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(1);
-/// How many changes before a write are searched for changes that its author had not seen.
+/// The number of earlier changes that `unseen` searches.
 const MAX_LOOKBACK: usize = 10_000;
 /// The estimated size of a change, excluding its key and value.
 const CHANGE_OVERHEAD: usize = 256;
@@ -165,8 +166,8 @@ impl Timeline {
         found
     }
 
-    /// Returns the changes before `revision` that its author had not seen when it decided to write. Returns `None` if
-    /// the author did not report its cache revisions.
+    /// Returns the earlier changes that the author of `revision` had not yet seen when it decided to write. Controllers
+    /// report with each write how far their watch caches have got. Returns `None` if the author did not report this.
     #[must_use]
     pub fn unseen(&self, revision: u64) -> Option<Vec<Arc<Change>>> {
         let log = lock(&self.log);
@@ -174,7 +175,7 @@ impl Timeline {
         let shown = change.author.shown?;
         let earlier = log.changes.range(..log.count_until(revision.saturating_sub(1)));
         let is_unseen = |earlier: &&Arc<Change>| {
-            // Exclude the other writes of the same plan.
+            // Exclude the author's own writes from the same reconcile pass, which report the same cache revisions.
             let is_own = earlier.author.shown == Some(shown) && earlier.author.elected == change.author.elected;
             cache_revision(&shown, &earlier.key).is_some_and(|cache_revision| earlier.revision > cache_revision)
                 && !is_own
@@ -197,8 +198,8 @@ impl Timeline {
     }
 }
 
-/// Returns the revision that the author's cache for `key` had reached, or `None` if rollouts do not depend on that
-/// cache.
+/// Returns the revision that the author's cache had reached for the kind of `key`. Returns `None` for kinds whose cache
+/// revision is not reported, because rollouts do not depend on them.
 fn cache_revision(shown: &Shown, key: &str) -> Option<u64> {
     match key.split_once('/')?.0 {
         "pods" => Some(shown.pods),
@@ -217,7 +218,8 @@ fn lock<T>(shared: &Mutex<T>) -> MutexGuard<'_, T> {
 impl ChangeLog {
     fn apply(&mut self, step: Step, player: &Player, max_bytes: usize) {
         match step {
-            // A full state follows the gap, and replaces everything before it.
+            // Some revisions are missing from the journal. The next step is a full state, which replaces everything
+            // before the gap.
             Step::Missing(_) => {}
             Step::State => {
                 *self = Self::default();

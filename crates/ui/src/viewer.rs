@@ -12,9 +12,9 @@ use crate::timeline::Timeline;
 
 /// The minimum time between updates.
 const MIN_UPDATE_INTERVAL: Duration = Duration::from_millis(100);
-/// A large view is slow to render, so wait this many times the render time before the next update.
+/// A large view is slow to render, so the delay before the next update is this multiple of the last render time.
 const RENDER_BACKOFF_FACTOR: u32 = 5;
-/// How many revisions the end of the slider may lag while no displayed object changes.
+/// If no displayed object changes, the browser is still updated once its timeline slider is this many revisions behind.
 const MAX_SLIDER_LAG: u64 = 20;
 
 /// An update to the page.

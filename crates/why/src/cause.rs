@@ -1,11 +1,12 @@
 //! The typed details of an explanation, from which [`Explanation::remedy`](crate::Explanation::remedy) is chosen.
 
-/// What is known about a problem in addition to its gate.
+/// The details of a problem. They add to the explanation's gate, which is only a one-word name for what blocks the
+/// object.
 ///
-/// A workload that is blocked by a pod has the cause of that pod.
+/// A workload that is blocked by a pod has the same cause as that pod.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub enum Cause {
-    /// The gate is all that is known.
+    /// No details are known.
     #[default]
     Unspecified,
     /// The apiserver, the scheduler, a controller or a kubelet reported this message.

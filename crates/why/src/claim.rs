@@ -8,7 +8,7 @@ use crate::pod::trimmed;
 use crate::storage::{Storage, claims_of, uses};
 use crate::{Cause, Evidence, Explanation};
 
-/// The legacy annotation for a claim's storage class, from before the field existed.
+/// The legacy annotation for a claim's storage class, which predates `spec.storageClassName`.
 const CLASS_ANNOTATION: &str = "volume.beta.kubernetes.io/storage-class";
 /// The finalizer that keeps a claim while a pod uses it.
 const PROTECTION_FINALIZER: &str = "kubernetes.io/pvc-protection";
@@ -68,7 +68,8 @@ fn pending(claim: &PersistentVolumeClaim, storage: &Storage, user: Option<&Pod>,
         return Explanation::blocked("Volume", format!("is waiting for a volume of {request} of the class {name}"));
     };
     let Some(class) = classes.iter().find(|class| class.metadata.name == *name) else {
-        // A manually created volume may name a class that does not exist.
+        // A missing class does not make the claim invalid, because it can still bind to a manually created volume with
+        // that class name.
         let class_names = match class_names(classes) {
             Some(class_names) => format!("; available classes: {class_names}"),
             None => String::new(),
@@ -120,7 +121,7 @@ fn class_names(classes: &[SchemaDefinedObject]) -> Option<String> {
 }
 
 /// Explains an unscheduled pod by the first claim that blocks it. Returns `None` if no claim does. A claim that is
-/// waiting for its first consumer does not count, because it is waiting for this pod.
+/// waiting for its first consumer does not block the pod, because the pod is that consumer.
 pub fn of_pod(pod: &Pod, facts: &Facts) -> Option<Explanation> {
     let claims = facts.storage.claims.as_ref()?;
     claims_of(pod).find_map(|name| {

@@ -20,12 +20,14 @@ const NODE_LEASE_NAMESPACE: &str = "kube-node-lease";
 pub struct Facts {
     /// The ReplicaSets of a Deployment.
     pub sets: Vec<ReplicaSet>,
-    /// The pods that an object controls, or those on a node; for a claim, those that use it.
+    /// The pods that the object controls. For a node, these are the pods on the node. For a claim, they are the pods
+    /// that use the claim.
     pub pods: Vec<Pod>,
-    /// The events of all pods in the namespace. For a schema-defined kind, also the events of all objects of that kind.
-    /// For a node, the events of all nodes instead.
+    /// The events of all pods in the namespace. For a kind without a Rust type in `Object`, such as a Job, this also
+    /// has the events of all objects of that kind. For a node, it has only the events of all nodes.
     pub events: Vec<Event>,
-    /// Any node, used to find the cluster's time scale. If the object is a node, the node itself.
+    /// A node, which shows how fast the cluster's time runs. Any node will do. If the object is a node, this is that
+    /// node.
     pub node: Option<Node>,
     /// All nodes, if the object is a DaemonSet.
     pub nodes: Vec<Node>,
@@ -92,7 +94,7 @@ impl Facts {
             facts.nodes = nodes;
         }
         let mut kinds = vec!["Pod"];
-        // A kind without conditions reports its problems in events.
+        // Schema-defined kinds, such as Jobs and StatefulSets, report some problems only in their own events.
         kinds.extend(matches!(object, Object::Kept(_)).then_some(object.kind().info().kind));
         for kind in kinds {
             let events: Api<Event> = Api::new(client.clone(), &meta.namespace);

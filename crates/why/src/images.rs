@@ -1,5 +1,5 @@
-//! Suggests a correction for a misspelled image name. Only images from the built-in catalog are suggested, because any
-//! other name may be a user's own image.
+//! Suggests a correction for a misspelled image name. The suggestions come only from Squall's built-in catalog of
+//! simulated images. A name that resembles none of them may be the user's own image.
 
 use std::collections::BTreeMap;
 

@@ -9,8 +9,8 @@ use crate::{Evidence, Explanation};
 /// The maximum length of a command in an explanation, in characters.
 const MAX_COMMAND_LENGTH: usize = 100;
 
-/// Explains a pod with a running init container. Returns `None` if there is none, or if the only running ones are
-/// sidecars that have started.
+/// Explains a pod with a running init container. Returns `None` if no init container is running. Sidecars that have
+/// started do not count.
 pub fn of(pod: &Pod, now: Timestamp) -> Option<Explanation> {
     let statuses = &pod.status.init_container_statuses;
     let (container, since) = pod.spec.init_containers.iter().find_map(|container| {

@@ -11,7 +11,8 @@ use crate::pod::{format_duration, trimmed};
 use crate::rollout::worst;
 use crate::{Evidence, Explanation};
 
-/// Kubernetes' initial and maximum Job back-off, in seconds. The delay doubles with each failure.
+/// The initial back-off of a Job in Kubernetes, in seconds. The delay doubles with each failure, up to
+/// `MAX_BACKOFF_SECONDS`.
 const INITIAL_BACKOFF_SECONDS: i64 = 10;
 const MAX_BACKOFF_SECONDS: i64 = 600;
 

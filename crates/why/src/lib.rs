@@ -1,9 +1,14 @@
 //! Explains in one sentence what an object is waiting for, with evidence.
 //!
-//! `facts` and `storage` read all related objects once. The module for each kind then derives the explanation without
-//! accessing the cluster: `pod` (with `init` and `claim`), `rollout`, `workload` (which dispatches to the other
-//! workload kinds), `node`, `namespace` and `budget`. `remedy` suggests a fix for the explanation's gate and [`Cause`],
-//! and `survey` finds everything that is stuck.
+//! Each explanation has a gate, which is a one-word name for what blocks the object, such as `Scheduling`.
+//!
+//! 1. The `facts` and `storage` modules read all related objects once.
+//! 2. The module for the object's kind derives the explanation, without accessing the cluster. These modules are `pod`,
+//!    `rollout`, `node`, `namespace` and `budget`. The `workload` module dispatches to the modules for the remaining
+//!    kinds.
+//! 3. The `remedy` module suggests a fix, based on the gate and the [`Cause`].
+//!
+//! The `survey` module does this for everything that is stuck.
 
 mod budget;
 mod cause;
@@ -48,7 +53,8 @@ pub struct Explanation {
     /// A one-word name for what blocks the object, like `Surge`, `Available` or `Scheduling`. `None` if it is not
     /// blocked.
     pub gate: Option<&'static str>,
-    /// The explanation as a sentence, without the object's name as its subject.
+    /// The explanation as a sentence whose subject is left out, such as `is waiting for the scheduler`. The caller puts
+    /// the object's name in front.
     pub message: String,
     /// The details that determine the suggested fix.
     pub cause: Cause,
@@ -90,7 +96,7 @@ impl Explanation {
         Self::blocked("Controller", message).caused_by(Cause::ControllerInactive)
     }
 
-    /// Explains an object with a generation that its controller has not observed.
+    /// Explains an object whose controller has not yet observed its latest generation.
     fn unobserved(generation: i64, observed: i64) -> Self {
         Self::controller_inactive(format!(
             "has a change that its controller has not seen (generation {generation}, seen {observed}): is a \

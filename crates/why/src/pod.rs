@@ -9,7 +9,7 @@ use squall_api::timing::lasts;
 use crate::facts::Facts;
 use crate::{Cause, Evidence, Explanation, Termination, claim, init};
 
-/// Explains why a pod is not available. It must stay ready for `min_ready_seconds` to count as available.
+/// Explains why a pod is not available. The pod must stay ready for `min_ready_seconds` to count as available.
 pub fn of(pod: &Pod, facts: &Facts, min_ready_seconds: i32, now: Timestamp) -> Explanation {
     let evidence = |message: &str| Evidence::of(pod.clone(), message);
     let status = &pod.status;
@@ -151,7 +151,8 @@ fn missing_pull_secrets(pod: &Pod, facts: &Facts) -> Vec<String> {
     names.into_iter().flat_map(|names| names.split(", ")).map(str::to_owned).collect()
 }
 
-/// Returns why a container last stopped, and a clause that describes it: a failed probe or hook, or the exit code.
+/// Returns why a container last stopped, and a clause for the message. The clause names the failed probe, the failed
+/// hook or the exit code.
 fn last_termination(pod: &Pod, facts: &Facts, container: &str) -> Option<(Termination, String)> {
     let uid = &pod.metadata.uid;
     let by_probe = |event: &&Event| {
@@ -318,7 +319,7 @@ mod tests {
         let explanation = of(&pod(bound(), status), &facts, 0, Timestamp::from_second(1_000).unwrap());
         assert_eq!(explanation.message, "has container c waiting (ErrImagePull); it has no pull secret regcred");
         assert_eq!(explanation.remedy().unwrap(), "create the secret regcred with credentials for the registry");
-        // The image did not need the missing secret, so it was pulled.
+        // The image was pulled without the missing secret, so the message must not mention the secret.
         let status =
             json!({"containerStatuses": [{"name": "c", "state": {"waiting": {"reason": "CrashLoopBackOff"}}}]});
         let explanation = of(&pod(bound(), status), &facts, 0, Timestamp::from_second(1_000).unwrap());

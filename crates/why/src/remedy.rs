@@ -1,10 +1,12 @@
-//! Suggests a fix for an explanation, based on its gate and its [`Cause`].
+//! Suggests a fix for an explanation, based on its gate and its [`Cause`]. The gate is a one-word name for what blocks
+//! the object, such as `Scheduling`.
 //!
-//! The only text that is parsed here is what a component of the cluster reported, such as a scheduler message.
+//! This module never parses the explanation's own message. It parses only messages from cluster components, such as the
+//! scheduler.
 
 use crate::{Cause, Explanation, Termination, images};
 
-/// The kinds of objects that a pod can depend on: each name in kubelet messages, with the name shown to the user.
+/// The kinds of objects that a pod can depend on, as `(name in kubelet messages, name shown to the user)`.
 const DEPENDENCY_KINDS: [(&str, &str); 5] = [
     ("configmap", "config map"),
     ("secret", "secret"),
@@ -19,7 +21,7 @@ impl Explanation {
     #[must_use]
     pub fn remedy(&self) -> Option<String> {
         let message = self.cause.reported_message();
-        // A message can name a missing object regardless of the gate.
+        // Check for a missing object first, because that can be the cause behind any gate.
         if let Some(remedy) = missing_dependency_remedy(message) {
             return Some(remedy);
         }
@@ -177,7 +179,8 @@ fn admission_remedy(message: &str) -> Option<String> {
 
 /// Returns the fix for an image that cannot be pulled.
 fn image_remedy(message: &str, missing_secrets: &[String]) -> String {
-    // Squall's kubelet reports this for a process image. A container status has no other field that could say so.
+    // Squall's kubelet reports this text when the program of an image such as `process:./web` is missing. The container
+    // status has no field for this case, so match the text.
     if message.contains("no program for image") {
         return "build the program, or correct its path or its entry in the image catalog".to_owned();
     }
@@ -208,7 +211,7 @@ fn volume_remedy(message: &str) -> Option<String> {
     })
 }
 
-/// Returns the fix for the reason that excludes the most nodes.
+/// Returns the fix for the reason that excludes the most nodes, according to the scheduler's message.
 fn scheduling_remedy(message: &str) -> Option<&'static str> {
     let remedies = [
         ("-pressure", "free up resources on the nodes, or add a node"),
@@ -224,7 +227,7 @@ fn scheduling_remedy(message: &str) -> Option<&'static str> {
         ("free ports", "add a node, or remove the host port"),
     ];
     let remedy = |reason: &str| remedies.iter().find(|(part, _)| reason.contains(part)).map(|(_, remedy)| *remedy);
-    // "0/4 nodes are available: 1 node(s) had untolerated taint(s), 3 Insufficient cpu"
+    // An example message is "0/4 nodes are available: 1 node(s) had untolerated taint(s), 3 Insufficient cpu".
     let reasons = message.split_once("nodes are available: ").map_or("", |(_, reasons)| reasons).split(", ");
     let counted = reasons.filter_map(|reason| {
         let (count, reason) = reason.split_once(' ')?;

@@ -179,7 +179,7 @@ fn explain_next_step(
     Explanation::controller_inactive(message)
 }
 
-/// Returns a clause that describes what an unavailable new pod blocks.
+/// Returns a clause that says what the rollout cannot do while a new pod is unavailable.
 fn consequence(limits: &Limits, total: i32, available: i32) -> String {
     let mut parts = Vec::new();
     if total >= limits.max_total() {

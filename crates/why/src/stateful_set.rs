@@ -1,5 +1,5 @@
-//! Explains what a StatefulSet is waiting for. With `OrderedReady`, one broken pod can block all others, and even the
-//! update that would fix it.
+//! Explains what a StatefulSet is waiting for. With `OrderedReady`, one broken pod can block all other pods. It can
+//! even block the update that would fix that pod.
 
 use jiff::Timestamp;
 use squall_api::apps::v1::StatefulSet;
@@ -86,8 +86,8 @@ fn explain_blocked(set: &StatefulSet, desired: i32, pod: &Pod, explanation: Expl
     let message = &explanation.message;
     if is_ordered && is_stuck && !template.is_empty() {
         if template != status.update_revision {
-            // In Kubernetes, the controller waits for the pod to be ready before replacing it, even with a working
-            // template.
+            // In Kubernetes, the controller does not replace a pod until that pod is ready, even if the new template
+            // would fix it.
             let message = format!(
                 "cannot roll out its newest template until its pod {name} is ready, but {name} has an earlier template \
                  and {message}"
@@ -141,7 +141,7 @@ mod tests {
 
     #[test]
     fn broken_pod_blocks_update_that_would_fix_it() {
-        // The update to db-2 failed, and the template was reverted.
+        // The update to revision db-2 failed, and the template was reverted to revision db-1.
         let broken = || vec![pod(0, "db-1", ""), pod(1, "db-1", ""), pod(2, "db-2", "ImagePullBackOff")];
         let reverted = set("OrderedReady", status(3, 2, 2, ["db-1", "db-1"]));
         let message = "cannot roll out its newest template until its pod db-2 is ready, but db-2 has an earlier \

@@ -34,7 +34,7 @@ async fn list_all(client: &Client, api_version: &str, kind: &str) -> Result<Opti
     Ok(listed.map(|(_, objects)| objects.into_iter().filter_map(schema_defined).collect()))
 }
 
-/// Lists the objects of a schema-defined kind, converted to their Rust type.
+/// Lists the objects of a kind that `Object` holds as JSON, such as Job, and converts them to the Rust type `K`.
 pub async fn list_typed<K: OneKind + TryFrom<Object>>(client: &Client, namespace: &str) -> Result<Vec<K>, Error> {
     let (_, objects) = client.list(&ResourceRef::collection(K::kind(), namespace), "", "", "").await?;
     Ok(objects.into_iter().filter_map(|object| K::try_from(object).ok()).collect())

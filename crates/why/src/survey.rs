@@ -42,7 +42,7 @@ pub async fn survey(client: &Client, namespace: &str, now: Timestamp) -> Result<
         explain_with_facts(&object, &facts, now).map(|explanation| (object, explanation))
     });
     stuck.extend(explanations);
-    // An unused claim can wait for its first consumer indefinitely.
+    // Do not report a claim that is waiting for its first consumer. That is the normal state of an unused claim.
     stuck.retain(|(_, explanation)| explanation.gate.is_some_and(|gate| gate != "Consumer"));
     Ok(stuck)
 }
@@ -62,7 +62,8 @@ where
     Api::new(client.clone(), namespace).list("", "").await
 }
 
-/// Returns the objects to explain: workloads, pods that none of these workloads controls, budgets and unused claims.
+/// Returns the objects to explain. These are the workloads, the disruption budgets, the unused claims, and the pods
+/// that no listed workload controls.
 async fn objects_to_explain(client: &Client, namespace: &str, index: &Index) -> Result<Vec<Object>, Error> {
     let mut objects: Vec<Object> =
         or_empty(list::<Deployment>(client, namespace).await)?.into_iter().map(Object::from).collect();
@@ -100,7 +101,8 @@ async fn objects_to_explain(client: &Client, namespace: &str, index: &Index) -> 
     Ok(objects)
 }
 
-/// The related objects for all explanations, indexed by owner UID. The key is empty for objects without an owner.
+/// The related objects for all explanations. ReplicaSets, pods and Jobs are keyed by their owner's UID, which is empty
+/// if they have no owner. Events are keyed by the UID of the object that they describe.
 struct Index {
     sets: BTreeMap<String, Vec<ReplicaSet>>,
     pods: BTreeMap<String, Vec<Pod>>,

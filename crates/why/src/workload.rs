@@ -1,4 +1,5 @@
-//! Dispatches a schema-defined object to the module that explains its kind.
+//! Dispatches a schema-defined object to the module that explains its kind. A schema-defined kind, such as StatefulSet,
+//! is held as JSON instead of a Rust type.
 
 use jiff::Timestamp;
 use squall_api::apps::v1::{DaemonSet, StatefulSet};

@@ -40,7 +40,7 @@ pub struct CreateClusterRoleArgs {
     /// Comma-separated non-resource URLs to allow, like /healthz
     #[arg(long, value_delimiter = ',')]
     pub non_resource_url: Vec<String>,
-    /// Aggregate the rules of the ClusterRoles with these labels, as KEY=VALUE
+    /// Aggregate the rules of the ClusterRoles that have these labels (KEY=VALUE)
     #[arg(long, conflicts_with_all = ["verb", "resource", "resource_name", "non_resource_url"])]
     pub aggregation_rule: Option<String>,
     #[command(flatten)]
@@ -125,7 +125,7 @@ pub struct CanIArgs {
     /// Resource (pods), subresource (deployments/scale) or non-resource URL (/metrics)
     #[arg(required_unless_present = "list")]
     pub resource: Option<String>,
-    /// Name of an object
+    /// Check access to only the object with this name
     pub name: Option<String>,
     /// Check all namespaces
     #[arg(short = 'A', long)]

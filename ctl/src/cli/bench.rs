@@ -23,7 +23,7 @@ pub struct BenchArgs {
 
 #[derive(Debug, Subcommand)]
 pub enum BenchCommand {
-    /// Run the benchmarks that the documentation reports for Squall, and print the tables
+    /// Run all benchmarks that appear in the documentation, and print their tables
     #[command(after_help = examples_below(
         "With --baseline, warns about each result that is more than 10% worse.",
         &["bench all -o json > before.json", "bench all --only startup,store --baseline before.json"],
@@ -54,9 +54,11 @@ pub enum BenchCommand {
     ]))]
     Rollout(BenchRolloutArgs),
     /// Check a cluster with thousands of nodes against the Kubernetes scalability SLOs
+    ///
+    /// Fills a cluster with pods, rolls out 1,000 of them, and drains a node. Then kills the apiserver leader and the
+    /// controller-manager leader.
     #[command(after_help = examples_below(
-        "Fills a cluster with pods, rolls out 1,000 of them, drains a node and kills both leaders. Exits with 1 if an \
-         SLO is missed.",
+        "Exits with 1 if an SLO is missed.",
         &["bench scale --nodes 5000 --pods 150000"],
     ))]
     Scale(BenchScaleArgs),
@@ -80,7 +82,7 @@ pub struct BenchStoreArgs {
     /// Operation that the clients perform
     #[arg(long, value_enum, default_value_t = Workload::Put)]
     pub workload: Workload,
-    /// Number of clients; a comma-separated list runs one measurement for each
+    /// Number of clients; pass a comma-separated list to measure several numbers
     #[arg(long, value_delimiter = ',', default_value = "1,64")]
     pub clients: Vec<usize>,
     /// Duration of the measurement
@@ -152,12 +154,15 @@ pub struct BenchRolloutArgs {
     /// Number of nodes, each with capacity for 110 pods
     #[arg(long, default_value_t = 20, value_parser = clap::value_parser!(u16).range(1..=8_000))]
     pub nodes: u16,
-    /// Compare pod creation time with these workload kinds instead
+    /// Compare how fast these workload kinds create pods
     ///
-    /// Runs three rounds in one cluster.
+    /// This comparison replaces the rollout benchmark. In one cluster, each kind creates the same number of pods in
+    /// turn, for three rounds.
     #[arg(long = "compare-with", alias = "beside", value_enum, value_delimiter = ',', value_name = "WORKLOADS")]
     pub compare_with: Vec<workloads::Workload>,
-    /// Run each node in separate processes, regardless of the number of nodes
+    /// Give each node its own kubelet process and runtime process
+    ///
+    /// By default, a cluster with 16 or more nodes runs all nodes in one process.
     #[arg(long)]
     pub processes: bool,
     /// Timing profile of the cluster

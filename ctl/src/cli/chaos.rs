@@ -48,7 +48,9 @@ pub enum ChaosCommand {
         ],
     ))]
     Merge(MergeArgs),
-    /// Serve the cluster state recorded in a journal through a read-only apiserver
+    /// Serve a past cluster state from a journal, through a read-only apiserver
+    ///
+    /// A journal is an apiserver's record of every change.
     #[command(after_help = examples_below(
         "Each apiserver keeps a journal in its data directory. The directory is kept after a failed run, or after any \
          run with \"chaos run --keep\". Inspect the replay from another terminal, with this CLI or kubectl.",
@@ -80,7 +82,7 @@ pub struct ChaosRandomArgs {
     /// Number of scenarios, with consecutive seeds
     #[arg(long, default_value_t = 1)]
     pub runs: u64,
-    /// How long each scenario makes changes and injects faults
+    /// How long each scenario keeps changing objects and injecting faults
     #[arg(long, default_value = "30s", value_parser = squall_api::duration::parse)]
     pub duration: Duration,
     /// Run only one shard of the scenarios, like 1/4
@@ -88,7 +90,10 @@ pub struct ChaosRandomArgs {
     /// Shards can be numbered from 0 (0/4 to 3/4) or from 1 (1/4 to 4/4). Use the same seed for every shard.
     #[arg(long, value_name = "INDEX/TOTAL", requires = "seed")]
     pub shard: Option<Shard>,
-    /// Inject only these faults, numbered from 0
+    /// Inject only these faults of the generated scenario, like 0,3
+    ///
+    /// The scenario's faults are numbered from 0. After a failure, the printed command uses this flag to select the
+    /// faults that cause the failure.
     #[arg(long, value_delimiter = ',', value_name = "NUMBER")]
     pub faults: Option<Vec<usize>>,
     /// Do not search for the faults that cause a failure
@@ -96,7 +101,10 @@ pub struct ChaosRandomArgs {
     pub no_shrink: bool,
     #[command(flatten)]
     pub outputs: ReportArgs,
-    /// Disable a safety mechanism to verify that the checks detect its absence
+    /// Disable one safety mechanism, to verify that the checks then fail
+    ///
+    /// A mutant is a Squall process with one safety mechanism disabled. For example, the mutant "no-floor" lets a
+    /// rollout remove too many old pods. Release builds have no mutants.
     #[arg(long, value_name = "MUTANT")]
     pub mutant: Option<String>,
     /// Output format
@@ -119,14 +127,19 @@ pub struct ChaosRunArgs {
     /// Run all built-in scenarios
     #[arg(long, conflicts_with = "scenarios")]
     pub all: bool,
-    /// Run only this arm (one of the scenario's parallel step lists)
+    /// Run only the arm with this name
+    ///
+    /// An arm is one list of steps in a scenario. By default, all arms of a scenario run at the same time on the same
+    /// cluster.
     #[arg(long, value_name = "NAME")]
     pub arm: Option<String>,
     #[command(flatten)]
     pub outputs: ReportArgs,
-    /// Disable a safety mechanism to verify that the checks detect its absence
+    /// Disable one safety mechanism, to verify that the checks then fail
     ///
-    /// Pass the name of a mutant, or `own` for the mutant that the scenario declares.
+    /// A mutant is a Squall process with one safety mechanism disabled. For example, the mutant "no-floor" lets a
+    /// rollout remove too many old pods. Pass "own" to use the mutant that the scenario names. Release builds have no
+    /// mutants.
     #[arg(long, value_name = "MUTANT")]
     pub mutant: Option<String>,
     /// Timing profile of the cluster
@@ -149,7 +162,7 @@ pub struct ReportArgs {
     /// Write the results as JUnit XML
     #[arg(long, value_name = "FILE")]
     pub junit: Option<PathBuf>,
-    /// Write the results for "chaos merge"
+    /// Write the results to a file that "chaos merge" can read
     #[arg(long, value_name = "FILE")]
     pub results: Option<PathBuf>,
 }

@@ -1,4 +1,4 @@
-//! The flags of `squall cluster`.
+//! The flags of `squall cluster`. A member is one process of a cluster, such as `apiserver-0`.
 
 use std::path::PathBuf;
 
@@ -11,13 +11,15 @@ use super::lab::StatusOutput;
 #[derive(Debug, Subcommand)]
 pub enum ClusterCommand {
     /// Start a cluster, or restart its stopped members
+    ///
+    /// A member is one process of the cluster, such as apiserver-0 or kubelet-2.
     #[command(after_help = examples(&[
         "cluster up --detach",
         "cluster up --nodes 5 --timing k8s",
         "cluster up --nodes 1000 --timing k8s",
     ]))]
     Up(UpArgs),
-    /// Show the state of every member
+    /// Show the state of every member (process) of the cluster
     Status(StatusArgs),
     /// Check that all apiservers have the same state
     #[command(after_help = "Exits with 0 if the states match, or 1 if they differ or an apiserver does not respond.")]
@@ -55,10 +57,12 @@ pub enum ClusterCommand {
         &["cluster plan --hosts hosts.yaml"],
     ))]
     Plan(PlanArgs),
-    /// Run this host's members of a multi-host cluster
+    /// Join a multi-host cluster by running the members planned for this host
     #[command(after_help = examples(&["cluster join squall-plan/alpha"]))]
     Join(JoinArgs),
-    /// Remove a host from the cluster after it was removed from the hosts file
+    /// Remove a host from a multi-host cluster
+    ///
+    /// Before you run this command, delete the host from the hosts file and run "cluster plan" again.
     #[command(after_help = examples(&["cluster leave gamma --plan squall-plan"]))]
     Leave(LeaveArgs),
     /// Stop all members, keeping their data unless --delete is given
@@ -86,7 +90,9 @@ pub struct TopologyArgs {
     /// With 16 or more nodes, all nodes run in one process.
     #[arg(long)]
     pub nodes: Option<usize>,
-    /// Run each node in separate processes, regardless of the number of nodes
+    /// Give each node its own kubelet process and runtime process
+    ///
+    /// By default, a cluster with 16 or more nodes runs all nodes in one process.
     #[arg(long)]
     pub processes: bool,
     /// Run all nodes in one process, regardless of the number of nodes
@@ -100,10 +106,14 @@ pub struct TopologyArgs {
     /// Route traffic between members through proxies, so that "fault" can cut or delay it
     #[arg(long)]
     pub links: bool,
-    /// Retry another pod of a Service when a connection is refused (Kubernetes does not)
+    /// Try another pod of a Service when a connection is refused
+    ///
+    /// Kubernetes does not retry such connections.
     #[arg(long)]
     pub retry_backends: bool,
-    /// Disable the journal of changes, which "history" and "--at" require
+    /// Do not record changes in the journal
+    ///
+    /// The "history" command and the --at flag read the journal, so they do not work without it.
     #[arg(long)]
     pub no_journal: bool,
     /// Accepted for compatibility; writes are now recorded in the journal
@@ -113,17 +123,20 @@ pub struct TopologyArgs {
     #[arg(long, value_name = "COMPONENTS", value_enum, value_delimiter = ',')]
     pub without: Vec<Part>,
     /// Image catalog to use in addition to the built-in images
+    ///
+    /// An image catalog is a YAML file that describes how simulated images behave.
     #[arg(long, value_name = "FILE")]
     pub images: Option<PathBuf>,
-    /// Fail to pull images that are not in a catalog
+    /// Fail the pull of any image that is not in an image catalog
     ///
     /// By default, an unknown image is simulated as a small web server.
     #[arg(long)]
     pub strict_images: bool,
-    /// How to run process images such as process:./web [default: auto]
+    /// How to run real programs in pods [default: auto]
     ///
-    /// "auto" uses Linux namespaces and falls back to Landlock. "isolated" requires namespaces. "plain" runs the
-    /// process unconfined, with all of your privileges. "off" disables process images.
+    /// A process image, such as process:./web, runs a program from this machine instead of a simulated container.
+    /// "auto" confines the program with Linux namespaces, and falls back to Landlock. "isolated" requires namespaces.
+    /// "plain" runs the program unconfined, with all of your privileges. "off" never runs the program.
     #[arg(long, value_name = "MODE", value_enum, hide_possible_values = true)]
     pub process_images: Option<ProcessImages>,
 }
@@ -137,7 +150,7 @@ pub struct UpArgs {
     pub detach: bool,
     /// Stop the cluster when the process with this PID exits
     ///
-    /// The cluster is also deleted if this command created it.
+    /// If this command created the cluster, the cluster is also deleted.
     #[arg(long = "exit-with", alias = "end-with", value_name = "PID", conflicts_with = "detach")]
     pub exit_with: Option<u32>,
     #[command(flatten)]
@@ -225,9 +238,11 @@ pub struct PlanArgs {
 
 #[derive(Debug, Args)]
 pub struct JoinArgs {
-    /// This host's directory in the plan, or a copy of that directory
+    /// The directory that "cluster plan" wrote for this host, or a copy of it
     pub dir: PathBuf,
-    /// Copy the host's directory here first, and store all data in the copy
+    /// Store this host's data in this directory
+    ///
+    /// The host's directory from the plan is first copied to this directory, and the members run from the copy.
     #[arg(long = "in", value_name = "DIR")]
     pub copy_to: Option<PathBuf>,
 }
@@ -236,7 +251,7 @@ pub struct JoinArgs {
 pub struct LeaveArgs {
     /// Name of the host
     pub host: String,
-    /// Directory that contains the plan
+    /// Directory that "cluster plan" wrote the plan to
     #[arg(long, value_name = "DIR", default_value = DEFAULT_PLAN_DIR)]
     pub plan: PathBuf,
 }

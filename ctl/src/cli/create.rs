@@ -17,7 +17,7 @@ pub struct CreateArgs {
     pub manifests: ManifestArgs,
     #[command(flatten)]
     pub change: ChangeArgs,
-    /// Save the manifest in the object's annotation, as apply does
+    /// Save the manifest in the object's last-applied annotation, as apply does
     #[arg(long)]
     pub save_config: bool,
 }

@@ -1,7 +1,7 @@
 //! Checks that every command and flag of earlier releases is still accepted, so that existing scripts keep working.
 //!
-//! The lists are in `tests/fixtures/releases`. A flag that takes a value ends in `=`. Run the test with
-//! `SQUALL_RELEASE=NAME` to write the list for the current release.
+//! The directory `tests/fixtures/releases` has one list of flags per release. In a list, a flag that takes a value ends
+//! in `=`. Run the test with `SQUALL_RELEASE=NAME` to write the list for the current release.
 
 use std::path::Path;
 
@@ -19,7 +19,8 @@ fn spellings(arg: &Arg) -> Vec<String> {
     long.map(|long| format!("--{long}{value}")).chain(short.map(|short| format!("-{short}{value}"))).collect()
 }
 
-/// Returns whether `command` accepts `flag`: with a value if `flag` ends in `=`, and without one otherwise.
+/// Returns whether `command` accepts `flag`. If `flag` ends in `=`, the command must accept it with a value. Otherwise,
+/// the command must accept it without a value.
 fn accepts(command: &Command, flag: &str) -> bool {
     let (name, had_value) = flag.strip_suffix('=').map_or((flag, false), |name| (name, true));
     command.get_arguments().any(|arg| {
@@ -30,7 +31,7 @@ fn accepts(command: &Command, flag: &str) -> bool {
     })
 }
 
-/// Appends one line with the flags of `command`, and one for each of its subcommands.
+/// Appends one line with the flags of `command`, and then does the same for each subcommand.
 fn list_flags(command: &Command, path: &str, lines: &mut Vec<String>) {
     let own_args = command.get_arguments().filter(|arg| path.is_empty() || !arg.is_global_set());
     let flags: Vec<String> = own_args.flat_map(spellings).collect();

@@ -13,10 +13,10 @@ use super::lab::StatusOutput;
 /// The flags of `squall explore`.
 #[derive(Debug, Args)]
 pub struct ExploreArgs {
-    /// Controller command to run, or a config file [default: explore.yaml]
+    /// Command that runs the controller, or a config file [default: explore.yaml]
     ///
-    /// Put the controller's own flags after --. If the config file does not name a controller, pass the command after
-    /// the file.
+    /// Put the controller's own flags after --. You can also pass a config file followed by a command, for example
+    /// "explore ci.yaml ./my-operator". The command then replaces the "run" setting of the file.
     #[arg(value_name = "PROGRAM")]
     pub program: Vec<String>,
     /// Test Squall's built-in controllers
@@ -24,10 +24,11 @@ pub struct ExploreArgs {
     pub builtin: bool,
     /// Manifests to apply [default: the project's CRDs and their custom resources]
     ///
-    /// CRDs and RBAC objects are applied before the controller starts. Every other file is one step.
+    /// CRDs and RBAC objects are applied before the controller starts. The remaining files are then applied one at a
+    /// time, and each file counts as one step of the test.
     #[arg(short, long, value_name = "PATH", value_delimiter = ',')]
     pub filename: Vec<PathBuf>,
-    /// Add a step that runs a command, like 'scale box one --replicas=5'
+    /// Add a test step that runs a command, like 'scale box one --replicas=5'
     #[arg(long, value_name = "COMMAND")]
     pub then: Vec<String>,
     /// Run the controller with the permissions of this service account, as NAME or NAMESPACE/NAME
@@ -40,18 +41,27 @@ pub struct ExploreArgs {
     #[arg(long, value_name = "FIELD")]
     pub ignore: Vec<String>,
     /// Treat the cluster as settled after this long without a change [default: 1s]
+    ///
+    /// Each step waits for the cluster to settle before the next step starts.
     #[arg(long = "settle-time", alias = "quiet", value_name = "DURATION", value_parser = duration::parse)]
     pub settle_time: Option<Duration>,
-    /// Stop waiting when the controller is idle this long with work remaining [default: 10s]
+    /// How long the controller may stay idle before a step fails [default: 10s]
+    ///
+    /// After a fault, each step must reach the same objects as in the run without faults. If the objects still differ
+    /// and the controller does nothing for this long, the step fails. Set this timeout above the controller's startup
+    /// time and retry backoff.
     #[arg(long = "idle-timeout", alias = "patience", value_name = "DURATION", value_parser = duration::parse)]
     pub idle_timeout: Option<Duration>,
     /// Generate explore.yaml from a run without faults, and exit
     #[arg(long)]
     pub new: bool,
     /// Run only this fault plan, like '1 crash-after POST pods #2'
+    ///
+    /// A plan names a step, a fault, and the request at which to inject the fault. The example kills the controller in
+    /// step 1, after its second request to create a pod.
     #[arg(long)]
     pub plan: Vec<Plan>,
-    /// Run only these steps, like 1,3; use 0 to run no steps
+    /// Run only the steps with these numbers, like 1,3; use 0 to run no steps
     #[arg(long, value_name = "NUMBERS", value_delimiter = ',')]
     pub steps: Vec<usize>,
     /// Number of times to run each fault plan

@@ -18,9 +18,9 @@ pub enum FaultCommand {
     Disk(DiskArgs),
     /// List the active faults and their effects so far
     List(FaultListArgs),
-    /// Heal one fault or all faults
+    /// Heal (end) one fault or all faults
     ///
-    /// Restores links, disks, clocks and watches, and restarts or resumes members.
+    /// Restores network links, disks, clocks and watches. Also restarts stopped members and resumes frozen members.
     #[command(after_help = examples(&["fault heal cut-1", "fault heal apiserver-0", "fault heal --all"]))]
     Heal(HealArgs),
 }
@@ -69,10 +69,10 @@ impl FromArgMatches for InjectArgs {
 /// Flags that every fault accepts.
 #[derive(Debug, Args)]
 pub struct FaultFlags {
-    /// Name to refer to the fault by in "fault heal" [default: generated]
+    /// Name of the fault, for use with "fault heal" [default: generated]
     #[arg(long)]
     pub name: Option<String>,
-    /// Heal the fault after this long; the command waits until then
+    /// Wait this long, and then heal the fault
     #[arg(long = "for", value_name = "DURATION", value_parser = squall_api::duration::parse)]
     pub duration: Option<Duration>,
     #[command(flatten)]
@@ -112,7 +112,7 @@ pub struct FaultListArgs {
 
 #[derive(Debug, Args)]
 pub struct HealArgs {
-    /// Name of the fault, or of the stopped or frozen member
+    /// Name of the fault, or name of a stopped or frozen member, like apiserver-0
     #[arg(required_unless_present = "all")]
     pub name: Option<String>,
     /// Heal all faults

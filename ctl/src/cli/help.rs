@@ -9,7 +9,7 @@ use super::Cli;
 
 /// The commands to get started with, without the binary name.
 const GETTING_STARTED: [(&str, &str); 3] = [
-    ("demo", "run a rollout under load, crash both leaders, and check the result"),
+    ("demo", "run a rollout under load, kill the control plane's leaders, and check every write"),
     ("cluster up --detach", "start a cluster in the background, with its data in .squall"),
     ("create -f examples/chapter/kubia-deployment-and-service-v1.yaml", "deploy an app"),
 ];
@@ -107,12 +107,14 @@ mod tests {
         }
     }
 
-    /// Set in the child process that runs as the multi-call `squall` binary.
+    /// The environment variable that makes the test act as the `squall` binary instead of `ctl`. The test sets it when
+    /// it reruns itself in a child process.
     const MULTI_CALL_ENV: &str = "SQUALL_HELP_AS_ONE";
-    /// The names that the CLI can be invoked by.
+    /// The names under which the CLI is installed.
     const BINARY_NAMES: [&str; 2] = ["ctl", "squall"];
 
-    /// The binary name is fixed for the life of a process, so this test runs once per name in separate processes.
+    /// The binary name cannot change while a process runs, so this test starts a second process to check the other
+    /// name.
     #[test]
     fn help_mentions_only_invoked_binary_name() {
         if std::env::var_os(MULTI_CALL_ENV).is_some() {

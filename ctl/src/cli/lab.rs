@@ -1,4 +1,4 @@
-//! The flags of `squall demo` and `squall soak`, and types shared with the other lab commands.
+//! The flags of `squall demo` and `squall soak`, and types that other commands with temporary clusters share.
 
 use std::time::Duration;
 

@@ -111,14 +111,16 @@ pub struct Global {
     /// Timeout for each request, like 5s
     #[arg(long, global = true, value_name = "DURATION", value_parser = squall_api::duration::parse)]
     pub request_timeout: Option<Duration>,
-    /// Log requests to stderr: 6 for one line each, 8 with truncated bodies, 9 with full bodies
+    /// Log requests to stderr
+    ///
+    /// Level 6 logs one line per request. Level 8 adds truncated bodies, and level 9 adds full bodies.
     #[arg(short, long = "v", global = true, value_name = "LEVEL", default_value_t = 0, hide_default_value = true)]
     pub verbosity: u8,
 }
 
 #[derive(Debug, Subcommand)]
 pub enum Command {
-    /// Run a rollout under load, kill both leaders midway, and check every revision
+    /// Kill the control plane's leaders during a rollout, and check every write
     #[command(after_help = examples_below(
         "Starts a temporary cluster and updates an example Deployment from v1 to v2 under HTTP load. During the \
          rollout, the apiserver leader and the controller-manager leader are killed and restarted. Exits with 0 if \
@@ -126,7 +128,7 @@ pub enum Command {
         &["demo", "demo -o json > result.json"],
     ))]
     Demo(LabArgs),
-    /// Test what users would see when your manifests are rolled out or disrupted
+    /// Test what your users would see during a rollout or a disruption
     #[command(after_help = examples_below(
         "Deploys the manifests to temporary clusters and sends requests to their Services during rollouts, node \
          drains and failovers. Each proposed fix is verified by running the check again.\n\n\
@@ -178,7 +180,7 @@ pub enum Command {
     Watch(WatchArgs),
     /// Run benchmarks on temporary clusters
     Bench(BenchArgs),
-    /// Start, inspect and stop a local cluster and its members
+    /// Start, inspect and stop a local cluster and its processes (members)
     #[command(subcommand)]
     Cluster(ClusterCommand),
     /// Save, verify and restore snapshots of the cluster's data
@@ -228,12 +230,12 @@ pub enum ReadCommand {
     #[command(after_help = examples(&[
         "describe deployment kubia",
         "describe po -l app=kubia",
-        "describe rc kubia    all whose names start with kubia",
+        "describe rc kubia    describe each one whose name starts with kubia",
     ]))]
     Describe(DescribeArgs),
     /// Show every change to an object or namespace, and who made it
     #[command(after_help = examples_below(
-        "Changes are read from the apiserver's journal. When the journal is full, the oldest changes are dropped.",
+        "The apiserver records every change in a journal. When the journal is full, the oldest changes are dropped.",
         &[
             "history deployment kubia",
             "history po,rs --since 1042",
@@ -375,7 +377,10 @@ pub enum ConfigCommand {
     CurrentContext,
     /// List all contexts
     GetContexts,
-    /// Set the namespace of a context, as in --current --namespace=NAME
+    /// Set the default namespace of a context
+    ///
+    /// For example, "config set-context --current --namespace=shop" makes shop the default namespace of the current
+    /// context.
     SetContext {
         /// Name of the context
         name: Option<String>,

@@ -28,7 +28,7 @@ pub struct DrainArgs {
     /// Skip DaemonSet pods, which would be recreated immediately
     #[arg(long)]
     pub ignore_daemonsets: bool,
-    /// Evict pods even if their emptyDir data is lost
+    /// Evict pods that use emptyDir volumes, although the data in those volumes is lost
     #[arg(long)]
     pub delete_emptydir_data: bool,
     /// Delete pods without checking disruption budgets
@@ -43,14 +43,17 @@ pub struct DrainArgs {
     /// Give up after this long; 0 waits forever
     #[arg(long, default_value = "0s", value_parser = squall_api::duration::parse)]
     pub timeout: Duration,
-    /// Skip waiting for pods whose deletion is overdue by this many seconds; 0 waits for all pods
+    /// Do not wait for pods whose deletion is overdue by this many seconds; 0 waits for all pods
     #[arg(long, value_name = "SECONDS", default_value_t = 0)]
     pub skip_wait_for_delete_timeout: i64,
 }
 
 #[derive(Debug, Args)]
 pub struct TaintArgs {
-    /// node NAME KEY=VALUE:EFFECT... KEY[:EFFECT]-...
+    /// The nodes to change, followed by the taints to add or remove
+    ///
+    /// Select a node with "node NAME". To add a taint, pass KEY=VALUE:EFFECT. To remove a taint, add a trailing dash:
+    /// "KEY:EFFECT-" removes one taint, and "KEY-" removes all taints with that key.
     #[arg(required = true)]
     pub args: Vec<String>,
     /// Filter nodes by label selector

@@ -61,7 +61,10 @@ pub struct GetArgs {
     /// Ignore objects that do not exist
     #[arg(long)]
     pub ignore_not_found: bool,
-    /// Show the objects as of a revision, a time (RFC 3339), or a duration ago (like 30s)
+    /// Show the objects as they were in the past
+    ///
+    /// Pass a store revision (a resourceVersion, like 1042), a time in RFC 3339 format, or a duration. For example, 30s
+    /// means 30 seconds ago.
     #[arg(long, value_name = "REVISION|TIME", conflicts_with_all = ["watch", "watch_only"])]
     pub at: Option<String>,
 }
@@ -73,7 +76,7 @@ pub struct HistoryArgs {
     /// Show all namespaces
     #[arg(short = 'A', long)]
     pub all_namespaces: bool,
-    /// Show only changes after this revision
+    /// Show only changes after this store revision (a resourceVersion)
     #[arg(long, value_name = "REVISION", default_value_t = 0, hide_default_value = true)]
     pub since: u64,
     /// Keep watching, and show new changes
@@ -93,7 +96,10 @@ pub struct DescribeArgs {
     /// Show the events of each object
     #[arg(long, default_value_t = true, num_args = 0..=1, default_missing_value = "true", require_equals = true, action = clap::ArgAction::Set)]
     pub show_events: bool,
-    /// Show the objects as of a revision, a time (RFC 3339), or a duration ago (like 30s)
+    /// Show the objects as they were in the past
+    ///
+    /// Pass a store revision (a resourceVersion, like 1042), a time in RFC 3339 format, or a duration. For example, 30s
+    /// means 30 seconds ago.
     #[arg(long, value_name = "REVISION|TIME")]
     pub at: Option<String>,
 }

@@ -170,7 +170,8 @@ fn escape(text: &str) -> String {
     escaped
 }
 
-/// Replaces the name of the binary with `squall`. The name is fixed for the life of a process, and is `ctl` in tests.
+/// Replaces the name of the running binary with `squall`. In tests the binary is named `ctl`, and the name cannot be
+/// changed.
 fn with_public_name(text: &str) -> String {
     let is_separator = |c: char| !c.is_alphanumeric() && !"-_/.:=".contains(c);
     let words = text.split_inclusive(is_separator).map(|word| {

@@ -115,10 +115,10 @@ pub struct RollingUpdateArgs {
     /// Container to update; required if the pods have several containers
     #[arg(long, default_value = "", hide_default_value = true)]
     pub container: String,
-    /// Image pull policy; required if --image is unchanged
+    /// Image pull policy; required if --image is the image that is already in use
     #[arg(long, default_value = "", hide_default_value = true)]
     pub image_pull_policy: String,
-    /// Label that distinguishes the old pods from the new ones
+    /// Label key that distinguishes the old pods from the new pods
     #[arg(long, default_value = "deployment")]
     pub deployment_label_key: String,
     /// File that defines the new controller, or - for standard input
@@ -136,7 +136,9 @@ pub struct RollingUpdateArgs {
     /// Time to wait between polls of the controller's status
     #[arg(long, default_value = "3s", value_parser = parse_signed_duration, allow_hyphen_values = true)]
     pub poll_interval: Duration,
-    /// Ignored, as in kubectl: an update without progress always times out after 5m
+    /// Ignored, as in kubectl
+    ///
+    /// An update always times out after 5m without progress.
     #[arg(long, default_value = "5m0s", value_parser = parse_signed_duration, allow_hyphen_values = true)]
     pub timeout: Duration,
     /// How to treat unknown fields in the file
@@ -145,12 +147,12 @@ pub struct RollingUpdateArgs {
     /// Output format: name, json or yaml
     #[arg(short, long)]
     pub output: Option<String>,
-    /// Stop this process (SIGSTOP) after a step, for tests and the crash lab
+    /// Freeze this process (SIGSTOP) after this step of the update; used by tests and chaos scenarios
     #[arg(long, value_name = "STEP", hide = true)]
     pub stop_after: Option<String>,
 }
 
-/// Parses a duration. As in kubectl, a negative one is accepted and means no wait.
+/// Parses a duration. As in kubectl, a negative duration is accepted and means no wait.
 fn parse_signed_duration(text: &str) -> Result<Duration, String> {
     match text.strip_prefix('-') {
         Some(rest) => squall_api::duration::parse(rest).map(|_| Duration::ZERO),

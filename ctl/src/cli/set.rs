@@ -71,7 +71,9 @@ pub struct SetResourcesArgs {
 
 #[derive(Debug, Args)]
 pub struct SetArgs {
-    /// TYPE NAME KEY=VALUE..., or TYPE/NAME KEY=VALUE...
+    /// The object to change, followed by the values to set
+    ///
+    /// Select the object with TYPE NAME or TYPE/NAME, and pass each value as KEY=VALUE.
     pub args: Vec<String>,
     /// Filter by label selector
     #[arg(short = 'l', long)]

@@ -18,8 +18,7 @@ pub enum SnapshotCommand {
     Status(SummaryArgs),
     /// Create a new cluster from a snapshot
     #[command(after_help = examples_below(
-        "First stop the cluster that the snapshot was taken from: the restored services and pods have the same \
-         addresses.",
+        "First stop the original cluster, because the restored services and pods reuse its addresses.",
         &["snapshot restore before.snapshot --dir again", "cluster up --dir again"],
     ))]
     Restore(RestoreArgs),

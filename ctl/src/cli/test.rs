@@ -15,7 +15,7 @@ const PROGRAMS: &str = "Real programs";
 pub struct TestArgs {
     /// Manifests, Helm charts or kustomizations to test [default: the targets in squall.yaml]
     ///
-    /// Directories are searched for all three. Use - to read from standard input.
+    /// A directory is searched for manifests, charts and kustomizations. Use - to read from standard input.
     #[arg(value_name = "PATH")]
     pub paths: Vec<PathBuf>,
     /// Files or directories to test, in the same form as for "apply"
@@ -25,6 +25,9 @@ pub struct TestArgs {
     #[arg(long, value_name = "PATTERN")]
     pub exclude: Vec<String>,
     /// Run only these checks, like rollout,drain
+    ///
+    /// A check applies one event, such as a rollout or a node drain, to a workload. Run --explain without a name to
+    /// list all checks.
     #[arg(long, value_name = "CHECK", value_delimiter = ',')]
     pub only: Vec<Check>,
     /// Skip these checks
@@ -32,15 +35,18 @@ pub struct TestArgs {
     pub skip: Vec<Check>,
     /// Describe a check or a rule, and exit
     ///
-    /// For a check, also prints its scenario for your manifests. If a check and a rule have the same name, use
-    /// rules/NAME for the rule. Without a name, lists all checks. Pass "rules" to list all rules, or "assumptions" to
-    /// list what the test assumes about your workloads and cluster.
+    /// A check applies one event, such as a rollout, to a workload. A rule reports a problem in the results of the
+    /// checks. For a check, this flag also prints the scenario that would run for your manifests. If a check and a rule
+    /// have the same name, use rules/NAME for the rule.
+    ///
+    /// Pass no name to list all checks. Pass "rules" to list all rules, or "assumptions" to list what the test assumes
+    /// about your workloads and cluster.
     #[arg(long, value_name = "NAME", num_args = 0..=1, default_missing_value = "")]
     pub explain: Option<String>,
     /// Write each check's scenario and files to this directory, and exit
     #[arg(long, alias = "keep", value_name = "DIR")]
     pub export: Option<PathBuf>,
-    /// Generate a squall.yaml project file from the manifests found, and exit
+    /// Generate a squall.yaml project file for the manifests that are found, and exit
     #[arg(long, conflicts_with_all = ["explain", "export"])]
     pub init: bool,
     /// Number of clusters to run in parallel [default: two per CPU, at most 8]
@@ -61,7 +67,7 @@ pub struct TestArgs {
     pub release: Option<String>,
     /// Kubernetes version of your cluster, like 1.31
     ///
-    /// The version is passed to Helm charts, and fixes use only fields that this version supports.
+    /// The version is passed to Helm charts. Proposed fixes use only fields that this version supports.
     #[arg(long, value_name = "VERSION", help_heading = INPUT)]
     pub kube_version: Option<String>,
     /// Additional API versions to report to Helm charts, like monitoring.coreos.com/v1
@@ -73,17 +79,18 @@ pub struct TestArgs {
     #[arg(long = "var", value_name = "NAME=VALUE", value_parser = parse_variable, help_heading = INPUT)]
     pub variables: Vec<(String, String)>,
 
-    /// How to run the programs that process images refer to
+    /// How to run real programs in pods
     ///
-    /// "auto" runs them in a sandbox. "isolated" requires Linux namespaces. "plain" runs them unconfined, with all of
-    /// your privileges. "off" simulates them.
+    /// A process image, such as process:./web, runs a program from this machine instead of a simulated container.
+    /// "auto" runs the program in a sandbox. "isolated" requires a sandbox with Linux namespaces. "plain" runs the
+    /// program unconfined, with all of your privileges. "off" uses a simulated container instead of the program.
     #[arg(long, value_name = "MODE", value_enum, default_value = "auto", hide_possible_values = true, help_heading = PROGRAMS)]
     pub process_images: ProcessImages,
-    /// Allow process images to access a file or directory outside the project
+    /// Allow real programs to access this file or directory outside the project
     #[arg(long, value_name = "PATH", help_heading = PROGRAMS)]
     pub allow_path: Vec<PathBuf>,
 
-    /// Which findings cause exit code 1
+    /// The findings that cause exit code 1
     #[arg(long, value_enum, default_value_t = FailOn::Errors, help_heading = OUTPUT)]
     pub fail_on: FailOn,
     /// Ignore the known findings listed in this file

@@ -23,12 +23,14 @@ pub struct WatchArgs {
     &["ui", "ui --port 8080", "ui --share 192.168.1.5:8080", "ui .squall/data/apiserver-0/journal --revision 500"],
 ))]
 pub struct UiArgs {
-    /// Journal directory or file to show instead of a running cluster
+    /// Show the history recorded in this journal instead of a running cluster
+    ///
+    /// Each apiserver records every change in a journal. Pass a journal directory or a single journal file.
     pub journal: Option<PathBuf>,
-    /// Revision to show first [default: the latest]
+    /// Store revision (resourceVersion) to show first [default: the latest]
     #[arg(long)]
     pub revision: Option<u64>,
-    /// Port to listen on at 127.0.0.1 [default: any free port]
+    /// Port to listen on, on 127.0.0.1 only [default: any free port]
     #[arg(long, default_value_t = 0, hide_default_value = true)]
     pub port: u16,
     /// Also serve a read-only view at this address

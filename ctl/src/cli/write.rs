@@ -81,7 +81,7 @@ pub struct ApplyArgs {
 pub enum ApplyCommand {
     /// Show the last applied manifest
     ViewLastApplied {
-        /// TYPE NAME or TYPE/NAME
+        /// Object to show, as TYPE NAME or TYPE/NAME
         #[arg(required = true)]
         resource: Vec<String>,
         /// Output format: json or yaml
@@ -170,7 +170,7 @@ pub struct ScaleArgs {
     /// Scale only if the object has this resource version
     #[arg(long)]
     pub resource_version: Option<String>,
-    /// Wait up to this long for the new number of replicas; 0: do not wait
+    /// Wait up to this long for the new number of replicas; 0 does not wait
     #[arg(long, value_parser = squall_api::duration::parse)]
     pub timeout: Option<Duration>,
     #[command(flatten)]
@@ -220,7 +220,7 @@ pub struct RunArgs {
 
 #[derive(Debug, Args)]
 pub struct ExposeArgs {
-    /// TYPE NAME or TYPE/NAME
+    /// Object to expose, as TYPE NAME or TYPE/NAME
     pub resource: Vec<String>,
     #[command(flatten)]
     pub files: FileArgs,
@@ -263,7 +263,7 @@ pub struct ExposeArgs {
 
 #[derive(Debug, Args)]
 pub struct AutoscaleArgs {
-    /// TYPE NAME or TYPE/NAME
+    /// Workload to autoscale, as TYPE NAME or TYPE/NAME
     pub resource: Vec<String>,
     #[command(flatten)]
     pub files: FileArgs,
@@ -291,7 +291,10 @@ pub struct AutoscaleArgs {
 
 #[derive(Debug, Args)]
 pub struct MetadataArgs {
-    /// TYPE NAME KEY=VALUE... KEY-..., or TYPE/NAME KEY=VALUE...
+    /// The objects to change, followed by the keys to set or remove
+    ///
+    /// Select objects with TYPE NAME or TYPE/NAME. To set a key, pass KEY=VALUE. To remove a key, add a trailing dash,
+    /// like "tier-".
     pub args: Vec<String>,
     /// Filter by label selector
     #[arg(short = 'l', long)]
@@ -322,7 +325,7 @@ pub struct MetadataArgs {
 
 #[derive(Debug, Args)]
 pub struct PatchArgs {
-    /// TYPE NAME or TYPE/NAME
+    /// Object to patch, as TYPE NAME or TYPE/NAME
     pub resource: Vec<String>,
     #[command(flatten)]
     pub files: FileArgs,
@@ -344,11 +347,11 @@ pub struct PatchArgs {
 
 #[derive(Debug, Clone, Copy, ValueEnum)]
 pub enum PatchType {
-    /// Merge objects, and lists of objects by their keys
+    /// Merge objects, and match list items by a key, such as the container name
     Strategic,
-    /// Merge objects, and replace everything else (RFC 7386)
+    /// Merge objects, but replace lists as a whole (RFC 7386)
     Merge,
-    /// A list of operations (RFC 6902)
+    /// Apply a list of operations (RFC 6902)
     Json,
 }
 

@@ -12,7 +12,8 @@ use crate::output::line_error;
 
 /// The Kubernetes annotation for a user-supplied change cause.
 pub const CHANGE_CAUSE: &str = "kubernetes.io/change-cause";
-/// Squall's annotation for the change that created a revision: time, author and command. It is set automatically.
+/// Squall's annotation for the change that created a revision. It holds the time, the author and the command, and is
+/// set even without `--record`.
 pub const CHANGE: &str = "squall.dev/change";
 
 /// Whether to record the command as the change cause (`--record`).
@@ -34,8 +35,8 @@ impl Cause {
 /// The maximum length of a recorded command, in characters. A patch on the command line can be long.
 const MAX_COMMAND_LENGTH: usize = 1_000;
 
-/// Returns the command line in canonical form, with long flags after the positional arguments: `squall create
-/// --filename=x.yaml --record=true`.
+/// Returns the command line in canonical form, with long flags after the positional arguments. An example is `squall
+/// create --filename=x.yaml --record=true`.
 pub fn command_line() -> String {
     let full = canonical(std::env::args_os().skip(1).map(|arg| arg.to_string_lossy().into_owned()));
     match full.char_indices().nth(MAX_COMMAND_LENGTH) {
@@ -58,7 +59,8 @@ pub fn warn_record_deprecated(cause: Cause) {
     }
 }
 
-/// Records the change and its cause on an object whose template has changed.
+/// Annotates an object whose pod template has changed. Sets [`CHANGE`] if the kind has revisions, and sets
+/// [`CHANGE_CAUSE`] if `--record` was passed.
 pub fn record_change(object: &mut Object, cause: Cause) {
     if has_revisions(object.kind()) {
         object.meta_mut().annotations.insert(CHANGE.to_owned(), describe_change());

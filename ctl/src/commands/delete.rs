@@ -79,7 +79,7 @@ async fn delete(
     if reply.deleted { Ok(None) } else { Ok(Some(reply.object()?.meta().uid.clone())) }
 }
 
-/// Formats a line like `pod "kubia" deleted from default namespace`, with `done` as the verb.
+/// Formats a line like `pod "kubia" deleted from default namespace`.
 pub fn deleted_message(resource: &ResourceRef, done: &str) -> String {
     let namespace = match resource.namespace.as_str() {
         "" => String::new(),

@@ -45,7 +45,7 @@ fn keep_logs(dir: tempfile::TempDir) {
     line_error(&format!("the logs of the cluster are in {}", path.join("cluster/logs").display()));
 }
 
-/// Shows each update of the view on a terminal, and otherwise prints one line per phase. Never returns.
+/// On a terminal, redraws the view at each update. Without a terminal, prints one line per phase. Never returns.
 async fn show(mut views: watch::Receiver<View>) {
     let start = Instant::now();
     let mut live = Live::new();

@@ -14,7 +14,8 @@ use crate::failure::Failure;
 use crate::output::{escaped, line_error, text};
 use crate::selection::{self, Namespaces, Query, Target};
 
-/// The schema-defined kinds whose description includes their pods.
+/// The kinds whose description includes their pods, among the kinds that are defined by a schema instead of a Rust
+/// type.
 const KINDS_WITH_PODS: [&str; 3] = ["DaemonSet", "PersistentVolumeClaim", "StatefulSet"];
 /// The namespace of the node Leases.
 const NODE_LEASE_NAMESPACE: &str = "kube-node-lease";
@@ -50,7 +51,8 @@ pub async fn run(context: &Context, args: DescribeArgs) -> Result<(), Failure> {
     Failure::all(failures)
 }
 
-/// Fetches the objects of a target. A name that does not exist is used as a prefix (kubectl: `describe rc kubia`).
+/// Fetches the objects of a target. As in kubectl, a name that matches no object is used as a prefix. For example,
+/// `describe rc kubia` finds `kubia-v1`.
 async fn find(
     context: &Context,
     target: &Target,

@@ -16,7 +16,7 @@ use crate::selection;
 /// The exit code for a failure. As in `diff`, exit code 1 means that there are differences.
 const EXIT_ERROR: u8 = 2;
 
-/// Shows the differences. Exit code 0: no differences; 1: differences; 2: failure.
+/// Shows the differences. Exits with 0 if there are none, with 1 if there are differences, and with 2 on failure.
 pub async fn run(context: &Context, args: DiffArgs) -> Result<(), Failure> {
     let mut failures = Vec::new();
     let documents = manifests::read(context, &args.filename, Depth::of(args.recursive), &mut failures)

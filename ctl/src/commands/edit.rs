@@ -69,7 +69,7 @@ struct Session<'a> {
     originals: Vec<Original>,
 }
 
-/// The outcome of saving one text.
+/// The outcome of saving the edited text.
 enum SaveOutcome {
     Done,
     /// Reopen the editor with these error lines above the text.
@@ -90,7 +90,7 @@ impl Session<'_> {
                 open_editor(file.path()).and_then(|()| std::fs::read_to_string(file.path()).map_err(Failure::error));
             let saved = match saved {
                 Ok(saved) => saved,
-                // Keep what the user typed even if the editor fails.
+                // If the editor fails, keep a copy of the file, unless the user has not changed anything.
                 Err(failure) if is_unchanged(file.path(), &shown) && problems.is_empty() => return Err(failure),
                 Err(failure) => {
                     let copy_path = keep(file)?;
@@ -104,7 +104,7 @@ impl Session<'_> {
                 line_error(&format!("A copy of your changes has been stored to {copy_path:?}"));
                 return Err(Failure::error("Edit cancelled, no valid changes were saved."));
             }
-            // Earlier rounds may have written some of the objects.
+            // Compare with the current objects, because an earlier save in this session may have written some of them.
             if edited == self.text() {
                 line_error("Edit cancelled, no changes made.");
                 return Ok(());
@@ -174,7 +174,8 @@ async fn write(
     edited: &Value,
 ) -> Result<Object, Error> {
     let kind = original.resource.kind;
-    // A two-way patch preserves concurrent changes to the fields that were not edited.
+    // Passing the original as the live object makes this a two-way patch. It contains only the edited fields, so
+    // concurrent changes to other fields are preserved.
     let mut patch = patch::three_way(kind, &original.json, edited, &original.json);
     if patch.pointer("/spec/template").is_some() {
         record_change_in_manifest(kind, &mut patch, Cause::Unchanged);

@@ -15,12 +15,13 @@ use crate::failure::{EXIT_USAGE, Failure};
 use crate::interruption::Interruption;
 use crate::output::{line, line_error, text};
 
-/// The default number of parallel clusters per CPU, and the upper limit. The clusters are mostly idle.
+/// The default number of parallel clusters per CPU, up to `MAX_CLUSTERS`. Several clusters fit on one CPU because they
+/// are mostly idle.
 const CLUSTERS_PER_CPU: usize = 3;
 const MAX_CLUSTERS: usize = 16;
 /// The default config file, which `--new` also writes.
 const CONFIG_FILE: &str = "explore.yaml";
-/// Progress is printed after this many plans.
+/// Progress is printed each time this many fault plans have run.
 const PROGRESS_INTERVAL: usize = 25;
 /// The exit code when no fault was triggered.
 const EXIT_INCONCLUSIVE: u8 = 4;
@@ -143,7 +144,8 @@ fn discover_manifests() -> Vec<Document> {
         .collect()
 }
 
-/// Reads the manifests that the user passed with `-f`, with paths that are valid for steps run in `dir`.
+/// Reads the manifests that the user passed with `-f`. The test steps run in `dir`, so the paths are made absolute
+/// unless `dir` is the current directory.
 fn read_manifests(paths: &[PathBuf], dir: &Path) -> Result<Vec<Document>, Failure> {
     let files = paths.iter().flat_map(|path| if path.is_dir() { manifest_files(path) } else { vec![path.clone()] });
     let absolute = |path: PathBuf| if dir == Path::new(".") { Ok(path) } else { std::path::absolute(path) };

@@ -36,7 +36,8 @@ async fn inject(fault: &Fault, flags: FaultFlags) -> Result<(), Failure> {
     let cluster = open(&flags.dir)?;
     let before = manual::active_faults(&cluster).await;
     let name = flags.name.unwrap_or_else(|| manual::unused_name(&cluster, fault, &before));
-    // A client can be partitioned only if its kubeconfig routes through the link proxies.
+    // Write the kubeconfig that routes a client through the link proxies. A fault can cut off a client only if the
+    // client uses this kubeconfig.
     if cluster.options().links {
         cluster.client_kubeconfig(0)?;
     }

@@ -162,7 +162,7 @@ async fn watch(
     }
 }
 
-/// Prints the rows of a watch. Headings and widths depend on the rows printed before.
+/// Prints the rows of a watch. The headings are printed only once, and column widths carry over from earlier rows.
 struct Printer<'a> {
     kind: Kind,
     args: &'a GetArgs,

@@ -78,7 +78,7 @@ impl KeyFilter {
                 }
                 let namespace = if target.kind.info().is_namespaced() { namespace.as_str() } else { "" };
                 let kind = target.kind.stored();
-                // The NUL terminator turns the prefix match into an exact match.
+                // `matches` also appends a NUL to the key, so this prefix matches only the exact name.
                 prefixes.extend(target.names.iter().map(|name| format!("{}\0", kind.key(namespace, name))));
                 if target.names.is_empty() {
                     prefixes.push(kind.collection(namespace));
@@ -103,7 +103,8 @@ impl KeyFilter {
     }
 }
 
-/// A cache of the kind of each key collection. A CRD may be created or deleted while the history is being read.
+/// Caches the kind for each collection, which is the first segment of a store key. Kinds are looked up on first use,
+/// because a CRD may be created or deleted while the history is being read.
 #[derive(Default)]
 struct Kinds(BTreeMap<String, Option<Kind>>);
 

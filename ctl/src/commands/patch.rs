@@ -80,8 +80,8 @@ pub fn template_change_patch(before: &Object, after: &Object) -> Option<Value> {
     annotation_patch(before, after, Cause::Unchanged)
 }
 
-/// Returns a second patch that records the first in annotations. It is separate because only the server knows the
-/// result of a patch.
+/// Returns a follow-up patch that records the user's patch in annotations. The annotations need a separate request,
+/// because only the server's response shows whether the pod template changed.
 fn annotation_patch(before: &Object, after: &Object, cause: Cause) -> Option<Value> {
     let template = |object: &Object| match object {
         Object::Deployment(deployment) => serde_json::to_value(&deployment.spec.template).ok(),

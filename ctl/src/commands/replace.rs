@@ -116,7 +116,8 @@ async fn create(
     reply.object()
 }
 
-/// Copies the live object's change annotation into the manifest. The annotation stays valid until the template changes.
+/// Copies the live object's [`CHANGE`] annotation into the manifest, so that the replace does not drop it. If the pod
+/// template changes, the caller updates the annotation afterwards. With `--record`, also sets the change cause.
 fn preserve_change_annotation(document: &mut Document, live: &Object, cause: Cause) {
     let change = live.meta().annotations.get(CHANGE).cloned();
     let Some(annotations) = manifest::annotations_mut(&mut document.json) else { return };

@@ -56,7 +56,7 @@ async fn scale(context: &Context, args: &ScaleArgs, changes: &Changes, resource:
     }
     let mut patch = json!({"spec": {"replicas": args.replicas}});
     if args.current_replicas.is_some_and(|expected| expected >= 0) || args.resource_version.is_some() {
-        // The write must fail if the object has changed since the check.
+        // Add a precondition, so that the write fails if the object has changed since the checks above.
         patch["metadata"] = json!({"resourceVersion": version});
     }
     let options = write_options(changes.dry_run, args.change.field_manager.as_deref());

@@ -46,7 +46,7 @@ async fn save(context: &Context, args: &SaveArgs) -> Result<(), Failure> {
     Ok(())
 }
 
-/// Only the owner may read and write.
+/// The file mode that lets only the owner read and write.
 const OWNER_ONLY: u32 = 0o600;
 
 async fn write(context: &Context, path: &Path) -> Result<SnapshotSummary, Failure> {

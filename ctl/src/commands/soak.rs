@@ -11,8 +11,9 @@ use crate::interruption::Interruption;
 use crate::output::{line, line_error, number};
 use crate::topology::DEFAULT_APISERVERS;
 
-/// Runs a soak test on a temporary cluster, and fails with every violation. The first signal ends the test early, with
-/// a verdict on the work done so far. A second signal aborts it.
+/// Runs a soak test on a temporary cluster. If there are violations, the error lists all of them.
+///
+/// The first signal ends the test early, with a verdict on the work done so far. A second signal aborts the test.
 pub async fn run(args: SoakArgs) -> Result<(), Failure> {
     let seed = args.seed.unwrap_or_else(|| fastrand::u64(..));
     let length = match args.duration {

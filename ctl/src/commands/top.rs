@@ -15,10 +15,10 @@ use crate::failure::Failure;
 use crate::output::{line_error, print_cells};
 
 const GAP: usize = 3;
-/// One mebibyte, in thousandths of a byte.
+/// One mebibyte in the unit of `Milli`, which counts thousandths of a byte.
 const MEBIBYTE: i128 = 1_024 * 1_024 * 1_000;
 
-/// CPU and memory usage.
+/// The usage as `(cpu, memory)`.
 type Amounts = (Milli, Milli);
 
 /// Runs a command.

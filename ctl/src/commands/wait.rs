@@ -23,9 +23,9 @@ const WEEK: Duration = Duration::from_secs(7 * 24 * 3_600);
 enum Goal {
     Delete,
     Create,
-    /// A condition and its value.
+    /// The type of a status condition, and its expected status.
     Condition(String, String),
-    /// A path and its expected value; `None` for any value.
+    /// A JSONPath and its expected value. `None` accepts any value.
     Path(Path, Option<String>),
 }
 

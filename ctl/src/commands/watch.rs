@@ -35,7 +35,7 @@ pub async fn run(global: &Global, args: WatchArgs) -> Result<(), Failure> {
     }
     let cluster = Cluster::open(&dir, Lifetime::Detached)?;
     let mut interruption = Interruption::listen()?;
-    // The terminal is restored however the view ends.
+    // The terminal is restored in both cases: when the user quits, and when a signal cancels the view.
     tokio::select! {
         result = terminal::watch(&cluster) => Ok(result?),
         _ = interruption.wait() => Ok(()),

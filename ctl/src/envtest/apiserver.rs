@@ -1,5 +1,5 @@
-//! The `kube-apiserver` replacement: a cluster with one apiserver, which also listens on the suite's address with the
-//! suite's certificates.
+//! The `kube-apiserver` replacement for envtest suites. It runs a cluster with one apiserver. That apiserver also
+//! listens on the address that the test suite chose, and uses the suite's certificates there.
 
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::path::Path;
@@ -73,7 +73,8 @@ pub async fn serve(flags: &Flags, mut shutdown: Shutdown) -> Result<(), Failure>
     let cert_dir = Path::new(required(flags, "cert-dir")?);
     let suite = Suite {
         listen: address(flags)?,
-        // A full cluster keeps its own Service range, because its nodes can serve only that range on this machine.
+        // A full cluster ignores the suite's Service range. Its nodes serve Service IPs on this machine, which works
+        // only with the cluster's own range.
         services: flags
             .get("service-cluster-ip-range")
             .filter(|range| mode != Mode::Full && is_usable_range(range))
@@ -123,8 +124,8 @@ fn address(flags: &Flags) -> Result<SocketAddr, Failure> {
     Ok(SocketAddr::new(host, port))
 }
 
-/// Returns whether `range` can be used as the Service range. Other ranges, such as IPv6, are replaced by the cluster's
-/// default.
+/// Returns whether `range` can be used as the Service range, which must be IPv4 with a prefix from /12 to /30. For any
+/// other range, the cluster uses its default.
 fn is_usable_range(range: &str) -> bool {
     range.parse::<Cidr>().is_ok_and(|range| (2..=20).contains(&range.bits()))
 }

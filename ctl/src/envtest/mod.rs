@@ -1,7 +1,8 @@
-//! Replacements for the binaries that an envtest suite starts.
+//! Replacements for the binaries that an envtest suite starts. A suite is the set of tests of a controller that uses
+//! controller-runtime's envtest package.
 //!
-//! `apiserver` replaces `kube-apiserver`. `etcd` is a stub, because a Squall cluster has its own store. `flags` parses
-//! the command line of both.
+//! The `apiserver` module replaces `kube-apiserver`. The `etcd` module is a stub, because a Squall cluster has its own
+//! store. The `flags` module parses the command lines of both binaries.
 
 mod apiserver;
 mod etcd;
@@ -20,10 +21,11 @@ use crate::interruption::Interruption;
 use crate::output::{line, report};
 use flags::Flags;
 
-/// The binary names that a suite looks for. Invoked as `kubectl`, this binary is the normal CLI.
+/// The binary names that a suite looks for. All of them are symlinks to Squall. When invoked as `kubectl`, Squall runs
+/// its normal CLI.
 pub const BINARY_NAMES: [&str; 3] = ["etcd", "kube-apiserver", "kubectl"];
 
-/// An envtest binary that this binary can act as.
+/// An envtest binary that Squall can act as.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum EnvtestBinary {
     /// `etcd`.
@@ -68,7 +70,8 @@ impl EnvtestBinary {
         }
     }
 
-    /// Returns the help text. envtest searches it for version-specific flags, none of which are needed here.
+    /// Returns the help text. envtest searches the help to learn which flags a binary supports, but Squall needs none
+    /// of those optional flags.
     const fn help(self) -> &'static str {
         match self {
             Self::Etcd => {
@@ -84,8 +87,8 @@ impl EnvtestBinary {
     }
 }
 
-/// The shutdown trigger: a signal, or the exit of the test suite that started this process, even if the suite was
-/// killed.
+/// Triggers shutdown when a signal arrives, or when the test suite that started this process exits. Watching the
+/// suite's process also covers a suite that is killed before it can clean up.
 pub struct Shutdown {
     interruption: Interruption,
     suite_pid: u32,

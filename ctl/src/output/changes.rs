@@ -25,7 +25,8 @@ impl Changes {
         Ok(Self { format: Format::parse(output)?, dry_run })
     }
 
-    /// Prints `deployment.apps/kubia image updated`, or the object itself.
+    /// Prints a line such as `deployment.apps/kubia image updated`. If `-o` selects another format, prints the object
+    /// in that format instead.
     pub fn report(&self, object: &Object, outcome: &str) -> Result<(), Failure> {
         if self.format.is_table() {
             self.print_line(&format!("{} {outcome}", named(object)));

@@ -24,8 +24,10 @@ impl Live {
         self.drawn.is_some()
     }
 
-    /// Shows `lines`, with the time `stamp` before the first. In a pipe, prints them only when `state` changes. `state`
-    /// should omit values that change constantly.
+    /// Shows `lines`, with the time `stamp` before the first line.
+    ///
+    /// In a pipe, the lines are printed only when `state` differs from the previous call. `state` should therefore omit
+    /// values that change constantly.
     pub fn show(&mut self, stamp: &str, state: &str, lines: &[String]) {
         match self.drawn {
             Some(drawn) => {

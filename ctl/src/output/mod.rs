@@ -20,7 +20,8 @@ pub use table::{TableOptions, print_cells, print_table, rows_as_text};
 
 use crate::failure::Failure;
 
-/// The first error from writing to stdout. Commands continue after the error, so that they finish what they started.
+/// The first error from writing to stdout. A command keeps running after such an error, so that it does not leave its
+/// changes half done.
 static STDOUT_ERROR: OnceLock<io::Error> = OnceLock::new();
 
 /// Prints a line to stdout. Control characters are escaped, because the text may come from other users.

@@ -106,7 +106,7 @@ pub fn named(object: &Object) -> String {
 /// Options for output that is not a table.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct PrintOptions {
-    /// Print a single object by itself, not in a list: it was requested by name.
+    /// Print a single object by itself instead of in a `List`. This is set when the object was requested by name.
     pub single: bool,
     /// Include `metadata.managedFields`.
     pub managed_fields: bool,

@@ -7,7 +7,7 @@ use squall_api::{Kind, Object};
 
 use super::line;
 
-/// Spaces between two columns. A column with its gap has at least twice this width.
+/// The number of spaces between two columns. A column, including this gap, is at least twice as wide as the gap.
 const GAP: usize = 3;
 
 /// The options for printing a table.
@@ -24,7 +24,7 @@ pub struct TableOptions {
     pub label_columns: Vec<String>,
     /// Start with a column for the watch event: `ADDED`, `MODIFIED` or `DELETED`.
     pub event: Option<&'static str>,
-    /// Minimum widths of the columns: those of the rows that are already printed.
+    /// The minimum width of each column, so that new rows line up with the rows that were already printed.
     pub widths: Vec<usize>,
 }
 
@@ -40,7 +40,8 @@ pub fn print_table(kind: Kind, objects: &[Object], rows: &TableOptions, now: Tim
     widths
 }
 
-/// Returns the heading of each column for an object's kind, and whether the column appears only in wide tables.
+/// Returns the heading of each column for an object's kind. The `Width` says whether the column appears only with `-o
+/// wide`.
 fn columns(kind: Kind, object: Option<&Object>) -> Vec<(String, Width)> {
     match object.and_then(Object::version).map(|version| version.columns()) {
         Some(columns) if !columns.is_empty() => {

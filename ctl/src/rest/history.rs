@@ -1,4 +1,5 @@
-//! The history of objects in a cluster without a journal, reconstructed from managed fields and events.
+//! The history of objects in an external cluster, reconstructed from managed fields and events. Unlike Squall, such a
+//! cluster keeps no journal of its changes.
 
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
@@ -22,7 +23,7 @@ const MAX_FIELDS: usize = 8;
 #[derive(Debug, PartialEq, Eq)]
 struct Entry {
     time: Option<Timestamp>,
-    /// `deployment.apps/web`
+    /// The object's type and name, such as `deployment.apps/web`.
     object: String,
     text: String,
     fields: Vec<String>,
@@ -48,7 +49,7 @@ pub async fn run(context: &Context, args: &HistoryArgs) -> Result<(), Failure> {
         }
         let events = Api::<Event>::new(context.client.clone(), &namespace);
         let events = match events.list("", &format!("involvedObject.kind={}", kind.info().kind)).await {
-            // The bridge has already warned about the missing events.
+            // The client has already warned that events are left out.
             Err(error) if error.is(Reason::Forbidden) => Vec::new(),
             events => events?,
         };

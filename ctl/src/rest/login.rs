@@ -15,7 +15,7 @@ use crate::failure::Failure;
 pub struct Credentials {
     /// The bearer token, or empty.
     pub token: String,
-    /// The certificate and key, or empty.
+    /// The client certificate and its private key. Both are empty if the user has no certificate.
     pub identity: (Vec<u8>, Vec<u8>),
 }
 

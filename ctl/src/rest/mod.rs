@@ -3,8 +3,9 @@
 //! Commands reach such a cluster through an in-process bridge that translates Squall's gRPC requests into REST
 //! requests. Nothing is ever written.
 //!
-//! `server` sends the REST requests, with credentials from `login`. `bridge` implements the gRPC services using
-//! `objects`. `history` reconstructs what it can of an object's past.
+//! - `server` sends the REST requests, with credentials from the `login` module.
+//! - `bridge` implements the gRPC services, and `objects` converts their messages.
+//! - `history` reconstructs an object's past as far as possible.
 
 mod bridge;
 pub mod history;
@@ -28,25 +29,27 @@ use crate::failure::Failure;
 use bridge::Bridge;
 use server::Server;
 
-/// The maximum size of a bridge message, and the size of the bridge's buffer.
+/// The maximum size of a gRPC message from the bridge.
 const MAX_MESSAGE_BYTES: usize = 256 << 20;
 const BUFFER_BYTES: usize = 1 << 20;
 
-/// A client for a cluster that is not reached with Squall's usual certificates.
+/// A client for a cluster whose kubeconfig was not written by Squall.
 pub struct Connection {
     pub client: Client,
-    /// Whether the cluster is a Squall cluster after all, and therefore writable.
+    /// Whether the server turned out to be a Squall cluster, which is writable.
     pub is_squall: bool,
 }
 
-/// Returns a client for the kubeconfig's cluster, or `None` if it is a Squall cluster with the usual certificates.
+/// Returns a client for the kubeconfig's cluster. Returns `None` if the caller should use the normal Squall client
+/// instead.
 pub async fn client(config: &Kubeconfig) -> Result<Option<Connection>, Failure> {
     let Some(cluster) = config.external_cluster()? else { return Ok(None) };
     let server = Server::of(&cluster).await?;
     match server.version().await {
         Ok(version) if version.contains("+squall") => return squall_connection(&cluster),
         Ok(_) => {}
-        // The server did not respond. It may be a Squall cluster, whose own client retries and gives a better error.
+        // The server did not respond. It may be a Squall cluster, so fall back to the normal client, which retries and
+        // gives a better error.
         Err(error)
             if error.is(Reason::InternalError)
                 && !error.status.message.contains("certificate")
@@ -65,8 +68,8 @@ pub async fn client(config: &Kubeconfig) -> Result<Option<Connection>, Failure> 
     }))
 }
 
-/// Returns a client for a Squall cluster whose certificate names its address, such as one that serves a test suite.
-/// Returns `None` for token authentication, which the usual client handles.
+/// Returns a client for a Squall cluster whose server certificate is issued for its address, such as a cluster that
+/// serves an envtest suite. Returns `None` for token authentication, which the normal Squall client handles.
 fn squall_connection(cluster: &ExternalCluster) -> Result<Option<Connection>, Failure> {
     let (Trust::Authority(authority), (certificate, key)) = (&cluster.trust, &cluster.identity) else {
         return Ok(None);

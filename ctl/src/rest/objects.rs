@@ -155,7 +155,7 @@ async fn send_initial_events(
                 resource_version: page.resource_version.clone(),
                 initial_events_end: false,
             };
-            // If the watcher is gone, sending the next watch event detects it.
+            // Ignore a closed channel here. The caller detects it when it sends the next watch event.
             watcher.send(Ok(added)).await.ok();
         }
         if page.continue_token.is_empty() {

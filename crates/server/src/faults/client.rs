@@ -67,7 +67,7 @@ impl FaultClient {
         convert_response(result).map(drop)
     }
 
-    /// Removes a fault and returns its receipt.
+    /// Removes a fault and returns its receipt, which reports how often the fault took effect.
     pub async fn heal(&self, name: &str) -> Result<Receipt, FaultClientError> {
         let result = self.client.clone().heal(HealRequest { name: name.to_owned() }).await;
         convert_response(result)?
@@ -75,8 +75,9 @@ impl FaultClient {
             .ok_or_else(|| FaultClientError::Rejected("the reply has no receipt".to_owned()))
     }
 
-    /// Taps the requests of some apiserver clients. Returns once the tap is active, so that their steps wait for
-    /// rulings.
+    /// Opens a tap, which intercepts the apiserver requests of the clients that match `filter`. Returns once the tap is
+    /// active. From then on, each step of such a request waits for a decision, which the caller sends through the
+    /// handle.
     pub async fn tap(&self, filter: Askers) -> Result<(TapHandle, Steps), FaultClientError> {
         let (handle, sent) = TapHandle::with_filter(filter);
         let mut client = self.client.clone().max_decoding_message_size(usize::MAX);

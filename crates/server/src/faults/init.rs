@@ -7,7 +7,8 @@ use crate::flags::FaultFlags;
 use crate::faults::service::Target;
 use crate::faults::{mutants, process, service};
 
-/// Applies the flags: selects the mutant and starts the faults service, which runs until the current runtime shuts down.
+/// Applies the flags. `--mutant` disables one safety mechanism. `--faults` starts the faults service, which runs until
+/// the current runtime shuts down.
 pub fn init(flags: &FaultFlags) -> anyhow::Result<()> {
     init_with(flags, process())
 }

@@ -2,11 +2,11 @@
 //! without this socket accepts no faults.
 //!
 //! - `init` enables fault injection for a process.
-//! - `registry` holds the active faults of this process. `clock`, `watches` and the apiserver's disk look them up
-//!   there.
+//! - `registry` holds the active faults of this process. The `clock` and `watches` modules, and the apiserver's disk
+//!   code, look up their faults there.
 //! - `client` and `service` are the two sides of the gRPC protocol.
-//! - `taps` let an external process intercept individual requests.
-//! - `mutants` disable safety mechanisms, to check that their absence is detected.
+//! - `taps` lets an external process intercept individual requests.
+//! - `mutants` disables safety mechanisms, to check that the tests then fail.
 
 mod client;
 mod clock;

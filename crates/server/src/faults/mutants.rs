@@ -1,9 +1,9 @@
-//! Mutants: safety mechanisms that a debug build can disable, to check that a scenario detects their absence. A release
-//! build rejects any request to disable one.
+//! A mutant is a process with one safety mechanism disabled. Mutants verify the tests: a scenario must fail when the
+//! mechanism that it tests is missing. Only debug builds can run as mutants.
 
 use std::sync::OnceLock;
 
-/// A safety mechanism that can be disabled. Each variant describes the behavior without it.
+/// A safety mechanism that can be disabled. Each variant describes how the process behaves without the mechanism.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Mutant {
     /// A controller acts again before its cache contains its own last write.
@@ -18,7 +18,7 @@ pub enum Mutant {
     NoDraining,
     /// A write is acknowledged before it is on disk.
     NoSync,
-    /// A member serves reads from its local state without checking that it is up to date.
+    /// An apiserver serves reads from its local state without checking that the state is up to date.
     LocalReads,
     /// A kubelet does not remove the containers of deleted pods.
     KeepZombies,
@@ -32,15 +32,15 @@ pub enum Mutant {
     OneBackend,
     /// A StatefulSet force-deletes a pod on an unreachable node, and replaces it immediately.
     ForceAway,
-    /// A StatefulSet replaces outdated pods without counting those that are missing.
+    /// A StatefulSet keeps replacing outdated pods, regardless of how many pods are already missing.
     NoLimit,
     /// A StatefulSet creates each pod without waiting for those before it.
     NoOrder,
-    /// A Job counts pods again that its status has already recorded.
+    /// A Job counts a finished pod again, although its status has already recorded that pod.
     CountAgain,
     /// A Job removes its finalizer from pods before its status has recorded them.
     LetGo,
-    /// A CronJob starts a Job for its latest scheduled time, even if that time already had a Job.
+    /// A CronJob starts a Job for its latest scheduled time, even if it has already started one for that time.
     ForgetTimes,
     /// A DaemonSet creates a pod on a node before the old one is gone.
     TwoDaemons,
@@ -76,7 +76,7 @@ impl Mutant {
         Self::ShareVolumes,
     ];
 
-    /// Returns the name for the command line: `stale-reads`.
+    /// Returns the name on the command line, such as `stale-reads`.
     #[must_use]
     pub const fn as_str(self) -> &'static str {
         match self {

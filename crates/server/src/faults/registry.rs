@@ -26,7 +26,7 @@ pub struct FaultRegistry {
     updates: watch::Sender<u64>,
 }
 
-/// The faults that apply to the current operation. The caller that applies them must also call [`Self::count`].
+/// The faults that apply to the current operation. A caller that applies the faults must also call [`Self::count`].
 #[derive(Debug, Clone)]
 pub struct FaultMatch<T> {
     /// The combined value of all these faults.
@@ -80,7 +80,8 @@ impl FaultRegistry {
         found
     }
 
-    /// Finds the matching faults and returns the largest value. Counting it counts all of them.
+    /// Finds the matching faults and returns the largest value. [`FaultMatch::count`] then counts every matching fault,
+    /// not only the largest.
     pub fn worst<T: Ord>(&self, extract: impl Fn(&What) -> Option<T>) -> Option<FaultMatch<T>> {
         self.find(extract, Ord::max)
     }

@@ -15,11 +15,12 @@ use tonic::{Request, Response, Status, Streaming};
 
 use crate::faults::taps;
 
-/// A target of faults: a process, or the links of a cluster.
+/// Something that faults can be injected into: a process, or the network links between a cluster's processes.
 pub trait Target: Send + Sync + 'static {
     /// Activates a fault, replacing any fault with the same name. The error explains why the fault is not supported.
     fn inject(&self, fault: Fault) -> Result<(), String>;
-    /// Removes a fault and returns its receipt. `None` if there is no fault of this name.
+    /// Removes a fault and returns its receipt, which reports the fault's effect. Returns `None` if no fault has this
+    /// name.
     fn heal(&self, name: &str) -> Option<Receipt>;
     /// Returns the active faults.
     fn list(&self) -> Vec<InForce>;

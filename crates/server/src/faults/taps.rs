@@ -1,8 +1,10 @@
-//! Taps let an external process rule on each step of selected clients' requests, in order to observe, delay or fail
-//! them.
+//! A tap lets an external process observe, delay or fail the requests of selected apiserver clients.
 //!
-//! The apiserver only reports steps and applies the rulings. The tapping process decides what to do, and counts
-//! requests across members. When a tap's stream ends, every waiting step continues.
+//! A request passes through several steps in the apiserver. The apiserver reports each step to the tapping process, and
+//! waits for a decision, which is called a ruling. The apiserver has no other tap logic. The tapping process decides
+//! what to do, and it can count a client's requests across all apiservers.
+//!
+//! When a tap's stream ends, every waiting step continues.
 
 use std::collections::HashMap;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
@@ -39,12 +41,12 @@ impl TapHandle {
         (Self(sender), first.chain(ReceiverStream::new(receiver)))
     }
 
-    /// Rules on a step. Without a verdict, the step continues normally.
+    /// Sends the ruling for a step. Without a verdict, the step continues normally.
     pub async fn rule(&self, step: u64, verdict: Option<Verdict>) {
         self.send(Order::Ruling(Ruling { step, verdict })).await;
     }
 
-    /// Makes each open watch request a ruling on whether it continues.
+    /// Makes every open watch ask the tapping process whether the watch may continue.
     pub async fn prod(&self) {
         self.send(Order::Prod(true)).await;
     }
@@ -66,7 +68,7 @@ struct Tap {
 /// All taps in this process.
 struct Taps {
     open: Mutex<Vec<Arc<Tap>>>,
-    /// Whether any tap is open, so that requests take no lock otherwise.
+    /// Whether any tap is open. While none is, requests do not need to take the lock.
     any: AtomicBool,
     prods: watch::Sender<()>,
     next_id: AtomicU64,

@@ -5,8 +5,8 @@ use std::time::{Duration, Instant};
 use crate::faults::registry::{FaultMatch, FaultRegistry, process};
 use crate::faults::{WatchFault, What};
 
-/// Returns the delay of events about an object (`Pod`, `default/kubia`). [`Duration::MAX`] means until the fault is
-/// healed.
+/// Returns the delay of events about an object. For example, `kind` is `Pod` and `object` is `default/kubia`.
+/// [`Duration::MAX`] means that events are held until the fault is healed.
 pub(crate) fn delay(registry: &FaultRegistry, kind: &str, object: &str) -> Option<FaultMatch<Duration>> {
     registry.worst(|what| match what {
         What::Watch(fault) if applies_to(fault, kind, object) => Some(match fault.delay_ms {

@@ -14,7 +14,7 @@ use crate::flags::tls::TlsFlags;
 /// The flags of `apiserver serve`.
 #[derive(Debug, Clone, PartialEq, Eq, Args)]
 pub struct ApiserverFlags {
-    /// Name of this member, such as apiserver-0
+    /// Name of this member of the cluster, such as apiserver-0
     #[arg(long = crate::flags::NAME)]
     pub name: String,
 
@@ -28,11 +28,11 @@ pub struct ApiserverFlags {
 
     /// Also listen on this address, which is shared by all apiservers on this machine
     ///
-    /// Any running apiserver serves requests on the shared address.
+    /// Any running apiserver can accept a connection to this address, so clients do not depend on one apiserver.
     #[arg(long, value_name = "ADDRESS", requires = "handover")]
     pub shared_listen: Option<SocketAddr>,
 
-    /// Unix socket over which the apiservers hand over the shared listener
+    /// Unix socket over which the apiservers pass each other the listener of --shared-listen
     #[arg(long, value_name = "SOCKET", requires = "shared_listen")]
     pub handover: Option<PathBuf>,
 
@@ -50,7 +50,10 @@ pub struct ApiserverFlags {
     #[arg(long, conflicts_with = "founder")]
     pub join: bool,
 
-    /// Reach other members through link proxies that listen on this port of their addresses
+    /// Connect to other members through link proxies on this port
+    ///
+    /// A link proxy forwards traffic so that faults can cut or delay it. The proxy listens on the IP address of the
+    /// destination member.
     #[arg(long, value_name = "PORT")]
     pub link_port: Option<u16>,
 
@@ -74,7 +77,9 @@ pub struct ApiserverFlags {
     #[arg(long)]
     pub election_ms: Option<u64>,
 
-    /// Maximum size in MiB of the journal, which records every change and its author; 0 disables it
+    /// Maximum size of the journal in MiB; 0 disables the journal
+    ///
+    /// The journal records every change and its author.
     #[arg(long, value_name = "MIB", default_value_t = 1024)]
     pub journal_mib: u64,
 
@@ -86,11 +91,11 @@ pub struct ApiserverFlags {
     #[arg(long, value_name = "FILE")]
     pub service_account_key: Option<PathBuf>,
 
-    /// Also listen on this address, for a test suite that uses its own certificates
+    /// Also listen on this address, for an envtest suite that uses its own certificates
     #[arg(long, value_name = "ADDRESS", requires = "suite_certs")]
     pub suite_listen: Option<SocketAddr>,
 
-    /// Directory with the test suite's server.crt, server.key and client CA (ca.crt)
+    /// Directory with the envtest suite's server.crt, server.key and client CA (ca.crt)
     #[arg(long, value_name = "DIR", requires = "suite_listen")]
     pub suite_certs: Option<PathBuf>,
 

@@ -6,7 +6,7 @@ use std::ffi::OsString;
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct ArgList(Vec<OsString>);
 
-/// Returns the long form of a flag: `--name`.
+/// Returns the long form of a flag, such as `--name`.
 #[must_use]
 pub fn long(name: &str) -> String {
     format!("--{name}")

@@ -4,7 +4,7 @@ use std::fmt::{self, Display};
 use std::net::Ipv4Addr;
 use std::str::FromStr;
 
-/// An IPv4 address range: `127.64.0.0/20`.
+/// An IPv4 address range, such as `127.64.0.0/20`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Cidr {
     base: Ipv4Addr,

@@ -11,14 +11,18 @@ use crate::flags::arg_list::ArgList;
 #[derive(Debug, Clone, Default, PartialEq, Eq, Args)]
 pub struct ContainerFlags {
     /// Image catalog to use in addition to the built-in images
+    ///
+    /// An image catalog is a YAML file that describes how simulated images behave.
     #[arg(long, value_name = "FILE")]
     pub images: Option<PathBuf>,
 
-    /// Fail to pull images that are not in the catalog
+    /// Fail the pull of any image that is not in the image catalog
     #[arg(long)]
     pub strict_images: bool,
 
-    /// Retry another pod of a Service when a connection is refused (kube-proxy does not)
+    /// Try another pod of a Service when a connection is refused
+    ///
+    /// kube-proxy does not retry such connections.
     #[arg(long)]
     pub retry_backends: bool,
 
@@ -26,16 +30,18 @@ pub struct ContainerFlags {
     #[arg(long, value_name = "FILE")]
     pub losses: Option<PathBuf>,
 
-    /// How to run process images
+    /// How to run real programs in pods
+    ///
+    /// A process image, such as process:./web, runs a program from this machine instead of a simulated container.
     #[arg(long, value_name = "MODE", value_enum, default_value_t)]
     pub process_images: ProcessImages,
 
-    /// Base directory for the relative paths of process images
+    /// Base directory for relative paths in image names such as process:./web
     #[arg(long = "program-folder", value_name = "DIR")]
     pub program_dir: Option<PathBuf>,
 }
 
-/// How process images are isolated from the host.
+/// How the real program of a process image, such as `process:./web`, is isolated from the host.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, ValueEnum, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum ProcessImages {
@@ -46,7 +52,7 @@ pub enum ProcessImages {
     Isolated,
     /// Run unconfined, with all of your privileges
     Plain,
-    /// Do not run process images
+    /// Never run the program
     Off,
 }
 

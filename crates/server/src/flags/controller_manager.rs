@@ -13,7 +13,7 @@ pub const LEASE: &str = "kube-controller-manager";
 /// The flags of a controller-manager.
 #[derive(Debug, Clone, PartialEq, Eq, Args)]
 pub struct ControllerManagerFlags {
-    /// Name of this process and its identity in leader election, like controller-manager-0
+    /// Name of this process, like controller-manager-0; also used as its leader election identity
     #[arg(long = crate::flags::NAME)]
     pub name: String,
 
@@ -33,7 +33,10 @@ pub struct ControllerManagerFlags {
     #[arg(long, value_name = "NAME", default_value = LEASE)]
     pub leader_elect_resource_name: String,
 
-    /// Reach apiservers through link proxies that listen on this port of their addresses
+    /// Connect to apiservers through link proxies on this port
+    ///
+    /// A link proxy forwards traffic so that faults can cut or delay it. The proxy listens on the IP address of the
+    /// apiserver.
     #[arg(long, value_name = "PORT")]
     pub link_port: Option<u16>,
 

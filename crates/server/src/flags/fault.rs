@@ -6,14 +6,14 @@ use clap::Args;
 
 use crate::flags::arg_list::ArgList;
 
-/// The flags for fault injection and mutants.
+/// The flags for fault injection and for mutants. A mutant is a process with one safety mechanism disabled.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Args)]
 pub struct FaultFlags {
     /// Accept fault injection requests on this Unix socket
     #[arg(long, value_name = "FILE")]
     pub faults: Option<PathBuf>,
 
-    /// Disable this safety mechanism to verify that the checks detect its absence
+    /// Disable this safety mechanism, to verify that the checks then fail
     #[arg(long, value_name = "NAME", hide = true)]
     pub mutant: Option<String>,
 }

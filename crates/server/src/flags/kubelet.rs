@@ -14,7 +14,7 @@ use crate::flags::tls::TlsFlags;
 
 /// The flag that carries the name of a kubelet's node.
 pub const NODE: &str = "node";
-/// The flag that carries the node range of a multi-node kubelet.
+/// The flag that carries the range of nodes, for a kubelet process that runs many nodes.
 pub const NODES: &str = "nodes";
 
 /// The flags of `kubelet-sim agent`.
@@ -30,7 +30,8 @@ pub struct KubeletFlags {
 
     /// Address range of the node and its pods
     ///
-    /// The node uses the first address. With --nodes, each further node uses the next range.
+    /// The node uses the first address. With --nodes, this is the range of the first node, and the other nodes use the
+    /// ranges that follow it.
     #[arg(long, value_name = "CIDR")]
     pub pod_cidr: Cidr,
 
@@ -38,11 +39,14 @@ pub struct KubeletFlags {
     #[arg(long, value_name = "FILE")]
     pub runtime: Option<PathBuf>,
 
-    /// The container flags of a multi-node kubelet. A standalone runtime takes them directly.
+    /// The container flags, which apply only with `--nodes`. Otherwise the runtime is a separate process, and these
+    /// flags are passed to that process.
     #[command(flatten)]
     pub containers: ContainerFlags,
 
-    /// Delay endpoint removal by up to one second of cluster time, as kube-proxy may
+    /// Delay endpoint removal by up to one second, to imitate a slow kube-proxy
+    ///
+    /// The delay is ten times shorter with --timing fast.
     #[arg(long)]
     pub late_services: bool,
 
@@ -54,7 +58,10 @@ pub struct KubeletFlags {
     #[arg(long, value_enum, default_value_t)]
     pub timing: TimingProfile,
 
-    /// Reach apiservers through link proxies that listen on this port of their addresses
+    /// Connect to apiservers through link proxies on this port
+    ///
+    /// A link proxy forwards traffic so that faults can cut or delay it. The proxy listens on the IP address of the
+    /// apiserver.
     #[arg(long, value_name = "PORT")]
     pub link_port: Option<u16>,
 

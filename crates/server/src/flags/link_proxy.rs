@@ -1,4 +1,5 @@
-//! The flags of the link proxy, which forwards traffic between members.
+//! The flags of the link proxy, which forwards traffic between the processes of a cluster so that faults can cut or
+//! delay it.
 
 use std::path::PathBuf;
 

@@ -1,7 +1,8 @@
 //! The command-line flags of every server.
 //!
-//! A server parses its flags struct with clap. A launcher builds the same struct and calls `to_args`, so a misspelled
-//! flag is a compile error. Server output that a launcher parses is also defined here.
+//! Each server parses its flags into a struct with clap. The launcher, which starts the servers of a cluster, builds
+//! the same struct and calls `to_args`. A misspelled flag is therefore a compile error. This module also defines the
+//! server output that the launcher parses.
 //!
 //! Each `to_args` destructures its struct, so a new flag cannot be forgotten. A round-trip test covers each struct.
 
@@ -41,5 +42,5 @@ pub use summary::SnapshotSummary;
 pub use timing::TimingProfile;
 pub use tls::TlsFlags;
 
-/// The flag that carries a member's name.
+/// The flag that carries the name of a member, which is one process of a cluster.
 pub const NAME: &str = "name";

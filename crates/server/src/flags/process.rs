@@ -11,7 +11,7 @@ pub struct ProcessFlags {
     #[arg(long, env = "SQUALL_LOG")]
     pub log: Option<String>,
 
-    /// Shut down when standard input closes, as it does when the parent process dies
+    /// Shut down when standard input closes, for example because the parent process died
     #[arg(long)]
     pub end_with_stdin: bool,
 

@@ -1,4 +1,4 @@
-//! The flags for restoring a member's data.
+//! The flags for restoring an apiserver's data from a snapshot.
 
 use std::path::PathBuf;
 
@@ -21,7 +21,7 @@ pub struct RestoreFlags {
     #[arg(long, value_name = "DIR")]
     pub data_dir: PathBuf,
 
-    /// Member of the new group, such as 1=https://127.0.0.1:6443; repeat for each member
+    /// Member of the new Raft group, such as 1=https://127.0.0.1:6443; repeat for each member
     #[arg(long, value_name = "ID=URL", required = true)]
     pub founder: Vec<Founder>,
 }

@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 pub struct SnapshotSummary {
     /// The store's revision when the snapshot was taken.
     pub revision: u64,
-    /// The checksum of the state, as members report it.
+    /// The checksum of the state. Running apiservers report the same kind of checksum.
     pub state_hash: u64,
     /// The number of objects, including internal objects such as Service IP allocations.
     pub objects: u64,

@@ -10,17 +10,17 @@ const UNAUTHENTICATED: &str = "system:unauthenticated";
 const AUTHENTICATED: &str = "system:authenticated";
 /// Members of this group may do everything.
 const MASTERS: &str = "system:masters";
-/// The user of an apiserver's certificate.
+/// The user name in an apiserver's certificate. It identifies a member of the Raft group.
 pub const MEMBER: &str = "kube-apiserver";
 /// The group of kubelets.
 pub const NODES: &str = "system:nodes";
 const NODE_PREFIX: &str = "system:node:";
-/// The group of multi-node kubelets.
+/// The group of multi-node kubelets. A multi-node kubelet is one process that runs the kubelets of many nodes.
 const MULTI_NODE_GROUP: &str = "system:node-crowds";
 /// The prefix of a multi-node kubelet's user name. It is followed by the half-open range of its nodes, like `0..5000`.
 const MULTI_NODE_PREFIX: &str = "system:node-crowd:";
 
-/// The caller of a request. Clones share the names.
+/// The caller of a request. Cloning is cheap, because clones share the user name and groups.
 #[derive(Debug, Clone)]
 pub struct Caller {
     inner: Arc<Names>,
@@ -105,7 +105,7 @@ impl Caller {
         Self::of(ANONYMOUS, groups)
     }
 
-    /// Creates the caller for the server itself, and for clients that it trusts equally.
+    /// Creates the caller for the server's own requests, and for clients that are trusted as much as the server itself.
     #[must_use]
     pub fn server() -> Self {
         Self::new("system:apiserver", &[MASTERS])
@@ -161,7 +161,7 @@ impl Caller {
         self.is_in(MASTERS)
     }
 
-    /// Returns whether the caller is a member of the Raft group. An administrator is not.
+    /// Returns whether the caller is an apiserver of the Raft group. Administrator rights alone are not enough.
     #[must_use]
     pub fn is_member(&self) -> bool {
         self.is_master() && self.user() == MEMBER
@@ -173,7 +173,8 @@ impl Caller {
         self.is_in(MULTI_NODE_GROUP)
     }
 
-    /// Returns whether `user` is the kubelet of one of the caller's nodes, like `system:node:node-17`.
+    /// Returns whether the caller is a multi-node kubelet that may act as `user`. The user must be the kubelet of one
+    /// of the caller's nodes, like `system:node:node-17`.
     #[must_use]
     pub fn can_act_as(&self, user: &str) -> bool {
         let has_node = || {

@@ -16,7 +16,7 @@ const UTC_TIME_TAG: u64 = 23;
 /// The subject of a certificate, with its attributes in order.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub struct Subject {
-    /// The common names, of which the first is the user name. `None` is a name that is not a string.
+    /// The common names. The first one is the user name. An entry is `None` if its value is not a string.
     pub common_names: Vec<Option<String>>,
     /// The organizations: the user's groups.
     pub organizations: Vec<String>,
@@ -73,7 +73,8 @@ fn sortable_time(time: &TaggedDerValue) -> String {
     }
 }
 
-/// Reads the subject from the TBSCertificate. It follows the version, serial number, algorithm, issuer and validity.
+/// Reads the subject from the TBSCertificate. The subject comes after the version, serial number, algorithm, issuer and
+/// validity.
 fn read_tbs_subject(parts: &mut BERReaderSeq<'_, '_>) -> ASN1Result<Subject> {
     parts.read_optional(|version| version.read_tagged(Tag::context(0), |number| number.read_der()))?;
     for _ in 0..4 {

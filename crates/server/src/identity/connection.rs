@@ -27,7 +27,7 @@ const ACCEPT_RETRY_DELAY: Duration = Duration::from_millis(20);
 const FIRST_REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
 /// How long an anonymous caller may keep a connection open. Long-lived callers authenticate, at least with a token.
 const ANONYMOUS_TIMEOUT: Duration = Duration::from_secs(120);
-/// The number of bytes that reveal the client's protocol: the preface of HTTP/2, or a request of HTTP/1.
+/// The number of bytes that the HTTP server reads to detect the protocol. This is the length of the HTTP/2 preface.
 const PREFACE_BYTES: usize = 24;
 /// The extra capacity for handshakes that were evicted but have not finished yet.
 const EVICTED_HANDSHAKES: usize = 64;
@@ -78,7 +78,7 @@ pub fn incoming(
             async move {
                 let stream = accepted?;
                 let Some((slot, closed)) = slot else { return Err(io::ErrorKind::ConnectionAborted.into()) };
-                // Use a separate task, because signing is slow.
+                // Run the handshake in its own task, because its signature operation takes significant CPU time.
                 let handshake = tokio::spawn(async move {
                     let _slot = slot;
                     tokio::select! {
@@ -133,10 +133,12 @@ impl Connection {
     }
 }
 
-/// A stream that times out if the client does not start its first request. The HTTP server would wait forever.
+/// A stream that times out if the client does not start its first request. Without it, the HTTP server would wait
+/// forever.
 struct FirstRequestTimeout<S> {
     stream: S,
-    /// The number of missing bytes and their deadline; `None` once they have arrived.
+    /// How many of the first `PREFACE_BYTES` have not arrived yet, and the deadline for them. `None` once they have all
+    /// arrived.
     pending: Option<(usize, Pin<Box<Sleep>>)>,
 }
 

@@ -1,4 +1,5 @@
-//! Authentication by client certificate. As in Kubernetes, the CN is the user name and each O is a group.
+//! Authentication by client certificate. As in Kubernetes, the common name (CN) is the user name, and each organization
+//! (O) is a group.
 //!
 //! Each server does its own authorization.
 

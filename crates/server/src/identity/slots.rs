@@ -1,5 +1,7 @@
-//! Connection slots, with a separate limit for each class of caller. A flood from one class cannot starve the others,
-//! or use up the file descriptors that the process needs for its log.
+//! Limits the number of open connections. Each connection holds a slot, and each class of caller has its own limit.
+//!
+//! A flood of connections from one class therefore cannot starve the other classes. It also cannot use up the file
+//! descriptors that the process needs for its log.
 
 use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
@@ -21,7 +23,7 @@ pub struct Limits {
     pub per_user: usize,
     /// Connections of all authenticated users.
     pub authenticated: usize,
-    /// The part of `authenticated` that is reserved for members and administrators.
+    /// The part of `authenticated` that is reserved for other apiservers and for administrators.
     pub reserved: usize,
 }
 

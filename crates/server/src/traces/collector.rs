@@ -1,4 +1,5 @@
-//! Exports spans to a collector: over gRPC with OpenTelemetry's exporter, or over HTTP with our own. Both support TLS.
+//! Exports spans to a collector. For gRPC, this uses OpenTelemetry's exporter. For HTTP, it uses the exporter in this
+//! module. Both support TLS.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -26,7 +27,7 @@ use tonic::transport::{Certificate, ClientTlsConfig, Endpoint, Identity};
 use crate::tls;
 use crate::traces::environment::Settings;
 
-/// The variable that overrides the system's CA bundle, and the usual locations of that bundle.
+/// The environment variable that overrides the system's CA bundle. Without it, `CA_BUNDLE_PATHS` are searched.
 const CA_BUNDLE_ENV: &str = "SSL_CERT_FILE";
 const CA_BUNDLE_PATHS: [&str; 4] = [
     "/etc/ssl/certs/ca-certificates.crt",
@@ -67,7 +68,7 @@ fn read(path: &Path) -> anyhow::Result<Vec<u8>> {
 #[derive(Debug)]
 pub struct HttpExporter {
     target: Arc<Target>,
-    /// The runtime for requests, because the batch thread has none.
+    /// The Tokio runtime on which requests run. The SDK calls the exporter from its own thread, which has no runtime.
     runtime: Handle,
     resource: ResourceAttributesWithSchema,
 }

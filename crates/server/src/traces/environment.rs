@@ -1,8 +1,9 @@
 //! Reads the OpenTelemetry environment variables as the specification requires: an empty value counts as unset, and an
 //! invalid value is ignored with a warning. No setting stops the process.
 //!
-//! Squall differs in two ways. Tracing is on only if a variable names a collector, so that other users never wait for
-//! one. And `OTEL_TRACES_SAMPLER_ARG` applies even without `OTEL_TRACES_SAMPLER`.
+//! Squall differs from the specification in two ways:
+//! - Tracing is on only if a variable names a collector. Users without a collector therefore never wait for an export.
+//! - `OTEL_TRACES_SAMPLER_ARG` applies even without `OTEL_TRACES_SAMPLER`.
 
 use std::path::PathBuf;
 use std::time::Duration;
@@ -162,7 +163,8 @@ impl<F: Fn(&str) -> Option<String>> Variables<F> {
             }
             _ => text.to_owned(),
         };
-        // The traces-specific variable is the full URL, and the general variable is the base URL of all signals.
+        // The traces-specific variable is the full URL. The general variable is only a base URL, so append the path for
+        // traces.
         if protocol == Protocol::Http && !name.contains("TRACES") {
             url = format!("{}/v1/traces", url.trim_end_matches('/'));
         }

@@ -1,13 +1,14 @@
-//! The hops of a write, and the ids of their spans.
+//! The hops of a write, and the IDs of their spans. A hop is one stage on the write's way from the client to the
+//! watches.
 
 use std::hash::{DefaultHasher, Hash, Hasher};
 
 use opentelemetry::trace::{SpanId, SpanKind, TraceId};
 
-/// The ID of a request, or of one of its transactions.
+/// The ID of a request, or of one of the store transactions that the request attempts.
 pub type Request = [u8; 16];
 
-/// The number of leading bytes of a request ID that differ between its transactions.
+/// The number of leading bytes in which the transaction IDs of one request differ.
 const ATTEMPT_BYTES: usize = 4;
 
 /// A hop of a write.
@@ -19,9 +20,9 @@ pub enum Hop {
     Serve,
     /// The leader, until a quorum has the write on disk and the leader has applied it.
     Commit,
-    /// One member's log, until the write is on its disk.
+    /// One apiserver's Raft log, until the write is on that apiserver's disk.
     Fsync,
-    /// One member's state machine, until the write is visible to readers.
+    /// One apiserver's state machine, until the write is visible to readers.
     Apply,
     /// One watch, from the write becoming visible until it is sent on the stream.
     Watch,
@@ -60,7 +61,8 @@ impl Hop {
         }
     }
 
-    /// Returns the span ID, which any process can compute. The `Apply` hop has a different ID on each member.
+    /// Returns the span ID, which any process can compute from the trace ID. Only the `Apply` hop has a different ID on
+    /// each apiserver.
     pub(crate) fn span(self, trace: TraceId, process: u64) -> SpanId {
         let mut hasher = DefaultHasher::new();
         trace.to_bytes().hash(&mut hasher);

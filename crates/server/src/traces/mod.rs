@@ -1,11 +1,12 @@
-//! Distributed traces of writes, with a span for each hop: from the client, through the disks of a quorum, to the
-//! watches that deliver the write.
+//! Distributed traces of writes. A trace has a span for each hop of a write: from the client, through the disks of a
+//! quorum, to the watches that deliver the write.
 //!
-//! Spans are exported over OTLP if `OTEL_EXPORTER_OTLP_ENDPOINT` is set. Otherwise a hop costs only one check of a
-//! static. `environment` reads the OpenTelemetry variables, and `collector` sends the spans.
+//! Spans are exported over OTLP if `OTEL_EXPORTER_OTLP_ENDPOINT` is set. Otherwise tracing costs only one check of a
+//! static variable per hop. The `environment` module reads the OpenTelemetry variables, and the `collector` module
+//! sends the spans.
 //!
-//! No trace context is propagated. The request ID, which every member already sees, is the trace ID, and each span ID
-//! is derived from it.
+//! No trace context is propagated between processes. Instead, the trace ID is derived from the request ID, which every
+//! apiserver already sees. Each span ID is derived from the trace ID.
 
 mod collector;
 mod environment;

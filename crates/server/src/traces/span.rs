@@ -5,7 +5,7 @@ use std::time::SystemTime;
 use crate::traces::hop::{Hop, Request};
 use crate::traces::tracer::{Attributes, tracer};
 
-/// A hop of a write that starts when this value is created and ends when it is dropped.
+/// One stage (hop) of a write. The span starts when this value is created and ends when it is dropped.
 #[derive(Debug)]
 pub struct Span {
     hop: Hop,

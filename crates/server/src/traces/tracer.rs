@@ -29,7 +29,7 @@ pub struct Tracer {
     scope: InstrumentationScope,
     /// Distinguishes this process from others that record the same hop.
     process: u64,
-    /// A trace is sampled if its [`sampling_value`] is at most this.
+    /// A trace is sampled if its [`sampling_value`] is at most this threshold.
     sampling_threshold: u64,
     recent: Recent,
 }
@@ -85,7 +85,7 @@ impl TraceGuard {
     /// Flushes the remaining spans.
     pub async fn finish(self) {
         let Some(tracer) = tracer() else { return };
-        // Block on another thread, because this thread may need to drive the connection.
+        // Wait on another thread, because this thread may have to keep running the connection that sends the spans.
         let sent = tokio::task::spawn_blocking(|| tracer.processor.shutdown_with_timeout(SHUTDOWN_TIMEOUT));
         // An unreachable collector is not a failure of the process.
         drop(sent.await);
@@ -127,7 +127,8 @@ impl Tracer {
             return;
         }
         let span = match hop {
-            // These hops occur many times on each member and have no children, so a random ID is enough.
+            // These hops occur many times on each apiserver. They have no child spans, so no other process has to
+            // compute their IDs, and a random ID is enough.
             Hop::Watch | Hop::Fsync => SpanId::from(fastrand::u64(1..)),
             _ => hop.span(trace, self.process),
         };
@@ -165,7 +166,7 @@ impl Tracer {
 mod tests {
     use super::*;
 
-    /// Request IDs are random UUIDs.
+    /// Uses IDs with the version and variant bits of a UUID, because real request IDs are random UUIDs.
     #[test]
     fn sampling_matches_ratio() {
         let mut random = fastrand::Rng::with_seed(7);

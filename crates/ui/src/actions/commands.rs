@@ -9,7 +9,7 @@ use uuid::Uuid;
 
 use crate::environment::Command;
 
-/// How many commands are retained, and how many can run at the same time.
+/// The number of recent commands that are kept. At most `MAX_RUNNING` of them can run at the same time.
 const MAX_RETAINED: usize = 20;
 const MAX_RUNNING: usize = 8;
 /// How many bytes from the end of a command's output are shown.

@@ -1,5 +1,5 @@
-//! Performs user actions: faults, `commands`, load generation and lesson steps. Publishes the new [`Environment`] after
-//! each.
+//! Performs user actions: injecting faults, running commands, generating load and advancing lessons (guided tutorials).
+//! After each action, it publishes the new [`Environment`], which is the state that the cluster's store does not hold.
 
 mod commands;
 
@@ -31,11 +31,11 @@ const PUBLISH_INTERVAL: Duration = Duration::from_millis(250);
 /// An action, and the channel for its result: a confirmation message or an error.
 pub type ActionRequest = (Action, oneshot::Sender<Result<String, String>>);
 
-/// The shared state that the [`ActionRunner`] reads, and records events in.
+/// The state that the [`ActionRunner`] shares with the rest of the UI.
 pub struct SharedState<'a> {
     pub timeline: &'a Timeline,
     pub history: &'a parking_lot::Mutex<History>,
-    /// The most recently polled state of the members.
+    /// The most recently polled state of the members, which are the cluster's processes.
     pub processes: watch::Receiver<Environment>,
     /// Triggers an immediate poll of the members.
     pub poll_now: &'a Notify,
@@ -122,10 +122,11 @@ impl<'a> ActionRunner<'a> {
         }
     }
 
-    /// Injects a fault, and returns the names of its victims.
+    /// Injects a fault, and returns the names of the processes or nodes that it affects.
     async fn inject(&self, fault: &Fault, name: Option<String>) -> anyhow::Result<Vec<String>> {
         ensure!(!fault.needs_polling(), "this fault must be run as a command: fault {} --help", fault.name());
-        // A client can be partitioned only if its kubeconfig routes through the link proxies.
+        // Write the kubeconfig that routes a client through the link proxies. A fault can cut off a client only if the
+        // client uses this kubeconfig.
         self.cluster.lock().await.client_kubeconfig(0)?;
         let commands = squall_lab::faults::Commands::default();
         let ctx = FaultContext { cluster: &self.cluster, client: &self.client, commands: &commands, slot: 0 };
@@ -257,7 +258,8 @@ impl<'a> ActionRunner<'a> {
     async fn advance_lesson(&mut self, env: &Environment) {
         let Some(mut lesson) = self.lesson else { return };
         let awaited = env.commands.iter().find(|command| Some(command.id) == self.awaited);
-        // Wait for the cleanup to finish, or it would also delete what the first step creates.
+        // Wait for the cleanup command to finish. Otherwise the cleanup would also delete the objects that the first
+        // step creates.
         if awaited.is_some_and(|command| command.line == CLEAN_UP && command.code.is_none()) {
             return;
         }
@@ -289,8 +291,8 @@ impl<'a> ActionRunner<'a> {
         let SharedState { timeline, history, processes, explanations, .. } = &self.state;
         let time = now();
         let mut env = processes.borrow().clone();
-        // Polling can block on unresponsive members. Read the process states directly, so that a kill shows
-        // immediately.
+        // A poll can be delayed by an unresponsive member. Read the process states directly, so that a killed process
+        // shows as stopped immediately.
         env.members.iter_mut().for_each(|item| item.state = self.cluster.get_mut().state(item.member).0);
         env.explanations = explanations.borrow().clone();
         env.load = self

@@ -1,4 +1,4 @@
-//! The lesson on rolling updates, after chapter 9 of "Kubernetes in Action".
+//! The lesson on rolling updates, based on chapter 9 of "Kubernetes in Action".
 //!
 //! It kills a client-driven update halfway, and then kills the controller-manager during a Deployment rollout. Both
 //! updates pause after their first pod until the user continues.
@@ -14,7 +14,8 @@ pub const CLEAN_UP: &str = "delete rc/kubia-v1 rc/kubia-v2 service/kubia deploym
 /// The client-driven update.
 pub const UPDATE: &str = "rolling-update kubia-v1 kubia-v2 --image=luksa/kubia:v2 --update-period=24h";
 const SERVICE: &str = "default/kubia";
-/// The `minReadySeconds` that keeps a rollout waiting: one day, even with time running ten times faster.
+/// The `minReadySeconds` that keeps a rollout waiting. It is ten days, so it lasts one day when cluster time runs ten
+/// times faster.
 const HOLD_MIN_READY_SECONDS: i32 = 864_000;
 
 /// Returns the manifests that the lessons use. They are also available to commands typed in the UI.
@@ -204,7 +205,7 @@ fn is_updating(env: &Environment) -> bool {
     last_command(env, UPDATE).is_some_and(|command| command.code.is_none())
 }
 
-/// Returns the numbers of ready pods of the two ReplicationControllers.
+/// Returns the number of ready pods of each ReplicationController, as `[v1, v2]`.
 fn ready_pods(view: &ClusterView) -> [usize; 2] {
     ["v1", "v2"].map(|version| {
         let set = view.sets.get(format!("replicationcontrollers/default/kubia-{version}").as_str());

@@ -1,7 +1,7 @@
 //! Interactive lessons.
 //!
-//! Each step describes a cluster state that lasts until the user acts. A step is complete when the state of the next
-//! step holds. `chapter` and `manifests` are the two lessons.
+//! Each step describes a cluster state that lasts until the user acts. A step is complete when the cluster reaches the
+//! state of the next step. The `chapter` and `manifests` modules define the two lessons.
 
 mod chapter;
 mod manifests;
@@ -56,7 +56,8 @@ pub enum StepAction {
 #[derive(Debug, Clone, Copy)]
 pub struct Progress {
     pub course: Course,
-    /// The last step whose state the cluster reached. `None` until the cleanup before the first step is done.
+    /// The last step whose state the cluster has reached. It is `None` while the objects of an earlier attempt are
+    /// still being deleted.
     reached: Option<usize>,
     /// The step that the user sees. Earlier steps are performed automatically.
     pub step: usize,
@@ -64,7 +65,7 @@ pub struct Progress {
 }
 
 impl Progress {
-    /// Starts setting up a lesson for `step`, while the lesson's old objects are being deleted.
+    /// Starts setting up the cluster for `step`. The caller has just started to delete the lesson's old objects.
     pub const fn towards(course: Course, step: usize) -> Self {
         Self { course, reached: None, step, phase: Phase::Doing }
     }
@@ -86,7 +87,8 @@ impl Progress {
         Some(action)
     }
 
-    /// Records that the user did something manually. If it matches the step's action, it counts as pressing the button.
+    /// Records that the user performed an action by hand. If that action matches the step's action, it counts as
+    /// pressing the button.
     pub fn notice(&mut self, matches: impl Fn(StepAction) -> bool) {
         let mut pressed = *self;
         if pressed.press().is_some_and(matches) {

@@ -13,7 +13,7 @@ use crate::environment::display_name;
 use crate::language::{Text, localize};
 use crate::view::{App, Node, Pod, Service, WorkloadPhase, repository};
 
-/// The example image, and its versions.
+/// The example image. The card offers a rollout button for each of its `VERSIONS`.
 const EXAMPLE_IMAGE: &str = "luksa/kubia";
 const VERSIONS: [(&str, Text); 4] = [
     ("v1", ["Roll out v1", "v1 롤아웃"]),
@@ -22,7 +22,7 @@ const VERSIONS: [(&str, Text); 4] = [
     ("v4", ["Roll out v4", "v4 롤아웃"]),
 ];
 
-/// The process faults, each with the roles that it applies to.
+/// The roles of all processes that the card can inject a fault into.
 const ALL_ROLES: &[Role] = &[Role::Apiserver, Role::ControllerManager, Role::Kubelet];
 const FAULTS: [(&str, Text, &[Role]); 11] = [
     ("kill", ["Kill", "강제 종료"], ALL_ROLES),
@@ -45,7 +45,8 @@ struct Card {
     actions: Markup,
 }
 
-/// Renders the card for the element `thing`, with the explanation from `why` if there is one.
+/// Renders the card for one element of the diagram. `thing` identifies the element, for example `member/apiserver-0` or
+/// `pods/default/web`. `explanation` comes from `squall why`.
 pub fn card(ctx: &RenderContext<'_>, thing: &str, explanation: Option<&Explanation>) -> Markup {
     let view = ctx.view;
     let found = match thing.split_once('/').unwrap_or((thing, "")) {
@@ -112,7 +113,7 @@ fn member_card(name: &str, ctx: &RenderContext<'_>) -> Option<Card> {
     Some(Card { title: name.to_owned(), about, actions: faults(name, one.member.role, one.state, ctx) })
 }
 
-/// Renders the active faults of a member or node, and buttons to inject more.
+/// Renders the active faults of a member (a cluster process) or of a node, and buttons to inject more.
 fn faults(name: &str, role: Role, state: ProcessState, ctx: &RenderContext<'_>) -> Markup {
     let is_possible = |(fault_name, _, roles): &&(&str, Text, &[Role])| {
         roles.contains(&role) && (ctx.env.has_links || !matches!(*fault_name, "cut" | "slow"))
@@ -298,7 +299,7 @@ mod tests {
 
     #[test]
     fn every_lab_fault_has_card_button() {
-        // API faults need more parameters than a victim.
+        // The card can specify only the process to affect, which is not enough for an API fault.
         for row in squall_lab::faults::all().into_iter().filter(|row| row.key != "api") {
             assert!(FAULTS.iter().any(|(fault_name, ..)| *fault_name == row.key), "{}", row.key);
         }

@@ -1,9 +1,13 @@
-//! Renders the web page from a [`ClusterView`] and its [`Environment`], using pure functions.
+//! Renders the web page from a [`ClusterView`] and its [`Environment`], using pure functions. The `maud` crate escapes
+//! all text.
 //!
-//! `document` is the page skeleton, which is sent once, and `region` computes what has changed since. The cluster
-//! diagram shows the control `plane`, the `nodes` with their `pods`, and the `wires` between them. Below the diagram is
-//! the `request_chart`. The sidebar has `lessons`, `workloads`, the `console`, and, for a past revision, the `write`
-//! that produced it. A `card` is a popup with the actions for one element. `maud` escapes all text.
+//! - `document` is the page skeleton, which is sent once. `region` computes what has changed since then.
+//! - `plane`, `nodes`, `pods` and `wires` draw the cluster diagram: the control plane, the nodes, their pods and the
+//!   connecting lines.
+//! - `request_chart` draws the chart below the diagram.
+//! - `lessons`, `workloads` and `console` fill the sidebar. For a past revision, `write` adds the change that produced
+//!   it.
+//! - `card` draws a popup with the actions for one element.
 
 mod card;
 mod console;
@@ -55,7 +59,8 @@ pub struct ViewOptions {
 pub enum Moment<'a> {
     /// The present.
     Now,
-    /// A past revision, with the change that produced it and the changes that its author had not seen.
+    /// A past revision. The first field is the change that produced the revision. The second lists the earlier changes
+    /// that the author of that change had not yet seen.
     Past(Option<&'a Change>, Option<&'a [Arc<Change>]>),
 }
 

@@ -1,5 +1,5 @@
-//! Renders the control plane, with the apiservers in the middle and the controller-managers on both sides, and the
-//! active faults.
+//! Renders the control plane and the active faults. The apiservers are drawn in the middle, between the
+//! controller-managers.
 
 use std::collections::BTreeMap;
 

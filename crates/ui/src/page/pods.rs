@@ -8,7 +8,7 @@ use super::RenderContext;
 use crate::language::{Language, Text};
 use crate::view::{self, Counts, Pod, PodState};
 
-/// The number of cells in a row, and the distance between cells.
+/// The number of cells in a row. Each cell is one pod, and cells are `CELL_PITCH` SVG units apart.
 const CELLS_PER_ROW: usize = 10;
 const CELL_PITCH: usize = 8;
 

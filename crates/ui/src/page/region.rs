@@ -15,7 +15,7 @@ pub struct Region {
 }
 
 impl Region {
-    /// Creates a region with a single item, whose ID is `ID-all`.
+    /// Creates a region with a single item. The item's ID is the region's ID followed by `-all`.
     pub fn single(id: &'static str, content: &Markup) -> Self {
         let item = format!("{id}-all");
         let markup = html! { div id=(item) { (content) } };

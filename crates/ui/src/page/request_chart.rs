@@ -15,9 +15,9 @@ use crate::language::{Language, localize};
 use crate::load::{PERIOD, Period, Recent, Trouble};
 use crate::marks::{Mark, MarkKind};
 
-/// The height of a column in SVG units. It represents all requests of one period.
+/// The height of a column in SVG units. A full column represents all requests of one period.
 const COLUMN_HEIGHT: usize = 1_000;
-/// The number of rows for mark labels, and the number of characters that fit in a row.
+/// The number of rows (lanes) for the labels of marks. Each row fits `CHARS_PER_LANE` characters.
 const LANES: usize = 4;
 const CHARS_PER_LANE: usize = 118;
 /// The maximum number of Services that get their own button.
@@ -105,7 +105,8 @@ fn chart(periods: &VecDeque<Period>, marks: &[Mark], language: Language) -> Mark
     html! {
         div.chart role="img" aria-label=(language.of(["responses and failures over time", "시간에 따른 응답과 실패"])) {
             svg.columns.failing[fails.is_some()] viewBox={ "0 0 " (VISIBLE_PERIODS) " " (COLUMN_HEIGHT) } preserveAspectRatio="none" {
-                // The stripes are a background behind the columns, because the SVG's scaling would stretch them.
+                // Failures are drawn as holes in this path, through which a striped CSS background shows. Stripes
+                // inside the SVG would be stretched by its scaling.
                 path.blank fill-rule="evenodd" d={ "M0 0H" (VISIBLE_PERIODS) "V" (COLUMN_HEIGHT) "H0z" (fails.unwrap_or_default()) } {}
                 @for (class, path) in &paths { path class=(class) d=(path) {} }
                 @for (x, period) in columns.filter(|(_, period)| period.failed > 0) {
@@ -146,8 +147,8 @@ fn reasons(period: &Period, language: Language) -> String {
     [first].into_iter().chain(seen).chain(meanwhile).collect::<Vec<_>>().join("\n")
 }
 
-/// Renders the marks in a time range, each as a vertical line with a label on its left. Newer marks take the top rows
-/// first, so the lines of older marks end below the newer labels.
+/// Renders the marks in a time range, each as a vertical line with a label on its left. Newer marks get the top rows,
+/// so the line of an older mark does not cross a newer label.
 fn flags(marks: &[Mark], times: std::ops::Range<i64>, language: Language) -> Markup {
     let mut shown: Vec<&Mark> =
         marks.iter().filter(|mark| times.contains(&mark.time) && mark.kind != MarkKind::Failures).collect();

@@ -14,9 +14,9 @@ use crate::language::localize;
 use crate::load::RATE;
 use crate::view::{ClusterView, Pod, PodState, Service};
 
-/// The name for all apiservers together, as the end of a line.
+/// The name that stands for all apiservers when it is the end of a line.
 pub const STORE: &str = "apiservers";
-/// The maximum number of Services that are drawn, and of nodes that get their own line.
+/// The maximum number of Services that are drawn.
 const MAX_SERVICES: usize = 5;
 const MAX_NODE_LINES: usize = 6;
 
@@ -87,7 +87,7 @@ pub fn region(ctx: &RenderContext<'_>) -> Region {
     Region::single("wires", &content)
 }
 
-/// Returns the faults on the line between two members, nodes, or all apiservers.
+/// Returns the faults on the line between two ends. Each end is a cluster process, a node, or [`STORE`].
 pub fn faults_on<'a>(
     [one, other]: [&'a str; 2],
     ctx: &'a RenderContext<'_>,
@@ -98,13 +98,15 @@ pub fn faults_on<'a>(
     };
     let links = ctx.env.faults.iter().filter_map(|fault| Some((fault, fault.link.as_ref()?)));
     links.filter(move |(_, link)| {
-        // If one apiserver is cut off from everything, clients can still reach the other apiservers.
+        // An empty end means "everyone". A fault between one apiserver and everyone does not affect a client's line to
+        // the store, because the client can still reach the other apiservers.
         let is_between = |from: &str, to: &str| is(from, one) && is(to, other) && (other != STORE || !from.is_empty());
         is_between(&link.from, &link.to) || is_between(&link.to, &link.from)
     })
 }
 
-/// Renders a control plane link between the elements with these names and IDs. It arcs over `between` other elements.
+/// Renders a line of the control plane. `names` are the names of its ends, and `from` and `to` are their element IDs.
+/// `between` is the number of other elements that the line arcs over.
 fn link(names: [&str; 2], [from, to]: [&str; 2], between: usize, ctx: &RenderContext<'_>) -> Markup {
     let class = match faults_on(names, ctx).map(|(_, link)| link.passage() != Passage::Open).max() {
         Some(true) => "cut",

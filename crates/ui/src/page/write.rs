@@ -28,7 +28,7 @@ pub fn region(ctx: &RenderContext<'_>, change: Option<&Change>, unseen: Option<&
     Region::single("write", &content)
 }
 
-/// Renders which earlier changes the author had not seen.
+/// Renders the earlier changes that the author's watch cache had not yet received.
 fn render_unseen(unseen: &[Arc<Change>], ctx: &RenderContext<'_>) -> Markup {
     let count = unseen.len();
     html! {

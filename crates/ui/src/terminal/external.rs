@@ -1,4 +1,5 @@
-//! Builds the view of a cluster without a journal, using one watch for each displayed kind.
+//! Builds the view of a cluster that Squall does not run, using one watch for each displayed kind. Such a cluster has
+//! no journal of changes to follow.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -41,7 +42,8 @@ async fn follow_kind(timeline: &Timeline, client: &Client, kind: Kind, collectio
             .into()
     };
     let mut watch = Watch::new(client.clone(), Selection::all(kind));
-    // The displayed objects, and those that a restarted watch has not yet listed again.
+    // `shown` has the keys of the displayed objects. When the watch restarts, they move to `unseen` until they are
+    // listed again.
     let mut shown = BTreeSet::new();
     let mut unseen = BTreeSet::new();
     loop {

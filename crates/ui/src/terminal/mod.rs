@@ -1,6 +1,8 @@
 //! A live terminal view of the cluster, like `top`.
 //!
-//! `screen` renders a view and its environment as rows. `external` builds the view for clusters without a journal.
+//! The `screen` module renders the cluster state as rows of text. For a Squall cluster, the state comes from the
+//! journal, which is the apiserver's record of every write. For other clusters, the `external` module builds the state
+//! from watches.
 
 mod external;
 mod panel;
@@ -65,7 +67,8 @@ struct Screen(());
 
 impl Screen {
     fn enter() -> io::Result<Self> {
-        // Restore the terminal before a panic message is printed, or it would be lost with the alternate screen.
+        // Restore the terminal before a panic message is printed. Otherwise the message would disappear with the
+        // alternate screen.
         let before = std::panic::take_hook();
         std::panic::set_hook(Box::new(move |panic| {
             Self::restore();
@@ -95,7 +98,8 @@ fn draw(rows: &[panel::Line]) -> io::Result<()> {
     let mut screen = Vec::new();
     queue!(screen, BeginSynchronizedUpdate)?;
     for (row, line) in (0..).zip(rows) {
-        // Clear before writing, because after a full row the cursor is still on its last character.
+        // Clear the row before writing it. After a full-width row, the cursor stays on the last character, so clearing
+        // afterwards would erase that character.
         queue!(screen, MoveTo(0, row), Clear(ClearType::UntilNewLine))?;
         line.iter().try_for_each(|span| write!(screen, "{span}"))?;
     }

@@ -43,7 +43,7 @@ impl Display for Span {
     }
 }
 
-/// Stacks the panels into exactly `height` rows, provided that is enough for their borders.
+/// Stacks the panels into exactly `height` rows, provided that `height` leaves room for their borders.
 pub fn stacked(panels: &[Panel], columns: usize, height: usize) -> Vec<Line> {
     let fixed: usize = panels.iter().filter(|panel| panel.share == 0).map(|panel| panel.lines.len() + 2).sum();
     let mut free = height.saturating_sub(fixed);

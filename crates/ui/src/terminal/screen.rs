@@ -45,7 +45,8 @@ fn summary(view: &ClusterView) -> Line {
 fn members(env: &Environment) -> Vec<Line> {
     let is_shown = |one: &&MemberReport| matches!(one.member.role, Role::Apiserver | Role::ControllerManager);
     let mut lines: Vec<Line> = env.members.iter().filter(is_shown).map(member).collect();
-    // Process faults are already shown in the member lines.
+    // Skip faults without a receipt (a report of the fault's effect). These are stopped or frozen processes, which the
+    // lines above already show.
     for fault in env.faults.iter().filter(|fault| !fault.receipt.is_empty()) {
         lines.push(vec![Span::coloured(
             format!("{}: {} ({})", fault.member, fault.text, fault.receipt),

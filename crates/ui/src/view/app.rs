@@ -14,7 +14,7 @@ pub struct App<'a> {
     pub namespace: &'a str,
     pub name: &'a str,
     pub uid: &'a str,
-    /// The name and the image of its first container.
+    /// The name of the workload's first container. `image` is that container's image.
     pub container: &'a str,
     pub image: &'a str,
     pub phase: WorkloadPhase,
@@ -24,7 +24,7 @@ pub struct App<'a> {
     pub done: i32,
     /// Whether it still has pods with an earlier template.
     pub is_rolling: bool,
-    /// The final number of pods of a client-driven update.
+    /// The final number of pods, if a `rolling-update` command is scaling this workload up.
     pub update_target: Option<i32>,
     pub deployment: Option<&'a Deployment>,
     pub pods: Vec<&'a Pod>,
@@ -64,8 +64,8 @@ fn count(pods: &[&Pod], is_counted: impl Fn(&Pod) -> bool) -> i32 {
     pods.iter().filter(|pod| is_counted(pod)).count().try_into().unwrap_or(i32::MAX)
 }
 
-/// Corrects `phase` using the actual pods. A status goes stale while no controller runs, so a workload without enough
-/// ready pods is not complete.
+/// Corrects `phase` using the actual pods. The workload's status goes stale while no controller runs, so it may say
+/// "complete" although too few pods are ready.
 fn corrected_phase(phase: WorkloadPhase, pods: &[&Pod], desired: i32) -> WorkloadPhase {
     let is_short = count(pods, |pod| pod.state == PodState::Ready) < desired;
     if phase == WorkloadPhase::Complete && is_short { WorkloadPhase::InProgress } else { phase }

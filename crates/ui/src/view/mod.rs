@@ -1,6 +1,7 @@
 //! The displayed objects at one revision. Applying a change moves the view forward, and undoing it moves the view back.
 //!
-//! `pod`, `workload` and `node` extract the displayed fields of an object. `app` joins a workload with its pods.
+//! The `pod`, `workload` and `node` modules extract the displayed fields of an object. The `app` module joins a
+//! workload with its pods.
 
 mod app;
 mod node;

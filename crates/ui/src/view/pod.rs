@@ -93,7 +93,7 @@ impl Pod {
     }
 }
 
-/// Returns the tag or digest of an image: `v1` for `luksa/kubia:v1`.
+/// Returns the tag or digest of an image, such as `v1` for `luksa/kubia:v1`.
 #[must_use]
 pub fn tag(image: &str) -> &str {
     match image.strip_prefix(repository(image)) {
@@ -102,7 +102,7 @@ pub fn tag(image: &str) -> &str {
     }
 }
 
-/// Returns an image without its tag and digest: `luksa/kubia`.
+/// Returns an image without its tag and digest, such as `luksa/kubia`.
 #[must_use]
 pub fn repository(image: &str) -> &str {
     // A colon before the last slash belongs to the registry's port.

@@ -11,7 +11,8 @@ use super::pod::tag;
 
 /// The annotation with the number of a revision.
 const REVISION: &str = "deployment.kubernetes.io/revision";
-/// The annotation with the final size of a client-driven update. It is removed when the update completes.
+/// The annotation in which `rolling-update` stores the final size of the new controller. It is removed when the update
+/// completes.
 const DESIRED_REPLICAS: &str = "kubectl.kubernetes.io/desired-replicas";
 
 /// The progress of a workload.
@@ -104,7 +105,7 @@ impl Deployment {
         }
     }
 
-    /// Whether its rollout is complete (`squall rollout status`).
+    /// Whether its rollout is complete, as `squall rollout status` would report.
     #[must_use]
     pub fn is_complete(&self) -> bool {
         let desired = self.limits.desired;
@@ -135,7 +136,7 @@ pub struct Set {
     pub container: String,
     /// The first image of its template.
     pub image: String,
-    /// The number of its Deployment's revision.
+    /// For a ReplicaSet, the Deployment revision that it belongs to. Otherwise 0.
     pub revision: u64,
     /// The desired number of pods. `None` for a CronJob, whose pods belong to its Jobs.
     pub desired: Option<i32>,
@@ -143,7 +144,7 @@ pub struct Set {
     pub phase: Option<WorkloadPhase>,
     /// The number of pods with the newest template. For a Job, the number of succeeded pods.
     pub done: i32,
-    /// The final number of pods of a client-driven update.
+    /// The final number of pods, if a `rolling-update` command is scaling this workload up.
     pub update_target: Option<i32>,
 }
 

@@ -5,8 +5,8 @@ use serde_json::{Map, Value, json};
 
 use super::LAST_APPLIED;
 
-/// Returns the `managedFields` entries after the manager `to` has taken over all fields of the managers that wrote the
-/// last-applied annotation. Returns `None` if no manager wrote the annotation.
+/// Returns the `managedFields` entries with all client-side fields transferred to the manager `to`. A manager is
+/// client-side if it wrote the last-applied annotation. Returns `None` if there is no such manager.
 pub fn transfer_ownership(entries: &[Value], to: &str) -> Option<Vec<Value>> {
     let (client_side_entries, mut others): (Vec<&Value>, Vec<&Value>) =
         entries.iter().partition(|entry| is_client_side(entry));

@@ -18,11 +18,11 @@ use crate::selection::{self, Namespaces};
 
 /// The default field manager for server-side apply.
 const SERVER_SIDE_MANAGER: &str = FIELD_MANAGER;
-/// The default field manager for client-side apply. It differs from the manager of other commands, so that a migration
-/// to server-side apply takes over only the applied fields.
+/// The default field manager for client-side apply. Other commands use a different manager, so that a migration to
+/// server-side apply takes over only the fields that apply wrote.
 const CLIENT_SIDE_MANAGER: &str = "ctl-client-side-apply";
-/// The field manager that owns the last-applied annotation after a migration, so that client-side apply can be used
-/// again.
+/// The field manager that owns the last-applied annotation after a migration to server-side apply. The annotation is
+/// kept so that the user can return to client-side apply.
 const LAST_APPLIED_MANAGER: &str = "ctl-last-applied";
 
 /// The annotation with the last applied manifest.
@@ -218,7 +218,7 @@ pub const fn patch_type(kind: Kind) -> &'static str {
 }
 
 /// Prepares a manifest for comparison: sets its namespace and ensures that it has an annotations map. Without the map,
-/// the patch would remove annotations set by other clients.
+/// the three-way merge patch would remove annotations that other clients set.
 pub fn normalize(document: &mut Document) {
     let namespace = document.namespace.clone();
     if let Some(metadata) = document.json.get_mut("metadata").and_then(Value::as_object_mut)
@@ -229,7 +229,7 @@ pub fn normalize(document: &mut Document) {
     manifest::annotations_mut(&mut document.json);
 }
 
-/// Stores the manifest in its own last-applied annotation, for comparison by the next apply.
+/// Stores the manifest in its own last-applied annotation. The next apply compares its manifest with the stored one.
 pub fn set_last_applied(document: &mut Document) {
     normalize(document);
     if let Some(annotations) = manifest::annotations_mut(&mut document.json) {

@@ -25,7 +25,8 @@ fn invalid_baseline(file: &Path, error: &dyn std::fmt::Display) -> Failure {
     Failure::error(format!("{file}: {error}; save a baseline with \"{name} bench ... -o json > FILE\""))
 }
 
-/// Returns a table of the values that both reports contain: baseline, current value and ratio.
+/// Returns a table with a row for each metric that both reports contain. A row has the baseline value, the current
+/// value and their ratio.
 pub fn table(file: &Path, now: &Value) -> Result<Vec<Vec<String>>, Failure> {
     let rows = ratios(&figures(&read(file)?), &figures(now));
     if rows.is_empty() {

@@ -1,4 +1,7 @@
 //! `squall chaos`: runs fault injection scenarios and reports the results.
+//!
+//! A scenario has one or more arms, which are lists of steps that run in parallel. A mutant is a Squall process with
+//! one safety mechanism disabled, which shows that a scenario can fail.
 
 mod merge;
 mod outputs;

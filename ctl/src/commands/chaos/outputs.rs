@@ -49,7 +49,7 @@ pub fn write_files(runs: &[Summary], args: &ReportArgs) -> Result<(), Failure> {
     write(args.results.as_ref(), || serde_json::to_string(runs).map_err(Failure::error))
 }
 
-/// Returns the exit code of the worst outcome.
+/// Returns `Ok` if every run passed. Otherwise, fails with the exit code of the worst outcome.
 pub fn verdict(runs: &[Summary]) -> Result<(), Failure> {
     match runs.iter().map(|run| run.outcome).max() {
         None | Some(Outcome::Pass) => Ok(()),
@@ -57,7 +57,7 @@ pub fn verdict(runs: &[Summary]) -> Result<(), Failure> {
     }
 }
 
-/// Prints one row for each run, with the first reason if it did not pass.
+/// Prints one row for each run. The row of a run that did not pass includes the first reason for its verdict.
 pub fn print_table(runs: &[Summary]) {
     let mut cells = vec![["SCENARIO", "VERDICT", "TIME", "REASON"].map(str::to_owned).to_vec()];
     cells.extend(runs.iter().map(|run| {

@@ -1,4 +1,4 @@
-//! `squall chaos replay`: serves the state in the journal of an earlier run.
+//! `squall chaos replay`: serves a past cluster state from a journal, which is an apiserver's record of every change.
 
 use std::time::Duration;
 

@@ -1,4 +1,5 @@
-//! `squall cluster`: starts, inspects and stops a local cluster and its members.
+//! `squall cluster`: starts, inspects and stops a local cluster and its members. A member is one process of the
+//! cluster, such as `apiserver-0`.
 
 mod hosts;
 mod status;
@@ -166,7 +167,7 @@ fn find_or_create(args: &UpArgs) -> Result<Cluster, Failure> {
     }
     let found = Cluster::exists(dir);
     let cluster = if found { Cluster::open(dir, lifetime)? } else { Cluster::create(dir, expected.clone(), lifetime)? };
-    // Compare even after creating: another launcher may have created the cluster concurrently.
+    // Compare the options even for a new cluster, because another command may have created it at the same time.
     if !matches_flags(cluster.options(), &args.topology, &expected) {
         return Err(Failure::error(format!(
             "the cluster in {} was created with different options; remove it with \"{} cluster down --delete\", or use \
@@ -310,8 +311,10 @@ fn logs(args: &LogsArgs) -> Result<(), Failure> {
     Ok(())
 }
 
-/// Opens a cluster in order to stop it. If the directory is missing or damaged, stops the processes that were running
-/// in it, and returns `None` if the cluster no longer exists.
+/// Opens a cluster in order to stop it.
+///
+/// If the directory is missing or damaged, this function stops the processes that were running in the directory. It
+/// then returns `None` if it stopped any and the cluster no longer exists. Otherwise, it fails.
 fn open_for_shutdown(dir: &DirArgs) -> Result<Option<Cluster>, Failure> {
     let failure = match open(dir) {
         Ok(cluster) => return Ok(Some(cluster)),

@@ -33,7 +33,8 @@ pub async fn status(args: StatusArgs) -> Result<(), Failure> {
     for fault in faults.iter().filter(|fault| !cluster.members().contains(&fault.member)) {
         line_error(&format!("{} is {}", fault.member, fault.text));
     }
-    // Process faults are already visible in the member rows.
+    // Skip faults without a receipt (a report of the fault's effect). These are stopped or frozen processes, which the
+    // table already shows.
     for fault in faults.iter().filter(|fault| !fault.receipt.is_empty()) {
         line_error(&format!("fault {} on {}: {} ({} so far)", fault.name, fault.member, fault.text, fault.receipt));
     }

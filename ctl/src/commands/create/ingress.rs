@@ -51,7 +51,7 @@ struct Rule<'a> {
     /// Empty for all hosts.
     host: &'a str,
     path: Value,
-    /// The secret of `tls=SECRET`; empty for `tls` alone.
+    /// The secret name in `tls=SECRET`. It is empty for a bare `tls`, and `None` if the rule does not use TLS.
     secret: Option<&'a str>,
 }
 

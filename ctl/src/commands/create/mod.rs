@@ -79,7 +79,8 @@ async fn create_from_args(context: &Context, command: CreateCommand) -> Result<(
     store(context, kind, json, &args, CREATED).await
 }
 
-/// Creates an object that was built from arguments, and reports it with the outcome `done`.
+/// Creates an object that was built from arguments. `outcome` is the word that is printed after its name, such as
+/// "created".
 pub async fn store(
     context: &Context,
     kind: Kind,
@@ -89,7 +90,7 @@ pub async fn store(
 ) -> Result<(), Failure> {
     let changes = Changes::of(args)?;
     let namespace = if kind.info().is_namespaced() { context.namespace.as_str() } else { "" };
-    // The output of a client dry run is often saved as a manifest.
+    // Do not annotate the output of a client dry run, because users often save that output as a manifest.
     if changes.dry_run != DryRun::Client {
         record_change_in_manifest(kind, &mut json, Cause::of(args.record));
     }
@@ -105,8 +106,8 @@ pub async fn store(
     changes.report(&object, done)
 }
 
-/// Returns how kubectl names the object in its "failed to create" error, or `None` for kinds whose errors it prints
-/// unchanged.
+/// Returns the words that follow "failed to create" in kubectl's error for this kind. Returns `None` if kubectl prints
+/// the kind's errors without that prefix.
 fn error_subject(json: &Value) -> Option<String> {
     match json["kind"].as_str()? {
         "Secret" => Some("secret".to_owned()),

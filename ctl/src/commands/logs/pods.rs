@@ -82,8 +82,10 @@ async fn pod_not_found(context: &Context, error: Error, name: &str) -> Failure {
     }
 }
 
-/// Returns the sort key by which kubectl prefers pods for logs: scheduled, running, ready, ready the longest, restarted
-/// the most, oldest. Terminating pods sort last, because the user usually wants their replacements.
+/// Returns the sort key for choosing the pod whose logs to show.
+///
+/// As in kubectl, the criteria are, in order: scheduled, running, ready, ready for the longest time, most restarts, and
+/// oldest. Terminating pods sort last, because the user usually wants their replacements.
 fn preference(pod: &Pod) -> impl Ord + use<> {
     let phase = match pod.status.phase.as_str() {
         "Running" => 0,

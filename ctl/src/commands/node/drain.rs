@@ -111,7 +111,7 @@ async fn choose(context: &Context, node: &ResourceRef, args: &DrainArgs) -> Resu
     filters::choose(pods, &rules)
 }
 
-/// Returns the pods whose DaemonSet cannot be read.
+/// Returns the pods whose DaemonSet cannot be read, keyed by pod UID.
 async fn orphans(context: &Context, pods: &[Pod]) -> BTreeMap<String, Orphan> {
     let mut orphans = BTreeMap::new();
     let Some(kind) = Kind::of_manifest("apps/v1", "DaemonSet") else { return orphans };

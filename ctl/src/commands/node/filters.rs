@@ -18,7 +18,7 @@ pub struct Rules {
     /// Skip pods whose deletion is overdue by more than this many seconds. 0 skips none.
     pub skip_deleted_seconds: i64,
     pub now: Timestamp,
-    /// The pods whose DaemonSet cannot be read, by their uid.
+    /// The pods whose DaemonSet cannot be read, keyed by pod UID.
     pub orphans: BTreeMap<String, Orphan>,
 }
 
@@ -29,7 +29,7 @@ pub struct Orphan {
     pub text: String,
 }
 
-/// A filter's decision about a pod. The decision of the last filter that runs is final.
+/// A filter's decision about a pod. Filters run until one skips or rejects the pod, and the last decision counts.
 enum Decision {
     Remove,
     RemoveWithWarning(String),
@@ -45,7 +45,8 @@ pub struct Selected {
     pub warning: Option<String>,
 }
 
-/// Selects the pods to remove. Fails if some pods require a flag that is not set, with one message for each flag.
+/// Selects the pods to remove. Fails if removing a pod requires a flag that is not set. The error has one message for
+/// each missing flag.
 pub fn choose(pods: Vec<Pod>, rules: &Rules) -> Result<Selected, Vec<String>> {
     let mut warnings = PodMessages::default();
     let mut problems = PodMessages::default();
@@ -117,7 +118,8 @@ fn is_finished(pod: &Pod) -> bool {
     matches!(pod.status.phase.as_str(), "Succeeded" | "Failed")
 }
 
-/// Returns whether a DaemonSet controls a pod. The DaemonSet would immediately recreate the pod on the same node.
+/// Returns whether a pod is controlled by a DaemonSet and has not finished. The DaemonSet would immediately recreate
+/// such a pod on the same node.
 pub fn has_daemon_set(pod: &Pod) -> bool {
     let is_daemon_set = |kind: &str, group: &str| kind == "DaemonSet" && group.starts_with("apps/");
     !is_finished(pod)

@@ -16,7 +16,7 @@ const EFFECTS: [&str; 3] = ["NoSchedule", "PreferNoSchedule", "NoExecute"];
 #[derive(Debug, Clone, PartialEq, Eq)]
 enum TaintUpdate {
     Set(Taint),
-    /// A key and an effect. An empty effect matches every effect.
+    /// Removes the taints with this key (first field) and effect (second field). An empty effect matches every effect.
     Remove(String, String),
 }
 

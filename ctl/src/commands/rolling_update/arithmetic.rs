@@ -9,7 +9,7 @@ const MAX_UNAVAILABLE: i32 = 0;
 pub struct Bounds {
     /// The number of pods at the end.
     pub desired: i32,
-    /// The update never reduces the number of available pods below this.
+    /// The update never reduces the number of available pods below this number.
     pub min_available: i32,
     /// The maximum number of pods across both controllers.
     pub max_total: i32,
@@ -27,7 +27,7 @@ pub struct Sizes {
 impl Bounds {
     /// Returns the bounds for an update to `desired` pods.
     pub fn of(desired: i32) -> Self {
-        // If no pod has to stay available, all old pods can be removed at once.
+        // The minimum is 0 if `desired` is 0. All old pods can then be removed at once.
         let min_available = (desired - MAX_UNAVAILABLE).max(0);
         Self { desired, min_available, max_total: desired.saturating_add(MAX_SURGE) }
     }

@@ -72,8 +72,9 @@ impl Controllers {
         self.client.delete(&self.resource(name), request).await.map(drop)
     }
 
-    /// Applies `change` to a controller and writes it. After a conflict, applies `change` to the latest version
-    /// instead. Other in-memory changes are then lost, as in kubectl.
+    /// Applies `change` to `controller` and writes the result. After a conflict, fetches the latest version and applies
+    /// `change` to that version. Any edits that the caller made to `controller` outside `change` are then lost, as in
+    /// kubectl.
     pub async fn change(
         &self,
         controller: ReplicationController,
@@ -99,7 +100,7 @@ impl Controllers {
         self.client.delete(&resource, DeleteRequest::default()).await.map(drop)
     }
 
-    /// The requested and the actual replicas of a controller.
+    /// Returns a controller's replica counts as `(requested, actual)`.
     pub async fn sizes(&self, name: &str) -> Result<(i32, i32), Error> {
         let scale = self.client.scale(&self.resource(name)).await?;
         Ok((scale.spec.replicas, scale.status.replicas))
@@ -147,7 +148,7 @@ pub fn clear_server_fields(meta: &mut ObjectMeta) {
     meta.deletion_timestamp = None;
 }
 
-/// kubectl's hash: MD5 of the object as a line of JSON.
+/// Returns the same hash as kubectl: the MD5 of the object, serialized as one line of JSON.
 pub fn hash(controller: &ReplicationController) -> String {
     let json = Object::from(controller.clone()).to_json();
     format!("{:x}", md5::compute(format!("{json}\n")))

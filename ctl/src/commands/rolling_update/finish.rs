@@ -21,11 +21,11 @@ const RENAME_TIMEOUT: Duration = Duration::from_secs(60);
 pub enum Cleanup {
     /// Delete it.
     Delete,
-    /// Delete it, and give its name to the new one.
+    /// Delete it, and give its name to the new controller.
     Rename,
 }
 
-/// Removes the annotations of the update from the new controller, and deletes the old one.
+/// Removes the update's annotations from the new controller, and deletes the old controller.
 pub async fn clean_up(
     controllers: &Controllers,
     old: &str,
@@ -81,8 +81,8 @@ async fn wait_for_size(
     }
 }
 
-/// Renames a controller. Kubernetes has no rename, so this deletes the controller without its pods and creates another
-/// that adopts them.
+/// Renames a controller. Kubernetes cannot rename objects, so this function deletes the controller but keeps its pods.
+/// It then creates a controller with the new name, which adopts the pods.
 async fn rename(
     controllers: &Controllers,
     controller: ReplicationController,
@@ -110,7 +110,8 @@ async fn rename(
     Ok(())
 }
 
-/// Resumes an update that keeps the name and died between deleting the old controller and renaming the new one.
+/// Resumes an update in which the new controller takes over the old name. The earlier command died after it deleted the
+/// old controller, but before it renamed the new controller.
 pub async fn resume_rename(controllers: &Controllers, old: &str, steps: &mut Steps) -> Result<(), Failure> {
     let all = controllers.list().await?;
     let from = |controller: &ReplicationController| {

@@ -5,8 +5,8 @@
 //! mixed versions and extra labels. The command exists to demonstrate this problem; a Deployment does the same work
 //! inside the cluster.
 //!
-//! `prologue` labels the old pods to distinguish them from the new ones, `update` moves replicas as computed by
-//! `arithmetic`, and `finish` cleans up.
+//! The `prologue` module labels the old pods to distinguish them from the new pods. The `update` module then scales
+//! both controllers to the sizes that the `arithmetic` module computes. Finally, the `finish` module cleans up.
 
 mod arithmetic;
 mod controllers;
@@ -79,7 +79,7 @@ pub async fn run(context: &Context, args: RollingUpdateArgs) -> Result<(), Failu
     let mut steps = Steps::new(args.stop_after.as_deref());
     let controllers = Controllers::new(context);
     let old_name = args.names.first().cloned().unwrap_or_default();
-    // A file names the new controller; an image does not.
+    // The new controller takes over the old name, unless a second argument or a file gives it another name.
     let keep_name = args.names.len() == 1 && args.filename.is_empty();
     let old = match controllers.get(&old_name).await {
         Ok(old) => old,
@@ -103,7 +103,8 @@ pub async fn run(context: &Context, args: RollingUpdateArgs) -> Result<(), Failu
     };
     if args.rollback {
         let (old, new) = update::swap_for_rollback(prepared.old, prepared.new)?;
-        // kubectl tried this once and ignored the result: a conflict made the rollback fail in its next step.
+        // Retry this write after a conflict. kubectl tried it only once and ignored errors, so a conflict made the next
+        // step of its rollback fail.
         let annotations = new.metadata.annotations.clone();
         let new =
             controllers.change(new, |controller| controller.metadata.annotations.extend(annotations.clone())).await?;
@@ -118,8 +119,8 @@ pub async fn run(context: &Context, args: RollingUpdateArgs) -> Result<(), Failu
     }
 }
 
-/// Checks that the selectors have different values for a shared key. Otherwise each controller would adopt the other's
-/// pods.
+/// Checks that the two controllers have different names, and that their selectors have different values for a shared
+/// key. With overlapping selectors, each controller would adopt the other's pods.
 fn check_pair(
     args: &RollingUpdateArgs,
     old: &ReplicationController,
@@ -158,9 +159,9 @@ fn dry_run(old: &ReplicationController, new: &ReplicationController, format: &Fo
     Ok(())
 }
 
-/// Prints the remaining controller, or a line with its name.
+/// Prints the controller that remains after the update. The default output format prints only a line with its name.
 async fn report(controllers: &Controllers, name: &str, to: &str, format: &Format) -> Result<(), Failure> {
-    // After a rollback, this controller has just been deleted.
+    // The controller may not exist, because a rollback deletes the new controller.
     let controller = match controllers.get(name).await {
         Ok(controller) => Some(controller),
         Err(error) if error.is_not_found() => None,

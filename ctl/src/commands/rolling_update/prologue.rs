@@ -19,8 +19,8 @@ pub struct Prepared {
     pub new: ReplicationController,
 }
 
-/// Finds or builds the new controller. With `--image`, also labels the old controller and its pods. As in kubectl, this
-/// happens even with `--dry-run`.
+/// Finds or builds the new controller. With `--image`, also labels the old controller and its pods. As in kubectl, the
+/// labels are written even with `--dry-run`.
 pub async fn prepare(
     controllers: &Controllers,
     context: &Context,
@@ -68,7 +68,8 @@ fn check_image(new: &ReplicationController, image: &str) -> Result<(), Failure> 
     )))
 }
 
-/// Builds the new controller: the old one with another image, its own label and a new name.
+/// Builds the new controller from a copy of the old controller. The copy gets the new image, a distinguishing label and
+/// a new name.
 fn derive_controller(
     current: ReplicationController,
     name: &str,
@@ -146,9 +147,10 @@ async fn from_file(
     Ok(new)
 }
 
-/// Records the new controller's name on the old controller, and adds a label that the new pods will not have. The label
-/// goes on the old template first, then on the existing pods, then on the old selector, so that no pod is ever
-/// orphaned.
+/// Records the new controller's name on the old controller, and adds a label that the new pods will not have.
+///
+/// The label is added to the old template first, then to the existing pods, and last to the old selector. In this
+/// order, the selector matches all old pods at every step.
 async fn point_to_next(
     controllers: &Controllers,
     old: ReplicationController,
@@ -166,7 +168,7 @@ async fn point_to_next(
         return Ok(old);
     }
     let mut old = old;
-    // This change is only in memory, so it is lost on a conflict.
+    // The annotation is set outside the `change` closure, so it is lost if the write has a conflict.
     annotate(&mut old);
     let old = controllers
         .change(old, |controller| {
@@ -188,8 +190,8 @@ async fn point_to_next(
         .change(old, |controller| drop(controller.spec.selector.insert(key.to_owned(), value.to_owned())))
         .await?;
     steps.complete("selector");
-    // Delete any pods that the controller created from its old template in the meantime. There are none, because the
-    // list contains only labeled pods, but kubectl does the same check.
+    // kubectl now deletes pods that the controller created without the label in the meantime. This loop never finds
+    // any, because the selector already requires the label, but it sends the same requests as kubectl.
     for pod in controllers.pods_of(&old).await? {
         if pod.metadata.labels.get(key).is_none_or(|label| label != value) {
             controllers.delete_pod(&pod.metadata.name).await?;

@@ -8,7 +8,8 @@ use crate::output::line_error;
 
 /// Counts how often each step was taken.
 pub struct Steps {
-    /// The step to stop after and its occurrence, parsed from a value like `scale-up:2`. The occurrence defaults to 1.
+    /// The name of the step to stop after, and which occurrence of that step. For example, `scale-up:2` means the
+    /// second scale-up. The occurrence defaults to 1.
     stop_after: Option<(String, usize)>,
     counts: HashMap<String, usize>,
 }

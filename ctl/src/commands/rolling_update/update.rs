@@ -15,7 +15,7 @@ use super::{DESIRED, ORIGINAL, SOURCE};
 use crate::failure::Failure;
 use crate::output::line;
 
-/// An update times out after this long without progress. kubectl had a flag for it, and ignored it.
+/// An update times out after this long without progress. kubectl had a `--timeout` flag, but ignored its value.
 pub const TIMEOUT: Duration = Duration::from_secs(300);
 
 /// The parameters of an update.
@@ -26,7 +26,8 @@ pub struct Update<'a> {
     pub cleanup: Cleanup,
 }
 
-/// Swaps old and new, for a rollback. The target is the original size of the old controller.
+/// Swaps the roles of the old and the new controller, for a rollback. The old controller will be scaled back to its
+/// original size.
 pub fn swap_for_rollback(
     old: ReplicationController,
     new: ReplicationController,
@@ -88,7 +89,7 @@ impl Update<'_> {
         finish::clean_up(self.controllers, old_name, new_name, self.cleanup, self.poll_interval, steps).await
     }
 
-    /// Returns the stored new controller: the existing one, or one that is created now with zero replicas.
+    /// Returns the new controller as the server stores it. If it does not exist yet, creates it with zero replicas.
     async fn target(
         &self,
         new: ReplicationController,

@@ -146,8 +146,10 @@ impl Entry {
     }
 }
 
-/// Returns the revisions in order. If a revision only inherited its change cause from an earlier revision, the cause is
-/// replaced by the revision's own command. kubectl shows the inherited cause instead.
+/// Returns the revisions in order.
+///
+/// A change made without `--record` inherits the change cause of the previous revision, and kubectl shows that stale
+/// cause. This function shows the command that actually created the revision instead.
 fn entries(revisions: &[Revision]) -> Vec<Entry> {
     let mut entries: Vec<Entry> = Vec::new();
     let mut changes: Vec<String> = Vec::new();
@@ -159,7 +161,7 @@ fn entries(revisions: &[Revision]) -> Vec<Entry> {
         changes.extend(recorded.clone());
         let change = recorded.as_deref().and_then(parse_change);
         let cause = match (&change, inherited) {
-            // Keep the cause if the same command was recorded again.
+            // Replace an inherited cause, unless the user really ran the same command again.
             (Some(change), true) if cause.as_ref() != Some(&change.command) => Some(change.command.clone()),
             _ => cause,
         };

@@ -32,7 +32,7 @@ pub struct Revision {
     pub number: i64,
     /// The metadata of the ReplicaSet or the ControllerRevision.
     pub metadata: ObjectMeta,
-    /// The template as it is stored, with the labels of a ReplicaSet.
+    /// The template as it is stored. For a ReplicaSet, it includes the `pod-template-hash` label.
     pub template: PodTemplateSpec,
     /// The object that kubectl shows for the revision: the ReplicaSet, or the workload with that revision's template.
     pub object: Object,

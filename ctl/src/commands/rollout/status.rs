@@ -1,4 +1,5 @@
-//! `squall rollout status`: prints a line for each change, as kubectl does; on a terminal, draws each ReplicaSet.
+//! `squall rollout status`: prints a line for each change, as kubectl does. On a terminal, it draws a bar for each
+//! ReplicaSet instead.
 
 use std::io::IsTerminal;
 use std::time::Duration;
@@ -74,7 +75,8 @@ pub async fn run(context: &Context, args: RolloutStatusArgs) -> Result<(), Failu
                 _ => workload::follow(context, &resource, args.watch, format).await.map(|()| None),
             }
         };
-        // Undo only a rollout that failed or timed out, not one that cannot be watched or whose watch was interrupted.
+        // Undo a rollout only if it failed or timed out. If the watch itself fails or is interrupted, leave the rollout
+        // alone.
         let failure = match tokio::time::timeout(limit, follow).await {
             Ok(Ok(None)) => continue,
             Ok(Ok(Some(failure))) => failure,
@@ -151,7 +153,8 @@ async fn follow(
                     RolloutState::Running => {}
                 }
             }
-            // If the Deployment was deleted while the watch was interrupted, the new list does not contain it.
+            // After reconnecting, the watch lists again. If that list ends without the Deployment, the Deployment was
+            // deleted in the meantime.
             Event::Complete(_) if exists => {}
             Event::Deleted(..) | Event::Complete(_) => return Err(Failure::error("object has been deleted")),
             Event::Begin => exists = false,

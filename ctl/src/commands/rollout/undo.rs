@@ -91,8 +91,8 @@ fn rollback_patch(workload: &Object, revision: &Revision, template: &PodTemplate
     })
 }
 
-/// Returns the annotations after a rollback: the revision's annotations, plus those that belong to the Deployment
-/// itself.
+/// Returns the Deployment's annotations after a rollback. The keys in `OWN_ANNOTATIONS` keep their current values, and
+/// all other annotations come from the revision.
 fn annotations(deployment: &Deployment, revision: &Revision) -> BTreeMap<String, String> {
     let is_own = |key: &str| OWN_ANNOTATIONS.contains(&key);
     let own = deployment.metadata.annotations.iter().filter(|(key, _)| is_own(key));

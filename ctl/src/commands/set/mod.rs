@@ -46,7 +46,8 @@ async fn image(context: &Context, args: SetArgs) -> Result<(), Failure> {
     .await
 }
 
-/// Warns if an image name looks misspelled. It is not an error, because the image may exist or be simulated.
+/// Warns if an image name looks misspelled. This is only a warning, because an image with that name may exist or be
+/// simulated.
 pub fn warn_about_image(image: &str) {
     if let Some(suggestion) = squall_why::correct_image_name(image) {
         line_error(&format!("note: {image} may be misspelled; did you mean {suggestion}?"));

@@ -22,7 +22,8 @@ const ASSUMPTIONS_TOPIC: &str = "assumptions";
 /// The `--explain` topic that lists the rules.
 const RULES_TOPIC: &str = "rules";
 
-/// Returns the page of the rule that `topic` names, or the list of rules. Returns `None` for any other topic.
+/// Returns the manual page of the rule that `topic` names. If `topic` is `rules`, returns the list of all rules.
+/// Returns `None` for any other topic.
 pub fn rule_text(topic: &str) -> Option<String> {
     if topic == RULES_TOPIC {
         let lines: Vec<String> = Rule::ALL.iter().map(|rule| format!("{rule:<18} {}", rule.problem())).collect();
@@ -60,7 +61,7 @@ pub fn explain(topic: &str, checks: &[Check], models: &[Model]) -> Result<(), Fa
 }
 
 /// Writes a scenario for each check, as a starting point for custom scenarios. If the test uses several clusters, each
-/// gets a subdirectory.
+/// cluster gets a subdirectory.
 pub fn export(directory: &Path, checks: &[Check], models: &[Model]) -> Result<(), Failure> {
     let batches = batches(models);
     for (index, (model, batch)) in batches.iter().enumerate() {

@@ -1,6 +1,6 @@
 //! `squall test`: reads the flags and the project file, runs [`squall_manifest_test`], and chooses the exit code.
 //!
-//! `explain` implements the modes that start no cluster. `outputs` writes the result files.
+//! The `explain` module implements the modes that do not start a cluster. The `outputs` module writes the result files.
 
 mod explain;
 mod outputs;
@@ -21,10 +21,11 @@ use crate::interruption::Interruption;
 use crate::output::{line, line_error};
 use outputs::Outputs;
 
-/// The default number of parallel clusters per CPU. The clusters are mostly idle.
+/// The default number of parallel clusters per CPU. Several clusters fit on one CPU because they are mostly idle.
 const CLUSTERS_PER_CPU: usize = 2;
 const MAX_CLUSTERS: usize = 8;
-/// The maximum number of workloads across all targets.
+/// The maximum number of workloads across all targets. A target is a set of objects that are deployed together, such as
+/// a chart.
 const MAX_WORKLOADS: usize = 1_000;
 /// The exit code of a test without a verdict.
 const INCONCLUSIVE: u8 = 4;
@@ -182,7 +183,8 @@ fn exit_code(args: &TestArgs, report: &Report) -> u8 {
     let has_losses = report.workloads.iter().flat_map(|workload| &workload.rows).any(|row| row.lost > 0);
     let has_advice = report.findings.iter().any(FindingReport::is_open);
     let fails = match args.fail_on {
-        // A baseline holds only errors, so with one, only new errors count.
+        // A baseline cannot list advice or lost requests as known. With a baseline, only new errors therefore fail the
+        // test.
         FailOn::Any => report.verdict == Verdict::Fail || (args.baseline.is_none() && (has_losses || has_advice)),
         FailOn::Errors => report.verdict == Verdict::Fail,
         FailOn::Fixable => report.findings.iter().any(|finding| finding.fails() && finding.fix.is_some()),
@@ -211,7 +213,8 @@ fn show_progress(progress: Progress<'_>) {
     }));
 }
 
-/// Returns an error about the flags or the input. Its lines may quote file names and manifests.
+/// Returns an error about the flags or the input. Control characters are escaped, because the text may quote file names
+/// and manifests.
 fn usage_error(text: impl AsRef<str>) -> Failure {
     Failure::error(text.as_ref().lines().map(visible).collect::<Vec<_>>().join("\n")).with_code(EXIT_USAGE)
 }

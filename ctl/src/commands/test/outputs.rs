@@ -12,13 +12,13 @@ use crate::cli::{TestArgs, TestOutput};
 use crate::failure::Failure;
 use crate::output::{line_error, text};
 
-/// The prefix of every file written by `--fixed`, in this release or an earlier one.
+/// The text at the start of every file that `--fixed` writes. Earlier releases wrote the same text.
 const FIXED_MARK: &str = "# Written by \"squall test";
 
 /// Where the result of a test goes.
 pub struct Outputs<'a> {
     pub args: &'a TestArgs,
-    /// The baseline, if its file exists.
+    /// The known findings from `--baseline`, if that file exists.
     baseline: Option<Baseline>,
 }
 
@@ -50,7 +50,8 @@ impl<'a> Outputs<'a> {
         Ok(Self { args, baseline: baseline.transpose()? })
     }
 
-    /// Marks the known findings. Creates the baseline if it does not exist, unless the test is incomplete.
+    /// Marks the findings that the baseline file lists as known. If the file does not exist, creates it from the
+    /// current findings, unless the test is incomplete.
     pub fn apply_baseline(&self, outcome: &mut Outcome, repository: &Repository) -> Result<(), Failure> {
         match (&self.baseline, &self.args.baseline) {
             (Some(baseline), _) => baseline.apply(outcome, repository),
@@ -100,7 +101,8 @@ impl<'a> Outputs<'a> {
 fn check_writable(path: &Path) -> io::Result<()> {
     match fs::metadata(path) {
         Ok(metadata) if metadata.is_file() || metadata.is_dir() => OpenOptions::new().append(true).open(path).map(drop),
-        // Opening a pipe would block until it has a reader, and closing it would send that reader EOF.
+        // Do not open pipes or devices. Opening a pipe would block until it has a reader, and closing it would send EOF
+        // to that reader.
         Ok(_) => Ok(()),
         Err(error) if error.kind() == ErrorKind::NotFound && path.is_symlink() => Ok(()),
         Err(_) => File::create_new(path).and_then(|_| fs::remove_file(path)),
