@@ -1,4 +1,5 @@
-//! A timeout for request bodies. Without it, a request whose body never arrives would hold its seat forever.
+//! A timeout for request bodies. Without it, a request whose body never arrives would hold its seat (its share of the
+//! limit on concurrent requests) forever.
 
 use std::io;
 use std::pin::Pin;
@@ -8,7 +9,7 @@ use std::time::Duration;
 use http_body::{Body, Frame, SizeHint};
 use tokio::time::{Sleep, sleep};
 
-/// The timeout for a whole body. It does not apply to streams between members.
+/// The timeout for a whole body. It does not apply to the long-lived streams between the apiservers of a cluster.
 pub const BODY_TIMEOUT: Duration = Duration::from_secs(30);
 /// The error message for a body that does not arrive in time.
 pub const BODY_TIMEOUT_MESSAGE: &str = "the request body did not arrive in time";

@@ -1,7 +1,7 @@
-//! A separate thread for heavy writes: writes of large objects, which take many milliseconds of CPU time. The main
-//! thread serves everything else, including Raft and health checks, so a heavy write cannot make a leader lose its
-//! term. Light writes stay on the main thread, because switching threads adds a tenth to their latency
-//! (docs/reference/benchmarks.md).
+//! A separate thread for heavy writes. These are writes of large objects, which take many milliseconds of CPU time. The
+//! main thread serves everything else, including Raft and health checks, so a heavy write cannot delay heartbeats and
+//! cost the Raft leader its leadership. Light writes stay on the main thread, because switching threads adds 10% to
+//! their latency (docs/reference/benchmarks.md).
 
 use std::thread;
 
@@ -11,7 +11,7 @@ use tokio::runtime::{Builder, Handle};
 use tokio::sync::oneshot;
 use tokio::task::JoinSet;
 
-/// Runs heavy writes until this is dropped.
+/// The thread that runs heavy writes. It stops when this value is dropped.
 pub struct HeavyThread {
     handle: Handle,
     /// Dropping this sender stops the thread.

@@ -1,8 +1,10 @@
-//! This member's journal: an on-disk record of every applied change and its author, for administrators to read.
+//! The journal of this member (one apiserver of the Raft group): an on-disk record of every applied change and its
+//! author, for administrators to read.
 //!
-//! The journal follows the store and never blocks it. After a restart it resumes where it stopped. If the store's
-//! history no longer reaches that far back, or if the member installed a snapshot from a peer, the journal records the
-//! gap and restarts from the current state. The other members' journals have the missing revisions.
+//! The journal is written in the background and never blocks the store. After a restart, the journal resumes at the
+//! last revision that it recorded. That is not possible if the store's history no longer has that revision, or if the
+//! member installed a snapshot from a peer. The journal then records the gap and continues from the current state. The
+//! other members' journals have the missing revisions.
 
 use std::io;
 use std::path::PathBuf;
@@ -23,8 +25,8 @@ use crate::store::{Change, Entry, Limit, Revision, State, View};
 
 /// The number of bytes written or read at once.
 const CHUNK_BYTES: usize = 1 << 20;
-/// How long changes are batched while no client follows the journal. Waking the thread costs more than writing one
-/// change.
+/// How long changes are collected into one batch while no client follows the journal. Batching helps because waking the
+/// journal thread costs more than writing one change.
 const BATCH_DELAY: Duration = Duration::from_millis(20);
 /// How long a replayed state is cached for the next query.
 const STATE_CACHE_TTL: Duration = Duration::from_secs(60);
@@ -58,7 +60,7 @@ impl Journal {
 
     /// Waits until a revision is written.
     pub async fn wait_for_revision(&self, revision: Revision) {
-        // An error means that the process is exiting.
+        // Ignore the error, which only occurs when the process is exiting.
         self.written.clone().wait_for(|written| written.len > 0 && written.revision >= revision).await.ok();
     }
 
@@ -68,7 +70,8 @@ impl Journal {
         self.wait_for_revision(0).await;
         let mut written = self.written.clone();
         let end = *written.borrow_and_update();
-        // Skip files newer than the published position: their readable length is not known yet.
+        // Skip files that are newer than the position published by the writer, because their readable length is not
+        // known yet.
         let files = list(&self.dir)?.into_iter().filter(|(revision, _)| *revision <= end.file);
         let (before, after): (Vec<_>, Vec<_>) = files.partition(|(revision, _)| *revision <= from);
         let first = before.into_iter().next_back().or_else(|| after.into_iter().next());
@@ -82,9 +85,10 @@ impl Journal {
         .boxed())
     }
 
-    /// Returns the state at a revision, if the journal still has it.
+    /// Returns the state at a revision, if the journal still has that revision.
     ///
-    /// The replay continues if the caller gives up, so a retry finds the result cached. Only one replay runs at a time.
+    /// The replay continues even if the caller is cancelled, so a retry finds the result in the cache. Only one replay
+    /// runs at a time.
     pub async fn state_at(&self, revision: Revision) -> io::Result<Option<Arc<State>>> {
         let dir = self.dir.clone();
         let cached_state = self.cached_state.clone();
@@ -167,7 +171,7 @@ fn write_changes(
             Some(Ok(changes)) if changes.is_empty() => {
                 // This thread holds a reference to the store, so the channel stays open.
                 runtime.block_on(revisions.changed()).map_err(io::Error::other)?;
-                // One receiver belongs to the journal itself.
+                // The journal itself holds one receiver, so a count of 1 means that no client follows the journal.
                 if position_tx.receiver_count() <= 1 {
                     thread::park_timeout(BATCH_DELAY);
                     revisions.borrow_and_update();
@@ -179,7 +183,8 @@ fn write_changes(
         }
         if let Some(position) = files.position() {
             position_tx.send_replace(position);
-            // The history may be ahead of the state.
+            // Start a new file when this one is full. A file starts with a full state, so this must wait if the store
+            // has published these changes but not yet the resulting state.
             if files.is_full()
                 && view.state().revision() >= position.revision
                 && let Ok(state) = view.state_at(position.revision)

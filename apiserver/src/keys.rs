@@ -1,4 +1,5 @@
-//! The keys of the store: `deployments.apps/default/kubia`, `nodes/node-0`.
+//! The keys of the store, for example `deployments.apps/default/kubia` and `nodes/node-0`. Keys that start with `@` are
+//! bookkeeping, not API objects.
 
 use squall_api::kinds::CustomObject;
 use squall_api::{Kind, Object, Scope, names};
@@ -27,7 +28,8 @@ const SERVICE_ADDRESSES: &str = "@service-address/";
 /// Prefix of the keys that record who owns a node port.
 const NODE_PORTS: &str = "@node-port/";
 
-/// Returns the key that records who was last elected under a Lease. Fenced writes compare it.
+/// Returns the fence key of a Lease. It records the leader that was last elected with that Lease. A fenced write only
+/// succeeds if the key still names the writer, so a deposed leader cannot write.
 #[must_use]
 pub fn fence(namespace: &str, name: &str) -> String {
     format!("{FENCES}{namespace}/{name}")
@@ -45,8 +47,8 @@ pub fn node_port(port: i32) -> String {
     format!("{NODE_PORTS}{port}")
 }
 
-/// Checks that `key` is a valid store key and that `value` decodes to the object that the key names. `None` is a
-/// deletion.
+/// Checks that `key` is a valid store key, and that `value` decodes to the object that the key names. A `value` of
+/// `None` is a deletion.
 pub fn check(key: &str, value: Option<&[u8]>) -> Result<(), String> {
     if [FENCES, SERVICE_ADDRESSES, NODE_PORTS].iter().any(|prefix| key.len() > prefix.len() && key.starts_with(prefix))
     {

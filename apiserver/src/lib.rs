@@ -1,10 +1,10 @@
 //! The apiserver: a Raft-replicated store of Kubernetes objects.
 //!
-//! A request first passes through `front`, which authenticates the caller and limits concurrent requests, and then
-//! reaches `grpc` or `rest`. Both call `handlers` on behalf of the caller. `authorization` checks permissions, and
-//! `dynamic_admission` runs user-defined webhooks and policies. `registry` calls `admission` to compute the change and
-//! writes it through `raft` to the `store`. `watch` then sends the change to watchers. `streams` carries container
-//! input and output.
+//! A request first passes through `front`, which authenticates the caller and limits concurrent requests. The request
+//! then reaches `grpc` or `rest`, and both modules call `handlers` on behalf of the caller. `authorization` checks
+//! permissions, and `dynamic_admission` runs user-defined webhooks and policies. `registry` calls `admission` to
+//! compute the change, and then writes the change through `raft` to the `store`. Finally, `watch` sends the change to
+//! watchers. `streams` carries container input and output.
 
 // This crate handles untrusted numbers, so arithmetic must be checked. Tests are exempt.
 #![cfg_attr(not(test), warn(clippy::arithmetic_side_effects))]

@@ -4,7 +4,7 @@ use std::process::ExitCode;
 
 use mimalloc::MiMalloc;
 
-/// With glibc's allocator, a busy apiserver spends more than a quarter of its time allocating
+/// mimalloc replaces glibc's allocator, with which a busy apiserver spends more than a quarter of its time allocating
 /// (docs/reference/benchmarks.md).
 #[global_allocator]
 static ALLOCATOR: MiMalloc = MiMalloc;

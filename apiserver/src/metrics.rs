@@ -1,4 +1,5 @@
-//! The counters and timers of a member, in the format that Prometheus reads (OpenMetrics).
+//! The counters and timers of a member (one apiserver of the Raft group), in the format that Prometheus reads
+//! (OpenMetrics).
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -10,16 +11,17 @@ use prometheus_client::metrics::gauge::Gauge;
 use prometheus_client::metrics::histogram::{Histogram, exponential_buckets};
 use prometheus_client::registry::{Registry, Unit};
 
-/// From 50 microseconds, an fsync of a fast disk, to 1.6 s; each bucket is twice as wide as the previous one.
+/// The upper bound of the first histogram bucket: 50 microseconds, about one fsync on a fast disk. Each further bound
+/// is twice the previous one, up to 1.6 s.
 const FIRST_BUCKET: f64 = 50e-6;
 const BUCKETS: u16 = 16;
 
-/// The result of a proposal.
+/// The result of a proposal, which is a write submitted to Raft.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, EncodeLabelValue)]
 pub enum Outcome {
     /// The proposal is durable on a quorum and applied.
     Applied,
-    /// A comparison failed: nothing was changed.
+    /// A precondition of the transaction failed, so nothing was changed.
     Refused,
     /// No confirmation arrived in time; the write may have happened.
     Unconfirmed,
@@ -54,7 +56,7 @@ pub struct GaugeValues {
     pub is_leader: bool,
     /// Current revision of the store.
     pub revision: u64,
-    /// Number of objects in the store, including bookkeeping such as claims.
+    /// Number of keys in the store. This includes bookkeeping keys, such as the reservations of service addresses.
     pub objects: usize,
     /// Size of the log on disk.
     pub log_bytes: u64,

@@ -18,7 +18,7 @@ struct Arguments {
 
 #[derive(Debug, Subcommand)]
 enum Command {
-    /// Run a member of a Raft group
+    /// Run an apiserver as a member of a Raft group
     Serve {
         #[command(flatten)]
         server: Box<ApiserverFlags>,
@@ -27,9 +27,9 @@ enum Command {
     },
     /// Print a summary of a snapshot as JSON
     Summary(SummaryArgs),
-    /// Initialize a member's data for a new group from a snapshot
+    /// Initialize a member's data directory from a snapshot, to start a new Raft group
     Restore(RestoreFlags),
-    /// Write a snapshot of a journal's state at a revision
+    /// Write a snapshot of the state at a past revision, replayed from the journal of changes
     Extract(ExtractArgs),
     /// Simulate a torn write in the log of a stopped member, as after a power loss
     #[command(hide = true)]

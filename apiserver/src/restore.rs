@@ -1,5 +1,5 @@
-//! The offline subcommands: `summary` and `restore` read a snapshot, `extract` creates one from a journal, and `tear`
-//! injects a torn write into a log.
+//! The subcommands that work on files, without a running apiserver. `summary` and `restore` read a snapshot. `extract`
+//! creates a snapshot from a journal, the on-disk record of all changes. `tear` injects a torn write into a Raft log.
 
 use std::io::Write;
 use std::path::PathBuf;
@@ -41,7 +41,7 @@ pub struct ExtractArgs {
     journal: PathBuf,
     /// Snapshot file to write
     out: PathBuf,
-    /// Revision to extract [default: the last]
+    /// Revision to extract [default: the latest]
     #[arg(long)]
     revision: Option<u64>,
 }

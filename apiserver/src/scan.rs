@@ -1,6 +1,6 @@
-//! Reads single fields of stored objects without decoding the objects, for selectors and indexes.
+//! Reads single fields of stored objects without decoding the objects. Selectors and indexes use this.
 //!
-//! The position of a field comes from the schema. A test compares the result with the decoded object for every kind.
+//! The protobuf field numbers come from the schema. For every kind, a test compares the result with the decoded object.
 
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
@@ -20,12 +20,13 @@ pub struct Field {
     numbers: Vec<u32>,
 }
 
-/// Lists the kind-specific fields, each with whether it is indexed.
+/// Lists the fields that are specific to a kind. Each pair holds the field's name and whether it is indexed.
 fn kind_fields(kind: Kind) -> &'static [(&'static str, bool)] {
     match kind {
         Kind::Pod => &[("spec.nodeName", true), ("status.phase", true), ("status.podIP", false)],
         Kind::Event => &[
-            // Only one field is indexed: it narrows a lookup enough, and each indexed field adds cost to every event.
+            // Only one field is indexed. That field narrows a lookup enough, and each further index would make every
+            // event write more expensive.
             ("involvedObject.kind", false),
             ("involvedObject.namespace", false),
             ("involvedObject.name", true),
@@ -107,7 +108,7 @@ const LABELS: u32 = 11;
 const MAP_KEY: u32 = 1;
 const MAP_VALUE: u32 = 2;
 
-/// Reads the version that a custom object is stored in; empty if an earlier release stored it.
+/// Reads the API version that a custom object is stored in. It is empty if an earlier Squall release stored the object.
 pub fn version(value: &[u8]) -> Result<&str, Error> {
     text(last_field(value, VERSION)?.unwrap_or_default())
 }
@@ -215,7 +216,8 @@ mod tests {
     fn malformed_data_is_an_error() {
         let stored = with_text(Kind::Pod, "spec.nodeName", "node-0").encode();
         for end in 1..stored.len() {
-            // Either a field boundary, or an error; never a panic.
+            // Truncated data must not cause a panic. It parses if the cut is at a field boundary, and is an error
+            // otherwise.
             let _ = labels(&stored[..end]);
         }
         assert!(labels(&[METADATA as u8 * 8 + 2, 9, 0]).is_err());

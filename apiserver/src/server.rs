@@ -1,4 +1,4 @@
-//! A complete apiserver: its member and its services, from start to clean shutdown.
+//! A complete apiserver, from start to clean shutdown: its Raft member, and its gRPC and REST services.
 
 use std::net::SocketAddr;
 use std::path::Path;
@@ -42,7 +42,8 @@ const DEFAULT_HEARTBEAT: Duration = Duration::from_millis(100);
 /// Minimum election timeout, if no flag sets it.
 const DEFAULT_ELECTION_TIMEOUT: Duration = Duration::from_millis(250);
 
-/// The parts of an apiserver, independent of its machine.
+/// The configuration and parts of an apiserver. They are independent of the machine, so simulation tests can supply
+/// their own.
 pub struct ServerSetup {
     /// Name of the member, such as `apiserver-0`.
     pub name: String,
@@ -54,7 +55,7 @@ pub struct ServerSetup {
     pub clock: Clock,
     /// The cluster's CA (PEM), if there is one.
     pub ca: Option<String>,
-    /// The maximum size of the journal in the member's data directory, in bytes; 0 disables it.
+    /// The maximum size of the journal (the on-disk record of all changes), in bytes. 0 disables the journal.
     pub journal_bytes: u64,
     /// Whether to reject all writes.
     pub read_only: bool,
@@ -62,7 +63,7 @@ pub struct ServerSetup {
     pub bare: bool,
     /// The signing key for service account tokens, if configured.
     pub tokens: Option<Tokens>,
-    /// The runtime for heavy writes; `None` runs them on the main thread.
+    /// The runtime for writes of large objects. With `None`, they run on the main thread.
     pub heavy: Option<Handle>,
 }
 
@@ -124,7 +125,8 @@ async fn serve_locally(flags: ApiserverFlags, stopping: CancellationToken) -> an
     run(setup, incoming, stopping).await
 }
 
-/// Opens an additional listener for test suites, whose clients have certificates from a different CA.
+/// Opens an additional listener for an external test suite. The suite uses its own certificates, which come from a
+/// different CA than the cluster's.
 fn bind_suite_listener(address: SocketAddr, certificates: &Path) -> anyhow::Result<(TcpListener, ServerConfig)> {
     let file = |name| certificates.join(name);
     let files = TlsFlags { ca: file("ca.crt"), cert: file("server.crt"), key: file("server.key") };
@@ -180,7 +182,8 @@ where
         never = registry.run_background_tasks() => match never {},
         () = stopping.cancelled() => {}
     }
-    // The server responds until leadership is handed over. It does not wait for watches, which never end by themselves.
+    // Keep serving requests until leadership is handed over, then stop. Do not wait for open watches, which never end
+    // by themselves.
     tokio::select! {
         () = &mut server => Ok(()),
         stopped = tokio::time::timeout(DRAIN_TIMEOUT, member.stop()) => stopped.context("stopping the member"),

@@ -23,7 +23,7 @@ use crate::registry::{Registry, decode_stored};
 /// The maximum size of a response. Converted objects may be larger than the originals.
 const MAX_RESPONSE_BYTES: usize = 64 << 20;
 
-/// The timeout error of a Go client.
+/// The error text that Go's HTTP client, and therefore Kubernetes, reports for a timeout.
 const DEADLINE_EXCEEDED: &str = "context deadline exceeded";
 
 /// The resolved location of a webhook.
@@ -63,8 +63,8 @@ pub async fn call(
     result.unwrap_or_else(|_| Err(target.format_error(&DEADLINE_EXCEEDED)))
 }
 
-/// Appends the timeout to a path: `/validate?timeout=10s`. As in Kubernetes, the path is first cleaned like a file
-/// path.
+/// Appends the timeout to a path, for example `/validate?timeout=10s`. As in Kubernetes, empty, `.` and `..` segments
+/// are resolved first.
 fn with_timeout_param(path: &str, timeout: Duration) -> String {
     let (path, query) = path.split_once('?').unwrap_or((path, ""));
     let mut parts = Vec::new();

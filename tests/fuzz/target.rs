@@ -1,4 +1,5 @@
-//! The source of every fuzz target: runs the decoder with the binary's name. See `tests/decoders`.
+//! The shared source file of all fuzz targets. Each binary runs the decoder that has the same name as the binary. See
+//! `tests/decoders`.
 
 #![no_main]
 

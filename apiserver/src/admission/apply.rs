@@ -77,8 +77,8 @@ fn reject_type_errors(stored: &Object, problems: &[String]) -> Result<(), Error>
     )))
 }
 
-/// Converts an applied `Scale` to a configuration of the scaled object. The desired replica count, if set, is written
-/// to the kind's replicas path.
+/// Converts an applied `Scale` to an apply configuration for the scaled object, such as a Deployment. If the `Scale`
+/// sets a replica count, the count is written to the kind's replicas field, normally `.spec.replicas`.
 pub fn config_from_scale(stored: &Object, scale: &Value) -> Value {
     let scale_paths = stored.version().and_then(|version| version.scale());
     let path = scale_paths.map_or(".spec.replicas", |scale_paths| scale_paths.spec_replicas_path.as_str());

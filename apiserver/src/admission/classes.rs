@@ -1,5 +1,5 @@
-//! Applies the classes that a new pod refers to (Kubernetes: the Priority and RuntimeClass admission plugins), and
-//! selects the default class for objects that specify none.
+//! Applies the classes that a new pod refers to (Kubernetes: the Priority and RuntimeClass admission plugins). Also
+//! selects the default class, such as the default StorageClass, for objects that do not specify a class.
 
 use std::collections::BTreeMap;
 
@@ -89,7 +89,7 @@ mod tests {
 
     fn class(group: &str, plural: &str, json: Value) -> SchemaDefinedObject {
         let kind = Kind::find(group, plural).unwrap();
-        let Object::Kept(object) = Object::from_json(kind, json).unwrap() else { panic!("{plural} has a type") };
+        let Object::Kept(object) = Object::from_json(kind, json).unwrap() else { panic!("expected {plural} to be a schema-defined kind") };
         *object
     }
 

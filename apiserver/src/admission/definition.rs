@@ -25,8 +25,8 @@ pub fn is_reconciled(definition: &CustomResourceDefinition) -> bool {
         && ["NamesAccepted", "Established"].iter().all(|name| has_condition(definition, name))
 }
 
-/// Returns the CRD with an updated status, given the other CRDs of its group. `has_objects` only matters for a deleted
-/// CRD.
+/// Returns the CRD with an updated status. `others` are the other CRDs of its group. `has_objects` says whether objects
+/// of the CRD still exist, and only matters if the CRD is being deleted.
 #[must_use]
 pub fn reconcile_definition(
     definition: &CustomResourceDefinition,

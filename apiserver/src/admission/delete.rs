@@ -14,11 +14,11 @@ const ORPHAN: &str = "orphan";
 /// The options of a delete request.
 #[derive(Debug, Clone, Default)]
 pub struct DeleteOptions {
-    /// Grace period in seconds; `None` uses the object's own.
+    /// The grace period in seconds. `None` uses the object's own grace period.
     pub grace_period: Option<i64>,
     /// Propagation policy: "Background", "Foreground" or "Orphan"; empty for the default.
     pub propagation: String,
-    /// Required uid of the object; empty for any.
+    /// The uid that the object must have. An empty string matches any uid.
     pub uid: String,
 }
 
@@ -33,7 +33,7 @@ pub enum Deletion {
     Nothing,
 }
 
-/// Decides what a delete does to the object. `now` is the time of the request.
+/// Decides what a delete request does to the object. `now` is the time of the request.
 pub fn delete(object: &Object, options: &DeleteOptions, now: Timestamp) -> Result<Deletion, Error> {
     let kind = object.kind();
     let meta = object.meta();
@@ -66,8 +66,8 @@ pub fn delete(object: &Object, options: &DeleteOptions, now: Timestamp) -> Resul
     let deadline = shifted(requested, grace);
     // Kubernetes: if the deadline has passed, the grace period is one second, unless zero was requested.
     let grace = if deadline < now { grace.min(1) } else { grace };
-    // A later request may only shorten the grace period, even after the deadline has passed. An object with a grace
-    // period of zero is removed together with its last finalizer.
+    // A later request may only shorten the grace period. It may do so even after the deadline has passed, because the
+    // grace period must reach zero before the removal of the last finalizer can remove the object.
     let shortens = options.grace_period.is_some() && meta.deletion_grace_period_seconds.is_some_and(|old| grace < old);
     if first_time || shortens {
         let new = marked.meta_mut();

@@ -17,7 +17,7 @@ const ANNOTATION: &str = "kubernetes.io/limit-ranger";
 const CONTAINER: &str = "Container";
 const CLAIM: &str = "PersistentVolumeClaim";
 
-/// The limits for one type: `Container`, `Pod` or `PersistentVolumeClaim`.
+/// One item of a LimitRange: the limits for a `Container`, a `Pod` or a `PersistentVolumeClaim`.
 #[derive(Debug, Default, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
 pub struct Limits {

@@ -1,4 +1,4 @@
-//! Admission: defaults, validates and mutates an object before it is stored. All functions are pure.
+//! Admission: sets the defaults of an object, validates it and mutates it before it is stored. All functions are pure.
 
 mod apply;
 mod binding;

@@ -70,7 +70,8 @@ pub fn restrict_node_change(
         {
             reject(format!("node {node:?} cannot update labels through pod status"))
         }
-        // Stored RBAC roles may grant a node more than the built-in node role does.
+        // The built-in node role cannot create or update pods, but a stored RBAC role may grant a node these
+        // permissions.
         (Object::Pod(_), None) => reject(format!(
             "pod does not have {MIRROR_ANNOTATION:?} annotation, node {node:?} can only create mirror pods"
         )),
@@ -86,7 +87,7 @@ pub fn restrict_node_change(
 /// The annotation of a mirror pod. Squall has no static pods, and therefore no mirror pods.
 const MIRROR_ANNOTATION: &str = "kubernetes.io/config.mirror";
 
-/// Returns whether two versions of a pod are equal apart from deletion.
+/// Returns whether two versions of a pod are equal, ignoring the fields that a delete request changes.
 fn equal_except_deletion(new: &Pod, old: &Pod) -> bool {
     let meta = &new.metadata;
     let before = &old.metadata;
@@ -95,7 +96,8 @@ fn equal_except_deletion(new: &Pod, old: &Pod) -> bool {
         && (&meta.owner_references, &meta.finalizers) == (&before.owner_references, &before.finalizers)
 }
 
-/// Labels in Kubernetes' reserved namespaces that a kubelet may set on its own Node (Kubernetes: `IsKubeletLabel`).
+/// Labels with a reserved Kubernetes prefix that a kubelet may still set on its own Node (Kubernetes:
+/// `IsKubeletLabel`).
 const KUBELET_LABELS: [&str; 12] = [
     "kubernetes.io/hostname",
     "kubernetes.io/os",
@@ -110,7 +112,7 @@ const KUBELET_LABELS: [&str; 12] = [
     "failure-domain.beta.kubernetes.io/zone",
     "failure-domain.beta.kubernetes.io/region",
 ];
-/// Namespaces whose labels a kubelet may set.
+/// Label prefixes under which a kubelet may set any label.
 const KUBELET_NAMESPACES: [&str; 2] = ["kubelet.kubernetes.io", "node.kubernetes.io"];
 
 /// Returns the changed labels that a kubelet may not modify.
@@ -129,8 +131,8 @@ fn is_forbidden(label: &str) -> bool {
     is_in("node-restriction.kubernetes.io") || ((is_in("kubernetes.io") || is_in("k8s.io")) && !is_own)
 }
 
-/// Restricts a kubelet's lists and watches to the pods of its node (Kubernetes: the node authorizer with selectors).
-/// Other callers are allowed.
+/// Allows a kubelet to list or watch pods only with a field selector for its own node (Kubernetes: the node authorizer
+/// with selectors). Other callers are not restricted.
 pub fn restrict_node_list(caller: &Caller, resource: &ResourceRef, fields: &str) -> Result<(), Error> {
     let Some(node) = caller.node().filter(|_| resource.kind == Kind::Pod) else { return Ok(()) };
     let is_own = |term: &str| {
@@ -144,8 +146,8 @@ pub fn restrict_node_list(caller: &Caller, resource: &ResourceRef, fields: &str)
     Err(Error::forbidden(resource.kind, &resource.name, detail))
 }
 
-/// Restricts a kubelet's gets to the pods of its node (Kubernetes: the node authorizer with selectors). Other callers
-/// are allowed.
+/// Allows a kubelet to get a pod only if the pod is bound to the kubelet's node (Kubernetes: the node authorizer with
+/// selectors). Other callers are not restricted.
 pub fn restrict_node_get(caller: &Caller, resource: &ResourceRef, found: &Any) -> Result<(), Error> {
     let Some(node) = caller.node().filter(|_| resource.kind == Kind::Pod) else { return Ok(()) };
     match Object::from_any(found)? {
@@ -165,7 +167,7 @@ pub fn no_relationship(node: &str, resource: &ResourceRef) -> Error {
 const CLAIMS: &str = "persistentvolumeclaims";
 const VOLUMES: &str = "persistentvolumes";
 
-/// Returns whether a kubelet may read an object of this kind only if one of its pods references the object.
+/// Returns whether a kubelet may read objects of this kind only when a pod on its node references them.
 #[must_use]
 pub fn requires_pod_reference(kind: Kind) -> bool {
     matches!(kind, Kind::ConfigMap | Kind::Secret) || kind.info().plural == CLAIMS || is_volume(kind)

@@ -64,7 +64,8 @@ fn patch_error(problem: Problem) -> Error {
     }
 }
 
-/// Kubernetes reports the patch, or the patched object, as the invalid value of a field "patch".
+/// Builds the error for a patch whose result cannot be decoded. As in Kubernetes, the error reports `text` (see
+/// [`display_patch`]) as the invalid value of a field named "patch".
 fn invalid_patch_result(patch: &Patch, text: &str, rejection: &DecodeError) -> Error {
     let detail = match (patch, rejection) {
         (Patch::Strategic(_), DecodeError::Mismatch { found_in, .. }) => found_in.clone(),

@@ -8,7 +8,7 @@ use squall_api::{Error, Object};
 
 use super::update::update;
 
-/// Returns the scale of an object; `None` for kinds without one.
+/// Returns the `Scale` of an object, or `None` if its kind has no scale subresource.
 #[must_use]
 pub fn scale_of(object: &mut Object) -> Option<Scale> {
     let (desired, replicas, selector) = match &*object {
@@ -58,8 +58,8 @@ pub fn missing_replicas(object: &Object) -> Option<&str> {
     object.at(path).is_none().then_some(path)
 }
 
-/// Sets the desired replicas of a custom object. Returns `None` if it has no scale subresource, or if a parent of the
-/// path is not an object.
+/// Sets the desired replicas of a custom object. Returns `None` if the object has no scale subresource, or if a field
+/// on the way to `specReplicasPath` is not a JSON object.
 fn set_custom_replicas(object: &mut CustomObject, replicas: i32) -> Option<()> {
     let path = object.version()?.scale()?.spec_replicas_path.clone();
     let (parents, last) = path.trim_start_matches('.').rsplit_once('.')?;

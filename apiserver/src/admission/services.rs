@@ -12,7 +12,7 @@ use squall_server::flags::Cidr;
 use crate::keys;
 
 const NODE_PORTS: RangeInclusive<i32> = 30_000..=32_767;
-/// Number of random picks before every candidate is tried in order.
+/// The number of random picks. If none of them is free, every candidate is tried in order.
 const RANDOM_ATTEMPTS: usize = 64;
 
 /// The address range of services.
@@ -47,8 +47,9 @@ impl Range {
         1..(1_u32 << self.bits).saturating_sub(1)
     }
 
-    /// Returns whether `address` can be a pod IP. A cluster has a /16 that starts with the service range. Nodes and
-    /// pods use the upper three quarters, and each node has the first address of its /24.
+    /// Returns whether `address` can be a pod IP. A cluster owns a /16 network, which starts with the service range.
+    /// The upper three quarters of that network are divided into one /24 per node. The node has the address `.1` of its
+    /// /24, and its pods have the higher addresses.
     #[must_use]
     pub fn may_be_pod(&self, address: Ipv4Addr) -> bool {
         let [_, _, third, last] = address.octets();
@@ -60,12 +61,13 @@ impl Range {
     }
 }
 
-/// A store key that only one service can own.
+/// A service's reservation of a cluster IP or a node port. It is represented by a store key that only one service can
+/// own.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Claim {
     /// Store key, from `keys::service_address` or `keys::node_port`.
     pub key: String,
-    /// Reported if another service owns the key.
+    /// The value to report if another service already owns the key.
     pub value: ClaimedValue,
 }
 
@@ -117,8 +119,8 @@ pub fn claims(service: &Service) -> Vec<Claim> {
     address.into_iter().chain(ports).collect()
 }
 
-/// Allocates the cluster IP and node ports that a service needs but does not specify. `taken` reports whether a key
-/// exists.
+/// Allocates the cluster IP and node ports that a service needs but does not specify. `taken` reports whether the store
+/// key of an address or port is already claimed.
 pub fn allocate_addresses(
     service: &mut Service,
     range: Range,
@@ -134,7 +136,7 @@ pub fn allocate_addresses(
         return Ok(());
     }
     if spec.cluster_ip.is_empty() {
-        // Kubernetes: the lower part is reserved for addresses that users choose.
+        // Kubernetes: the lower part of the range is reserved for addresses that users choose.
         let offsets = range.offsets();
         let lower = offsets.end.div_ceil(16).clamp(2, 256);
         let pick = |random: &mut fastrand::Rng| range.address(random.u32(lower..offsets.end)).to_string();

@@ -71,7 +71,8 @@ fn update_subresource(
     if errors.is_empty() { Ok(new) } else { Err(Error::invalid(kind, &old.meta().name, &errors)) }
 }
 
-/// Returns the stored namespace with the `spec.finalizers` of `new`. These block removal until the namespace is empty.
+/// Returns the stored namespace with the `spec.finalizers` of `new`. These finalizers block the removal of the
+/// namespace until it is empty.
 pub fn finalize(new: Object, old: &Object) -> Result<Object, Error> {
     meta::validate_update(old.kind(), new.meta(), old.meta())?;
     let mut updated = old.clone();

@@ -24,7 +24,7 @@ pub enum Verb {
 }
 
 impl Verb {
-    /// All verbs, as the admin role permits them.
+    /// All verbs. The admin role permits this set.
     pub const ALL: [Self; 8] = [
         Self::Get,
         Self::List,

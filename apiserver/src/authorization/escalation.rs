@@ -12,8 +12,8 @@ use super::action::{Action, Target};
 use super::grants::Grants;
 use super::roles::grantable_rules;
 
-/// Rejects a new or changed role with rules that the caller does not hold, and a binding to such a role. As in
-/// Kubernetes, the `escalate` and `bind` verbs lift this restriction. Other kinds are allowed.
+/// Rejects a new or changed role that has rules that the caller does not hold. Also rejects a binding to such a role.
+/// As in Kubernetes, the `escalate` and `bind` verbs lift this restriction. Objects of other kinds are always allowed.
 pub fn confirm_no_escalation(
     caller: &Caller,
     grants: &Grants,
@@ -21,8 +21,8 @@ pub fn confirm_no_escalation(
     new: &Object,
     is_allowed: impl Fn(&Action<'_>) -> bool,
 ) -> Result<(), Error> {
-    // As in Kubernetes, the cluster's own components are exempt. Role aggregation only combines rules that were already
-    // admitted.
+    // As in Kubernetes, the cluster's own components are exempt. The controller manager writes roles to aggregate them,
+    // which only combines rules that were already admitted.
     if caller.is_master() || caller.user() == "system:kube-controller-manager" {
         return Ok(());
     }
@@ -50,7 +50,7 @@ pub fn confirm_no_escalation(
         if is_allowed("bind", resource, &role.name) {
             return Ok(());
         }
-        // A missing role could be created later with any permissions.
+        // Reject a binding to a missing role, because the role could be created later with any permissions.
         let rules = grants.rules_of(role, &meta.namespace).ok_or_else(|| Error::not_found(kind, &role.name))?;
         check(rules)
     };

@@ -30,7 +30,7 @@ struct Grant {
     /// Empty for a ClusterRoleBinding.
     namespace: String,
     role: RoleRef,
-    /// The description used in authorization reasons: `RoleBinding "a/b" of Role "c" to User "d"`.
+    /// The description used in authorization reasons, for example `RoleBinding "a/b" of Role "c" to User "d"`.
     description: String,
 }
 

@@ -17,8 +17,9 @@ const EXTRA: &str = "impersonate-extra-";
 /// The common prefix of all impersonation headers.
 const PREFIX: &str = "impersonate-";
 
-/// Returns the effective caller of a request. `is_allowed` authorizes the authenticated caller, which needs the
-/// `impersonate` verb on each impersonated attribute, as in Kubernetes. Extra attributes are authorized but not used.
+/// Returns the effective caller of a request: the impersonated user if there is one, otherwise `caller`. As in
+/// Kubernetes, `caller` needs the `impersonate` verb on each impersonated attribute, and `is_allowed` checks this.
+/// Extra attributes are authorized but then ignored.
 pub fn effective_caller(
     caller: Caller,
     headers: &HeaderMap,

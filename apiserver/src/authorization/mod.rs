@@ -1,8 +1,12 @@
 //! Authorization by a small set of built-in roles and by stored RBAC objects. Pure functions.
 //!
-//! `roles` has the built-in roles, and `grants` the roles and bindings that users store. `escalation` prevents callers
-//! from granting permissions that they do not hold. `impersonation` lets a caller act as another user.
-//! [`squall_server::identity`] determines the caller. [`crate::admission`] restricts which objects a node may change.
+//! The module `roles` defines the built-in roles. The module `grants` indexes the roles and bindings that users store.
+//! `escalation` prevents callers from granting permissions that they do not hold. `impersonation` lets a caller act as
+//! another user. [`squall_server::identity`] determines the caller. [`crate::admission`] restricts which objects a node
+//! may change.
+//!
+//! A multi-node kubelet is one process that runs the kubelets of many nodes. Its user name has the form
+//! `system:node-crowd:0..20`, and it may impersonate the nodes in that range.
 
 mod action;
 mod escalation;

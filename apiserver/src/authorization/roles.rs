@@ -27,8 +27,8 @@ enum Members {
     Nodes,
 }
 
-/// Verbs that are permitted on a set of resources. Except for the admin role, rules list every resource and subresource
-/// explicitly, because a wildcard with exceptions can expose secrets through a subresource.
+/// Verbs that are permitted on a set of resources. Except in the admin role, rules list every built-in resource and
+/// subresource explicitly. A rule such as "everything except secrets" could still expose secrets through a subresource.
 #[derive(Debug, Clone, Copy)]
 pub struct Rule {
     /// Permitted operations.
@@ -42,7 +42,7 @@ pub struct Rule {
 /// The permissions of a set of callers.
 #[derive(Debug)]
 pub struct Role {
-    /// Shown as the reason when a review allows an action.
+    /// The name, which an access review shows as the reason why an action is allowed.
     pub name: &'static str,
     members: Members,
     /// Permissions on objects.
@@ -91,7 +91,7 @@ const CORE_SUBRESOURCES: &[&str] = &[
 const APPS: &[&str] = &["controllerrevisions", "daemonsets", "deployments", "replicasets", "statefulsets"];
 const APPS_SUBRESOURCES: &[&str] =
     &["deployments/scale", "deployments/status", "replicasets/scale", "replicasets/status"];
-/// The subresources of the schema-defined kinds in the `apps` group.
+/// The subresources of DaemonSets and StatefulSets. These kinds are schema-defined: they have no generated Rust type.
 const OTHER_APPS_SUBRESOURCES: &[&str] = &["daemonsets/status", "statefulsets/scale", "statefulsets/status"];
 const LEASES: &[&str] = &["leases"];
 const SLICES: &[&str] = &["endpointslices"];
@@ -171,12 +171,12 @@ pub const ROLES: [Role; 7] = [
             rule(MANAGE, "scheduling.k8s.io", PRIORITIES),
             rule(MANAGE, STORAGE, VOLUMES),
             rule(MODIFY, EXTENSIONS, CRD_SUBRESOURCES),
-            // They also manage custom resources.
+            // The garbage collector and the namespace controller also manage custom resources.
             rule(MANAGE, CUSTOM, &[ANY]),
             // The HorizontalPodAutoscaler scales any resource with a scale subresource, based on pod metrics.
             rule(MODIFY, CUSTOM, &["*/scale"]),
             rule(&[Verb::List], METRICS, &["pods"]),
-            // Secrets also have owners and are deleted with their namespace.
+            // Secrets are not in `CORE`, but they are also garbage-collected and deleted with their namespace.
             rule(MANAGE, "", &["secrets"]),
             rule(MODIFY, "", CORE_SUBRESOURCES),
             rule(MODIFY, "", CLAIM_SUBRESOURCES),
@@ -208,7 +208,8 @@ pub const ROLES: [Role; 7] = [
             rule(&[Verb::Get], "", &["configmaps", "secrets", "persistentvolumeclaims", "persistentvolumes"]),
             // `registry::tokens` restricts this to tokens bound to the node's pods.
             rule(CREATE, "", &["serviceaccounts/token"]),
-            // `admission::node` restricts these to the node itself, the pods bound to it and its Lease.
+            // `admission::node` restricts the following rules to the kubelet's own Node, its Lease and the pods bound
+            // to the node.
             rule(&[Verb::Create, Verb::Update, Verb::Patch], "", &["nodes"]),
             rule(MODIFY, "", &["nodes/status", "pods/status"]),
             rule(&[Verb::Delete], "", &["pods"]),
@@ -221,7 +222,8 @@ pub const ROLES: [Role; 7] = [
         name: "node-crowd",
         members: Members::Group("system:node-crowds"),
         rules: &[
-            // Other writes impersonate a node: see `allow_reason`.
+            // This is the role of a multi-node kubelet, which runs many nodes in one process. For all writes except
+            // events, it impersonates one of its nodes: see `allow_reason`.
             rule(READ, "", &["nodes", "pods", "services"]),
             rule(READ, DISCOVERY, SLICES),
             rule(&[Verb::Create, Verb::Patch, Verb::Update], "", &["events"]),
@@ -357,7 +359,7 @@ impl Rule {
 
     fn permits(&self, verb: &str, group: &str, resource: &str, subresource: &str) -> bool {
         let verbs = || self.verbs.iter().any(|permitted| permitted.as_str() == verb);
-        // A rule with all verbs also permits verbs that only stored roles can name, and the wildcard verb "*".
+        // A rule with all verbs also permits the wildcard verb "*" and verbs that are not in `Verb`, such as "bind".
         (self.verbs.len() == Verb::ALL.len() || verbs())
             && (self.group == ANY || self.group == group || (self.group == CUSTOM && is_custom(group)))
             && self.resources.iter().any(|allowed| {

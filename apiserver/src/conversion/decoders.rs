@@ -9,7 +9,8 @@ use uuid::Uuid;
 
 use super::review::Review;
 
-/// Decodes the response to a review with a nil `uid` that converts the widgets `a` and `b` to `example.com/v2`.
+/// Decodes `bytes` as the webhook's response to a fixed request. That request has a nil `uid` and converts the widgets
+/// `a` and `b` to `example.com/v2`.
 pub fn response(bytes: &[u8]) -> Result<Vec<Object>, Error> {
     let v1 = version("v1")?;
     let v2 = version("v2")?;

@@ -1,9 +1,10 @@
-//! Converts objects between API versions. Custom objects are converted by the webhook in their CRD, and built-in
-//! objects in process.
+//! Converts objects between API versions. A custom object is converted by the webhook that its CRD names. A built-in
+//! object is converted inside the apiserver.
 //!
-//! An object stays in the version that it was written in, even after the CRD changes its storage version. Objects are
-//! converted in requests and responses (`handlers/versions.rs` and `watch`), and when the registry updates an object
-//! stored in an older version. This module is not used if only the `apiVersion` of a custom object changes.
+//! A stored object stays in the version that it was written in, even after the CRD changes its storage version. Objects
+//! are converted in requests and responses (`handlers/versions.rs` and `watch`). They are also converted when the
+//! registry updates an object that is stored in an older version. This module is not used for a CRD without a
+//! conversion webhook, because only the `apiVersion` of the object changes then.
 
 pub mod decoders;
 mod review;
@@ -38,7 +39,7 @@ pub fn storage_resource(registry: &Registry, resource: &ResourceRef) -> Result<O
     Ok(Some(ResourceRef { kind, version: Some(version), ..resource.clone() }))
 }
 
-/// Converts objects to a version. Objects that already have that version are not sent to the webhook.
+/// Converts objects to the version `to`. Objects that already have that version are not sent to the webhook.
 pub async fn convert(registry: &Registry, objects: Vec<Object>, to: &ServedKind) -> Result<Vec<Object>, Error> {
     let Some(to) = &to.version else { return objects.into_iter().map(|object| object.convert_to(to.kind)).collect() };
     let apply_schema = |mut object: Object| {
@@ -81,7 +82,7 @@ pub fn converter(registry: Registry, object: Object, to: ServedKind) -> BoxFutur
     Box::pin(async move { convert_one(&registry, object, &to).await })
 }
 
-/// Converts stored objects, and returns them as if they had been stored in this version.
+/// Converts stored entries, and returns them as if they had been stored in the version `to`.
 pub async fn convert_entries(
     registry: &Registry,
     entries: Vec<Entry>,

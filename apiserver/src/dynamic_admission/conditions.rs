@@ -38,8 +38,9 @@ fn compile_cached(expression: &str, scope: Scope, result_type: ResultType) -> Co
     cache.entry(key).or_insert_with(|| compile(expression, scope, result_type).map(Arc::new)).clone()
 }
 
-/// The CEL cost budget of a policy for one request and one parameter object. The match conditions of a policy or
-/// webhook have a separate budget (Kubernetes: `RuntimeCELCostBudget`, `RuntimeCELCostBudgetMatchConditions`).
+/// The CEL cost budget of a policy for one request and one parameter object (Kubernetes: `RuntimeCELCostBudget`). The
+/// match conditions of a policy or webhook have the separate budget below (Kubernetes:
+/// `RuntimeCELCostBudgetMatchConditions`).
 const COST_BUDGET: u64 = 10_000_000;
 const MATCH_CONDITIONS_COST_BUDGET: u64 = 2_500_000;
 

@@ -1,8 +1,11 @@
 //! Dynamic admission: user-defined webhooks and policies that mutate requests, reject them or add warnings.
 //!
-//! `handlers/slow_path.rs` runs them before a write. `rules` matches requests, `request` builds the admission request,
-//! `webhook` parses webhook responses, and `policy` evaluates CEL expressions (`conditions`). All of these modules are
-//! pure.
+//! `handlers/slow_path.rs` runs the webhooks and policies before a write. These submodules are pure:
+//!
+//! - `rules` decides which requests a webhook or policy matches.
+//! - `request` builds the admission request.
+//! - `webhook` parses webhook responses.
+//! - `policy` evaluates a policy, and uses `conditions` for its CEL expressions.
 
 mod conditions;
 mod params;
@@ -43,8 +46,8 @@ const VALIDATING: &str = "validatingwebhookconfigurations";
 /// The default webhook timeout in seconds, as in Kubernetes.
 const DEFAULT_TIMEOUT_SECONDS: u64 = 10;
 
-/// The store key prefixes of all admission configurations, checked on every write. A custom kind with the same prefix
-/// is harmless: it only sends writes down the slow path.
+/// The store key prefixes of all admission configurations. Every write checks whether a key with such a prefix exists.
+/// A custom kind with the same prefix is harmless: writes then look for webhooks and policies and find none.
 const CONFIG_KEY_PREFIXES: [&str; 2] = ["mutating", "validating"];
 
 /// Returns whether webhooks or policies may apply to a kind. They never apply to admission configurations, so that a
@@ -155,7 +158,8 @@ impl<'a> Admission<'a> {
         outcome.changed
     }
 
-    /// Reads all configurations of a kind, sorted by name.
+    /// Reads all configurations of the resource `plural`, sorted by name. Returns each configuration's name and its
+    /// parsed `field`.
     fn read_configs<T: DeserializeOwned>(&self, plural: &str, field: &str) -> Result<Vec<(String, T)>, Error> {
         let found =
             list_schema_defined(&self.registry.member().view().state(), GroupResource { group: GROUP, plural }, "")?;
@@ -172,7 +176,8 @@ impl<'a> Admission<'a> {
         Ok(configurations.into_iter().flat_map(|(_, webhooks)| webhooks).collect())
     }
 
-    /// Returns the version in which a webhook or policy expects the object, or `None` if it does not match the request.
+    /// Returns the version in which a webhook or policy expects the object, or `None` if `matcher` does not match the
+    /// request.
     fn matched_version(&self, matcher: &Matcher, pair: ObjectPair<'_>) -> Option<&ServedKind> {
         let new = pair.new.map(Object::meta);
         let old = pair.old.map(Object::meta);

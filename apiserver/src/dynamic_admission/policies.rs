@@ -51,7 +51,9 @@ impl Admission<'_> {
         Ok(Some(PolicyInput { served, object: objects.new, values, params: self.params(policy, binding) }))
     }
 
-    /// Runs the bound mutating policies. With [`Reinvocation::IfNeeded`], only runs policies that request reinvocation.
+    /// Runs the mutating policies that have a binding. `pass` is [`Reinvocation::Never`] for the first pass, which runs
+    /// every policy. It is [`Reinvocation::IfNeeded`] for the second pass, which runs only the policies that request
+    /// reinvocation.
     pub(super) async fn run_mutating_policies(
         &self,
         mut new: Object,

@@ -98,7 +98,7 @@ pub struct ParamRef {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Violation {
     pub message: String,
-    /// The reason of the error; empty for `Invalid`.
+    /// The `reason` of the error status. An empty string means `Invalid`.
     pub reason: String,
 }
 
@@ -118,7 +118,8 @@ impl Policy {
         }
     }
 
-    /// Mutates an object with one parameter object. Each mutation sees the result of the previous ones.
+    /// Applies the policy's mutations to `json`, using one parameter object. Each mutation sees the result of the
+    /// previous ones.
     pub fn mutate(&self, mut json: Json, values: &EvalContext, params: Value, kind: Kind) -> Result<Json, String> {
         let Some(values) = self.prepare(values, params)? else { return Ok(json) };
         let schema = Message::find(kind.info().message);
@@ -147,7 +148,7 @@ impl Policy {
         }
         let fields =
             mutation.apply_configuration.as_ref().map(evaluate).ok_or("a mutation without an expression")??;
-        // The lists of custom objects are replaced as a whole.
+        // Custom objects do not support strategic merge, so their lists are replaced as a whole.
         Ok(if kind.is_custom() { Patch::Merge(fields) } else { Patch::Strategic(fields) })
     }
 
@@ -160,8 +161,8 @@ impl Policy {
         }
         let mut variables = BTreeMap::new();
         for variable in &self.variables {
-            // A variable that fails to evaluate is left unset, so the error appears where it is used. Kubernetes
-            // evaluates variables lazily.
+            // A variable that fails to evaluate is left unset, so only an expression that uses the variable fails. This
+            // matches Kubernetes, which evaluates variables lazily.
             let context = values.clone().with(VARIABLES, Value::Map(Arc::new(variables.clone())));
             if let Ok(value) = context.eval(&variable.expression, scope, ResultType::Any) {
                 variables.insert(Key::String(variable.name.as_str().into()), value);

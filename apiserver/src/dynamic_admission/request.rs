@@ -38,7 +38,7 @@ impl Operation {
 pub struct Request<'a> {
     /// Whether the object is created, updated or deleted.
     pub operation: Operation,
-    /// The object, in the version of the request.
+    /// The target of the request, in the API version that the client used.
     pub resource: &'a ResourceRef,
     /// The caller, and the options of the request.
     pub options: &'a WriteOptions,

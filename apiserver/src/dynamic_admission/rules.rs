@@ -43,13 +43,14 @@ pub struct Matcher {
 }
 
 impl Matcher {
-    /// Returns whether there are no rules. Without rules, a binding matches everything that its policy matches, and a
-    /// webhook matches nothing.
+    /// Returns whether there are no rules. A binding without rules matches everything that its policy matches. A
+    /// webhook without rules matches nothing.
     pub fn has_no_rules(&self) -> bool {
         self.resource_rules.is_empty()
     }
 
-    /// Returns the first of `versions` that the rules match for the object `name`. The requested version comes first.
+    /// Returns the first of `versions` in which the rules match the object called `name`. `versions` must start with
+    /// the requested version.
     pub fn matched_version<'v>(
         &self,
         request: &Request<'_>,
@@ -68,7 +69,8 @@ impl Matcher {
         versions.iter().find(|served| self.has_no_rules() || any_matches(&self.resource_rules, served))
     }
 
-    /// Returns whether the selectors match the labels of the namespace and of either the new or the old object.
+    /// Returns whether both selectors match. The namespace selector must match the namespace's labels. The object
+    /// selector must match the labels of the new or the old object.
     pub fn selects(&self, namespace: Option<&ObjectMeta>, new: Option<&ObjectMeta>, old: Option<&ObjectMeta>) -> bool {
         let matches_labels = |selector: &Option<LabelSelector>, meta: &ObjectMeta| {
             let selector = selector

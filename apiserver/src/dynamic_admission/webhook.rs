@@ -33,7 +33,7 @@ pub enum Reinvocation {
     IfNeeded,
 }
 
-/// A webhook of a configuration.
+/// One webhook of a MutatingWebhookConfiguration or ValidatingWebhookConfiguration.
 #[derive(Debug, Clone, Default, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
 pub struct Webhook {

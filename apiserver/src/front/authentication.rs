@@ -10,8 +10,9 @@ use crate::tokens::ISSUER;
 
 const SCHEME: &str = "Bearer ";
 
-/// Returns the caller of a request. `connected` is the identity of the connection, which takes precedence over a token.
-/// An invalid token is rejected instead of being treated as anonymous.
+/// Returns the caller of a request. `connected` is the identity from the connection's client certificate. If it is
+/// authenticated, a token is ignored. A request with an invalid token is rejected instead of being treated as
+/// anonymous.
 pub async fn authenticate<B>(registry: &Registry, connected: &Caller, request: &Request<B>) -> Result<Caller, Error> {
     if connected.is_authenticated() {
         return Ok(connected.clone());

@@ -1,4 +1,4 @@
-//! Serves HTTP/2 and HTTP/1.1 connections, and limits the memory used for clients that do not read.
+//! Serves HTTP/2 and HTTP/1.1 connections, and limits the memory used for clients that do not read their responses.
 
 use std::convert::Infallible;
 use std::time::Duration;
@@ -28,7 +28,8 @@ use crate::registry::Registry;
 const MAX_CONCURRENT_STREAMS: u32 = 4_096;
 /// The interval of keepalive pings on an idle connection, and their timeout.
 const KEEPALIVE: Duration = Duration::from_secs(5);
-/// The maximum response data buffered per HTTP/2 stream, in addition to the chunk written last.
+/// An HTTP/2 stream accepts no more response chunks once it has buffered this many bytes. The buffer can therefore
+/// exceed this size by one chunk.
 const SEND_BUFFER_BYTES: usize = 16 << 10;
 /// Timeout for the head of an HTTP/1.1 request.
 const HEADER_READ_TIMEOUT: Duration = Duration::from_secs(10);
@@ -38,7 +39,7 @@ const HEADER_READ_TIMEOUT: Duration = Duration::from_secs(10);
 pub struct ServeContext<S> {
     /// Handles the requests.
     pub service: S,
-    /// Rejects callers that exceed their share.
+    /// Rejects callers that exceed their share of the server's capacity.
     pub fairness: Fairness,
     /// Verifies service account tokens.
     pub registry: Registry,
@@ -81,7 +82,8 @@ where
         Err(error) => return rejection_for(&request).into_response(error),
     };
     request.extensions_mut().insert(caller.clone());
-    // Streams between members stay open indefinitely.
+    // Clients must send their request body within a timeout. Other apiservers of the cluster, which have no priority
+    // level, are exempt, because their Raft streams stay open indefinitely.
     let request = request.map(if Level::of(&caller).is_some() {
         TimeoutBody::with_timeout
     } else {

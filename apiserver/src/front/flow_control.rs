@@ -1,4 +1,5 @@
-//! Holds a request's seat and byte budget until its response has been read.
+//! Enforces the limits of `fairness`. A request holds a seat (one of its caller's concurrent requests) and a
+//! reservation of bytes until the client has read the response.
 
 use std::convert::Infallible;
 use std::pin::Pin;
@@ -28,7 +29,7 @@ const EXEMPT: [&str; 3] = ["/livez", "/readyz", "/healthz"];
 const GRPC_READ_METHODS: [&str; 10] =
     ["Get", "List", "Watch", "Logs", "Review", "Rules", "WhoAmI", "Status", "Metrics", "Snapshot"];
 
-/// Forwards a request to `service` unless its caller has exceeded its share.
+/// Forwards a request to `service`, unless the caller has exceeded its share of seats or bytes.
 pub async fn call_with_limits<S, B>(
     fairness: &Fairness,
     caller: &Caller,
@@ -74,11 +75,12 @@ fn response_length(response: &Response<Body>) -> usize {
 }
 
 fn has_failed(response: &Response<Body>) -> bool {
-    // A gRPC error without a response body has its status in a header.
+    // A gRPC error has HTTP status 200. If it has no body, its gRPC status is in a header.
     response.status().as_u16() >= 400 || response.headers().contains_key("grpc-status")
 }
 
-/// Returns whether a request is read-only, and can therefore be rejected after it was executed.
+/// Returns whether a request is read-only. Such a request has no effects, so it can be rejected with 429 even after it
+/// was executed.
 fn is_read<B>(request: &Request<B>) -> bool {
     let path = request.uri().path();
     let grpc_call = path.strip_prefix("/squall.").and_then(|path| path.split_once('/'));
@@ -97,8 +99,8 @@ where
     }
 }
 
-/// A response body whose chunks hold the request's seat and byte budget until they are sent. A connection may take a
-/// chunk long before the client reads it.
+/// A response body whose chunks hold the request's seat and reserved bytes until they are sent. The chunks must hold
+/// them because a connection may buffer a chunk long before the client reads it.
 struct ReservedBody {
     body: Body,
     /// The number of bytes reserved for the body.
@@ -166,7 +168,8 @@ mod tests {
 
     use super::*;
 
-    /// Returns a response of 1 MiB, by its body length or by the length that the handler declares.
+    /// Returns a response of 1 MiB. For the path `/grpc`, the handler only declares that length. Otherwise the body has
+    /// it.
     async fn large(request: Request<()>) -> Result<Response<Body>, Infallible> {
         let mut response = Response::new(Body::new(http_body_util::Full::from(vec![0; 1 << 20])));
         if request.uri().path() == "/grpc" {

@@ -1,5 +1,5 @@
-//! Size limits for request URLs and headers. A head that exceeds the connection's read buffer is rejected without a
-//! `Status`.
+//! Size limits for the request head: the URL and the headers. If a head does not even fit in the connection's read
+//! buffer, the HTTP library rejects it, and the response has no Kubernetes `Status`.
 
 use http::{HeaderMap, Request};
 use squall_api::Error;

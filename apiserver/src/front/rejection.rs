@@ -8,7 +8,7 @@ use tonic::body::Body;
 
 use crate::{grpc, rest};
 
-/// The format in which a request would be rejected.
+/// The protocol and format to use if a request has to be rejected.
 pub struct Rejection {
     /// `None` for gRPC, which has only one format.
     format: Option<rest::StatusFormat>,

@@ -52,7 +52,7 @@ impl Access for AccessService {
     async fn kinds(&self, request: Request<proto::KindsRequest>) -> Result<Response<proto::KindsReply>, Status> {
         let handlers = handlers_of(&self.registry, &request)?;
         unary_response(async {
-            // As in REST, access to API discovery includes access to the list of kinds.
+            // As in REST, a caller that may use API discovery may also list the kinds.
             handlers.authorize_path("/apis")?;
             self.registry.catch_up().await?;
             Ok(proto::KindsReply { definitions: handlers.kinds(&request.into_inner().name)? })

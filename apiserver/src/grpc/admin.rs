@@ -1,4 +1,5 @@
-//! The admin service: status, metrics, membership and snapshots of a member.
+//! The admin service of a member (one apiserver of the Raft group): status, metrics, membership, snapshots and the
+//! journal. The journal is the member's on-disk record of all applied changes.
 
 use std::time::Duration;
 

@@ -28,12 +28,13 @@ fn handlers_of<T>(registry: &Registry, request: &Request<T>) -> Result<Handlers,
     handlers.for_request(request.metadata().as_ref()).map_err(status)
 }
 
-/// Rejects all callers except `system:masters`: other members and administrators.
+/// Allows only callers in the group `system:masters`, which contains the administrators and the other apiservers.
 pub fn masters_only(request: Request<()>) -> Result<Request<()>, Status> {
     require_caller(request, Caller::is_master, "is not in the group \"system:masters\"")
 }
 
-/// Rejects all callers except other members, including administrators.
+/// Allows only the other members of the Raft group, which are the cluster's apiservers. Even administrators are
+/// rejected.
 pub fn members_only(request: Request<()>) -> Result<Request<()>, Status> {
     require_caller(request, Caller::is_member, "is not a member of the apiserver Raft group")
 }

@@ -30,7 +30,7 @@ pub struct ObjectsService {
 }
 
 impl ObjectsService {
-    /// Creates the service for direct calls, without a connection.
+    /// Creates the service for in-process calls, without a gRPC connection.
     #[must_use]
     pub fn new(registry: Registry) -> Self {
         Self { registry }

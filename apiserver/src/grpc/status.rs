@@ -1,5 +1,5 @@
-//! Converts errors to gRPC statuses. The code is for any client; Squall's clients read the Kubernetes `Status` in the
-//! details.
+//! Converts errors to gRPC statuses. A generic gRPC client can use the status code. Squall's clients read the
+//! Kubernetes `Status` in the details instead.
 
 use std::future::Future;
 
@@ -20,7 +20,7 @@ pub(super) async fn unary_response<T: Message>(
     Ok(response)
 }
 
-/// The bytes reserved for a stream, which is idle most of the time.
+/// The number of bytes that flow control reserves for a stream. It is small, because a stream is idle most of the time.
 const IDLE_STREAM_BYTES: ResponseBytes = ResponseBytes(1 << 10);
 
 /// Awaits `work` and returns the stream that it opens as a response.

@@ -31,7 +31,7 @@ impl Handlers {
         self.kubelet_for_node(&self.node(name).await?)
     }
 
-    /// Returns a node from this member's local state.
+    /// Returns a node from this apiserver's local state, which may be stale.
     pub(super) async fn node(&self, name: &str) -> Result<Node, Error> {
         let resource = ResourceRef::object(Kind::Node, "", name);
         match Object::from_any(&self.registry().get(&resource, "0").await?)? {

@@ -48,7 +48,8 @@ impl Handlers {
             pod_namespace: pod.metadata.namespace.clone(),
             pod_name: pod.metadata.name.clone(),
             container,
-            // For a container that is waiting to restart, the latest log is already the previous instance's.
+            // A container that is waiting to restart has no current instance. Its latest log is the one that `previous`
+            // asks for.
             previous: query.previous && waiting != Some(WaitingState::Restart),
             follow: query.follow,
             tail_lines: query.tail_lines.filter(|lines| *lines >= 0),

@@ -19,7 +19,7 @@ use crate::authorization::{Action, Target, Verb};
 use crate::registry::{ListOptions, Selection, VersionOptions, decode_stored};
 use crate::request::ResourceRef;
 
-/// The measurement window, in seconds of cluster time.
+/// The measurement window, in seconds of cluster time. Cluster time can run faster than real time.
 const WINDOW_SECONDS: i64 = 15;
 /// The timeout for a kubelet's response.
 const KUBELET_TIMEOUT: Duration = Duration::from_secs(2);
@@ -37,8 +37,8 @@ pub fn metrics_kind(group: &str, version: &str, plural: &str) -> Option<Kind> {
 }
 
 impl Handlers {
-    /// Returns the usage of the pods or nodes that match the selectors, or of the named one. Objects without
-    /// measurements are omitted.
+    /// Returns the usage of the pods or nodes that match the selectors. If `resource` has a name, returns only the
+    /// usage of that object. Objects without measurements are omitted.
     pub async fn metrics(&self, resource: &ResourceRef, labels: &str, fields: &str) -> Result<Vec<Metrics>, Error> {
         let verb = if resource.name.is_empty() { Verb::List } else { Verb::Get };
         let kind = resource.kind;
@@ -71,7 +71,7 @@ impl Handlers {
         pods.iter().filter_map(metrics).collect()
     }
 
-    /// `only` is the node name if a single node was requested, and otherwise empty.
+    /// Returns the usage of these nodes. `only` is the node name if a single node was requested. Otherwise it is empty.
     async fn node_metrics(&self, nodes: Vec<Node>, only: &str) -> Result<Vec<Metrics>, Error> {
         let fields = if only.is_empty() { String::new() } else { format!("spec.nodeName={only}") };
         let pods = typed::<Pod>(self.list_local(&ResourceRef::collection(Kind::Pod, ""), "", &fields).await?);
@@ -87,7 +87,7 @@ impl Handlers {
         Ok(nodes.iter().filter_map(metrics).collect())
     }
 
-    /// Lists the matching objects from this member's local state.
+    /// Lists the matching objects from this apiserver's local state, which may be stale.
     async fn list_local(&self, resource: &ResourceRef, labels: &str, fields: &str) -> Result<Vec<Object>, Error> {
         let selection = Selection::parse(resource, labels, fields)?;
         let versions = VersionOptions { version: "0", ..VersionOptions::default() };
@@ -128,7 +128,7 @@ fn typed<K: TryFrom<Object>>(objects: Vec<Object>) -> Vec<K> {
     objects.into_iter().filter_map(|object| K::try_from(object).ok()).collect()
 }
 
-/// Kubernetes: `podmetrics.metrics.k8s.io "default/web" not found`.
+/// Returns metrics-server's error for missing metrics, for example `podmetrics.metrics.k8s.io "default/web" not found`.
 fn metrics_not_found(resource: &ResourceRef) -> Error {
     let kind = format!("{}metrics", resource.kind.info().singular);
     let name = match resource.namespace.as_str() {

@@ -1,5 +1,5 @@
 //! The API operations, shared by gRPC and REST. Each handler authorizes the caller, decodes the body and calls the
-//! `registry`. Neither protocol adds rules of its own.
+//! `registry`. The `grpc` and `rest` modules add no rules of their own.
 
 mod body;
 mod kubelet;
@@ -33,7 +33,7 @@ pub use streams::{Command, Output, Ports};
 pub use tapped::{Watch, is_lost_response};
 pub use write::{DeleteRequest, PatchBody, TOKEN_REQUEST};
 
-/// Access to the objects on behalf of one caller.
+/// Performs API operations on behalf of one caller.
 #[derive(Clone)]
 pub struct Handlers {
     registry: Registry,
@@ -70,7 +70,7 @@ impl Handlers {
         self.registry.allow_reason(&self.caller, action).is_some()
     }
 
-    /// Returns the caller that all calls act for.
+    /// Returns the caller on whose behalf these handlers act.
     #[must_use]
     pub fn caller(&self) -> &Caller {
         &self.caller
@@ -108,7 +108,8 @@ impl Handlers {
     }
 }
 
-/// Derives the ID of one of a request's writes. A repeated request derives the same IDs.
+/// Derives the ID of write number `number` within a request that makes several writes. A retry of the request derives
+/// the same IDs, so the store can deduplicate its writes.
 fn derive_request_id(mut id: RequestId, number: usize) -> RequestId {
     for (byte, add) in id.iter_mut().rev().zip(number.to_le_bytes()) {
         *byte ^= add;

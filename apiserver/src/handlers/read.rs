@@ -20,7 +20,8 @@ use crate::request::ResourceRef;
 use crate::store::Revision;
 use crate::watch::Watcher;
 
-/// Without a client timeout, a watch ends after one to two times this many seconds (Kubernetes: 30 to 60 minutes).
+/// If the client sets no timeout, a watch ends after a random time between this many seconds and twice as many
+/// (Kubernetes: 30 to 60 minutes).
 const WATCH_SECONDS: u64 = 1_800;
 
 /// The parameters of a list.
@@ -40,14 +41,15 @@ pub struct ListQuery {
     pub continue_token: String,
     /// `sendInitialEvents`, valid only for watches.
     pub send_initial_events: Option<bool>,
-    /// Whether an administrator may read compacted revisions from the journal, which Kubernetes does not support.
+    /// Whether an administrator may list at a compacted revision. Such a revision is read from the journal, the on-disk
+    /// record of all changes. Kubernetes has no equivalent.
     pub allow_journal_history: bool,
 }
 
 /// The parameters of a watch.
 #[derive(Debug, Clone, Default)]
 pub struct WatchQuery {
-    /// Parameters that lists have, too.
+    /// The parameters that watches share with lists.
     pub list: ListQuery,
     /// `allowWatchBookmarks`.
     pub bookmarks: bool,
@@ -56,7 +58,8 @@ pub struct WatchQuery {
 }
 
 impl ListQuery {
-    /// Returns the same query for exactly one revision. Kubernetes does not paginate lists with `resourceVersion=0`.
+    /// Returns the same query for exactly this revision, to simulate a stale read. The limit is removed, because only
+    /// lists with `resourceVersion=0` can be stale, and Kubernetes does not paginate those.
     fn at(&self, revision: Revision) -> Self {
         Self { version: revision.to_string(), matching: "Exact".to_owned(), limit: 0, ..self.clone() }
     }
@@ -152,7 +155,7 @@ impl Handlers {
         max_bytes: usize,
     ) -> Result<Listing, Error> {
         admission::restrict_node_list(&self.caller, resource, &query.fields)?;
-        // Reading from the journal is as expensive as a restart.
+        // Only administrators may read from the journal, because replaying it is as expensive as a restart.
         let allow_journal_history = query.allow_journal_history && self.caller.is_master();
         let options = ListOptions { versions: query.versions(), limit: query.limit, max_bytes, allow_journal_history };
         let list = |resource: ResourceRef| async move {
@@ -219,7 +222,8 @@ impl Handlers {
     }
 }
 
-/// Replaces the schemas with one that accepts any value, for clients that only need names and columns.
+/// Replaces the schema of each version with a schema that accepts any value. The result is for clients that only need
+/// names and printer columns.
 fn without_schemas(mut definition: CustomResourceDefinition) -> CustomResourceDefinition {
     for version in &mut definition.spec.versions {
         let permissive = JsonSchemaProps {

@@ -1,7 +1,9 @@
 //! The slow path for writes that need version conversion or dynamic admission. Objects are converted to the storage
-//! version, and responses back to the requested version. Webhooks and policies see an object as it would be stored.
+//! version, and responses are converted back to the requested version. Webhooks and policies see an object as it would
+//! be stored.
 //!
-//! Most clusters need neither. Their writes take the fast path, whose futures do not include the state of this one.
+//! Most clusters need neither conversion nor dynamic admission, so their writes take the fast path. The slow path's
+//! futures are boxed, so that they do not enlarge the futures of the fast path.
 
 use squall_api::decode::Decoded;
 use squall_api::error::Reason;
@@ -29,9 +31,11 @@ impl<'a> ResourcePair<'a> {
 }
 
 impl Handlers {
-    /// Returns the resource in its storage version if a write to it needs the slow path.
+    /// Returns the resource in its storage version if a write to it needs the slow path. Returns `None` for the fast
+    /// path.
     pub(super) fn slow_path_resource(&self, resource: &ResourceRef) -> Result<Option<ResourceRef>, Error> {
-        // The registry itself converts objects that are stored in an older version.
+        // A request in the storage version needs no conversion here. If the stored object has an older version, the
+        // registry converts it.
         match storage_resource(&self.registry, resource)?.filter(|stored| stored.kind != resource.kind) {
             None if may_apply(&self.registry, resource.kind) => Ok(Some(resource.clone())),
             stored => Ok(stored),
@@ -75,7 +79,8 @@ impl Handlers {
                     .validate(ObjectPair { new: Some(&self.decode_reply(resources.stored, &dry_run)?), old: None })
                     .await?;
             }
-            // A retried request conflicts with its own object, and gets the response of the first attempt.
+            // A retried request finds the object that its first attempt created. Continue, so that the create below
+            // returns the response of the first attempt.
             Err(error) if error.is(Reason::AlreadyExists) && self.registry.has_created(id).await? => {}
             Err(error) => return Err(error),
         }
@@ -146,7 +151,8 @@ impl Handlers {
             new.object = object;
         }
         if new.object.meta().resource_version.is_empty() {
-            // The admission decision is only valid for this version of the object.
+            // Admission saw this resource version of the object, so the write must fail if the object has changed
+            // since.
             new.object.meta_mut().resource_version.clone_from(&old.meta().resource_version);
         }
         let dry_run = self.registry.update(resources.stored, new.clone(), &as_dry_run(options)).await?;

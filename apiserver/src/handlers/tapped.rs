@@ -1,5 +1,7 @@
-//! Request interception by taps (`squall_server::faults::taps`). Each stage of a request is reported to the tap, and
-//! the tap's verdict is applied. A client only sees behavior that a real apiserver could show.
+//! Request interception for fault injection. A tap (`squall_server::faults::taps`) is a connection through which a test
+//! intercepts the requests of one client. This module reports each stage of such a request to the tap, and applies the
+//! tap's verdict, for example an error or a lost response. The client only sees behavior that a real apiserver could
+//! show.
 
 use std::collections::VecDeque;
 
@@ -23,7 +25,7 @@ use crate::watch::{Event, EventType, Watcher};
 /// The `StatusCause` reason that marks an error whose response must be dropped.
 const LOST_RESPONSE_CAUSE: &str = "ResponseLost";
 
-/// Returns whether the client must get no response.
+/// Returns whether `error` stands for a lost response, in which case the client must get no response at all.
 #[must_use]
 pub fn is_lost_response(error: &Error) -> bool {
     let mut causes = error.status.details.iter().flat_map(|details| &details.causes);
@@ -46,7 +48,7 @@ pub(super) enum RequestPayload<'a> {
     Patch(&'a Bytes),
 }
 
-/// An authorized request in progress, with its tap state. Most requests have no tap.
+/// An authorized request in progress. Holds the request's tap state, or `None` for the usual request that has no tap.
 pub(super) struct TapGuard(Option<Box<TapState>>);
 
 struct TapState {
@@ -74,7 +76,7 @@ impl Handlers {
         }
     }
 
-    /// Authorizes a request, and lets its tap reject it before it starts.
+    /// Authorizes a request. If the request is tapped, the tap can also reject it before it starts.
     pub(super) async fn start_request(
         &self,
         verb: Verb,
@@ -204,7 +206,8 @@ impl Watch {
 }
 
 impl Stream {
-    /// Returns the next events, or the tap's verdict on the first event.
+    /// Returns the next events. The inner result is `Err` if the tap returned a verdict for the next event, which ends
+    /// the watch.
     async fn next(&mut self) -> Result<Result<Option<Vec<Event>>, Verdict>, Error> {
         if self.pending.is_empty() {
             match self.watcher.next().await? {
@@ -270,7 +273,8 @@ impl RequestPayload<'_> {
                 call.version.clone_from(&query.version);
             }
             Self::Patch(bytes) => call.body = bytes.to_vec().into(),
-            // An undecodable body is rejected later. A Binding or Scale body does not decode as this kind.
+            // Ignore a body that does not decode as this kind. It is either a Binding or a Scale, or it is invalid and
+            // the handler rejects it later.
             Self::Object(body) => {
                 if let Ok(decoded) = body.clone().object(resource, FieldValidation::Ignore) {
                     let sent = sighting_with_json(&decoded.object);

@@ -5,8 +5,8 @@ use uuid::Uuid;
 
 use crate::request::{ResourceRef, WriteOptions};
 
-/// Starts the span of a write, which ends on drop. A write without a request ID is assigned one, so that other members
-/// can correlate their spans.
+/// Starts the span of a write. The span ends on drop. A write without a request ID is assigned one, so that the other
+/// apiservers can link their spans to this write.
 pub(super) fn start_write_span(
     verb: &str,
     resource: &ResourceRef,

@@ -10,8 +10,8 @@ use squall_api::metrics::{ContainerMetrics, Metrics};
 use squall_api::quantity::{self, Milli, Quantity};
 use squall_proto::squall::cri::v1::ContainerUsage;
 
-/// The annotations with which a pod declares its usage. The value is `300m` for the first container, or
-/// `web=300m,log=10m`.
+/// The annotations with which a pod declares its usage. A plain quantity such as `300m` applies to the first container.
+/// A list such as `web=300m,log=10m` names the containers.
 const CPU_ANNOTATION: &str = "squall.dev/cpu";
 const MEMORY_ANNOTATION: &str = "squall.dev/memory";
 /// Nanocores per millicore.
@@ -118,7 +118,8 @@ pub fn node_usage<'a>(
     })
 }
 
-/// As in Kubernetes, metrics have the labels of the measured object, and the request time as their creation timestamp.
+/// Returns the metadata of a metrics object. As in Kubernetes, it has the labels of the measured object, and its
+/// creation timestamp is the time of the request.
 fn metadata(source: &ObjectMeta, now: Timestamp) -> ObjectMeta {
     ObjectMeta {
         name: source.name.clone(),
@@ -202,7 +203,7 @@ mod tests {
         .unwrap()
     }
 
-    /// Returns a reading of the first 15 s from pairs of container name and millicores.
+    /// Returns a reading that covers the first 15 s. `measured` has pairs of container name and millicores.
     fn reading(measured: &[(&str, i64)]) -> Reading {
         let usage = |(name, milli): &(&str, i64)| ContainerUsage {
             pod_uid: "u".to_owned(),
@@ -215,7 +216,7 @@ mod tests {
         Reading { window: Duration::from_secs(15), containers: Some(measured.iter().map(usage).collect()) }
     }
 
-    /// Returns the end of the measurement, and the usage of each container.
+    /// Returns the end time of the measurement in seconds, and a text with the usage of each container.
     fn used(pod: &Pod, reading: &Reading) -> Option<(i64, String)> {
         let now = Timestamp::from_second(20).unwrap();
         let metrics = PodUsage::of(pod, reading, now)?.metrics(pod, now);

@@ -1,5 +1,5 @@
 //! Handles requests in a version other than the storage version. The request's object is converted to the storage
-//! version, and the response back to the requested version.
+//! version, and the response is converted back to the requested version.
 
 use prost_types::Any;
 use squall_api::apply::Manager;
@@ -125,7 +125,8 @@ impl Handlers {
             return self.convert_reply(resources, reply).await;
         }
         let mut last_error = None;
-        // The store records the outcome of each attempt.
+        // Each attempt needs its own request ID, because the store records the outcome of an ID and would repeat the
+        // conflict.
         for id in attempt_ids(id) {
             let options = WriteOptions { request_id: Some(id), ..options.clone() };
             match self.try_change(resources, change, &options).await {

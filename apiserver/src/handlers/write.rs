@@ -48,7 +48,8 @@ pub struct DeleteRequest {
     pub version: String,
 }
 
-/// A write in progress. It is boxed because the future is several kilobytes, which every caller would otherwise embed.
+/// A write in progress. The future is boxed because it takes several kilobytes, which would otherwise be part of the
+/// future of every caller.
 type WriteFuture = BoxFuture<'static, Result<Reply, Error>>;
 
 fn missing_field_manager_error() -> Error {
@@ -90,7 +91,7 @@ impl Handlers {
         self.run_write(&resource, bytes, write(self.clone(), resource.clone())).await
     }
 
-    /// Runs a write on this thread, or on the heavy-write thread if it is large.
+    /// Runs a write on this thread. A large write runs on a separate thread instead (see `crate::heavy`).
     async fn run_write(&self, resource: &ResourceRef, bytes: usize, write: WriteFuture) -> Result<Reply, Error> {
         match self.registry.heavy_thread(resource, bytes) {
             None => write.await,
@@ -155,7 +156,7 @@ impl Handlers {
         }
     }
 
-    /// Binds the pod named in a Binding, through Kubernetes' legacy `bindings` resource instead of the pod's
+    /// Binds the pod that a Binding names. This serves Kubernetes' legacy `bindings` resource, not the `pods/binding`
     /// subresource.
     pub async fn bind(&self, namespace: &str, body: Body, options: WriteOptions) -> Result<Reply, Error> {
         self.authorize_binding(namespace)?;
@@ -172,7 +173,8 @@ impl Handlers {
         self.authorize_action(&Action { verb: Verb::Create.as_str(), target })
     }
 
-    /// Creates events concurrently, so that they are written together. Returns the errors of those that failed.
+    /// Creates events concurrently, so that they are written in one Raft batch. Returns the errors of the events that
+    /// failed.
     pub async fn record(&self, namespace: &str, events: Vec<Any>, id: RequestId) -> Result<Vec<Error>, Error> {
         let collection = ResourceRef::collection(Kind::Event, namespace);
         self.authorize(Verb::Create, &collection)?;
@@ -186,7 +188,8 @@ impl Handlers {
             async move { self.create_object(collection, Body::Object(event), &options).await }.boxed()
         });
         let errors: Vec<Error> = join_all(creations).await.into_iter().filter_map(Result::err).collect();
-        // The client retries these errors on another member, which recognizes the events that were already created.
+        // Fail the whole call on a retryable error. The client then retries on another apiserver, which recognizes the
+        // events that were already created by their request IDs.
         let is_retryable = |error: &&Error| error.is(Reason::ServiceUnavailable) || error.is(Reason::Timeout);
         match errors.iter().find(is_retryable) {
             Some(error) => Err(error.clone()),
@@ -300,7 +303,7 @@ impl Handlers {
         }
     }
 
-    /// Deletes the objects of a collection one after the other and returns them as they were.
+    /// Deletes the objects of a collection one after the other, and returns them as they were before the deletion.
     pub async fn delete_collection(
         &self,
         resource: &ResourceRef,

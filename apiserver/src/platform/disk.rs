@@ -6,8 +6,8 @@ use std::path::{Path, PathBuf};
 use futures_util::future::BoxFuture;
 use tokio::sync::oneshot;
 
-/// Storage for a member's log and snapshots. File data is durable once the file is synced. A created, renamed or
-/// removed name is durable once its directory is synced.
+/// Storage for the Raft log and the snapshots. File data is durable once the file is synced. The creation, renaming or
+/// removal of a file is durable once its directory is synced.
 pub trait Disk: Send + Sync + 'static {
     /// Creates a directory and its parents durably. Does nothing if it exists.
     fn create_dir(&self, path: &Path) -> io::Result<()>;
@@ -19,7 +19,7 @@ pub trait Disk: Send + Sync + 'static {
     fn read(&self, path: &Path) -> io::Result<Box<dyn Read + Send>>;
     /// Reads exactly `len` bytes of a file from an offset.
     fn read_at(&self, path: &Path, offset: u64, len: usize) -> io::Result<Vec<u8>>;
-    /// Creates a file. Fails if one of this name exists.
+    /// Creates a file. Fails if the file already exists.
     fn create(&self, path: &Path) -> io::Result<Box<dyn WritableFile>>;
     /// Opens a file for appending.
     fn append(&self, path: &Path) -> io::Result<Box<dyn WritableFile>>;
@@ -27,15 +27,15 @@ pub trait Disk: Send + Sync + 'static {
     fn open_in_place(&self, path: &Path) -> io::Result<Box<dyn InPlaceFile>>;
     /// Truncates a file to this length, durably.
     fn truncate(&self, path: &Path, len: u64) -> io::Result<()>;
-    /// Renames a file and replaces an existing one.
+    /// Renames a file. Replaces the file at `to`, if there is one.
     fn rename(&self, from: &Path, to: &Path) -> io::Result<()>;
     /// Removes a file.
     fn remove(&self, path: &Path) -> io::Result<()>;
-    /// Makes the names in a directory durable.
+    /// Syncs a directory, which makes the creation, renaming and removal of its files durable.
     fn sync_dir(&self, path: &Path) -> io::Result<()>;
     /// Locks a directory until the returned value is dropped. Returns `None` if another process holds the lock.
     fn lock(&self, dir: &Path) -> io::Result<Option<Box<dyn Send + Sync>>>;
-    /// Runs blocking disk work off the threads that serve requests.
+    /// Runs blocking disk work on another thread, so that it does not block the threads that serve requests.
     fn run(&self, work: Work) -> io::Result<()>;
 }
 
@@ -61,7 +61,7 @@ pub enum Work {
     Log(BoxFuture<'static, ()>),
     /// Work whose result a caller waits for.
     Foreground(Box<dyn FnOnce() + Send>),
-    /// Work without a waiting caller. All other work has priority.
+    /// Work that no caller waits for. It runs at the lowest priority.
     Background(Box<dyn FnOnce() + Send>),
 }
 

@@ -1,4 +1,7 @@
 //! The local disk with fault injection: it can be made slow or full (`squall_server::faults`).
+//!
+//! This file also implements the `no-sync` mutant. A mutant is a deliberate bug that a test turns on to prove that its
+//! checks detect the bug. With `no-sync`, a sync reports success before the data is on disk.
 
 use std::io::{self, Read, Write};
 use std::path::{Path, PathBuf};
@@ -11,7 +14,7 @@ use squall_server::faults::{FaultMatch, What, process};
 use super::disk::{Disk, InPlaceFile, Work, WritableFile};
 use super::local_disk::LocalDisk;
 
-/// How long the `no-sync` mutant, which acknowledges writes too early, delays the actual write.
+/// How long the `no-sync` mutant delays the actual write.
 const NO_SYNC_DELAY: Duration = Duration::from_secs(1);
 
 /// A [`LocalDisk`] that injects faults.
@@ -66,7 +69,7 @@ impl WritableFile for FaultyFile {
     fn sync(&mut self) -> io::Result<()> {
         if let Some(slow) = sync_delay() {
             slow.count();
-            #[expect(clippy::disallowed_methods, reason = "only the disk's own thread waits, as for a slow disk")]
+            #[expect(clippy::disallowed_methods, reason = "this blocks only the disk thread, as a slow disk would")]
             thread::sleep(slow.value);
         }
         if Mutant::NoSync.is_on() {
@@ -81,7 +84,8 @@ impl WritableFile for FaultyFile {
     }
 
     fn reserve(&mut self, len: usize) -> io::Result<()> {
-        // With the mutant, the file is shorter than its writer assumes.
+        // Skip preallocation with the mutant. Its delayed bytes are not in the file yet, so the zeros would go to the
+        // wrong offset.
         if Mutant::NoSync.is_on() { Ok(()) } else { self.file.reserve(len) }
     }
 }
@@ -93,7 +97,8 @@ impl Drop for FaultyFile {
     }
 }
 
-/// An in-place file that the `no-sync` mutant never updates, so that it cannot get ahead of the delayed data.
+/// An in-place file, such as the log's record of how much data is durable. The `no-sync` mutant never updates it, so
+/// that it does not refer to data that is still delayed.
 struct FaultyInPlaceFile(Box<dyn InPlaceFile>);
 
 impl InPlaceFile for FaultyInPlaceFile {

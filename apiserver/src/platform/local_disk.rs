@@ -86,7 +86,7 @@ impl Disk for LocalDisk {
     }
 
     fn create(&self, path: &Path) -> io::Result<Box<dyn WritableFile>> {
-        // Logs and snapshots contain Secrets.
+        // Only the owner may read the file, because logs and snapshots contain Secrets.
         let file = OpenOptions::new().write(true).create_new(true).mode(OWNER_ONLY).open(path)?;
         Ok(Box::new(LocalFile(file)))
     }

@@ -12,7 +12,7 @@ use tonic::transport::{Channel, ClientTlsConfig, Endpoint, Error};
 
 use super::network::Network;
 
-/// A member's TLS client credentials, and its route to kubelets.
+/// The TLS client credentials of a member (one apiserver of the Raft group), and its route to kubelets.
 #[derive(Debug, Clone)]
 pub struct LocalNetwork {
     /// For connections to other members.

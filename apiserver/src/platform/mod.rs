@@ -1,6 +1,6 @@
-//! The disk, network and clock of a member. They are passed as arguments, so that the same code runs in simulation.
-//! `disk` and `network` define the interfaces, `local_disk` and `local_network` are the real implementations, and
-//! `faulty_disk` injects faults into the local disk.
+//! The disk, network and clock of an apiserver. They are passed as arguments, so that the same code also runs in
+//! simulation tests. `disk` and `network` define the interfaces. `local_disk` and `local_network` are the real
+//! implementations. `faulty_disk` injects faults into the local disk.
 
 mod disk;
 mod faulty_disk;

@@ -1,4 +1,4 @@
-//! The network interface: connections to other members and to kubelets.
+//! The network interface: connections to kubelets and to the other members (the other apiservers of the Raft group).
 
 use std::io;
 
@@ -16,6 +16,7 @@ pub trait Network: Send + Sync + 'static {
     fn gateway(&self) -> Gateway {
         Gateway::default()
     }
-    /// Connects to an address (`127.0.0.1:6443`) and disconnects, to check whether a process is listening.
+    /// Checks whether a process is listening at an address such as `127.0.0.1:6443`, by connecting and disconnecting
+    /// again.
     fn probe(&self, address: String) -> BoxFuture<'static, io::Result<()>>;
 }

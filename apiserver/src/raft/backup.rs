@@ -1,4 +1,4 @@
-//! Saves the whole state to a file, and starts new groups from such a file.
+//! Backup and restore: saves the whole state to a snapshot file, and starts a new Raft group from such a file.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
@@ -25,7 +25,7 @@ use crate::store::State;
 
 /// How long to wait for a quorum to confirm the contents of a snapshot.
 const QUORUM_TIMEOUT: Duration = Duration::from_secs(5);
-/// Interval between snapshot requests until a snapshot is recent enough.
+/// How often a backup triggers a snapshot until one is recent enough.
 const TRIGGER_INTERVAL: Duration = Duration::from_millis(100);
 
 impl Member {
@@ -37,7 +37,8 @@ impl Member {
         let stopped = |error: String| ProposeError::Stopped(error);
         let raft = self.raft();
         let mut metrics = raft.metrics();
-        // A snapshot in progress may be too old, and openraft does not start another one meanwhile, so keep triggering.
+        // A snapshot that is already in progress may be too old, and openraft ignores triggers until it is finished.
+        // Keep triggering until a recent enough snapshot exists.
         let mut trigger = tokio::time::interval(TRIGGER_INTERVAL);
         loop {
             let snapshot_index = metrics.borrow_watched().snapshot.map_or(0, |log_id| log_id.index);
@@ -59,7 +60,7 @@ impl Member {
     }
 }
 
-/// Reads a snapshot file and summarizes it. If the file is corrupt, the error names it.
+/// Reads a snapshot file and summarizes it. If the file is corrupt, the error includes its path.
 pub fn summary(path: &Path) -> anyhow::Result<SnapshotSummary> {
     let contents = snapshot::read(&LocalDisk, path)?;
     let membership = contents.meta.last_membership.membership();

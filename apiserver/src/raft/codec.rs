@@ -1,4 +1,5 @@
-//! The encoding of payloads, commands and memberships: the same on disk and between members.
+//! The encoding of the payloads of log entries: commands and membership changes. The same encoding is used on disk and
+//! between members.
 
 use std::io;
 

@@ -1,6 +1,7 @@
-//! Coalesces commit notices: appends without entries that only advance a follower's commit index. A notice costs as
-//! much as an entry. While entries arrive in quick succession, the next entry carries the same information, so a notice
-//! waits briefly for it.
+//! Coalesces commit notices. A commit notice is an append request without entries, which only advances a follower's
+//! commit index. Sending a notice costs as much as sending an entry. An append with entries also carries the commit
+//! index. So while entries arrive in quick succession, a notice is held back briefly, and is dropped if another append
+//! follows.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -12,7 +13,8 @@ use tokio::time::{Instant, timeout};
 
 use super::types::TypeConfig;
 
-/// The maximum delay of a notice, and the maximum gap between entries that counts as quick succession.
+/// The maximum delay of a notice. Two entries that are less than this far apart also count as arriving in quick
+/// succession.
 const COALESCE_WINDOW: Duration = Duration::from_millis(4);
 /// How long notices are sent without delay after a follower has forwarded a write.
 const NO_DELAY_PERIOD: Duration = Duration::from_millis(100);
@@ -70,8 +72,8 @@ mod tests {
     use super::*;
     use crate::raft::types::{Entry, LeaderId, LogId, Payload, Vote};
 
-    /// Feeds entries (`E`) and notices (`n`), `gap` apart, into a stream that stays open, and returns those that are
-    /// sent.
+    /// Feeds `appends` into a stream that stays open, one every `gap`, and returns the appends that are sent. `E`
+    /// stands for an append with entries, and `n` stands for a notice.
     async fn sent(appends: &str, gap: Duration, last_forward: LastForward) -> String {
         let entry = Entry { log_id: LogId::new(LeaderId { term: 1, node_id: 1 }, 1), payload: Payload::Blank };
         let appends = stream::iter(appends.chars()).then(async |kind| {

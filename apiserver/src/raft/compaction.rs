@@ -1,5 +1,6 @@
-//! Decides when a snapshot is due: when the log written since the last snapshot is as large as that snapshot. Counting
-//! bytes avoids rewriting a large state for a short log, and keeping a long log in memory for a small state.
+//! Decides when a snapshot is due. It is due when the log written since the last snapshot is as large as that snapshot.
+//! A fixed entry count would work worse. It would rewrite a large state after a short log, and it would keep a long log
+//! in memory for a small state.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 
@@ -13,7 +14,8 @@ const ENTRY_BYTES: u64 = 100;
 pub struct Compaction {
     /// Minimum log size for a snapshot, in bytes.
     min_bytes: u64,
-    /// Makes some members wait up to a third longer than others, so that they do not all write at the same time.
+    /// A number from 0 to 2 that raises this member's threshold by up to a third, so that the members do not all write
+    /// a snapshot at the same time.
     stagger: u64,
     applied: AtomicU64,
     snapshot: AtomicU64,
@@ -21,8 +23,8 @@ pub struct Compaction {
 }
 
 impl Compaction {
-    /// Creates the tracker for member `id`, whose newest snapshot has `snapshot_bytes`. No snapshot is due below
-    /// `min_bytes` of log.
+    /// Creates the tracker for member `id`. `snapshot_bytes` is the size of the member's newest snapshot. No snapshot
+    /// is due until the log has `min_bytes`.
     pub fn new(id: u64, snapshot_bytes: u64, min_bytes: u64) -> Self {
         let applied = AtomicU64::new(0);
         let due = Notify::new();

@@ -1,4 +1,4 @@
-//! The configuration of a member, and its translation to openraft's.
+//! The configuration of a Raft member, and its translation to openraft's configuration.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -26,7 +26,8 @@ pub struct Config {
     pub initial_members: BTreeMap<u64, String>,
     /// Connections to the other members.
     pub network: Arc<dyn Network>,
-    /// Overrides the other members' ports, so that traffic to them passes through a link.
+    /// If set, connections to other members use this port instead of the member's own port. A link listens there: a
+    /// proxy that tests use to inject network faults.
     pub link_port: Option<u16>,
     /// Interval at which the leader repeats an unacknowledged heartbeat (see `ticker`).
     pub heartbeat: Duration,
@@ -50,14 +51,14 @@ impl Config {
             snapshot_policy: SnapshotPolicy::Never,
             max_in_snapshot_log_to_keep: self.log.retained_entries,
             purge_batch_size: 256,
-            // A recently confirmed write counts as a heartbeat. openraft: the two intervals together, plus a tick, must
-            // be shorter than the minimum election timeout.
+            // Skip a heartbeat if a write was confirmed recently. openraft requires that this interval, the heartbeat
+            // interval and one tick add up to less than the minimum election timeout.
             heartbeat_min_interval: self.heartbeat.checked_div(2).map(millis),
             api_channel_size: Some(QUEUE_CAPACITY),
             notification_channel_size: Some(QUEUE_CAPACITY),
             enable_pre_vote: Some(true),
-            // A restarted leader does not know what it had committed, and could serve stale reads. It must be elected
-            // again.
+            // A restarted leader must be elected again. It does not know what it had committed, so it could otherwise
+            // serve stale reads.
             enable_leader_restore: Some(false),
             ..openraft::Config::default()
         };

@@ -8,7 +8,8 @@ use super::types::{LogId, Vote};
 pub fn check(vote: Option<Vote>, purged: Option<LogId>, snapshot: Option<LogId>) -> Result<(), String> {
     let vote_term = vote.map_or(0, |vote| vote.leader_id.term);
     let snapshot_term = snapshot.map_or(0, |id| id.leader_id.term);
-    // A vote is written to disk before any entry of its term.
+    // A member writes its vote to disk before any entry of that term, so an intact log has a vote of at least the
+    // snapshot's term.
     if snapshot_term > vote_term {
         return Err(format!(
             "the newest snapshot is of term {snapshot_term}, but the last vote in the log is of term {vote_term}: the \

@@ -1,4 +1,5 @@
-//! A member's data directory. It is locked against other processes, and records its format version and member ID.
+//! The data directory of a Raft member. The directory is locked against other processes, and records its format version
+//! and the member's ID.
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -10,7 +11,8 @@ use serde::{Deserialize, Serialize};
 use super::log::{LogDirectory, LogInitialized};
 use crate::platform::{Disk, read_all};
 
-/// Version 1 has no durability mark for the log and no member ID in its segments. It can still be read.
+/// The current format version. Version 1 can still be read. It has no `log.mark` file, and its log segments have no
+/// member ID.
 const FORMAT_VERSION: u32 = 2;
 const METADATA_FILE: &str = "member.json";
 

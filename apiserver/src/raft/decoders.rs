@@ -82,7 +82,7 @@ pub fn log(segment: &[u8]) -> io::Result<u64> {
     Ok(next.saturating_sub(first))
 }
 
-/// Returns a segment of whole frames with these bodies.
+/// Returns a log segment that has one valid frame for each of these bodies.
 #[must_use]
 pub fn segment<'a>(bodies: impl IntoIterator<Item = &'a [u8]>) -> Vec<u8> {
     let mut bytes = segment_header(MEMBER).to_vec();

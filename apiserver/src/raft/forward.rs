@@ -32,7 +32,7 @@ impl Member {
         Ok(self.call_leader(address, deadline, client.read_index(proto::ReadIndexRequest {})).await?.index)
     }
 
-    /// Waits for the leader's response. Fails early if that member loses leadership.
+    /// Waits for the response of the leader at `address`. Fails early if that member stops being the leader.
     async fn call_leader<T>(
         &self,
         address: &str,

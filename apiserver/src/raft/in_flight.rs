@@ -1,7 +1,7 @@
-//! Limits the total size of a member's writes that are proposed but not yet resolved.
+//! Limits the total size of a member's writes in flight: writes that are proposed but have no result yet.
 //!
-//! The queues of openraft and the log are bounded by count, so 1 MiB writes would exhaust memory long before a queue
-//! fills. Without this limit, a group with no quorum would accept writes indefinitely.
+//! The queues of openraft and of the log limit only the number of writes. Writes of 1 MiB would therefore exhaust
+//! memory long before a queue is full, for example while the group has no quorum and nothing commits.
 
 use std::sync::Arc;
 
@@ -10,7 +10,8 @@ use tokio::time::Instant;
 
 /// The maximum total size of the writes in flight.
 const MAX_BYTES: usize = 16 << 20;
-/// The number of bytes per semaphore permit. Permit counts are limited to 32 bits.
+/// The number of bytes per semaphore permit. A permit stands for many bytes because permit counts are limited to 32
+/// bits.
 const BYTES_PER_PERMIT: usize = 1 << 10;
 
 /// A write's share of the byte budget, released on drop.

@@ -218,8 +218,8 @@ impl RaftSnapshotBuilder<TypeConfig> for Builder {
     async fn build_snapshot(&mut self) -> io::Result<FileSnapshot> {
         let meta = self.contents.meta.clone();
         let dir = self.dir.clone();
-        // Drop the contents on the background thread too: they may hold the last references to much of the state, which
-        // is slow to free.
+        // Move the contents to the background thread, so that they are also dropped there. They may hold the last
+        // references to much of the state, and freeing it is slow.
         let contents = std::mem::take(&mut self.contents);
         let disk = self.dir.disk();
         let committed = run_blocking(disk.as_ref(), Work::Background, move || {

@@ -1,5 +1,6 @@
-//! One member of the Raft group. It provides the rest of the apiserver with read barriers, status and, in `propose`,
-//! writes that are durable on a quorum. Any member accepts calls and forwards them to the leader.
+//! One member of the Raft group. It provides the rest of the apiserver with its status, with read barriers (see
+//! `reads`) and with writes that are durable on a quorum (see `propose`). Any member accepts these calls, and a
+//! follower forwards them to the leader.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -30,22 +31,24 @@ use crate::metrics::{GaugeValues, Metrics};
 use crate::platform::Disk;
 use crate::store::View;
 
-/// How long to wait for a leadership change before retrying. A new leader that reaches a quorum signals no change.
+/// How long to wait for a leadership change before retrying anyway. The timeout is needed because openraft signals
+/// nothing when a new leader first reaches a quorum.
 const LEADER_RETRY_DELAY: Duration = Duration::from_millis(20);
 
 /// Why a write failed, as far as is known.
 #[derive(Debug, Clone, thiserror::Error)]
 pub enum ProposeError {
-    /// This member is not the leader. The given member may be.
+    /// This member is not the leader. The value is the ID of the presumed leader, if known.
     #[error("this member is not the leader")]
     NotLeader(Option<u64>),
     /// Too many bytes of other writes are in flight. This write did not happen.
     #[error("too many bytes of writes are in flight")]
     Overloaded,
-    /// No leader, no quorum, or no response in time. The write may have happened; its request ID shows whether it did.
+    /// There is no leader, no quorum, or no response in time. The write may or may not have happened. Retrying with the
+    /// same request ID is safe, because the store applies each ID only once.
     #[error("{0}")]
     Unavailable(String),
-    /// The change would leave a group that cannot commit.
+    /// The membership change would leave a group that cannot commit.
     #[error("{0}")]
     Unsafe(String),
     /// This member has stopped permanently.
@@ -240,8 +243,8 @@ impl Member {
 
     /// Waits until raft stops by itself, for example after a disk error, and returns the reason.
     pub async fn stopped(&self) -> String {
-        // Wait on the leadership channel first, because the full metrics change on every write. Both close when Raft
-        // stops.
+        // Wait for the leadership channel to close before reading the full metrics, which would wake this task on every
+        // write. Both channels close when Raft stops.
         let mut leadership = self.inner.raft.server_metrics();
         while leadership.changed().await.is_ok() {}
         let mut metrics = self.inner.raft.metrics();

@@ -20,8 +20,8 @@ const LIVENESS_TIMEOUT: Duration = Duration::from_secs(1);
 type ChangeResult<T> = Result<T, RaftError<TypeConfig, ClientWriteError<TypeConfig>>>;
 
 impl Member {
-    /// Adds a running member as a learner, and promotes it to voter once it has caught up. Waits for that without a
-    /// timeout. Does nothing if the member is already a voter. This member must be the leader.
+    /// Adds a running member as a learner, and promotes it to voter once it has caught up. There is no timeout for
+    /// catching up. Does nothing if that member is already a voter. Must be called on the leader.
     pub async fn add_voter(&self, id: u64, address: String) -> Result<(), ProposeError> {
         // Confirm leadership. This also ensures that all earlier membership changes are known.
         self.read_index_locally().await?;
@@ -34,8 +34,8 @@ impl Member {
     }
 
     /// Waits until a learner has every entry that is in the log now. openraft's own wait tolerates a lag of a few
-    /// thousand entries, so it accepts a learner that has never responded. Promoting that learner would block a group
-    /// of one.
+    /// thousand entries, so it can accept a learner that has never responded. If a group of one promoted that learner,
+    /// the group would lose its quorum.
     async fn wait_caught_up(&self, id: u64) -> Result<(), ProposeError> {
         let target_index = self.status().last_log_index;
         let mut metrics = self.raft().metrics();
@@ -53,9 +53,11 @@ impl Member {
         }
     }
 
-    /// Removes a member. Does nothing if the ID is unknown. This member must be the leader; to remove itself, it
-    /// transfers leadership and returns `NotLeader`. Fails if too few of the remaining voters respond, because the
-    /// group could then commit nothing, not even undo the change (etcd: strict reconfiguration check).
+    /// Removes the member `id`. Does nothing if the ID is unknown. Must be called on the leader. If `id` is the leader
+    /// itself, it transfers leadership and returns `NotLeader`, so that the caller retries on the new leader.
+    ///
+    /// Fails if too few of the remaining voters respond. The group could then commit nothing, not even a change that
+    /// undoes the removal (etcd: strict reconfiguration check).
     pub async fn remove_member(&self, id: u64) -> Result<(), ProposeError> {
         self.read_index_locally().await?;
         let group = self.group();

@@ -1,10 +1,15 @@
-//! Replication. No other module uses openraft.
+//! Raft replication. Each apiserver is one member of the Raft group. No other module uses openraft.
 //!
-//! From the bottom up: `types` and `codec` define entries, `log` stores entries on disk, `snapshot` stores whole
-//! states, `machine` applies entries to the store, and `compaction` decides when a snapshot is due. `network` and
-//! `service` are the client and server for messages between members, `pipe` is the append stream between them, and
-//! `takeover` replaces a leader whose stream breaks. `member` is the interface for the rest of the apiserver: `propose`
-//! handles its writes, `in_flight` limits their size, and `reads` provides the barrier for linearizable reads.
+//! The submodules, from the bottom up:
+//!
+//! - `types` and `codec` define log entries, and `log` stores them on disk.
+//! - `machine` applies entries to the store.
+//! - `snapshot` stores whole states, and `compaction` decides when a snapshot is due.
+//! - `network` is the client for messages between members, and `service` is the server.
+//! - `pipe` is the stream that carries appends from the leader to a follower. `takeover` starts an election when that
+//!   stream breaks.
+//! - `member` is the interface for the rest of the apiserver. `propose` handles writes, and `in_flight` limits their
+//!   total size. `reads` provides the barrier for linearizable reads.
 
 mod backup;
 mod codec;

@@ -29,10 +29,11 @@ use super::types::{TypeConfig, Vote};
 use super::wire;
 use crate::platform::Disk;
 
-/// Delay before retrying an unreachable member. Constant: a member that comes back should be served immediately.
+/// The delay before retrying an unreachable member. There is no backoff, so that a member that comes back is served
+/// immediately.
 const RETRY_DELAY: Duration = Duration::from_millis(100);
 
-/// Creates the links of one member.
+/// Creates a [`Link`], openraft's network client, for each of the other members.
 pub struct Links {
     peers: Peers,
     /// Disk that holds the snapshots to send.
@@ -55,11 +56,11 @@ impl RaftNetworkFactory<TypeConfig> for Links {
     }
 }
 
-/// A link to one other member.
+/// The client for sending Raft messages to one other member.
 pub struct Link {
     /// Holds the error if the address is unusable.
     client: Result<RaftClient<Channel>, String>,
-    /// The stream of the last exchange, if it ended cleanly.
+    /// The append stream of the last call, kept for reuse if that call ended cleanly.
     idle: Option<Pipe>,
     last_forward: LastForward,
     disk: Arc<dyn Disk>,
@@ -81,7 +82,8 @@ impl Link {
     }
 }
 
-/// A transport status means that the member is unreachable. Any other status means that it rejected the request.
+/// Converts a gRPC status to openraft's error. A transport failure means that the member is unreachable. Any other
+/// status means that the member rejected the request.
 pub(super) fn from_status(status: tonic::Status) -> RpcError {
     match status.code() {
         tonic::Code::Unavailable | tonic::Code::Unknown | tonic::Code::Cancelled => unreachable(status),

@@ -1,4 +1,5 @@
-//! Connections to the other members: one for each, opened on first use and reconnected automatically.
+//! Connections to the other members of the Raft group. There is one connection per member. It is opened on first use
+//! and reconnects automatically.
 
 use std::borrow::Cow;
 use std::collections::HashMap;
@@ -12,7 +13,8 @@ use tonic::transport::{Channel, Endpoint, Error};
 use super::commit_notices::LastForward;
 use crate::platform::Network;
 
-/// Maximum message size. The largest message is an append of `MAX_APPEND_ENTRIES` of the largest commands.
+/// The maximum message size. It must fit an append of `MAX_APPEND_ENTRIES` entries that each hold a command of the
+/// maximum size.
 pub const MAX_MESSAGE_BYTES: usize = 256 << 20;
 const CONNECT_TIMEOUT: Duration = Duration::from_millis(500);
 /// The interval of keepalive pings on an idle connection, and their timeout.
@@ -22,7 +24,8 @@ const KEEPALIVE: Duration = Duration::from_secs(1);
 #[derive(Clone)]
 pub struct Peers {
     network: Arc<dyn Network>,
-    /// Port to use instead of the members' own, to reach them through links.
+    /// If set, connections use this port instead of the member's own port. A link listens there: a proxy that tests use
+    /// to inject network faults.
     link_port: Option<u16>,
     channels: Arc<Mutex<HashMap<String, Channel>>>,
     last_forward: LastForward,
@@ -40,7 +43,8 @@ impl Peers {
         &self.last_forward
     }
 
-    /// Returns where to reach the member at an address.
+    /// Returns the address to dial for the member at `address`. The port is replaced with the link port, if there is
+    /// one.
     pub fn route<'a>(&self, address: &'a str) -> Cow<'a, str> {
         match (self.link_port, address.rsplit_once(':')) {
             (Some(port), Some((host, _))) => format!("{host}:{port}").into(),
@@ -53,7 +57,7 @@ impl Peers {
         self.network.as_ref()
     }
 
-    /// Returns a client for the member at an address (`https://127.0.0.1:6443`).
+    /// Returns a client for the member at an address such as `https://127.0.0.1:6443`.
     pub fn client(&self, address: &str) -> Result<RaftClient<Channel>, Error> {
         let mut channels = self.channels.lock();
         let channel = match channels.get(address) {

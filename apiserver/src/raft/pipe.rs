@@ -1,5 +1,5 @@
-//! A reusable stream of appends to a member. openraft requests a stream for each heartbeat, and opening a new one costs
-//! more than the heartbeat itself.
+//! A reusable gRPC stream of appends to another member. openraft requests a stream for each heartbeat, and opening a
+//! new stream would cost more than the heartbeat itself.
 
 use std::collections::VecDeque;
 use std::pin::pin;
@@ -48,8 +48,9 @@ impl Pipe {
     }
 }
 
-/// The requests and replies of one openraft call. Once all replies have arrived, the pipe is put back for the next
-/// call. If the call is dropped, the pipe is dropped too, because replies would still be in flight.
+/// The requests and replies of one openraft call. Once all replies have arrived, the pipe is returned to `idle_slot`
+/// for the next call. If the call is dropped earlier, the pipe is dropped too, because the next call would receive the
+/// outstanding replies.
 pub struct Exchange<'a, S> {
     idle_slot: &'a mut Option<Pipe>,
     pipe: Pipe,

@@ -18,10 +18,11 @@ use super::traced;
 use crate::metrics;
 use crate::store::{Outcome, Transaction};
 
-/// The limits for batching transactions into one entry. An entry costs more than a typical transaction does.
+/// The limits for batching transactions into one log entry. Batching helps because the fixed cost of an entry exceeds
+/// the cost of a typical transaction.
 const BATCH_LIMITS: Bounds = Bounds { items: 128, bytes: 256 << 10 };
-/// How long before its callers' deadline a batch stops waiting for the byte budget, so that they learn that the write
-/// did not happen.
+/// A batch stops waiting for the in-flight byte budget this long before its callers' deadline. The callers then get a
+/// definite "overloaded" error instead of a timeout with an unknown outcome.
 const DEADLINE_MARGIN: Duration = Duration::from_millis(50);
 
 /// An outcome, and the index at which the leader applied it.
@@ -67,7 +68,7 @@ impl Member {
         let mut is_retry = false;
         let mut leadership = self.raft().server_metrics();
         while Instant::now() < deadline {
-            // Any change from here on ends the wait below.
+            // Mark the current leadership as seen, so that any later change ends the wait below.
             drop(leadership.borrow_and_update());
             match self.propose_once(transaction.clone(), deadline).await {
                 Ok((outcome, applied_index)) => {
@@ -136,8 +137,8 @@ impl Member {
         let command = codec::encode_command(transactions);
         let permit = self.acquire_write_permit(command.0.len(), deadline).await?;
         let raft = self.raft().clone();
-        // Run in a separate task: a cancelled caller does not remove the write from the queues, so the permit must
-        // outlive it.
+        // Run the write in a separate task that holds the permit. If the caller is cancelled, the write stays in the
+        // queues, so the permit must not be released yet.
         let write = tokio::spawn(async move {
             let result = raft.client_write(command).await;
             drop((permit, spans));

@@ -1,5 +1,6 @@
-//! The barrier before a linearizable read: waits until this member has applied the leader's index, confirmed by a
-//! quorum. Concurrent reads share one read index request, which is sent after all of them have arrived.
+//! The barrier before a linearizable read. The leader confirms its commit index (the read index) with a quorum, and the
+//! read waits until this member has applied that index. Concurrent reads share one read index request, which is sent
+//! after all of them have arrived.
 
 use std::sync::Arc;
 
@@ -37,7 +38,7 @@ impl Member {
         let mut last_error = None;
         let mut leadership = self.raft().server_metrics();
         while Instant::now() < deadline {
-            // Any change from here on ends the wait below.
+            // Mark the current leadership as seen, so that any later change ends the wait below.
             drop(leadership.borrow_and_update());
             match self.read_index(deadline).await {
                 Ok(index) => return self.wait_applied(index, deadline).await,
@@ -71,7 +72,8 @@ impl Member {
         }
     }
 
-    /// Returns the index up to which a read must wait, if this member is the leader and a quorum confirms it.
+    /// Returns the index that must be applied before a read. Fails unless this member is the leader and a quorum
+    /// confirms its leadership.
     pub(super) async fn read_index_locally(&self) -> ReadIndex {
         match self.raft().get_read_log_id(ReadPolicy::ReadIndex).await {
             Ok((read, _)) => Ok(read.index()),

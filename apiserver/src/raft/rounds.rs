@@ -1,5 +1,6 @@
-//! Paces round trips through the group. Requests that arrive during a round wait for it to finish, and are batched into
-//! the next one. A round costs several times as much as one additional write or read in it.
+//! Paces rounds, which are round trips to a quorum of the Raft group. Requests that arrive during a round wait for it
+//! to finish, and are batched into the next round. Batching helps because a round costs several times as much as adding
+//! one write or read to a round.
 
 use std::time::Duration;
 

@@ -24,8 +24,8 @@ use super::{codec, validate};
 use crate::platform::{Work, run_blocking};
 use crate::store::Outcome;
 
-/// How long a forwarded write waits for the byte budget. The forwarding member then retries until its caller's
-/// deadline.
+/// How long a forwarded write waits for the leader's in-flight byte budget. After this time, the forwarding member
+/// retries until its caller's deadline.
 const FORWARDED_WRITE_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Serves the other members.

@@ -1,9 +1,10 @@
 //! Replaces a leader whose process has exited, without waiting for the election timeout.
 //!
-//! When a leader's append stream breaks, the follower connects to the leader's address. "Connection refused" proves
-//! that the host is up and that no process is listening. The followers then act as if the leader had transferred
-//! leadership, which lets the election bypass the leader's lease in openraft. A leader that is merely unreachable is
-//! left to the election timeout. Reads never rely on leases, so a wrong guess only costs an election.
+//! When the leader's append stream breaks, a follower connects to the leader's address. "Connection refused" proves
+//! that the host is up and that no process is listening. The follower then acts as if the leader had transferred
+//! leadership to it. This starts an election immediately, even though the old leader's lease in openraft has not
+//! expired. If the leader is merely unreachable, the normal election timeout applies. Reads never rely on leases, so a
+//! wrong guess only costs an extra election.
 
 use std::io;
 use std::time::Duration;
@@ -23,7 +24,8 @@ const PROBE_TIMEOUT: Duration = Duration::from_millis(200);
 /// Number of connection attempts, and the pause between them.
 const PROBE_ATTEMPTS: usize = 5;
 const PROBE_INTERVAL: Duration = Duration::from_millis(15);
-/// The delay between candidates, which avoids a split vote. An election takes a few milliseconds.
+/// The delay between one candidate's election and the next one's, which avoids a split vote. An election takes only a
+/// few milliseconds.
 const STAGGER: Duration = Duration::from_millis(50);
 
 /// A guard that lives as long as an append stream. On drop, it checks whether the leader's process has exited.
@@ -81,7 +83,8 @@ async fn take_over_from(member: Member, vote: Vote) {
     }
 }
 
-/// Returns the last log ID of another member, or `None` if it does not respond.
+/// Returns the last log ID of another member. The outer `None` means that the member did not respond. The inner `None`
+/// means that its log is empty.
 async fn last_log(member: &Member, url: &str) -> Option<Option<LogId>> {
     let mut client = member.peers().client(url).ok()?;
     let reply = tokio::time::timeout(PROBE_TIMEOUT, client.last_log(proto::LastLogRequest {})).await.ok()?.ok()?;
@@ -109,8 +112,8 @@ struct Candidate {
     last_log: Option<LogId>,
 }
 
-/// Returns how many candidates go first: those with a longer log, because only they can win, then those with a smaller
-/// ID.
+/// Returns how many other candidates start an election before `own`. Candidates with a longer log go first, because
+/// only they can win. Among equal logs, the smaller ID goes first.
 fn election_rank(own: Candidate, others: &[Candidate]) -> u32 {
     let goes_first =
         |other: &&Candidate| other.last_log > own.last_log || (other.last_log == own.last_log && other.id < own.id);

@@ -12,9 +12,9 @@ use super::compaction::Compaction;
 use super::log::LogStorage;
 use super::types::Raft;
 
-/// Initializes a new group. All initial members propose the same membership, but each then starts an election, and
-/// simultaneous candidates need a second election. All members except the first therefore wait up to `delay` for a vote
-/// request.
+/// Initializes a new group. All initial members propose the same membership, and each one that does so starts an
+/// election. Simultaneous candidates would split the vote. All members except the first therefore wait up to `delay`
+/// for the first member's vote request, which initializes them.
 pub async fn initialize_group(raft: Raft, initial_members: BTreeMap<u64, BasicNode>, delay: Duration) {
     let mut metrics = raft.server_metrics();
     let initialized = async {
@@ -22,15 +22,16 @@ pub async fn initialize_group(raft: Raft, initial_members: BTreeMap<u64, BasicNo
         {
         }
     };
-    // If no vote request arrives in time, the first member may never start, so initialize here.
+    // If no vote request arrives in time, the first member may be down, so this member initializes the group itself.
     drop(tokio::time::timeout(delay, initialized).await);
     if let Err(error) = raft.initialize(initial_members).await {
         tracing::debug!(%error, "the group was initialized by another member");
     }
 }
 
-/// Takes a snapshot whenever one is due, then purges the entries more than `retained_bytes` before it. Runs until Raft
-/// shuts down. openraft itself limits the number of retained entries.
+/// Takes a snapshot whenever one is due. Then purges log entries that the snapshot covers, until at most
+/// `retained_bytes` of them remain. openraft additionally limits the number of these entries. Runs until Raft shuts
+/// down.
 pub async fn compact(raft: Raft, compaction: Arc<Compaction>, log: LogStorage, retained_bytes: usize) {
     let mut metrics = raft.data_metrics();
     loop {

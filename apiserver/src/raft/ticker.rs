@@ -1,5 +1,5 @@
-//! Wakes Raft only when something is due. By default, openraft ticks five times per heartbeat interval on every member.
-//! Here it only ticks while an election may be near.
+//! Wakes Raft only when a heartbeat or an election is due. By default, openraft ticks five times per heartbeat interval
+//! on every member. This module sends heartbeats itself, and enables ticks only while an election may be near.
 
 use std::time::Duration;
 
@@ -17,15 +17,16 @@ const MAX_IDLE: Duration = Duration::from_millis(250);
 pub struct Ticker {
     /// The heartbeat interval for a follower that does not respond.
     pub heartbeat: Duration,
-    /// The minimum and maximum election timeout. Before the timeout starts, a follower trusts its leader for the
-    /// maximum.
+    /// The minimum and maximum election timeout. A follower first waits for its leader's lease to expire, which takes
+    /// the maximum. Only then does the election timeout start.
     pub election: (Duration, Duration),
 }
 
 /// The part of a member's state that determines what is due.
 #[derive(Debug, Clone, Copy)]
 enum Observed {
-    /// The member is the leader. Holds the longest time since any follower responded.
+    /// The member is the leader. The value is the time since the last response of the follower that has been silent the
+    /// longest.
     Leader(Duration),
     /// The member is a follower. Holds the time since the leader's last message.
     Follower(Duration),
@@ -49,7 +50,7 @@ impl Ticker {
     pub async fn run(self, raft: Raft) -> Result<(), Fatal<TypeConfig>> {
         let mut leadership = raft.server_metrics();
         loop {
-            // Any change from here on ends the wait below.
+            // Mark the current leadership as seen, so that any later change ends the wait below.
             let (is_leader, has_leader) = {
                 let current = leadership.borrow_and_update();
                 (
@@ -79,11 +80,12 @@ impl Ticker {
 
     fn due(&self, observed: Observed) -> Due {
         let (min, max) = self.election;
-        // Cap the interval, so that long election timeouts do not delay the leader's liveness data (see `membership`).
+        // Cap the time between heartbeats even if the election timeout is long. `membership` uses heartbeat responses
+        // to decide which members are alive.
         let min = min.min(MAX_IDLE.max(self.heartbeat));
         match observed {
-            // An entry also serves as a heartbeat. A follower waits at least three times as long before it starts an
-            // election.
+            // An acknowledged entry also counts as a heartbeat. Waiting for `min` is safe, because a follower waits at
+            // least three times as long before it starts an election.
             Observed::Leader(silence) if silence < min => Due::Sleep(min.saturating_sub(silence)),
             Observed::Leader(_) => Due::Heartbeat,
             Observed::Follower(silence) if silence < max => Due::Sleep(max.saturating_sub(silence)),

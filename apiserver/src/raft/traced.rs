@@ -6,7 +6,7 @@ use super::codec::decode_command;
 use super::types::Payload;
 use crate::store::{Change, Transaction};
 
-/// Starts a span for this hop of each transaction.
+/// Starts one span per transaction. `hop` is the stage of the write, such as commit or fsync.
 pub fn start_spans(hop: Hop, transactions: &[Transaction]) -> Vec<Span> {
     match tracer() {
         Some(_) => transactions.iter().filter_map(|transaction| Span::start(hop, transaction.request_id)).collect(),
@@ -14,7 +14,7 @@ pub fn start_spans(hop: Hop, transactions: &[Transaction]) -> Vec<Span> {
     }
 }
 
-/// Starts a span for this hop of each transaction in a log entry.
+/// Starts one span per transaction in a log entry. `hop` is the stage of the write.
 pub fn start_entry_spans(hop: Hop, payload: &Payload) -> Vec<Span> {
     match (tracer(), payload) {
         // An undecodable entry is reported when it is applied.
@@ -39,8 +39,8 @@ impl ApplySpans {
         }
     }
 
-    /// Calls `publish` and then ends the spans. The changes are registered first, because watches may deliver them
-    /// immediately.
+    /// Calls `publish` and then ends the spans. The changes are registered with the tracer first, because watches may
+    /// deliver them as soon as they are published.
     pub fn end_with(self, publish: impl FnOnce()) {
         if let Some(tracer) = tracer() {
             self.changes.iter().for_each(|(revision, request)| tracer.record_visible(*revision, *request));

@@ -19,7 +19,7 @@ openraft::declare_raft_types!(
 );
 
 pub type Raft = openraft::Raft<TypeConfig, super::machine::StateMachine>;
-/// The current leader, with a signal when it changes.
+/// A watch channel with the current leader and membership.
 pub type Leadership = openraft::alias::WatchReceiverOf<TypeConfig, openraft::metrics::RaftServerMetrics<TypeConfig>>;
 pub type Entry = openraft::alias::EntryOf<TypeConfig>;
 pub type Payload = openraft::EntryPayload<Command, u64, BasicNode>;
@@ -29,7 +29,7 @@ pub type Vote = openraft::alias::VoteOf<TypeConfig>;
 pub type StoredMembership = openraft::alias::StoredMembershipOf<TypeConfig>;
 pub type SnapshotMeta = openraft::alias::SnapshotMetaOf<TypeConfig>;
 
-/// A batch of transactions, encoded once for disk and network alike.
+/// A batch of transactions. It is encoded once, and the same bytes go to the disk and to the network.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Command(pub Bytes);
 

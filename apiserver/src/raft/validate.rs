@@ -9,7 +9,8 @@ use super::types::{Command, Entry, LogId, Payload, TypeConfig, Vote};
 use crate::keys;
 use crate::store::Transaction;
 
-/// The maximum term or index in a message. No real group comes close, and openraft cannot overflow from here.
+/// The maximum term or index in a message. No real group comes close. The limit ensures that openraft's arithmetic
+/// cannot overflow.
 const MAX_TERM_OR_INDEX: u64 = 1 << 48;
 
 /// A description of why a message is invalid.
@@ -58,7 +59,7 @@ pub fn append(request: &AppendEntriesRequest<TypeConfig>) -> Result<(), Problem>
     Ok(())
 }
 
-/// Checks that a command can be applied. Copies no values.
+/// Checks that a command can be applied, without copying the values that it writes.
 fn command(command: &Command) -> Result<(), Problem> {
     let request = proto::ProposeRequest::decode(command.0.clone()).map_err(|error| error.to_string())?;
     for transaction in &request.transactions {

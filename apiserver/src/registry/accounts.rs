@@ -15,8 +15,8 @@ const LOOKUP_DELAY: Duration = Duration::from_millis(100);
 const DEFAULT_ACCOUNT: &str = "default";
 
 impl Registry {
-    /// Rejects a new object if its service account does not exist, or if the cluster's classes and LimitRanges forbid
-    /// it.
+    /// Applies the cluster's classes and LimitRanges to a new object, and rejects the object if they forbid it. Also
+    /// rejects a pod whose service account does not exist.
     pub(super) async fn admit(&self, object: &mut Object, caller: &Caller) -> Result<(), Error> {
         self.apply_classes(object, caller).await?;
         match object {

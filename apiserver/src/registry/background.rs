@@ -10,11 +10,13 @@ use super::Registry;
 
 /// The interval for recreating missing initial objects while the cluster is active. Kubernetes uses 10 s.
 const RECONCILE_INTERVAL: Duration = Duration::from_secs(1);
-/// The minimum interval between passes, so that many new namespaces are handled together.
+/// The minimum interval between bootstrap passes, so that many new namespaces are handled in one pass.
 const MIN_RECONCILE_INTERVAL: Duration = Duration::from_millis(50);
-/// Interval for recounting quotas, which reads their namespaces' objects. Kubernetes: every 5 min and after deletions.
+/// The interval for recounting quotas. A recount reads the objects in each quota's namespace. Kubernetes recounts every
+/// 5 minutes and after deletions.
 const RECOUNT_INTERVAL: Duration = Duration::from_secs(10);
-/// The interval for removing expired events, and the pinned states of abandoned paginated lists.
+/// The interval for removing expired events. The same pass releases the states that are kept for abandoned paginated
+/// lists.
 const EXPIRE_INTERVAL: Duration = Duration::from_secs(60);
 /// Delay after a failed attempt.
 const RETRY_DELAY: Duration = Duration::from_millis(100);
@@ -32,8 +34,8 @@ impl Registry {
     }
 }
 
-/// Creates the initial objects as soon as there is a leader, populates new namespaces immediately, and recreates
-/// deleted objects.
+/// Creates the initial objects as soon as there is a leader, and recreates them if they are deleted. Also populates
+/// each new namespace immediately.
 async fn run_bootstrap(registry: &Registry) -> Infallible {
     if registry.is_read_only() {
         return std::future::pending().await;
@@ -42,7 +44,8 @@ async fn run_bootstrap(registry: &Registry) -> Infallible {
     loop {
         namespaces.mark_unchanged();
         let changed = changed(registry);
-        // Only the leader bootstraps. The other members check afterwards that nothing is missing.
+        // Only the leader performs the first bootstrap. The other members wait for it, and then check that nothing is
+        // missing.
         if !registry.is_bootstrapped() && !registry.is_leader() {
             changed.await;
             continue;
@@ -83,7 +86,8 @@ async fn run_expiry(registry: &Registry) -> Infallible {
     }
 }
 
-/// Recounts quotas: a change that was in progress when a quota was created is missing from its counts.
+/// Recounts quotas periodically. This is needed because a quota misses any write that was in progress when the quota
+/// was created.
 async fn run_quota_recount(registry: &Registry) -> Infallible {
     loop {
         tokio::time::sleep(RECOUNT_INTERVAL).await;

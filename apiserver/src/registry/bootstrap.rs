@@ -53,7 +53,7 @@ impl Registry {
         self.member().is_leader()
     }
 
-    /// Creates missing initial objects. All members do this; an object that already exists is not an error.
+    /// Creates missing initial objects. Every apiserver does this, so an object that already exists is not an error.
     ///
     /// The cluster-admin binding is created last, because [`Self::is_bootstrapped`] checks for it.
     pub async fn bootstrap(&self) -> Result<(), Error> {
@@ -72,8 +72,9 @@ impl Registry {
         self.create_if_absent(cluster_admin_binding().into()).await
     }
 
-    /// Returns the default StorageClass if the cluster has none, for example because an earlier release created it.
-    /// Only checks on the first pass after startup, because users may replace or delete the class.
+    /// Returns the default StorageClass to create if the cluster has no StorageClass, for example because an earlier
+    /// release created the cluster. This is only checked on the first pass after startup, because users may replace or
+    /// delete the class.
     async fn missing_storage_class(&self) -> Result<Option<Object>, Error> {
         if self.is_bare || self.inner.has_storage.load(Ordering::Relaxed) {
             return Ok(None);
@@ -91,7 +92,7 @@ impl Registry {
         try_join_all(objects.into_iter().map(|object| self.create_if_absent(object))).await.map(drop)
     }
 
-    /// Creates the `kubernetes` service, whose endpoints are the members.
+    /// Creates the `kubernetes` service, whose endpoints are the apiservers.
     async fn ensure_kubernetes_service(&self) -> Result<(), Error> {
         let addresses: Vec<(String, i32)> =
             self.member().status().voters.values().filter_map(|url| host_and_port(url)).collect();
@@ -172,7 +173,7 @@ impl Registry {
     }
 }
 
-/// Returns write options with the server as the caller, which may grant any permission.
+/// Returns write options with the server as the caller. The server is exempt from the RBAC escalation check.
 fn server_options() -> WriteOptions {
     WriteOptions { caller: Caller::server(), ..WriteOptions::default() }
 }

@@ -26,7 +26,7 @@ use crate::{admission, keys};
 /// The decision about an object.
 pub(super) struct Decision {
     pub(super) action: ObjectAction,
-    /// Other objects to write in the same transaction, as pairs of the version read and the new version.
+    /// Other objects to write in the same transaction. Each pair holds the object as it was read, and its new version.
     pub(super) related: Vec<(Object, Object)>,
 }
 
@@ -57,20 +57,21 @@ pub(super) struct DecisionContext {
     pub(super) now: Timestamp,
     /// A state at least as recent as the stored object.
     pub(super) state: Arc<State>,
-    /// The random seed. It is the same for a retried request, so that the same name is generated.
+    /// The random seed. A retried request gets the same seed, so that it generates the same name.
     pub(super) seed: u64,
     /// The uid of a new object.
     pub(super) uid: String,
 }
 
-/// The version of the object that a change is based on.
+/// Where the object that a change is based on is read from.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum ReadFrom {
     /// No object is read, because the object is new.
     None,
-    /// This member's local copy if that leads to a successful write, and otherwise the most recent version.
+    /// This apiserver's local copy, which may be stale. If that does not lead to a successful write, the most recent
+    /// version is read.
     Local,
-    /// The most recent version.
+    /// The most recent version in the cluster.
     MostRecent,
 }
 
@@ -91,11 +92,11 @@ pub(super) struct ChangeOutcome {
     pub(super) removed: bool,
 }
 
-/// An attempt, ready to be written.
+/// One attempt of a change, ready to be written.
 struct PreparedWrite {
     key: String,
     old: Option<Object>,
-    /// The new version; the old one if it is removed.
+    /// The new version of the object. For a removal, this is its last version.
     new: Object,
     remove: bool,
     claims: Claims,
@@ -114,7 +115,7 @@ enum WriteResult {
     Written(ChangeOutcome),
     /// The object has changed since it was read.
     Conflict,
-    /// Another write claimed the address or changed the quota. The change can be retried.
+    /// Another write took the service address or changed the quota. The change can be retried.
     Retry,
 }
 
@@ -160,8 +161,9 @@ impl Registry {
         mut decide: impl FnMut(Option<&Object>, &DecisionContext) -> Result<Decision, Error>,
     ) -> Result<ChangeOutcome, Error> {
         let id = request.options.request_id.unwrap_or_else(|| Uuid::new_v4().into_bytes());
-        // Most objects are up to date on this member, and the comparison in the store detects those that are not.
-        // Deciding from local state avoids a quorum read. Only a successful write counts; otherwise, decide again.
+        // Try the local copy first, which avoids a quorum read. The copy is usually up to date, and otherwise the
+        // store's revision check rejects the write. Any result other than a successful write may be due to stale data,
+        // so it is discarded and the loop below decides again.
         let try_local = request.read_from == ReadFrom::Local && request.version.is_empty();
         let local = Round { id, number: 0, freshness: Freshness::Any, check_retry: false };
         if try_local
@@ -187,7 +189,7 @@ impl Registry {
         Err(Error::modified(request.resource.kind, &request.resource.name))
     }
 
-    /// Reads the object and decides.
+    /// Reads the object, calls `decide`, and prepares the resulting write.
     async fn prepare(
         &self,
         request: &ChangeRequest<'_>,
@@ -219,7 +221,8 @@ impl Registry {
         self.complete_decision(request, old, decision, context.now)
     }
 
-    /// Completes a decision with field ownership, quota status, address claims and the store key.
+    /// Turns a decision into a write. Checks the new object, records field ownership, computes the status of a
+    /// ResourceQuota, and reserves service addresses.
     fn complete_decision(
         &self,
         request: &ChangeRequest<'_>,
@@ -239,8 +242,8 @@ impl Registry {
                 new.meta_mut().resource_version.clear();
                 self.count_quota(&mut new, old.as_ref())?;
                 let claims = self.claim_addresses(&mut new, old.as_ref())?;
-                // An object that is only now marked for deletion is stored, so that watchers see the mark before the
-                // removal.
+                // Remove the object only if it was already marked for deletion. If this write adds the mark, store the
+                // object, so that watchers see the mark before the removal.
                 let was_marked = old.as_ref().is_some_and(|old| old.meta().deletion_timestamp.is_some());
                 let remove = was_marked && is_removable(&new);
                 (new, remove, claims)
@@ -264,7 +267,8 @@ impl Registry {
         Ok(Prepared::Ready(Box::new(PreparedWrite { key, old, new, remove, claims, related })))
     }
 
-    /// Charges quotas and writes an attempt, provided that nothing it was based on has changed.
+    /// Charges quotas and writes an attempt. The write only succeeds if none of the objects that it was based on has
+    /// changed.
     async fn try_write(
         &self,
         request: &ChangeRequest<'_>,
@@ -274,7 +278,8 @@ impl Registry {
         let PreparedWrite { key, old, new, remove, claims, related } = prepared;
         let charges = match self.charge(old.as_ref(), (!remove).then_some(&new), number).await {
             Ok(charges) => charges,
-            // An earlier attempt of the same request may have used up the quota.
+            // An earlier attempt of the same request may have succeeded and used up the quota. If so, return its
+            // result.
             Err(error) => {
                 let state = self.state(Freshness::MostRecent).await?;
                 let PreviousResult { object, deleted } = self
@@ -302,7 +307,7 @@ impl Registry {
             draft.writes.push(put(&key, written));
         }
         charges.add_to(&mut draft)?;
-        // Free these while they are still in the CPU cache, so that the next write reuses the memory.
+        // Free these objects while they are still in the CPU cache, so that the next write reuses the memory.
         drop((old, related));
         match self.write(draft, id, request.attempt(number), request.options).await? {
             WriteOutcome::Applied(revision) if remove => {
@@ -344,8 +349,8 @@ enum ReadResult {
     Done(PreviousResult),
 }
 
-/// Returns whether the write would change nothing, not even the storage version. Leaves `new` without a resource
-/// version.
+/// Returns whether the write would change nothing, not even the API version in which the object is stored. Clears the
+/// resource version of `new`.
 fn is_unchanged(new: &mut Object, old: &Object) -> bool {
     new.meta_mut().resource_version.clone_from(&old.meta().resource_version);
     let is_unchanged = *new == *old && !old.is_outdated();

@@ -1,5 +1,5 @@
-//! Reads the classes and LimitRanges that affect an object from the store. The pure functions in `admission` apply
-//! them.
+//! Looks up the classes (such as PriorityClass and StorageClass) and the LimitRanges that affect an object. The pure
+//! functions in `admission` apply them.
 
 use serde_json::Value;
 use squall_api::core::v1::Pod;
@@ -104,7 +104,8 @@ impl Registry {
         Ok(())
     }
 
-    /// Rejects an object that the cluster's LimitRanges and classes forbid. Pods are only checked on creation.
+    /// Rejects a PersistentVolumeClaim that violates a LimitRange, and a second default PriorityClass. Pods are not
+    /// checked here, because they are only checked on creation.
     pub(super) fn check_classes(&self, object: &Object) -> Result<(), Error> {
         let Object::Kept(schema_defined) = object else { return Ok(()) };
         let forbidden = |detail: String| Error::forbidden(object.kind(), &object.meta().name, &detail);
@@ -135,7 +136,7 @@ impl Registry {
             .collect())
     }
 
-    /// Returns the default PriorityClass. If there are several, the lowest wins.
+    /// Returns the default PriorityClass. If there are several, the one with the lowest value wins.
     fn default_priority(&self) -> Result<Option<SchemaDefinedObject>, Error> {
         let classes = list_schema_defined(&self.member().view().state(), PRIORITIES, "")?;
         Ok(classes.into_iter().filter(is_default).min_by_key(|class| class.at("value").and_then(Value::as_i64)))

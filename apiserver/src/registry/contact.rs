@@ -1,5 +1,5 @@
-//! Detects when a member has lost contact with the quorum. Its watches would then silently miss changes, so they are
-//! ended and their clients reconnect to another member.
+//! Detects when this member (one apiserver of the Raft group) has lost contact with the quorum. Its watches would then
+//! silently miss changes. The watches are therefore ended, and their clients reconnect to another member.
 
 use std::convert::Infallible;
 use std::time::Duration;
@@ -11,17 +11,18 @@ use tokio::time::Instant;
 
 use super::Registry;
 
-/// The quorum is checked when no entry has been committed for this long. Even an idle cluster renews its Leases every
-/// second.
+/// The quorum is checked when no entry has been committed for this long. That is unusual, because even an idle cluster
+/// renews its Leases every second.
 const IDLE_PERIOD: Duration = Duration::from_millis(1_100);
 /// The minimum interval between checks after a failed check.
 const RECHECK_INTERVAL: Duration = Duration::from_millis(500);
-/// While entries arrive, the quorum is still checked after this many idle periods, because a member may be able to
-/// receive but not send.
+/// Even while entries arrive, the quorum is checked after this many times [`IDLE_PERIOD`], because a member may be able
+/// to receive but not send.
 const PERIODS_PER_CHECK: u32 = 2;
 /// Timeout of a quorum check.
 const CHECK_TIMEOUT: Duration = Duration::from_millis(700);
-/// The number of consecutive failed checks after which the quorum counts as lost. An election takes less time.
+/// The number of consecutive failed checks after which the quorum counts as lost. These checks take longer than a
+/// normal election, so an election does not end watches.
 const MAX_FAILED_CHECKS: u32 = 3;
 
 /// Whether contact with the quorum has been lost, as of the last check.

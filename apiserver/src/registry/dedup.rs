@@ -1,5 +1,5 @@
-//! Deduplicates requests that are retried after a lost response. They are not executed again, and get the same
-//! response.
+//! Deduplicates requests that a client retries after a lost response. A retried request is not executed again, and gets
+//! the same response.
 
 use squall_api::decode::ExpectedKind;
 use squall_api::{Error, Object};
@@ -9,10 +9,12 @@ use super::{Freshness, Registry, Reply, decode_stored};
 use crate::request::ResourceRef;
 use crate::store::{RequestId, State};
 
-/// The maximum number of attempts of a change, when the object changes concurrently or a generated name is taken.
+/// The maximum number of attempts of a change. Another attempt is needed when the object changes concurrently or a
+/// generated name is taken.
 pub(super) const MAX_ATTEMPTS: usize = 8;
 
-/// One transaction of a request. An update that finds no object continues as a create.
+/// One transaction of a request, with its attempt number. A request can have attempts of both types, because an update
+/// that finds no object continues as a create.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Attempt {
     /// Changes or removes an existing object.

@@ -27,7 +27,8 @@ pub(super) fn default_priority_classes() -> Vec<Object> {
     classes.into_iter().filter_map(class).collect()
 }
 
-/// Returns the default StorageClass. As in kind, a volume is provisioned on the node of its first pod.
+/// Returns the default StorageClass. As in clusters made with the `kind` tool, a volume is provisioned on the node of
+/// the first pod that uses it.
 pub(super) fn default_storage_class() -> Option<Object> {
     let json = json!({
         "metadata": {"name": "standard", "annotations": {"storageclass.kubernetes.io/is-default-class": "true"}},

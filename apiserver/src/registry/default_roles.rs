@@ -24,7 +24,8 @@ pub(super) fn default_roles() -> Vec<Object> {
     };
     let mut roles = vec![
         admin,
-        // view aggregates into edit, and edit into admin. Operators can add further roles by label.
+        // `view` is aggregated into `edit`, and `edit` is aggregated into `admin`. Operators can add further roles by
+        // label.
         aggregated_role("admin", None),
         aggregated_role("edit", Some("admin")),
         aggregated_role("view", Some("edit")),

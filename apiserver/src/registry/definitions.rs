@@ -1,4 +1,5 @@
-//! The custom kinds, compiled from the CRDs at this member's current revision.
+//! The custom kinds that this apiserver serves. Each CRD is compiled into a `Definition`, which holds the schemas of
+//! its versions, and is cached until the CRD changes.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -90,8 +91,8 @@ impl Registry {
         self.definition(&self.member().view().state(), info.group, info.plural)?.storage().cloned()
     }
 
-    /// Returns the schema of the version that an object is stored in, served or not. Fails if the CRD no longer has
-    /// that version.
+    /// Returns the schema of the version that an object is stored in, even if that version is no longer served. Fails
+    /// if the CRD no longer has that version.
     pub fn schema_of(&self, kind: Kind) -> Result<Arc<Version>, Error> {
         let info = kind.info();
         let definition = self.definition(&self.member().view().state(), info.group, info.plural);
@@ -114,8 +115,8 @@ impl Registry {
         Ok(converted)
     }
 
-    /// Returns the schema of a kind in `state`. A retried request may carry an older schema than its first attempt
-    /// used. If the CRD is gone, returns `known`.
+    /// Returns the schema of a kind in `state`, or `known` if the CRD is gone. `known` is the request's schema. It can
+    /// be older than the schema that an earlier attempt of the same request used on another apiserver.
     pub(super) fn schema_in(&self, state: &State, kind: Kind, known: Option<&Arc<Version>>) -> Option<Arc<Version>> {
         let known = known?;
         let info = kind.info();
@@ -127,7 +128,8 @@ impl Registry {
     /// may not have applied a new CRD yet.
     pub async fn find_kind(&self, group: &str, version: &str, plural: &str) -> Result<Option<ServedKind>, Error> {
         match self.find(group, version, plural) {
-            // Custom groups always contain a dot. An unknown group without one is usually a typo.
+            // Custom groups always contain a dot. An unknown group without a dot is usually a typo, so it is not worth
+            // a quorum read.
             None if group.contains('.') => {
                 self.state(Freshness::MostRecent).await?;
                 Ok(self.find(group, version, plural))
@@ -136,8 +138,8 @@ impl Registry {
         }
     }
 
-    /// Waits until this member has applied everything that was acknowledged before it started. Until then, discovery
-    /// would miss custom kinds, and clients that run discovery once would never see them.
+    /// Waits until this apiserver has applied every write that was acknowledged before the apiserver started. Until
+    /// then, discovery would miss custom kinds, and clients that run discovery only once would never see those kinds.
     pub async fn catch_up(&self) -> Result<(), Error> {
         if !self.inner.is_caught_up.load(Ordering::Relaxed) {
             self.state(Freshness::MostRecent).await?;
@@ -150,7 +152,7 @@ impl Registry {
     pub(crate) fn check_definition_current(state: &State, served: &ServedKind) -> Result<(), Error> {
         let Some(version) = &served.version else { return Ok(()) };
         let entry = state.get(&definition_key(served.kind));
-        // An older state is read with the current schema.
+        // A state that is older than the compiled CRD passes the check, and is read with the current schema.
         if entry.is_none_or(|entry| entry.mod_revision > version.revision()) && state.revision() >= version.revision() {
             return Err(definition_changed_error(served.kind));
         }

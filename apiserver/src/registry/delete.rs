@@ -43,14 +43,15 @@ impl Registry {
         Ok(Reply { deleted: removed, ..Reply::new(&object, Vec::new()) })
     }
 
-    /// Returns whether this member's state has the object with the same UID.
+    /// Returns whether this apiserver's local state still has an object with this name and UID.
     fn still_exists(&self, resource: &ResourceRef, object: &Object) -> Result<bool, Error> {
         let state = self.member().view().state();
         let stored = state.get(&resource.key()?).map(|entry| decode_stored(resource, entry)).transpose()?;
         Ok(stored.is_some_and(|stored| stored.meta().uid == object.meta().uid))
     }
 
-    /// Marks a pod for deletion and returns it, if local state shows that the delete would remove it immediately.
+    /// Marks a pod for deletion if the delete would remove it immediately, so that watchers see the mark before the
+    /// removal. Returns the marked pod, or `None` if no mark is needed.
     async fn mark_first(
         &self,
         resource: &ResourceRef,

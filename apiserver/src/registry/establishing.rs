@@ -1,5 +1,5 @@
-//! The leader reconciles each CRD as `admission::reconcile_definition` decides: it establishes new CRDs, and deletes
-//! the objects of deleted CRDs.
+//! Reconciles CRDs on the Raft leader: establishes new CRDs, and deletes the objects of deleted CRDs.
+//! `admission::reconcile_definition` makes the decisions.
 
 use std::collections::BTreeMap;
 use std::convert::Infallible;
@@ -31,13 +31,13 @@ fn server_options() -> WriteOptions {
 }
 
 impl Registry {
-    /// Reconciles the CRDs whenever one changes, while this member is the leader. A new leader resumes its
-    /// predecessor's unfinished work.
+    /// Reconciles the CRDs whenever one of them changes, as long as this apiserver is the leader. A new leader resumes
+    /// its predecessor's unfinished work.
     pub async fn run_definition_reconciler(&self) -> Infallible {
         let mut changes = self.member().view().watch_collection(&keys::collection(Kind::CustomResourceDefinition, ""));
         let mut cache = Definitions::new();
         loop {
-            // Any change from here on ends the wait below.
+            // Mark the current CRDs as seen, so that any later change ends the wait below.
             changes.mark_unchanged();
             let group_changed = self.member().group_changed();
             let is_done = !self.is_leader() || self.is_read_only() || self.reconcile_definitions(&mut cache).await;
@@ -49,7 +49,7 @@ impl Registry {
         }
     }
 
-    /// Reconciles every CRD. Returns whether no work remains until a CRD changes.
+    /// Reconciles every CRD. Returns `true` if all work is done, and `false` if a retry is needed.
     async fn reconcile_definitions(&self, cache: &mut Definitions) -> bool {
         let state = self.member().view().state();
         refresh_cache(&state, cache);

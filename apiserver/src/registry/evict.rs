@@ -40,7 +40,7 @@ impl Registry {
             .await?
             .object;
         if !is_marked_evicted(&marked) {
-            // This is a retried request, and a different pod now has the name.
+            // This is a retry of an eviction that already succeeded, and a new pod has taken the name.
             return Err(Error::not_found(Kind::Pod, &resource.name));
         }
         let delete_options = DeleteOptions { uid: marked.meta().uid.clone(), ..delete_options.clone() };
@@ -49,7 +49,7 @@ impl Registry {
     }
 }
 
-/// Derives the request ID of the first write. The deletion uses the original ID.
+/// Derives the request ID of the write that adds the condition. The deletion uses the original ID.
 fn mark_request_id(mut id: RequestId) -> RequestId {
     if let Some(last) = id.last_mut() {
         *last ^= 1;

@@ -1,5 +1,5 @@
-//! Event expiry. Kubernetes gives each Event an etcd lease of one hour (`--event-ttl`). Here the leader deletes older
-//! events, so that all members remove them at the same revision.
+//! Event expiry. Kubernetes gives each Event an etcd lease of one hour (`--event-ttl`). In Squall, the Raft leader
+//! deletes events that are older than that, so that all apiservers remove them at the same revision.
 
 use futures_util::future::join_all;
 use jiff::{SignedDuration, Timestamp};
@@ -82,8 +82,8 @@ fn scan_batch(state: &State, start: &str, now: Timestamp) -> Option<(Vec<Expired
     last.map(|last| (expired, format!("{last}\0")))
 }
 
-/// Returns whether an event has expired. The event's source reports when it was last seen, so timestamps more than an
-/// hour in the future are ignored.
+/// Returns whether an event has expired. The time when the event was last seen comes from the client, whose clock may
+/// be wrong. Timestamps more than an hour in the future are therefore ignored.
 fn has_expired(event: &Event, now: Timestamp) -> bool {
     let created = event.metadata.creation_timestamp.timestamp();
     let series = event.series.as_ref().map(|series| series.last_observed_time.timestamp());
@@ -111,7 +111,7 @@ mod tests {
             (1_000, 1_000, 4_601, true),
             (1_000, 4_000, 7_600, false),
             (1_000, 4_000, 7_601, true),
-            // Sources whose clocks are ahead by seconds and by days.
+            // The clock of the event's source is ahead by seconds, ahead by days, or behind.
             (1_000, 9_010, 9_000, false),
             (1_000, 1_000_000, 4_601, true),
             (1_000, -1_000_000, 4_600, false),

@@ -1,4 +1,5 @@
-//! Fencing: an elected leader's writes only succeed until another leader is elected.
+//! Fencing for clients that elect a leader with a Lease, such as the controller managers. Each election is recorded
+//! under a separate store key. A leader's writes compare that key, so they fail as soon as another leader is elected.
 
 use bytes::Bytes;
 use squall_api::Object;
@@ -7,7 +8,8 @@ use squall_api::author::{Election, election};
 use crate::keys;
 use crate::store::{Compare, Target, Write};
 
-/// Returns the election that a Lease records. Node heartbeats are not elections.
+/// Returns the election that a Lease records. Returns `None` for other kinds, and for the Leases that nodes use as
+/// heartbeats.
 fn election_of(object: &Object) -> Option<Election> {
     let Object::Lease(lease) = object else { return None };
     (lease.metadata.namespace != "kube-node-lease").then(|| election(lease))

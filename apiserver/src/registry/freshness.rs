@@ -11,7 +11,7 @@ use crate::store::Revision;
 pub enum Freshness {
     /// The most recent state of the cluster.
     MostRecent,
-    /// The current state of this member.
+    /// The local state of this apiserver, which may be stale.
     Any,
     /// This revision, or a later one.
     NotOlderThan(Revision),
@@ -73,11 +73,11 @@ impl Freshness {
 /// Where a watch starts.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum WatchStart {
-    /// With the changes after a revision.
+    /// The watch starts with the changes after this revision.
     After(Revision),
-    /// With the changes after the state of this freshness.
+    /// The watch reads a state with this freshness, and starts with the changes after that state.
     Now(Freshness),
-    /// With all objects of a state of this freshness, then later changes.
+    /// The watch reads a state with this freshness, and sends all of its objects before the later changes.
     Initial(Freshness),
 }
 

@@ -13,7 +13,8 @@ use crate::store::{Revision, State};
 
 const RBAC_KINDS: [Kind; 4] = [Kind::Role, Kind::RoleBinding, Kind::ClusterRole, Kind::ClusterRoleBinding];
 
-/// The object count and newest revision of each RBAC kind. Any change to an RBAC object changes one of the two.
+/// For each RBAC kind, the number of objects and their newest revision. Any change to an RBAC object changes one of
+/// these numbers.
 type Fingerprint = [(usize, u64); 4];
 
 /// The grants of the most recently queried state.
@@ -73,8 +74,8 @@ impl Registry {
         allow_reason(caller, action).or_else(|| self.grants().allow_reason(caller, action))
     }
 
-    /// Waits until this member has the most recent RBAC objects, if `kind` is an RBAC kind. The escalation check needs
-    /// them.
+    /// If `kind` is an RBAC kind, waits until this apiserver has the most recent RBAC objects. The privilege escalation
+    /// check must not use stale roles.
     pub async fn sync_rbac(&self, kind: Kind) -> Result<(), Error> {
         if RBAC_KINDS.contains(&kind) {
             self.state(Freshness::MostRecent).await?;

@@ -1,13 +1,15 @@
-//! The API's reads and writes on top of the store, shared by gRPC and REST.
+//! The API's reads and writes on top of the store, shared by gRPC and REST. A member is one apiserver of the Raft
+//! group.
 //!
-//! `read` serves gets and lists: `freshness` selects the state, and `page` encodes continue tokens. Every write goes
-//! through the loop in `change`: read, decide, charge quota, write, retry. `write`, `delete` and `evict` supply each
-//! verb's pure decision. `ownership` updates `managedFields`, `service` claims IPs and node ports, and `quota` charges
-//! quotas. `grants` caches the stored RBAC objects, `definitions` caches CRDs, and `establishing` reconciles them.
-//!
-//! `transaction` builds what the store executes: `fence` lets only elected leaders write, and `dedup` detects retried
-//! requests. The `background` tasks include `bootstrap`, which creates the initial objects, and `contact`, which
-//! detects a lost quorum.
+//! - `read` serves gets and lists. `freshness` selects the state to read, and `page` encodes continue tokens.
+//! - `change` is the loop that every write goes through: read, decide, charge quota, write, and retry on conflict. The
+//!   modules `write`, `delete` and `evict` supply the pure decision for each verb.
+//! - `ownership` updates `managedFields`, `service` reserves IPs and node ports, and `quota` charges quotas.
+//! - `grants` caches the stored RBAC objects. `definitions` caches the CRDs, and `establishing` reconciles the CRDs.
+//! - `transaction` builds the transaction that the store executes. `fence` rejects writes from a controller that has
+//!   lost its leader election. `dedup` detects retried requests.
+//! - `background` runs the background tasks. Among these, `bootstrap` creates the initial objects, and `contact`
+//!   detects a lost quorum.
 
 mod accounts;
 mod background;
@@ -77,11 +79,11 @@ const REVISION_TIMEOUT: Duration = Duration::from_secs(3);
 /// Converts an object to another version of its kind. It is a callback because the registry itself calls no webhooks.
 pub type Converter = fn(Registry, Object, ServedKind) -> BoxFuture<'static, Result<Object, Error>>;
 
-/// The objects of a cluster, as one member serves them. Clones share the same objects.
+/// The objects of a cluster, as one member serves them. Clones share the same state.
 #[derive(Clone)]
 pub struct Registry {
     inner: Arc<Inner>,
-    /// The runtime for heavy writes.
+    /// The runtime for writes of large objects (see `crate::heavy`).
     heavy: Option<Handle>,
     /// The signing key for service account tokens, if configured.
     tokens: Option<Arc<Tokens>>,
@@ -112,8 +114,8 @@ struct Inner {
 }
 
 impl Registry {
-    /// Creates the registry of a member. Services get addresses from `service_range`, objects get times from `clock`,
-    /// and namespaces get `ca`.
+    /// Creates the registry of a member. Service IPs are allocated from `service_range`, and timestamps come from
+    /// `clock`. The CA certificate `ca` is published in every namespace.
     #[must_use]
     pub fn new(
         member: Member,
@@ -159,7 +161,7 @@ impl Registry {
         Self { tokens: tokens.map(Arc::new), ..self }
     }
 
-    /// Sets the journal from which earlier states are read.
+    /// Sets the journal (the on-disk record of all changes), from which compacted revisions are read.
     #[must_use]
     pub fn with_journal(self, journal: Option<Arc<Journal>>) -> Self {
         Self { journal, ..self }
@@ -177,8 +179,9 @@ impl Registry {
         Self { is_read_only, ..self }
     }
 
-    /// Sets whether to create only what kube-apiserver creates without controllers. Controller tests count the objects
-    /// in a namespace, and create pods without service accounts.
+    /// Sets whether the registry is bare. A bare registry creates only the objects that kube-apiserver creates without
+    /// controllers, so there are no default service accounts. Controller tests need this, because they count the
+    /// objects in a namespace and create pods without service accounts.
     #[must_use]
     pub fn bare(self, is_bare: bool) -> Self {
         Self { is_bare, ..self }
@@ -202,14 +205,14 @@ impl Registry {
         self.inner.service_range.may_be_pod(address)
     }
 
-    /// Returns the thread for heavy work, if there is one.
+    /// Returns the runtime for writes of large objects, if there is one.
     #[must_use]
     pub fn heavy(&self) -> Option<&Handle> {
         self.heavy.as_ref()
     }
 
-    /// Returns the heavy-write runtime for a write with a body of `bytes`, or `None` to use the current thread. A small
-    /// patch of a large object is also heavy.
+    /// Returns the runtime for heavy writes if this write is heavy, or `None` to use the current thread. A write is
+    /// heavy if its body (`bytes`) or the stored object is large.
     #[must_use]
     pub fn heavy_thread(&self, resource: &ResourceRef, bytes: usize) -> Option<&Handle> {
         let heavy = self.heavy.as_ref()?;

@@ -13,11 +13,12 @@ const VERSION: &str = "meta.k8s.io/v1";
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Continuation {
     v: String,
-    /// Revision of the list; 0 for the most recent one at the time of the request.
+    /// The revision of the list. 0 means the most recent revision at the time when the page is requested.
     rv: Revision,
     /// First remaining key, without the prefix of its collection.
     start: String,
-    /// The number of remaining objects. Counting them for each page would make a list quadratic.
+    /// The number of remaining objects. The token carries this number, because recounting for each page would take
+    /// quadratic time.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[serde(rename = "left")]
     remaining: Option<usize>,

@@ -1,6 +1,6 @@
-//! Pins the state of a large paginated list between its pages. In a large cluster, the history may move past the list's
-//! revision while the list is being read, and the next page would fail with 410. A pinned state shares all unchanged
-//! data with the current state.
+//! Pins (keeps in memory) the state that a large paginated list reads, between its pages. In a large cluster, the
+//! list's revision may otherwise be compacted before the list ends, and the next page would fail with 410. Pinning is
+//! cheap, because a pinned state shares all unchanged data with the current state.
 
 use std::collections::VecDeque;
 use std::sync::Arc;

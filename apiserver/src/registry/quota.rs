@@ -1,8 +1,8 @@
-//! Charges a change to the quotas of its namespace, in the transaction that writes it.
+//! Charges a change to the quotas of its namespace, in the same transaction that writes the change.
 //!
 //! The transaction only succeeds if the quotas are unchanged, so two writes cannot consume the same remaining quota.
-//! One case is missed: an object written while its namespace gets its first quota. The leader therefore recounts
-//! periodically.
+//! This does not cover an object that is written while the first quota of its namespace is being created. The leader
+//! therefore recounts periodically.
 
 use std::sync::Arc;
 
@@ -24,7 +24,7 @@ use crate::store::State;
 /// one could succeed.
 pub(super) type QuotaLock = Arc<Mutex<()>>;
 
-/// The charges of a change.
+/// The quota updates that a change causes.
 pub(super) struct Charges {
     quotas: Vec<Charge>,
     /// Held until the change is written.
@@ -37,7 +37,7 @@ struct Charge {
 }
 
 impl Charges {
-    /// Adds the quotas to a change, after its own comparisons.
+    /// Adds the quota updates to a transaction. Their comparisons follow those that the transaction already has.
     pub(super) fn add_to(&self, change: &mut TransactionDraft) -> Result<(), Error> {
         for Charge { read, charged } in &self.quotas {
             let key = keys::object(Kind::ResourceQuota, &read.meta().namespace, &read.meta().name);
@@ -49,8 +49,8 @@ impl Charges {
 }
 
 impl Registry {
-    /// Computes the charges of a change from `old` to `new`, or fails if a quota rejects it. `try_number` counts the
-    /// attempts of the change; the first attempt uses this member's local state.
+    /// Computes the quota updates for a change from `old` to `new`, or fails if a quota rejects the change.
+    /// `try_number` counts the attempts of the change. Attempt 0 uses this apiserver's local state.
     pub(super) async fn charge(
         &self,
         old: Option<&Object>,
@@ -64,7 +64,8 @@ impl Registry {
             return Ok(Charges { quotas: Vec::new(), _guard: None });
         }
         let guard = Some(self.inner.quota_lock.clone().lock_owned().await);
-        // Local state may accept the change, but only the most recent state may reject it.
+        // If local state accepts the change, proceed, because the transaction detects a stale quota. A rejection must
+        // be confirmed with the most recent state.
         if let (0, Ok(quotas)) = (try_number, local_charges()) {
             return Ok(Charges { quotas, _guard: guard });
         }
@@ -102,7 +103,8 @@ impl Registry {
             let request =
                 ChangeRequest { resource: &resource, options: &options, read_from: ReadFrom::Local, version: "" };
             let counted = self.change_existing(&request, |old| match old {
-                // The state is at least as recent as the quota. The comparison detects concurrent charges.
+                // The state that is counted is at least as recent as the quota. If another write charges the quota
+                // meanwhile, the transaction's revision check fails.
                 Object::ResourceQuota(old) => self.recounted(old, None).map(Object::from),
                 other => Ok(other.clone()),
             });
@@ -114,7 +116,7 @@ impl Registry {
         Ok(())
     }
 
-    /// Recounts the quota from the objects in its namespace, plus `extra`, which is not stored yet.
+    /// Recounts the quota from the objects in its namespace. `extra` is an additional object that is not stored yet.
     fn recounted(&self, quota: &ResourceQuota, extra: Option<Object>) -> Result<ResourceQuota, Error> {
         let state = self.member().view().state();
         let definitions = self.definitions();

@@ -112,7 +112,8 @@ impl Selection {
         }
     }
 
-    /// Returns groups of index terms. Every matching object has one term of each group.
+    /// Returns the groups of terms to look up in the store's index. A term is one label or field value. Every matching
+    /// object has at least one term of each group. For example, `app in (a,b)` gives the group `app=a`, `app=b`.
     fn terms(&self) -> Vec<Vec<Term>> {
         let of_label = |(key, values): (&str, &[String])| {
             values.iter().map(|value| Term::label(&self.collection, key, value)).collect()
@@ -133,7 +134,7 @@ pub struct ListOptions<'a> {
     pub limit: usize,
     /// The list is truncated when its objects exceed this size.
     pub max_bytes: usize,
-    /// Whether to read revisions from the journal that the store no longer has.
+    /// Whether revisions that the store has compacted may be read from the journal, the on-disk record of all changes.
     pub allow_journal_history: bool,
 }
 
@@ -182,7 +183,7 @@ impl Registry {
         else {
             return self.state(freshness).await;
         };
-        // In a replay, the journal continues past the store's revision.
+        // A read-only apiserver replays a recorded journal, which can have later revisions than the store.
         if self.is_read_only() && revision > self.member().view().state().revision() {
             return Self::state_from_journal(journal, revision).await;
         }
@@ -249,7 +250,8 @@ impl Registry {
         let limit = if options.limit == 0 { usize::MAX } else { options.limit };
         let mut range = selection.candidates(&state, &start);
         let mut last = "";
-        // Take a turn only now, because getting the state may have waited for a quorum.
+        // A turn limits how many long lists run at once. Take it only now, so that it is not held while waiting for a
+        // quorum.
         let mut turn = acquire_turn().await;
         let mut scanned = 0usize;
         while let Some((key, entry)) = range.next() {
@@ -286,7 +288,8 @@ impl Registry {
         Ok(listing)
     }
 
-    /// Whether a stored object matches, in the version that the selection is for.
+    /// Whether a stored object matches the selection. If necessary, the object is first converted to the selection's
+    /// API version.
     pub async fn selects(&self, selection: &Selection, value: &[u8]) -> Result<bool, Error> {
         if !selection.needs_conversion(value) {
             return selection.matches(value);

@@ -1,4 +1,5 @@
-//! Lists the stored objects of schema-defined kinds, which the server looks up by group and plural.
+//! Lists the stored objects of schema-defined kinds. These are built-in kinds without a generated Rust type, so the
+//! server looks them up by group and plural.
 
 use squall_api::kinds::SchemaDefinedObject;
 use squall_api::{Error, Kind, Object};
@@ -12,7 +13,7 @@ use crate::store::State;
 pub struct GroupResource<'a> {
     /// The API group; empty for the core group.
     pub group: &'a str,
-    /// The plural in paths.
+    /// The plural name, as it appears in URL paths.
     pub plural: &'a str,
 }
 

@@ -1,5 +1,5 @@
-//! The claims of a service: cluster IPs and node ports that only one service can own. They are acquired and released in
-//! the transaction that writes the service.
+//! The claims of a service. A claim is a store key that reserves a cluster IP or a node port for one service. Claims
+//! are acquired and released in the transaction that writes the service.
 
 use bytes::Bytes;
 use squall_api::{Error, Object};
@@ -15,12 +15,13 @@ pub(super) struct Claims {
     acquired: Vec<Claim>,
     released: Vec<Claim>,
     owner: Bytes,
-    /// Claims that the user specified, which must be free. The server can reallocate the others.
+    /// The claims for values that the user specified. A conflict on these is an error. For the other claims, the server
+    /// can allocate a different value.
     explicit: Vec<Claim>,
 }
 
 impl Claims {
-    /// Adds the claims to a change, after its own comparisons.
+    /// Adds the claims to a transaction. Their comparisons follow those that the transaction already has.
     pub(super) fn add_to(&self, change: &mut TransactionDraft) {
         let free = |claim: &Claim| Compare { key: claim.key.clone(), target: Target::ModRevision(0) };
         change.compares.extend(self.acquired.iter().map(free));
@@ -30,8 +31,8 @@ impl Claims {
         change.writes.extend(self.released.iter().map(|claim| Write { key: claim.key.clone(), value: None }));
     }
 
-    /// Handles a claim that another service acquired first. Fails if the user specified it; otherwise the caller
-    /// retries.
+    /// Handles a claim that another service acquired first. Fails if the user specified that value. Otherwise returns
+    /// `Ok`, and the caller retries.
     pub(super) fn on_conflict(&self, index: usize, object: &Object) -> Result<(), Error> {
         match self.acquired.get(index).filter(|claim| self.explicit.contains(claim)) {
             Some(claim) => Err(claim.error(&object.meta().name)),
@@ -50,7 +51,8 @@ impl Registry {
         };
         let state = self.member().view().state();
         let explicit = claims(service);
-        // The ports of a service may change their order.
+        // Compare claims by key only, because a claim also holds the index of its port, which changes when ports are
+        // reordered.
         let is_new = |claim: &&Claim| before.iter().all(|other| other.key != claim.key);
         for claim in explicit.iter().filter(is_new) {
             if state.get(&claim.key).is_some() {

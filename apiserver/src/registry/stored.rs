@@ -1,5 +1,6 @@
-//! Converts between stored bytes and objects. The resource version is not stored. It is appended to the bytes as a
-//! second `metadata` field, which protobuf merges with the first, so a read needs a copy but no decoding.
+//! Converts between stored bytes and objects. The stored bytes do not contain the resource version. A read appends it
+//! as a second `metadata` field, which protobuf merges with the first. A read therefore copies the bytes but does not
+//! decode them.
 
 use prost::encoding::{encode_varint, encoded_len_varint};
 use prost_types::Any;
@@ -17,7 +18,8 @@ const RESOURCE_VERSION: u8 = 6 << 3 | 2;
 #[must_use]
 pub fn stored_to_any<'a>(expected: impl Into<ExpectedKind<'a>>, value: &[u8], revision: Revision) -> Any {
     let expected = expected.into();
-    // The CRD may have gained a default after the object was stored, or the object may be in another version.
+    // Decode a custom object if necessary: its CRD may have gained a default since it was stored, or it may be stored
+    // in another API version.
     if expected.version.is_some_and(|version| version.has_defaults() || version.webhook().is_some())
         && let Ok(object) = decode(expected, value, revision)
     {
@@ -47,8 +49,8 @@ pub fn encoded_any_len(value: &[u8], revision: Revision) -> usize {
     value.len().saturating_add(1).saturating_add(encoded_len_varint(inner as u64)).saturating_add(inner)
 }
 
-/// Decodes a stored object and sets its resource version. An object that needs a conversion webhook keeps its stored
-/// version.
+/// Decodes a stored object and sets its resource version. An object that needs a conversion webhook is not converted:
+/// it keeps the API version that it was stored in.
 pub fn decode<'a>(expected: impl Into<ExpectedKind<'a>>, value: &[u8], revision: Revision) -> Result<Object, Error> {
     let ExpectedKind { kind, version } = expected.into();
     let problem = |error: String| Error::internal(format!("reading stored data: {error}"));

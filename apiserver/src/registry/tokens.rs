@@ -20,7 +20,8 @@ const DEFAULT_EXPIRATION_SECONDS: i64 = 3_600;
 const MIN_EXPIRATION_SECONDS: i64 = 600;
 const MAX_EXPIRATION_SECONDS: i64 = 1 << 32;
 
-/// How long a token stays valid after its account or bound object is marked for deletion but held by finalizers.
+/// How long a token stays valid after its account or bound object is marked for deletion. This matters when finalizers
+/// delay the removal.
 const DELETION_GRACE_PERIOD: SignedDuration = SignedDuration::from_secs(60);
 
 /// Why a token could not be authenticated.
@@ -28,7 +29,7 @@ const DELETION_GRACE_PERIOD: SignedDuration = SignedDuration::from_secs(60);
 pub enum TokenError {
     /// The token is not valid.
     Invalid(&'static str),
-    /// This member could not verify the token.
+    /// This apiserver could not check the token, for example because it has no quorum.
     Failed(Error),
 }
 
@@ -76,7 +77,7 @@ impl Registry {
         Ok(request)
     }
 
-    /// Authenticates a token, and returns its service account as a caller together with its claims.
+    /// Authenticates a token. Returns the token's service account as a caller, and the token's claims.
     pub async fn authenticate_token(&self, token: &str, audiences: &[&str]) -> Result<(Caller, Claims), TokenError> {
         let tokens = self.tokens().map_err(TokenError::Failed)?;
         let now = self.now();

@@ -27,7 +27,8 @@ pub(super) enum WriteOutcome {
 }
 
 impl Registry {
-    /// Proposes a change. `attempt` distinguishes repeated decisions within one request.
+    /// Proposes a transaction to Raft. One request may need several attempts, and `attempt` gives each of them its own
+    /// transaction ID.
     pub(super) async fn write(
         &self,
         change: TransactionDraft,
@@ -44,7 +45,7 @@ impl Registry {
             return Ok(failed.map_or(WriteOutcome::Applied(state.revision()), WriteOutcome::CompareFailed));
         }
         let TransactionDraft { mut compares, writes } = change;
-        // The fence comparison comes last.
+        // The fence comparison, which checks that the writer is still the elected leader, comes last.
         let fence_index = compares.len();
         if Mutant::NoConflicts.is_on() {
             compares.iter_mut().for_each(|compare| forget_revision(compare, self.member().view().state().as_ref()));
@@ -73,8 +74,11 @@ impl Registry {
         }
     }
 
-    /// Returns the object as it is stored. It is read back because a retried request must see what its first attempt
-    /// wrote, and because a transaction's revision is not that of its first write. `value` is the encoded object.
+    /// Returns the object as it is stored after a write. `value` is the encoding of `new`.
+    ///
+    /// The object is read back for two reasons. A retried request must see what its first attempt wrote. Also, each
+    /// write of a transaction gets its own revision, so `revision` (that of the last write) may not be the object's
+    /// revision.
     pub(super) fn read_back(
         &self,
         key: &str,
@@ -85,7 +89,8 @@ impl Registry {
     ) -> Result<Object, Error> {
         let state = self.member().view().state();
         match (state.get(key), options.dry_run) {
-            // The common case needs no decoding. A custom object does, because its CRD may have gained defaults.
+            // The common case needs no decoding. A custom object is always decoded, because its CRD may have gained
+            // defaults.
             (Some(entry), false) if value == Some(&entry.value) && new.version().is_none() => {
                 Ok(with_resource_version(new, entry.mod_revision))
             }
@@ -95,13 +100,14 @@ impl Registry {
             }
             // Kubernetes: a dry run returns the resource version of the object that it would replace.
             (entry, true) => Ok(with_resource_version(new, entry.map_or(0, |entry| entry.mod_revision))),
-            // Already deleted.
+            // Another request has already deleted the object.
             (None, false) => Ok(with_resource_version(new, revision)),
         }
     }
 }
 
-/// Makes a comparison match any existing revision, for a mutant.
+/// Makes a revision comparison succeed for any existing key. This implements the `no-conflicts` mutant, a deliberate
+/// bug that tests turn on to prove that they detect lost updates.
 fn forget_revision(compare: &mut Compare, state: &State) {
     if let Target::ModRevision(revision) = &mut compare.target
         && *revision > 0
@@ -121,7 +127,7 @@ pub(super) fn put(key: &str, object: &Object) -> Write {
     Write { key: key.to_owned(), value: Some(object.encode().into()) }
 }
 
-/// Removes an object, with the claims of a service.
+/// Returns the writes that remove an object. For a service, they also release its cluster IP and node ports.
 pub(super) fn removal(key: &str, object: &Object) -> Vec<Write> {
     let claims = match object {
         Object::Service(service) => admission::claims(service),

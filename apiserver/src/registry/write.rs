@@ -1,4 +1,5 @@
-//! The verbs that change objects: each is a pure decision for the loop in `change`.
+//! The verbs that change objects. Each verb supplies a pure decision function to the read-modify-write loop in
+//! `change`.
 
 use prost::Message;
 use prost_types::Any;
@@ -267,7 +268,8 @@ fn default_namespace(object: &mut Object, namespace: &str) -> Result<(), Error> 
     Err(Error::bad_request("the namespace of the provided object does not match the namespace sent on the request"))
 }
 
-/// Defaults an object's namespace and name from the request path. Fails if they conflict with it.
+/// Fills in an object's missing namespace and name from the request path. Fails if the object has values that differ
+/// from the path.
 pub fn default_name_and_namespace(object: &mut Object, resource: &ResourceRef) -> Result<(), Error> {
     default_namespace(object, &resource.namespace)?;
     let name = &mut object.meta_mut().name;
@@ -288,8 +290,8 @@ fn authorize_create(options: &WriteOptions) -> Result<(), Error> {
     options.create_denied.clone().map_or(Ok(()), Err)
 }
 
-/// Checks whether a PUT may create a missing object. Kubernetes allows that for some kinds, unless the object has a
-/// UID. For other kinds, returns the `missing` error.
+/// Checks whether a PUT may create a missing object. Kubernetes allows this for some kinds, unless the submitted object
+/// has a UID. For other kinds, returns the `missing` error.
 pub fn create_on_update(resource: &ResourceRef, new: &Object, missing: Error) -> Result<(), Error> {
     let meta = new.meta();
     match resource.subresource.is_whole() && resource.kind.info().create_on_update {
@@ -299,7 +301,8 @@ pub fn create_on_update(resource: &ResourceRef, new: &Object, missing: Error) ->
     }
 }
 
-/// Returns the object to store when `new` replaces the part of `old` that the resource names, and all warnings.
+/// Admits an update. Returns the object to store, and all warnings. If `resource` names a subresource, only that part
+/// of `old` is replaced with `new`.
 fn admit_update(resource: &ResourceRef, verb: &str, new: Decoded, old: &Object) -> Result<Decoded, Error> {
     let Decoded { object: new, mut warnings } = new;
     let object = match resource.subresource {

@@ -13,13 +13,14 @@ use crate::store::RequestId;
 pub struct WriteOptions {
     /// Identifies retries of a request. The server generates an ID if it is missing.
     pub request_id: Option<RequestId>,
-    /// Election that must still be the latest one.
+    /// The leader election that the writer won. If set, the write fails once another leader has been elected.
     pub fence: Option<Election>,
-    /// The revisions that the writer's caches had reached, recorded in the journal.
+    /// The revisions that the writer's watch caches had reached. They are recorded with the change, to show what the
+    /// writer knew.
     pub shown: Option<Shown>,
     /// How to treat unknown fields.
     pub validation: FieldValidation,
-    /// Whether to do everything except the write.
+    /// Whether to validate the request and compute the result without storing it.
     pub dry_run: bool,
     /// The caller on whose behalf the server writes.
     pub caller: Caller,
@@ -30,7 +31,7 @@ pub struct WriteOptions {
     pub create_denied: Option<Error>,
     /// The UID for a created object. The server generates one if it is missing.
     pub uid: Option<Uuid>,
-    /// Whether the write still has to record its owner.
+    /// Whether `managedFields` still has to be updated for this write.
     pub ownership: Ownership,
 }
 

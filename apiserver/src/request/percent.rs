@@ -1,6 +1,7 @@
 //! The percent-encoding of URLs.
 
-/// Decodes the percent-encoding of a path segment or of a header's name. Returns `None` if it is not UTF-8.
+/// Decodes the percent-encoding of a path segment or of a header name. Returns `None` if an escape is malformed or the
+/// result is not UTF-8.
 pub fn percent_decode(part: &str) -> Option<String> {
     let mut bytes = Vec::with_capacity(part.len());
     let mut rest = part.bytes();

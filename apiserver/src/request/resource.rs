@@ -13,9 +13,9 @@ use crate::keys;
 /// The collection or object of a request.
 #[derive(Debug, Clone)]
 pub struct ResourceRef {
-    /// Determines group, version and plural name.
+    /// The kind, which determines the group, version and plural name.
     pub kind: Kind,
-    /// Namespace; empty for cluster-scoped kinds and for all namespaces.
+    /// The namespace. It is empty for cluster-scoped kinds, and for requests across all namespaces.
     pub namespace: String,
     /// Object name; empty for a collection.
     pub name: String,

@@ -1,4 +1,5 @@
-//! Served kinds: a kind looked up by group, version and plural, with the CRD version if it is custom.
+//! The kinds that the API serves, and their lookup by group, version and plural. A custom kind also carries its CRD
+//! version.
 
 use std::sync::Arc;
 
@@ -36,7 +37,7 @@ impl<'a> From<&'a ServedKind> for ExpectedKind<'a> {
 }
 
 impl ServedKind {
-    /// Returns the kind of a list of objects.
+    /// Returns the `kind` field of a list of these objects, for example `PodList`.
     #[must_use]
     pub fn list_kind(&self) -> String {
         match &self.version {
@@ -45,7 +46,7 @@ impl ServedKind {
         }
     }
 
-    /// Returns the definitions of the columns of a table of objects.
+    /// Returns the column definitions for a table of these objects.
     #[must_use]
     pub fn columns(&self) -> Vec<Value> {
         match self.version.as_ref().filter(|version| !version.columns().is_empty()) {

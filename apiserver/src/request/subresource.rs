@@ -29,7 +29,7 @@ pub enum Subresource {
     Log,
     /// A streaming connection to a pod.
     Streams(StreamKind),
-    /// A path that a pod or a service serves, without its leading slash.
+    /// A proxy request to a pod or a service. The value is the path to request there, without its leading slash.
     Proxy(String),
     /// A subresource that the kind does not have. Every verb rejects it.
     Unknown(String),

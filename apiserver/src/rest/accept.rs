@@ -135,7 +135,8 @@ impl Format {
         };
         let known = match shape {
             Shape::Objects => true,
-            // These shapes are only served as JSON and YAML. Clients that prefer protobuf list JSON next.
+            // These shapes are only served as JSON and YAML. A client that prefers protobuf names JSON as its second
+            // choice.
             Shape::Table | Shape::Metadata => range.parameter("g") == "meta.k8s.io" && encoding != Encoding::Protobuf,
         };
         let version = matches!(range.parameter("v"), "" | "v1");

@@ -12,11 +12,12 @@ use crate::body_timeout::{BODY_TIMEOUT, BODY_TIMEOUT_MESSAGE};
 /// The timeout for the next chunk of a body.
 const CHUNK_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// How much of an oversized body is read and discarded, because most clients read the response only after sending it.
+/// How much of an oversized body is read and discarded. Most clients only read the error response after they have sent
+/// the whole body.
 const DISCARDED_BYTES: usize = 4 * MAX_REQUEST_BYTES;
 
-/// Reads the body of a request, up to the maximum size. The timeout also applies to cluster members, whose bodies
-/// `front` does not limit.
+/// Reads the body of a request, up to the maximum size. `front` already sets a timeout for most callers. The timeout
+/// here also covers requests from other apiservers, which `front` exempts.
 pub(super) async fn read_body(body: axum::body::Body) -> Result<Bytes, Error> {
     tokio::time::timeout(BODY_TIMEOUT, collect(body)).await.map_err(|_| body_timeout_error())?
 }

@@ -1,4 +1,5 @@
-//! Discovery of groups, versions and resources: as lists, and in the aggregated form that clients request first.
+//! API discovery: the served groups, versions and resources. Discovery is served as the legacy lists, and in the
+//! aggregated form, which current clients try first.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -249,7 +250,7 @@ impl RestState {
         Catalog { definitions: self.registry.definitions() }
     }
 
-    /// Waits until this member knows every custom kind.
+    /// Waits until this apiserver knows every custom kind that existed when it started.
     pub(super) async fn catch_up(&self, uri: &Uri, headers: &HeaderMap) -> Result<(), Failure> {
         let caught_up = self.registry.catch_up().await;
         caught_up.map_err(|error| Failure::new(uri, headers, error))
@@ -259,7 +260,8 @@ impl RestState {
         self.writer_for(request, request.headers().clone())
     }
 
-    /// Creates the writer of a response to these headers.
+    /// Authorizes the request and creates its response writer. The format is negotiated from `headers` instead of the
+    /// request's own headers.
     fn writer_for(&self, request: &Request, headers: HeaderMap) -> Result<ResponseWriter, Failure> {
         self.authorize(request)?;
         let handlers = self.handlers(request.extensions(), request.headers());
@@ -275,7 +277,8 @@ impl RestState {
         let items: Vec<Value> = groups.iter().map(|group| catalog.aggregated_group(group)).collect();
         let list = json!({"kind": "APIGroupDiscoveryList", "apiVersion": format!("apidiscovery.k8s.io/{version}"),
             "metadata": {}, "items": items});
-        // A client may accept only the aggregated type, which general content negotiation does not support.
+        // Negotiate as if the client accepted plain JSON. The client may accept only the aggregated type, which general
+        // content negotiation does not support.
         let mut headers = request.headers().clone();
         headers.insert(ACCEPT, HeaderValue::from_static("application/json"));
         let mut response = self.writer_for(request, headers)?.value(&list, StatusCode::OK)?;

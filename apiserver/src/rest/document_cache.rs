@@ -17,8 +17,8 @@ const MAX_CACHE_BYTES: usize = 64 << 20;
 pub struct DocumentCache(Mutex<BTreeMap<String, (u32, Bytes)>>);
 
 impl DocumentCache {
-    /// Returns the document for this path and hash. A missing document is built once, on the heavy-work thread, while
-    /// other callers wait.
+    /// Returns the document for this path and hash. If it is not cached, it is built once while other callers wait. The
+    /// build runs on the `heavy` runtime, if there is one, so that it does not block the main thread.
     pub async fn get(
         &self,
         path: &str,

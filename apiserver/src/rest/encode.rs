@@ -76,8 +76,8 @@ fn to_typed_json(value: &impl Serialize, type_info: &TypeInfo<'_>) -> Vec<u8> {
 }
 
 impl ResponseWriter {
-    /// Configures the writer for objects of this kind. As in Kubernetes, custom objects have no protobuf encoding, so a
-    /// client that prefers protobuf gets its next accepted type.
+    /// Configures the writer for objects of this kind. As in Kubernetes, custom objects have no protobuf encoding. For
+    /// them, a client that prefers protobuf gets the next type that it accepts.
     pub fn set_kind(&mut self, served: &ServedKind, headers: &HeaderMap) -> Result<(), Error> {
         if served.kind.is_custom() && self.format.encoding == Encoding::Protobuf {
             self.format = Format::negotiate_text(headers)?;
@@ -122,7 +122,7 @@ impl ResponseWriter {
         self.message(status, "Status", "v1", code.unwrap_or(StatusCode::OK))
     }
 
-    /// Responds with a message of the API.
+    /// Responds with an API message that is not a stored object, such as a `Scale` or a review.
     pub fn message<M: Message + Serialize>(
         &self,
         message: &M,

@@ -79,7 +79,8 @@ fn aborted_response() -> Response {
     (StatusCode::GATEWAY_TIMEOUT, axum::body::Body::from_stream(failing_body)).into_response()
 }
 
-/// Returns the JSON layout for a client: indented with `pretty=true`, and for curl, Wget and browsers.
+/// Returns the JSON layout for a client. JSON is indented if the URL has `pretty=true`. Without a `pretty` parameter,
+/// it is indented for curl, Wget and browsers.
 pub fn layout(uri: &Uri, headers: &HeaderMap) -> Layout {
     let pretty = uri.query().unwrap_or_default().split('&').find_map(|pair| pair.strip_prefix("pretty="));
     let indented = match pretty {

@@ -15,7 +15,8 @@ use crate::handlers::{Handlers, Ports};
 use crate::request::ResourceRef;
 use crate::streams::{Headers, InboundEvent, OutboundEvent, QUEUE_CAPACITY, StreamId, Streams, Upgrade};
 
-/// The WebSocket subprotocols: tunneled SPDY, which kubectl uses, or a pair of channels per port.
+/// The WebSocket subprotocols. The first tunnels SPDY, and is the one that kubectl uses. The others have a pair of
+/// channels per port.
 const WEBSOCKET_PROTOCOLS: [&str; 4] =
     ["SPDY/3.1+portforward.k8s.io", "v4.channel.k8s.io", "v4.base64.channel.k8s.io", ""];
 const SPDY_PROTOCOLS: [&str; 2] = ["portforward.k8s.io", ""];
@@ -32,7 +33,8 @@ pub async fn serve(handlers: Handlers, resource: ResourceRef, request: Request) 
     Ok(upgrade.accept(|streams| relay(ports, streams, fixed_ports)))
 }
 
-/// Parses the ports of a client that does not open streams: `ports=80,443`.
+/// Parses the `ports` parameter, for example `ports=80,443`. Clients whose protocol cannot open streams list their
+/// ports this way.
 fn parse_ports(query: &Query) -> Result<Vec<u16>, Error> {
     let texts: Vec<&str> = query.all("ports").flat_map(|text| text.split(',')).collect();
     if texts.is_empty() || texts.len() > usize::from(u8::MAX / 2) {
@@ -54,7 +56,8 @@ struct StreamPair {
     error: StreamId,
 }
 
-/// Streams that are waiting for the other stream of their pair, by request ID.
+/// Streams that are waiting for the other stream of their pair. The key is the request ID, and the value is the
+/// stream's ID and its port.
 #[derive(Debug, Default)]
 struct PendingStreams(BTreeMap<u64, (StreamId, u16)>);
 
@@ -114,7 +117,8 @@ async fn relay(ports: Ports, streams: Streams, fixed_ports: Vec<u16>) {
                     None => {}
                 },
                 Some(InboundEvent::Data(id, bytes)) => {
-                    // As in Kubernetes, a port that does not read blocks the others, because they share one connection.
+                    // As in Kubernetes, if the server behind one port does not read, all other ports are blocked too,
+                    // because they share the client's connection.
                     if let Some(input) = inputs.get(&id) {
                         tokio::select! {
                             _ = input.send(bytes) => {}

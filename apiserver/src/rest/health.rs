@@ -26,7 +26,7 @@ const GO_ARCH: &str = match std::env::consts::ARCH.as_bytes() {
     b"aarch64" => "arm64",
     _ => std::env::consts::ARCH,
 };
-/// A member is not ready if no quorum responds within this time.
+/// This apiserver is not ready if no quorum responds within this time.
 const READY_TIMEOUT: Duration = Duration::from_secs(1);
 
 impl RestState {
@@ -61,7 +61,7 @@ enum Check {
     Ping,
     /// Always passes. In Kubernetes, it checks that logging is not blocked.
     Log,
-    /// The store can commit.
+    /// Passes if the Raft group has a quorum. Squall has no etcd, but keeps the name of the check.
     Etcd,
     /// The initial objects exist.
     Bootstrap,
@@ -144,7 +144,7 @@ pub(super) async fn live(State(rest): State<RestState>, request: Request) -> Res
     run_checks(&rest, request, &LIVENESS_CHECKS).await
 }
 
-/// `/readyz`: whether the member can commit and the initial objects exist.
+/// `/readyz`: whether this apiserver can reach a quorum and the initial objects exist.
 pub(super) async fn ready(State(rest): State<RestState>, request: Request) -> Result<Response, Failure> {
     run_checks(&rest, request, &READINESS_CHECKS).await
 }

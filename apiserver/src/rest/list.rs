@@ -43,14 +43,15 @@ fn list_meta(listing: &Listing) -> ListMeta {
     }
 }
 
-/// Responds to a list request. A list with large objects is encoded on the heavy-work thread, and reserves more of the
-/// caller's byte budget.
+/// Responds to a list request. A list with large objects is encoded on the `heavy` runtime instead of the main thread.
+/// It also reserves more of the caller's budget for unread response bytes.
 pub fn respond(listing: Listing, writer: &ResponseWriter, heavy: Option<&Handle>) -> Result<Response, Error> {
     let largest = listing.entries.iter().map(|entry| entry.value.len()).max().unwrap_or(0);
     let heavy = heavy.filter(|_| largest >= HEAVY_BYTES);
     let mut response = encode_list(listing, writer, heavy)?;
     if largest >= BATCH_BYTES {
-        // One object is being encoded while another waits to be sent, and JSON is about twice the stored size.
+        // Reserve four times the largest object. Two objects are in memory at once (one is encoded while another waits
+        // to be sent), and JSON takes about twice the stored size.
         response.extensions_mut().insert(ResponseBytes(largest.saturating_mul(4)));
     }
     Ok(response)
@@ -113,9 +114,10 @@ fn json_frame(served: &ServedKind, meta: &ListMeta, shape: Shape) -> Result<(Vec
     Ok((head.into_bytes(), b"]}\n".to_vec()))
 }
 
-/// Streams a list in batches. A separate task encodes the next batch once the previous one has been taken. The task
-/// waits for turns instead of the body, because the body is not polled while the client is not reading, and would hold
-/// its turn.
+/// Streams a list in batches. A separate task encodes the next batch once the connection has taken the previous one.
+///
+/// Encoding a batch needs a turn (see [`acquire_turn`]). The body cannot wait for the turn itself: it is not polled
+/// while the client does not read, so it would keep its turn and block other responses.
 fn stream_batches(
     head: Vec<u8>,
     entries: VecDeque<Entry>,

@@ -1,4 +1,5 @@
-//! The `metrics.k8s.io` API group, which metrics-server provides in other clusters: objects, lists and tables.
+//! The `metrics.k8s.io` API group, served as objects, lists and tables. In Kubernetes, metrics-server provides this
+//! group.
 
 use axum::extract::Request;
 use axum::response::Response;
@@ -57,8 +58,8 @@ fn partial(metrics: &Metrics) -> Value {
     json!({"kind": "PartialObjectMetadata", "apiVersion": "meta.k8s.io/v1", "metadata": metrics.metadata})
 }
 
-/// Returns the metrics as a table. As in Kubernetes, the first row's resources are the columns, and an empty table has
-/// none.
+/// Returns the metrics as a table. As in Kubernetes, there is one column for each resource of the first row. An empty
+/// table has no columns.
 fn table(kind: &str, metrics: &[Metrics], include: Include) -> Value {
     let resources: Vec<&str> = metrics.first().map(|first| first.total().into_keys().collect()).unwrap_or_default();
     let column = |name: &str, format: &str| json!({"name": name, "type": "string", "format": format, "description": "", "priority": 0});

@@ -1,8 +1,11 @@
-//! The REST interface: Kubernetes' HTTP API, on the same port and with the same `handlers` as gRPC.
+//! The REST interface: Kubernetes' HTTP API. It uses the same port and the same `handlers` as gRPC.
 //!
-//! `path` and `query` parse a URL, `accept` negotiates the format, `objects` calls the handlers, and `encode`, `list`
-//! and `watch` write the response. `command` and `forward` carry streams into pods, and `websocket` serves watches and
-//! logs to browsers. The other modules serve discovery, health checks, the proxy and so on.
+//! - `path` and `query` parse a URL, and `accept` negotiates the format.
+//! - `objects` calls the handlers.
+//! - `encode`, `list` and `watch` write the response.
+//! - `command` serves exec and attach, and `forward` serves port forwarding.
+//! - `websocket` serves watches and logs to browsers.
+//! - The other modules serve discovery, health checks, the proxy and so on.
 
 mod accept;
 mod body;
@@ -132,8 +135,8 @@ async fn dispatch(rest: &RestState, request: Request) -> Result<Response, Error>
     }
 }
 
-/// Resolves the target of a path. Retries on the most recent state, because this member may not have applied a new CRD
-/// yet.
+/// Resolves the target of a path. If the path is unknown, retries on the most recent state, because this apiserver may
+/// not have applied a new CRD yet.
 async fn resolve_target(handlers: &Handlers, path: &str) -> Result<Option<path::Target>, Error> {
     let registry = handlers.registry();
     let mut parts = path.split('/').skip(1);

@@ -1,4 +1,4 @@
-//! Requests for objects: translates HTTP to handler calls, and their results to HTTP.
+//! Requests for objects: translates HTTP requests to handler calls, and translates the results to HTTP responses.
 
 use axum::extract::Request;
 use axum::response::Response;
@@ -72,7 +72,7 @@ impl RequestHead {
 pub async fn serve(handlers: Handlers, resource: ResourceRef, request: Request) -> Result<Response, Error> {
     let (parts, body) = request.into_parts();
     let collection = resource.name.is_empty();
-    // Authorize before reading the body, so that unauthorized callers cannot make the server read one.
+    // Authorize first, so that an unauthorized caller cannot make the server read a body.
     if let Some(verb) = write_verb(&parts.method, collection) {
         handlers.authorize_tapped(verb, &resource).await?;
     }
@@ -233,7 +233,7 @@ impl RequestHead {
         if let Some(policy) = given.propagation_policy {
             delete_request.options.propagation = policy;
         } else if let Some(orphan) = given.orphan_dependents {
-            // The older form of the propagation policy.
+            // `orphanDependents` is the older form of the propagation policy.
             delete_request.options.propagation = if orphan { "Orphan" } else { "Background" }.to_owned();
         }
         if let Some(preconditions) = given.preconditions {

@@ -37,7 +37,8 @@ static V3_DOCUMENTS: LazyLock<Vec<(String, Value, Bytes)>> = LazyLock::new(|| {
         .collect()
 });
 
-/// The custom kind versions in each document, by document path: `apis/stable.example.com/v1`.
+/// The custom kind versions that each document describes. The key is the document's path, for example
+/// `apis/stable.example.com/v1`.
 type Documents = BTreeMap<String, Vec<(Arc<Definition>, Arc<Version>)>>;
 
 impl RestState {
@@ -52,8 +53,8 @@ impl RestState {
         documents
     }
 
-    /// Builds the document for these kinds. A concurrent change of a CRD changes the hash, so the next request rebuilds
-    /// it.
+    /// Builds the document for these kinds. If a CRD changes during the build, its hash changes too, so the next
+    /// request rebuilds the document.
     fn custom_document(&self, kinds: &[(Arc<Definition>, Arc<Version>)]) -> Value {
         let state = self.registry.member().view().state();
         let load = |(definition, version): &(Arc<Definition>, Arc<Version>)| {

@@ -29,7 +29,7 @@ pub enum Review {
     Subject,
     /// `SubjectAccessReview`: whether another user may perform an action.
     AccessOfOthers,
-    /// `LocalSubjectAccessReview`: the same, within this namespace.
+    /// `LocalSubjectAccessReview`: whether another user may perform an action in this namespace.
     LocalAccess(String),
     /// `TokenReview`: the user that a token belongs to.
     Token,
@@ -60,7 +60,8 @@ pub fn parse(path: &str, kinds: &impl KindResolver) -> Option<Target> {
         return Some(Target::Metrics(resource));
     }
     let (namespace, segments) = match segments {
-        // "namespaces" is itself a collection: at most a subresource follows its objects.
+        // In `namespaces/a/pods`, the first two segments select a namespace. In `namespaces/a/status`, they name a
+        // Namespace object. The two cases differ in whether the third segment is a known plural.
         ["namespaces", namespace, plural, more @ ..]
             if !namespace.is_empty() && kinds.find(group, version, plural).is_some() =>
         {

@@ -31,7 +31,7 @@ const SERVICE_NAME: &str = "kubernetes.io/service-name";
 static STRIPPED_HEADERS: [HeaderName; 9] =
     [HOST, CONNECTION, TRANSFER_ENCODING, TE, TRAILER, UPGRADE, AUTHORIZATION, PROXY_AUTHORIZATION, COOKIE];
 
-/// The parts of a name before `proxy`: `http:kubia:8080`.
+/// The name and port in the path segment before `proxy`, for example `http:kubia:8080`.
 struct Destination<'a> {
     name: &'a str,
     port: &'a str,
@@ -87,12 +87,12 @@ pub async fn serve(handlers: &Handlers, resource: &ResourceRef, request: Request
     Ok(response)
 }
 
-/// Returns the path after `proxy/`, still percent-encoded: `/api/v1/namespaces/NAMESPACE/pods/NAME/proxy/PATH`.
+/// Returns the `PATH` part of `/api/v1/namespaces/NAMESPACE/pods/NAME/proxy/PATH`, still percent-encoded.
 fn proxied_path(path: &str) -> &str {
     path.splitn(9, '/').nth(8).unwrap_or_default()
 }
 
-/// Removes hop-by-hop headers, and the headers that identify the caller, which a pod must not see.
+/// Removes hop-by-hop headers. Also removes the headers that identify the caller, because a pod must not see them.
 fn strip_private_headers(headers: &mut HeaderMap) {
     let named = headers.get_all(CONNECTION).iter().filter_map(|value| value.to_str().ok());
     let named: Vec<HeaderName> =
@@ -124,7 +124,8 @@ fn verb_of(method: &Method) -> Verb {
     }
 }
 
-/// Kubernetes: the default port is the first one that the pod declares, or 80.
+/// Returns the IP and port to connect to. As in Kubernetes, the default port is the first one that the pod declares, or
+/// 80 if it declares none.
 fn pod_address(pod: &Pod, port: &str) -> Result<(String, u16), Error> {
     let name = &pod.metadata.name;
     if pod.status.pod_ip.is_empty() {

@@ -35,7 +35,8 @@ impl Query {
         self.0.iter().filter(move |(key, _)| key == name).map(|(_, value)| value.as_str())
     }
 
-    /// Whether a parameter is present and neither "false" nor "0" (Kubernetes: a bare name counts as true).
+    /// Whether a parameter is present and is neither "false" nor "0". As in Kubernetes, a parameter without a value
+    /// counts as true.
     #[must_use]
     pub fn flag(&self, name: &str) -> bool {
         self.optional_flag(name).unwrap_or(false)
@@ -129,7 +130,8 @@ pub fn dry_run<'a>(values: impl Iterator<Item = &'a str>) -> Result<bool, Error>
     Ok(dry)
 }
 
-/// Kubernetes: the default field manager is the first word of the user agent, or "unknown" without one.
+/// Returns the default field manager. As in Kubernetes, it is the part of the user agent before the first slash, or
+/// "unknown" if there is no user agent.
 fn default_field_manager(headers: &HeaderMap) -> String {
     let agent = headers.get(USER_AGENT).and_then(|agent| agent.to_str().ok()).unwrap_or_default();
     let product = agent.split('/').next().unwrap_or_default();

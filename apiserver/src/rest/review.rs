@@ -70,7 +70,8 @@ pub async fn serve(handlers: Handlers, review: Review, request: Request) -> Resu
     }
 }
 
-/// Authorizes a review. Any authenticated caller may review itself; reviews of others need a permission.
+/// Authorizes a review. Any authenticated caller may review itself. A review of another user needs the `create`
+/// permission on the review resource.
 fn authorize_review(handlers: &Handlers, review: &Review) -> Result<(), Error> {
     let (group, resource, namespace) = match review {
         Review::Access | Review::Rules | Review::Subject => {
@@ -91,7 +92,8 @@ fn review_self_access(handlers: &Handlers, mut requested: SelfSubjectAccessRevie
     requested
 }
 
-/// Reviews another user's access. Kubernetes requires exactly one of a resource and a path, and a user or groups.
+/// Reviews another user's access. As in Kubernetes, the spec must have either a resource or a path, but not both. It
+/// must also have a user or groups.
 fn review_subject_access(
     handlers: &Handlers,
     spec: &SubjectAccessReviewSpec,

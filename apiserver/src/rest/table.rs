@@ -19,7 +19,7 @@ pub enum Include {
     Object,
 }
 
-/// Whether a table contains its column definitions. In a watch, only the first one does.
+/// Whether a table contains its column definitions. In a watch, only the table of the first event contains them.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Headings {
     /// With column definitions.

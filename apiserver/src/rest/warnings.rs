@@ -4,8 +4,8 @@ use axum::response::Response;
 use http::HeaderValue;
 use http::header::WARNING;
 
-/// The maximum total length of all warnings, in characters. If they exceed it, each is truncated to the second limit
-/// (Kubernetes: 4,096 and 256).
+/// The maximum total length of all warnings, in characters. If the warnings exceed it, each one is truncated to
+/// [`MAX_WARNING_CHARS`]. Kubernetes has the same two limits.
 const MAX_TOTAL_WARNING_CHARS: usize = 4_096;
 const MAX_WARNING_CHARS: usize = 256;
 

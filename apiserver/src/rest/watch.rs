@@ -25,7 +25,8 @@ use crate::request::ServedKind;
 use crate::store::Revision;
 use crate::watch::{Event, EventType};
 
-/// The bytes reserved for a watch, which is usually idle. A larger event makes its own reservation (`flow_control.rs`).
+/// The number of bytes that flow control reserves for a watch. It is small, because a watch is usually idle. A larger
+/// event makes its own reservation (`flow_control.rs`).
 const IDLE_WATCH_BYTES: ResponseBytes = ResponseBytes(1 << 10);
 /// Annotation of the bookmark that ends the initial events.
 const INITIAL_EVENTS_END: &str = "k8s.io/initial-events-end";

@@ -19,7 +19,7 @@ pub struct Change {
     pub previous: Option<Entry>,
     /// Value after the change; `None` if the key was deleted.
     pub value: Option<Bytes>,
-    /// The author of its transaction.
+    /// Who made the change: the encoded `Author` of its transaction.
     pub author: Bytes,
 }
 
@@ -37,12 +37,12 @@ impl Change {
 pub struct Limit {
     /// Maximum number of changes.
     pub count: usize,
-    /// No change is read after this many bytes.
+    /// Reading stops once this many bytes have been read. The last change may exceed the limit.
     pub bytes: usize,
 }
 
 impl Limit {
-    /// Everything; the history itself is bounded.
+    /// No limit. The result is still bounded by the size of the history.
     pub const NONE: Self = Self { count: usize::MAX, bytes: usize::MAX };
 }
 
@@ -63,7 +63,7 @@ impl History {
         Self { changes: VecDeque::new(), bytes: 0, max_bytes, compacted: after }
     }
 
-    /// Creates a history from its most recent changes, the last of which is at `revision`.
+    /// Creates a history that already contains `changes`. The last of these changes has the revision `revision`.
     #[must_use]
     pub fn resumed(changes: Vec<Change>, revision: Revision, max_bytes: usize) -> Self {
         let after = changes.first().map_or(revision, |first| first.revision.saturating_sub(1));

@@ -1,7 +1,7 @@
-//! The index from terms to keys. It serves selectors, and is updated with every change.
+//! The index that serves label and field selectors. It maps terms to keys, and is updated with every change.
 //!
-//! A term is the hash of a label or field with its value. After a hash collision, a lookup may return objects that do
-//! not match, but it never misses one.
+//! A term is the hash of one label or field together with its value, such as `app=web`. If hashes collide, a lookup may
+//! return objects that do not match, but it never misses an object that does.
 
 use std::collections::BTreeSet;
 use std::hash::{DefaultHasher, Hash, Hasher};
@@ -37,7 +37,7 @@ impl Term {
     }
 
     fn from_source(source: TermSource<'_>) -> Self {
-        // The hash is the same in every process, but nothing depends on that: indexes are not stored.
+        // The hash does not have to be stable between processes or releases, because indexes are never stored.
         let mut hasher = DefaultHasher::new();
         source.hash(&mut hasher);
         Self(hasher.finish())
@@ -68,7 +68,8 @@ impl Index {
         }
     }
 
-    /// Returns the keys with a term that start with the prefix and are not before `start`, in order.
+    /// Returns, in order, the keys that have `term`. Only keys that start with `prefix` and are not before `start` are
+    /// included.
     pub(super) fn keys<'a>(&'a self, term: Term, prefix: &'a str, start: &str) -> impl Iterator<Item = &'a Arc<str>> {
         let from = (term, Arc::from(start.max(prefix)));
         self.keys
@@ -77,7 +78,8 @@ impl Index {
             .map(|(_, key)| key)
     }
 
-    /// Returns the keys of the group with the fewest keys. They include all keys that have one term of each group.
+    /// Returns a superset of the keys that have at least one term of each group. The result is the keys of a single
+    /// group: the group that has the fewest keys.
     pub(super) fn candidates(&self, groups: &[Vec<Term>], prefix: &str, start: &str) -> BTreeSet<Arc<str>> {
         let keys = |group: &Vec<Term>| {
             let group: Vec<Term> = group.clone();

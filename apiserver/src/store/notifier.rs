@@ -1,5 +1,5 @@
 //! Wakes only the watchers of the collection that changed. A controller-manager has dozens of watches, and a write
-//! usually concerns just one.
+//! usually concerns just one of them.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -10,11 +10,11 @@ use tokio::sync::watch;
 use super::history::Change;
 use super::transaction::Revision;
 
-/// The revision of the last change of each collection that has been subscribed to.
+/// For each collection that has subscribers, a channel with the revision of the collection's last change.
 #[derive(Debug, Default)]
 pub struct CollectionNotifier(Mutex<BTreeMap<Box<str>, watch::Sender<Revision>>>);
 
-/// Returns the collection of a key: `deployments.apps`.
+/// Returns the collection of a key, for example `deployments.apps`.
 fn collection_of(key: &str) -> &str {
     key.split_once('/').map_or(key, |(collection, _)| collection)
 }
@@ -31,8 +31,8 @@ impl CollectionNotifier {
         self.0.lock()
     }
 
-    /// Subscribes to the collection of `key`. `latest` returns the revision of the last change that may already have
-    /// been notified.
+    /// Subscribes to the collection of `key`. If the collection has no channel yet, `latest` supplies the initial
+    /// revision. That revision must cover every change that has already been notified.
     pub fn subscribe(&self, key: &str, latest: impl FnOnce() -> Revision) -> watch::Receiver<Revision> {
         let mut map = self.map();
         let collection = collection_of(key);

@@ -1,7 +1,7 @@
 //! The outcomes of recent transactions by request ID, used to deduplicate retries.
 //!
-//! This is not part of [`super::State`], whose clones must stay cheap. It is equally deterministic, and included in
-//! every snapshot.
+//! These outcomes are kept outside [`super::State`], so that cloning a state stays cheap. Like the state, they are the
+//! same on every apiserver, and every snapshot includes them.
 
 use std::collections::{HashMap, VecDeque};
 

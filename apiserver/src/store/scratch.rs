@@ -11,7 +11,7 @@ pub(crate) struct Store {
 }
 
 impl Store {
-    /// Applies a transaction as a member does.
+    /// Applies a transaction in the same way as the Raft state machine.
     pub(crate) fn apply(&mut self, transaction: Transaction) -> Outcome {
         self.state.apply(transaction, &mut self.requests, &mut self.changes)
     }

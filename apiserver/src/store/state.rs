@@ -14,7 +14,7 @@ use super::transaction::{Compare, Outcome, Revision, Target, Transaction, Write}
 /// A value and the revisions at which it was written.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Entry {
-    /// The value, in a buffer of its own size.
+    /// The value. It has its own buffer, so that it does not keep a larger buffer in memory.
     pub value: Bytes,
     /// Revision at which the key was created.
     pub create_revision: Revision,
@@ -22,7 +22,7 @@ pub struct Entry {
     pub mod_revision: Revision,
 }
 
-/// The whole state. Clones are cheap and never change.
+/// The whole state of the store. A clone is cheap, and later changes to the original do not affect it.
 #[derive(Debug, Clone, Default)]
 pub struct State {
     revision: Revision,
@@ -70,7 +70,8 @@ impl State {
             .take_while(move |(key, _)| key.starts_with(prefix))
     }
 
-    /// Applies a transaction. A duplicate changes nothing and returns the original outcome.
+    /// Applies a transaction. A transaction whose request ID was already applied changes nothing, and returns the
+    /// original outcome.
     pub fn apply(
         &mut self,
         transaction: Transaction,
@@ -135,7 +136,8 @@ impl State {
             .take_while(move |(key, _)| key.starts_with(prefix))
     }
 
-    /// Returns an earlier state by undoing the last changes. It is only for reading: its hash is meaningless.
+    /// Returns the state at `revision` by undoing `changes`, which must be all changes since then. The result is only
+    /// for reading, because its hash is not maintained.
     #[must_use]
     pub fn before(&self, revision: Revision, changes: &[Change]) -> Self {
         let mut earlier = Self { revision, hash: 0, ..self.clone() };
@@ -171,8 +173,8 @@ impl State {
         self.index.update(key, old.as_ref().map(|old| &*old.value), None);
     }
 
-    /// Returns, in key order, a superset of the entries in a range that have one term from each group. Without groups,
-    /// returns all entries.
+    /// Returns, in key order, a superset of the entries in a range that have at least one index term from each group.
+    /// If `groups` is empty, returns all entries in the range.
     pub fn candidates<'a>(
         &'a self,
         prefix: &'a str,
@@ -195,7 +197,8 @@ impl State {
     }
 }
 
-/// The state's hash is the sum of its entries' hashes, so that each change can update it.
+/// Returns the hash of one entry. The state's hash is the sum of these hashes, so that each change can update it
+/// incrementally.
 fn hash_entry(key: &str, entry: &Entry) -> u64 {
     let mut low = crc32fast::Hasher::new();
     low.update(key.as_bytes());

@@ -3,7 +3,8 @@
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
-/// The number of changes so far. Each put or delete increments it. The revision of a key is that of its last change.
+/// The number of changes so far. Each put or delete increments the revision. The revision of a key is the revision of
+/// the key's last change.
 pub type Revision = u64;
 
 /// A random ID that identifies retries of a transaction.
@@ -18,7 +19,7 @@ pub struct Transaction {
     pub compares: Vec<Compare>,
     /// Changes to make if all conditions hold.
     pub writes: Vec<Write>,
-    /// The encoded author, for the journal. The store only passes it on.
+    /// Who made the transaction, as an encoded `Author`. The store only copies this into each change, for the journal.
     pub author: Bytes,
 }
 
@@ -34,7 +35,7 @@ pub struct Compare {
 /// The required revision or value of a key.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Target {
-    /// Revision of its last change; 0 if the key does not exist.
+    /// The revision of the key's last change. 0 requires that the key does not exist.
     ModRevision(Revision),
     /// Current value.
     Value(Bytes),
@@ -53,9 +54,10 @@ pub struct Write {
 // openraft requires serde. Squall's own encoding is in `raft::codec`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Outcome {
-    /// All writes happened. Holds the revision of the last one.
+    /// All writes happened. The value is the revision of the last write.
     Applied(Revision),
-    /// Nothing happened because the comparison at this index failed. Also holds the store's revision at that time.
+    /// Nothing happened, because a comparison failed. The values are the index of that comparison and the store's
+    /// revision at that time.
     #[serde(rename = "Refused")]
     CompareFailed(usize, Revision),
 }

@@ -1,4 +1,4 @@
-//! The state that readers and watchers of this member see, updated in batches of changes.
+//! The state that the readers and watchers of this apiserver see. It is updated once per batch of changes.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -20,12 +20,15 @@ use crate::keys;
 const RECENT_HASHES: usize = 512;
 /// Size of the changes that are kept for watches and for the next pages of lists.
 const HISTORY_BYTES: usize = 16 << 20;
-/// Additional history per key, because a large cluster changes more while a list is being read.
+/// The history size per key in the store. A large cluster gets a history larger than [`HISTORY_BYTES`], because more
+/// changes happen while one of its lists is being read.
 const HISTORY_BYTES_PER_KEY: usize = 512;
-/// The size of the changes after which idle watches are woken to catch up.
+/// Idle watches are woken each time this many bytes of changes have been added, so that they advance before the history
+/// drops their position.
 const CATCH_UP_BYTES: usize = HISTORY_BYTES / 8;
 
-/// The latest state, the latest changes, and a signal for new ones. Only the state machine writes it.
+/// The latest state, the latest changes, and channels that announce new changes. Only the Raft state machine writes to
+/// the view.
 #[derive(Debug)]
 pub struct View {
     state: ArcSwap<State>,
@@ -36,7 +39,8 @@ pub struct View {
     notifier: CollectionNotifier,
     /// The revision of the last change to anything except a Lease.
     activity: watch::Sender<Revision>,
-    /// Incremented after every [`CATCH_UP_BYTES`] of changes, long before the history drops them.
+    /// A counter that is incremented after every [`CATCH_UP_BYTES`] of changes. This wakes idle watches long before the
+    /// history drops those changes.
     catch_up: watch::Sender<u64>,
     bytes_since_catch_up: AtomicUsize,
     applied_index: watch::Sender<u64>,
@@ -80,7 +84,8 @@ impl View {
         self.recent_hashes.lock().iter().copied().collect()
     }
 
-    /// Returns the state after a revision. If it is no longer available, the error is the oldest revision that is.
+    /// Returns the state at a revision. If that revision is no longer available, the error holds the oldest available
+    /// revision.
     pub fn state_at(&self, revision: Revision) -> Result<Arc<State>, Revision> {
         let state = self.state();
         if state.revision() == revision {

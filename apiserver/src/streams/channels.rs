@@ -52,7 +52,7 @@ impl ChannelFormat {
                 Some(Message::text(format!("{digit}{}", BASE64_STANDARD.encode(data))))
             }
             OutboundEvent::Data(id, data) => Some(Message::binary([&[number(*id)?], data.as_ref()].concat())),
-            // Only clients close single channels.
+            // In this protocol, only the client can close a single channel.
             OutboundEvent::End(_) => None,
         }
     }
@@ -83,7 +83,8 @@ pub async fn relay(
     let mut reading = pin!(async {
         while let Some(Ok(message)) = reader.next().await {
             let mut event = content(message).and_then(|bytes| format.read(&bytes));
-            // Split long messages into chunks, because the queue is bounded by count.
+            // Split long messages into chunks. The queue limits only the number of items, so their size must be limited
+            // here.
             while let Some(InboundEvent::Data(id, bytes)) = &mut event
                 && bytes.len() > MAX_CHUNK_BYTES
             {

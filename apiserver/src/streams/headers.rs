@@ -10,7 +10,7 @@ use super::spdy::Malformed;
 /// Maximum length of the headers of a stream.
 const MAX_HEADER_BYTES: usize = 16 << 10;
 
-/// The first part of the dictionary. Each word is prefixed with its length.
+/// The first part of the dictionary. In the dictionary itself, each of these words is prefixed with its length.
 const DICTIONARY_WORDS: &str = "\
     options,head,post,put,delete,trace,accept,accept-charset,accept-encoding,accept-language,accept-ranges,age,\
     allow,authorization,cache-control,connection,content-base,content-encoding,content-language,content-length,\
@@ -102,9 +102,9 @@ fn word(rest: &mut &[u8]) -> Option<String> {
     String::from_utf8(word.to_vec()).ok()
 }
 
-/// An empty header list as two stored (uncompressed) zlib blocks: one with the header count, and an empty one as the
-/// sync marker. Each block starts with its length and the inverted length. A real compressor would use 300 KiB per
-/// connection.
+/// An empty header list, encoded as two uncompressed zlib blocks. The first block holds the header count, which is 0.
+/// The second block is empty and serves as the sync marker. Each block starts with its length and the inverted length.
+/// This constant replaces a real compressor, which would use 300 KiB per connection.
 const EMPTY_HEADERS: [u8; 14] = [0, 4, 0, !4, !0, 0, 0, 0, 0, 0, 0, 0, !0, !0];
 
 /// Writes the header blocks of a connection, which are all empty.

@@ -1,7 +1,9 @@
-//! Connections that multiplex byte streams, as `kubectl exec` and `kubectl port-forward` use them.
+//! Connections that multiplex byte streams, as used by `kubectl exec` and `kubectl port-forward`.
 //!
-//! `upgrade` negotiates a protocol with the client. Either each WebSocket message starts with a channel number
-//! (`channels`), or the connection uses SPDY (`spdy`, `frame` and `headers`), directly or tunneled in a WebSocket.
+//! `upgrade` negotiates one of two protocols with the client:
+//!
+//! - A WebSocket in which each message starts with a channel number (`channels`).
+//! - SPDY, either directly or tunneled in a WebSocket (`spdy`, `frame` and `headers`).
 
 mod channels;
 mod frame;

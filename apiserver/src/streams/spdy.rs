@@ -69,7 +69,8 @@ async fn read(
             Err(error) if error.kind() == io::ErrorKind::UnexpectedEof => return Ok(()),
             read => read?,
         };
-        // Events are dropped once the session has ended, and replies once the writer has stopped.
+        // Send errors are ignored. They only occur for events after the session has ended, and for replies after the
+        // writer has stopped.
         let emit = async |event| drop(received.send(event).await);
         let (kind, is_last, length) = match FrameHeader::read(head)? {
             FrameHeader::Data { stream, is_last, length } => {

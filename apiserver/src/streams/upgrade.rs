@@ -42,7 +42,7 @@ fn requests_upgrade(headers: &HeaderMap, protocol: &str) -> bool {
 pub struct Upgrade {
     protocol: &'static str,
     transport: Transport,
-    /// The seat and byte reservation, held while the streams are open.
+    /// The request's share of the flow control limits (see `front::fairness`), held while the streams are open.
     share: Option<(Arc<Seat>, ByteReservation)>,
 }
 
@@ -52,8 +52,8 @@ enum Transport {
 }
 
 impl Upgrade {
-    /// Negotiates the protocol. `web` and `spdy` list the supported WebSocket and SPDY protocols, the preferred one
-    /// first.
+    /// Negotiates the protocol. `web` lists the supported WebSocket protocols, and `spdy` lists the supported SPDY
+    /// protocols. Each list starts with the preferred protocol.
     pub async fn negotiate(parts: &mut Parts, web: &[&'static str], spdy: &[&'static str]) -> Result<Self, Error> {
         let seat: Option<Arc<Seat>> = parts.extensions.get().cloned();
         let reserve = |seat: Arc<Seat>| seat.reserve(RESERVED_BYTES).map(|reserve| (seat, reserve));
@@ -77,7 +77,8 @@ impl Upgrade {
         self.protocol
     }
 
-    /// Returns whether the client opens the streams, and identifies each in its headers.
+    /// Returns whether the client opens the streams itself and identifies each stream by its headers, as in SPDY.
+    /// Otherwise the streams are fixed WebSocket channels.
     pub fn has_headers(&self) -> bool {
         matches!(self.transport, Transport::Spdy(_)) || self.protocol.starts_with(SPDY)
     }

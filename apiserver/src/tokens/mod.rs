@@ -1,5 +1,5 @@
-//! Service account tokens: signed with the cluster's key, and verifiable by any member. The current time is an
-//! argument.
+//! Service account tokens. They are signed with the cluster's key, so any apiserver can verify them. The functions here
+//! take the current time as an argument instead of reading a clock.
 
 mod claims;
 
@@ -13,7 +13,7 @@ pub use claims::{Account, BoundObject, Claims, Reference};
 
 /// The issuer of all tokens, and their default audience (Kubernetes' default).
 pub const ISSUER: &str = "https://kubernetes.default.svc.cluster.local";
-/// The tolerated clock skew between members, in seconds.
+/// The tolerated clock skew between apiservers, in seconds.
 const LEEWAY_SECONDS: i64 = 10;
 /// The maximum length of a token.
 const MAX_TOKEN_BYTES: usize = 16 << 10;
@@ -47,7 +47,8 @@ impl Tokens {
             return Err("the token is too long");
         }
         let mut validation = Validation::new(Algorithm::ES256);
-        // Times are compared with the cluster's clock, below.
+        // Disable the library's checks of times and audience. They are done below, so that times are compared with
+        // `now` instead of the system clock.
         (validation.validate_exp, validation.validate_nbf, validation.validate_aud) = (false, false, false);
         validation.set_issuer(&[ISSUER]);
         validation.set_required_spec_claims(&["exp", "iss", "sub"]);

@@ -1,7 +1,7 @@
 //! Watches: all changes of a collection after a revision, in order, each exactly once.
 //!
-//! A watch has no queue. It reads the shared history from its own position, and ends with 410 Expired if it falls
-//! behind the history.
+//! A watch has no queue of its own. It reads the store's shared history of changes from its own position. If the
+//! history no longer reaches back to that position, the watch ends with 410 Expired.
 
 use std::collections::VecDeque;
 use std::time::Duration;
@@ -21,7 +21,7 @@ use crate::store::{Change, Entry, Limit, Revision};
 
 /// The maximum batch read from the history and sent at once. It bounds the memory that a slow client holds.
 const BATCH_LIMIT: Limit = Limit { count: 256, bytes: 16 << 10 };
-/// Maximum number of open watches of a member.
+/// The maximum number of open watches on one apiserver.
 const MAX_WATCHES: i64 = 16_384;
 /// Interval of bookmarks, for clients that request them.
 const BOOKMARK_INTERVAL: Duration = Duration::from_secs(5);
@@ -73,11 +73,12 @@ pub struct Watcher {
     selection: Selection,
     /// The revision of the last change that may be relevant to this watch.
     relevant: watch::Receiver<Revision>,
-    /// The revisions of the last namespace change and the last election. Every watch sends a bookmark after these.
+    /// The revisions of the last namespace change and the last leader election. After such a change, every watch sends
+    /// a bookmark: see [`is_barrier`].
     barriers: [watch::Receiver<Revision>; 2],
-    /// Notified when idle watches must catch up.
+    /// Notified when idle watches must advance their position, before the history drops it.
     catch_up: watch::Receiver<u64>,
-    /// Becomes true when the member loses contact with the others.
+    /// Becomes true when this apiserver loses contact with the quorum.
     lost: watch::Receiver<bool>,
     /// Everything up to this revision has been read.
     position: Revision,
@@ -113,7 +114,7 @@ impl Watcher {
         }
         let view = registry.member().view();
         let lost = registry.contact_lost();
-        // A custom kind must also see changes to its CRD, which is in another collection.
+        // A watch of a custom kind must also see changes to the CRD, which is in another collection.
         let relevant = match &selection.served.version {
             Some(_) => view.watch_activity(),
             None => view.watch_collection(&selection.prefix),
@@ -145,7 +146,7 @@ impl Watcher {
             WatchStart::After(revision) => {
                 watcher.position = revision;
                 watcher.registry.wait_for_revision(revision).await?;
-                // Reports an expired revision immediately.
+                // Read the history once, so that an expired revision is reported immediately.
                 watcher.changes()?;
             }
         }
@@ -280,8 +281,8 @@ impl Watcher {
     /// Returns whether nothing relevant to this watch has changed. If so, advances to the current revision without
     /// reading the history.
     fn skip_if_unchanged(&mut self) -> bool {
-        // Read the revision first: every change up to it has already been notified. Later changes are seen on the next
-        // call.
+        // Read the store's revision before the notification channels, because every change up to that revision has
+        // already been notified. Later changes are seen on the next call.
         let current = self.registry.member().view().state().revision();
         let barriers = self.barriers.each_mut().map(|barriers| *barriers.borrow_and_update());
         let relevant = *self.relevant.borrow_and_update();
@@ -332,7 +333,8 @@ impl Watcher {
         }
     }
 
-    /// Translates a change for this client: an object that stops matching is deleted, one that starts is added.
+    /// Translates a change to an event for this client. An object that stops matching the selectors is reported as
+    /// deleted. An object that starts matching is reported as added.
     async fn event(&self, change: &Change) -> Result<Option<Event>, Error> {
         if !change.key.starts_with(&self.selection.prefix) {
             return Ok(None);
@@ -353,9 +355,11 @@ impl Watcher {
     }
 }
 
-/// Returns whether controllers wait for all their watches to pass this change, in which case every watch sends a
-/// bookmark immediately. A new leader must see all writes of its predecessors before it acts, and a namespace can only
-/// be removed once it is known to be empty.
+/// Returns whether this change is a barrier: a change that controllers wait for on all of their watches. Every watch
+/// sends a bookmark immediately after a barrier, so that the wait is short. There are two cases:
+///
+/// - A leader election. The new leader must see all writes of its predecessors before it acts.
+/// - A namespace change. A namespace can only be removed once it is known to be empty.
 fn is_barrier(change: &Change) -> bool {
     let is_election = || {
         change.key.starts_with(keys::FENCES)

@@ -1,5 +1,5 @@
-//! Tests gRPC and REST against one in-process apiserver: the same request gives the same object or error, every request
-//! gets a response, and all pages of a list have the same revision.
+//! Tests gRPC and REST against one in-process apiserver. The same request must give the same object or error over both
+//! interfaces. Every request must get a response, and all pages of a list must have the same revision.
 
 #![expect(clippy::unwrap_used, reason = "a test should panic on failure")]
 
@@ -120,7 +120,7 @@ impl Call {
     }
 }
 
-/// Removes the fields that differ from one object to another.
+/// Removes the fields that differ between the gRPC object and the REST object, such as the UID and the namespace.
 fn comparable(mut response: Value) -> Value {
     if response.get("status") == Some(&json!("Success")) {
         return json!({"status": "Success"});
@@ -334,7 +334,8 @@ async fn batched_writes_have_individual_outcomes() {
         [Err("configmaps \"a\" already exists".to_owned())]
     );
 
-    // A multi-node kubelet with two nodes may only write for those nodes.
+    // A multi-node kubelet (one process that runs several nodes) may only write for its own nodes, here node-0 and
+    // node-1.
     let node = |name: &str| {
         let user = format!("system:node:{name}");
         let groups = vec!["system:nodes".to_owned()];

@@ -105,7 +105,7 @@ async fn crd_lifecycle_needs_no_controller_manager() {
     let held =
         json!({"apiVersion": "example.com/v1", "kind": "Box", "metadata": {"name": "a", "finalizers": ["b.c/d"]}});
     let deadline = tokio::time::Instant::now() + Duration::from_secs(30);
-    // Until the kind is established.
+    // Retry until the kind is established.
     while server.http("POST", boxes, JSON, held.to_string()).await.0 != 201 {
         assert!(tokio::time::Instant::now() < deadline, "the custom kind was not established in time");
         tokio::task::yield_now().await;

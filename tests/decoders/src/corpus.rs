@@ -22,8 +22,10 @@ const BOUNDARY_NUMBERS: [&str; 8] = [
     "1e999",
 ];
 
-/// Reads the corpus of a decoder from two sources: the lines of `inputs.txt` that consist of its name, a tab and
-/// Rust-escaped bytes; and the files in the directory `NAME`, where `cargo fuzz` stores its findings.
+/// Reads the corpus of the decoder `name` from two sources:
+///
+/// - The lines of `inputs.txt` that consist of `name`, a tab, and the input escaped as in Rust.
+/// - The files in the directory `name`, where `cargo fuzz` stores the inputs that it finds.
 pub fn read(dir: &Path, name: &str) -> anyhow::Result<Vec<Vec<u8>>> {
     let file = dir.join("inputs.txt");
     let text = if file.exists() { fs::read_to_string(&file)? } else { String::new() };
@@ -105,7 +107,7 @@ fn mutate(bytes: &mut Vec<u8>, other: &[u8], random: &mut Rng) {
         2 => bytes.insert(at, random.u8(..)),
         3 => drop(bytes.drain(at..end)),
         4 => bytes.truncate(at),
-        // Splice in a part of this input or of another one, such as a field with its value.
+        // Splice in a part of this input or of another input, for example a field with its value.
         5 => {
             let part = bytes.get(at..end).unwrap_or_default().repeat(random.usize(1..=32));
             drop(bytes.splice(at..at, part));

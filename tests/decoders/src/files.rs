@@ -1,4 +1,4 @@
-//! Fuzz targets for files: log segments, snapshots and scenarios.
+//! Fuzz targets for files: Raft log segments, snapshots and chaos test scenarios.
 
 use std::path::Path;
 
@@ -7,13 +7,15 @@ use squall_lab::scenario::Scenario;
 
 use crate::split;
 
-/// Reads the input as a log segment, and again as the bodies of frames with valid checksums.
+/// Reads the input as a log segment. Then wraps the input in frames with valid checksums and reads it again, so that
+/// fuzzing gets past the checksum check.
 pub fn log(bytes: &[u8]) {
     drop(decoders::log(bytes));
     drop(decoders::log(&decoders::segment(split(bytes))));
 }
 
-/// Reads the input as a snapshot file, and again as the items of blocks with valid checksums.
+/// Reads the input as a snapshot file. Then wraps the input in blocks with valid checksums and reads it again, so that
+/// fuzzing gets past the checksum check.
 pub fn snapshot(bytes: &[u8]) {
     drop(decoders::snapshot(bytes));
     let file = decoders::snapshot_of(split(bytes));

@@ -1,6 +1,6 @@
-//! Fuzz targets for every decoder of untrusted input. Each is a function of bytes that may only panic if one of its own
-//! assertions fails. `cargo fuzz` runs them through `tests/fuzz`, and `./check` runs them for a fixed CPU time through
-//! `main.rs`.
+//! Fuzz targets for every decoder of untrusted input. Each target is a function that takes bytes. Any panic is a bug,
+//! whether it comes from the decoder or from one of the target's assertions. `cargo fuzz` runs the targets through
+//! `tests/fuzz`. `./check` runs them for a fixed CPU time through `main.rs`.
 
 mod definitions;
 mod files;

@@ -1,5 +1,5 @@
-//! A simple fuzzer that runs each decoder on its corpus and then on mutations of it. It needs no instrumentation, so it
-//! works on stable Rust; `cargo fuzz` finds more.
+//! A simple fuzzer that runs each decoder on its corpus, and then on mutations of the corpus. The fuzzer needs no
+//! instrumentation, so it works on stable Rust. `cargo fuzz` is coverage-guided and finds more bugs.
 
 use std::num::NonZero;
 use std::path::PathBuf;

@@ -32,7 +32,8 @@ pub fn strategic(bytes: &[u8]) {
     apply_patch(PatchType::Strategic, bytes);
 }
 
-/// Applies configurations from two field managers in turn. Asserts that each admitted configuration is idempotent.
+/// Applies configurations from two field managers in turn. Asserts that applying an accepted configuration a second
+/// time changes nothing.
 pub fn apply(bytes: &[u8]) {
     let create_context = CreateContext { uid: "u".to_owned(), now: Timestamp::UNIX_EPOCH, seed: 1, dry_run: false };
     let Ok(mut object) = admission::create(stored(), &create_context) else { return };

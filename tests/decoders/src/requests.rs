@@ -1,4 +1,4 @@
-//! Fuzz targets for messages from clients, webhooks and other members.
+//! Fuzz targets for messages from clients, webhooks and other apiservers.
 
 use bytes::Bytes;
 use squall_api::authorization::v1::SelfSubjectAccessReview;

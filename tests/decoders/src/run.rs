@@ -1,4 +1,4 @@
-//! Fuzzes one decoder for a CPU time or a number of inputs, or until an input makes it fail.
+//! Fuzzes one decoder until it reaches a limit on CPU time or on the number of inputs, or until an input makes it fail.
 
 use std::fs;
 use std::io::Write;
@@ -18,7 +18,7 @@ use crate::corpus::random_mutation;
 
 /// The CPU time limit for one input of at most 16 KiB. It catches quadratic behavior.
 const MAX_CPU_TIME_PER_INPUT: Duration = Duration::from_secs(2);
-/// An input that runs longer than this counts as a hang, even on a busy machine.
+/// An input that runs for longer than this real time counts as a hang. The limit is high enough for a busy machine.
 const HANG_TIMEOUT: Duration = Duration::from_secs(300);
 
 /// The result of a run.
@@ -62,7 +62,7 @@ pub fn fuzz(
     let progress = Arc::new(Progress::default());
     let (done, result) = channel();
     let worker = progress.clone();
-    // A separate thread has the same stack size as a server thread, and can be abandoned if it hangs.
+    // Use a separate thread, because it has the same stack size as a server thread and can be abandoned if it hangs.
     std::thread::spawn(move || done.send(find_failure(decoder, &inputs, limit, seed, &worker)));
     let mut before = 0;
     let failure = loop {

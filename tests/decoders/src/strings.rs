@@ -19,7 +19,8 @@ pub fn selectors(bytes: &[u8]) {
     }
 }
 
-/// Parses quantities and durations. Asserts that printing preserves a quantity's value and a duration's milliseconds.
+/// Parses the input as a quantity and as a duration. Asserts that printing a quantity preserves its value, and that
+/// printing a duration preserves it to the millisecond.
 pub fn quantities(bytes: &[u8]) {
     let Ok(text) = std::str::from_utf8(bytes) else { return };
     if let Ok(parsed) = duration::parse(text) {
@@ -28,7 +29,7 @@ pub fn quantities(bytes: &[u8]) {
         assert_eq!(again.as_ref(), Ok(&printed), "{text:?} prints as {printed:?}");
     }
     let Some(amount) = quantity::parse(&Quantity { string: text.to_owned() }) else { return };
-    // Longer numbers can be written but not parsed.
+    // Skip larger amounts, which can be printed but not parsed.
     if amount.0.unsigned_abs() < 10_u128.pow(20) {
         for written in [quantity::decimal(amount), quantity::binary(amount)] {
             let again: Option<Milli> = quantity::parse(&Quantity { string: written.clone() });

@@ -1,4 +1,4 @@
-//! No input causes a panic, and a patch of a valid object results in a valid object or an error.
+//! Property tests: no input causes a panic, and patching a valid object results in a valid object or an error.
 
 use proptest::prelude::*;
 use serde_json::{Value, json};
@@ -31,7 +31,7 @@ fn nearly_json() -> impl Strategy<Value = String> {
     .prop_map(|chunks| chunks.concat())
 }
 
-/// Generates documents with the names of real fields and directives.
+/// Generates JSON documents whose keys are mostly real field names and patch directives.
 fn document() -> impl Strategy<Value = Value> {
     let leaf = prop_oneof![
         Just(Value::Null),

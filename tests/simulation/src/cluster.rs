@@ -1,4 +1,4 @@
-//! Starts three members, each on its own machine.
+//! Starts three members (the apiservers of one Raft group), each on its own simulated machine.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -23,10 +23,11 @@ use crate::network::{self, PORT, SimulatedNetwork};
 
 /// The number of members.
 const MEMBERS: usize = 3;
-/// The same timing as the launcher uses.
+/// The same Raft timing as in a real cluster.
 const HEARTBEAT: Duration = Duration::from_millis(100);
 const ELECTION: Duration = Duration::from_millis(250);
-/// Small limits, so that a short run reaches states that otherwise take hours: snapshots, and members that need them.
+/// Small log limits, so that a short run reaches situations that otherwise take hours. For example, members take
+/// snapshots, and lagging members receive them.
 const LOG: LogLimits = LogLimits {
     segment_bytes: 20_000,
     snapshot_bytes: 30_000,
@@ -39,7 +40,7 @@ const LOG: LogLimits = LogLimits {
 /// A machine with a member on it.
 #[derive(Clone)]
 pub struct Machine {
-    /// The name of the machine and its member: `apiserver-0`.
+    /// The name of the machine and of its member, for example `apiserver-0`.
     pub name: String,
     /// The address in the simulated network.
     pub address: IpAddr,
@@ -85,8 +86,9 @@ pub fn client(urls: &[String]) -> anyhow::Result<Client> {
     Ok(Client::connect(urls, Arc::new(|endpoint| network::channel(&endpoint)))?)
 }
 
-/// Runs one member. An error only stops this member. [`Machine::exited`] then crashes the machine, so that its
-/// remaining tasks end as they would with a process.
+/// Runs one member. An error only stops this member, not the simulation. This function then sets [`Machine::exited`].
+/// That makes the simulation crash the machine, so that the member's remaining tasks end as they would when a process
+/// exits.
 async fn member(id: u64, machine: Machine, initial_members: BTreeMap<u64, String>) -> turmoil::Result {
     if let Err(error) = serve(id, &machine, initial_members).await {
         tracing::info!(name = machine.name, "exited: {error:#}");

@@ -1,5 +1,5 @@
-//! A simulated disk. Written data is visible to all readers. After a power loss, only part of the unsynced data
-//! remains, and that part may have holes.
+//! A simulated disk. Written data is immediately visible to all readers. After a power loss, only part of the unsynced
+//! data remains, and some of its sectors may be zeroed.
 
 use std::collections::BTreeMap;
 use std::io::{self, Cursor, Read, Write};
@@ -29,7 +29,7 @@ struct File {
     durable: usize,
     /// The file's length including preallocated zeros.
     reserved: usize,
-    /// The earlier contents of an in-place file, which a power loss may restore.
+    /// For a file that is overwritten in place: its earlier contents, which a power loss may restore.
     earlier: Option<Vec<u8>>,
 }
 
@@ -48,7 +48,7 @@ struct State {
     /// The unsynced directory entry changes, in order.
     unsynced_names: Vec<NameChange>,
     fault: Option<DiskFault>,
-    /// Whether the disk often acknowledges a sync without performing it.
+    /// Whether this is a lying disk: one that often acknowledges a sync without performing it.
     lies: bool,
 }
 
@@ -68,7 +68,7 @@ pub enum DiskFault {
 /// How a machine stops.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum StopKind {
-    /// The process is killed; the next one sees its written data.
+    /// The process is killed. The next process sees all data that was written, even unsynced data.
     Kill,
     /// The power fails.
     PowerLoss,
@@ -189,7 +189,8 @@ fn set(names: &mut BTreeMap<PathBuf, usize>, path: &Path, file: Option<usize>) {
 
 impl Disk for SimulatedDisk {
     fn create_dir(&self, _: &Path) -> io::Result<()> {
-        // Paths include their directory, and directories are durable immediately.
+        // Directories are not stored, because files are identified by their full path. Creating a directory is
+        // therefore immediately durable.
         self.start_operation().map(drop)
     }
 

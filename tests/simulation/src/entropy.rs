@@ -1,9 +1,9 @@
-//! The source of all randomness in this process: one seed.
+//! Makes all randomness in this process depend on one seed.
 //!
-//! Seeds for our own code are not enough: the order of a hash map, the first branch of a `select!`, and openraft's
-//! election timeouts depend on random numbers that libraries request from the system. So the system function is
-//! replaced. (The crate mad-turmoil does the same, and also replaces the clock, with more unsafe code than is needed
-//! here.)
+//! Seeding our own code is not enough. The order of a hash map, the first branch of a `select!` and openraft's election
+//! timeouts all depend on random numbers that libraries request from the operating system. This module therefore
+//! replaces the C library's `getrandom`. The crate mad-turmoil does the same, but it also replaces the clock, which
+//! takes more unsafe code than is needed here.
 
 use std::sync::Mutex;
 use std::sync::PoisonError;

@@ -1,9 +1,11 @@
 //! Simulates three apiservers on three machines. One seed determines their network, disks, clocks and all randomness,
-//! so every failure is reproducible. The apiservers run the production code; the clients and their ledger are the same
-//! as in `ctl soak`.
+//! so every failure is reproducible. The apiservers run the production code. The clients are the same as in `ctl soak`:
+//! they record every request and response in a ledger, which is checked for lost writes and stale reads.
 //!
-//! `entropy` is the source of all randomness, `disk` and `network` simulate the machines, `cluster` starts the members,
-//! `faults` injects faults, `run` runs one seed, and `many` runs many seeds.
+//! - `entropy` is the source of all randomness.
+//! - `disk` and `network` simulate the machines, and `cluster` starts the apiservers on them.
+//! - `faults` injects faults.
+//! - `run` runs one seed, and `many` runs many seeds.
 
 mod cluster;
 mod disk;
@@ -31,8 +33,8 @@ const WALL_CLOCK_TIMEOUT: Duration = Duration::from_secs(200);
 
 /// Simulate three apiservers under faults
 ///
-/// The seed determines everything that happens. Exit code 1: an acknowledged write was lost, a read went back in time,
-/// a watch missed a change, or the members' states differ. Exit code 2: a run did not finish.
+/// The seed determines everything that happens. Exit code 1 means that an acknowledged write was lost, a read returned
+/// stale data, a watch missed a change, or the apiservers' states differ. Exit code 2 means that a run did not finish.
 #[derive(Debug, Clone, Parser)]
 #[command(
     name = "simulation",
@@ -99,13 +101,13 @@ fn run_one_seed(arguments: &Arguments) -> (String, u8) {
     }
 }
 
-/// Aborts the process if the run hangs. Simulated time stands still in an endless loop, so the simulation's own limit
-/// does not apply. Keep the returned sender until the run has finished.
+/// Aborts the process if the run hangs. Simulated time stands still in an endless loop, so the limit on simulated time
+/// would never be reached. Keep the returned sender until the run has finished.
 fn start_watchdog(seed: u64) -> mpsc::Sender<()> {
     let (running, ended) = mpsc::channel();
     thread::spawn(move || {
         if ended.recv_timeout(WALL_CLOCK_TIMEOUT) == Err(RecvTimeoutError::Timeout) {
-            // There is no other place to report a failure.
+            // Ignore a write error, because there is nowhere else to report it.
             drop(writeln!(stdout(), "seed {seed}: did not finish within {WALL_CLOCK_TIMEOUT:?}"));
             std::process::abort();
         }

@@ -1,5 +1,5 @@
-//! Runs many seeds, each in its own process, because libraries keep global state that must not affect the next run.
-//! Runs one process per CPU.
+//! Runs many seeds, with as many running at once as there are CPUs. Each seed gets its own process, because libraries
+//! keep global state that must not affect the next run.
 
 use std::io::{Write, stderr};
 use std::ops::Range;
@@ -33,7 +33,7 @@ fn cpu_time_used() -> anyhow::Result<Duration> {
     Ok(Duration::from_millis(ticks * 1_000 / rustix::param::clock_ticks_per_second()))
 }
 
-/// Runs seeds with the given `arguments`. Starts no new seed once the runs have used `time` of CPU time.
+/// Runs seeds with the given `arguments`. Starts no new seed once the total CPU time of the runs has reached `time`.
 pub fn run(seeds: Range<u64>, time: Duration, arguments: &[String]) -> anyhow::Result<Totals> {
     let next = AtomicU64::new(seeds.start);
     let totals = Mutex::new(Totals::default());
@@ -69,7 +69,7 @@ fn record(totals: &mut Totals, seed: u64, output: &Output, arguments: &[String])
         let extra_args: String = arguments.iter().map(|argument| format!(" {argument}")).collect();
         let command = format!("cargo run -p squall-simulation -- --seed {seed}{extra_args}");
         let message = format!("seed {seed} failed ({}); repeat it with: {command}\n{message}", output.status);
-        // There is no other place to report a failure.
+        // Ignore a write error, because there is nowhere else to report it.
         drop(writeln!(out, "{message}"));
         totals.failed.push(message);
     }

@@ -29,8 +29,8 @@ const TICK: Duration = Duration::from_millis(2);
 const EPOCH: Duration = Duration::from_secs(1_767_225_600);
 /// The limit of simulated time.
 const MAX_SIMULATED_TIME: Duration = Duration::from_secs(300);
-/// The maximum number of connection attempts per second across all machines; more counts as a reconnect storm. Among
-/// the first 200 seeds, the highest rate is 88, in a short run with many concurrent faults, and the next is 80.
+/// The maximum number of connection attempts per second across all machines. A higher rate counts as a reconnect storm.
+/// For comparison, the two highest rates among the first 200 seeds are 88 and 80 per second.
 const MAX_CONNECTS_PER_SECOND: u64 = 160;
 /// How long the clients continue after all faults are healed.
 const POST_HEAL_DURATION: Duration = Duration::from_millis(1_500);
@@ -47,7 +47,7 @@ pub struct Plan {
     pub kinds: Vec<Fault>,
     /// The number of clients that write.
     pub writers: usize,
-    /// Use disks that lie about syncing; see [`crate::disk`].
+    /// Whether to use disks that often acknowledge a sync without performing it. See [`crate::disk`].
     pub lying_disks: bool,
 }
 
@@ -68,9 +68,9 @@ pub struct Report {
     faults: Vec<(Fault, u64)>,
     elapsed: Duration,
     state: AgreedState,
-    /// The operations performed on a CRD that changes during the run.
+    /// Counts of the operations on a CRD that is changed during the run.
     kind: CrdStats,
-    /// The contradictions found; empty if everything held.
+    /// The consistency violations that were found. Empty if all checks passed.
     pub violations: Vec<String>,
 }
 
@@ -100,7 +100,7 @@ pub fn run(plan: Plan) -> anyhow::Result<Report> {
     let phase = Rc::new(RefCell::new(Phase::Preparing));
     let stop = CancellationToken::new();
     let state = Rc::new(RefCell::new(AgreedState::default()));
-    // In every other run, a CRD is created, changed and deleted.
+    // In runs with an even seed, a client also creates, changes and deletes a CRD.
     let kind = Rc::new(RefCell::new(CrdStats::default()));
     let changing = plan.seed.is_multiple_of(2).then(|| kind.clone());
     let workload =
@@ -152,7 +152,7 @@ fn reconnect_storm(elapsed: Duration) -> Option<String> {
         .then(|| format!("{attempts} connection attempts in {elapsed:?}: more than {max} is a reconnect storm"))
 }
 
-/// Runs the clients from setup to the final read-back.
+/// Runs the clients: creates their keys, runs the workload, and finally reads every key back.
 async fn run_clients(
     urls: Vec<String>,
     writers: usize,

@@ -1,5 +1,5 @@
-//! Runs today's seeds, as many as fit in a CPU time budget. To run thousands more: `cargo run -p squall-simulation --
-//! --seed 1000 --count 5000`.
+//! Runs as many seeds as fit in a CPU time budget. `./check` starts from a different seed each day. To run thousands
+//! more: `cargo run -p squall-simulation -- --seed 1000 --count 5000`.
 //!
 //! `./check` selects these tests by their `simulated_` prefix. They need CPU but do not depend on real time, so they
 //! run alongside all other tests.

@@ -17,7 +17,8 @@ use squall_api::{Error, Kind, Object};
 use scope::covers;
 use usage::{Amounts, unspecified, usage};
 
-/// Returns the quota after a change of an object, or `None` if the change does not affect the quota.
+/// Returns the quota with its usage updated for a change from `old` to `new`, or `None` if the change does not affect
+/// the quota.
 ///
 /// # Errors
 ///
@@ -156,7 +157,7 @@ pub fn pod_totals(pod: &Pod) -> (BTreeMap<String, Quantity>, BTreeMap<String, Qu
     (to_quantities(requests), to_quantities(without_overhead(&pod.spec, |resources| &resources.limits, &[])))
 }
 
-/// Formats bytes with binary suffixes and everything else with decimal ones.
+/// Formats byte amounts with binary suffixes such as `Mi`. Other amounts use decimal suffixes.
 fn format_quantity(name: &str, amount: Milli) -> Quantity {
     let is_bytes = ["memory", "storage"].iter().any(|bytes| name.ends_with(bytes)) || name.contains("hugepages-");
     Quantity { string: if is_bytes { quantity::binary(amount) } else { quantity::decimal(amount) } }

@@ -3,7 +3,8 @@
 use squall_api::Object;
 use squall_api::core::v1::{Affinity, Pod, ResourceQuota, ScopedResourceSelectorRequirement};
 
-/// Whether the quota covers the object. Scopes match only pods, and all of them must match.
+/// Whether the quota covers the object. A quota without scopes covers everything. A quota with scopes covers only the
+/// pods that match every scope.
 #[must_use]
 pub fn covers(quota: &ResourceQuota, object: &Object) -> bool {
     let expressions = quota.spec.scope_selector.iter().flat_map(|selector| &selector.match_expressions);
@@ -35,7 +36,7 @@ fn matches_scope(requirement: &ScopedResourceSelectorRequirement, pod: &Pod) -> 
     }
 }
 
-/// Kubernetes: a pod is `Terminating` if it has an active deadline.
+/// Kubernetes: a pod matches the `Terminating` scope if it sets `activeDeadlineSeconds`.
 fn has_active_deadline(pod: &Pod) -> bool {
     pod.spec.active_deadline_seconds.is_some_and(|seconds| seconds >= 0)
 }

@@ -207,7 +207,7 @@ fn sidecars_overhead_and_pod_level_resources_count() {
         limits: quantities(&[("cpu", "2")]),
         ..Default::default()
     });
-    assert_eq!(counts(&pod), ["2050m", "1050m"], "limits come first");
+    assert_eq!(counts(&pod), ["2050m", "1050m"], "sorted by name: limits.cpu, then requests.cpu");
     pod.spec.containers[0].resources = Default::default();
     assert_eq!(counts(&pod), ["2050m", "1050m"], "containers need not specify resources");
 }

@@ -14,8 +14,8 @@ use squall_api::{Kind, Object};
 /// Amounts by resource name.
 pub type Amounts = BTreeMap<String, Milli>;
 
-/// Returns the object's quota usage. As in Kubernetes, a terminal or overdue pod only counts as an object, and events
-/// do not count.
+/// Returns the object's quota usage. As in Kubernetes, events do not count. A pod that is terminal or past its deletion
+/// deadline counts only toward `count/pods`.
 #[must_use]
 pub fn usage(object: &Object, now: Timestamp) -> Amounts {
     let kind = object.kind();
@@ -37,8 +37,9 @@ pub fn usage(object: &Object, now: Timestamp) -> Amounts {
     used
 }
 
-/// Returns whether the pod is past its deletion deadline. A pod on a lost node is never removed, and its replacement
-/// needs the quota. Like Kubernetes, this adds the grace period to a deadline that already includes it.
+/// Returns whether the pod is past its deletion deadline. Such a pod stops counting against the quota, because a pod on
+/// a lost node is never removed and would block its replacement. Like Kubernetes, this function adds the grace period
+/// to `deletionTimestamp`, although that timestamp already includes the grace period.
 fn is_overdue(pod: &Pod, now: Timestamp) -> bool {
     let meta = &pod.metadata;
     let deadline = meta.deletion_timestamp.zip(meta.deletion_grace_period_seconds);
@@ -67,7 +68,7 @@ fn add_requirements<'a>(
     }
 }
 
-/// Whether the resource is built in rather than a vendor's.
+/// Whether the resource is built in, such as `cpu`, and not an extended resource, such as `example.com/gpu`.
 fn is_native(resource: &str) -> bool {
     !resource.contains('/')
 }
@@ -107,8 +108,8 @@ fn add_service(service: &Service, used: &mut Amounts) {
     used.insert("services.loadbalancers".to_owned(), count(usize::from(spec.r#type == "LoadBalancer")));
 }
 
-/// Returns, by resource, the containers that do not specify a limited resource. Kubernetes: if a quota limits CPU or
-/// memory, every container must specify an amount, unless the pod has pod-level resources.
+/// Maps each resource that the quota limits to the containers that do not specify an amount for it. Kubernetes: if a
+/// quota limits CPU or memory, every container must specify an amount, unless the pod has pod-level resources.
 #[must_use]
 pub fn unspecified<'a>(pod: &Pod, limited: impl Iterator<Item = &'a String>) -> BTreeMap<String, Vec<String>> {
     const REQUIRED_RESOURCES: [&str; 6] =

@@ -1,4 +1,4 @@
-//! The priority levels of callers, and their limits.
+//! The priority levels of callers, and their limits. A seat is the right to have one request in progress.
 
 use squall_server::identity::Caller;
 
@@ -9,7 +9,7 @@ pub enum Level {
     System,
     /// Other users.
     Users,
-    /// Callers without a certificate.
+    /// Callers that are not authenticated.
     Anonymous,
 }
 
@@ -26,8 +26,8 @@ impl Level {
     /// All levels.
     pub const ALL: [Self; 3] = [Self::System, Self::Users, Self::Anonymous];
 
-    /// Returns the level of a caller. Returns `None` for a Raft member, which is never throttled because its peers
-    /// depend on it.
+    /// Returns the level of a caller. Returns `None` if the caller is another apiserver of the Raft group. Such a
+    /// caller is never throttled, because replication depends on its requests.
     pub fn of(caller: &Caller) -> Option<Self> {
         if caller.is_member() {
             return None;

@@ -1,6 +1,7 @@
-//! Shares a member's capacity among callers, like Kubernetes' API Priority and Fairness. Each request holds a seat
-//! until its response is read, and each response reserves a byte budget for its unread data. A caller that exceeds its
-//! share gets 429 with a retry delay; other callers are unaffected.
+//! Shares an apiserver's capacity among callers, like Kubernetes' API Priority and Fairness. A seat is the right to
+//! have one request in progress. Each request holds a seat until the client has read the response. Each response also
+//! reserves bytes from a budget for unread data. A caller that exceeds its share of seats or bytes gets 429 with a
+//! retry delay, and other callers are unaffected.
 //!
 //! `level` defines the limits, and `share` tracks their usage. `turn` lets other work run while many long responses are
 //! written.

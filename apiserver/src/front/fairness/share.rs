@@ -1,4 +1,4 @@
-//! Tracks the seats and response bytes that callers are using.
+//! Tracks the seats (requests in progress) and the unread response bytes of each caller.
 
 use std::collections::HashMap;
 use std::sync::{Arc, Weak};
@@ -15,7 +15,7 @@ const BYTES_PER_PERMIT: usize = 1 << 10;
 /// How long a request waits for a seat.
 const SEAT_TIMEOUT: Duration = Duration::from_millis(500);
 
-/// The seats and byte budgets of a member. Clones share the same state.
+/// The seats and byte budgets of one apiserver. Clones share the same state.
 #[derive(Clone)]
 pub struct Fairness {
     levels: Arc<[Pool; Level::ALL.len()]>,
@@ -107,8 +107,8 @@ impl Pool {
 }
 
 impl Seat {
-    /// Reserves `bytes` for a response that is already in memory. Returns `None` if the budget is exhausted; the
-    /// response must then be dropped, not queued.
+    /// Reserves `bytes` for a response that is already in memory. Returns `None` if the budget is exhausted. The
+    /// response must then be dropped, because waiting would keep it in memory.
     pub fn reserve(&self, bytes: usize) -> Option<ByteReservation> {
         let units = u32::try_from(bytes.div_ceil(BYTES_PER_PERMIT)).ok()?;
         let per_caller = self.per_caller.units.clone().try_acquire_many_owned(units).ok()?;

@@ -1,5 +1,5 @@
 //! Limits how many long responses write a chunk at the same time, so that other work runs in between. One thread serves
-//! all requests, so a thousand ready lists would otherwise each write a chunk before anything else runs.
+//! all requests. Without this limit, a thousand list responses could each write a chunk before any other task runs.
 
 use tokio::sync::{Semaphore, SemaphorePermit};
 
@@ -13,8 +13,8 @@ pub struct Turn {
     _permit: Option<SemaphorePermit<'static>>,
 }
 
-/// Waits for a turn, in FIFO order. Call this only from a task that is always polled: an unused turn blocks all other
-/// responses.
+/// Waits for a turn, in FIFO order. Call this only from a task that is always polled. A future that is granted a turn
+/// but is no longer polled keeps the turn and blocks other responses.
 pub async fn acquire_turn() -> Turn {
     // Yield even if a turn is free, so that other ready work goes first.
     tokio::task::yield_now().await;
@@ -45,7 +45,7 @@ mod tests {
                 })
             })
             .collect();
-        // The first round only queues them.
+        // The first yield only lets the tasks queue for a turn.
         tokio::task::yield_now().await;
         let mut max = 0;
         while written.load(Ordering::Relaxed) < CHUNKS {

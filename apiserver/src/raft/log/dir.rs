@@ -14,7 +14,8 @@ pub enum LogInitialized {
     Yes,
 }
 
-/// The directory of a log, and its durability mark.
+/// The paths of a log: its directory, and its durability mark. The mark is a file that records how many frames have
+/// been synced.
 #[derive(Clone)]
 pub struct LogDirectory {
     /// The disk that holds the directory and the mark.

@@ -1,11 +1,13 @@
-//! A frame is the data that one fsync makes durable. The next frame is only written once the previous one is on disk.
-//! An invalid frame is therefore a torn write if nothing follows it, and corruption if a complete frame follows it.
+//! The frames of the Raft log. A frame is the data that one fsync makes durable. The next frame is only written once
+//! the previous one is on disk. An invalid frame at the end of the log is therefore a torn write. An invalid frame that
+//! is followed by a complete frame is corruption.
 
 use std::ops::Range;
 
 /// The first bytes of each frame.
 const MAGIC: [u8; 4] = *b"SQFR";
-/// The length of the frame header: magic, body length, checksum of number and body, and frame number.
+/// The length of the frame header. Its fields are the magic bytes, the body length, a checksum and the frame number.
+/// The checksum covers the frame number and the body.
 pub const HEADER_LEN: usize = 4 + 4 + 4 + 8;
 
 /// Appends a frame.

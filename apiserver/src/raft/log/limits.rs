@@ -5,16 +5,18 @@
 pub struct LogLimits {
     /// A segment is closed when it reaches this size.
     pub segment_bytes: u64,
-    /// Minimum log size for a snapshot.
+    /// No snapshot is taken until this many bytes have been logged since the last one.
     pub snapshot_bytes: u64,
-    /// The number of entries retained before a snapshot, for members that lag.
+    /// The maximum number of entries that are kept although a snapshot covers them. A lagging member can catch up from
+    /// these entries without receiving the snapshot.
     pub retained_entries: u64,
-    /// The total size of the entries retained before a snapshot. The stricter of the two limits applies.
+    /// The maximum total size of the entries that are kept although a snapshot covers them. The stricter of this limit
+    /// and `retained_entries` applies.
     pub retained_bytes: usize,
     /// The total size of the entries cached in memory. Older entries are read from disk.
     pub cache_bytes: usize,
-    /// The size of the change history stored in a snapshot, so that watches can resume after a restart. It must exceed
-    /// what is written between two bookmarks.
+    /// The size of the change history stored in a snapshot, so that watches can resume after a restart. A watch resumes
+    /// from its last bookmark, so this size must exceed the amount written between two bookmarks.
     pub history_bytes: usize,
 }
 

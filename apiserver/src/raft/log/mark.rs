@@ -1,6 +1,6 @@
-//! The durability mark: a file next to the log directory that records how many frames have been synced. A crash can
-//! only tear frames that were never acknowledged. A log that ends before its mark has therefore lost acknowledged
-//! entries: it was truncated, or replaced by an older copy.
+//! The durability mark: a file next to the log directory that records how many frames of the log have been synced. A
+//! crash can only tear frames that were never synced or acknowledged. So if a log has fewer frames than its mark
+//! records, the log has lost acknowledged entries: it was truncated, or replaced by an older copy.
 
 use std::io;
 use std::ops::Range;
@@ -30,8 +30,8 @@ impl Mark {
         Ok(Self { file, member: dir.member })
     }
 
-    /// Records that the first `frames` frames are durable. If a power loss reverts the mark, it only understates the
-    /// log.
+    /// Records that the first `frames` frames are durable. The mark is not synced. A power loss can revert it to a
+    /// lower count, which is harmless.
     pub fn record(&mut self, frames: u64) -> io::Result<()> {
         self.file.overwrite(&encode(self.member, frames))
     }
@@ -46,8 +46,8 @@ fn encode(member: u64, frames: u64) -> Vec<u8> {
     bytes
 }
 
-/// Returns how many frames a member's log must have. Returns 0 if the mark is missing or corrupt, which leaves only the
-/// log's own checks.
+/// Returns how many frames a member's log must have. Returns 0 if the mark is missing or corrupt. Recovery then relies
+/// on the log's checksums and frame numbers alone.
 pub fn read(disk: &dyn Disk, path: &Path, member: u64) -> io::Result<u64> {
     let bytes = match read_all(disk, path) {
         Ok(bytes) => bytes,

@@ -1,9 +1,13 @@
-//! The Raft log on disk: segments of checksummed frames, with one frame and one fsync for all waiting writes.
+//! The Raft log on disk. The log consists of files called segments, and a segment consists of checksummed frames. All
+//! writes that are waiting go into one frame, which needs one fsync. `docs/decisions/0001-own-log.md` explains why
+//! Squall has its own log.
 //!
-//! `frame` defines the frame format, `record` a frame's content, and `segment` the file header. `recover` reads the log
-//! after a crash, `writer` is the only thread that writes, and `mark` records how many frames are durable. `window`
-//! indexes the entries and caches the latest in memory, and `storage` implements openraft's interface. `tear` injects a
-//! torn write. `docs/decisions/0001-own-log.md` explains why Squall has its own log.
+//! - `frame` defines the frame format, `record` defines the content of a frame, and `segment` defines the file header.
+//! - `recover` reads the log after a restart or crash.
+//! - `writer` is the only thread that writes, and `mark` records how many frames are durable.
+//! - `window` indexes the entries and caches the latest ones in memory.
+//! - `storage` implements openraft's interface.
+//! - `tear` injects a torn write for tests.
 
 mod dir;
 mod frame;

@@ -1,4 +1,4 @@
-//! The content of a frame: a sequence of records.
+//! The records in a frame of the Raft log. A frame is the data that one fsync makes durable.
 
 use std::io;
 use std::ops::Range;

@@ -1,4 +1,4 @@
-//! Recovers the log from its segments: the entries, the vote, and the position where writing resumes.
+//! Recovers the Raft log from its segment files: the entries, the vote, and the position where writing resumes.
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -36,8 +36,8 @@ pub enum TornTail {
     Preallocated(Arc<Path>, u64),
 }
 
-/// Recovers the log into a window that caches `cache_bytes`. Truncates a torn tail. Any other corruption is an error
-/// that names the file and offset, and leaves the files unchanged.
+/// Recovers the log into a [`Window`] that caches up to `cache_bytes`. A torn tail is truncated. For any other
+/// corruption, returns an error that names the file and offset, and leaves the files unchanged.
 pub fn recover(dir: &LogDirectory, cache_bytes: usize) -> io::Result<Recovered> {
     let disk = dir.disk.as_ref();
     let paths = segments_in(disk, &dir.path)?;
@@ -229,7 +229,8 @@ mod tests {
         files
     }
 
-    /// Returns the number of recovered entries, or the error. Asserts that they are the first entries, without a gap.
+    /// Returns the number of recovered entries, or the error. Asserts that the entries start at index 0 and have no
+    /// gap.
     fn outcome(dir: &Path) -> Result<usize, String> {
         let recovered = recover(&log_dir(dir), usize::MAX).map_err(|error| error.to_string())?;
         let entries = recovered.window.find(0..u64::MAX, usize::MAX);

@@ -55,8 +55,8 @@ impl LogStorage {
         self.window().purged
     }
 
-    /// Returns the last entry to purge so that at most `retained_bytes` remain before a snapshot; see
-    /// [`Window::purgeable`].
+    /// Returns the index up to which entries must be purged, so that the entries covered by `snapshot` take at most
+    /// `retained_bytes`. See [`Window::purgeable`].
     pub fn purgeable(&self, snapshot: u64, retained_bytes: usize) -> Option<u64> {
         self.window().purgeable(snapshot, retained_bytes)
     }
@@ -69,7 +69,7 @@ impl LogStorage {
                 (window.first_index(), window.find(range.clone(), max_bytes))
             };
             match fetch(&self.disk, found).await {
-                // A purge may have removed the segment meanwhile.
+                // A purge may have removed the segment in the meantime, so retry.
                 Err(_) if self.window().first_index() > first => {}
                 result => return result,
             }
@@ -91,7 +91,8 @@ impl LogStorage {
     }
 }
 
-/// Reads the entries that are only on disk, off the threads that serve requests.
+/// Returns the entries in `found`. Entries that are only on disk are read on another thread, so that requests are not
+/// blocked.
 async fn fetch(disk: &Arc<dyn Disk>, found: Vec<EntryLookup>) -> io::Result<Vec<Entry>> {
     let read = |disk: &dyn Disk, found: Vec<EntryLookup>| {
         let entries = found.into_iter().map(|found| match found {
@@ -273,7 +274,8 @@ mod tests {
         }
     }
 
-    /// A failed fsync may have dropped the data, and a second fsync would not report that.
+    /// The log must not retry a failed fsync: the kernel may have dropped the data, and a second fsync would still
+    /// succeed.
     #[tokio::test]
     async fn failed_fsync_closes_log_and_keeps_acknowledged_data() {
         let dir = tempfile::tempdir().unwrap();

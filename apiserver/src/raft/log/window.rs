@@ -27,7 +27,8 @@ pub struct Location {
 }
 
 impl Location {
-    /// Returns the location of a record at offset `start` in a frame body, which is at offset `body` in the segment.
+    /// Returns the location of a record. `body` is the offset of the frame body in the segment, and `start` is the
+    /// offset of the record in that body.
     pub fn new(segment: Arc<Path>, body: u64, record: &[u8], start: usize) -> Self {
         Self {
             segment,
@@ -92,7 +93,7 @@ impl Window {
         Self { vote: None, purged: None, slots: VecDeque::new(), evicted: 0, cached_bytes: 0, max_bytes }
     }
 
-    /// Returns the index of the first entry, or of the next one if there is none.
+    /// Returns the index of the first entry. If there are no entries, returns the index that the next entry will have.
     pub fn first_index(&self) -> u64 {
         self.slots.front().map_or_else(|| self.purged.map_or(0, |id| id.index.saturating_add(1)), |slot| slot.id.index)
     }
@@ -129,7 +130,7 @@ impl Window {
 
     fn append(&mut self, entry: Entry) -> io::Result<()> {
         let next = self.last_log_id().map_or(0, |id| id.index.saturating_add(1));
-        // After an installed snapshot, the log starts at any index.
+        // Only check for a gap if there are entries. After a snapshot is installed, the log can start at any index.
         if entry.log_id.index != next && !self.slots.is_empty() {
             let message = format!("entry {} follows entry {}", entry.log_id.index, next.wrapping_sub(1));
             return Err(io::Error::new(io::ErrorKind::InvalidData, message));
@@ -183,8 +184,8 @@ impl Window {
         within.filter_map(Slot::lookup).collect()
     }
 
-    /// Returns the last entry to purge so that the entries up to `snapshot` take at most `retained_bytes`, or `None` if
-    /// they already do.
+    /// Returns the index up to which entries must be purged, so that the remaining entries up to index `snapshot` take
+    /// at most `retained_bytes`. Returns `None` if no purge is needed.
     pub fn purgeable(&self, snapshot: u64, retained_bytes: usize) -> Option<u64> {
         let covered = self.slots.iter().take_while(|slot| slot.id.index <= snapshot);
         let mut bytes: usize = covered.clone().map(|slot| slot.bytes).sum();

@@ -24,13 +24,14 @@ use crate::raft::types::{LogId, TypeConfig, Vote};
 
 /// Maximum size of a frame; further jobs wait for the next one.
 const MAX_FRAME_BYTES: usize = 4 << 20;
-/// The number of zero bytes preallocated after a short frame. Syncing a file that has not grown does not write its
-/// metadata, and takes little more than half the time.
+/// The number of zero bytes that are preallocated after a short frame. Later frames overwrite the zeros, so the file
+/// does not grow. An fsync then has no metadata to write, and takes little more than half as long.
 const PREALLOCATE_BYTES: u64 = 64 << 10;
-/// The first 1/N of a segment is not preallocated, so that zeros never make up much of a log.
+/// Preallocation starts only once a segment has reached its maximum size divided by this number, so that a small log
+/// does not consist mostly of zeros.
 const UNPREALLOCATED_DIVISOR: u64 = 128;
-/// The maximum number of waiting jobs. Their size is limited upstream: a leader limits the bytes of its writes in
-/// flight (`in_flight.rs`) and of its unacknowledged appends (`pipe.rs`).
+/// The maximum number of waiting jobs. Their total size is limited by the leader, which bounds both its writes in
+/// flight (`in_flight.rs`) and its unacknowledged appends (`pipe.rs`).
 const QUEUE_CAPACITY: usize = 4_096;
 
 /// Records to write, and the waiter to notify once they are on disk.
@@ -62,8 +63,8 @@ impl Completion {
     }
 }
 
-/// Starts the writer, which records the location of each entry in the window. It exits when the sender is dropped, or
-/// after an error.
+/// Starts the writer, and returns its job queue and the window (the in-memory index of entries). The writer records the
+/// disk location of each entry in the window. The writer exits when the sender is dropped, or after an error.
 pub fn start(
     dir: LogDirectory,
     recovered: Recovered,
@@ -106,7 +107,7 @@ struct Writer {
     segment_bytes: u64,
     segments: Vec<Segment>,
     next_frame: u64,
-    /// Repeated at the start of each segment, so that older segments can be deleted.
+    /// The latest vote and purge are repeated at the start of each segment, so that older segments can be deleted.
     vote: Option<Vote>,
     purged: Option<LogId>,
     window: Arc<Mutex<Window>>,
@@ -213,8 +214,8 @@ impl Writer {
         match self.segments.last() {
             None => self.start_segment(),
             Some(segment) => {
-                // A killed process may have left unsynced data. This process has read that data and relies on it, so
-                // sync it now.
+                // A killed predecessor process may have left unsynced data. Recovery has read that data and relies on
+                // it, so sync it now.
                 let mut file = self.dir.disk.append(&segment.path)?;
                 file.sync()?;
                 self.dir.disk.sync_dir(&self.dir.path)?;

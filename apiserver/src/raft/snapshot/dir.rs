@@ -40,8 +40,8 @@ impl SnapshotDirectory {
                 disk.remove(&file)?;
             }
         }
-        // A killed process may have renamed a snapshot without syncing the directory. This process relies on it, so
-        // sync now.
+        // A killed predecessor process may have renamed a snapshot without syncing the directory. This process relies
+        // on that snapshot, so sync the directory now.
         disk.sync_dir(path)?;
         Ok(Self { disk, path: path.to_owned(), next: Arc::default(), commit_lock: Arc::default() })
     }

@@ -15,15 +15,16 @@ use crate::raft::validate;
 use crate::store::{Change, Entry, Outcome, RecentRequests, RequestId, State};
 
 const BUFFER_BYTES: usize = 256 << 10;
-/// After each sync, the writer sleeps for this multiple of the sync's duration, to leave the disk to other writers.
+/// After each sync, the writer sleeps for this multiple of the sync's duration, so that the Raft log can use the disk.
 const PAUSE_FACTOR: u32 = 2;
 /// Maximum number of unsynced bytes.
 const SYNC_STEP_BYTES: usize = 1 << 20;
 
-/// The maximum revision of a snapshot. No real cluster comes close, and the revision cannot overflow from here.
+/// The maximum revision of a snapshot. No real cluster comes close. The limit ensures that later increments cannot
+/// overflow.
 const MAX_REVISION: u64 = 1 << 48;
 
-/// The first item: everything except entries and requests.
+/// The first item of a snapshot file: the Raft metadata as JSON, and the store's revision.
 #[derive(Clone, PartialEq, Message)]
 struct Head {
     #[prost(bytes = "vec", tag = "1")]
@@ -32,7 +33,7 @@ struct Head {
     revision: u64,
 }
 
-/// Any other item: an entry, a request or a change.
+/// Each further item of a snapshot file: a store entry, the outcome of a recent request, or a recent change.
 #[derive(Clone, PartialEq, Message)]
 struct Item {
     #[prost(message, optional, tag = "1")]
@@ -185,7 +186,7 @@ impl io::Write for ThrottledFile {
             self.unsynced = 0;
             #[expect(
                 clippy::disallowed_methods,
-                reason = "the pause leaves the disk to others, and this thread has nothing else to do"
+                reason = "the pause lets the log use the disk, and this thread has no other work"
             )]
             std::thread::sleep(start.elapsed().saturating_mul(PAUSE_FACTOR));
         }
@@ -197,7 +198,7 @@ impl io::Write for ThrottledFile {
     }
 }
 
-/// Reads a snapshot. If the file is corrupt, the error names it.
+/// Reads a snapshot. If the file is corrupt, the error includes its path.
 pub fn read(disk: &dyn Disk, path: &Path) -> io::Result<Contents> {
     let with_path = |error: io::Error| io::Error::new(error.kind(), format!("snapshot {}: {error}", path.display()));
     read_from(BufReader::new(disk.read(path).map_err(with_path)?)).map_err(with_path)
@@ -259,7 +260,8 @@ mod tests {
     use crate::platform::LocalDisk;
     use crate::store::{Compare, Target, Transaction, Write};
 
-    /// Returns a state of 500 entries of 1,000 bytes, and the 1,000 requests and changes that made it.
+    /// Returns a state with 500 entries of 1,000 bytes each, together with the 1,000 requests that built it. Every
+    /// second request fails its comparison.
     fn filled() -> Contents {
         let mut state = State::default();
         let mut requests = RecentRequests::default();

@@ -1,5 +1,5 @@
-//! Snapshots of the whole state. Each is written to a checksummed temporary file and then renamed. Members that lag too
-//! far behind receive the same file.
+//! Snapshots of the whole state. Each snapshot is written with checksums to a temporary file, which is then renamed.
+//! The leader sends the same file to members that lag too far behind.
 
 mod blocks;
 mod dir;

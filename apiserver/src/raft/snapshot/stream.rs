@@ -12,7 +12,8 @@ use crate::platform::{Disk, Work, run_blocking};
 /// Size of a chunk. One message holds one chunk.
 const CHUNK_BYTES: u64 = 1 << 20;
 
-/// Streams the file in chunks. The stream stays complete even if the file is removed meanwhile.
+/// Streams the file in chunks. The file is opened immediately, so the stream is complete even if the file is removed
+/// later.
 pub fn chunks(disk: Arc<dyn Disk>, path: &Path) -> io::Result<BoxStream<'static, io::Result<Bytes>>> {
     let reader = disk.read(path)?;
     Ok(stream::try_unfold((disk, reader), async |(disk, reader)| {
