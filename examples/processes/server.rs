@@ -1,5 +1,6 @@
-//! A small server with a classic mistake: it fills a cache before it listens. Without a readiness probe, it receives
-//! requests during that time, and they fail. With `FIXED=1`, it listens first, so that early requests wait.
+//! A small server with a classic mistake: it fills a cache before it listens. Without a readiness probe, requests are
+//! routed to it during that time, and they fail. With `FIXED=1`, the server listens first, so early requests wait
+//! instead of failing.
 
 use std::io::{BufRead, BufReader, Result, Write};
 use std::net::{TcpListener, TcpStream};

@@ -1,7 +1,7 @@
 //! Runs each benchmark at the size given in the documentation, and collects its results in a [`Table`].
 //!
-//! Each metric is recorded with a key and a label. The key identifies the metric in saved baselines, so reword only the
-//! label.
+//! Each metric is recorded with a key and a label. The key identifies the metric in saved baselines and must not
+//! change. The label is for display and may be reworded.
 
 use std::collections::BTreeMap;
 use std::hint::black_box;
@@ -77,8 +77,8 @@ impl Benchmark {
     }
 }
 
-/// Times a reference computation that uses no Squall code, in seconds. Like a cluster, it allocates and chases
-/// pointers.
+/// Times a reference computation that uses no Squall code, in seconds. Its time shows how fast this machine is. Like a
+/// cluster, the computation mostly allocates memory and follows pointers.
 fn reference_seconds() -> f64 {
     let time_once = |_| {
         let start = Instant::now();
@@ -91,7 +91,8 @@ fn reference_seconds() -> f64 {
         start.elapsed().as_secs_f64()
     };
     let median_of_five = || median((0..5).map(time_once).collect());
-    // Use two threads, because a cluster keeps two cores busy and they may be hyperthreads of one physical core.
+    // Run on two threads at once, as a busy cluster does. That makes a difference if the two CPUs are hyperthreads of
+    // one physical core.
     std::thread::scope(|threads| {
         threads.spawn(median_of_five);
         median_of_five()
@@ -295,7 +296,7 @@ mod tests {
         }
         let written = table.replace_in_page(page);
         assert!(written.contains("| Time until all nodes are ready | 99 s |"));
-        // Only the cells after the first may change.
+        // The first cell of each row is its label, and must not change.
         let first_cells =
             |text: &str| -> Vec<String> { text.lines().map(|line| line.split(" | ").take(1).collect()).collect() };
         assert_eq!(first_cells(&written), first_cells(page));

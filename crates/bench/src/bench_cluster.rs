@@ -1,5 +1,5 @@
-//! A cluster that runs the Deployments of a benchmark. Its images have no delays, so only the control plane is
-//! measured.
+//! A cluster that runs the Deployments of a benchmark. Its simulated containers start and stop without delay, so only
+//! the control plane is measured.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
@@ -54,7 +54,7 @@ impl BenchCluster {
         Watch::new(self.client.clone(), Selection { namespace: "default".to_owned(), ..Selection::all(kind) })
     }
 
-    /// Creates a Deployment and returns its revision.
+    /// Creates a Deployment and returns its `resourceVersion`.
     pub async fn create(&self, name: &str, pods: i32) -> anyhow::Result<u64> {
         let json = manifest::documents(MANIFEST).map_err(anyhow::Error::msg)?.remove(0);
         let mut deployment = Deployment::try_from(Object::from_json(Kind::Deployment, json)?)
@@ -68,7 +68,7 @@ impl BenchCluster {
         Ok(self.deployments().create(deployment).await?.metadata.resource_version.parse()?)
     }
 
-    /// Changes the image of a Deployment and returns its new revision.
+    /// Changes the image of a Deployment and returns its new `resourceVersion`.
     pub async fn set_image(&self, name: &str, image: &str) -> anyhow::Result<u64> {
         let patch = json!({"spec": {"template": {"spec": {"containers": [{"name": CONTAINER, "image": image}]}}}});
         Ok(self.deployments().patch(name, &patch).await?.metadata.resource_version.parse()?)
@@ -101,7 +101,7 @@ impl BenchCluster {
         tokio::time::timeout(TIMEOUT, gone).await.with_context(|| format!("pods still existed after {TIMEOUT:?}"))?
     }
 
-    /// Returns the CPU time of all members since they started, by role.
+    /// Returns the CPU time of all cluster processes since they started, by role, such as `apiserver`.
     #[must_use]
     pub fn cpu(&self) -> BTreeMap<String, Duration> {
         let mut cpu = BTreeMap::new();
@@ -123,7 +123,7 @@ impl BenchCluster {
         self.cpu().into_iter().map(since).collect()
     }
 
-    /// Returns the memory of all members, by role, in MiB.
+    /// Returns the memory of all cluster processes, by role, in MiB.
     #[must_use]
     pub fn memory(&self) -> BTreeMap<String, f64> {
         let mut memory = BTreeMap::new();
@@ -136,7 +136,8 @@ impl BenchCluster {
     }
 }
 
-/// Returns the revision of `deployment` if it is later than `from` and all `pods` replicas are updated and available.
+/// Returns the `resourceVersion` of `deployment` if its rollout is complete. That requires a version later than `from`,
+/// and `pods` replicas that are all updated and available.
 #[must_use]
 pub fn completed_revision(deployment: &Deployment, pods: i32, from: u64) -> Option<u64> {
     let status = &deployment.status;

@@ -1,4 +1,4 @@
-//! Measures how long writes wait after the leading apiserver is killed.
+//! Measures how long writes wait after the apiserver that is the Raft leader is killed.
 
 use std::time::Instant;
 
@@ -15,7 +15,8 @@ const NAME: &str = "failover";
 #[derive(Debug, Clone, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Report {
-    /// The time from the SIGKILL to the first acknowledged write, for each round, in milliseconds, shortest first.
+    /// For each round, the time in milliseconds from the SIGKILL to the first acknowledged write. Sorted shortest
+    /// first.
     pub first_write_ms: Vec<f64>,
 }
 

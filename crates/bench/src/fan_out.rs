@@ -14,7 +14,8 @@ use crate::store::{NAMESPACE, Options, object};
 
 /// The data key that holds the time of the update, in microseconds since the start.
 const SENT_KEY: &str = "sent";
-/// The data key that identifies the run, because the object may be left over from an earlier run.
+/// The data key that holds the ID of this run. The object may still contain a timestamp from an earlier run, which must
+/// be ignored.
 const RUN_KEY: &str = "round";
 
 /// Runs the benchmark. One operation is one event delivered to one watcher.

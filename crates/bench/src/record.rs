@@ -8,7 +8,7 @@ use crate::unit::Unit;
 
 /// The factor by which a metric may be worse than the baseline without a warning.
 const REGRESSION_THRESHOLD: f64 = 1.1;
-/// The headers of the columns after the first. They identify a generated table in a page.
+/// The headers of all columns except the first. They are used to find a generated table in a Markdown page.
 const COLUMNS: [&str; 3] = ["Median", "Spread", "Machine noise"];
 /// The header of the second column in tables that earlier releases wrote.
 const LEGACY_COLUMN: &str = "measured";
@@ -40,7 +40,7 @@ pub struct Metric {
     /// The name that identifies the metric in JSON output and baselines. It must not change.
     #[serde(rename = "name")]
     pub key: String,
-    /// The name that is displayed. It is empty in a baseline.
+    /// The name that is displayed. It is not saved, so it is empty when a baseline is loaded.
     #[serde(skip)]
     pub label: String,
     /// The unit.
@@ -106,8 +106,8 @@ impl Table {
         format!("| {} |\n", rows.join(" |\n| "))
     }
 
-    /// Returns `page` with this table replacing its previous version, or appended under a new heading if the page has
-    /// none.
+    /// Returns `page` with the previous version of this table replaced. If the page has no such table, appends the
+    /// table under a new heading.
     #[must_use]
     pub fn replace_in_page(&self, page: &str) -> String {
         let headers =

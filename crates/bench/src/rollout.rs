@@ -23,10 +23,10 @@ pub struct Report {
     pub pods: i32,
     /// The number of nodes.
     pub nodes: usize,
-    /// The `create` phase, until all pods are available, and the `roll` phase, from the image change until all new pods
-    /// are available.
+    /// The two phases. `create` lasts until all pods are available. `roll` lasts from the image change until all new
+    /// pods are available.
     pub phases: Vec<Phase>,
-    /// The time from killing the leading controller-manager mid-rollout to the rollout's next step, in seconds.
+    /// How long a rollout stalled after the leading controller-manager was killed, in seconds.
     pub resumed_seconds: f64,
     /// The memory of all processes at the end, in MiB.
     pub resident_mib: f64,
@@ -137,7 +137,8 @@ impl Bench {
         })
     }
 
-    /// Kills the leading controller-manager halfway through a rollout. Returns the time until the rollout's next step.
+    /// Kills the leading controller-manager halfway through a rollout. Returns the time in seconds until its successor
+    /// continues the rollout.
     async fn kill_midway(&mut self) -> anyhow::Result<f64> {
         let (leader, _) =
             wait_for("an elected controller-manager", || leaders::elected(&self.bench_cluster.client)).await?;
@@ -148,8 +149,8 @@ impl Bench {
         let watch = self.bench_cluster.watch(Kind::ReplicaSet);
         let start = Instant::now();
         self.bench_cluster.cluster.kill(leader)?;
-        // Requests sent before the kill still complete. Only steps after the Lease changes hands come from the new
-        // leader.
+        // Requests that the old leader sent before the kill may still complete. Count only writes after the new leader
+        // has acquired the Lease.
         let lease: Api<squall_api::coordination::v1::Lease> =
             Api::new(self.bench_cluster.client.clone(), "kube-system");
         let takeover_revision = wait_for("another controller-manager to be elected", || async {

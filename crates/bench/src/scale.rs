@@ -1,6 +1,10 @@
-//! Measures a large cluster. The benchmark fills the cluster with pods, rolls out one of its Deployments, drains a
-//! node, and kills both leaders during a rollout. A client writes throughout. Finally, standalone pods are started one
-//! by one.
+//! Measures a large cluster. While a background client writes continuously, the benchmark does the following:
+//!
+//! 1. It fills the cluster with pods.
+//! 2. It rolls out one Deployment.
+//! 3. It drains a node.
+//! 4. It kills the Raft leader and the leading controller-manager during a rollout.
+//! 5. It starts standalone pods one by one.
 //!
 //! The results are compared with the Kubernetes scalability objectives: 99% of writes take less than a second, and 99%
 //! of pods start within five seconds, excluding the image pull.
@@ -96,7 +100,7 @@ pub enum Step {
     Roll,
     /// Drains one node.
     Drain,
-    /// Kills both leaders during a rollout.
+    /// Kills the Raft leader and the leading controller-manager during a rollout.
     Leaders,
     /// Starts standalone pods one by one.
     Starts,
@@ -105,7 +109,7 @@ pub enum Step {
 /// A Kubernetes service level objective (SLO), and the measured value.
 #[derive(Debug, Clone, Copy)]
 pub struct Objective {
-    /// The name in baselines.
+    /// The name that identifies the objective in saved baselines.
     pub key: &'static str,
     /// The name that is displayed.
     pub label: &'static str,
@@ -369,7 +373,7 @@ impl<T: Fn(&Progress)> Scale<T> {
             (usize::try_from(done).is_ok_and(|done| done == STANDALONE_PODS)).then_some(())
         });
         tokio::try_join!(creating, running)?;
-        // Delete the standalone pods, which the reported pod count does not include.
+        // Delete the standalone pods, so that the cluster again has the number of pods that the report states.
         for number in 0..STANDALONE_PODS {
             let pod = ResourceRef::object(Kind::Pod, "default", &format!("start-{number}"));
             self.bench_cluster.client.delete(&pod, DeleteRequest::default()).await?;

@@ -1,4 +1,5 @@
-//! Measures the cost of storing many objects: memory use and the time to list, snapshot, restart and add a member.
+//! Measures the cost of storing many objects. This covers memory use, and the time to list the objects, take a
+//! snapshot, restart an apiserver and add an apiserver.
 
 use std::time::{Duration, Instant};
 
@@ -38,7 +39,7 @@ pub struct SizeReport {
     pub write_p999_ms: f64,
     /// The same percentile while snapshots are continuously taken from the leader.
     pub write_p999_ms_during_snapshots: f64,
-    /// The time from a killed apiserver's restart until it agreed with the others, in seconds.
+    /// The time from a killed apiserver's restart until it had the same state as the others, in seconds.
     pub restart_seconds: f64,
     /// The time until a new apiserver had caught up and become a voter, in seconds.
     pub new_member_seconds: f64,

@@ -14,21 +14,22 @@ const SETTLE_TIME: Duration = Duration::from_secs(5);
 #[derive(Debug, Clone, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Report {
-    /// The time from the first process until every node is ready, for each run, in seconds, shortest first.
+    /// For each run, the time in seconds from the start of the first process until every node is ready. Sorted shortest
+    /// first.
     pub ready_seconds: Vec<f64>,
-    /// The CPU time of all members until the cluster is ready, for each run, in seconds, lowest first.
+    /// For each run, the CPU time in seconds that all processes used until the cluster was ready. Sorted lowest first.
     pub ready_cpu_seconds: Vec<f64>,
     /// How long the last cluster was measured while idle.
     pub idle_seconds: f64,
-    /// The resource use of each member.
+    /// The resource use of each cluster process.
     pub members: Vec<IdleUsage>,
 }
 
-/// The resource use of an idle member.
+/// The resource use of an idle cluster process.
 #[derive(Debug, Clone, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct IdleUsage {
-    /// The member's name.
+    /// The name of the process, such as `apiserver-0`.
     pub member: MemberName,
     /// The CPU time in percent of one core.
     pub cpu_percent: f64,
@@ -93,7 +94,7 @@ async fn measure_idle(cluster: &Cluster, idle: Duration) -> anyhow::Result<(f64,
     Ok((seconds, members.collect::<Option<_>>().context("reading the memory of the members")?))
 }
 
-/// The CPU time of a member since it started, and the number of times that it was scheduled.
+/// The CPU time of a cluster process since it started, and the number of times that it was scheduled.
 struct CpuUsage {
     member: MemberName,
     pid: i32,
@@ -101,13 +102,14 @@ struct CpuUsage {
     timeslices: u64,
 }
 
-/// Reads per-thread CPU times, because the process total has a resolution of 10 ms and a member may use less.
+/// Returns the CPU usage of each cluster process. It sums up per-thread times, because the process total has a
+/// resolution of only 10 ms, and an idle process may use less than that.
 fn cpu_usage(cluster: &Cluster) -> anyhow::Result<Vec<CpuUsage>> {
     let read_member = |member| {
         let pid = cluster.state(member).1.with_context(|| format!("{member} is not running"))?;
         let threads = ThreadTime::of_process(pid);
         let cpu_time = threads.iter().map(|thread| thread.ran).sum::<Duration>();
-        // Not every system reports per-thread times.
+        // Not every system reports per-thread times, so fall back to the process total if that is higher.
         let cpu_time = cpu_time.max(Usage::of_process(pid).map_or(Duration::ZERO, |usage| usage.cpu));
         Ok(CpuUsage { member, pid, cpu_time, timeslices: threads.iter().map(|thread| thread.turns).sum() })
     };

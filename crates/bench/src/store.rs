@@ -28,7 +28,7 @@ pub enum Workload {
     ConditionalPut,
     /// Read the current state of an object.
     Get,
-    /// Read an object from a member's own state.
+    /// Read an object from the apiserver's local state, which may be stale.
     StaleGet,
     /// List the current state of all objects.
     Range,
@@ -36,13 +36,13 @@ pub enum Workload {
     Watch,
 }
 
-/// The members that the clients connect to.
+/// The apiservers that the clients connect to.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, ValueEnum)]
 #[serde(rename_all = "kebab-case")]
 pub enum Target {
-    /// The leader.
+    /// The Raft leader.
     Leader,
-    /// All members equally.
+    /// All apiservers equally.
     All,
 }
 
@@ -53,7 +53,7 @@ pub struct Options {
     pub workload: Workload,
     /// The number of clients and the duration.
     pub load: Load,
-    /// The members that get the requests.
+    /// The apiservers that get the requests.
     pub target: Target,
     /// The number of connections that the clients share.
     pub connections: usize,
@@ -88,7 +88,7 @@ pub struct MemberCost {
     pub is_leader: bool,
     /// The CPU time per operation, in microseconds.
     pub cpu_micros_per_operation: f64,
-    /// The number of fsyncs of its log during the measurement.
+    /// The number of fsyncs of the apiserver's Raft log during the measurement.
     pub fsyncs: u64,
     /// The memory at the end, in MiB.
     pub resident_mib: f64,
@@ -145,7 +145,7 @@ impl Bench {
         Ok(Report { workload: options.workload, clients: options.load.clients, members: members.collect(), figures })
     }
 
-    /// Measures a workload on existing keys, without per-member costs.
+    /// Measures a workload on existing keys, without measuring the cost for each apiserver.
     pub(super) async fn measure(&self, options: &Options) -> anyhow::Result<Stats> {
         let (leader, _) = wait_for("a Raft leader", || leaders::raft_leader(&self.client)).await?;
         let connections = self.connections(options, leader)?;
@@ -262,7 +262,7 @@ impl load::Client for LoadClient {
             Workload::ConditionalPut => {
                 let mut map = object(number, &self.value);
                 map.metadata.resource_version = std::mem::take(&mut self.version);
-                // Each update must change the object.
+                // The apiserver skips updates that change nothing, so each update must differ.
                 map.data.insert("count".to_owned(), self.count.to_string());
                 self.version = self.put(&resource, map).await?;
                 Ok(())

@@ -1,4 +1,5 @@
-//! The clients of a soak test: writers that own their keys, readers of any key, and watchers of all keys.
+//! The clients that test the store's consistency. Each *key* is a ConfigMap that holds a number. A writer updates its
+//! own keys, a reader reads any key, and a watcher watches all keys.
 
 use std::cell::RefCell;
 use std::time::Duration;
@@ -24,7 +25,7 @@ const VALUE_KEY: &str = "value";
 const READ_PAUSE: Duration = Duration::from_millis(2);
 /// How often the progress of watches is polled.
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
-/// The delay before a read or a marker write is retried.
+/// The delay before retrying a read, or the write that makes watches report their progress.
 const RETRY_DELAY: Duration = Duration::from_millis(50);
 
 fn name(key: usize) -> String {
@@ -116,7 +117,8 @@ impl Writer {
                 (matches!(error, Error::Api(_)) && !is_ambiguous, error.to_string())
             }
         };
-        // No other client writes this key, so a conflict means that an earlier write was lost or applied late.
+        // Read the key back to learn whether the write was applied. No other client writes this key, so a rejection
+        // such as a conflict means that an earlier write was lost or applied late.
         let now = read_with_retry(&self.maps, key).await;
         let mut ledger = ledger.borrow_mut();
         ledger.unknown += u64::from(!rejected);
@@ -154,7 +156,8 @@ pub struct ReadClients {
     pub watchers: usize,
 }
 
-/// Runs all clients until `cancel` is cancelled, and then the watches until they have delivered the last writes.
+/// Runs all clients until `cancel` is cancelled. The watches then keep running until they have delivered the last
+/// writes.
 pub async fn run(
     client: &Client,
     writers: Vec<Writer>,
@@ -230,7 +233,8 @@ async fn watch(
             () = done.cancelled() => break,
         };
         match event {
-            // A relist ends the previous segment. It delivers the current state, not the changes that led to it.
+            // A relist delivers the current state, not the changes that led to it. It therefore ends the current
+            // segment, which is a gapless sequence of events.
             Ok(Event::Begin) => {
                 segment.take().into_iter().for_each(|finished| ledger.borrow_mut().watched_segment(finished))
             }
@@ -248,7 +252,7 @@ async fn watch(
                 Some(key) if object.meta().namespace == NAMESPACE => {
                     ledger.borrow_mut().violation(format!("a watch reported that key {key} was removed"));
                 }
-                // The object belongs to another client.
+                // The deleted object is not one of the keys, so only record the progress.
                 _ => segment.iter_mut().for_each(|segment| segment.reached(revision)),
             },
             Err(error) => {

@@ -1,9 +1,9 @@
 //! A counter that several clients increment concurrently with conditional writes. No increment may be lost or applied
 //! twice, and a read must return a value that was current at some time during the read.
 //!
-//! This is a complete linearizability check. Each value is written once, so it became current after its increment
-//! started and stopped being current before the next increment was acknowledged. A read must overlap that period, and
-//! successive reads must not decrease.
+//! This is a complete linearizability check, because each value is written only once. Value N can be current only
+//! between the start of the increment to N and the acknowledgement of the increment to N+1. A read that returns N must
+//! overlap that period. In addition, successive reads must not decrease.
 
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
@@ -184,8 +184,8 @@ fn value(map: &ConfigMap) -> u64 {
 mod tests {
     use super::*;
 
-    /// Returns the number of violations. `steps` are (value, started, acknowledged) and `reads` are (value, started,
-    /// ended), in milliseconds.
+    /// Returns the number of violations. Each of the `steps` is `(value, started, acknowledged)`, and each of the
+    /// `reads` is `(value, started, ended)`. Times are in milliseconds. `number` is the final value.
     fn check(steps: &[(u64, u64, u64)], reads: &[(u64, u64, u64)], number: u64) -> usize {
         let start = Instant::now();
         let at = |milliseconds| start + Duration::from_millis(milliseconds);

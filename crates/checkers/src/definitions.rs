@@ -76,8 +76,8 @@ pub async fn churn_crd(client: &Client, ledger: &RefCell<Ledger>, done: Cancella
     crd_client.stats
 }
 
-/// Returns the CRD versions for schema `number`. The schema defaults one field named after its number and prunes all
-/// others, so every object shows which schema processed it.
+/// Returns the CRD versions for schema `number`. For example, schema 3 defaults the field `by3` and prunes all other
+/// fields. Every object therefore shows which schema processed it.
 fn versions(number: u64) -> Value {
     let field = json!({"type": "boolean", "default": true});
     let spec = json!({"type": "object", "properties": {format!("by{number}"): field}});
@@ -93,7 +93,7 @@ fn schema_of(object: &Object) -> Option<u64> {
 }
 
 impl CrdClient {
-    /// Returns the client of a random member.
+    /// Returns a client for a random apiserver.
     fn client(&self) -> &Client {
         &self.clients[fastrand::usize(..self.clients.len())]
     }
@@ -134,7 +134,8 @@ impl CrdClient {
         let all = ResourceRef::collection(Kind::CustomResourceDefinition, "");
         let options = WriteOptions::default;
         match self.client().create(&all, manifest(&definition.into()), options()).await {
-            // An earlier attempt was applied after all, with another schema.
+            // An earlier attempt was applied although it reported an error. That attempt had an older schema, so update
+            // the schema.
             Err(error) if error.is(Reason::AlreadyExists) => {
                 let patch = json!({"spec": {"versions": versions(number)}});
                 self.client().patch(&Self::definition(), &patch, options()).await?;
@@ -146,7 +147,7 @@ impl CrdClient {
         self.client().patch(&Self::definition().subresource("status"), &status, options()).await.map(drop)
     }
 
-    /// Creates an object through one random member and reads it through another.
+    /// Creates an object through a random apiserver, and reads it through another random apiserver.
     async fn create_and_read(&mut self) -> Option<String> {
         self.created += 1;
         let oldest = self.acknowledged;
@@ -204,8 +205,8 @@ impl CrdClient {
     }
 }
 
-/// Returns a violation for a not-found error, because every member must serve an acknowledged CRD. Other errors are
-/// caused by faults.
+/// Returns a violation for a not-found error, because every apiserver must serve an acknowledged CRD. Other errors are
+/// ignored, because injected faults can cause them.
 fn not_found_violation(verb: &str, error: &Error) -> Option<String> {
     error.is(Reason::NotFound).then(|| format!("an object was not {verb}: {error}"))
 }

@@ -85,16 +85,18 @@ impl Destination {
     }
 }
 
-/// Returns the pod name in a line of a response. Simulated images include it as in `This is pod kubia-x`.
+/// Returns the pod name in a line of a response. The responses of simulated images contain text such as `This is pod
+/// kubia-x`.
 fn pod_name(line: &str) -> Option<String> {
     let (_, rest) = line.split_once("pod ")?;
     rest.split_whitespace().next().map(str::to_owned)
 }
 
-/// Connects and reports the local address, which nodes use to identify the pod that received the connection.
+/// Connects and reports the local address. Nodes record failed connections by this address, so it later identifies the
+/// pod that received the connection.
 ///
-/// A node may reset the connection before `connect` returns, and the error consumes the socket. A duplicate handle
-/// keeps the local address readable.
+/// A node may reset the connection before `connect` returns, and a failed `connect` consumes the socket. A duplicate
+/// handle keeps the local address readable.
 async fn connect(address: SocketAddr, on_local_address: impl FnOnce(SocketAddr)) -> io::Result<TcpStream> {
     let socket = if address.is_ipv4() { TcpSocket::new_v4() } else { TcpSocket::new_v6() }?;
     let duplicate = std::net::TcpStream::from(socket.as_fd().try_clone_to_owned()?);

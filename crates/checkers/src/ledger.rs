@@ -131,7 +131,8 @@ impl Ledger {
         self.floors[key]
     }
 
-    /// Records a read that returned `revision` and started at `floor`. `source` describes where the read was sent.
+    /// Records a read that returned `revision`. `floor` is the result of [`Self::floor`] when the read started.
+    /// `source` describes where the read was sent.
     pub fn read(&mut self, key: usize, floor: u64, revision: u64, source: &str) {
         self.reads += 1;
         if revision < floor {

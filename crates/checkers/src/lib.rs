@@ -1,8 +1,8 @@
-//! Cluster clients that verify every response, and the recorder of a cluster's history. They do not manage processes,
-//! so the lab, the soak test and the simulation all use them.
+//! Test clients that verify every response from a cluster, and the recorder of a cluster's history. This crate does not
+//! manage processes, so it works with both real and simulated clusters.
 //!
-//! - [`clients`] write, read and watch keys, and [`ledger`] records their responses.
-//! - `counter` is a number that several clients increment. [`Checkers`] runs all these clients together.
+//! - The [`clients`] write, read and watch keys. The [`ledger`] records their responses, and finds inconsistencies.
+//! - `counter` has clients that increment a shared counter. [`Checkers`] runs all these clients together.
 //! - [`traffic`] sends requests in a [`closed_loop`] to a [`Destination`], such as the address of a [`service`].
 //! - [`Recorder`] records the history of the store, and [`agreement`] compares the apiservers.
 //! - `marker` makes watches report their progress.

@@ -10,8 +10,10 @@ const NAME: &str = "squall-marker";
 /// The maximum number of attempts when the write conflicts with another.
 const MAX_ATTEMPTS: usize = 5;
 
-/// Writes a marker and returns its revision. The marker is a Lease transition, because elections make watches report
-/// their progress.
+/// Writes a marker and returns its revision.
+///
+/// The marker increments `leaseTransitions` of a dedicated Lease. Squall's apiserver treats that as a leader election,
+/// and an election makes every watch report its progress.
 pub async fn mark(client: &Client) -> Result<u64, Error> {
     let leases: Api<Lease> = Api::new(client.clone(), NAMESPACE);
     let mut last = Error::Config("no marker write was attempted".to_owned());

@@ -1,4 +1,5 @@
-//! Records the history of a running cluster from the journal: every change, in order, despite failures.
+//! Records the history of a running cluster: every change to the store, in order. The changes come from the journal,
+//! which is the log of writes that each apiserver keeps. If an apiserver fails, the recording continues with another.
 
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
@@ -17,7 +18,7 @@ use tokio::task::JoinSet;
 
 use crate::marker::mark;
 
-/// The recorded kinds, by the collection in their store keys.
+/// The recorded kinds, by the first segment of their store keys, such as `pods`.
 static KINDS: LazyLock<BTreeMap<String, Kind>> =
     LazyLock::new(|| Subject::kinds().into_iter().map(|kind| (kind.info().plural_group(), kind)).collect());
 /// The namespace of the leader election Leases. Node Leases are not recorded.
@@ -78,7 +79,8 @@ struct Recorded {
     /// The initial state of the journal.
     start: World,
     changes: BTreeMap<u64, Change>,
-    /// The authors of the recorded changes and of every write by an elected leader.
+    /// Who made each write, by revision. This covers all recorded changes, and also the writes of an elected controller
+    /// to kinds that are not recorded.
     authors: BTreeMap<u64, Author>,
     latest: World,
     /// The last revision of the journal, or `None` until its initial state has been read.
@@ -251,7 +253,7 @@ async fn record(mut journal: Journal, shared: Arc<Shared>, start: Instant) -> Er
     loop {
         let applied = match journal.next().await {
             Ok(Some(step)) => shared.recorded().apply_step(step, journal.player(), start.elapsed()),
-            // A followed journal ends only with an error.
+            // This does not happen in follow mode, where the journal ends only with an error.
             Ok(None) => continue,
             Err(error) => return error,
         };

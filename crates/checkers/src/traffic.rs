@@ -53,7 +53,7 @@ impl Tally {
     }
 }
 
-/// Returns the version in a response body, which is its third word.
+/// Returns the version in a response body. It is the third word, as in `This is v1 running in pod kubia-x`.
 #[must_use]
 pub fn version_of(response: &str) -> &str {
     response.split(' ').nth(2).unwrap_or_default()
@@ -133,7 +133,7 @@ impl Traffic {
     /// Like [`Self::stop`], but also returns every recorded request.
     pub async fn stop_with_requests(mut self) -> (Tally, Vec<Request>) {
         self.log.lock().is_stopped = true;
-        // Each request has its own timeout.
+        // This cannot hang, because each request has its own timeout.
         while self.clients.join_next().await.is_some() {}
         let mut log = self.log.lock();
         (log.tally.clone(), log.requests.take().unwrap_or_default())

@@ -13,11 +13,12 @@ use super::trace::{self, Trace};
 
 /// The behavior of a controller without faults.
 pub struct Baseline {
-    /// The expected state at the end of each phase.
+    /// The expected state at the end of each phase. The phases of a run are the controller's startup, each user step,
+    /// and the final cleanup.
     pub state_diff: StateDiff,
     /// The fault plans to run.
     pub plans: Vec<Plan>,
-    /// The peak number of concurrent child objects in each group.
+    /// For each group of interchangeable child objects, such as `Pod web-*`, the most that existed at once.
     pub peaks: BTreeMap<String, usize>,
     /// The maximum number of deletions of each object.
     pub deletions: Deletions,
@@ -39,7 +40,8 @@ impl Baseline {
         Self { plans: plan::all(&traces, &state_diff), state_diff, peaks, deletions, watched, traces }
     }
 
-    /// Checks the intermediate behavior of a run against the baseline: duplicate children and unexpected deletions.
+    /// Checks what happened during a run, as opposed to its end state. Finds duplicate children and deletions that the
+    /// baseline does not have.
     pub fn check(&self, trace: &Trace) -> Option<Violation> {
         let duplicate = rules::second_child(rules::peaks(trace, &self.state_diff), &self.peaks);
         duplicate.or_else(|| rules::destroys(rules::deletions(trace, &self.state_diff), &self.deletions))

@@ -12,7 +12,8 @@
 //!    the objects stop changing and records this *settled state*.
 //! 2. It derives a list of [`Plan`]s from the requests in the baseline runs. A plan is one fault at one *fault point*,
 //!    which is a write or a watch event.
-//! 3. It runs each plan on a new cluster, compares the settled states with the baseline, and checks the other rules.
+//! 3. It runs each plan on a new cluster. It compares the settled states with the baseline, and checks rules such as
+//!    "no duplicate children".
 //! 4. It repeats each failing plan with fewer steps, and returns the [`Finding`]s in a [`Report`].
 //!
 //! # Modules
@@ -23,7 +24,7 @@
 //! | `run`, `program`, `trace` | Perform one run, start and kill the controller, and record its requests |
 //! | `baseline`, `plan` | Summarize the baseline runs and derive the plans |
 //! | `state_diff`, `rules` | Compare settled states and check the rules |
-//! | `search` | Run all plans and shrink those that fail |
+//! | `search` | Run all plans, and find the fewest steps that reproduce each failure |
 //! | `report` | Format the result as text, JSON or JUnit XML |
 //!
 //! The apiserver injects the faults, through [`squall_lab::tap`]. The command line is in `ctl`.

@@ -1,4 +1,5 @@
-//! Sorts a controller's manifests into what it needs before it starts and what its users create.
+//! Splits a controller's manifests into two groups: the objects that must exist before the controller starts, and the
+//! objects that its users create.
 
 use serde_json::Value;
 
@@ -35,7 +36,8 @@ fn kind(object: &Value) -> &str {
 }
 
 impl Project {
-    /// Adds the objects in `documents`. The user objects of each file become one step.
+    /// Adds the objects in `documents` to the project. CRDs and RBAC objects become setup actions. The other objects of
+    /// each file become one step.
     pub fn add_manifests(&mut self, documents: &[Document], source: ManifestSource) {
         let all = documents.iter().flat_map(|document| &document.objects);
         let definitions: Vec<&Value> = all.filter(|object| kind(object) == CRD_KIND).collect();
@@ -54,7 +56,7 @@ impl Project {
 }
 
 impl Document {
-    /// Returns an action that applies the selected objects, or the file itself if all its objects are selected.
+    /// Returns an action that applies the selected objects. If all objects are selected, the action is `apply -f FILE`.
     fn apply_action(&self, is_selected: impl Fn(&Value) -> bool) -> Option<UserAction> {
         let selected: Vec<_> =
             self.objects.iter().filter(|it| is_selected(it)).filter_map(Value::as_object).cloned().collect();

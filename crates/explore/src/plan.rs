@@ -1,5 +1,7 @@
-//! Derives fault plans from the baseline runs. A plan is one fault at one fault point: a write or watch event that
-//! every baseline run contains. Does no I/O.
+//! Derives fault plans from the baseline runs, which are runs without faults. This module does no I/O.
+//!
+//! A *plan* is one fault at one *fault point*, which is a write or watch event that every baseline run contains. A
+//! *step* is a user action. A *phase* is the controller's startup (0), one step, or the final cleanup.
 
 use std::collections::BTreeSet;
 use std::fmt::{self, Display};
@@ -17,20 +19,21 @@ use super::trace::{self, STEP_USER, Trace};
 pub enum FaultType {
     /// The controller is killed after a write is applied.
     CrashAfter,
-    /// Starting at an event, the controller sees no changes of that kind until the cluster settles.
+    /// Starting at an event, the controller sees no changes to objects of the event's kind until the cluster settles.
     Hold,
-    /// The controller never sees a step's change to an object, because the next step changes the object again.
+    /// The controller never sees a step's change to an object. The event is withheld until the next step has changed
+    /// the object again.
     Miss,
     /// A write is applied, but the connection breaks before the response.
     LoseResponse,
     /// The next step starts while a write is in flight.
     Hurry,
-    /// Starting at an event, the controller sees no changes of that kind until the next step has run.
+    /// Starting at an event, the controller sees no changes to objects of the event's kind until the next step has run.
     Lag,
     /// The controller restarts after a step and lists the state from before that step.
     Rewind,
-    /// Like [`Self::Rewind`], but only the kind that the previous step changed is stale, as of that change. Each kind
-    /// has its own watch cache.
+    /// Like [`Self::Rewind`], but further back and for one kind only. The kind that the previous step changed is listed
+    /// as of that change. This is possible because each kind has its own watch cache.
     RewindFar,
     /// The controller cannot renew its Lease, and a second instance takes over before a step.
     Rival,
@@ -38,8 +41,7 @@ pub enum FaultType {
     CrashBefore,
     /// A write fails with this HTTP status code.
     ErrorResponse(i32),
-    /// Starting at an event, the controller sees no changes of that kind until the cluster settles, and must then
-    /// relist.
+    /// Like [`Self::Hold`], but the watch then expires, so the controller must relist.
     Skip,
     /// A write is delayed until everything else has settled.
     Delay,
@@ -76,7 +78,8 @@ pub struct Plan {
 }
 
 impl FaultType {
-    /// Returns the action that the tap takes at the fault point, if the fault has one.
+    /// Returns what the apiserver does to the intercepted request or event at the fault point. Returns `None` for a
+    /// fault that applies to a whole phase.
     pub(super) const fn tap_action(self) -> Option<Action> {
         Some(match self {
             Self::CrashAfter => Action::Crash(CrashSide::After),
@@ -152,8 +155,8 @@ pub fn all(traces: &[Trace], state_diff: &StateDiff) -> Vec<Plan> {
         for write in writes.iter().map(|(write, _)| write).collect::<BTreeSet<_>>() {
             let conflicts = writes.iter().all(|(other, call)| !write.matches(other) || may_conflict(call));
             for at in occurrences_to_test(write, traces, phase_index) {
-                // Only the first write needs `CrashBefore`: a crash before any other write equals a crash after the
-                // previous one.
+                // Only the first write needs `CrashBefore`. A crash before any later write is equivalent to a crash
+                // after the previous write.
                 let is_first = at.number == Some(1) && writes.first().is_some_and(|(first, _)| first == write);
                 let always = [FaultType::CrashAfter, FaultType::LoseResponse, FaultType::Delay].into_iter();
                 let always = always.chain((!overwritten.is_empty()).then_some(FaultType::Hurry));
@@ -199,8 +202,8 @@ pub fn all(traces: &[Trace], state_diff: &StateDiff) -> Vec<Plan> {
     plans.into_iter().collect()
 }
 
-/// Returns the occurrences of `position` to test in a phase: the first, the second, and the last that all runs reach.
-/// The occurrences in between are assumed to behave like the second.
+/// Returns the occurrences of `position` to test in a phase. These are the first, the second, and the last occurrence
+/// that all runs reach. The occurrences in between are assumed to behave like the second.
 fn occurrences_to_test(position: &Position, traces: &[Trace], phase_index: usize) -> Vec<Position> {
     let count = |trace: &Trace| {
         let entries = trace.phases.get(phase_index).map(|phase| trace.entries_of(phase)).unwrap_or_default();
@@ -216,14 +219,15 @@ fn occurrences_to_test(position: &Position, traces: &[Trace], phase_index: usize
     numbers.into_iter().map(|number| Position { number: Some(number), ..position.clone() }).collect()
 }
 
-/// Returns the revisions of the user changes in a phase whose objects the next step changes again.
+/// Returns the revisions of those user changes in a phase that the next step overwrites by changing the same object.
 fn overwritten(trace: &Trace, phase_index: usize) -> BTreeSet<u64> {
     let by_users = |phase_index: usize| {
         let changes = trace.phases.get(phase_index).into_iter().flat_map(|phase| trace.changes_of(phase));
         changes.filter(|change| change.user == STEP_USER)
     };
     let changed_again: BTreeSet<_> = by_users(phase_index.saturating_add(1)).map(|change| &change.key).collect();
-    // An object that waits for a finalizer cannot be recreated before the controller has seen its deletion.
+    // Skip objects that are waiting for a finalizer. The controller must see their deletion before they can be
+    // recreated, so it cannot miss the change.
     let changed =
         by_users(phase_index).filter(|it| changed_again.contains(&it.key) && it.meta("deletionTimestamp").is_empty());
     changed.map(|change| change.revision).collect()

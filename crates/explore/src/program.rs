@@ -12,11 +12,11 @@ use squall_cluster::{ClientCommand, ClientProcess, Cluster, Guest, MemberName, R
 use super::project::Project;
 use super::trace::INSTANCE_GROUP_PREFIX;
 
-/// The member that runs Squall's built-in controllers.
+/// The cluster process that runs Squall's built-in controllers.
 const BUILT_IN_CONTROLLERS: MemberName = MemberName { role: Role::ControllerManager, index: 0 };
-/// The restart delay after the controller exits on its own, multiplied by the number of exits.
+/// The restart delay after the controller first exits on its own. The delay grows linearly with the number of exits.
 const RESTART_BACKOFF: Duration = Duration::from_millis(200);
-/// The maximum number of log bytes read, and of lines shown, on each side of a fault.
+/// The limits for the log excerpt before and after a fault: the bytes to read, and the lines to show.
 const LOG_CONTEXT_BYTES: u64 = 4_096;
 const LOG_CONTEXT_LINES: usize = 8;
 /// The maximum number of characters shown of a log line.

@@ -60,7 +60,8 @@ pub struct Project {
     #[serde(rename = "idleTimeout", alias = "patience", with = "duration")]
     #[cfg_attr(test, schemars(with = "schema::Duration"))]
     pub idle_timeout: Duration,
-    /// Kinds and fields that may differ between runs or remain at the end, such as `Secret` or `Box.status.attempts`.
+    /// Kinds and fields to exclude from the checks, such as `Secret` or `Box.status.attempts`. They may differ between
+    /// runs, and such objects may remain after the cleanup.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub ignore: Vec<String>,
     /// User-defined rules.
@@ -176,7 +177,8 @@ impl Project {
         })
     }
 
-    /// Returns the phases of a run with their numbers. The start is 0, and steps count from 1.
+    /// Returns the phases of a run with their numbers. The controller's startup is phase 0, the steps count from 1, and
+    /// the cleanup comes last.
     pub(super) fn phases(&self) -> Vec<(usize, Phase<'_>)> {
         let is_selected =
             |(number, _): &(usize, Phase<'_>)| self.only.as_ref().is_none_or(|only| only.contains(number));

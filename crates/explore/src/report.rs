@@ -1,5 +1,5 @@
-//! The result of an exploration, formatted as text, JUnit XML or JSON. The JSON reports of several shards can be
-//! merged.
+//! The result of an exploration, formatted as text, JUnit XML or JSON. An exploration can be split into shards that run
+//! on several machines, and their JSON reports can be merged.
 
 use std::fmt::Write as _;
 
@@ -19,11 +19,11 @@ pub struct Report {
     pub program: String,
     /// The rule violations.
     pub findings: Vec<Finding>,
-    /// The plans that were run.
+    /// The plans that were run. A plan is one fault at one of the controller's writes or watch events.
     pub tried: Vec<PlanResult>,
-    /// The number of plans that did not fit in the budget.
+    /// The number of plans that were not run, for example because the time budget ran out.
     pub untried: usize,
-    /// Whether the baseline runs had no fault points.
+    /// Whether there were no plans, because the runs without faults had no write or event at which to inject one.
     pub unplanned: bool,
     /// The fields that differ even between runs without faults.
     pub not_compared: Vec<String>,

@@ -1,5 +1,6 @@
-//! Support for generating the JSON Schemas in `docs/reference/schemas`. It describes what the derive cannot see: key
-//! aliases, and types with their own serialization. To update the files, run the tests with `UPDATE_EXPECT=1`.
+//! Support for generating the JSON Schemas in `docs/reference/schemas`. This module adds what `#[derive(JsonSchema)]`
+//! cannot infer: key aliases, and types with custom serialization. To update the files, run the tests with
+//! `UPDATE_EXPECT=1`.
 
 use std::borrow::Cow;
 use std::path::{Path, PathBuf};

@@ -1,5 +1,7 @@
-//! Compares the objects of a run with the baseline runs. Ignores what differs between any two runs: generated names,
-//! UIDs, timestamps, addresses, and every field on which the baseline runs disagree. Does no I/O.
+//! Compares the objects of a run with those of the baseline runs, which have no faults. This module does no I/O.
+//!
+//! The comparison ignores what differs between any two runs: generated names, UIDs, timestamps and addresses. It also
+//! ignores every field on which the baseline runs disagree.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::fmt::{self, Display};
@@ -10,12 +12,13 @@ use squall_lab::tap::name_pattern;
 
 use super::trace::Trace;
 
-/// Kinds that are not compared, because they record history or are split into objects arbitrarily.
+/// Kinds that are not compared. They either record history, or their content is split into objects arbitrarily, as for
+/// EndpointSlices.
 const HISTORY_KINDS: [&str; 5] =
     ["ControllerRevision", "CustomResourceDefinition", "EndpointSlice", "IPAddress", "VolumeAttachment"];
 /// Kinds that intentionally outlive the objects that use them.
 pub const RETAINED_KINDS: [&str; 2] = ["PersistentVolumeClaim", "PersistentVolume"];
-/// Fields that record history, scheduler placement or the identity of the cluster.
+/// Incidental fields, which are not compared. They record history, scheduler placement or the identity of the cluster.
 const INCIDENTAL_FIELDS: [&str; 13] = [
     "ca.crt",
     "collisionCount",
@@ -53,7 +56,8 @@ struct SnapshotKey {
     kind: &'static str,
 }
 
-/// The settled state of each phase in the baseline runs, and the rules for comparing other runs with it.
+/// The expected state after each phase (startup, step or cleanup), and the rules for comparing other runs with these
+/// states.
 #[derive(Debug, Default)]
 pub struct StateDiff {
     ignored: Vec<String>,
@@ -109,7 +113,8 @@ impl StateDiff {
                 let snapshot = state_diff.snapshot(state, &aliases);
                 let first = state_diff.snapshots.entry(number).or_insert_with(|| snapshot.clone());
                 for Difference { object_name, path, mismatch, .. } in differences(&snapshot, first) {
-                    // A generated map key differs in every run, so mask the whole map.
+                    // A field that exists in only one run is probably a generated map key, which differs in every run.
+                    // Ignore the whole map in that case.
                     let is_generated_key = mismatch.is_one_sided();
                     let parent =
                         path.rsplit_once('.').filter(|_| is_generated_key).map(|(parent, _)| parent.to_owned());
@@ -127,7 +132,8 @@ impl StateDiff {
         found.retain(|it| {
             !self.masked.iter().any(|(object_name, path)| *object_name == it.object_name && is_within(&it.path, path))
         });
-        // If a step started before the previous step settled, a retained object may never have been needed.
+        // If a step started before the previous step settled, the controller may have skipped a state that needs a
+        // volume. Retained kinds may then legitimately differ.
         if trace.phases.iter().any(|phase| phase.settled.is_none()) {
             found.retain(|it| !RETAINED_KINDS.contains(&it.kind));
         }
@@ -188,7 +194,8 @@ impl Aliases {
         format!("{} {}", change.kind.info().kind, qualified_name.trim_start_matches('/'))
     }
 
-    /// Replaces the names and UIDs in `text` with their aliases, including where they start or end a longer word.
+    /// Replaces the names and UIDs in `text` with their aliases. This includes a name at the start of a longer word,
+    /// and a UID at the end of one.
     pub fn of(&self, text: &str) -> String {
         let is_separator = |character: char| !character.is_ascii_alphanumeric() && character != '-';
         let replaced = text.split_inclusive(is_separator).map(|piece| {
@@ -214,7 +221,8 @@ fn is_compared(change: &Change) -> bool {
     !HISTORY_KINDS.contains(&kind) && !is_old_version && !APISERVER_USERS.contains(&change.user.as_str())
 }
 
-/// Returns the object with its incidental fields reduced to their meaning, such as whether it is being deleted.
+/// Returns a copy of the object in which run-specific values are replaced by comparable ones. For example, the deletion
+/// timestamp becomes `isBeingDeleted`.
 fn normalize(change: &Change) -> Value {
     let mut object = Value::clone(&change.object);
     let generation = object["metadata"]["generation"].clone();
@@ -237,7 +245,7 @@ fn is_within(path: &str, other: &str) -> bool {
 }
 
 fn is_incidental(path: &str, name: &str) -> bool {
-    // User data may have fields with these names too.
+    // Under `.data` and `.spec`, fields named `message` or `generation` are user data, and must be compared.
     let is_content =
         [".data", ".spec"].iter().any(|it| is_within(path, it)) && ["message", "generation"].contains(&name);
     !is_content && INCIDENTAL_FIELDS.contains(&name)
@@ -355,8 +363,8 @@ mod tests {
 
     use super::*;
 
-    /// Returns a run in which the controller creates a pod with a generated name, a pod with an invented name, and a
-    /// pod that refers to both.
+    /// Returns a run in which the controller creates three pods. The first has a `generateName`, the second has a
+    /// random name that the controller chose, and the third refers to both.
     fn run(random: &str, edit: impl Fn(&mut Value)) -> Trace {
         let generated = format!("web-{random}");
         let uid = format!("{random}aaa-1111-2222-3333-444444444444");

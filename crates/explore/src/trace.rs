@@ -1,4 +1,7 @@
-//! The record of a run: every object change and every stage of the controller's requests, divided into phases.
+//! The record of a run: every object change, and every stage of the controller's requests. The requests come from the
+//! *tap*, which intercepts them in the apiserver.
+//!
+//! The record is divided into *phases*: the controller's startup, each user step, and the final cleanup.
 
 use std::ops::Range;
 
@@ -8,7 +11,8 @@ use squall_server::faults::taps::{Call, Stage};
 
 /// The user that runs the steps.
 pub const STEP_USER: &str = "admin";
-/// The prefix of the group that identifies one instance of the controller.
+/// The prefix of the user group that identifies one process (instance) of the controller. The instance number follows
+/// it.
 pub const INSTANCE_GROUP_PREFIX: &str = "squall:life:";
 
 /// The record of a run.

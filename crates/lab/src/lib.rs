@@ -1,10 +1,13 @@
 //! The crash lab: injects faults into clusters and records the results.
 //!
 //! - [`scenario`] defines what users do, which [`faults`] occur when, and what is expected.
-//! - [`runner`] runs a scenario on its own cluster. The referee judges the run, and [`report`] formats the result.
-//! - [`random`] generates scenarios. [`demo`] is a rollout under load in which both leaders are killed.
-//! - [`soak`] tests the store for any length of time.
-//! - [`tap`] injects faults into individual requests, and [`objects`] watches objects of every kind.
+//! - [`runner`] runs a scenario on a new cluster. The referee (the `squall-referee` crate) checks the recorded run, and
+//!   [`report`] formats the result.
+//! - [`random`] generates scenarios.
+//! - [`demo`] is a rollout under load, during which the Raft leader and the controller leader are killed.
+//! - [`soak`] is a long-running test of the store under faults.
+//! - [`tap`] intercepts individual API requests to inject faults into them.
+//! - [`objects`] watches objects of every kind.
 //! - [`help`] formats the examples in command help.
 
 pub mod demo;

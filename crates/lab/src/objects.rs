@@ -1,5 +1,5 @@
-//! Follows the journal and provides every change and the latest state of objects as JSON. Covers every kind, including
-//! custom resources.
+//! Follows an apiserver's journal, which is its log of all writes to the store. Provides every change, and the latest
+//! state of each object, as JSON. This covers every kind, including custom resources.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -70,7 +70,7 @@ pub struct ObjectLog {
     pub revision: u64,
     /// The error that stopped the reading, if any.
     pub failure: Option<String>,
-    /// The custom kinds, by collection name.
+    /// The custom kinds, by CRD name, such as `widgets.example.com`.
     custom_kinds: BTreeMap<String, Kind>,
 }
 
@@ -95,7 +95,7 @@ impl Objects {
         Self { read, _task: task }
     }
 
-    /// Returns what has been read so far. Reading pauses while the guard is held.
+    /// Returns what has been read so far. The background task cannot add changes while the guard is held.
     pub fn read(&self) -> MutexGuard<'_, ObjectLog> {
         self.read.lock()
     }

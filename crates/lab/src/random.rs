@@ -13,7 +13,7 @@ const ARM: &str = "random";
 const VERSIONS: [&str; 3] = ["luksa/kubia:v1", "luksa/kubia:v2", "luksa/kubia:v4"];
 /// The range of fault durations, in milliseconds.
 const FAULT_DURATION_MS: std::ops::Range<u64> = 1_500..4_000;
-/// The range of pauses between two faults of a track or two user actions, in milliseconds.
+/// The range of the pause between consecutive faults, and between consecutive user actions, in milliseconds.
 const PAUSE_MS: std::ops::Range<u64> = 500..3_000;
 /// The timeout for reaching the final state.
 const TIMEOUT: Duration = Duration::from_secs(90);
@@ -27,7 +27,8 @@ pub fn scenario(seed: u64, duration: Duration) -> Scenario {
         wait_for_rollout(None),
         Step::Load(StartLoad { load: Load::of(DEPLOYMENT, 2), within: TIMEOUT }),
     ];
-    // Faults within a track never overlap, so that each fault finds its victim.
+    // Each track is a separate sequence of faults that never overlap. This way, a process fault does not target a
+    // process that an earlier fault has already stopped.
     for (track, name) in [(Track::Processes, "process"), (Track::Others, "other")] {
         let generated = faults(&mut random, duration, track);
         let named = generated.map(|(number, step)| FaultStep { name: format!("{name}-{number}"), ..step });

@@ -1,5 +1,9 @@
-//! The soak test: clients write and read while apiservers are killed, frozen, restarted and partitioned at random. No
-//! acknowledged write may be lost, no read may return older data than an earlier read, and no watch may miss a change.
+//! The soak test: clients write and read while apiservers are killed, frozen, restarted and partitioned at random. It
+//! checks that:
+//!
+//! - No acknowledged write is lost.
+//! - No read returns older data than an earlier read.
+//! - No watch misses a change.
 //!
 //! A soak is a scenario generated from a seed.
 
@@ -64,7 +68,7 @@ pub struct Report {
     pub violations: Vec<String>,
     /// The number of acknowledged writes.
     pub acknowledged: u64,
-    /// The number of writes without a response, whose outcome was read back.
+    /// The number of writes that got no response. A later read determined whether each one was applied.
     pub unknown: u64,
     /// The number of reads that were checked.
     pub reads: u64,
@@ -72,7 +76,7 @@ pub struct Report {
     pub watched: u64,
     /// The number of faults of each kind.
     pub faults: Vec<(String, u64)>,
-    /// The time from the first process to the verdict, in seconds.
+    /// The time from the start of the first process until the outcome was known, in seconds.
     pub seconds: f64,
     /// The longest time in which no write was acknowledged, in seconds.
     pub longest_silence_seconds: f64,
@@ -89,7 +93,7 @@ enum FaultDuration {
 /// Generates a fault of one kind.
 type Generator = fn(&mut Rng, apiservers: usize) -> Fault;
 
-/// The kinds of faults.
+/// The kinds of faults, as `(name, duration, generator)`.
 const KINDS: [(&str, FaultDuration, Generator); 9] = [
     ("kill-leader", FaultDuration::Instant, |_, _| Fault::Kill(Kill::of(Victim::RaftLeader))),
     ("kill-one", FaultDuration::Random, |random, count| Fault::Kill(Kill::of(random_member(random, count)))),
@@ -114,7 +118,7 @@ fn isolate(random: &mut Rng, apiservers: usize) -> Cut {
     Cut::between(LinkEnd::Victim(random_member(random, apiservers)), LinkEnd::Any)
 }
 
-/// Drops the messages from one member to another. Messages in the other direction still arrive.
+/// Drops the messages from one apiserver to another. Messages in the other direction still arrive.
 fn cut_one_way(random: &mut Rng, apiservers: usize) -> Cut {
     let from = random.usize(..apiservers);
     let to = (from + random.usize(1..apiservers.max(2))) % apiservers;
@@ -125,7 +129,7 @@ impl Length {
     fn faults(self) -> u64 {
         match self {
             Self::Work { faults, .. } => faults,
-            // Generate enough faults to fill the time even if each takes the minimum.
+            // Generate enough faults to fill the time, even if each fault takes only the shortest pause.
             Self::Time(time) => {
                 u64::try_from(time.as_millis()).unwrap_or(u64::MAX).min(MAX_DURATION_MS) / PAUSE_MS.start + 1
             }

@@ -1,4 +1,4 @@
-//! Checks a history against every invariant, and computes its minimum and maximum pod counts.
+//! Checks a history of writes against every invariant. Also computes the minimum and maximum pod counts in the history.
 
 use std::fmt::{self, Display};
 use std::ops::RangeInclusive;
@@ -91,8 +91,8 @@ fn writer(invariant: &Invariant, history: &History, revision: u64) -> String {
     }
 }
 
-/// The minimum and maximum pod counts in a part of a history. They are informational, because pods may fail at any
-/// time.
+/// The minimum and maximum pod counts in a part of a history. They are only reported and not checked, because pods may
+/// fail at any time.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Extremes {

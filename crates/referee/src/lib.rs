@@ -1,9 +1,9 @@
-//! The referee: judges the behavior of a cluster. It uses no network, clock or processes, and depends only on the `api`
-//! crate.
+//! The referee: checks a recorded test run, and decides whether the cluster behaved correctly. It uses no network,
+//! clock or processes, and depends only on the `api` crate.
 //!
 //! - [`history`] holds every change to the store.
 //! - [`invariants`] are the rules that every write must satisfy, and [`judge`] applies them to a history.
-//! - [`evidence`] is everything else that was observed during a scenario.
+//! - [`evidence`] is everything else that was observed during the run.
 //! - [`verdict`] combines all of these into an outcome.
 
 pub mod evidence;

@@ -13,7 +13,7 @@ pub struct Conflict {
     pub path: String,
 }
 
-/// What an apply does with fields that other managers own with different values.
+/// What an apply does if it would change a field that another manager owns.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum OnConflict {
     /// The apply is rejected.

@@ -42,8 +42,8 @@ pub struct Manager<'a> {
 }
 
 impl Manager<'_> {
-    /// Returns the time for an entry, truncated to whole seconds as in JSON. Patches go through JSON, so a more precise
-    /// time would make a no-op patch change the entry.
+    /// Returns the time for an entry, truncated to whole seconds. JSON has only that precision, and patches go through
+    /// JSON. With a more precise time, even a no-op patch would change the entry.
     pub(super) fn timestamp(&self) -> Time {
         Time { nanos: 0, ..self.now }
     }
@@ -57,7 +57,7 @@ pub(super) struct Owner {
 }
 
 impl Owner {
-    /// Creates an owner without fields. Its time is set once it changes something.
+    /// Creates an owner without fields. The entry's time stays unset until the manager changes a field.
     pub(super) fn new(manager: &Manager<'_>, operation: Operation, api_version: String) -> Self {
         let entry = ManagedFieldsEntry {
             manager: manager.name.to_owned(),
@@ -125,7 +125,8 @@ pub(super) fn read(entries: &[ManagedFieldsEntry]) -> Option<Vec<Owner>> {
     entries.iter().map(owner).collect()
 }
 
-/// Returns the entries of the owners that have fields: `Apply` entries first, then oldest first.
+/// Returns the entries of the owners that have fields. `Apply` entries come before `Update` entries, and each group is
+/// sorted oldest first.
 pub(super) fn write(mut owners: Vec<Owner>) -> Vec<ManagedFieldsEntry> {
     owners.retain(|owner| !owner.fields.is_empty());
     owners.sort_by_cached_key(|owner| (owner.entry.operation.clone(), age_key(owner)));

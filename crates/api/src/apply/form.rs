@@ -74,18 +74,18 @@ impl<'a> Schema<'a> {
     }
 }
 
-/// How a value is owned.
+/// The granularity at which a value is owned.
 #[derive(Debug, Clone)]
 pub(super) enum Form<'a> {
-    /// Atomically.
+    /// The value is owned as a whole.
     Atomic,
-    /// Field by field, as the schema defines them.
+    /// An object whose fields are owned separately.
     Fields(Schema<'a>),
-    /// A map, key by key. Each value is owned field by field if it has a schema, and atomically otherwise.
+    /// A map whose keys are owned separately. If the values have a schema, their fields are owned separately too.
     Keys(Schema<'a>),
-    /// An associative list, item by item. The keys identify the items.
+    /// An associative list whose items are owned separately. The named key fields identify each item.
     Elements(Vec<&'a str>, Schema<'a>),
-    /// A set, value by value.
+    /// A set whose values are owned separately.
     Values,
 }
 
@@ -130,7 +130,8 @@ impl<'a> Form<'a> {
     }
 }
 
-/// Returns the default value of a list key. In Kubernetes, `protocol` is the only key of a built-in list that has one.
+/// Returns the default value of a key field in an associative list. Among the built-in kinds, only the key `protocol`
+/// has a default.
 fn default_of(key: &str, schema: Schema<'_>) -> Option<Value> {
     match schema {
         Schema::Custom(_) | Schema::Resource(_) => schema.default(key).cloned(),

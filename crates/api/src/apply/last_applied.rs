@@ -19,8 +19,9 @@ fn inherits_last_applied(manager: &Manager<'_>) -> bool {
     manager.name == "kubectl" && manager.subresource != "scale"
 }
 
-/// Returns the fields that `manager` may change regardless of their owners: those in the last-applied annotation whose
-/// values have not changed since. `stripped` removes the fields that cannot be owned.
+/// Returns the fields that `manager` may change regardless of their owners. These are the fields in the last-applied
+/// annotation whose values have not changed since. `stripped` is a function that removes the fields that cannot be
+/// owned.
 pub(super) fn inherited_fields(
     live: &Object,
     before: &Map<String, Value>,
@@ -34,7 +35,7 @@ pub(super) fn inherited_fields(
         return FieldSet::default();
     }
     let last = stripped(last);
-    // The other fields of the object also show up as changed, but they are not in the configuration.
+    // `changed` also contains fields that are not in the last-applied configuration. Subtracting them has no effect.
     let changed = difference(&last, before, schema);
     fields_of(&last, schema).without(&changed.set).without(&changed.removed)
 }

@@ -75,8 +75,9 @@ fn merge_list(
 
 /// Removes the fields in `removed` from an object.
 ///
-/// As in structured-merge-diff, a nested object without any field in `retained` is removed entirely, including its
-/// defaults. The exception is an object with non-empty lists or maps, which may predate all owners.
+/// As in structured-merge-diff, a nested object is removed entirely if `retained` has none of its fields. This also
+/// removes its defaults. An object with non-empty lists or maps is kept, because those may have been set before
+/// ownership was tracked.
 pub(super) fn remove(object: &mut Map<String, Value>, removed: &FieldSet, retained: &FieldSet, schema: Schema<'_>) {
     for (element, set) in removed.children.iter().filter(|(_, set)| !set.is_empty()) {
         let PathElement::Field(name) = element else { continue };
@@ -90,7 +91,8 @@ pub(super) fn remove(object: &mut Map<String, Value>, removed: &FieldSet, retain
     }
 }
 
-/// Returns whether a value has only scalar fields, as defaults do, and no non-empty lists or maps.
+/// Returns whether a value has only scalar fields, and no non-empty lists or maps. Such a value may consist of defaults
+/// only.
 fn has_only_scalars(value: &Value, field: FieldSchema<'_>) -> bool {
     match (Form::of(field, value), value) {
         (Form::Fields(schema), Value::Object(object)) => {

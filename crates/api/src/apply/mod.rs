@@ -1,9 +1,11 @@
 //! Server-side apply: field ownership and the merge of applied configurations. It operates on JSON and does no I/O. The
 //! Kubernetes equivalent is structured-merge-diff.
 //!
-//! - `fields` is a set of fields, and `form` describes how the fields of a type are owned.
+//! - `fields` defines a set of fields.
+//! - `form` determines whether a value is owned as a whole or in parts.
 //! - `walk` finds the fields of a document and the differences between two documents.
-//! - `merge` merges a configuration into a document and removes fields, and `order` orders merged lists.
+//! - `merge` merges a configuration into a document, and removes fields.
+//! - `order` determines the order of items in a merged list.
 //! - `owners` tracks the owners of fields, and `entries` stores them in `managedFields`.
 //! - `last_applied` handles the migration from client-side apply.
 

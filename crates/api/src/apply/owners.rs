@@ -212,7 +212,8 @@ fn with_managed_fields(live: &Object, merged: Map<String, Value>, entries: &[Man
         let metadata = json.entry("metadata").or_insert_with(|| json!({}));
         if let (Value::Object(metadata), Value::Object(original)) = (metadata, original) {
             for (key, value) in original {
-                // Fields that managers own have been merged or removed already.
+                // These metadata fields can have owners, so `merged` already has their correct values. Restore only the
+                // other fields.
                 if !matches!(key.as_str(), "labels" | "annotations" | "finalizers" | "ownerReferences") {
                     metadata.insert(key, value);
                 }
@@ -409,7 +410,8 @@ mod tests {
         assert_eq!(deployment(&relaxed).spec.replicas, Some(7), "the first manager no longer owns it");
     }
 
-    /// Client-side apply has its own manager. Its annotation shows which fields are unchanged since that apply.
+    /// Client-side apply writes as a separate manager. The last-applied annotation shows which fields are unchanged
+    /// since that apply.
     #[test]
     fn kubectl_takes_over_from_client_side_apply() {
         const LAST: &str = "kubectl.kubernetes.io/last-applied-configuration";

@@ -1,4 +1,5 @@
-//! Tests the documented behavior of server-side apply: every ownership [`Shape`] is run through every test case.
+//! Tests the documented behavior of server-side apply. Each test case runs once for each [`Shape`], which is a sample
+//! field such as a map key or an atomic list.
 
 use serde_json::{Value, json};
 use squall_proto::meta::v1::Time;
@@ -35,7 +36,8 @@ fn container_shape(name: &'static str, paths: [&'static str; 2], values: [Value;
     shape(name, paths, values.map(|field| in_container(&field)))
 }
 
-/// Returns a field for each kind of ownership: leaf, map key, field of a list item, and atomic map, struct and list.
+/// Returns a sample field for each kind of ownership: a scalar, a map key, a field of a list item, an atomic map, an
+/// atomic struct and an atomic list.
 fn shapes() -> Vec<Shape> {
     [granular(), atomic(), in_elements(), of_other_kinds()].into_iter().flatten().collect()
 }
@@ -336,7 +338,8 @@ fn every_case_holds_for_every_shape() {
     }
 }
 
-/// Set items have no values that could differ, so each manager owns its own items.
+/// An item of a set is identified by its value, so two managers cannot conflict. Each manager owns the items that it
+/// applied.
 #[test]
 fn set_is_owned_item_by_item() {
     let shape = shape("finalizers", ["/metadata/finalizers", ""], [json!({}), json!({})]);

@@ -169,7 +169,8 @@ pub(super) fn difference(old: &Map<String, Value>, new: &Map<String, Value>, sch
     found
 }
 
-/// Whether a value counts as absent: null, an empty list or map, or an object of only such values.
+/// Returns whether a value counts as absent. That is true for null, an empty list or map, and an object that contains
+/// only such values.
 fn is_absent(value: &Value) -> bool {
     match value {
         Value::Null => true,

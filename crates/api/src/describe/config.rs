@@ -40,6 +40,6 @@ pub fn describe_service_account(layout: &mut Layout, account: &ServiceAccount) {
     let mounts: Vec<String> = account.secrets.iter().map(|secret| secret.name.clone()).collect();
     layout.list("Image pull secrets", &pulls);
     layout.list("Mountable secrets", &mounts);
-    // The cluster creates no tokens.
+    // Squall creates no token Secrets for ServiceAccounts, so this list is always empty.
     layout.list("Tokens", &[]);
 }

@@ -9,7 +9,8 @@ use super::layout::{Layout, format_time};
 use super::probe;
 use crate::table::or_none;
 
-/// Describes the containers. `indent` is the indentation of the heading: empty in a pod, two spaces in a template.
+/// Describes the containers. `indent` is the indentation of the heading. It is empty for a pod, and is two spaces for a
+/// template.
 pub fn describe(
     layout: &mut Layout,
     label: &str,

@@ -1,5 +1,5 @@
-//! Aligns columns like kubectl's descriptions: a column is two characters wider than its widest cell in a block of
-//! adjacent lines.
+//! Aligns columns as `kubectl describe` does. Within a block of adjacent lines, each column is two characters wider
+//! than its widest cell.
 
 use std::collections::BTreeMap;
 use std::fmt::Display;
@@ -99,7 +99,7 @@ impl Layout {
         }
     }
 
-    /// Adds `Controlled By: ReplicaSet/kubia-59d857b444`, if the object has a controller.
+    /// Adds a line such as `Controlled By: ReplicaSet/kubia-59d857b444`, if the object has a controller.
     pub fn controller(&mut self, meta: &ObjectMeta) {
         if let Some(owner) = meta::controller_of(meta) {
             self.field("Controlled By", format_args!("{}/{}", owner.kind, owner.name));
@@ -109,7 +109,7 @@ impl Layout {
     /// Aligns the lines so far. Later lines are aligned separately.
     pub fn flush(&mut self) {
         let mut writer = TabWriter::new(Vec::new()).minwidth(0).padding(PADDING);
-        // Writing to memory cannot fail, and the output is valid UTF-8 because the input is.
+        // Writing to memory cannot fail. The input is valid UTF-8, so the lossy conversion changes nothing.
         let aligned = writer.write_all(self.pending.as_bytes()).ok().and_then(|()| writer.into_inner().ok());
         self.output.push_str(&String::from_utf8_lossy(&aligned.unwrap_or_default()));
         self.pending.clear();
@@ -153,7 +153,7 @@ fn toleration_text(toleration: &Toleration) -> String {
     text
 }
 
-/// Formats a time in UTC like Go's `RFC1123Z`: `Mon, 23 Nov 2026 21:30:07 +0000`.
+/// Formats a time in UTC with Go's `RFC1123Z` layout, for example `Mon, 23 Nov 2026 21:30:07 +0000`.
 #[must_use]
 pub fn format_time(time: &Time) -> String {
     if time.is_zero() {

@@ -5,7 +5,7 @@ use serde_json::Value;
 use super::layout::Layout;
 use crate::kinds::SchemaDefinedObject;
 
-/// The columns, as LimitRange field and heading.
+/// The columns, as `(LimitRange field, heading)`.
 const COLUMNS: [(&str, &str); 5] = [
     ("min", "Min"),
     ("max", "Max"),

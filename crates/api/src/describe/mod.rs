@@ -59,7 +59,8 @@ pub struct Related {
     pub limits: Vec<SchemaDefinedObject>,
 }
 
-/// Describes a pod template with tab-separated cells, as kubectl does for the template of a revision.
+/// Describes a pod template, as `kubectl rollout history` does for one revision. The cells are separated by tabs and
+/// are not aligned.
 #[must_use]
 pub fn describe_template(template: &PodTemplateSpec) -> String {
     let mut layout = Layout::default();
@@ -110,7 +111,8 @@ pub fn describe(object: &Object, related: &Related, now: Timestamp) -> String {
     layout.finish()
 }
 
-/// Describes an object of a schema-defined kind. Commonly used kinds have a dedicated layout.
+/// Describes an object of a built-in kind that is stored generically by its schema, without its own `Object` variant.
+/// The commonly used kinds among these have a dedicated layout.
 fn describe_schema_defined(
     layout: &mut Layout,
     object: &Object,

@@ -31,7 +31,7 @@ pub fn describe(layout: &mut Layout, service: &Service, slices: &[EndpointSlice]
     layout.field_if_set("LoadBalancer Source Ranges", &spec.load_balancer_source_ranges.join(","));
 }
 
-/// Formats the addresses of the load balancer: `127.64.16.1 (VIP)`.
+/// Formats the addresses of the load balancer, such as `127.64.16.1 (VIP)`.
 fn ingress(service: &Service) -> String {
     let text = |ingress: &squall_proto::core::v1::LoadBalancerIngress| {
         let address = if ingress.ip.is_empty() { &ingress.hostname } else { &ingress.ip };
@@ -66,7 +66,7 @@ fn endpoints(port: &ServicePort, slices: &[EndpointSlice]) -> String {
         }
     }
     match addresses.len() {
-        // kubectl prints nothing at all for slices without endpoints.
+        // kubectl prints `<none>` only if there are no slices. For slices without endpoints, it prints an empty string.
         0 if slices.is_empty() => NONE.to_owned(),
         count if count <= MAX_ENDPOINTS => addresses.join(","),
         count => format!("{} + {} more...", addresses[..MAX_ENDPOINTS].join(","), count.saturating_sub(MAX_ENDPOINTS)),

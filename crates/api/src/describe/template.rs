@@ -5,7 +5,7 @@ use squall_proto::core::v1::PodTemplateSpec;
 use super::layout::Layout;
 use super::{containers, volumes};
 
-/// Describes the template as a part of a description.
+/// Adds the `Pod Template:` section to a description.
 pub fn describe(layout: &mut Layout, template: &PodTemplateSpec) {
     layout.line("Pod Template:");
     layout.pairs("  Labels", &template.metadata.labels);

@@ -14,7 +14,7 @@ use crate::kinds::Version;
 pub struct Custom<'a> {
     /// The CRD.
     pub definition: &'a CustomResourceDefinition,
-    /// The compiled version.
+    /// One API version of the CRD, such as `v1`, in the parsed form that the apiserver uses to serve it.
     pub version: &'a Version,
 }
 
@@ -34,7 +34,7 @@ pub fn document(kinds: &[Custom<'_>]) -> Value {
     v3::build(paths, schemas)
 }
 
-/// Returns whether every document needs `message`. These are the metadata, options, status and scale messages.
+/// Returns whether every document needs `message`. That is true for the metadata, options, status and scale messages.
 fn is_shared(message: &&'static Message) -> bool {
     ["meta.v1.", "autoscaling.v1.", "runtime."].iter().any(|package| message.name.starts_with(package))
 }

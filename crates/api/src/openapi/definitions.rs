@@ -1,4 +1,4 @@
-//! Maps messages to OpenAPI definitions: their names and the types of their fields.
+//! Maps protobuf messages to OpenAPI definitions. This covers the name of each definition and the types of its fields.
 
 use std::collections::BTreeSet;
 
@@ -17,7 +17,7 @@ pub(super) struct GroupVersionKind {
 /// The type of a value.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) enum Type {
-    /// A scalar with its type and its format, which may be empty.
+    /// A scalar, as `(type, format)`. The format may be empty.
     Scalar(&'static str, &'static str),
     /// A reference to the definition of this name.
     Reference(String),

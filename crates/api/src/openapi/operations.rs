@@ -22,7 +22,7 @@ pub(super) struct Operation {
     pub(super) action: &'static str,
     /// The kind of the objects.
     pub(super) kind: GroupVersionKind,
-    /// The query parameters, by name and type.
+    /// The query parameters, as `(name, type)`.
     pub(super) parameters: &'static [(&'static str, &'static str)],
     /// The request body.
     pub(super) request: Content,
@@ -115,7 +115,8 @@ pub(super) fn paths(group_version: GroupVersion) -> Vec<Path> {
     Kind::ALL.iter().filter(|kind| group_version.contains(kind.info())).flat_map(described).collect()
 }
 
-/// Returns every path of a kind whose objects and lists have the content `object` and `list`.
+/// Returns every path of a kind. `object` is the body for a single object, and `list` is the body for a list. `parts`
+/// are the kind's subresources.
 pub(super) fn paths_of(info: &'static KindInfo, parts: &[Subresource], object: &Content, list: &Content) -> Vec<Path> {
     let gvk = GroupVersionKind { group: info.group, version: info.version, kind: info.kind };
     let root = format!("/{}", root(info.group, info.version));

@@ -32,8 +32,8 @@ fn definition(schema: &Value) -> Value {
 
 const PRESERVE_UNKNOWN_FIELDS: &str = "x-kubernetes-preserve-unknown-fields";
 
-/// Removes what OpenAPI 2 cannot express, as Kubernetes does: alternatives, `nullable`, and the structure of a value
-/// that preserves unknown fields.
+/// Removes what OpenAPI 2 cannot express, as Kubernetes does. That is `anyOf`, `oneOf`, `not`, `nullable`, and the
+/// structure of a value that preserves unknown fields.
 fn simplify(schema: &mut Map<String, Value>) {
     let alternatives = ["anyOf", "oneOf", "not"];
     let had_alternatives = alternatives.iter().filter(|name| schema.remove(**name).is_some()).count() > 0;

@@ -16,8 +16,8 @@ pub fn check(value: &Value, schema: &Schema, path: &Path, errors: &mut Errors) {
 
 /// Like [`check`], for a value that replaces `old`.
 ///
-/// Unchanged parts are not validated again, so that an object that an earlier schema allowed can still be updated.
-/// Kubernetes calls this `CRDValidationRatcheting`.
+/// Unchanged parts are not validated again. An object that was valid under an earlier schema can therefore still be
+/// updated. Kubernetes calls this `CRDValidationRatcheting`.
 pub fn check_change(value: &Value, old: Option<&Value>, schema: &Schema, path: &Path, errors: &mut Errors) {
     let mut found = Vec::new();
     Validator { name: String::new() }.value(value, old, schema, &mut found);
@@ -26,7 +26,8 @@ pub fn check_change(value: &Value, old: Option<&Value>, schema: &Schema, path: &
     }
 }
 
-/// The maximum number of findings for one value, which keeps the errors from outgrowing the value.
+/// The maximum number of findings for one value. Without a limit, the errors could be much larger than the value
+/// itself.
 const MAX_FINDINGS: usize = 256;
 /// The maximum length of a field path in an error, in bytes. Clients can send keys of any length.
 const MAX_PATH_LEN: usize = 1024;
@@ -320,7 +321,8 @@ impl Validator {
     }
 }
 
-/// The old items of an associative list, by key. The items of other lists cannot be matched with new ones.
+/// The old items of an associative list, by key. For other list types this is empty, because their old items cannot be
+/// matched with new items.
 pub(super) struct OldItems<'a> {
     keys: &'a [String],
     by_keys: BTreeMap<Vec<Option<String>>, &'a Value>,
@@ -371,7 +373,8 @@ impl Type {
 
 /// The reason why a number fails `multipleOf`.
 enum MultipleOfError {
-    /// The factor is invalid. Kubernetes divides an integer by the integer part of the factor, which must be positive.
+    /// The factor is invalid. For an integer value, Kubernetes truncates the factor to an integer, which must then be
+    /// positive.
     InvalidFactor(i64),
     NotMultiple(f64),
 }
@@ -381,7 +384,7 @@ fn multiple_of(value: &Value, number: f64, factor: Option<f64>) -> Option<Multip
     let Some(integer) = value.as_i64() else {
         return ((number / factor).fract() != 0.0).then_some(MultipleOfError::NotMultiple(factor));
     };
-    #[expect(clippy::cast_possible_truncation, reason = "the whole part is meant, and the cast saturates")]
+    #[expect(clippy::cast_possible_truncation, reason = "truncation is intended, and the cast saturates")]
     let by = factor as i64;
     match integer.checked_rem(by) {
         _ if by <= 0 => Some(MultipleOfError::InvalidFactor(by)),

@@ -1,5 +1,6 @@
-//! Builds the CEL declaration of a schema: its types, and the sizes that Kubernetes uses to estimate the cost of a rule
-//! (`SchemaDeclType` in `k8s.io/apiserver/pkg/cel/common`).
+//! Builds the CEL declaration of a schema. A declaration holds the types of the values, and the sizes that Kubernetes
+//! uses to estimate the cost of a rule. The Kubernetes equivalent is `SchemaDeclType` in
+//! `k8s.io/apiserver/pkg/cel/common`.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

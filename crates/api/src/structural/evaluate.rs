@@ -10,7 +10,8 @@ use super::{OldItems, Schema, Type};
 use crate::cel::{Failure, PER_CALL_COST_LIMIT, Patterns, Value};
 use crate::field::{Errors, Path};
 
-/// The cost budget for all rules of one object, about one second. Kubernetes calls it `RuntimeCELCostBudget`.
+/// The cost budget for all rules of one object. It corresponds to about one second of evaluation. Kubernetes calls it
+/// `RuntimeCELCostBudget`.
 const OBJECT_COST_BUDGET: u64 = 10_000_000;
 /// The maximum length of the result of a `messageExpression`, in bytes.
 const MAX_MESSAGE_LEN: usize = 5 * 1024;
@@ -19,7 +20,7 @@ const MAX_MESSAGE_LEN: usize = 5 * 1024;
 pub fn check_rules(value: &Json, old: Option<&Json>, schema: &Schema, path: &Path, errors: &mut Errors) {
     if schema.has_rules {
         let mut evaluator = Evaluator { remaining_budget: OBJECT_COST_BUDGET, patterns: Patterns::default(), errors };
-        // If the budget runs out, an error has been added and the remaining rules are skipped.
+        // The result can be ignored. If the budget ran out, the error is already in `errors`.
         let _ = evaluator.value(value, Old { value: old, is_unchanged: false }, schema, path);
     }
 }
@@ -28,8 +29,8 @@ pub fn check_rules(value: &Json, old: Option<&Json>, schema: &Schema, path: &Pat
 #[derive(Clone, Copy)]
 struct Old<'a> {
     value: Option<&'a Json>,
-    /// Whether the value is unchanged. If so, only transition rules are evaluated, so that an object that violates a
-    /// newer rule can still be changed elsewhere.
+    /// Whether the value is unchanged. If so, only transition rules (those that use `oldSelf`) are evaluated. An object
+    /// that violates a newer rule can then still be changed elsewhere.
     is_unchanged: bool,
 }
 

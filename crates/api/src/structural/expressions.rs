@@ -80,8 +80,8 @@ fn message(text: &str, variables: Vec<Variable>) -> Result<Option<Program>, Comp
     }
 }
 
-/// Returns the declaration of a nested value. A value that its parent's declaration does not expose may still have its
-/// own rules.
+/// Returns the declaration of a nested value. `known` is the declaration from the parent, if the parent exposes the
+/// value. Otherwise a new declaration is built, because the value may still have its own rules.
 pub(super) fn nested_declaration(schema: &Schema, known: Option<&Arc<Declaration>>) -> Option<Arc<Declaration>> {
     known.cloned().or_else(|| declare(schema, schema.is_resource))
 }

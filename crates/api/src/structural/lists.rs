@@ -50,7 +50,7 @@ fn check_map(items: &[Value], keys: &[String], path: &Path, errors: &mut Errors)
     report_duplicates(&identities, path, errors);
 }
 
-/// Reports the second occurrence of each value, but no later ones.
+/// Reports each duplicated value once, at its second occurrence.
 fn report_duplicates(values: &[Value], path: &Path, errors: &mut Errors) {
     let mut seen: BTreeMap<String, usize> = BTreeMap::new();
     for (index, value) in values.iter().enumerate() {

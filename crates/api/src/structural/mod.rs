@@ -1,8 +1,9 @@
 //! Structural schemas: prunes, defaults and validates custom resources.
 //!
-//! A schema is compiled once for each change to its CRD. `rules` defines which schemas are structural, and compiling
-//! any other schema fails. Every operation walks the value and the schema together, so its cost is proportional to the
-//! size of the value.
+//! A schema is compiled once for each change to its CRD. The `rules` module defines which schemas are structural. A
+//! schema that is not structural fails to compile.
+//!
+//! Every operation walks the value and the schema together, so its cost is proportional to the size of the value.
 
 mod check;
 mod compile;
@@ -130,7 +131,7 @@ struct Pattern {
     regex: Regex,
 }
 
-/// The parts of a value that server-side apply owns separately.
+/// The parts of a value that can have separate owners in server-side apply.
 #[derive(Debug)]
 pub(crate) enum Parts<'a> {
     /// The value is atomic.
@@ -146,7 +147,7 @@ pub(crate) enum Parts<'a> {
 }
 
 impl Schema {
-    /// Returns the parts that server-side apply owns separately.
+    /// Returns the parts of a value that can have separate owners in server-side apply.
     pub(crate) fn parts(&self) -> Parts<'_> {
         let is_object = self.types == [Type::Object] || (self.types.is_empty() && !self.properties.is_empty());
         match (&self.list, self.items.as_deref()) {
@@ -181,7 +182,7 @@ impl Schema {
         self.properties.values().chain(self.items.as_deref()).chain(extra)
     }
 
-    /// Returns the name of the type, or an empty string unless there is exactly one.
+    /// Returns the name of the schema's type. Returns an empty string if the schema allows several types or any type.
     fn type_name(&self) -> &'static str {
         if let [kind] = self.types.as_slice() { kind.name() } else { "" }
     }

@@ -41,7 +41,7 @@ impl Walk {
             Value::Object(fields) => self.object(fields, schema, is_resource),
             Value::Array(items) => {
                 let element = schema.and_then(|schema| schema.items.as_deref());
-                // If a list preserves unknown fields, so do its items that have no schema.
+                // If a list preserves unknown fields and has no item schema, its items are left unchanged.
                 if element.is_none() && schema.is_some_and(|schema| schema.preserves_unknown) {
                     return;
                 }

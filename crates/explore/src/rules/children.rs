@@ -14,8 +14,8 @@ pub struct Peak {
     names: Vec<String>,
 }
 
-/// Returns the peak of each group. A group consists of the children with the same owner, generated name prefix and
-/// labels.
+/// Returns, for each group, the most children that existed at once. A group consists of the children with the same
+/// owner, generated name prefix and labels.
 pub fn peaks(trace: &Trace, state_diff: &StateDiff) -> BTreeMap<String, Peak> {
     let aliases = state_diff.aliases(&trace.changes);
     let mut groups: HashMap<&str, (String, String)> = HashMap::new();
@@ -25,7 +25,8 @@ pub fn peaks(trace: &Trace, state_diff: &StateDiff) -> BTreeMap<String, Peak> {
         let object_name = aliases.object_name(change);
         let meta = &change.object["metadata"];
         if change.is_new && change.user == trace.user && object_name.contains('*') {
-            // The pods of a DaemonSet differ only in their node affinity.
+            // Include the affinity, so that the pods of a DaemonSet, which differ only in that field, are separate
+            // groups.
             let identity =
                 format!("{} {} {}", meta["ownerReferences"], meta["labels"], change.object["spec"]["affinity"]);
             groups.insert(&change.key, (object_name, identity));
@@ -48,7 +49,7 @@ pub fn peaks(trace: &Trace, state_diff: &StateDiff) -> BTreeMap<String, Peak> {
     peaks
 }
 
-/// Rule `second-child`: a group that has one child in the baseline never has two at once.
+/// Rule `second-child`: if a group has at most one child in the runs without faults, it never has two at once.
 pub fn second_child(peaks: BTreeMap<String, Peak>, baseline: &BTreeMap<String, usize>) -> Option<Violation> {
     let (object_name, peak) =
         peaks.into_iter().find(|(object_name, peak)| peak.children > 1 && baseline.get(object_name) == Some(&1))?;

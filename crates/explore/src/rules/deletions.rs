@@ -10,7 +10,8 @@ use crate::trace::Trace;
 pub type Deletions = BTreeMap<(usize, String), usize>;
 
 /// Counts the deletions in a run. Skips objects with generated names, which are replaceable. Stops at the first phase
-/// that did not settle, because the run diverges from the baseline there.
+/// after which the cluster did not settle, because the counts are not comparable with the runs without faults from
+/// there on.
 pub fn deletions(trace: &Trace, state_diff: &StateDiff) -> Deletions {
     let aliases = state_diff.aliases(&trace.changes);
     let mut uids = BTreeMap::<String, BTreeSet<&str>>::new();
@@ -35,7 +36,8 @@ pub fn deletions(trace: &Trace, state_diff: &StateDiff) -> Deletions {
     counts
 }
 
-/// Rule `destroys`: the controller deletes nothing that it keeps in the baseline, even if it recreates the object.
+/// Rule `destroys`: the controller deletes no object that it keeps in the runs without faults. Recreating the object
+/// afterwards does not excuse the deletion.
 pub fn destroys(deletions: Deletions, baseline: &Deletions) -> Option<Violation> {
     let ((_, object_name), _) =
         deletions.into_iter().find(|(key, count)| *count > baseline.get(key).copied().unwrap_or(0))?;

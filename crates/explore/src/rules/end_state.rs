@@ -1,4 +1,4 @@
-//! Rules about the objects that exist when the cluster has settled.
+//! Rules about the objects that exist when the cluster has settled, which means that objects have stopped changing.
 
 use std::time::Duration;
 
@@ -6,7 +6,7 @@ use super::violation::{MAX_LISTED, Violation};
 use crate::state_diff::{Difference, RETAINED_KINDS, StateDiff};
 use crate::trace::{STEP_USER, Trace};
 
-/// Rule `same-end`: a phase ends in the same state as in the baseline.
+/// Rule `same-end`: each step ends in the same state as in the runs without faults.
 pub fn same_end(differences: &[Difference], waited: Duration) -> Option<Violation> {
     let mut texts: Vec<String> = differences.iter().take(MAX_LISTED).map(Difference::to_string).collect();
     texts.extend(differences.len().checked_sub(MAX_LISTED).filter(|more| *more > 0).map(|more| format!("{more} more")));

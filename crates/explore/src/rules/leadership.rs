@@ -1,4 +1,4 @@
-//! Detects writes from an instance that has lost its leadership.
+//! Detects writes from a process (instance) of the controller that has lost its leadership.
 
 use std::collections::HashMap;
 use std::time::Instant;

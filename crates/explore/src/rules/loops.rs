@@ -12,9 +12,9 @@ use crate::trace::{self, Trace};
 
 /// A controller that exceeds this request rate while nothing changes is in a hot loop.
 const MAX_IDLE_REQUESTS_PER_SECOND: f64 = 10.0;
-/// A controller that changes one object more often than this in one phase is in a loop.
+/// A controller that changes one object more often than this during one step is in a loop.
 const MAX_CHANGES_PER_OBJECT: usize = 100;
-/// The maximum number of tap entries in a run.
+/// The maximum number of recorded request stages and watch events in a run.
 const MAX_TAP_ENTRIES: usize = 50_000;
 /// A controller whose write is rejected this many times is in a loop.
 const REJECTION_LOOP_THRESHOLD: usize = 5;

@@ -1,7 +1,7 @@
-//! The rules that a controller must follow. They are checked against the journal, and against the responses and events
-//! that the controller received. Does no I/O.
+//! The rules that a controller must follow. They are checked against the recorded object changes, and against the
+//! responses and events that the controller received. This module does no I/O.
 //!
-//! | Module | Rules |
+//! | Module | Rule names in reports |
 //! | --- | --- |
 //! | [`end_state`] | `same-end`, `left-over` |
 //! | [`children`] | `second-child` |

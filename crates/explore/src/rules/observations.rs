@@ -13,7 +13,7 @@ use crate::trace;
 /// The time that a controller is allowed for processing an event.
 pub(super) const GRACE_PERIOD: Duration = Duration::from_secs(1);
 
-/// The objects that one instance of the controller has observed.
+/// The objects that one process (instance) of the controller has observed.
 #[derive(Default)]
 struct Observed<'a> {
     /// The observed UIDs, by resource, namespace and name.
@@ -22,7 +22,8 @@ struct Observed<'a> {
     gone: HashMap<&'a str, Instant>,
 }
 
-/// Rule `shown`: no write contradicts what the instance had observed.
+/// Rule `shown`: no write contradicts what the controller's process had observed. For example, it must not create a
+/// child for an owner whose deletion it has seen.
 pub fn shown(entries: &[TapEntry]) -> Option<Violation> {
     let mut instances: HashMap<&str, Observed<'_>> = HashMap::new();
     for entry in entries {
@@ -36,7 +37,8 @@ pub fn shown(entries: &[TapEntry]) -> Option<Violation> {
         }
         for object in entry.step.objects.iter().filter(|_| entry.verdict.is_none() || call.verb == "create") {
             observed.uids.entry((&call.plural, &object.namespace, &object.name)).or_default().insert(&object.uid);
-            // A watch with a selector also reports an object as deleted when the object stops matching.
+            // Trust a deletion event only if the watch has no selector. With a selector, an object is also reported as
+            // deleted when it stops matching.
             if object.gone && call.labels.is_empty() && call.fields.is_empty() {
                 observed.gone.entry(&object.uid).or_insert(entry.at);
             }

@@ -8,7 +8,7 @@ use super::violation::Violation;
 
 /// Rule `rights`: no request is rejected for missing RBAC permissions.
 pub fn rights(entries: &[TapEntry]) -> Option<Violation> {
-    // Admission also responds with 403. Kubernetes' RBAC message has the form `User "NAME" cannot ACTION`.
+    // Admission also responds with 403, so recognize RBAC errors by their message: `User "NAME" cannot ACTION`.
     let forbidden = entries.iter().map(|entry| &entry.step).filter(|step| step.code == 403);
     let actions: BTreeSet<&str> = forbidden.filter_map(|step| Some(step.message.split_once(" cannot ")?.1)).collect();
     let texts: Vec<String> =

@@ -8,8 +8,8 @@ pub const MAX_LISTED: usize = 3;
 pub struct Violation {
     /// The rule's name.
     pub rule: String,
-    /// The object or request concerned, named the same in every run. Violations with the same rule and `about` form one
-    /// finding.
+    /// The object or request concerned, under a name that is the same in every run. Violations with the same `rule` and
+    /// `about` are reported as one finding.
     pub about: String,
     /// A description of the violation.
     pub text: String,

@@ -1,7 +1,10 @@
-//! Performs one run on a dedicated cluster: starts the controller, runs the user steps, and injects the fault of a plan
-//! between two settled states.
+//! Performs one run on a dedicated cluster: starts the controller, runs the user steps, and injects the fault of a
+//! plan.
 //!
-//! `settle` polls the run and detects when the cluster has settled.
+//! A run consists of *phases*: the controller's startup, each step, and the final cleanup. A phase ends when the
+//! cluster has *settled*, which means that objects have stopped changing. The `settle` module detects this. A
+//! *baseline* run has no fault, and defines the expected states. The *tap* intercepts the controller's requests in the
+//! apiserver.
 
 mod settle;
 
@@ -30,7 +33,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(15);
 const SHORT_SETTLE_TIME: Duration = Duration::from_millis(90);
 /// The maximum duration of a phase, as a multiple of the idle timeout.
 const MAX_PHASE_IDLE_TIMEOUTS: u32 = 6;
-/// The optional program names at the start of a step's command.
+/// Program names that a step's command may start with. They are removed.
 const COMMAND_PREFIXES: [&str; 2] = ["squall", "kubectl"];
 /// The maximum time to wait for a second instance to acquire the Lease.
 const LEASE_TAKEOVER_TIMEOUT: Duration = Duration::from_secs(60);
@@ -90,7 +93,8 @@ pub async fn run(project: &Project, fault_run: Option<FaultRun<'_>>, dir: &Path)
     Ok(RunResult { trace: runner.trace, violation, took_effect, log })
 }
 
-/// Timers that advance only while the run polls, so that a stalled machine is not mistaken for a settled controller.
+/// Timers that advance only while the run polls. If the whole machine stalls, that time does not count as the
+/// controller being idle.
 #[derive(Default)]
 struct Clock {
     /// The time since the last change.
@@ -140,7 +144,8 @@ impl Run<'_> {
                 None if std::mem::take(&mut is_spanning) => {
                     self.pause(SHORT_SETTLE_TIME).await?;
                     if self.failed_command()?.is_some() {
-                        // The step depends on work that the controller has not done yet.
+                        // The step failed because it depends on work that the controller has not done yet. The plan
+                        // cannot be tested, so report that the fault had no effect.
                         return Ok((None, false));
                     }
                 }
@@ -156,7 +161,8 @@ impl Run<'_> {
             if took_effect && plan.is_some_and(|plan| plan.fault.spans_next_step()) {
                 self.pause(Duration::ZERO).await?;
                 if self.command.is_some() {
-                    // The step is waiting for the controller, so the next step cannot start.
+                    // The step's command is still waiting for the controller, so the next step cannot start. Report
+                    // that the fault had no effect.
                     return Ok((None, false));
                 }
                 self.trace.end_phase(number, None);
@@ -201,7 +207,7 @@ impl Run<'_> {
             change.kind != Kind::CustomResourceDefinition
                 || conditions.any(|condition| condition["type"] == "Established" && condition["status"] == "True")
         };
-        // Journal entries arrive slightly after the responses.
+        // Changes are recorded slightly after the responses, so wait for the records of the setup actions.
         self.pause(SHORT_SETTLE_TIME).await?;
         self.poll_until(self.project.idle_timeout, |run| run.state.values().all(is_served)).await?;
         self.program.kill(&mut self.cluster)?;
@@ -260,8 +266,8 @@ impl Run<'_> {
         Ok(())
     }
 
-    /// Waits until the fault takes effect and, for a lasting fault, until everything else has settled. Returns `false`
-    /// if the fault point was never reached.
+    /// Waits until the fault takes effect. For a fault that withholds something, also waits until everything else has
+    /// settled. Returns `false` if the request or event that triggers the fault never occurred.
     async fn wait_for_fault(&mut self, number: usize, fault: FaultType) -> anyhow::Result<bool> {
         let Project { settle_time, idle_timeout, .. } = *self.project;
         let is_over = |run: &Self| {
@@ -281,7 +287,7 @@ impl Run<'_> {
                 .await
                 .map(|_| true);
         }
-        // For a crash fault, the next poll kills the controller.
+        // For a crash fault, wait for just one poll, which kills the controller.
         let min_wait = if fault.lasts_until_settled() { settle_time / 2 } else { POLL_INTERVAL };
         self.poll_until(settle_time.saturating_mul(3), |run| {
             run.clock.waited >= min_wait && (run.clock.idle >= min_wait || !fault.lasts_until_settled())

@@ -1,4 +1,5 @@
-//! Polls a run and waits until the cluster has settled.
+//! Polls a run and waits until the cluster has settled, which means that objects have stopped changing. The *baseline*
+//! holds the expected states, which were recorded in runs without faults.
 
 use std::time::{Duration, Instant};
 
@@ -52,7 +53,8 @@ impl Run<'_> {
             .or(other))
     }
 
-    /// Returns whether the newest controller instance has sent a request and opened all the watches of the baseline.
+    /// Returns whether the newest controller process has started. It must have sent a request, and opened all the
+    /// watches that it opens in the baseline.
     fn has_started(&self) -> bool {
         let entries = self.trace.entries.get(self.instance_start..).unwrap_or_default();
         !entries.is_empty() && self.baseline.is_none_or(|baseline| baseline.watched.is_subset(&watched(entries)))
@@ -129,7 +131,7 @@ impl Run<'_> {
         Ok(rejected.or(endless).or(self.failed_command()?))
     }
 
-    /// Reads the new changes and tap entries. Returns whether any object changed.
+    /// Reads the new object changes and intercepted requests. Returns whether any object changed.
     pub(super) fn read(&mut self) -> anyhow::Result<bool> {
         let read = self.objects.read();
         if let Some(failure) = &read.failure {
@@ -152,7 +154,7 @@ impl Run<'_> {
         Ok(has_changes)
     }
 
-    /// Checks whether the user command has exited. A failed command is reported again on every poll.
+    /// Returns a violation if the user command has failed. A failed command is reported again on every poll.
     pub(super) fn failed_command(&mut self) -> anyhow::Result<Option<Violation>> {
         let Some((process, line)) = &mut self.command else { return Ok(None) };
         match process.ended()? {

@@ -1,4 +1,5 @@
-//! Performs the baseline runs, and runs a plan until its fault takes effect.
+//! Performs the baseline runs, which have no faults. Also runs a fault plan, and retries it until its fault takes
+//! effect.
 
 use std::time::Instant;
 
@@ -16,7 +17,7 @@ use crate::trace::Trace;
 
 /// The number of baseline runs. Comparing them shows which fields differ between any two runs.
 pub const BASELINE_RUNS: usize = 3;
-/// The maximum number of attempts for a plan whose fault point is not reached.
+/// The maximum number of attempts for a plan if the request or event that triggers its fault does not occur.
 const MAX_ATTEMPTS: usize = 3;
 
 /// Performs one run in a temporary directory. Without `fault_run`, it is a baseline run.

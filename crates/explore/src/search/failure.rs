@@ -10,9 +10,10 @@ use crate::rules::Violation;
 
 /// A run that violated a rule.
 pub struct Failure {
-    /// The plan, or `None` for a baseline run.
+    /// The fault plan, or `None` for a run without faults.
     pub plan: Option<Plan>,
-    /// The number of the phase in which the rule was violated.
+    /// The number of the phase in which the rule was violated. Phase 0 is the controller's startup, and each step is
+    /// one further phase.
     pub phase: usize,
     pub violation: Violation,
     /// The controller's log around the fault.
@@ -25,7 +26,8 @@ impl Failure {
         (&self.violation.rule, &self.violation.about) == (&other.rule, &other.about)
     }
 
-    /// Builds the finding. `steps` are the steps that reproduce it, and `also` lists the other plans that trigger it.
+    /// Builds the finding. `steps` are the steps that reproduce the failure. `also` lists the other plans that trigger
+    /// the same failure.
     pub fn into_finding(
         self,
         project: &Project,

@@ -1,4 +1,5 @@
-//! Groups failed runs into findings, and shrinks each finding to the steps that it needs.
+//! Groups failed runs into findings. Then shrinks each finding, by dropping the steps that are not needed to reproduce
+//! it.
 
 use futures_util::stream::{self, StreamExt, TryStreamExt};
 
@@ -10,7 +11,7 @@ use crate::project::Project;
 use crate::report::Finding;
 use crate::run::{FaultRun, RunResult};
 
-/// The maximum number of findings to shrink, and of steps to try dropping from each.
+/// The maximum number of findings to shrink, and the maximum number of steps to try dropping from each finding.
 const MAX_SHRUNK_FINDINGS: usize = 5;
 const MAX_DROPPED_STEPS: usize = 6;
 

@@ -1,4 +1,5 @@
-//! Drives an exploration: records the baseline runs, runs the fault plans in parallel, and shrinks the plans that fail.
+//! Drives an exploration. It records the baseline runs, which have no faults, and runs the fault plans in parallel. It
+//! then shrinks each failing plan to the fewest steps that reproduce the failure.
 //!
 //! Start at [`driver`]. It performs runs with [`attempts`], and passes each [`failure`] to [`findings`]. [`template`]
 //! performs only the baseline runs, to write a new `explore.yaml`.

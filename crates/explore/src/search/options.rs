@@ -35,7 +35,8 @@ pub struct Options {
     pub command: ReproduceCommand,
 }
 
-/// The command line that repeats an exploration. A finding inserts its own flags between the two parts.
+/// The command line that repeats an exploration. To reproduce a finding, flags such as `--plan` are inserted between
+/// `args` and `trailing`.
 #[derive(Debug, Clone)]
 pub struct ReproduceCommand {
     /// The binary and its arguments.
@@ -63,6 +64,6 @@ pub enum Progress<'a> {
         /// The number of plans to run.
         total: usize,
     },
-    /// Shrinking has started. Holds the number of findings to shrink.
+    /// The search for the fewest steps that reproduce each finding has started. Holds the number of these findings.
     Shrinking(usize),
 }

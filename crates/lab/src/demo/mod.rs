@@ -1,6 +1,7 @@
-//! The demo: a rollout under load in which both leaders are killed. It is an ordinary scenario with a custom summary.
+//! The demo: a rollout under load, during which the Raft leader and the leading controller-manager are killed. The demo
+//! is an ordinary scenario with a custom summary.
 //!
-//! `demo.yaml` is the scenario, [`Phase`] tracks its progress, and [`Summary`] summarizes its record.
+//! `demo.yaml` is the scenario, [`Phase`] tracks the progress of the run, and [`Summary`] summarizes the result.
 
 mod phase;
 mod summary;
@@ -23,7 +24,7 @@ const SCENARIO: &str = include_str!("demo.yaml");
 pub struct View {
     /// The current phase.
     pub phase: Phase,
-    /// Pods, leaders and requests.
+    /// The current state of the pods, leaders and requests.
     pub runner: RunnerView,
 }
 

@@ -1,4 +1,4 @@
-//! Derives the phase of the demo from the notes of its run.
+//! Derives the phase of the demo from its notes, which are the progress messages that the scenario runner emits.
 
 use crate::runner::{Note, NoteKind};
 
@@ -17,7 +17,7 @@ pub enum Phase {
     Deploying,
     /// The second version is rolling out, under load.
     RollingOut,
-    /// Both leaders were killed, and the rollout continues.
+    /// The Raft leader and the controller leader were killed, and the rollout continues.
     Leaderless,
     /// The killed members are starting again.
     Rejoining,

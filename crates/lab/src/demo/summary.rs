@@ -15,17 +15,17 @@ use crate::runner::Record;
 #[derive(Debug, Clone, PartialEq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Takeover {
-    /// The member that was killed.
+    /// The cluster process that was killed, such as `apiserver-0`.
     pub killed: String,
-    /// What the member led: `Raft` or `controllers`.
+    /// The group that the killed process was the leader of: `Raft` or `controllers`.
     pub led: &'static str,
-    /// The Raft term or the Lease's transition count when the member was killed.
+    /// The Raft term or the Lease's transition count when the leader was killed.
     pub epoch: u64,
-    /// The member that took over.
+    /// The process that took over.
     pub successor: String,
     /// The successor's Raft term or Lease transition count.
     pub successor_epoch: u64,
-    /// The time until the successor was observed to lead, in seconds.
+    /// The time from the kill until the successor was first seen as the leader, in seconds.
     pub seconds: f64,
 }
 
@@ -37,7 +37,7 @@ pub struct Summary {
     pub reasons: Vec<String>,
     /// The timing profile.
     pub timing: String,
-    /// The time from the first process to a ready cluster, in seconds.
+    /// The time from the start of the first process until the cluster was ready, in seconds.
     pub ready_seconds: f64,
     /// The time from the image change until the rollout was complete, in seconds.
     pub rollout_seconds: f64,
@@ -51,7 +51,7 @@ pub struct Summary {
     pub slowest_request_ms: f64,
     /// The leaders that were killed.
     pub faults: Vec<Takeover>,
-    /// The referee's judgement of the history, or `None` if the history is incomplete.
+    /// The result of checking the invariants against the history of writes, or `None` if the history is incomplete.
     pub verdict: Option<Judgement>,
     /// The minimum and maximum pod counts during the rollout.
     pub extremes: Extremes,
@@ -60,7 +60,7 @@ pub struct Summary {
 }
 
 impl Summary {
-    /// Summarizes a record.
+    /// Summarizes the record of a demo run.
     #[must_use]
     pub fn of(record: &Record) -> Self {
         let leaderships = [(RAFT_LEADER_FAULT, LeaderRole::Raft), (CONTROLLER_LEADER_FAULT, LeaderRole::Controllers)];
@@ -89,7 +89,8 @@ impl Summary {
     }
 }
 
-/// Returns the start and end of the rollout to v2: from its command to the end of the following wait.
+/// Returns the start and end of the rollout to v2. The rollout starts with the step that sets the image, and ends with
+/// the next step, which waits for it.
 fn rollout(record: &Record) -> (Duration, Duration) {
     let Some(command) = record.notes.iter().find(|note| Phase::of(note) == Some(Phase::RollingOut)) else {
         return (Duration::ZERO, Duration::ZERO);
@@ -99,7 +100,8 @@ fn rollout(record: &Record) -> (Duration, Duration) {
     (from, steps.next().map_or(from, |step| step.to))
 }
 
-/// Returns the takeover after the fault `name`, or the reason why there was none.
+/// Returns the takeover after the fault `name`, or the reason why there was none. Each of the `lanes` is a period
+/// during which one process was the leader.
 fn takeover(faults: &[FaultRecord], lanes: &[Lane], name: &str, role: LeaderRole) -> Result<Takeover, String> {
     let fault = faults.iter().find(|fault| fault.name == name).ok_or_else(|| format!("{name} was not killed"))?;
     let killed = fault.victims.first().ok_or_else(|| format!("{name} was not killed: {}", fault.receipt.text))?;

@@ -1,5 +1,7 @@
-//! Faults between an apiserver and one client: error responses, lost responses, stale watches, and a client crash at a
-//! write.
+//! The `api` fault: disrupts the traffic between the apiservers and one client. It can return errors, drop responses,
+//! make watches stale, or crash the client at a write.
+//!
+//! The fault uses a [`Tap`], which intercepts the client's requests inside every apiserver.
 
 use std::fmt::{self, Display};
 use std::time::Duration;
@@ -38,7 +40,7 @@ pub type Api = Box<ApiFault>;
     "fault api --of controller-leader --crash after --request 'POST pods #2'",
 ]))]
 pub struct ApiFault {
-    /// Client, if it is a cluster member: controller-leader, node-1...
+    /// Client, if it is a cluster member, such as controller-leader or node-1
     #[arg(long, value_name = "VICTIM")]
     of: Option<Target>,
     /// User name of the client
@@ -50,7 +52,7 @@ pub struct ApiFault {
     /// Substring of the client's user agent
     #[arg(long, default_value = "", hide_default_value = true)]
     agent: String,
-    /// Only requests with this verb: create, watch...
+    /// Only requests with this verb, such as create or watch
     #[arg(long, default_value = "", hide_default_value = true)]
     verb: String,
     /// Only requests for this kind [default: all except Leases and Events]
@@ -64,10 +66,11 @@ pub struct ApiFault {
     #[serde(rename = "name")]
     #[arg(long, default_value = "", hide_default_value = true)]
     object: String,
-    /// Only the write with this number, counting from 1
+    /// Only the Nth matching write, counting from 1
     #[arg(long, value_name = "NUMBER")]
     write: Option<usize>,
-    /// Only this request, or starting at this event: 'POST pods #2', 'EVENT pods #1'
+    /// Only this request, such as 'POST pods #2' (the second one); or the event at which a watch fault starts, such as
+    /// 'EVENT pods #1'
     #[arg(long)]
     request: Option<Position>,
     /// Kill the client before or after the write is applied, and restart it
@@ -90,7 +93,7 @@ pub struct ApiFault {
     /// Keep the client's watches this many revisions behind
     #[arg(long, value_name = "REVISIONS")]
     lag: Option<u64>,
-    /// Serve lists that accept any revision from this many revisions ago
+    /// Serve lists from this many revisions ago, if the request accepts any resourceVersion
     #[arg(long, value_name = "REVISIONS")]
     older: Option<u64>,
 }
@@ -254,12 +257,12 @@ pub struct ActiveApiFault {
 }
 
 impl ActiveApiFault {
-    /// Returns the client's name, if the lab manages its process.
+    /// Returns the client's name if the client is a cluster member or a background command.
     pub(super) fn victims(&self) -> Vec<String> {
         self.of.iter().map(Target::to_string).collect()
     }
 
-    /// Advances the tap, and kills and restarts the client if it has reached the crash point.
+    /// Polls the tap. If the client has reached the write at which it should crash, kills and restarts the client.
     pub(super) async fn poll(&mut self, context: &FaultContext<'_>) {
         let revision = if self.needs_revision { revision(context).await } else { 0 };
         let (Some(pending_write), Some(victim)) = (self.tap.poll(revision).await, self.of.clone()) else { return };

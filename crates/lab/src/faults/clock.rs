@@ -1,4 +1,4 @@
-//! The `clock` fault: skews the clock of members.
+//! The `clock` fault: skews the clock of cluster processes.
 
 use std::fmt::{self, Display};
 use std::str::FromStr;
@@ -17,15 +17,15 @@ use super::in_process::{InProcessFault, Survival};
 use super::kind::{Effect, FaultKind, Injector, Track};
 use crate::help::examples;
 
-/// Skews the clock of members.
+/// Skews the clock of cluster processes.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, Args, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 #[command(after_help = examples(&["fault clock kubelets -1h"]))]
 pub struct Clock {
-    /// Member, node or role: apiserver-0, node-1, raft-leader, kubelets...
+    /// Member, node or role, such as apiserver-0, node-1, raft-leader or kubelets
     #[arg(value_name = "VICTIM")]
     of: Victim,
-    /// Skew: 5s, or -1h
+    /// Offset to add to the clock, such as 5s or -1h
     #[arg(allow_hyphen_values = true)]
     skew: Skew,
 }

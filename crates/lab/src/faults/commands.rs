@@ -1,4 +1,9 @@
-//! Tracks the background commands of an arm by name.
+//! Tracks, by name, the background commands that one arm of a scenario has started. An arm is one of the scenario's
+//! step lists, which run concurrently.
+//!
+//! Clients connect to the cluster through the link proxy. Each *client slot* is a numbered set of proxy addresses. A
+//! command normally uses the slot of its arm. It gets a separate slot if a fault must cut or slow only that command's
+//! connections.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
@@ -19,13 +24,14 @@ const POLL_INTERVAL: Duration = Duration::from_millis(10);
 #[derive(Default)]
 pub struct Commands {
     running: Mutex<BTreeMap<String, Running>>,
-    /// The client slot of each command that has its own links.
+    /// The client slot of each command that does not share the slot of the arm.
     slots: BTreeMap<String, usize>,
 }
 
 struct Running {
     process: ClientProcess,
-    /// The command to restart the process with after a kill, or `None` for a user command, which is not restarted.
+    /// How to restart the process after a fault kills it. Only programs started by a `run` step are restarted, so this
+    /// is `None` for other commands.
     restart_command: Option<ClientCommand>,
     /// Whether a fault stopped the process. Healing the fault restarts it if it is restartable.
     ended_by_fault: bool,
@@ -72,17 +78,17 @@ pub enum CommandState {
 }
 
 impl Commands {
-    /// Creates an empty set. The commands named in `slots` will have their own links.
+    /// Creates an empty set of commands. `slots` assigns separate client slots to commands, by name.
     pub fn with_slots(slots: BTreeMap<String, usize>) -> Self {
         Self { slots, ..Self::default() }
     }
 
-    /// Returns the client slot of a command that has its own links.
+    /// Returns the command's client slot, or `None` if the command shares the slot of the arm.
     pub fn slot(&self, name: &str) -> Option<usize> {
         self.slots.get(name).copied()
     }
 
-    /// Returns the client slots of all commands that have their own links.
+    /// Returns the client slots of all commands that do not share the slot of the arm.
     pub fn slots(&self) -> impl Iterator<Item = usize> {
         self.slots.values().copied()
     }
@@ -97,7 +103,7 @@ impl Commands {
         self.running().insert(name.to_owned(), new);
     }
 
-    /// Returns the filter that matches the program's requests at the apiservers.
+    /// Returns the filter by which the apiservers recognize the requests of the program `name`.
     pub(super) fn client_filter(&self, name: &str) -> Option<Askers> {
         let running = self.running();
         let command = running.get(name)?.restart_command.as_ref()?;
@@ -137,8 +143,8 @@ impl Commands {
         self.signal_and_update(name, send, |_| {})
     }
 
-    /// Stops a command and marks it as stopped by a fault. Both happen under one lock, so the exit is never observed
-    /// without its cause.
+    /// Sends a signal that ends a command, and records that a fault ended it. Both happen under one lock, so the exit
+    /// is never mistaken for a crash.
     fn stop(&self, name: &str, send: fn(&ClientProcess) -> anyhow::Result<()>) -> anyhow::Result<()> {
         self.signal_and_update(name, send, |command| command.ended_by_fault = true)
     }
@@ -200,8 +206,8 @@ impl Commands {
 
     /// Describes the failure if a program started by a `run` step has exited on its own with an error.
     ///
-    /// An exit is not a failure if the command is listed in `expected`, or if another process of the same program is
-    /// still running, as after a lost leader election.
+    /// An exit is not a failure if the command is listed in `expected`. It is also not a failure if another process of
+    /// the same program is still running, because a controller normally exits when it loses leadership.
     pub fn failure(&self, expected: &BTreeSet<String>) -> Option<String> {
         let mut running = self.running();
         let program = |command: &Running| {

@@ -1,4 +1,4 @@
-//! Resolves victims to members at the time when a fault is injected.
+//! Resolves a victim such as `raft-leader` to cluster processes (members) at the time when a fault is injected.
 
 use std::collections::BTreeMap;
 
@@ -17,9 +17,9 @@ pub struct FaultContext<'a> {
     pub cluster: &'a Mutex<Cluster>,
     /// A client that no fault affects.
     pub client: &'a Client,
-    /// The background commands of the arm.
+    /// The background commands of the arm (the scenario's step list) that injects the fault.
     pub commands: &'a Commands,
-    /// The client slot of the arm, which identifies its links.
+    /// The arm's client slot. The link proxy knows the arm's connections as `client-N`, where N is this number.
     pub slot: usize,
 }
 
@@ -88,7 +88,7 @@ impl FaultContext<'_> {
             let nodes = pods.iter().filter(|pod| is_pod_active(pod)).map(|pod| pod.spec.node_name.as_str());
             busiest(nodes).ok_or_else(|| "no node has pods".to_owned())
         });
-        // A `Recreate` rollout briefly has no pods, which is why this waits.
+        // During a `Recreate` rollout there are briefly no pods, so wait for a pod instead of failing at once.
         found.await.context("finding the busiest node")
     }
 
@@ -100,7 +100,7 @@ impl FaultContext<'_> {
         Ok(wait_for("an elected controller-manager", || leaders::elected(self.client)).await?.0)
     }
 
-    /// Returns the link ends that `link_end` currently resolves to. `None` matches any end.
+    /// Resolves `link_end` to the peers that the link proxy knows. An element that is `None` matches any peer.
     pub async fn ends(&self, link_end: &LinkEnd) -> anyhow::Result<Vec<Option<End>>> {
         Ok(match link_end {
             LinkEnd::Any => vec![None],

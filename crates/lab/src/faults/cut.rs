@@ -1,4 +1,4 @@
-//! The `cut` fault: blocks or resets all traffic on a link.
+//! The `cut` fault: blocks or resets all traffic on a link, which is the network path between two peers.
 
 use std::fmt::{self, Display};
 
@@ -13,20 +13,20 @@ use super::kind::{Effect, FaultKind, Injector, Track};
 use super::links::{arrow, describe_ends};
 use crate::help::examples_below;
 
-/// Drops the traffic between two ends, or resets their connections.
+/// Drops the traffic between two peers, or resets their connections.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, Args, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 #[command(after_help = examples_below(
     "Needs a cluster with --links. An end is a member (apiserver-0), a node (node-1), a role (raft-leader, \
-     controller-leader, apiservers, kubelets), any, or client: the user of the kubeconfig \
+     controller-leader, apiservers, kubelets), any, or client. The client is any program that uses the kubeconfig \
      .squall/run/client-0.kubeconfig.",
     &["fault cut client any", "fault cut raft-leader apiservers --for 5s", "fault cut node-1 any --reset"],
 ))]
 pub struct Cut {
-    /// One end
+    /// Peer at one end of the link
     #[serde(default)]
     from: LinkEnd,
-    /// The other end
+    /// Peer at the other end of the link
     #[serde(default)]
     to: LinkEnd,
     /// Reset connections instead of letting them hang

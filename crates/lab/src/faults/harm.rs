@@ -1,4 +1,6 @@
-//! Determines how a fault affects requests to Services, from the members and links that it targets.
+//! Determines the *harm* of a fault: how it affects requests to Services. The harm depends on the cluster processes
+//! (members) and network links that the fault targets. The referee uses it to decide which failed requests the fault
+//! explains.
 
 use std::collections::BTreeSet;
 
@@ -10,13 +12,13 @@ fn node(member: &MemberName) -> String {
     format!("node-{}", member.index)
 }
 
-/// Returns the nodes on which one of `members` has `role`.
+/// Returns the node names of those `members` that have `role`.
 fn nodes(members: &[MemberName], role: Role) -> BTreeSet<String> {
     members.iter().filter(|member| member.role == role).map(node).collect()
 }
 
-/// Returns the harm of signalling `members` in a cluster of `all` members. `node_harm` builds the harm for the nodes
-/// whose pods are affected.
+/// Returns the harm of sending a signal to `members`. `all` lists every member of the cluster. If the signal affects
+/// the pods of some nodes, `node_harm` builds the harm from the names of those nodes.
 pub fn of_processes(node_harm: fn(BTreeSet<String>) -> Harm, members: &[MemberName], all: &[MemberName]) -> Harm {
     let every_node = || nodes(all, Role::Kubelet);
     let count = |among: &[MemberName]| among.iter().filter(|member| member.role == Role::Apiserver).count();

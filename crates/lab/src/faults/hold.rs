@@ -24,19 +24,19 @@ use crate::help::examples;
     "fault hold node-1 --kind Pod --object default/kubia-x",
 ]))]
 pub struct Hold {
-    /// Members with watches: controller-leader, node-1, kubelets...
+    /// Members whose watch events to withhold, such as controller-leader, node-1 or kubelets
     #[serde(deserialize_with = "watchers::deserialize")]
     #[arg(value_name = "VICTIM", value_parser = watchers::parse)]
     of: Victim,
-    /// Kind of the objects: Pod [default: any]
+    /// Only events for this kind, such as Pod [default: any]
     #[serde(default, deserialize_with = "known_kind")]
     #[arg(long, default_value = "", hide_default_value = true, value_parser = parse_kind)]
     kind: String,
-    /// One object: default/kubia [default: any]
+    /// Only events for this object, such as default/kubia [default: any]
     #[serde(default)]
     #[arg(long, default_value = "", hide_default_value = true)]
     object: String,
-    /// Delay of each event; the delays add up [default: until healed]
+    /// Delay each event by this long instead of withholding it; later events queue behind it, so the lag grows
     #[serde(default, with = "duration")]
     #[schemars(with = "String")]
     #[arg(long, default_value = "0", hide_default_value = true, value_parser = duration::parse)]

@@ -1,5 +1,7 @@
-//! Faults that a process injects into itself on request: disk, clock and watch faults in members, and link faults in
-//! the link proxy.
+//! Faults that a process injects into itself on request. Cluster processes (members) do this for disk, clock and watch
+//! faults. The link proxy does it for network faults.
+//!
+//! When a fault is healed, the process returns a *receipt*, which counts the operations that the fault affected.
 
 use std::time::{Duration, Instant};
 
@@ -19,9 +21,9 @@ const RETRY_DELAY: Duration = Duration::from_millis(200);
 
 /// A fault that members inject into themselves.
 pub struct InProcessFault<'a> {
-    /// The members.
+    /// The members to inject the fault into.
     pub of: &'a Victim,
-    /// The fault.
+    /// The fault's type and parameters.
     pub what: What,
     /// The unit of the count in the receipt, such as `fsyncs held up`.
     pub unit: &'static str,
@@ -29,7 +31,7 @@ pub struct InProcessFault<'a> {
     pub survival: Survival,
 }
 
-/// Whether a member is expected to survive a fault.
+/// Whether a member must survive a fault or may exit.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Survival {
     /// The member must survive. An exit is a failure.
@@ -80,7 +82,8 @@ pub async fn inject(fault: &InProcessFault<'_>, name: &str, context: &FaultConte
     };
     let may_exit = *survival == Survival::MayExit;
     let mut injections = Injections { all: Vec::new(), unit: Some(unit), may_exit, harm };
-    // Only a node's kubelet has watches and a clock, so skip its runtime.
+    // A node resolves to its kubelet and its container runtime. Skip the runtime, which has no watches or clock to
+    // disrupt.
     for member in members.into_iter().filter(|member| member.role != Role::Runtime) {
         let switch = context.cluster.lock().await.switch(member)?;
         let fault = squall_server::faults::Fault { name: name.to_owned(), what: Some(what.clone()) };
@@ -125,8 +128,8 @@ async fn inject_with_retry(
     }
 }
 
-/// Heals all injections. `took_effect` decides from the result of each injection whether the fault as a whole took
-/// effect.
+/// Heals all injections. `took_effect` receives one flag per injection, which says whether that injection had an
+/// effect. It returns whether the fault as a whole took effect.
 pub async fn heal(
     injections: Injections,
     context: &FaultContext<'_>,

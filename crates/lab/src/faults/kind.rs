@@ -13,7 +13,7 @@ use super::victim::{LinkEnd, Victim};
 /// A kind of fault. The type's fields are the fault's parameters in scenarios (serde) and on the command line (clap).
 /// Its [`Display`] implementation names the fault in reports.
 pub trait FaultKind: Display + Sized {
-    /// The parameters in a scenario, as shown in the manual.
+    /// The syntax of the fault's parameters in a scenario, such as `{of, skew}`. The manual shows it.
     const FORM: &'static str;
     /// A one-sentence description for the help and the manual.
     const EFFECT: &'static str;
@@ -28,7 +28,8 @@ pub trait FaultKind: Display + Sized {
     /// Generates a fault with random parameters.
     fn generate(random: &mut Rng) -> Self;
 
-    /// Describes a fault that a process reports, if it is of this kind. Faults that send signals are never reported.
+    /// Takes an entry from a process's list of active faults, and describes the entry if it is of this kind. Faults
+    /// that send signals are never in that list, so they keep this default.
     fn recognize(_what: &What) -> Option<Effect> {
         None
     }
@@ -45,20 +46,20 @@ pub enum Track {
 
 /// The mechanism that injects a fault, with its parameters.
 pub enum Injector<'a> {
-    /// Sends a signal to members.
+    /// Sends a signal to cluster processes.
     Process(&'static Signal, &'a Victim),
-    /// Sends a signal to a command.
+    /// Sends a signal to the background command with this name.
     Command(&'static CommandSignal, &'a str),
-    /// Disrupts the links between two ends.
+    /// Disrupts the network links between two peers.
     Link {
         /// One end.
         from: &'a LinkEnd,
         /// The other end.
         to: &'a LinkEnd,
-        /// The fault, without its ends.
+        /// The fault's parameters. Its `from` and `to` fields are filled in at injection.
         fault: LinkFault,
     },
-    /// Enables a fault inside members.
+    /// Enables a fault inside cluster processes.
     InProcess(InProcessFault<'a>),
     /// Intercepts the requests of a client.
     Api(&'a ApiFault),
@@ -69,12 +70,13 @@ pub enum Injector<'a> {
 pub struct Effect {
     /// What is broken, such as `the disk is full`.
     pub text: String,
-    /// The unit of the receipt count, such as `writes rejected`, or `None` to use the text that the process reports.
+    /// The unit of the fault's count of affected operations, such as `writes rejected`. With `None`, the process's own
+    /// text is shown instead of the count.
     pub unit: Option<&'static str>,
 }
 
 /// Converts a duration to milliseconds for the fault API. A non-zero duration becomes at least 1, because 0 has a
-/// special meaning.
+/// special meaning there, such as "until healed".
 pub fn milliseconds(duration: std::time::Duration) -> u64 {
     if duration.is_zero() { 0 } else { u64::try_from(duration.as_millis()).unwrap_or(u64::MAX).max(1) }
 }

@@ -1,4 +1,5 @@
-//! Injects link faults through the link proxy.
+//! Injects network faults through the link proxy, which carries the traffic between cluster processes and clients. A
+//! link is the path between two of these peers, which are called its ends.
 
 use squall_cluster::End;
 use squall_server::faults::{LinkFault, What};

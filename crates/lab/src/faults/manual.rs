@@ -1,5 +1,5 @@
-//! Lists and heals the faults that a user injected manually. Queries every member, because the faults are not recorded
-//! anywhere else.
+//! Lists and heals the faults that a user injected with `squall fault`. There is no central record of these faults, so
+//! every cluster process (member) is queried.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -17,11 +17,11 @@ use super::{Fault, recognize};
 /// The timeout for querying one member.
 const QUERY_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// The file in the cluster directory that names the faults of stopped and frozen processes, which cannot report their
-/// own.
+/// The file in the cluster directory that records which fault stopped or froze each process. Such a process cannot
+/// report the fault itself.
 const NAMES_FILE: &str = "run/faults.json";
 
-/// Stopped and frozen processes by the name of their fault.
+/// Maps the name of a fault to the processes that it stopped or froze.
 type Names = BTreeMap<String, Vec<MemberName>>;
 
 /// An active fault.
@@ -142,7 +142,7 @@ fn read(member: MemberName, active: InForce) -> Option<InjectedFault> {
     Some(InjectedFault { name: fault.name, member, text: effect.text, receipt, link, unit: effect.unit })
 }
 
-/// Returns an unused fault name, such as `cut-1`: the last word of the fault type and a number.
+/// Returns an unused fault name, such as `cut-1`. The name is the last word of the fault type, followed by a number.
 #[must_use]
 pub fn unused_name(cluster: &Cluster, fault: &Fault, taken: &[InjectedFault]) -> String {
     let name = fault.name();
@@ -197,7 +197,7 @@ pub async fn heal(cluster: &mut Cluster, name: Option<&str>) -> Vec<HealResult> 
         remembered.clear();
     }
     if !members.is_empty() || name.is_none() {
-        // Ignore write errors: the next call to `remember` removes stale names.
+        // Ignore write errors: stale names are removed when the next fault name is recorded.
         write_names(cluster, &remembered).ok();
     }
     healed
@@ -208,7 +208,8 @@ async fn receipt(cluster: &Cluster, fault: &InjectedFault) -> anyhow::Result<Str
     Ok(describe_receipt(&receipt, fault.unit))
 }
 
-/// Returns the name under which a fault was injected. A fault on several links has one name per link: `cut/0`, `cut/1`.
+/// Returns the name under which a fault was injected. For example, a fault `cut` on two links is active as `cut/0` and
+/// `cut/1`, and both have the base name `cut`.
 #[must_use]
 pub fn base_name(name: &str) -> &str {
     match name.rsplit_once('/') {

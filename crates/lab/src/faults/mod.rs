@@ -1,12 +1,17 @@
-//! The faults that can be injected. Each fault has one file and one line in the `faults!` list below. Scenarios,
+//! The faults that can be injected. Each fault has one file, and one line in the `faults!` list below. Scenarios,
 //! `squall fault`, random runs, the table in the manual and shell completion all use that list.
 //!
+//! A *member* is a process of the cluster, such as `apiserver-0`. A *command* is a client process that a scenario
+//! started in the background. A *link* is a network path between two of these, routed through a proxy that can disrupt
+//! it.
+//!
 //! - `kind` defines the trait that every fault implements.
-//! - The injectors do the work: `processes` sends signals, `links` cuts and slows links, `in_process` enables faults
+//! - Four modules inject faults. `processes` sends signals, `links` cuts and slows links, `in_process` enables faults
 //!   inside a member, and `api` intercepts individual requests.
 //! - `harm` determines how a fault affects requests to Services.
-//! - `victim` names the members to target, and `context` resolves those names when the fault is injected.
-//! - `commands` tracks the processes that an arm started.
+//! - `victim` defines the names of targets, such as `raft-leader`. `context` resolves those names when the fault is
+//!   injected.
+//! - `commands` tracks the commands.
 //! - [`manual`] handles faults that a user injects into a running cluster.
 
 mod commands;
@@ -65,15 +70,15 @@ pub struct NotRunning(String);
 
 /// A fault that has been injected and not yet healed.
 pub enum Active {
-    /// Processes that were signalled.
+    /// Cluster processes that received a signal.
     Process(processes::SignalFault),
-    /// A command that was signalled.
+    /// A background command that received a signal.
     Command(processes::CommandSignalFault),
-    /// Link faults. At least one of them must take effect.
+    /// Faults on one or more links. The fault took effect if it affected at least one of the links.
     Links(in_process::Injections),
-    /// Faults inside members. All of them must take effect.
+    /// Faults inside one or more members. The fault took effect only if it affected all of the members.
     InProcess(in_process::Injections),
-    /// A tap that intercepts requests until it is dropped.
+    /// A fault that intercepts a client's API requests until this value is dropped.
     Api(Box<api::ActiveApiFault>),
 }
 
@@ -85,13 +90,13 @@ pub struct FaultInfo {
     pub form: &'static str,
     /// A one-sentence description for the help.
     pub effect: &'static str,
-    /// The track on which random runs schedule the fault.
+    /// The track on which random runs schedule the fault. Faults on the same track never overlap.
     pub track: Track,
     /// The fault's relative probability within its track.
     pub weight: u32,
     /// Generates a random fault of this type.
     pub generate: fn(&mut Rng) -> Fault,
-    /// Describes a fault that a process reports, if it is of this type.
+    /// Takes an entry from a process's list of active faults, and describes the entry if it is of this type.
     recognize: fn(&What) -> Option<Effect>,
 }
 
@@ -125,8 +130,7 @@ macro_rules! faults {
                 }
             }
 
-            /// Returns the fault's subcommand name, such as `slow-disk`. It is also the prefix of generated fault
-            /// names.
+            /// Returns the fault's subcommand name, such as `slow-disk`. Generated fault names start with this name.
             #[must_use]
             pub fn name(&self) -> String {
                 let name = match self {
@@ -209,7 +213,7 @@ impl Fault {
         matches!(self.injector(), Injector::Api(_))
     }
 
-    /// Returns whether the fault needs links, which are optional in a cluster.
+    /// Returns whether the fault needs the link proxy, which not every cluster runs.
     #[must_use]
     pub fn needs_links(&self) -> bool {
         match self.injector() {
@@ -250,7 +254,8 @@ impl Active {
     pub async fn poll_during(&mut self, context: &FaultContext<'_>, other: impl Future<Output = ()>) {
         let Self::Api(tapped) = self else { return other.await };
         let mut other = std::pin::pin!(other);
-        // Never cancel a poll midway: a client that it killed must be restarted.
+        // A poll may kill a client and then restart it. Keep the poll outside the timeout, so that it is never
+        // cancelled between the two.
         while tokio::time::timeout(POLL_INTERVAL, &mut other).await.is_err() {
             tapped.poll(context).await;
         }
@@ -266,7 +271,7 @@ impl Active {
         }
     }
 
-    /// Heals the fault and reports its effect.
+    /// Heals the fault, and returns its receipt: the evidence of whether it took effect.
     pub async fn heal(self, context: &FaultContext<'_>) -> anyhow::Result<Receipt> {
         match self {
             Self::Process(signalled) => Ok(signalled.heal(context).await),
@@ -280,7 +285,7 @@ impl Active {
     }
 }
 
-/// Describes a fault that a process reports.
+/// Describes an entry from a process's list of active faults.
 fn recognize(what: &What) -> Option<Effect> {
     all().iter().find_map(|info| (info.recognize)(what))
 }

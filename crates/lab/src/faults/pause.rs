@@ -17,7 +17,7 @@ use super::{Commands, Target, Victim};
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, Args, JsonSchema)]
 #[serde(transparent)]
 pub struct Pause {
-    /// Member, node or role: apiserver-0, node-1, raft-leader, kubelets...
+    /// Member, node or role, such as apiserver-0, node-1, raft-leader or kubelets
     #[arg(value_name = "VICTIM")]
     victim: Target,
 }

@@ -1,4 +1,6 @@
-//! Faults that send signals to members or to the commands that an arm started.
+//! Faults that send signals to cluster processes (members), or to the background commands of a scenario.
+//!
+//! Healing a fault returns a *receipt*, which records whether the signal took effect.
 
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
@@ -18,7 +20,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(10);
 pub struct Signal {
     /// The effect as described in a receipt, such as `frozen`.
     pub effect: &'static str,
-    /// Returns the harm to Service requests on the given nodes.
+    /// Describes how the signal affects Service requests to pods on the given nodes.
     pub harm: fn(BTreeSet<String>) -> Harm,
     /// Signals all members. If signalling one member fails, the others are still signalled and the error goes into the
     /// receipt.
@@ -45,7 +47,7 @@ pub struct CommandSignal {
 pub enum CommandHealing {
     /// Send SIGCONT.
     Resume,
-    /// Restart the command if a `run` step started it. User commands are not restarted.
+    /// Restart the command if a `run` step started it. A command from a `ctl` step is not restarted.
     Restart,
 }
 
@@ -97,7 +99,7 @@ pub async fn signal(
 ) -> anyhow::Result<SignalFault> {
     let mut members = context.members(victim).await?;
     let mut cluster = context.cluster.lock().await;
-    // Skip the members that another fault has stopped. That fault restarts them.
+    // Skip the members that another fault has stopped. They are restarted when that fault is healed.
     members.retain(|member| cluster.state(*member).0 != ProcessState::Stopped);
     ensure!(!members.is_empty(), NotRunning(victim.to_string()));
     let before: Vec<Option<i32>> = members.iter().map(|member| cluster.state(*member).1).collect();

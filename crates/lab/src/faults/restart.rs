@@ -16,7 +16,7 @@ use super::processes::{Signal, for_each_member};
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, Args, JsonSchema)]
 #[serde(transparent)]
 pub struct Restart {
-    /// Member, node or role: apiserver-0, node-1, raft-leader, kubelets...
+    /// Member, node or role, such as apiserver-0, node-1, raft-leader or kubelets
     #[arg(value_name = "VICTIM")]
     victim: Victim,
 }

@@ -1,4 +1,4 @@
-//! The `slow` fault: adds latency to a link or limits its bandwidth.
+//! The `slow` fault: adds latency to the network link between two peers, or limits its bandwidth.
 
 use std::fmt::{self, Display};
 use std::time::Duration;
@@ -15,7 +15,7 @@ use super::kind::{Effect, FaultKind, Injector, Track, milliseconds};
 use super::links::{arrow, describe_ends};
 use crate::help::examples_below;
 
-/// Delays the traffic between two ends, or limits its rate.
+/// Delays the traffic between two peers, or limits its rate.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, Args, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 #[command(after_help = examples_below(
@@ -23,10 +23,10 @@ use crate::help::examples_below;
     &["fault slow controller-leader any --delay 100ms --jitter 50ms"],
 ))]
 pub struct Slow {
-    /// One end
+    /// Peer at one end of the link
     #[serde(default)]
     from: LinkEnd,
-    /// The other end
+    /// Peer at the other end of the link
     #[serde(default)]
     to: LinkEnd,
     /// Delay added to all traffic

@@ -1,4 +1,5 @@
-//! The `tear` fault: simulates a power cut during a write, with SIGKILL and a torn log.
+//! The `tear` fault: simulates a power cut during a write. It kills an apiserver, and leaves an incomplete record at
+//! the end of its Raft log.
 
 use std::fmt::{self, Display};
 
@@ -17,7 +18,7 @@ use super::victim::apiservers;
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, Args, JsonSchema)]
 #[serde(transparent)]
 pub struct Tear {
-    /// Apiservers: apiserver-0, raft-leader, raft-follower, quorum, apiservers
+    /// Apiservers to target: a name such as apiserver-0, or raft-leader, raft-follower, quorum or apiservers
     #[serde(deserialize_with = "apiservers::deserialize")]
     #[arg(value_name = "VICTIM", value_parser = apiservers::parse)]
     victim: Victim,

@@ -1,4 +1,5 @@
-//! The targets of faults: members by name or role, commands by name, and the ends of links.
+//! The targets of faults. A target is a cluster process (a *member*), a background command of the scenario, or one end
+//! of a network link.
 
 use std::fmt::{self, Display};
 use std::str::FromStr;
@@ -15,9 +16,9 @@ use super::processes::{CommandSignal, Signal};
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(try_from = "String", into = "String")]
 pub enum Victim {
-    /// One member: `apiserver-0`.
+    /// One member, such as `apiserver-0`.
     Member(MemberName),
-    /// The kubelet of a node and its runtime: `node-1`.
+    /// The kubelet and the container runtime of a node, such as `node-1`.
     Node(usize),
     /// The node with the most pods when the fault starts.
     BusiestNode,
@@ -189,7 +190,7 @@ impl FromStr for Victim {
     }
 }
 
-/// The target of a signal: members, or a command that the arm started.
+/// The target of a signal: cluster processes, or a background command that an earlier step started.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(try_from = "String", into = "String")]
 pub enum Target {
@@ -243,15 +244,15 @@ impl FromStr for Target {
     }
 }
 
-/// One end of a link.
+/// The peer at one end of a network link.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(try_from = "String", into = "String")]
 pub enum LinkEnd {
-    /// All commands of the arm.
+    /// All commands started by the same arm (list of steps) as the fault.
     Client,
-    /// A program that the arm runs: `command operator`.
+    /// A program that a `run` step started, such as `command operator`.
     Command(String),
-    /// Every end.
+    /// Any peer.
     #[default]
     Any,
     /// Members.

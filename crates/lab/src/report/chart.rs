@@ -1,4 +1,5 @@
-//! A chart of one arm over time: pods by version, available pods, client requests, faults, leaders.
+//! Draws the timeline of one arm (one of a scenario's concurrent step lists). The chart shows ready pods by version,
+//! available pods, client requests, faults and leaders.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -21,7 +22,7 @@ const GAP: f64 = 6.0;
 /// The number of time slots in the row of client requests.
 const BUCKETS: usize = 120;
 
-/// Returns the versions of all arms, so that a version has the same color in every chart.
+/// Returns the image versions that occur in any arm, so that a version has the same color in every chart.
 pub fn versions(record: &Record) -> Vec<String> {
     let points = record.arms.iter().flat_map(|arm| series(&record.history, arm.namespace()));
     let all: BTreeSet<String> = points.flat_map(|point| point.ready.into_keys()).collect();
@@ -83,7 +84,7 @@ impl<'a> Chart<'a> {
         PODS_HEIGHT - 4.0 - (count as f64 / self.max_pods as f64) * (PODS_HEIGHT - 16.0)
     }
 
-    /// Returns the points of a step line.
+    /// Returns the SVG coordinates of a step-shaped line that plots `value` over time.
     fn steps(&self, value: impl Fn(&Point) -> usize) -> String {
         let mut corners = Vec::new();
         let mut last = None;
@@ -131,7 +132,7 @@ impl<'a> Chart<'a> {
         let mut buckets = vec![(0_usize, 0_usize); BUCKETS];
         for request in &self.arm.requests.all {
             let share = request.at.as_secs_f64() / self.record.duration.as_secs_f64().max(0.001);
-            #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "a share of the buckets")]
+            #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "the value is between 0 and the number of buckets")]
             let bucket = ((share * BUCKETS as f64) as usize).min(BUCKETS - 1);
             let (succeeded, failed) = &mut buckets[bucket];
             if request.version.is_some() { *succeeded += 1 } else { *failed += 1 }
@@ -185,7 +186,7 @@ impl<'a> Chart<'a> {
         let duration = self.record.duration.as_secs_f64();
         let step =
             [1.0, 2.0, 5.0, 10.0, 20.0, 30.0, 60.0].into_iter().find(|step| duration / step <= 8.0).unwrap_or(120.0);
-        #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "fewer than nine")]
+        #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "the number of ticks is small and not negative")]
         let ticks = (duration / step) as u32;
         html! {
             line.axis x1=(MARGIN) x2=(WIDTH - 8.0) y1=(y) y2=(y) {}

@@ -197,7 +197,7 @@ fn faults(record: &Record) -> Markup {
     }
 }
 
-/// Formats the invariants with their first violations, and the other checks.
+/// Formats each invariant with its first violation, followed by the results of the other checks.
 fn invariants_section(verdict: &Verdict, journal: Option<&Path>) -> Markup {
     html! {
         h2 { "Invariants" }
@@ -224,7 +224,8 @@ fn invariants_section(verdict: &Verdict, journal: Option<&Path>) -> Markup {
     }
 }
 
-/// Formats a table with one row per invariant. With a journal, each violation includes the command to inspect it.
+/// Formats a table with one row per invariant. If the apiserver's journal (its log of writes) was kept, each violation
+/// includes the command that shows it in the UI.
 fn rules(judgement: &Judgement, journal: Option<&Path>) -> Markup {
     let revisions = &judgement.revisions;
     html! {
@@ -324,7 +325,8 @@ fn failed_requests(record: &Record) -> Markup {
     }
 }
 
-/// Formats the log of each real program, interleaved with the failed requests to its pod.
+/// Formats the log of each container that ran a real program instead of a simulated image. The failed requests to the
+/// container's pod are interleaved with its log lines.
 fn logs(record: &Record) -> Markup {
     html! {
         @if !record.logs.is_empty() { h2 { "Container logs" } }

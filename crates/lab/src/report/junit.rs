@@ -1,4 +1,5 @@
-//! Writes JUnit XML. [`to_xml`] serializes the suite of any command, and [`junit`] builds the suite of scenario runs.
+//! Writes JUnit XML. [`junit`] builds a test suite from scenario runs. [`to_xml`] serializes a test suite, and is also
+//! used by other commands.
 
 use std::time::Duration;
 
@@ -33,7 +34,8 @@ pub fn to_xml(suite: TestSuite) -> String {
     format!("<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n{element}\n")
 }
 
-/// Returns the status of a failed test case. Some CI systems show only the message, and others only the body.
+/// Returns the status of a failed test case. Both a message and a body are set, because some CI systems show only one
+/// of them.
 #[must_use]
 pub fn non_success(kind: NonSuccessKind, message: &str, body: &str) -> TestCaseStatus {
     let mut status = TestCaseStatus::non_success(kind);

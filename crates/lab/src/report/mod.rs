@@ -1,7 +1,9 @@
 //! Reports of scenario runs.
 //!
 //! - [`text`] formats a run for a terminal.
-//! - [`html`] formats runs as one file, with a `chart` for each arm. [`junit`] formats runs for CI systems.
+//! - [`html`] formats runs as one file. It has a `chart` for each arm, which is one of a scenario's concurrent step
+//!   lists.
+//! - [`junit`] formats runs for CI systems.
 //! - [`Summary`] is the stored result of one run. The HTML and JUnit reports combine many summaries.
 //! - [`series()`] computes the pod counts over time.
 

@@ -7,7 +7,7 @@ use squall_api::kinds::{is_pod_active, is_pod_ready};
 
 use squall_referee::history::{History, Subject, World};
 
-/// The pod counts from one point in time until the next.
+/// The pod counts at one time. They stay valid until the next point in the series.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Point {
     /// The time since the start of the recording.
@@ -60,6 +60,6 @@ fn point(world: &World, namespace: &str, at: Duration) -> Point {
 #[must_use]
 pub fn at(points: &[Point], time: Duration) -> &Point {
     let later = points.partition_point(|point| point.at <= time);
-    // The first point is at time zero.
+    // The first point is at time zero, so at least one point is at or before `time`.
     &points[later.saturating_sub(1)]
 }

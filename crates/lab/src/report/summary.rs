@@ -13,7 +13,7 @@ use crate::runner::Record;
 pub struct Summary {
     /// The scenario's name.
     pub scenario: String,
-    /// The time from the first process to the verdict, in seconds.
+    /// The time from the start of the first process until the outcome was known, in seconds.
     pub seconds: f64,
     /// The outcome.
     pub outcome: Outcome,

@@ -1,4 +1,4 @@
-//! Runs the steps of one arm in order.
+//! Runs the steps of one arm in order. An arm is one of a scenario's step lists, which run concurrently.
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -34,7 +34,7 @@ use crate::scenario::{
     Trigger,
 };
 
-/// The lifetime of a program's token, which is longer than any run.
+/// The lifetime of the service account token for a `run` step's program. It is longer than any scenario.
 const TOKEN_LIFETIME: Duration = Duration::from_secs(24 * 60 * 60);
 
 /// Runs one arm and holds its progress.
@@ -44,19 +44,20 @@ pub struct ArmRunner {
     /// The tasks of the faults that are pending or active.
     fault_tasks: JoinSet<()>,
     directives: BTreeMap<String, watch::Sender<Directive>>,
-    /// The drains that have not been healed yet.
+    /// The drains whose nodes have not been uncordoned yet.
     drained: Vec<Drain>,
     stopped: Option<Problem>,
     /// The Service under load and the time when the load started.
     loaded: Option<(String, Duration)>,
     steps: Vec<StepRecord>,
     commands: usize,
-    /// The obstacle that prevented the current step's condition from holding.
+    /// The reason why the current step's condition did not become true, if any.
     obstacle: Option<Obstacle>,
 }
 
 impl ArmRunner {
-    /// Creates the runner for an arm. The arm's namespace must exist.
+    /// Creates the runner for an arm. The arm's namespace must exist. `slot` selects the link proxy addresses through
+    /// which the arm's commands connect.
     pub fn new(runner: Arc<Runner>, arm: Arm, slot: usize) -> Self {
         let programs =
             arm.steps.iter().filter_map(|step| if let Step::Run(run) = step { Some(&run.name) } else { None });
@@ -270,7 +271,8 @@ impl ArmRunner {
     async fn program(&mut self, Run { args, name, service_account }: &Run) -> anyhow::Result<()> {
         self.commands += 1;
         let (program, arguments) = args.split_first().context("`run` names no program")?;
-        // A path is relative to the scenario's directory.
+        // A program name that contains a slash is a path relative to the scenario's directory. Any other name is looked
+        // up in `PATH`.
         let relative = self.state.runner.dir.join(program);
         let program = if program.contains('/') { relative } else { PathBuf::from(program) };
         let mut command = self.client_command(Some(program), arguments.to_vec());
@@ -306,7 +308,7 @@ impl ArmRunner {
         self.directives.insert(step.name.clone(), sender);
         let state = self.state.clone();
         let step = step.clone();
-        // The task keeps running if this future is dropped, because the fault must still be healed.
+        // Run the fault in a separate task, so that it is still healed if this future is dropped.
         let (injected, on_injected) = oneshot::channel();
         let is_now = step.trigger == Trigger::Now;
         self.fault_tasks.spawn(async move {
@@ -314,7 +316,7 @@ impl ArmRunner {
                 return faults::record_untriggered(&state, &step);
             }
             let injection = faults::inject(&state, &step).await;
-            // The receiver is gone unless the fault is injected immediately.
+            // Sending fails for a delayed fault, because the step does not wait for its injection.
             injected.send(()).ok();
             if let Some(injection) = injection {
                 faults::run_until_healed(state, step, injection, directives).await;
@@ -369,7 +371,7 @@ impl ArmRunner {
         self.state.commands.any_alive()
     }
 
-    /// Checks the expectations. An arm that was stopped has none.
+    /// Checks the arm's expectations. Returns no results if an error stopped the arm.
     pub async fn expectations(&self, user_activity: UserActivity) -> Vec<ExpectationResult> {
         let expect = if self.stopped.is_none() { self.arm.expect.as_slice() } else { &[] };
         join_all(expect.iter().map(|expectation| self.expectation(expectation, user_activity))).await
@@ -434,7 +436,8 @@ impl ArmRunner {
     }
 }
 
-/// Returns the basis for concluding that `condition` can no longer hold.
+/// Returns the evidence that shows that `condition` can no longer hold: the failed requests, or the recorded history of
+/// the store.
 fn basis_of(condition: &Condition) -> Basis {
     if condition.counts_failed_requests() { Basis::FailedRequests } else { Basis::History }
 }

@@ -1,4 +1,5 @@
-//! The state that an arm shares with its fault tasks, and the evaluation of the arm's conditions.
+//! The state that an arm shares with its fault tasks, and the evaluation of the arm's conditions. An arm is one of a
+//! scenario's step lists, which run concurrently.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -13,7 +14,7 @@ use crate::faults::{Commands, FaultContext};
 use crate::objects::Objects;
 use crate::scenario::{Condition, Observation, Prospect};
 
-/// How often to poll conditions whose changes produce no event.
+/// How often to recheck a condition. Some changes, such as a command's exit, produce no event to wait for.
 pub const POLL_INTERVAL: Duration = Duration::from_millis(20);
 /// How far the recorded state may lag behind a user's last change.
 pub const MAX_RECORDING_LAG: Duration = Duration::from_secs(3);
@@ -58,16 +59,16 @@ pub struct ArmState {
     /// The namespace of the arm's objects.
     pub namespace: String,
     pub commands: Commands,
-    /// The client slot of the arm, which identifies its links.
+    /// The arm's client slot. The link proxy knows the arm's connections as `client-N`, where N is this number.
     pub slot: usize,
     /// The names of the faults that have ended.
     pub healed: watch::Sender<BTreeSet<String>>,
-    /// The commands that the arm waits for to exit.
+    /// The commands whose exit the arm waits for. Their exit is not a failure.
     pub expected_exits: BTreeSet<String>,
 }
 
 impl ArmState {
-    /// Records an event that only the user needs to see.
+    /// Records a progress message that is only shown to the user.
     pub fn note(&self, text: String) {
         self.note_event(NoteKind::Other, text);
     }

@@ -1,4 +1,4 @@
-//! The barriers at which arms wait for each other.
+//! The barriers at which arms wait for each other. An arm is one of a scenario's step lists, which run concurrently.
 
 use std::collections::BTreeSet;
 
@@ -6,7 +6,7 @@ use tokio::sync::watch;
 
 use crate::scenario::{Arm, Step};
 
-/// A barrier name and the name of an arm that reaches the barrier.
+/// A pair of names, `(barrier, arm)`, that stands for the arm's arrival at the barrier.
 type Arrival = (String, String);
 
 /// Tracks which arms have reached which barriers.
@@ -16,7 +16,7 @@ pub struct Barriers {
 }
 
 impl Barriers {
-    /// Expects each arm at the barriers that its steps name.
+    /// Creates the barriers. Each barrier waits for the arms that have a step with its name.
     pub fn of(arms: &[Arm]) -> Self {
         let arrivals = arms.iter().flat_map(|arm| {
             arm.steps.iter().filter_map(|step| match step {

@@ -12,7 +12,8 @@ use squall_referee::history::World;
 use super::arm_state::ArmState;
 use crate::scenario::{Rollout, WorkloadKind};
 
-/// How long a blocker must persist. Brief blockers are normal while objects are being created.
+/// How long a rollout must stay blocked before the step gives up. A rollout often looks blocked for a moment while
+/// objects are being created.
 const CONFIRMATION_TIME: Duration = Duration::from_secs(3);
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
 /// The number of restarts at which a container counts as crash-looping.
@@ -32,7 +33,7 @@ const START_FAILURES: [&str; 6] = [
 #[error("{0}")]
 pub struct Blocked(pub String);
 
-/// Returns the blocker once a rollout has been blocked for [`CONFIRMATION_TIME`].
+/// Waits until the rollout has been blocked for [`CONFIRMATION_TIME`], and returns the cause.
 pub async fn confirmed(state: &ArmState, rollout: &Rollout) -> Blocker {
     let mut since = None;
     loop {
@@ -62,7 +63,8 @@ fn blocker(world: &World, namespace: &str, rollout: &Rollout) -> Option<Blocker>
             event.reason == "FailedCreate" && object.namespace == namespace && object.name == rollout.name
         })
     };
-    // While a pod is starting, its rollout may still get past a quota.
+    // A rejected pod blocks the rollout only if all existing pods are ready. Otherwise a pod may still become ready, so
+    // that an old pod is deleted and frees quota.
     let is_idle = pods.iter().all(|pod| is_pod_ready(pod));
     pods.iter().find_map(|pod| pod_blocker(pod)).or((is_rejected && is_idle).then_some(Blocker::PodsRejected))
 }

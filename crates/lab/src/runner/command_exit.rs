@@ -1,6 +1,6 @@
 //! Waits for a `squall` command to exit, and distinguishes a timeout from other failures.
 //!
-//! Like kubectl, a command exits with code 1 in both cases, so its last line of output is the only signal.
+//! As with kubectl, the exit code is 1 in both cases. Only the last line of output tells them apart.
 
 use std::time::Instant;
 
@@ -39,7 +39,7 @@ pub async fn wait_for_exit(mut process: ClientProcess, line: &str, expected: Exi
 
 /// Returns whether the last line of a failed command reports a timeout.
 fn reports_timeout(line: &str) -> bool {
-    // Take the client's message from the error type itself, so that it can be reworded safely.
+    // Take the message from the client's error type, so that this check still works if the message is reworded.
     let no_response =
         squall_client::Error::Unreachable { endpoints: Vec::new(), reason: String::new(), refused: false };
     KUBERNETES_TIMEOUT_PHRASES.iter().any(|phrase| line.contains(phrase)) || line.contains(&no_response.to_string())

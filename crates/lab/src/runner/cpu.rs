@@ -1,4 +1,5 @@
-//! Measures CPU contention: whether the lab's clients and processes get a CPU when they are runnable.
+//! Measures CPU contention: how long the cluster's processes and the test clients wait for a CPU while they are
+//! runnable.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -21,7 +22,7 @@ pub struct Meter {
     task: JoinHandle<Vec<CpuSample>>,
 }
 
-/// The total run time and wait time of each thread, by thread ID.
+/// Maps a thread ID to the thread's total `(time running, time waiting for a CPU)`.
 type Threads = BTreeMap<i32, (Duration, Duration)>;
 
 /// Starts measuring.
@@ -51,7 +52,8 @@ async fn times(runner: Arc<Runner>, stopping: CancellationToken) -> Vec<CpuSampl
         let now = threads(&runner).await;
         let idle_now = idle();
         let (ran, waited) = since(&before, &now);
-        // Idle CPU time was not taken from the lab by other processes, so exclude it.
+        // The available CPU time is the time that any process used. Idle time is excluded, because nothing competed for
+        // it.
         let unused = idle_now.zip(idle_before).map_or(Duration::ZERO, |(now, before)| now.saturating_sub(before));
         let available = to.saturating_sub(from).saturating_mul(cpus).saturating_sub(unused).max(ran);
         times.push(CpuSample { from, to, ran, waited, available });
@@ -60,8 +62,8 @@ async fn times(runner: Arc<Runner>, stopping: CancellationToken) -> Vec<CpuSampl
     times
 }
 
-/// Returns the total idle time of the CPUs from the contents of `/proc/stat`. Returns `None` if the lab cannot use all
-/// CPUs, because the idle time of the others is irrelevant.
+/// Returns the total idle time of the CPUs from the contents of `/proc/stat`. Returns `None` if this process may use
+/// only some of the CPUs, because the total then includes CPUs that it cannot run on.
 fn idle(statistics: &str, cpus: u32) -> Option<Duration> {
     let mut lines = statistics.lines().filter(|line| line.starts_with("cpu"));
     // The first line has the totals, in hundredths of a second. The fourth and fifth values are idle and iowait.
@@ -70,7 +72,7 @@ fn idle(statistics: &str, cpus: u32) -> Option<Duration> {
     (u32::try_from(lines.count()) == Ok(cpus)).then(|| Duration::from_millis(hundredths.saturating_mul(10)))
 }
 
-/// Returns the threads of every member and of this process, which runs the clients.
+/// Returns the thread times of every cluster process and of this process, which runs the test clients.
 async fn threads(runner: &Runner) -> Threads {
     let cluster = runner.cluster.lock().await;
     let members = cluster.members().into_iter().filter_map(|member| cluster.state(member).1);
@@ -79,7 +81,8 @@ async fn threads(runner: &Runner) -> Threads {
     threads.map(|time| (time.thread, (time.ran, time.waited))).collect()
 }
 
-/// Returns how long threads ran and waited between two samples. Threads that exited in between are not counted.
+/// Returns the total `(time running, time waiting)` between two samples. Threads that exited in between are not
+/// counted.
 fn since(before: &Threads, now: &Threads) -> (Duration, Duration) {
     now.iter().fold((Duration::ZERO, Duration::ZERO), |(ran, waited), (thread, (has_run, has_waited))| {
         let (had_run, had_waited) = before.get(thread).copied().unwrap_or_default();

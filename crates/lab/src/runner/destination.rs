@@ -1,4 +1,5 @@
-//! Resolves the destination of a load: a Service, at the address that a client inside the cluster would use.
+//! Resolves where a `load` step sends its requests. The destination is a Service, at the address that a client inside
+//! the cluster would use.
 
 use std::net::SocketAddr;
 use std::time::Duration;
@@ -17,9 +18,10 @@ use crate::scenario::Load;
 /// The DNS suffixes that may follow the name and namespace of a Service.
 const DOMAINS: [&str; 3] = ["", "svc", "svc.cluster.local"];
 
-/// The number of consecutive successful responses that is likely to cover every pod of a small Service.
+/// The warm-up ends after this many consecutive successful responses. That many requests probably reach every pod of a
+/// small Service.
 const CONSECUTIVE_SUCCESSES: usize = 12;
-/// The time limit for receiving those responses.
+/// The time limit for the warm-up.
 const WARM_UP_TIMEOUT: Duration = Duration::from_secs(1);
 /// The delay after a failed request.
 const RETRY_DELAY: Duration = Duration::from_millis(10);

@@ -1,5 +1,5 @@
-//! Drains a node for one arm: cordons the node and evicts the arm's pods, except DaemonSet pods. The pods of other arms
-//! stay.
+//! Drains a node for one arm (one of a scenario's concurrent step lists). Cordons the node, and evicts the pods in the
+//! arm's namespace, except DaemonSet pods. Pods in other namespaces stay.
 
 use std::time::Duration;
 
@@ -12,8 +12,8 @@ use squall_client::{Api, Client, ResourceRef};
 
 use crate::scenario::ALL_NODES;
 
-/// The delay before retrying an eviction that a `PodDisruptionBudget` blocks. kubectl waits 5 s, which is 500 ms at
-/// `fast` timing.
+/// The delay before retrying an eviction that a `PodDisruptionBudget` blocks. This is kubectl's 5 s, scaled to the
+/// `fast` timing profile, which runs ten times faster.
 const EVICTION_RETRY_DELAY: Duration = Duration::from_millis(500);
 /// How often to check whether a pod is deleted.
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
@@ -59,8 +59,8 @@ pub enum Scheduling {
     Allowed,
 }
 
-/// Cordons or uncordons a node. Does nothing for [`ALL_NODES`], because the nodes then also stand in for their
-/// replacements and must accept pods.
+/// Cordons or uncordons a node. Does nothing for [`ALL_NODES`], which simulates replacing the whole node pool. In that
+/// case the same nodes act as the new pool, so they must still accept pods.
 pub async fn set_scheduling(client: &Client, node: &str, scheduling: Scheduling) -> anyhow::Result<()> {
     if node == ALL_NODES {
         return Ok(());

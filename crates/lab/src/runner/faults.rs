@@ -11,7 +11,7 @@ use super::record::NoteKind;
 use crate::faults::{Active, NotRunning};
 use crate::scenario::{Condition, FaultStep, Healing, Trigger};
 
-/// An instruction from an arm to its faults.
+/// An instruction to the fault tasks of an arm (one of a scenario's concurrent step lists).
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Directive {
     /// Run normally.
@@ -51,7 +51,7 @@ pub async fn wait_for_trigger(
 /// Injects the fault. Returns `None` and records the error if that fails.
 pub async fn inject(state: &Arc<ArmState>, step: &FaultStep) -> Option<Injection> {
     let name = format!("{}/{}", state.name, step.name);
-    // The fault can take effect before `inject` returns.
+    // Take the start time first, because the fault can take effect before `inject` returns.
     let from = state.runner.now();
     let active = step.fault.inject(&name, &state.fault_context()).await;
     match active {
@@ -80,7 +80,7 @@ pub async fn run_until_healed(
     let Injection { mut active, from } = injection;
     let end = async {
         match &step.healing {
-            // If the sender was dropped, the run is over too.
+            // The wait also ends if the sender was dropped, which means that the run is over.
             Healing::AtEnd => drop(directive.wait_for(|directive| *directive >= Directive::StepsFinished).await),
             Healing::After(time) => {
                 completes_before(&mut directive, Directive::Heal, tokio::time::sleep(*time)).await;
@@ -148,7 +148,7 @@ async fn completes_before(
     other: impl Future<Output = ()>,
 ) -> bool {
     tokio::select! {
-        // Check `other` first, so that a trigger that has fired counts even if it is noticed late.
+        // Check `other` first. If both are ready, a trigger that has already fired still counts.
         biased;
         () = other => true,
         _ = directives.wait_for(|current| *current >= directive) => false,

@@ -11,8 +11,8 @@ pub struct Backend {
     pub port: String,
 }
 
-/// The precedence of a matching rule. A greater value wins. As in Kubernetes, an exact host beats a wildcard, a longer
-/// path beats a shorter one, and an exact path beats a prefix.
+/// The precedence of a matching rule, as `(host precedence, path length, path is exact)`. A greater value wins. As in
+/// Kubernetes, an exact host beats a wildcard, a longer path beats a shorter one, and an exact path beats a prefix.
 type Precedence = (u8, usize, bool);
 
 /// Returns the backend for a request from the `specs` of all Ingresses: the best matching rule, or else a default

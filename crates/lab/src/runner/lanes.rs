@@ -1,4 +1,5 @@
-//! Records the leaders over time. This needs polling, because the Raft leader is not visible in the store.
+//! Records who the Raft leader and the controller leader are over time. A *lane* is a period with the same leader. The
+//! leaders are polled, because the Raft leader is not visible in the store.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -13,7 +14,7 @@ use tokio_util::sync::{CancellationToken, DropGuard};
 use super::state::Runner;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(25);
-/// The timeout of a query. A member that does not respond in time is not counted as the leader.
+/// The timeout of a query. An apiserver that does not respond in time is not counted as the leader.
 const QUERY_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// The background task that records the leaders.
@@ -22,7 +23,7 @@ pub struct LeaderRecorder {
     task: JoinHandle<LeaderHistory>,
 }
 
-/// The leaders over time, and timed samples of the leading apiserver's revision.
+/// The periods of each leader, and timestamped samples of the Raft leader's store revision.
 type LeaderHistory = (Vec<Lane>, Vec<RevisionSample>);
 
 /// Starts recording.

@@ -1,5 +1,5 @@
-//! Reads the files in which nodes record failed connections and program output. They show which pod failed a request
-//! and what the pod logged.
+//! Reads the files in which nodes record lost connections ("losses") and container output. These files show which pod
+//! failed a request, and what that pod logged.
 
 use std::collections::HashMap;
 use std::net::{IpAddr, SocketAddr};
@@ -12,7 +12,8 @@ use squall_checkers::traffic::Request;
 use squall_cluster::LOSSES;
 use squall_referee::evidence::FailedRequest;
 
-/// A failed request is shown with this many log lines, written up to [`LOG_WINDOW_AFTER_FAILURE`] after the failure.
+/// A failed request is shown with this many of its pod's last log lines. They include lines written up to
+/// [`LOG_WINDOW_AFTER_FAILURE`] after the failure.
 const LOG_LINES_PER_FAILURE: usize = 4;
 const LOG_WINDOW_AFTER_FAILURE: Duration = Duration::from_millis(50);
 
@@ -25,7 +26,8 @@ struct LostConnection {
     pod: SocketAddr,
 }
 
-/// The connections to which pods did not respond, by client address. A client address may be reused.
+/// The connections to which pods did not respond. Maps a client address to a list of `(microseconds since the Unix
+/// epoch, pod IP)`, because a client address may be reused.
 #[derive(Default)]
 pub struct Losses {
     by_client: HashMap<SocketAddr, Vec<(u64, IpAddr)>>,
@@ -57,7 +59,8 @@ impl Losses {
     }
 }
 
-/// The log of a real program in a pod, including its signals and exits.
+/// The log of a container that runs a real program instead of a simulated image. It includes the signals that the
+/// program received, and its exits.
 #[derive(Debug, Clone, Serialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct ProgramLog {
@@ -120,7 +123,8 @@ impl ProgramLog {
         let pod_logs = logs.iter().filter(|log| Some(log.address) == failure.pod_ip);
         for log in pod_logs {
             let mut written: Vec<_> = log.lines.iter().take_while(|line| line.at <= end).collect();
-            // A pod that starts listening late has not logged anything yet, so show its first line.
+            // If the pod had not logged anything by then, it probably started too late. Show its first line, which has
+            // the start time.
             written.extend(log.lines.first().filter(|_| written.is_empty()));
             let last = written.iter().skip(written.len().saturating_sub(LOG_LINES_PER_FAILURE));
             lines.extend(last.map(|line| format!("{:.2} s {}: {}", line.at.as_secs_f64(), log.pod, line.text)));

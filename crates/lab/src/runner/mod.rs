@@ -1,14 +1,18 @@
-//! Runs a scenario: starts a cluster with its observers, and runs the arms in parallel.
+//! Runs a scenario: starts a cluster, records what happens in it, and runs the scenario's arms. An *arm* is a list of
+//! steps, and all arms run concurrently.
 //!
 //! - `run` drives a run from start to finish. `state` holds the state that all arms share, including their `barriers`.
-//! - `arm` runs the steps of one arm, using `arm_state` for conditions, `drain` for drains, and `faults` for faults.
+//! - `arm` runs the steps of one arm. It uses `arm_state` to check conditions, `drain` to drain nodes, and `faults` to
+//!   inject faults.
 //! - `command_exit` checks how a command exited.
-//! - `destination` finds the target of a load, through an `ingress` if necessary.
-//! - `lanes` records the leaders, `cpu` measures CPU contention, and `losses` finds the pods that failed requests.
+//! - `destination` finds the Service to which generated requests are sent, through an `ingress` if necessary.
+//! - `lanes` records who the leaders are over time.
+//! - `cpu` measures CPU contention.
+//! - `losses` finds the pods that failed requests.
 //! - `view` provides live snapshots of the run.
 //! - `blocked` detects a rollout that cannot finish, and `diagnosis` explains why a condition does not hold.
-//! - `zombies` checks for removed pods that still serve.
-//! - `record` is the result.
+//! - `zombies` checks for removed pods that still accept connections.
+//! - `record` defines the result of a run.
 
 mod arm;
 mod arm_state;

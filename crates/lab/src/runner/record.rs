@@ -27,11 +27,11 @@ pub struct Record {
     pub version: String,
     /// The timing profile.
     pub timing: String,
-    /// The mutant that was enabled, if any.
+    /// The mutant that was enabled, if any. A mutant deliberately disables one safety mechanism in Squall.
     pub mutant: Option<String>,
-    /// The time from the first process to a ready cluster, in seconds.
+    /// The time from the start of the first process until the cluster was ready, in seconds.
     pub ready_seconds: f64,
-    /// The time from the first process to the verdict, in seconds.
+    /// The time from the start of the first process until the outcome was known, in seconds.
     pub seconds: f64,
     /// The duration of the recording.
     #[serde(with = "squall_api::duration")]
@@ -40,18 +40,18 @@ pub struct Record {
     pub duration: Duration,
     /// The outcome with its reasons.
     pub verdict: Verdict,
-    /// The results of each arm.
+    /// The results of each arm. An arm is one of the scenario's step lists, which run concurrently.
     pub arms: Vec<ArmRecord>,
     /// Every fault, ordered by start time.
     pub faults: Vec<FaultRecord>,
-    /// The leaders over time.
+    /// The leaders over time. Each entry is a period with the same leader.
     pub lanes: Vec<Lane>,
-    /// The notes, in order.
+    /// The progress messages of the run, in order.
     pub notes: Vec<Note>,
-    /// The logs of real programs.
+    /// The logs of containers that ran real programs instead of simulated images.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub logs: Vec<ProgramLog>,
-    /// The path of an apiserver's journal, if the cluster directory was kept.
+    /// The path of an apiserver's journal (its log of all writes), if the cluster directory was kept.
     pub journal: Option<PathBuf>,
     /// Every recorded change of the store.
     #[serde(skip)]
@@ -93,15 +93,15 @@ pub enum NoteKind {
         /// The fault's name in the scenario.
         name: String,
     },
-    /// The arm's Service responds, and its load has started.
+    /// The Service under load responds, and the clients have started to send requests.
     LoadStarted,
     /// Anything else.
     #[default]
     Other,
 }
 
-/// Summarizes the requests of a load, with times relative to `start`. The verdict later fills in the causes of
-/// failures.
+/// Summarizes the requests of a `load` step, with times relative to `start`. The causes of failures are filled in
+/// later, when the run is judged.
 #[must_use]
 pub fn summarize_requests(tally: Tally, all: Vec<Request>, start: Instant, losses: &Losses) -> Requests {
     let succeeded = all.iter().filter(|request| request.response.is_ok());

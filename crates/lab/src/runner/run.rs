@@ -1,4 +1,5 @@
-//! Drives a run from start to finish: starts the cluster and the observers, runs the arms, and reaches a verdict.
+//! Drives a run from start to finish: starts the cluster, records it, runs the scenario's arms (its concurrent step
+//! lists), and judges the result.
 
 use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
@@ -36,13 +37,13 @@ const FAST_TIMING_DIVISOR: u32 = 10;
 pub struct RunOptions {
     /// The timing profile.
     pub timing: TimingProfile,
-    /// The mutant to enable.
+    /// The mutant to enable. A mutant deliberately disables one safety mechanism in Squall.
     pub mutant: Option<String>,
     /// The directory for the cluster and the scenario's files.
     pub dir: PathBuf,
     /// When cancelled, ends the arms as if their steps had finished.
     pub cancel: CancellationToken,
-    /// How pods run real programs.
+    /// How to run pods whose images refer to real programs.
     pub process_images: ProcessImages,
     /// The base directory for relative paths of real programs, or `None` for the working directory.
     pub program_directory: Option<PathBuf>,
@@ -130,7 +131,8 @@ struct Observations {
     zombies: Vec<String>,
 }
 
-/// Runs the arms and the checkers, and collects the observations and the final state.
+/// Runs the arms together with the checkers, which are clients that test the store's consistency. Then collects the
+/// observations and the final state.
 async fn observe(
     scenario: &Scenario,
     options: &RunOptions,
@@ -154,7 +156,7 @@ async fn observe(
         Ok(()) => checkers.verify(&runner.client).await,
         Err(error) => Err(error),
     };
-    // Without nodes there is no rollout to judge.
+    // A cluster without nodes has no pods, so there is no history to check.
     let recorded = match scenario.cluster.nodes {
         0 => Ok((0..=0, History::default())),
         _ => recorder.finish().await,
@@ -188,7 +190,7 @@ async fn agreed(client: &Client, limit: Duration) -> Result<(u64, u64), Problem>
         Ok(members) => return Ok(members.first().map_or((0, 0), |member| (member.revision, member.state_hash))),
         Err(error) => format!("{error:#}"),
     };
-    // A member that is behind may just be slow, but different states at the same revision are always a bug.
+    // An apiserver that is behind may just be slow, but different states at the same revision are always a bug.
     match agreement::compare(client).await {
         Ok(Comparison::Different { .. }) => Err(Problem::definite(error)),
         Ok(Comparison::Same { .. }) | Err(_) => Err(Problem::timeout(error, limit)),
@@ -246,8 +248,8 @@ async fn run_arms(
         }
     };
     let ended = with_timeout(scenario.limit, all).await;
-    // Heal every fault, whatever the result of the steps. A fault with a fixed duration runs to its end unless the run
-    // timed out.
+    // Heal every fault, whatever the result of the steps. A fault with a fixed duration first stays active for that
+    // duration, unless the run timed out.
     let directive = if ended.is_err() { Directive::Heal } else { Directive::StepsFinished };
     arms.iter().for_each(|arm| arm.direct_faults(directive));
     join_all(arms.iter_mut().map(ArmRunner::wait_for_faults)).await.into_iter().collect::<anyhow::Result<()>>()?;
@@ -278,8 +280,8 @@ async fn create_namespaces(client: &Client, arms: &[Arm]) -> anyhow::Result<()> 
     Ok(())
 }
 
-/// Waits until orphaned objects are garbage collected and each node has its DaemonSet pods. The referee reports
-/// anything that remains.
+/// Waits until orphaned objects are garbage collected and each node has its DaemonSet pods. A timeout is not an error
+/// here, because the invariant checks report whatever is still wrong.
 async fn wait_for_cleanup(reader: &StateReader, limit: Duration) {
     let mut updates = reader.updates();
     let is_clean = |world: &World| owners::orphans(world).is_empty() && daemon_nodes::missing(world).is_empty();

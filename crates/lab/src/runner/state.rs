@@ -1,4 +1,4 @@
-//! The state that all arms of a run share.
+//! The state that all arms of a run share. An arm is one of a scenario's step lists, which run concurrently.
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -22,7 +22,7 @@ use crate::scenario::{Arm, Condition, Scenario};
 
 /// Callbacks that receive the progress of a run.
 pub struct Observer {
-    /// Receives each note.
+    /// Receives each progress message.
     pub note: Box<dyn Fn(&Note) + Send + Sync>,
     /// Receives a snapshot of the run several times per second.
     pub view: Option<Box<dyn Fn(View) + Send + Sync>>,
@@ -48,9 +48,10 @@ pub struct Runner {
     pub dir: PathBuf,
     /// The barriers at which arms wait for each other.
     pub barriers: Barriers,
-    /// The number of client slots in use.
+    /// The number of client slots in use. A slot is a set of link proxy addresses, so a fault can target the clients of
+    /// one slot.
     clients: AtomicUsize,
-    /// The number of acknowledged writes by the checkers.
+    /// The number of acknowledged writes by the checkers, which are the clients that test the store's consistency.
     acknowledged: Arc<AtomicU64>,
     /// The load of each arm.
     loads: Mutex<BTreeMap<String, Traffic>>,
@@ -92,7 +93,7 @@ impl Runner {
         self.clients.store(arms, Ordering::Relaxed);
     }
 
-    /// Allocates a client slot with its own links for a program. Returns `None` if no slot is left.
+    /// Allocates a separate client slot for the program of a `run` step. Returns `None` if no slot is left.
     pub fn allocate_client_slot(&self) -> Option<usize> {
         Some(self.clients.fetch_add(1, Ordering::Relaxed)).filter(|client| *client < CLIENTS)
     }

@@ -3,7 +3,8 @@
 use schemars::Schema;
 use serde_json::{Value, json};
 
-/// Returns a transform for an object whose only key is `key`. The new schema accepts `alias` in place of `key`.
+/// Returns a transform for the schema of an object whose only key is `key`. The transformed schema accepts `alias` in
+/// place of `key`.
 pub fn key_alias(key: &'static str, alias: &'static str) -> impl FnMut(&mut Schema) {
     move |schema| {
         if let Some(Value::Object(properties)) = schema.get_mut("properties") {

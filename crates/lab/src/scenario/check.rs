@@ -1,4 +1,5 @@
-//! Validates the steps of an arm: the commands, faults and loads that a step refers to must come from earlier steps.
+//! Validates the steps of an arm (one of a scenario's step lists). A step may refer only to commands, faults and loads
+//! that earlier steps have started.
 
 use std::collections::BTreeSet;
 

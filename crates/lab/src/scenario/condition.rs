@@ -35,7 +35,7 @@ pub enum Condition {
         /// The number of available pods in its status.
         available: Option<Count>,
     },
-    /// The other ReplicaSets of a Deployment.
+    /// The old ReplicaSets of a Deployment have the given total of desired pods.
     OldReplicaSets {
         /// The Deployment's name.
         deployment: String,
@@ -55,13 +55,13 @@ pub enum Condition {
     NoController(String),
     /// A Job exists.
     Job(JobCondition),
-    /// The Jobs of a CronJob.
+    /// The Jobs of a CronJob match the given counts.
     Jobs(CronJobCondition),
     /// A PersistentVolumeClaim exists.
     Claim(ClaimCondition),
-    /// Objects of any kind.
+    /// Objects of any kind match the given checks.
     Objects(Box<ObjectsCondition>),
-    /// Pods that are not terminating.
+    /// The pods that are not terminating match the given counts.
     Pods {
         /// Counts only pods with this image. By default, all pods count.
         image: Option<String>,
@@ -73,7 +73,7 @@ pub enum Condition {
         /// The number of pods, ready or not.
         active: Option<Count>,
     },
-    /// The endpoints of a Service.
+    /// The endpoints of a Service match the given counts.
     Endpoints {
         /// The Service's name.
         service: String,
@@ -82,7 +82,7 @@ pub enum Condition {
         /// The number of terminating endpoints.
         terminating: Option<Count>,
     },
-    /// The total number of container restarts.
+    /// The total number of container restarts matches the given count.
     Restarts {
         /// Counts only pods with these labels.
         #[serde(default)]
@@ -90,7 +90,7 @@ pub enum Condition {
         /// The number of restarts.
         count: Count,
     },
-    /// Events with a given reason, including repetitions.
+    /// The number of events with a given reason matches the given count. Repetitions of an event are counted.
     Events {
         /// The reason, such as `BackOff`.
         reason: String,
@@ -102,7 +102,7 @@ pub enum Condition {
     },
     /// A background command is in this state.
     Command {
-        /// The name from the step's `as`.
+        /// The command's name, as set with `as` in the step that started it.
         name: String,
         /// The expected state.
         is: CommandState,
@@ -116,7 +116,7 @@ pub enum Condition {
     },
     /// This many requests have failed.
     FailedRequests(Count),
-    /// The apiservers acknowledged this many writes by the checkers.
+    /// The apiservers acknowledged this many writes from the clients configured in `cluster.checkers`.
     Acknowledged(Count),
     /// All of these conditions hold at once.
     All(Vec<Condition>),
@@ -126,7 +126,7 @@ const fn at_least_once() -> Count {
     Count::AtLeast(1)
 }
 
-/// Everything that the conditions of one arm can observe.
+/// Everything that the conditions of one arm can observe. An arm is one of a scenario's step lists.
 pub struct Observation<'a> {
     /// The latest recorded state of the store.
     pub world: &'a World,
@@ -140,7 +140,7 @@ pub struct Observation<'a> {
     pub responses: BTreeMap<String, usize>,
     /// The number of failed requests.
     pub failed: usize,
-    /// The number of acknowledged writes by the checkers.
+    /// The number of acknowledged writes by the checkers, which are the clients that test the store's consistency.
     pub acknowledged: u64,
     /// The commands that have exited and will not be restarted, with a description of each exit.
     pub exited: BTreeMap<String, String>,

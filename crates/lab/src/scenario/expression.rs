@@ -12,7 +12,7 @@ use super::condition::{Observation, require};
 use super::count::Count;
 use crate::objects::Change;
 
-/// The cost limit of one evaluation. Kubernetes uses this limit for all rules of one object.
+/// The cost limit of one evaluation. It equals the Kubernetes limit for all validation rules of one object together.
 const COST_LIMIT: u64 = 10_000_000;
 /// The variables that an expression can use.
 const VARIABLES: [&str; 4] = ["object", "oldObject", "objects", "history"];
@@ -70,7 +70,8 @@ impl Display for Expression {
     }
 }
 
-/// A condition on the objects of any kind, in the arm's namespace or cluster-scoped.
+/// A condition on objects of any kind. It considers cluster-scoped objects, and objects in the namespace of the arm
+/// (the list of steps) that uses the condition.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct ObjectsCondition {
@@ -81,7 +82,7 @@ pub struct ObjectsCondition {
     /// Counts only objects with these labels.
     #[serde(default)]
     labels: BTreeMap<String, String>,
-    /// Counts only the objects for which this expression is true. The variable is `object`.
+    /// Counts only the objects for which this CEL expression is true. The expression refers to the object as `object`.
     #[serde(rename = "where")]
     test: Option<Expression>,
     /// The number of matching objects.
@@ -105,7 +106,7 @@ impl ObjectsCondition {
                 && self.name.as_ref().is_none_or(|name| name == change.meta("name"))
                 && self.labels.iter().all(|(key, value)| labels[key].as_str() == Some(value))
         };
-        // An object that lacks a field used by the expression, such as a status, does not count.
+        // If the expression fails for an object, for example because it has no status yet, that object is not counted.
         let test =
             |change: &Change| self.test.as_ref().map_or(Ok(true), |it| it.holds(|_| Value::from(&*change.object)));
         let results: Vec<Result<bool, String>> = state.values().filter(is_selected).map(test).collect();

@@ -28,16 +28,16 @@ pub struct FaultStep {
 pub enum Trigger {
     /// Immediately. The next step starts after the injection.
     Now,
-    /// This long after the step is reached.
+    /// After this delay, counted from when the step is reached.
     After(Duration),
-    /// This long after a condition holds.
+    /// When the condition has become true and the delay has then passed.
     When(Condition, Duration),
 }
 
 /// When a fault is healed.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Healing {
-    /// When a `heal` step names the fault, or when all arms have finished.
+    /// When a `heal` step names the fault, or when all steps of the scenario have finished.
     AtEnd,
     /// After this time.
     After(Duration),

@@ -74,8 +74,8 @@ impl<'de> Visitor<'de> for StepVisitor {
     }
 }
 
-/// The fields of a step, replayed in order: the buffered fields before the step key, the step key, and the remaining
-/// fields.
+/// Presents all fields of a step as one map again, after some were read to find the step key. The order is: the
+/// buffered fields `before` the step key, the step key itself, and the `rest`.
 struct Fields<M> {
     before: vec::IntoIter<(String, Value)>,
     head: Option<String>,

@@ -1,4 +1,4 @@
-//! The load of an arm: the requests that its clients send, and their destination.
+//! The parameters of a `load` step: the requests that its clients send, and their destination.
 
 use std::fmt::{self, Display};
 use std::time::Duration;
@@ -18,7 +18,7 @@ pub struct Load {
     pub service: String,
     /// The Service port. Defaults to the first port.
     pub port: Option<Port>,
-    /// The host name of the requests. If `service` is empty, it must be the host of an Ingress or the DNS name of a
+    /// The host name of the requests. If `service` is empty, this host must match an Ingress or be the DNS name of a
     /// Service.
     #[serde(default)]
     pub host: String,

@@ -1,5 +1,5 @@
-//! Expands `forEach`: repeats an arm for each value of a key, and substitutes the value for `${key}` in the arm's
-//! strings.
+//! Expands `forEach`, which repeats an arm (a list of steps) for each value of a key. In each copy, `${key}` is
+//! replaced by the value in all strings.
 
 use std::collections::BTreeMap;
 

@@ -1,12 +1,12 @@
 //! Scenarios: what is done to a cluster, which faults occur when, and what is expected. A scenario is data, not a
-//! program.
+//! program. It consists of [`Arm`]s, which are lists of steps that run concurrently.
 //!
 //! - `read` parses a scenario from YAML, `check` validates it, and `write` prints it.
 //! - `form` deserializes steps, [`command_line`] splits command lines, and `matrix` expands repeated arms.
 //! - `step` and `fault_step` define the steps, and `load` defines the client requests.
 //! - `alias` adds deprecated keys to the JSON Schema.
-//! - `condition` defines what steps wait for. `workload` adds the conditions on rollouts, Jobs and claims, and `count`
-//!   parses expected counts.
+//! - `condition` defines what steps wait for. `workload` adds the conditions on rollouts, Jobs and
+//!   PersistentVolumeClaims. `count` parses expected counts.
 //! - `prospect` determines whether a condition can still become true.
 //! - [`built_in`] holds the built-in scenarios.
 
@@ -101,11 +101,12 @@ pub struct ClusterConfig {
     pub controller_managers: usize,
     /// The number of nodes.
     pub nodes: usize,
-    /// Whether members communicate over links that faults can disrupt.
+    /// Whether cluster processes communicate through a proxy, so that faults can cut or slow their network links.
     pub links: bool,
     /// Whether Services try another pod when a connection is refused. Kubernetes does not.
     pub retry_backends: bool,
-    /// Whether nodes apply endpoint changes up to one second of cluster time late, as kube-proxy may.
+    /// Whether nodes apply endpoint changes late, as kube-proxy may. The delay is up to one second, scaled by the
+    /// timing profile.
     pub late_services: bool,
     /// The number of clients that write, read and watch ConfigMaps and check every response. 0 disables the checks.
     pub checkers: usize,
@@ -156,7 +157,7 @@ impl Arm {
         self.namespace.as_deref().unwrap_or(&self.name)
     }
 
-    /// Returns the commands that the arm waits for to exit. Their exit is not a failure.
+    /// Returns the commands whose exit the arm waits for. Their exit is not a failure.
     #[must_use]
     pub fn commands_expected_to_exit(&self) -> BTreeSet<String> {
         self.conditions().flat_map(Condition::commands_expected_to_exit).collect()

@@ -65,7 +65,7 @@ impl Condition {
         }
     }
 
-    /// Returns whether the condition counts failed requests, each of which is attributed to a cause.
+    /// Returns whether the condition, or any part of it, counts failed requests.
     #[must_use]
     pub fn counts_failed_requests(&self) -> bool {
         match self {

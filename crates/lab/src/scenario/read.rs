@@ -46,17 +46,18 @@ pub struct ScenarioFile {
     #[serde(default = "settle", with = "duration")]
     #[schemars(with = "String")]
     settle: Duration,
-    /// The protection that the scenario tests. `--mutant own` disables it, and the scenario must then fail.
+    /// The name of a mutant, which disables the safety mechanism that this scenario tests. `--mutant own` enables the
+    /// mutant, and the scenario must then fail.
     #[serde(default, deserialize_with = "known_mutant")]
     mutant: Option<String>,
     /// Simulated images in addition to the built-in images.
     images: Option<Images>,
-    /// The lists of steps, which run in parallel.
+    /// The arms of the scenario. Each arm is a list of steps, and all arms run concurrently.
     #[schemars(with = "Vec<ArmForm>", length(min = 1))]
     arms: Vec<Spanned<ArmForm>>,
 }
 
-/// A list of steps that run in order.
+/// An arm: a list of steps that run in order, concurrently with the other arms.
 #[derive(Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 #[schemars(rename = "Arm")]
@@ -138,7 +139,7 @@ fn expand_arm(form: ArmForm, at: Location, cluster: &ClusterConfig) -> Result<Ve
     let combinations = combinations(&form.for_each);
     let arm = validate_arm(form, cluster)?;
     let fill = |values: &Vec<(String, String)>| {
-        // The name is also used as a namespace, so it must be a valid one.
+        // The arm's name is also its default namespace, so make it a valid namespace name.
         let name = substitute(&arm.name, values)?.replace([':', '_'], "-").to_lowercase();
         let steps = substitute(&arm.steps, values)?;
         let expect = substitute(&arm.expect, values)?;
@@ -210,7 +211,8 @@ arms:
         assert_eq!(faults, ["fault-1", "cut", "fault-1", "cut"]);
     }
 
-    /// Each incident has an arm that fails and an arm with the fix, and the README table links it with the same source.
+    /// Each incident has an arm that fails and an arm with the fix. Its row in the README table links to the file, and
+    /// cites the same source URL as the scenario.
     #[test]
     fn every_incident_parses_and_is_listed_in_readme() {
         let dir = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../examples/incidents");

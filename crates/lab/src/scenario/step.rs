@@ -1,4 +1,5 @@
-//! The steps of an arm, which run in order. Each step has one type for its YAML form.
+//! The steps of an arm. An arm is one of a scenario's concurrent step lists, and its steps run in order. Each kind of
+//! step has a type that defines its YAML form.
 
 use std::fmt::{self, Display};
 use std::time::Duration;
@@ -67,11 +68,11 @@ pub enum Step {
     Fault(Box<FaultStep>),
     /// Heals a fault.
     Heal(Heal),
-    /// Resumes a stopped command.
+    /// Resumes a suspended command.
     Resume(Resume),
 }
 
-/// Runs a `squall` command as the arm's client.
+/// Runs a `squall` command in the arm's namespace.
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Ctl {
@@ -79,7 +80,7 @@ pub struct Ctl {
     #[serde(rename = "ctl", with = "command_line")]
     #[schemars(with = "String")]
     pub args: Vec<String>,
-    /// The name under which the command runs in the background. By default, the step waits until the command exits.
+    /// Runs the command in the background under this name. Without a name, the step waits until the command exits.
     #[serde(rename = "as")]
     pub background: Option<String>,
     /// The accepted exit code.
@@ -88,7 +89,8 @@ pub struct Ctl {
 }
 
 impl Ctl {
-    /// Returns the command as a user would type it. In contrast, [`Step`] is displayed with its scenario key, `ctl`.
+    /// Returns the command as a user would type it, starting with `squall`. The `Display` output of [`Step`] starts
+    /// with `ctl` instead.
     #[must_use]
     pub fn command_line(&self) -> String {
         format!("squall {}", command_line::join(&self.args))
@@ -103,7 +105,8 @@ impl Ctl {
     }
 }
 
-/// Runs a user-provided program, such as a controller, in the background. The program restarts when a kill is healed.
+/// Runs a user-provided program, such as a controller, in the background. If a fault kills the program, healing the
+/// fault restarts it.
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Run {
@@ -148,7 +151,7 @@ impl Objects {
     }
 }
 
-/// Cordons a node and evicts the arm's pods from it. The pods of other arms stay. A drain is healed like a fault, which
+/// Cordons a node and evicts the arm's pods from it. The pods of other arms stay. A `heal` step that names the drain
 /// uncordons the node.
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
@@ -234,7 +237,7 @@ pub struct Heal {
     pub fault: String,
 }
 
-/// Resumes a stopped command.
+/// Resumes a background command that is suspended by SIGSTOP.
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Resume {

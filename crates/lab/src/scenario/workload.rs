@@ -23,7 +23,7 @@ pub struct Rollout {
     pub of: WorkloadKind,
     /// The workload's name.
     pub name: String,
-    /// The expected image of its pods. By default, any is accepted.
+    /// The expected image of the workload's pods. By default, any image is accepted.
     pub image: Option<String>,
 }
 
@@ -84,7 +84,7 @@ impl From<Rollout> for RolloutFields {
 }
 
 impl WorkloadKind {
-    /// Returns the kind.
+    /// Returns the corresponding API kind.
     #[must_use]
     pub fn kind(self) -> Kind {
         match self {
@@ -101,7 +101,7 @@ struct Progress<'a> {
     template: &'a PodTemplateSpec,
     observed_generation: i64,
     desired: i32,
-    /// The numbers of total, updated and available pods.
+    /// The pod counts, as `[total, updated, available]`.
     counts: [i32; 3],
 }
 

@@ -1,4 +1,7 @@
-//! Connects to the taps of all apiservers, passes their steps to the active [`FaultRule`], and sends the verdicts back.
+//! Connects to the request interception hooks (taps) of all apiservers.
+//!
+//! An apiserver reports each stage of an intercepted request as a *step*, and waits for a *verdict* on how to continue.
+//! This module passes each step to the active [`FaultRule`], and sends the verdict back.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -19,7 +22,7 @@ use super::rule::{Decision, FaultRule, Until};
 const RECONNECT_DELAY: Duration = Duration::from_millis(20);
 /// How long an apiserver may take to read the last verdicts.
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(2);
-/// The maximum number of recorded steps. A client that exceeds it never settles.
+/// The maximum number of recorded steps. The limit bounds memory use if a client never stops sending requests.
 const MAX_ENTRIES: usize = 100_000;
 
 /// A recorded step and its verdict.
@@ -60,7 +63,7 @@ struct State {
 }
 
 impl Tap {
-    /// Connects to the running apiservers. The others are connected once they run.
+    /// Connects to the running apiservers. A stopped apiserver is connected when it starts again.
     pub async fn open(cluster: &Cluster, clients: &Askers) -> anyhow::Result<Self> {
         let apiservers = cluster.members().into_iter().filter(|member| member.role == Role::Apiserver);
         let switches = apiservers.map(|member| cluster.switch(member)).collect::<anyhow::Result<Vec<FaultClient>>>()?;
@@ -131,7 +134,7 @@ impl Tap {
         crash
     }
 
-    /// Ends a step without a response.
+    /// Drops the client's connection at this step, so that the client gets no response.
     pub async fn drop_response(&self, pending: PendingStep) {
         send_verdict(&self.shared, pending, Some(Verdict::Lose(true))).await;
     }
@@ -186,7 +189,7 @@ impl Connection {
                 self.set_channel(None);
                 drop(verdicts);
                 // The apiserver ends its stream after it has read all verdicts. Dropping the stream earlier could lose
-                // some.
+                // the last verdicts.
                 tokio::time::timeout(CLOSE_TIMEOUT, steps.count()).await.ok();
             }
             let reconnect = async {

@@ -1,6 +1,9 @@
-//! Injects faults into API requests. While a client is tapped, each apiserver reports every step of the client's
-//! requests to the lab and waits for a verdict (see `squall_server::faults::taps`). The lab can therefore count
-//! requests across all apiservers.
+//! Injects faults into API requests through *taps*. A tap is a hook in an apiserver that intercepts the requests of
+//! selected clients (see `squall_server::faults::taps`).
+//!
+//! At each stage of an intercepted request, the apiserver sends a *step* to this process, and waits. This process
+//! replies with a *verdict*, such as "continue" or "fail with 500". A client may use any apiserver, so only this
+//! process can count its requests, for example to find its second write.
 //!
 //! - `position` identifies a request among the other requests of a client.
 //! - `rule` decides the verdict for each step.

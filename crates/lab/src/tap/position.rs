@@ -1,5 +1,5 @@
-//! Identifies a request among the requests of a client in a form that is stable across runs, such as `POST pods web-*
-//! #2`.
+//! Identifies a request among the requests of a client, in a form that is stable across runs. This form is called a
+//! *position*. For example, `POST pods web-* #2` is the second creation of a pod whose name starts with `web-`.
 
 use std::fmt::{self, Display};
 use std::str::FromStr;
@@ -13,7 +13,7 @@ use squall_server::faults::taps::{Call, Stage, Step};
 pub const LEADER_ANNOTATION: &str = "control-plane.alpha.kubernetes.io/leader";
 /// The pseudo-method of a watch event.
 pub const EVENT: &str = "EVENT";
-/// Each method with its RBAC verb.
+/// Pairs of `(method in a position, RBAC verb)`.
 const METHODS: [(&str, &str); 8] = [
     ("GET", "get"),
     ("LIST", "list"),
@@ -25,7 +25,7 @@ const METHODS: [(&str, &str); 8] = [
     ("DELETE", "deletecollection"),
 ];
 
-/// The position of a request or a watch event.
+/// Identifies a request or a watch event by its method, resource, name and occurrence, such as `POST pods web-* #2`.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
 #[serde(try_from = "String", into = "String")]
 pub struct Position {
@@ -40,7 +40,7 @@ pub struct Position {
 }
 
 impl Position {
-    /// Returns the position of a step, without its number.
+    /// Returns the position of an intercepted request or event. The occurrence number is left unset.
     #[must_use]
     pub fn of(step: &Step) -> Option<Self> {
         let call = step.call.as_ref()?;
@@ -84,7 +84,8 @@ fn generate_name(json: &[u8]) -> String {
 /// Returns `name` with its server-generated suffix replaced by `*`. `prefix` is the object's `generateName`.
 #[must_use]
 pub fn name_pattern(name: &str, prefix: &str) -> String {
-    // StatefulSet pods also have a `generateName`, but their suffix is an ordinal.
+    // Only a 5-character suffix is random. StatefulSet pods also have a `generateName`, but their suffix is an ordinal,
+    // which must be kept.
     let is_generated = |end: &str| end.len() == 5;
     match !prefix.is_empty() && (name.is_empty() || name.strip_prefix(prefix).is_some_and(is_generated)) {
         true => format!("{prefix}*"),
@@ -98,8 +99,8 @@ pub fn is_write(call: &Call) -> bool {
     !call.dry_run && !matches!(call.verb.as_str(), "get" | "list" | "watch")
 }
 
-/// Returns whether a request concerns leader election or an Event. Such requests depend on timing, so counting them
-/// would shift all other positions.
+/// Returns whether a request concerns leader election or an Event. The number of such requests depends on timing.
+/// Counting them would give the other requests different numbers in each run.
 #[must_use]
 pub fn is_bookkeeping(call: &Call) -> bool {
     is_election(call) || call.kind == "Event" && ["", "events.k8s.io"].contains(&call.group.as_str())

@@ -1,4 +1,5 @@
-//! Decides what an API fault does at each step of a request. Does no I/O.
+//! Decides what an API fault does to an intercepted request. The apiserver reports each stage of the request as a
+//! *step*, and the rule returns a *verdict* on how to continue. This module does no I/O.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -64,7 +65,7 @@ pub struct Target {
     pub namespace: String,
     /// The name of the object, or a prefix followed by `*`.
     pub name: String,
-    /// A group of the client.
+    /// A group that the client's user must belong to.
     pub group: String,
     /// Selects the write with this number among the matching writes.
     pub write: Option<usize>,
@@ -97,9 +98,9 @@ pub struct FaultRule {
     target: Target,
     /// The number of requests or events that have counted toward the position.
     counted: usize,
-    /// The revisions of the counted events. Several watches may deliver the same event.
+    /// The revisions of the counted events. They prevent counting an event twice when several watches deliver it.
     events: BTreeSet<u64>,
-    /// The revision of the event at the position, once it has occurred.
+    /// The revision of the event that `target.request` selects, once that event has occurred.
     since: Option<u64>,
     /// The requests whose responses will be replaced, as apiserver index and request ID.
     pending_responses: BTreeSet<(usize, u64)>,
@@ -127,7 +128,8 @@ impl FaultRule {
         matches!(self.action, Action::Lag(_) | Action::StaleList(_))
     }
 
-    /// Returns whether the rule ends open watches, which must then be prompted to ask for a verdict.
+    /// Returns whether the rule ends watches that are already open. An idle watch reports no steps, so the apiservers
+    /// must be told to report their open watches.
     pub(super) const fn ends_watches(&self) -> bool {
         matches!(self.action, Action::Expire | Action::Close) && self.target.request.is_none()
     }
@@ -137,7 +139,8 @@ impl FaultRule {
         (self.action == Action::Skip).then_some(Verdict::Answer(GONE))
     }
 
-    /// Decides a step at apiserver `member`. `revision` is the current revision of the store.
+    /// Decides what happens at a step. `member` is the index of the apiserver that reported it. `revision` is the
+    /// current revision of the store.
     pub(super) fn decide(&mut self, member: usize, step: &Step, revision: u64) -> Decision {
         let (Some(call), Some(position)) = (&step.call, Position::of(step)) else { return PASS };
         let decision = match step.stage() {
@@ -240,7 +243,8 @@ impl FaultRule {
         }
         match self.action {
             Action::Hold | Action::Skip => Decision::Wait(Until::Healed),
-            // Withhold events only after a stale list was served, because only then does a watch replay the past.
+            // Withhold events only after a stale list was served. Only a watch that starts from such a list would
+            // replay old events.
             Action::Rewind(_) if self.hits > 0 => Decision::Wait(Until::Healed),
             Action::Delay(time) if self.target.verb == "watch" || self.since.is_some() => {
                 Decision::Wait(Until::Time(time))
@@ -258,8 +262,8 @@ impl FaultRule {
     }
 }
 
-/// Returns whether a request can fail with a conflict. In Kubernetes, only a write that specifies a `resourceVersion`
-/// can.
+/// Returns whether a request can fail with a conflict. In Kubernetes, that requires an update or patch that specifies a
+/// `resourceVersion`.
 pub fn may_conflict(call: &Call) -> bool {
     let names_version = String::from_utf8_lossy(&call.body).contains("\"resourceVersion\"");
     matches!(call.verb.as_str(), "update" | "patch") && names_version

@@ -1,4 +1,5 @@
-//! The record of an arm: its steps, its expectations and the error that stopped it.
+//! The record of an arm: its steps, its expectations and the error that stopped it. An arm is one of a scenario's step
+//! lists, which run concurrently.
 
 use std::collections::BTreeMap;
 use std::fmt::{self, Display};
@@ -9,7 +10,7 @@ use serde::{Deserialize, Serialize, Serializer};
 
 use super::requests::Requests;
 
-/// The record of one arm of a scenario.
+/// The record of one arm. An arm is one of a scenario's step lists, which run concurrently.
 #[derive(Debug, Clone, Default, Serialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct ArmRecord {
@@ -49,13 +50,13 @@ impl ArmRecord {
 pub struct Problem {
     /// The description for the user.
     pub text: String,
-    /// The time limit that expired, in which case an overloaded machine may be the real cause. `None` if the error is
-    /// not a timeout.
+    /// The time limit that expired, or `None` if the error is not a timeout. A timeout may be caused by an overloaded
+    /// machine instead of a bug.
     pub timed_out: Option<Duration>,
 }
 
 impl Problem {
-    /// Creates a problem that an overloaded machine cannot explain.
+    /// Creates a problem that is not a timeout, so an overloaded machine cannot be its cause.
     #[must_use]
     pub fn definite(text: String) -> Self {
         Self { text, timed_out: None }
@@ -80,7 +81,7 @@ impl Serialize for Problem {
     }
 }
 
-/// A minimum number of ready pods. Once an arm has reached this number, it must never fall below it.
+/// A minimum number of ready pods. Once this many pods are ready, the count must never fall below it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Floor {
@@ -145,7 +146,7 @@ pub struct StepRecord {
 pub struct Obstacle {
     /// The last observed state.
     pub state: String,
-    /// The explanations of `squall why` for the objects of the condition.
+    /// The output of `squall why` for each object that the condition refers to.
     pub diagnosis: Vec<String>,
     /// The blocker that made the step give up early, or `None` if the step timed out.
     pub blocker: Option<Blocker>,
@@ -170,21 +171,22 @@ pub struct ExpectationResult {
     pub text: String,
     /// The state that was observed instead, or `None` if the expectation held.
     pub instead: Option<String>,
-    /// The explanations of `squall why` for the objects of the condition.
+    /// The output of `squall why` for each object that the condition refers to.
     pub why: Vec<String>,
-    /// The basis for the result.
+    /// The evidence that decided the result.
     #[serde(skip)]
     pub basis: Basis,
 }
 
-/// The basis for deciding whether an expectation held.
+/// The evidence that decided whether an expectation held. It determines whether an overloaded machine may have caused a
+/// failure.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub enum Basis {
-    /// The expectation had to hold within this time.
+    /// The result depends on a time limit of this length.
     Time(Duration),
-    /// The expectation counts failed requests, each of which is attributed to a cause.
+    /// The result depends on the number of failed requests.
     FailedRequests,
-    /// The recorded history is conclusive.
+    /// The recorded history decides the result, regardless of timing.
     #[default]
     History,
 }

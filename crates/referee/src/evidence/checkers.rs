@@ -9,7 +9,7 @@ use serde::Serialize;
 pub struct CheckerResults {
     /// The number of acknowledged writes. Each was verified to be stored.
     pub acknowledged: u64,
-    /// The number of writes without a response, whose outcome was read back.
+    /// The number of writes that got no response. A later read determined whether each one was applied.
     pub unknown: u64,
     /// The number of reads. No read may return stale data.
     pub reads: u64,

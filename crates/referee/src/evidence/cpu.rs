@@ -6,8 +6,8 @@ use std::time::Duration;
 use schemars::JsonSchema;
 use serde::Serialize;
 
-/// A sample of CPU contention: the total time for which the lab's clients and processes ran, and for which they were
-/// runnable but waited for a CPU.
+/// A sample of CPU contention. It sums up the run time and the wait time of the cluster's processes and the test
+/// clients.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct CpuSample {

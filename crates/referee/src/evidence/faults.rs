@@ -16,7 +16,7 @@ pub struct FaultRecord {
     pub name: String,
     /// The fault's description, such as `kill raft-leader`.
     pub text: String,
-    /// The affected members and commands.
+    /// The affected cluster processes and background commands.
     pub victims: Vec<String>,
     /// When the fault was injected.
     #[serde(with = "squall_api::duration")]
@@ -33,7 +33,8 @@ pub struct FaultRecord {
 }
 
 impl FaultRecord {
-    /// Returns when the victims recovered. A restart ends immediately, regardless of when it is healed.
+    /// Returns when the victims recovered. A `restart` fault starts them again at once, so this is its start time
+    /// instead of the time of healing.
     #[must_use]
     pub fn recovered_at(&self) -> Duration {
         if matches!(self.harm, Harm::Restarts(_)) { self.from } else { self.to }
@@ -77,7 +78,7 @@ impl Harm {
     }
 }
 
-/// The effect of a fault.
+/// The evidence of whether a fault took effect.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Receipt {

@@ -5,22 +5,22 @@ use std::time::Duration;
 use schemars::JsonSchema;
 use serde::Serialize;
 
-/// A period in which one member was the leader.
+/// A period in which one process was the leader.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Lane {
-    /// What the member led.
+    /// The group that the process was the leader of.
     #[serde(rename = "what")]
     pub role: LeaderRole,
     /// The leader's name, or an empty string if there was no leader.
     pub leader: String,
     /// The Raft term or the Lease's transition count.
     pub epoch: u64,
-    /// When the member was first observed as the leader.
+    /// When the process was first observed as the leader.
     #[serde(with = "squall_api::duration")]
     #[schemars(with = "String")]
     pub from: Duration,
-    /// When the member was last observed as the leader.
+    /// When the process was last observed as the leader.
     #[serde(with = "squall_api::duration")]
     #[schemars(with = "String")]
     pub to: Duration,

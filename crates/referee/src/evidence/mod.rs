@@ -1,5 +1,6 @@
-//! The observations of a scenario other than its history: arms, requests, faults and their receipts, leaders, and
-//! checker results.
+//! Everything that was observed during a scenario, apart from the history of the store. This includes the steps of each
+//! arm (one of the scenario's concurrent step lists), client requests, faults and their effects, leaders, and the
+//! results of consistency checks.
 //!
 //! All times are relative to the start of the recording.
 

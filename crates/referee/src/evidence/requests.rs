@@ -1,4 +1,4 @@
-//! The requests of an arm's load, and how and why some of them failed.
+//! The requests that a scenario's `load` step sent to a Service, and how and why some of them failed.
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
@@ -7,7 +7,7 @@ use std::time::Duration;
 use schemars::JsonSchema;
 use serde::Serialize;
 
-/// The requests of an arm's load.
+/// The requests that a `load` step sent to a Service.
 #[derive(Debug, Clone, Default, Serialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Requests {
@@ -67,7 +67,7 @@ pub struct FailedRequest {
     /// The category of the cause.
     #[serde(rename = "breaker")]
     pub cause_kind: CauseKind,
-    /// Whether a delayed process is enough to explain the failure, so that an overloaded machine may be the real cause.
+    /// Whether a slow process alone could explain the failure. If so, the real cause may be an overloaded machine.
     #[serde(skip)]
     pub may_be_overload: bool,
 }

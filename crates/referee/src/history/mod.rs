@@ -1,5 +1,5 @@
-//! The complete history of a run, in store order: every change to workloads, pods and the objects that they use or
-//! serve, along with their Events and every leader election in `kube-system`.
+//! The complete history of a run, in store order. It contains every change to workloads, pods, Events and related
+//! objects such as Services and nodes. It also contains every leader election in `kube-system`.
 //!
 //! [`World`] is the state at one revision.
 
@@ -20,7 +20,7 @@ use squall_api::{Kind, Object};
 pub use squall_api::author::Author;
 pub use world::World;
 
-/// Generates [`RecordedObject`] from the recorded kinds.
+/// Generates [`Subject`] from the recorded kinds.
 macro_rules! subjects {
     ($($kind:ident),* $(,)?) => {
         /// An object of one of the recorded kinds.
@@ -102,11 +102,13 @@ pub struct History {
     pub start: World,
     /// The changes, by ascending revision.
     pub changes: Vec<Change>,
-    /// The factor by which durations in objects are shortened: 10 for `fast` timing.
+    /// The factor by which the cluster shortens durations such as `minReadySeconds`. It is 10 for the `fast` timing
+    /// profile.
     pub time_divisor: u32,
-    /// Timed samples of the leading apiserver's revision, in order.
+    /// Timestamped samples of the Raft leader's store revision, in order.
     pub revision_samples: Vec<RevisionSample>,
-    /// The author of each recorded change and of every write by an elected leader, by revision.
+    /// Who made each write, by revision. This covers all recorded changes, and also the writes of an elected controller
+    /// to kinds that are not recorded.
     pub authors: BTreeMap<u64, Author>,
 }
 
@@ -129,14 +131,14 @@ impl History {
         index.checked_sub(1).map_or(Duration::ZERO, |index| self.changes[index].at)
     }
 
-    /// Returns a time at which `revision` did not exist yet.
+    /// Returns a lower bound for the time at which `revision` was written.
     #[must_use]
     pub fn not_before(&self, revision: u64) -> Duration {
         let earlier = self.revision_samples.iter().filter(|sample| sample.revision < revision);
         earlier.map(|sample| sample.requested_at).max().unwrap_or(Duration::ZERO)
     }
 
-    /// Returns a time at which `revision` already existed.
+    /// Returns an upper bound for the time at which `revision` was written.
     #[must_use]
     pub fn not_after(&self, revision: u64) -> Duration {
         let later = self.revision_samples.iter().filter(|sample| sample.revision >= revision);

@@ -1,7 +1,8 @@
-//! A rollout never removes pods that it needs to keep `replicas - maxUnavailable` available.
+//! A rollout never scales down so far that fewer than `replicas - maxUnavailable` pods stay available.
 //!
-//! A ReplicaSet contributes the minimum of its desired size and its reported available pods. A scale-down violates the
-//! rule if it lowers the sum of the contributions below the limit in every state that the controller may have observed.
+//! Each ReplicaSet counts with its desired size or its reported available pods, whichever is lower. A scale-down must
+//! not bring the sum below the limit. The controller's cache may be stale, so a scale-down is a violation only if this
+//! happens in every state that the controller may have observed.
 
 use std::collections::BTreeMap;
 use std::fmt::{self, Display};
@@ -119,8 +120,8 @@ pub fn check(history: &History) -> Vec<Finding<Violation>> {
     findings
 }
 
-/// Returns the highest number of remaining pods over all states in `window`, if the scale-down leaves too few in every
-/// state.
+/// Checks a scale-down against every state in `window`. If it leaves too few available pods in all of them, returns the
+/// highest remaining count. Otherwise returns `None`.
 fn remaining_if_too_few(
     window: &Window,
     world: &World,

@@ -56,7 +56,8 @@ pub fn check(history: &History) -> Vec<Finding<Violation>> {
     findings
 }
 
-/// Checks a pod creation against one version of the DaemonSet and one view of its pods.
+/// Checks a pod creation against one version of the DaemonSet and one state of its pods that the controller may have
+/// observed.
 fn check_creation(write: &PodWrite<'_, DaemonSet>, set: &DaemonSet, pods: &Pods) -> Option<Violation> {
     let pod = &write.pod.name;
     let node = &write.pod.node;
@@ -69,7 +70,8 @@ fn check_creation(write: &PodWrite<'_, DaemonSet>, set: &DaemonSet, pods: &Pods)
     if max_surge == 0 || on_node.next().is_some() || other.template == write.pod.template {
         return Some(Violation::Second { pod: pod.clone(), node: node.clone(), other: other.name.clone() });
     }
-    // An unready old pod may be replaced at any time.
+    // Count the nodes that have one ready pod next to an unready one. Replacing an unready old pod does not count
+    // toward `maxSurge`.
     let mut nodes: BTreeMap<&str, Vec<&PodState>> = BTreeMap::new();
     others().for_each(|other| nodes.entry(&other.node).or_default().push(other));
     let is_surging = |pods: &&Vec<&PodState>| pods.len() > 1 && pods.iter().filter(|pod| pod.is_ready).count() == 1;

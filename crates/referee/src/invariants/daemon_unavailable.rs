@@ -55,7 +55,8 @@ pub fn check(history: &History) -> Vec<Finding<Violation>> {
     findings
 }
 
-/// Checks a pod deletion against one version of the DaemonSet and one view of its pods.
+/// Checks a pod deletion against one version of the DaemonSet and one state of its pods that the controller may have
+/// observed.
 fn check_deletion(write: &PodWrite<'_, DaemonSet>, set: &DaemonSet, pods: &Pods) -> Option<Violation> {
     let eligible: BTreeSet<&str> = write
         .world
@@ -71,7 +72,7 @@ fn check_deletion(write: &PodWrite<'_, DaemonSet>, set: &DaemonSet, pods: &Pods)
     if served.contains(deleted.node.as_str()) {
         return None;
     }
-    // The controller may not have seen a node that just joined.
+    // The controller may not have seen a node that just joined, so expect no more nodes than its status reports.
     let reported = usize::try_from(set.status.desired_number_scheduled).unwrap_or(0);
     let desired = if reported == 0 { eligible.len() } else { eligible.len().min(reported) };
     let missing = desired.saturating_sub(served.len());
@@ -85,8 +86,8 @@ fn check_deletion(write: &PodWrite<'_, DaemonSet>, set: &DaemonSet, pods: &Pods)
     })
 }
 
-/// Returns how many nodes may lack a ready pod. As in Kubernetes, one node may if both `maxSurge` and `maxUnavailable`
-/// are zero.
+/// Returns how many nodes may lack a ready pod. As in Kubernetes, the result is 1 if both `maxSurge` and
+/// `maxUnavailable` are zero.
 fn allowed_unavailable(set: &DaemonSet, desired: usize) -> usize {
     let update = &set.spec.update_strategy;
     if update.r#type == "OnDelete" {

@@ -48,8 +48,8 @@ pub fn check(history: &History) -> Vec<Finding<Violation>> {
     written.filter_map(|(revision, writer)| finding(&elections, revision, writer)).collect()
 }
 
-/// Returns every election with its revision. An election before the start of the history is dated by the last renewal
-/// of its Lease. Deleting a Lease does not undo its election.
+/// Returns every election with its revision. For an election before the start of the history, the revision of the
+/// Lease's last renewal is used. An election stays in the list even if its Lease is deleted.
 fn elections(history: &History) -> Vec<(u64, Election)> {
     let renewed = |lease: &Lease| parse_resource_version(&lease.metadata.resource_version).unwrap_or(u64::MAX);
     let before = history.start.leases().map(|lease| (renewed(lease), election(lease)));

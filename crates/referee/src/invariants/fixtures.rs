@@ -144,7 +144,7 @@ pub fn terminating(pod: &mut Pod) {
     pod.metadata.deletion_timestamp = Some(Time::default());
 }
 
-/// Returns an elected leader whose pod cache had reached `pod_revision`.
+/// Returns the author of a write by an elected controller whose pod cache had reached `pod_revision`.
 pub fn leader(holder: &str, pod_revision: u64) -> Author {
     let elected = Election { holder: holder.to_owned(), transitions: 1, ..Election::default() };
     Author {

@@ -1,8 +1,8 @@
 //! A StatefulSet replaces a pod only after the old pod has stopped. Two pods with the same ordinal would share a name
 //! and a volume.
 //!
-//! Only the pod's node, or a user who force-deletes the pod and takes responsibility, can confirm that the pod has
-//! stopped. A controller must wait, however long the node is unreachable.
+//! Only the pod's node can confirm that the pod has stopped. A user may override this by force-deleting the pod. A
+//! controller must wait, however long the node is unreachable.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::{self, Display};
@@ -28,7 +28,7 @@ pub struct Violation {
     pod: String,
     /// The node that may still run the first pod.
     node: String,
-    /// The leader that removed the first pod.
+    /// The elected controller that removed the first pod.
     remover: String,
 }
 
@@ -69,8 +69,8 @@ pub fn check(history: &History) -> Vec<Finding<Violation>> {
     findings
 }
 
-/// Returns whether a node may still run the pod. The pods of a deleted node are marked as failed before they are
-/// removed.
+/// Returns whether a node may still run the pod. This is false for the pods of a deleted node, because they are marked
+/// as failed before they are removed.
 fn may_run(pod: &Pod) -> bool {
     !pod.spec.node_name.is_empty() && !is_pod_terminal(pod)
 }

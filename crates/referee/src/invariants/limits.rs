@@ -1,5 +1,5 @@
-//! The rollout limits of a Deployment. They are computed independently, so that the referee does not share the
-//! controller's bugs.
+//! The rollout limits of a Deployment. This module does not reuse the controller's code, so that a bug there cannot
+//! also hide in the check.
 
 use squall_api::apps::v1::Deployment;
 use squall_api::intstr::IntOrString;

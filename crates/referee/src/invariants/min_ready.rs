@@ -1,8 +1,8 @@
 //! No pod counts as available before it has been ready for `minReadySeconds`.
 //!
-//! The recorder receives changes late, with a different delay for each kind. The time of each revision is therefore
-//! bounded by samples of the leading apiserver's revision, and a pod is reported only if it is too early by these
-//! bounds.
+//! The recorder receives changes late, with a different delay for each kind, so its timestamps are not exact. Instead,
+//! samples of the Raft leader's revision give the earliest and latest time of each write. A pod is reported only if it
+//! became available too early even with the most favorable times.
 
 use std::collections::BTreeMap;
 use std::fmt::{self, Display};
@@ -28,7 +28,7 @@ pub struct Violation {
     set: String,
     /// The number of pods that the ReplicaSet counts as available.
     counted: i32,
-    /// The number of the ReplicaSet's pods that can have been ready for long enough.
+    /// The maximum number of the ReplicaSet's pods that may have been ready for long enough.
     long_ready: usize,
     /// The required time.
     #[serde(with = "squall_api::duration")]
@@ -144,7 +144,7 @@ mod tests {
 
     #[test]
     fn pod_available_before_min_ready_seconds_is_violation() {
-        // Ten seconds are one second in `fast` timing, and each time is known to within 50 ms.
+        // With `fast` timing, `minReadySeconds: 10` lasts one second. Each time is known to within 50 ms.
         assert_eq!(counted(100, 1_150), []);
         assert_eq!(counted(100, 1_060), []);
         assert_eq!(counted(100, 900).len(), 1);

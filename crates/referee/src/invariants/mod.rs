@@ -1,11 +1,11 @@
 //! The invariants that every write must satisfy under any fault. Each invariant has one file and one entry in [`ALL`].
 //!
-//! A write is judged against the states that its writer may have observed: any state since the writer last revealed its
-//! view, by writing or by reporting a status. A controller's cache may lag, but never behind what the controller has
-//! acknowledged.
+//! A controller reads from a cache that may be stale. A write is therefore accepted if it is correct for any state that
+//! the controller may have observed. That state cannot be older than the controller's last write or status report,
+//! because those show what it had already seen.
 //!
-//! `views` computes these states for the controllers that manage pods. [`limits`], [`stateful_set_limits`], `placement`
-//! and `tally` read the limits and counts of objects.
+//! - `views` computes these states for the controllers that manage pods.
+//! - [`limits`], [`stateful_set_limits`], `placement` and `tally` read the limits and counts of objects.
 
 mod availability;
 pub mod daemon_nodes;

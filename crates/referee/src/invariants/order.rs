@@ -95,7 +95,7 @@ fn check_deletion(
     }
     // An unready pod may be replaced out of order.
     let deleted_pod = pods.get(write.uid).filter(|pod| pod.is_serving() && !pod.template.is_empty())?;
-    // A higher pod with the same template is outdated too.
+    // A pod with a higher ordinal and the same template is outdated too, so it should have been replaced first.
     let higher =
         higher.find(|other| is_desired(other) && other.is_serving() && other.template == deleted_pod.template)?;
     Some(Violation::BeforeHigher { pod, higher: higher.name.clone() })

@@ -62,7 +62,7 @@ fn orphan(world: &World, kind: &'static str, meta: &ObjectMeta) -> Option<Violat
         "DaemonSet" => world.daemon_sets().any(|set| set.metadata.uid == owner.uid),
         "Job" => world.job(&owner.uid).is_some(),
         "CronJob" => world.cron_jobs().any(|cron_job| cron_job.metadata.uid == owner.uid),
-        // Other kinds are not recorded.
+        // Other kinds are not recorded, so assume that the owner exists.
         _ => true,
     };
     let is_orphan = !owner_exists && meta.deletion_timestamp.is_none();
@@ -90,7 +90,7 @@ mod tests {
         let mut changes =
             vec![stored(deployment(1, "1", "0"), 1), stored(set("set", 1, 0), 2), stored(pod("a", "set"), 3)];
         let check = |changes: &[Change]| check(&History { changes: changes.to_vec(), ..History::default() }).len();
-        // The owners above have no recorded kind.
+        // The owner references of these fixtures have no kind, so the owners are assumed to exist.
         assert_eq!(check(&changes), 0);
         changes.push(removed(deployment(1, "1", "0"), 4));
         let Subject::ReplicaSet(mut set) = set("set", 1, 0) else { unreachable!("it is a ReplicaSet") };

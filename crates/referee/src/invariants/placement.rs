@@ -1,5 +1,5 @@
-//! Determines the nodes on which a DaemonSet should run pods. This is computed independently, so that the referee does
-//! not share the controller's bugs.
+//! Determines the nodes on which a DaemonSet should run pods. This module does not reuse the controller's code, so that
+//! a bug there cannot also hide in the check.
 
 use squall_api::apps::v1::DaemonSet;
 use squall_api::core::v1::{Node, NodeSelector, NodeSelectorRequirement, NodeSelectorTerm, Pod, PodSpec, Taint};

@@ -36,7 +36,8 @@ impl Display for Violation {
 }
 
 pub fn check(history: &History) -> Vec<Finding<Violation>> {
-    // For each ReplicaSet, its size by generation, starting with the generation that its controller has observed.
+    // For each ReplicaSet UID, the desired size at each generation. Generations older than `observedGeneration` are
+    // dropped.
     let mut sizes: BTreeMap<String, BTreeMap<i64, i32>> = BTreeMap::new();
     for set in history.start.replica_sets() {
         let size = set.spec.replicas.unwrap_or(1);

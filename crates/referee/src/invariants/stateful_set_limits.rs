@@ -1,5 +1,5 @@
-//! The ordinals and update limits of a StatefulSet. They are computed independently, so that the referee does not share
-//! the controller's bugs.
+//! The ordinals and update limits of a StatefulSet. This module does not reuse the controller's code, so that a bug
+//! there cannot also hide in the check.
 
 use squall_api::apps::v1::StatefulSet;
 
@@ -10,7 +10,7 @@ pub struct StatefulSetLimits {
     pub first: i64,
     /// The desired number of pods.
     pub replicas: i64,
-    /// The number of leading pods that an update does not replace.
+    /// The number of pods, starting at the lowest ordinal, that an update does not replace.
     partition: i64,
     /// The number of pods that an update may make unavailable.
     max_unavailable: i64,
@@ -57,8 +57,8 @@ impl StatefulSetLimits {
 
     /// Returns the lowest index that must be available when an update replaces the pod at `index`.
     ///
-    /// In Kubernetes, a `Parallel` StatefulSet without `maxUnavailable` only waits for the pods that it has already
-    /// replaced.
+    /// In Kubernetes, a `Parallel` StatefulSet without `maxUnavailable` waits only for the pods that it has already
+    /// replaced. Those are the pods above `index`.
     #[must_use]
     pub fn first_required_index(&self, index: i64) -> i64 {
         if self.is_ordered || self.has_limit { 0 } else { index }
@@ -71,7 +71,7 @@ impl StatefulSetLimits {
     }
 }
 
-/// Returns the ordinal in the name of a StatefulSet's pod: 2 for `db-2`.
+/// Returns the ordinal in the name of a StatefulSet's pod, such as 2 for `db-2`.
 #[must_use]
 pub fn ordinal(set: &str, pod: &str) -> Option<i64> {
     pod.strip_prefix(set)?.strip_prefix('-')?.parse().ok()

@@ -1,5 +1,5 @@
-//! A Job never loses a success: it releases a pod only after its status has recorded the pod, and its count never
-//! decreases.
+//! A Job never loses a success. Its controller removes a pod's tracking finalizer ("releases" the pod) only after the
+//! Job's status has recorded the pod. The count of successes never decreases.
 
 use std::fmt::{self, Display};
 
@@ -58,7 +58,7 @@ pub fn check(history: &History) -> Vec<Finding<Violation>> {
 }
 
 fn check_decrease(old: &Job, new: &Job) -> Option<Violation> {
-    // Lowering `completions` drops the indexes above the new limit.
+    // Lowering `completions` drops the indexes above the new limit, so the count may then decrease.
     let is_same = old.spec.completions == new.spec.completions;
     let before = Tally::of(old).count();
     let now = Tally::of(new).count();
@@ -78,8 +78,12 @@ fn check_release(step: &Transition<'_>, before: &Pod, pod: &Pod) -> Option<Viola
     Some(Violation::Uncounted { job: job.metadata.name.clone(), pod: before.metadata.name.clone() })
 }
 
-/// Returns whether a succeeded pod may be released uncounted: the Job has finished or is being deleted, the pod was
-/// terminated early or counted as failed, or its index is out of range.
+/// Returns whether a succeeded pod may be released without being counted. That is allowed in any of these cases:
+///
+/// - The Job has finished or is being deleted.
+/// - The pod was deleted because the Job's outcome was already decided.
+/// - The pod was counted as failed.
+/// - The pod's index is out of range.
 fn is_exempt(job: &Job, pod: &Pod) -> bool {
     let has_condition = |kind: &str| job.status.conditions.iter().any(|one| one.r#type == kind && one.status == "True");
     let as_failed = job.status.uncounted_terminated_pods.as_ref();

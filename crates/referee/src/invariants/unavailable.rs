@@ -51,7 +51,8 @@ pub fn check(history: &History) -> Vec<Finding<Violation>> {
     findings
 }
 
-/// Checks a pod deletion against one version of the StatefulSet and one view of its pods.
+/// Checks a pod deletion against one version of the StatefulSet and one state of its pods that the controller may have
+/// observed.
 fn check_deletion(write: &PodWrite<'_, StatefulSet>, set: &StatefulSet, pods: &Pods) -> Option<Violation> {
     let limits = StatefulSetLimits::of(set);
     let name = &set.metadata.name;

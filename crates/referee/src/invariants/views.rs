@@ -1,8 +1,10 @@
-//! Computes the views that a pod controller may have had when it decided on a write: any state since its previous plan.
+//! Computes the *views* that a StatefulSet or DaemonSet controller may have had when it decided on a write. A view is a
+//! state of the owner's pods, as seen in the controller's possibly stale cache.
 //!
-//! All writes of one plan are based on what the controller observed before the first of them. These writes carry the
-//! same cache revisions, and the writes of the next plan carry different ones. A plan has observed all writes of the
-//! previous plan, and at least the cache revisions that it carries.
+//! A controller reads its cache once per reconciliation, and derives a *plan* of writes from it. Each write is tagged
+//! with the revisions that the cache had reached. Writes with the same tag therefore belong to the same plan.
+//!
+//! A plan's view is at least as new as its tag. It also includes all writes of the previous plan.
 
 use std::collections::BTreeMap;
 
@@ -73,7 +75,8 @@ pub struct PodWrite<'a, K> {
     pub pod: PodState,
     /// The versions of the owner that the controller may have acted on.
     pub owners: Vec<&'a K>,
-    /// The views of the pods that the controller may have had. They include its earlier writes, but not this write.
+    /// The views of the pods that the controller may have had. They include the controller's earlier writes, but not
+    /// this write.
     pub views: Vec<Pods>,
     /// The state after the write.
     pub world: &'a World,
@@ -166,7 +169,7 @@ pub fn for_each_pod_write<K: Owner>(history: &History, mut visit: impl FnMut(&Po
         let revision = step.change.revision;
         let uid = pod.metadata.uid.as_str();
         let owner = meta::controller_of(&pod.metadata).map(|owner| owner.uid.as_str()).unwrap_or_default();
-        // The pod may have been released by a previous owner.
+        // The pod may have belonged to another owner before. If so, remove it from that owner's pods.
         for (_, other) in trackers.iter_mut().filter(|(known, other)| *known != owner && other.now.contains_key(uid)) {
             other.record_pod(revision, uid, None);
         }
@@ -217,7 +220,7 @@ struct ViewTracker<K> {
     plan: Option<(Option<Election>, Shown)>,
     /// The revision of the last write of the latest plan.
     last_write: u64,
-    /// The writes of the latest plan so far.
+    /// The writes of the latest plan so far, as `(action, pod UID, pod state)`.
     plan_writes: Vec<(PodAction, String, PodState)>,
 }
 
@@ -233,8 +236,8 @@ impl<K: Owner> ViewTracker<K> {
         self.versions.retain(|generation, _| *generation >= observed_generation);
     }
 
-    /// Returns whether only the owner's controller can have made this write, rather than a user, an eviction or the
-    /// garbage collector.
+    /// Returns whether the owner's controller must have made this write. Returns `false` if it may come from a user, an
+    /// eviction or the garbage collector.
     fn is_decided_by_controller(&self, step: &Transition<'_>, pod: &Pod, author: Option<&Author>) -> bool {
         let is_evicted = pod_condition(pod, "DisruptionTarget").is_some_and(|condition| condition.status == "True");
         let is_owner_terminating = self.versions.values().any(|owner| owner.meta().deletion_timestamp.is_some());
@@ -244,8 +247,8 @@ impl<K: Owner> ViewTracker<K> {
             && !step.world.is_namespace_terminating(&pod.metadata.namespace)
     }
 
-    /// Records a write before it is checked. If the write starts a new plan, drops the states that are older than the
-    /// previous plan's writes or than the plan's own cache revision.
+    /// Records a write before it is checked. If the write starts a new plan, drops the states that the plan cannot have
+    /// seen. Those are older than the previous plan's last write, or older than the new plan's cache revision.
     fn start_write(&mut self, revision: u64, author: Option<&Author>) {
         let plan = author.and_then(|author| Some((author.elected.clone(), author.shown?)));
         if plan.is_none() || plan != self.plan {
@@ -296,7 +299,8 @@ mod tests {
     use super::*;
     use crate::invariants::fixtures::{history, leader, stateful_pod, stateful_set, terminating, unready};
 
-    /// Returns the number of ready pods in each view of the last write, which deletes a pod.
+    /// Returns the number of ready pods in each view of the last write, which deletes a pod. `authors` lists `(revision
+    /// of a write, pod cache revision at that write)`.
     fn views(authors: &[(u64, u64)]) -> Vec<usize> {
         let objects = vec![
             stateful_set(3, |_| {}),

@@ -1,4 +1,4 @@
-//! A `ReadWriteOnce` volume is used by the pods of only one node, and a `ReadWriteOncePod` volume by only one pod.
+//! A `ReadWriteOnce` volume is used by the pods of only one node. A `ReadWriteOncePod` volume is used by only one pod.
 //!
 //! A pod holds its volumes from the start of its first container until the pod has terminated. `ReadWriteOnce` is only
 //! checked for dynamically provisioned volumes, because a manually created volume may be reachable from every node

@@ -23,8 +23,8 @@ impl Span {
     }
 }
 
-/// Returns the cause of losing pods on `nodes`. A fault that affected all of these nodes takes precedence, because the
-/// scenario intended it to do harm.
+/// Returns the cause of losing pods on `nodes`. A fault that affected all of these nodes takes precedence over a user's
+/// change, because such a fault is expected to lose pods.
 pub fn of_pod_loss(arm: Option<&ArmRecord>, faults: &[FaultRecord], during: Span, nodes: &BTreeSet<String>) -> String {
     let affects_nodes = |fault: &FaultRecord| fault.harm.nodes().is_some_and(|affected| nodes.is_subset(affected));
     latest_fault(faults, during, affects_nodes).map_or_else(|| fallback(arm, faults, during), describe_fault)

@@ -1,7 +1,8 @@
-//! Finds dips: periods in which a Deployment or StatefulSet had fewer ready pods than it must keep available.
+//! Finds dips: periods in which a Deployment or StatefulSet had fewer ready pods than it must keep available. A
+//! workload that is scaling up is not in a dip.
 //!
-//! Dips are informational, because pods may be lost at any time. An invariant catches a controller that removes too
-//! many pods, so the remaining dips are caused by faults and users. A workload that is scaling up is not in a dip.
+//! Dips are reported but do not fail a run, because faults and users may remove pods at any time. A separate invariant
+//! catches a controller that removes too many pods.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -84,7 +85,8 @@ pub fn dips(history: &History, arms: &[ArmRecord], faults: &[FaultRecord]) -> Ve
     let attributed = found.into_iter().map(|(dip, nodes)| {
         let (namespace, name) = dip.workload.split_once('/').unwrap_or_default();
         let in_namespace = arms.iter().filter(|arm| arm.namespace() == namespace);
-        // If several arms share the namespace, prefer the arm that is named after the workload.
+        // If several arms (the scenario's step lists) share the namespace, prefer the arm that is named after the
+        // workload.
         let arm = in_namespace.min_by_key(|arm| arm.name != name);
         Dip { attributed_to: cause::of_pod_loss(arm, faults, Span::at(dip.from), &nodes), ..dip }
     });

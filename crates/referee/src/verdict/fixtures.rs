@@ -1,5 +1,5 @@
-//! Small arms, faults and histories for the verdict tests. All objects are in the namespace `arm`, behind the Service
-//! `web`.
+//! Small records of arms (a scenario's step lists), faults and histories for the verdict tests. All objects are in the
+//! namespace `arm`, behind the Service `web`.
 
 use std::collections::BTreeSet;
 use std::ops::Range;
@@ -20,7 +20,8 @@ pub fn nodes(names: &[&str]) -> BTreeSet<String> {
     names.iter().map(|name| (*name).to_owned()).collect()
 }
 
-/// Returns an arm with a load from the first second, and with mutating `steps` given as text, start and end.
+/// Returns an arm whose load starts at 1 s. Each of the `steps` changes the cluster, and is given as `(text, start
+/// second, end second)`.
 pub fn arm(steps: &[(&str, u64, u64)]) -> ArmRecord {
     let steps = steps.iter().map(|(text, from, to)| StepRecord {
         missed: None,

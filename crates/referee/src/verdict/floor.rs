@@ -8,8 +8,8 @@ use squall_api::kinds::{is_pod_active, is_pod_ready};
 use crate::evidence::{ArmRecord, Floor};
 use crate::history::{History, World};
 
-/// Checks that an arm never fell below `floor` after first reaching it. The error gives the time of the first violation
-/// and the pod counts.
+/// Checks that the number of ready pods never fell below `floor` after first reaching it. Only pods in the namespace of
+/// `arm` count. The error gives the time of the first violation and the pod counts.
 pub fn check(floor: &Floor, arm: &ArmRecord, history: &History) -> Result<(), String> {
     let mut is_met = count(&history.start, arm, &floor.labels) >= floor.ready;
     let mut was_met = is_met;

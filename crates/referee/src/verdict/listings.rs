@@ -1,4 +1,5 @@
-//! Finds the periods in which each pod was a ready endpoint of a Service and therefore received requests.
+//! Finds *listings*: the periods in which a pod was listed as a ready endpoint of a Service, and therefore received
+//! requests.
 
 use std::collections::BTreeMap;
 use std::time::Duration;

@@ -1,9 +1,11 @@
-//! The verdict on a scenario: an outcome and its reasons.
+//! The verdict on a scenario: an outcome and its reasons. A scenario consists of *arms*, which are lists of steps that
+//! run concurrently.
 //!
-//! - `outage` finds the periods in which a Service under load had no ready endpoint, and `dips` those with too few
-//!   ready pods. `cause` finds their likely cause.
-//! - `attribution` attributes each failed request to a cause. `request_cause` finds that cause from the `listings` of
-//!   endpoints and from the `pod_exits` and `pod_lifetimes`.
+//! - `outage` finds the periods in which a Service under load had no ready endpoint.
+//! - `dips` finds the periods in which a workload had too few ready pods.
+//! - `cause` finds the likely cause of an outage or a dip.
+//! - `attribution` attributes each failed request to a cause, which `request_cause` finds. That search uses the modules
+//!   `listings`, `pod_exits` and `pod_lifetimes`.
 //! - `floor` checks the minimum number of ready pods of an arm.
 //! - `overload` decides whether the machine was too busy for timeouts to be meaningful.
 
@@ -93,7 +95,7 @@ pub struct Verdict {
     pub reasons: Vec<Reason>,
     /// The result of checking the invariants, or `None` if the history is incomplete.
     pub referee: Option<Judgement>,
-    /// The results of the checkers, or `None` if there were no checkers.
+    /// The results of the store consistency checks, or `None` if the scenario had no checking clients.
     pub checked: Option<CheckerResults>,
     /// The periods with too few ready pods, and their causes.
     pub dips: Vec<Dip>,
@@ -110,19 +112,19 @@ pub struct Verdict {
 pub struct Evidence<'a> {
     /// The expectations and the requests of each arm.
     pub arms: &'a mut [ArmRecord],
-    /// Every fault with its receipt.
+    /// Every fault, with the evidence of whether it took effect.
     pub faults: &'a [FaultRecord],
-    /// Whether it is sufficient for one of the faults to take effect.
+    /// Whether it is enough that one fault takes effect. Otherwise every fault must take effect.
     pub faults_may_miss: bool,
-    /// The final state that all members share.
+    /// The `(revision, state hash)` that all apiservers share at the end.
     pub agreed: Result<(u64, u64), Problem>,
-    /// The results of the checkers.
+    /// The results of the store consistency checks.
     pub checked: Result<CheckerResults, Problem>,
     /// The history and the revisions that it covers.
     pub recorded: Result<(RangeInclusive<u64>, History), String>,
     /// Messages about removed pods that still accept connections.
     pub zombies: Vec<String>,
-    /// A description of the first member that exited unexpectedly, if any.
+    /// A description of the first cluster process that exited unexpectedly, if any.
     pub unexpected_exit: Option<String>,
     /// The leaders over time.
     pub lanes: &'a [Lane],
@@ -130,7 +132,7 @@ pub struct Evidence<'a> {
     pub cpu: &'a [CpuSample],
 }
 
-/// Reaches the verdict. Also returns the history, for use in reports.
+/// Computes the verdict. Also returns the history, for use in reports.
 #[must_use]
 pub fn reach(evidence: Evidence<'_>) -> (Verdict, History) {
     let (judgement, history) = match evidence.recorded {
@@ -178,12 +180,12 @@ pub fn reach(evidence: Evidence<'_>) -> (Verdict, History) {
     (verdict, history)
 }
 
-/// Completes each arm's record from the history: the causes of its failed requests and the results of its `neverFewer`
-/// checks. Returns the outages of all arms.
+/// Adds two things from the history to each arm's record: the causes of its failed requests, and the results of its
+/// `neverFewer` checks. Returns the outages of all arms.
 fn complete_arms(arms: &mut [ArmRecord], faults: &[FaultRecord], history: &History) -> Vec<Outage> {
     let outages: Vec<Outage> = arms.iter().flat_map(|arm| outage::outages(arm, faults, history)).collect();
     attribution::attribute_failures(arms, faults, &outages, history);
-    // An arm that was stopped has no expectations.
+    // The expectations of an arm that stopped with an error are not checked.
     for arm in arms.iter_mut().filter(|arm| arm.stopped.is_none()) {
         let results = arm.floors.iter().map(|floor| {
             let instead = floor::check(floor, arm, history).err();
@@ -239,7 +241,8 @@ fn add_arm_reasons(arm: &ArmRecord, reasons: &mut Reasons<'_>) {
             Problem { text: format!("{name}: a step failed: {stopped}"), timed_out: stopped.timed_out },
         );
     }
-    // Even a brief delay can fail a request, so use a zero time limit.
+    // If a slow process could explain a failed request, treat the failure like a timeout. The time limit is zero,
+    // because even a brief delay can fail a request.
     let lost = arm.requests.failures.iter().any(|failure| failure.may_be_overload).then_some(Duration::ZERO);
     for expected in &arm.expected {
         if let Some(instead) = &expected.instead {

@@ -17,7 +17,7 @@ use crate::history::{Change, History, Subject, World};
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Outage {
-    /// The name of the arm.
+    /// The name of the arm (the scenario's step list) that sent the requests.
     pub arm: String,
     /// The name of the Service.
     pub service: String,
@@ -61,7 +61,8 @@ struct Gap {
     lost_on: BTreeSet<String>,
 }
 
-/// Returns the gaps during a load, and the state at the end of the load.
+/// Returns the periods without a ready endpoint during a load. Also returns the state of the store at the end of the
+/// load.
 fn gaps(history: &History, namespace: &str, load: &LoadRecord) -> (Vec<Gap>, World) {
     let mut gaps = Vec::new();
     let mut since = None;
@@ -85,7 +86,8 @@ fn gaps(history: &History, namespace: &str, load: &LoadRecord) -> (Vec<Gap>, Wor
     while let Some(change) = changes.next_if(|change| within(change, load.from)) {
         world.apply(change);
     }
-    // The load starts only after a first response, but the nodes may know of that endpoint before the recorder does.
+    // The recorder may not have seen the first ready endpoint yet when the load starts. That is why a gap can begin
+    // only after an endpoint was seen.
     observe(&world, load.from);
     while let Some(change) = changes.next_if(|change| within(change, load.to)) {
         world.apply(change);

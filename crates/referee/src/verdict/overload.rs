@@ -1,21 +1,25 @@
-//! Decides whether the machine was too busy to schedule the lab's clients and processes promptly. On such a machine, a
-//! timeout says nothing about the system under test.
+//! Decides whether the machine was too busy to schedule the cluster's processes and the test clients promptly. On such
+//! a machine, a timeout says nothing about the system under test.
 
 use std::time::Duration;
 
 use crate::evidence::CpuSample;
 
-/// The minimum length of a period that counts as overload. Bursts are shorter, and client timeouts are longer.
+/// The minimum length of a period that counts as overload. It is longer than a normal burst of activity, and shorter
+/// than the timeouts of clients.
 const MIN_PERIOD: Duration = Duration::from_secs(3);
-/// The total wait time, across all processes, that is negligible.
+/// A total wait time up to this value, summed over all processes, is ignored.
 const NEGLIGIBLE_WAIT: Duration = Duration::from_millis(300);
-/// The share of the CPUs above which the lab's processes only compete with each other.
+/// If the test's processes get at least this share of the CPU time, they are waiting for each other and not for
+/// unrelated processes.
 const EXCLUSIVE_CPU_SHARE: f64 = 0.75;
-/// An idle machine completes any operation that it can complete within this time.
+/// The time in which an operation that works at all completes on an idle machine. If the processes effectively ran for
+/// this long, overload does not explain a timeout.
 const SUFFICIENT_TIME: Duration = Duration::from_secs(15);
 
-/// Returns the period of at least `min_length` in which the wait time most exceeded the run time. For a shorter run,
-/// returns the whole run. Returns `None` if the run is shorter than [`MIN_PERIOD`].
+/// Returns the period of at least `min_length` in which the wait time most exceeded the run time. If the scenario was
+/// shorter than `min_length`, the period is the whole scenario. Returns `None` if the scenario was shorter than
+/// [`MIN_PERIOD`].
 pub fn worst(samples: &[CpuSample], min_length: Duration) -> Option<CpuSample> {
     let all = samples.last()?.to.saturating_sub(samples.first()?.from);
     let min_length = min_length.min(all).max(MIN_PERIOD);
@@ -37,7 +41,7 @@ fn span(samples: &[CpuSample], min_length: Duration) -> Option<CpuSample> {
     }))
 }
 
-/// Returns whether the lab's processes waited longer than they ran, because of other processes on the machine.
+/// Returns whether the test's processes waited longer than they ran, because of unrelated processes on the machine.
 fn is_too_busy(time: &CpuSample) -> bool {
     time.waited > time.ran + NEGLIGIBLE_WAIT && time.ran < time.available.mul_f64(EXCLUSIVE_CPU_SHARE)
 }
@@ -53,7 +57,7 @@ pub fn explains_timeout(samples: &[CpuSample], limit: Duration) -> Option<CpuSam
 mod tests {
     use super::*;
 
-    /// Returns one-second samples of two CPUs, with these run and wait times in milliseconds.
+    /// Returns one-second samples of two CPUs. Each pair in `seconds` is `(run time, wait time)` in milliseconds.
     fn samples(seconds: &[(u64, u64)]) -> Vec<CpuSample> {
         let time = |(second, (ran, waited)): (u64, &(u64, u64))| CpuSample {
             from: Duration::from_secs(second),

@@ -1,4 +1,4 @@
-//! Finds when pods exited, and since when the cluster could have expected each exit.
+//! Finds when pods exited, and when the cluster first learned that each pod was going away.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -15,7 +15,8 @@ pub struct PodExit {
     pub pod: String,
     /// When the recorder saw that the pod was no longer running.
     pub at: Duration,
-    /// When the exit could first be expected: the time of the deletion request, or else of the exit itself.
+    /// When the cluster first learned that the pod was going away. This is the time of the deletion request. If there
+    /// was none, it is the time of the exit.
     pub announced_at: Duration,
 }
 

@@ -8,8 +8,8 @@ use squall_api::core::v1::Pod;
 use super::cause::Span;
 use crate::history::{ChangeType, History, Subject};
 
-/// How long before the recorder sees it a program may have exited. The kubelet reports the exit with its next status
-/// update.
+/// The maximum delay between a program's exit and the recorder seeing that exit. The kubelet reports the exit only with
+/// its next status update.
 const STATUS_REPORT_DELAY: Duration = Duration::from_secs(1);
 
 /// The lifetime of a pod that has an IP address.

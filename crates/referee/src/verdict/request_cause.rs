@@ -1,11 +1,11 @@
-//! Finds the cause of a failed request: a pod that returned an error, a stopped node, a cut link, a frozen process, a
-//! pod that exited too early, or a user step.
+//! Finds the cause of a failed request: a pod that returned an error, a stopped node, a cut network link, a frozen
+//! process, a pod that exited too early, or a user step.
 //!
 //! The client's error determines the candidates:
 //! - An error response identifies its pod.
 //! - A timeout comes from a frozen process or a cut link.
-//! - A refused or reset connection comes from something that stopped. A fault on a node with endpoints takes precedence
-//!   over a pod that exited at about the same time.
+//! - A refused or reset connection comes from a node or pod that stopped. If both happened at about the same time, the
+//!   fault on the node is chosen, provided that the node had endpoints.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -24,13 +24,13 @@ const ENDPOINT_PROPAGATION: Duration = Duration::from_secs(1);
 const SLOW_ENDPOINT_PROPAGATION: Duration = Duration::from_secs(3);
 /// How long a pod may still be starting after it became an endpoint.
 const MAX_STARTUP_TIME: Duration = Duration::from_secs(30);
-/// How long before the recorder sees it a pod may have exited. The kubelet reports the exit with its next status
-/// update.
+/// The maximum delay between a pod's exit and the recorder seeing that exit. The kubelet reports the exit only with its
+/// next status update.
 const STATUS_REPORT_DELAY: Duration = Duration::from_secs(1);
 /// How long a node takes to stop. The connections that it forwards break during this time.
 const NODE_STOP_TIME: Duration = Duration::from_millis(200);
 
-/// The possible causes of the failed requests of one arm.
+/// The possible causes of the failed requests of one arm (one of a scenario's step lists).
 pub struct CauseFinder<'a> {
     arm: &'a ArmRecord,
     faults: &'a [FaultRecord],
@@ -47,7 +47,7 @@ pub struct Cause {
     pub text: String,
     /// The category of the cause.
     pub kind: CauseKind,
-    /// Whether a delayed process is enough to explain the failure, so that an overloaded machine may be the real cause.
+    /// Whether a slow process alone could explain the failure. If so, the real cause may be an overloaded machine.
     pub may_be_overload: bool,
 }
 
@@ -95,7 +95,8 @@ impl<'a> CauseFinder<'a> {
         })
     }
 
-    /// Returns the outage during which the request failed, if any. Nodes learn of the end of an outage slightly later.
+    /// Returns the outage during which the request failed, if any. The outage is extended by the time that nodes take
+    /// to learn of a new endpoint.
     fn gap(&self, Span { from, to }: Span) -> Option<Cause> {
         let outage =
             self.outages.iter().find(|outage| outage.from <= to && from <= outage.to + ENDPOINT_PROPAGATION)?;
@@ -126,7 +127,8 @@ impl<'a> CauseFinder<'a> {
                 format!("the pod {}, which got requests before it listened", lifetime.pod),
             )
         };
-        // The pod was new and not yet terminating. A pod that never listened may also be deleted soon afterwards.
+        // The pod was new, and the request failed before the pod started terminating. Blame the slow start, even though
+        // the pod was deleted later.
         if starts && lifetime.terminating_since.is_some_and(|leaving| during.to < leaving) {
             return Some(early());
         }
@@ -178,7 +180,8 @@ impl<'a> CauseFinder<'a> {
         let too_early = |timeout: Duration| {
             let near = self.exited_before(to).filter(is_candidate).filter(|exit| from <= exit.announced_at + timeout);
             let exit = near.max_by_key(|exit| exit.at)?;
-            // A pod that exits immediately fails requests even if no node is delayed.
+            // If the pod exited before the endpoint update could reach the nodes, requests fail even on an idle
+            // machine. Only a later exit may be due to overload.
             let may_be_overload = exit.at > exit.announced_at + ENDPOINT_PROPAGATION;
             Some(Cause { text: describe_early_exit(&exit.pod), kind: CauseKind::EarlyEnd, may_be_overload })
         };
@@ -196,7 +199,7 @@ impl<'a> CauseFinder<'a> {
         self.exits.iter().filter(move |exit| exit.at <= to + STATUS_REPORT_DELAY && was_listed(exit))
     }
 
-    /// Returns whether `fault` kept nodes from learning of a pod's exit until a request failed at `failed_at`.
+    /// Returns whether nodes still did not know of a pod's exit at `failed_at`, because of `fault`.
     fn delayed_endpoint_update(&self, fault: &FaultRecord, exit: &PodExit, failed_at: Duration) -> bool {
         let meanwhile = fault.from <= exit.at && exit.announced_at <= fault.to;
         let stayed_listed = |listing: &Listing| {
@@ -320,7 +323,8 @@ mod tests {
         }
     }
 
-    /// A node has recorded which pod received the request: `a` has exited, and `c` is new or has crashed.
+    /// In this test, a node has recorded which pod received the request. Pod `a` has exited, and pod `c` is new or has
+    /// crashed.
     #[test]
     fn known_pod_is_attributed_by_its_own_state() {
         let addressed = |name: &str, node: &str, state: PodState| {

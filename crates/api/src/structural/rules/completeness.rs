@@ -1,4 +1,5 @@
-//! Checks that every field that `allOf`, `anyOf`, `oneOf` or `not` restricts is also defined outside of them.
+//! Checks that every field that a logical junctor (`allOf`, `anyOf`, `oneOf` or `not`) restricts is also defined
+//! outside the junctor.
 
 use squall_proto::apiextensions::v1::JsonSchemaProps;
 
@@ -11,8 +12,8 @@ struct Definition<'a> {
     path: &'a Path,
 }
 
-/// Checks that every field and list that the root's logical junctors restrict is defined. As in Kubernetes, junctors
-/// below the root are not checked.
+/// Checks the junctors of the root schema: each field and list item that they restrict must be defined. As in
+/// Kubernetes, junctors below the root are not checked.
 pub(super) fn check(schema: &JsonSchemaProps, path: &Path, errors: &mut Errors) {
     check_logic(schema, Definition { schema: Some(schema), path }, path, errors);
 }

@@ -39,7 +39,8 @@ struct Location {
     path: Path,
     /// The maximum number of values at this location, or `None` if an enclosing list or map is unbounded.
     cardinality: Option<u64>,
-    /// The outermost enclosing list whose items have no identity, and therefore no old values.
+    /// The path of the outermost enclosing list whose items have no keys. Such items cannot be matched with old items,
+    /// so `oldSelf` is not available in them.
     uncorrelated: Option<Path>,
 }
 
@@ -118,7 +119,7 @@ impl Check<'_> {
     ) {
         let compiled = self.compiled(rule, schema, data, path);
         if let Some(compiled) = &compiled {
-            // If unbounded, assume as many values as fit into a request at their minimum size.
+            // If the number of values is unbounded, assume as many as fit into a request at their minimum size.
             let capacity = MAX_REQUEST_BYTES.checked_div(data.least_bytes.saturating_add(1)).unwrap_or(0);
             let cardinality = location.cardinality.unwrap_or(capacity);
             let cost = compiled.program.max_cost(data).saturating_mul(cardinality);
@@ -143,8 +144,8 @@ impl Check<'_> {
         }
     }
 
-    /// Compiles a rule. If only its `messageExpression` is invalid, returns the rule without it, so that its cost still
-    /// counts.
+    /// Compiles a rule. If only the `messageExpression` is invalid, returns the rule without that expression, so that
+    /// the rule's cost still counts.
     fn compiled(
         &mut self,
         rule: &ValidationRule,

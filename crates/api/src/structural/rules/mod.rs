@@ -20,17 +20,17 @@ const MAX_SCHEMAS: usize = 65_536;
 /// The maximum number of patterns, each of which stays in memory as a compiled program.
 const MAX_PATTERNS: usize = 1_000;
 
-/// Whether the CEL rules of a schema were accepted before.
+/// Whether the CEL rules of a schema were already accepted in an earlier version of the CRD.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Accepted {
     /// The rules are new, so each must be within the per-rule cost limit.
     No,
-    /// The rules were accepted before. Only the total cost limit applies, so that a change in the estimates does not
-    /// reject them.
+    /// The rules were accepted before. Only the total cost limit applies, so that a change in how costs are estimated
+    /// does not reject existing rules.
     Before,
 }
 
-/// The position of a schema.
+/// The position of a schema within its parent.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Level {
     /// The schema of the whole object.

@@ -167,7 +167,8 @@ fn check_nested(schema: &JsonSchemaProps, path: &Path, errors: &mut Errors) {
     }
 }
 
-/// Returns the keywords that are forbidden inside a junctor, each with whether it is set and the required state.
+/// Returns the keywords that are forbidden inside a junctor, as `(keyword, whether it is set, required state for the
+/// error message)`.
 fn forbidden_parts(schema: &JsonSchemaProps) -> [(&'static str, bool, &'static str); 13] {
     let default = schema.default.as_ref().is_some_and(|default| default.raw != json!(null).to_string().as_bytes());
     [

@@ -135,7 +135,7 @@ fn check_extensions(schema: &JsonSchemaProps, path: &Path, errors: &mut Errors) 
     errors.one_of(&path.child("x-kubernetes-map-type"), map_type, &["atomic", "granular"]);
 }
 
-/// Checks the fields of a CEL rule. The `expressions` module compiles it.
+/// Checks the fields of a CEL rule. The expression itself is compiled in the `expressions` module.
 fn check_rule(rule: &ValidationRule, schema: &JsonSchemaProps, path: &Path, errors: &mut Errors) {
     let has_lines = |text: &str| text.contains(['\n', '\r']);
     let text = rule.rule.trim();
