@@ -10,14 +10,14 @@ use squall_proto::resource::Quantity;
 /// The address of the cluster DNS server, as seen by a real program.
 pub const NAME_SERVER: SocketAddrV4 = SocketAddrV4::new(Ipv4Addr::new(169, 254, 1, 10), 53);
 
-/// The sources of a container's environment variables: config maps and secrets by name, and Service links.
+/// The sources of a container's environment variables: config maps, secrets and Service links.
 #[derive(Debug, Clone, Default)]
 pub struct Contents {
-    /// The data of config maps.
+    /// The data of each config map, by the config map's name.
     pub config_maps: HashMap<String, BTreeMap<String, String>>,
-    /// The data of secrets.
+    /// The data of each secret, by the secret's name.
     pub secrets: HashMap<String, BTreeMap<String, String>>,
-    /// The Service link variables.
+    /// The variables that describe Services, such as `KUBERNETES_SERVICE_HOST`, as (name, value) pairs.
     pub service_links: Vec<(String, String)>,
 }
 
@@ -76,7 +76,7 @@ pub fn resolv_conf(pod: &Pod) -> String {
     [line("search", &searches), servers, line("options", &options.into_values().collect::<Vec<_>>())].concat()
 }
 
-/// Returns a quantity in whole units; `None` unless it is positive.
+/// Returns a quantity in whole units, or `None` if the result is not positive.
 #[must_use]
 pub fn whole_units(amount: &Quantity) -> Option<u64> {
     u64::try_from(quantity::parse(amount)?.0 / 1_000).ok().filter(|units| *units > 0)
@@ -91,7 +91,8 @@ pub fn variables(
     downward: Downward<'_>,
 ) -> Vec<(String, String)> {
     let mut defined = contents.service_links.clone();
-    // `HOSTNAME` defaults to the pod name, so it is only set here if it differs. A host network pod uses the node name.
+    // The runtime defaults `HOSTNAME` to the pod name, so set the variable only if the pod has another host name. A pod
+    // with `hostNetwork` uses the node name.
     let host = if pod.spec.host_network { &pod.spec.node_name } else { &pod.spec.hostname };
     let full_name = fqdn(pod).filter(|_| pod.spec.set_hostname_as_fqdn == Some(true));
     if let Some(host) = full_name.or_else(|| Some(host.clone()).filter(|host| !host.is_empty())) {
@@ -209,8 +210,8 @@ fn format_map(map: &BTreeMap<String, String>) -> String {
     map.iter().map(|(key, value)| format!("{key}={value:?}")).collect::<Vec<_>>().join("\n")
 }
 
-/// Returns a container resource as a string. As in Kubernetes, the value is rounded up to a multiple of the divisor,
-/// and a missing limit defaults to the node's capacity.
+/// Returns a container resource as a string. As in Kubernetes, the value is divided by the divisor and rounded up, and
+/// a missing limit defaults to the node's capacity.
 #[must_use]
 pub fn resource_value(
     selector: &ResourceFieldSelector,

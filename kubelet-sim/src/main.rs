@@ -4,7 +4,7 @@ use std::process::ExitCode;
 
 use mimalloc::MiMalloc;
 
-/// Replaces glibc's allocator, in which a multi-node kubelet spent a third of its time.
+/// Replaces glibc's allocator. A multi-node kubelet spent a third of its time in that allocator.
 #[global_allocator]
 static ALLOCATOR: MiMalloc = MiMalloc;
 

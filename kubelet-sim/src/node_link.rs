@@ -1,5 +1,5 @@
 //! The simulated network link between a node and everything else. In the multi-node kubelet, each node's link can be
-//! cut individually.
+//! cut individually to simulate a network partition.
 
 use std::pin::pin;
 use std::sync::Arc;
@@ -10,7 +10,7 @@ use tokio::sync::watch;
 /// The network link of one node. Clones refer to the same link.
 #[derive(Clone)]
 pub struct NodeLink {
-    /// The number of active cuts.
+    /// The number of active cuts. The link is up when this is zero.
     cuts: Arc<watch::Sender<usize>>,
     /// The number of operations that had to wait for the link.
     held: Arc<AtomicU64>,
@@ -99,7 +99,8 @@ mod tests {
             }
         };
         tokio::join!(cut, link.run_while_up(steps));
-        // The second sleep started before the cut and expired during it, so only the third remained after the heal.
+        // The second sleep started before the cut and expired during the cut. Only the third sleep remained after the
+        // link was healed.
         assert_eq!((start.elapsed(), link.held()), (Duration::from_millis(10_800), 1));
     }
 }

@@ -22,7 +22,7 @@ struct Arguments {
 
 #[derive(Debug, Subcommand)]
 enum Role {
-    /// Run the kubelet for one or many nodes, which manages their pods and reports their status
+    /// Run the kubelet, which manages the pods of one or many nodes and reports their status
     Agent {
         #[command(flatten)]
         agent: KubeletFlags,

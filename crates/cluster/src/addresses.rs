@@ -1,13 +1,15 @@
-//! The address layout of a cluster. Each cluster gets its own /16 of the loopback range, so clusters do not collide.
+//! The address layout of a cluster. Each cluster gets its own /16 of the loopback range, `127.C.0.0/16`, so clusters do
+//! not collide.
 //!
 //! - `127.C.0.0/20`: Services.
 //! - `127.C.16.0/20`: the external addresses of Services.
-//! - `127.C.47.1`: the gateway to the nodes, if the cluster has links.
-//! - `127.C.48.0/24`: the API servers. They also share `127.C.48.254`.
+//! - `127.C.47.1`: the link proxy's gateway to the nodes, if the cluster has links (proxied connections that faults can
+//!   break).
+//! - `127.C.48.0/24`: the API servers. Any running API server also responds at the shared address `127.C.48.254`.
 //! - `127.C.64.0/24` and up: one /24 per node and its pods.
 //!
-//! A cluster with more nodes than fit there uses addresses in the upper half of the loopback range. Only four networks,
-//! one in sixteen, have such a range; these are called wide.
+//! If the nodes do not fit there, they get addresses in the upper half of the loopback range instead. Only every
+//! sixteenth network has a range in the upper half. These four networks are called wide.
 
 use std::fmt;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
@@ -16,7 +18,8 @@ use serde::{Deserialize, Serialize};
 
 /// The port of every apiserver.
 pub const PORT: u16 = 6443;
-/// The last byte of the address that all API servers share. No single API server gets this high.
+/// The last byte of the address that all API servers share. The address of an individual API server never ends in this
+/// byte.
 const SHARED_LAST_BYTE: u8 = 254;
 /// The range of second bytes that clusters use.
 const NETWORKS: std::ops::Range<u8> = 64..128;
@@ -24,7 +27,8 @@ const NETWORKS: std::ops::Range<u8> = 64..128;
 const FIRST_NODE: usize = 64;
 /// Every sixteenth network is wide.
 const WIDE_INTERVAL: u8 = 16;
-/// The second byte of the node range of the first wide network, and the distance between such ranges.
+/// The second byte of the node addresses of the first wide network. The next constant is the distance to the node
+/// addresses of the next wide network.
 const FIRST_WIDE: u8 = 128;
 const WIDE_DISTANCE: u8 = 32;
 
@@ -43,7 +47,7 @@ impl Network {
         self.0.is_multiple_of(WIDE_INTERVAL)
     }
 
-    /// Returns the name of the file that a launcher locks to reserve the network.
+    /// Returns the name of the file that is locked to reserve the network.
     pub fn lock_name(self) -> String {
         format!("127.{}.lock", self.0)
     }
@@ -64,17 +68,18 @@ impl Network {
         format!("{}:{PORT}", self.apiserver_ip(index))
     }
 
-    /// Returns the shared address at which any running API server responds. Connections over links use other ports.
+    /// Returns the shared address, at which any running API server responds. `port` is [`PORT`] for a direct
+    /// connection. Connections through the link proxy use other ports.
     pub fn any_apiserver(self, port: u16) -> SocketAddr {
         (Ipv4Addr::new(127, self.0, 48, SHARED_LAST_BYTE), port).into()
     }
 
-    /// Returns the address of the gateway to the nodes, which has one port per link endpoint.
+    /// Returns the address of the link proxy's gateway to the nodes. `port` identifies the member that connects.
     pub fn gateway(self, port: u16) -> SocketAddr {
         (Ipv4Addr::new(127, self.0, 47, 1), port).into()
     }
 
-    /// Returns the index of the node that owns an address, either directly or through a pod.
+    /// Returns the index of the node that has this address, or whose pod has it.
     pub fn node_of(self, address: IpAddr) -> Option<usize> {
         match address {
             IpAddr::V4(address) => match address.octets() {
@@ -85,7 +90,7 @@ impl Network {
         }
     }
 
-    /// Returns the index of the API server whose individual address this is.
+    /// Returns the index of the API server that has this address. Returns `None` for the shared address.
     pub fn apiserver_of(self, address: IpAddr) -> Option<usize> {
         (0..usize::from(SHARED_LAST_BYTE - 1)).find(|index| self.apiserver_ip(*index) == address)
     }
@@ -134,7 +139,8 @@ pub const MAX_NODES: usize = 256 - FIRST_NODE;
 pub const MAX_MULTI_NODES: usize = 8_000;
 /// Maximum number of apiservers in a cluster at a time.
 pub const MAX_APISERVERS: usize = 9;
-/// Maximum number of apiservers in the life of a cluster, because numbers are never reused.
+/// Maximum number of apiservers over the lifetime of a cluster. The limit exists because the number of a removed
+/// apiserver is never reused.
 pub const MAX_EVER_APISERVERS: usize = 200;
 
 #[cfg(test)]

@@ -1,4 +1,4 @@
-//! Issues certificates for the members and the admin, from the cluster's own CA.
+//! Issues certificates for the members (the cluster's processes) and the admin, from the cluster's own CA.
 
 use std::path::Path;
 
@@ -11,8 +11,8 @@ use crate::files::write_private;
 use crate::member::{MemberName, Role};
 use crate::pki::{APISERVER, Authority, Subject};
 
-/// Issues all certificates. The members' certificates go into the cluster directory, and the admin's into the
-/// kubeconfig.
+/// Issues all certificates. The members' certificates go into the cluster directory. The admin's certificate goes into
+/// the kubeconfig.
 pub fn issue_certificates(dir: &ClusterDir) -> anyhow::Result<()> {
     let authority = Authority::create(&dir.pki())?;
     dir.members().into_iter().try_for_each(|member| issue_certificate(dir, &authority, member))?;
@@ -48,8 +48,8 @@ pub fn issue_certificate(dir: &ClusterDir, authority: &Authority, member: Member
     certify(&dir.pki(), authority, member, &addresses, nodes)
 }
 
-/// Issues the certificate of one member, if it needs one, for a server at `addresses`. `nodes` is the number of nodes
-/// in a multi-node kubelet.
+/// Issues the certificate of a member that serves at `addresses`. Does nothing for a member that needs no certificate.
+/// `nodes` is the number of nodes in a multi-node kubelet.
 pub fn certify(
     pki: &Path,
     authority: &Authority,
@@ -66,7 +66,7 @@ pub fn certify(
         Role::Crowd => (multi_node.as_str(), "system:node-crowds"),
         Role::Links | Role::Runtime => return Ok(()),
     };
-    // A kubelet's certificate must not contain the API servers' name.
+    // Only API servers get this DNS name. Otherwise a kubelet could impersonate an API server.
     let server_name = (member.role == Role::Apiserver).then_some(APISERVER);
     authority.issue_to(pki, &member.to_string(), &Subject { user, group, addresses, server_name })
 }
@@ -79,7 +79,8 @@ fn addresses_of_apiserver(dir: &ClusterDir, index: usize) -> Vec<String> {
     vec![host.to_owned(), shared, network.kubernetes_service(), "127.0.0.1".to_owned()]
 }
 
-/// Enables the shared API server address in a cluster created by an earlier release, unless an API server is running.
+/// Upgrades a cluster created by an earlier release to use the shared address, at which any running API server
+/// responds. Does nothing while an API server is running.
 pub fn enable_shared_address(dir: &mut ClusterDir, alive: &[MemberName]) -> anyhow::Result<()> {
     let is_running = alive.iter().any(|member| member.role == Role::Apiserver);
     // Without the CA key, no certificates can be issued, so leave the cluster unchanged.

@@ -1,5 +1,8 @@
-//! Client commands that run against a cluster, such as `ctl`. Each is a process that can be killed, paused and
-//! partitioned like a member.
+//! Client commands that run against a cluster, such as `ctl`. Each command is a process that can be killed, paused and
+//! partitioned like the cluster's own processes (its members).
+//!
+//! A cluster with links routes its connections through a proxy that can break them. The proxy has a fixed number of
+//! client slots. Each slot has its own ports, so its connections can be broken separately.
 
 use std::fmt;
 use std::fs::File;
@@ -34,7 +37,7 @@ pub struct ClientCommand {
     pub program: Option<PathBuf>,
     /// The arguments of the program.
     pub words: Vec<String>,
-    /// The index of the client links to use, if the cluster has links.
+    /// The client slot through which the command connects, if the cluster has links.
     pub slot: usize,
     /// The service account to act as, or `None` for the admin.
     pub account: Option<Account>,
@@ -45,7 +48,8 @@ pub struct ClientCommand {
 }
 
 impl ClientCommand {
-    /// Returns a group that identifies only this command. It is not used if the command acts as a service account.
+    /// Returns the name of a user group that only this command belongs to, so that its requests can be identified. The
+    /// group is not used if the command acts as a service account.
     #[must_use]
     pub fn group(&self) -> String {
         format!("squall:command:{}", self.log)
@@ -86,7 +90,7 @@ impl fmt::Debug for Account {
 pub struct Guest {
     /// The user name.
     pub user: String,
-    /// The group that grants the program's permissions, and a group that identifies only this program.
+    /// Two groups: the first grants the program's permissions, and the second identifies this program.
     pub groups: [String; 2],
     /// The default namespace in the program's kubeconfig.
     pub namespace: String,
@@ -158,7 +162,8 @@ impl Cluster {
         Ok(ClientProcess { child, process, output })
     }
 
-    /// Returns the path of an admin kubeconfig that connects over the links of client `slot`, if the cluster has links.
+    /// Returns the path of an admin kubeconfig. If the cluster has links, the kubeconfig connects through the client
+    /// slot `slot`.
     pub fn client_kubeconfig(&self, slot: usize) -> anyhow::Result<PathBuf> {
         if !self.options().links {
             return Ok(self.kubeconfig());
@@ -169,8 +174,8 @@ impl Cluster {
         Ok(path)
     }
 
-    /// Returns the path of a service account's kubeconfig that connects over the links of client `slot`, if the cluster
-    /// has links.
+    /// Returns the path of a service account's kubeconfig. If the cluster has links, the kubeconfig connects through
+    /// the client slot `slot`.
     fn account_kubeconfig(&self, slot: usize, account: &Account) -> anyhow::Result<PathBuf> {
         let Account { namespace, name, token } = account;
         let config = self.client_config(slot)?;
@@ -225,7 +230,8 @@ impl ClientProcess {
         self.process.signal_group(signal)
     }
 
-    /// Returns the exit code if the command has exited, or -1 if a signal killed it.
+    /// Returns the exit code of the command, or `None` if it is still running. The code is -1 if a signal killed the
+    /// command.
     pub fn ended(&mut self) -> anyhow::Result<Option<i32>> {
         Ok(self.child.try_wait()?.map(|status| status.code().unwrap_or(-1)))
     }

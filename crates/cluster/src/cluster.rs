@@ -1,4 +1,7 @@
-//! A cluster: its directory, the launcher that starts its members, and the signals that control them.
+//! A cluster: its directory, and the operations that start, stop and signal its processes, which are called members.
+//!
+//! A launcher is any process that has opened the cluster in order to start or stop members. Several launchers may use
+//! the same directory at once.
 
 use std::path::{Path, PathBuf};
 
@@ -21,7 +24,7 @@ use crate::reservation::{Registry, Reservation};
 use crate::signals::Signals;
 use crate::usage::Usage;
 
-/// A cluster in a directory, and the processes that this launcher has started.
+/// A cluster in a directory, and the member processes that were started through this value.
 #[derive(Debug)]
 pub struct Cluster {
     pub(super) dir: ClusterDir,
@@ -31,8 +34,8 @@ pub struct Cluster {
 }
 
 impl Cluster {
-    /// Creates a cluster in a directory without starting it. If another launcher has created one first, opens that
-    /// cluster instead.
+    /// Creates a cluster in a directory without starting it. If another launcher has just created a cluster there,
+    /// opens that cluster instead.
     pub fn create(path: &Path, options: Options, lifetime: Lifetime) -> anyhow::Result<Self> {
         let (path, _lock) = prepare(path, &options)?;
         if Self::exists(&path) {
@@ -101,7 +104,8 @@ impl Cluster {
         Ok(Client::new(&self.dir.admin()?)?)
     }
 
-    /// Returns whether the user may not listen on ports below 1024, such as 80, so that substitute ports are used.
+    /// Returns whether ports below 1024, such as 80, are served on substitute ports because the user may not listen on
+    /// them.
     #[must_use]
     pub fn carries_low_ports(&self) -> bool {
         is_forbidden(self.dir.network().gateway(80))
@@ -119,8 +123,8 @@ impl Cluster {
         self.dir.has(member)
     }
 
-    /// Resolves a name to members. The name is a member name, or a node name such as `node-0` for a kubelet and its
-    /// runtime.
+    /// Resolves a name to members. A member name such as `apiserver-0` yields that member. A node name such as `node-0`
+    /// yields the node's runtime and kubelet.
     pub fn named(&self, name: &str) -> anyhow::Result<Vec<MemberName>> {
         self.dir.named(name)
     }
@@ -153,23 +157,24 @@ impl Cluster {
         Usage::of_process(self.state(member).1?)
     }
 
-    /// Starts every member that is not running, and returns those members. If one fails to start, stops the ones that
-    /// this call started.
+    /// Starts every member that is not running, and returns those members. If a member fails to start, stops the
+    /// members that this call has started.
     pub fn start_all(&mut self) -> anyhow::Result<Vec<MemberName>> {
         let _lock = self.dir.lock()?;
         self.reserve_network()?;
         self.signals().stop_strays()?;
         let alive = self.signals().alive();
         enable_shared_address(&mut self.dir, &alive)?;
-        // A change of the apiservers may have been interrupted before it updated the kubeconfig.
+        // Adding or removing an apiserver may have been interrupted before the kubeconfig was updated.
         update_kubeconfig(&self.dir)?;
         if self.options().links {
-            // Clients need this kubeconfig before they can be partitioned.
+            // Write the kubeconfig that connects through the link proxy. Only clients that use it can be partitioned.
             self.client_kubeconfig(0)?;
         }
         let mut absent: Vec<MemberName> = self.members().into_iter().filter(|member| !alive.contains(member)).collect();
         if alive.contains(&MULTI_NODE) {
-            // If the multi-node kubelet does not respond, it is still starting, and its nodes start with it.
+            // Also restart the killed kubelets and runtimes inside the multi-node kubelet. If that process does not
+            // respond, it is still starting, and all of its nodes start with it.
             absent.extend(multi_node::killed_members(&self.dir).unwrap_or_default());
         }
         for (started, member) in absent.iter().enumerate() {
@@ -181,7 +186,7 @@ impl Cluster {
         Ok(absent)
     }
 
-    /// Prevents other launchers from taking the network while no API server listens on it.
+    /// Prevents other clusters from taking this cluster's address range while no API server listens there.
     fn reserve_network(&self) -> anyhow::Result<()> {
         if self.reservation.is_some() { Ok(()) } else { Registry::lock()?.renew(self.dir.network(), self.dir()) }
     }
@@ -272,7 +277,7 @@ impl Cluster {
         self.failures().into_iter().next().map(|failed| failed.reason)
     }
 
-    /// Whether all apiservers have been seen running.
+    /// Returns whether the Raft group has been founded, which means that all apiservers have been seen running.
     pub(super) fn is_founded(&self) -> bool {
         self.dir.description.founded
     }

@@ -1,5 +1,5 @@
-//! The directory of a cluster: its description, its files and the names of its members. This module does not deal with
-//! processes.
+//! The directory of a cluster: its description, its files and the names of its members (the cluster's processes). This
+//! module does not start or signal any process.
 
 use std::path::{Path, PathBuf};
 
@@ -47,8 +47,8 @@ impl ClusterDir {
         Ok(Self { path, description })
     }
 
-    /// Takes the lock, so no other launcher starts or stops members, and reloads the description. Fails if the cluster
-    /// has been removed in the meantime.
+    /// Takes the lock, so that no other process starts or stops members, and reloads the description. Fails if the
+    /// cluster has been removed in the meantime.
     pub fn lock(&mut self) -> anyhow::Result<DirLock> {
         let lock = DirLock::acquire(&self.path);
         ensure!(Self::exists(&self.path), "the cluster in {} was removed meanwhile", self.path.display());
@@ -68,7 +68,8 @@ impl ClusterDir {
         self.description.write(&self.path)
     }
 
-    /// Records that the API servers now have a shared address. The caller must hold the lock.
+    /// Records that the API servers now have a shared address, at which any of them responds. The caller must hold the
+    /// lock.
     pub fn set_shared_address(&mut self) -> anyhow::Result<()> {
         self.description.shared_address = true;
         self.description.write(&self.path)
@@ -130,8 +131,8 @@ impl ClusterDir {
         self.description.network.node(index, self.options().nodes)
     }
 
-    /// Resolves a name to members. The name is a member name, or a node name such as `node-0` for a kubelet and its
-    /// runtime.
+    /// Resolves a name to members. A member name such as `apiserver-0` yields that member. A node name such as `node-0`
+    /// yields the node's runtime and kubelet.
     pub fn named(&self, word: &str) -> anyhow::Result<Vec<MemberName>> {
         let names = match word.strip_prefix("node-").and_then(|index| index.parse().ok()) {
             Some(index) => vec![MemberName { role: Role::Runtime, index }, MemberName { role: Role::Kubelet, index }],
@@ -153,18 +154,18 @@ impl ClusterDir {
         format!("https://{}", self.description.network.apiserver(index))
     }
 
-    /// Returns the shared URL at which any running API server responds, if there is one. Connections over links use
-    /// other ports.
+    /// Returns the URL of the shared address, at which any running API server responds, or `None` if the cluster has no
+    /// such address. `port` is [`PORT`] for a direct connection. Connections through the link proxy use other ports.
     pub fn shared_url(&self, port: u16) -> Option<String> {
         self.description.shared_address.then(|| format!("https://{}", self.network().any_apiserver(port)))
     }
 
-    /// Returns the URL for clients that accept only one server.
+    /// Returns the URL for clients that can be configured with only one server.
     pub fn server(&self) -> String {
         self.shared_url(PORT).or_else(|| self.apiserver_urls().into_iter().next()).unwrap_or_default()
     }
 
-    /// Returns the founders of the Raft group.
+    /// Returns the initial members of the Raft group.
     pub fn founders(&self) -> Vec<Founder> {
         let founder = |index| Founder { id: raft_id(index), url: self.apiserver_url(index) };
         (0..self.description.founders).map(founder).collect()
@@ -202,7 +203,8 @@ pub fn data(member: MemberName) -> String {
     format!("data/{member}")
 }
 
-/// The socket over which API servers hand their shared address to each other, relative to the cluster directory.
+/// The socket over which API servers pass the listener of their shared address to each other. The path is relative to
+/// the cluster directory.
 pub const HANDOVER: &str = "run/apiservers.sock";
 
 /// Returns a member's fault injection socket, relative to the cluster directory.

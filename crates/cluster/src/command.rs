@@ -1,4 +1,4 @@
-//! The command line of each member.
+//! The command line of each member, that is, of each process of a cluster.
 
 use std::net::SocketAddr;
 use std::process::Command;
@@ -21,11 +21,12 @@ use crate::programs::Programs;
 
 /// The file in which the nodes record lost connections, relative to the cluster directory.
 pub const LOSSES: &str = "logs/lost-connections.jsonl";
-/// How much of the journal each apiserver keeps.
+/// The maximum size of each apiserver's journal, which is its history of all changes to objects.
 pub const JOURNAL_MIB: u64 = 1024;
 
-/// Returns the command that starts a member. Its working directory is the cluster directory, which identifies the
-/// process. All paths are relative, because the directory may be moved and socket paths must be short.
+/// Returns the command that starts a member. The command's working directory is the cluster directory, which is how a
+/// process is later recognized as part of the cluster. All paths are relative, because the directory may be moved and
+/// socket paths must be short.
 pub fn command(
     dir: &ClusterDir,
     programs: &Programs,
@@ -46,7 +47,8 @@ pub fn command(
     // The service name in OpenTelemetry traces.
     command.env("OTEL_SERVICE_NAME", member.to_string());
     if matches!(member.role, Role::ControllerManager | Role::Kubelet | Role::Runtime) {
-        // The allocator would otherwise start with two huge pages, a third of what these processes need.
+        // With transparent huge pages, the allocator would start with two huge pages, which is a third of the memory
+        // that these processes need.
         command.env("MIMALLOC_ALLOW_THP", "0");
     }
     Ok(command)
@@ -73,7 +75,8 @@ fn apiserver(dir: &ClusterDir, member: MemberName) -> anyhow::Result<ApiserverFl
         handover: is_shared.then(|| HANDOVER.into()),
         data_dir: data(member).into(),
         founder: if is_founding { dir.founders() } else { Vec::new() },
-        // Join only on the first start. Afterwards, an API server must not come back without its data.
+        // Join the Raft group only on the first start. An API server that has lost its data must not rejoin under the
+        // same ID.
         join: !is_founder && !dir.record(member).exists(),
         link_port: link_port(dir, member),
         gateway: gateway(dir, member),
@@ -110,7 +113,8 @@ fn controllers(without: &[Part]) -> Vec<String> {
     let names: &[&str] = match (without.contains(&Part::Controllers), without.contains(&Part::Scheduler)) {
         (false, false) => &["*"],
         (false, true) => &["*", "-scheduler"],
-        // In Kubernetes, the cloud provider does the work of the first three.
+        // The first three keep running next to an external kube-controller-manager, because in Kubernetes their work is
+        // done by the cloud provider.
         (true, false) => &["service-lb-controller", "volume-attacher", "volume-provisioner", "scheduler"],
         (true, true) => &["service-lb-controller", "volume-attacher", "volume-provisioner"],
     };

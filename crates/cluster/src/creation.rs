@@ -16,7 +16,7 @@ use crate::options::Options;
 use crate::programs::Programs;
 use crate::reservation::Reservation;
 
-/// One controller manager leads and the others stand by, so more would be useless.
+/// The maximum number of controller managers. Only one leads while the others stand by, so more would be useless.
 const MAX_CONTROLLER_MANAGERS: usize = 9;
 /// The subdirectories of a cluster directory.
 const SUBDIRS: [&str; 5] = ["pki", "data", "logs", "run", "members"];
@@ -37,7 +37,8 @@ pub fn prepare(path: &Path, options: &Options) -> anyhow::Result<(PathBuf, DirLo
     Ok((path, lock))
 }
 
-/// Creates a cluster in a prepared directory. `fill` can add files before the directory counts as a cluster.
+/// Creates a cluster in a directory that [`prepare`] has returned. `fill` can add files before the directory counts as
+/// a cluster.
 pub fn create(
     path: PathBuf,
     options: Options,
@@ -45,7 +46,8 @@ pub fn create(
     fill: impl FnOnce(&ClusterDir) -> anyhow::Result<()>,
 ) -> anyhow::Result<ClusterDir> {
     if std::fs::read(path.join(UNFINISHED)).is_ok_and(|mark| mark == UNFINISHED_MARKER) {
-        // A launcher was killed while creating a cluster here, before it started any member.
+        // Another process was killed while it was creating a cluster here. It had not started anything yet, so its
+        // files can be removed.
         remove_files(&path)?;
     }
     if let Some(taken) = SUBDIRS.iter().chain(&FILES).map(|name| path.join(name)).find(|path| path.exists()) {
@@ -100,7 +102,8 @@ fn check(options: &Options) -> anyhow::Result<()> {
         Ok(())
     };
     check_count(options.apiservers, 1..=MAX_APISERVERS, "apiservers")?;
-    // A read-only replay needs no controllers, and a test suite may run its own.
+    // A cluster that replays recorded changes read-only needs no controllers, and an external test suite may run its
+    // own.
     let min = usize::from(!options.read_only && options.suite.is_none());
     check_count(options.controller_managers, min..=MAX_CONTROLLER_MANAGERS, "controller-managers")?;
     let max = if options.crowd { MAX_MULTI_NODES } else { MAX_NODES };

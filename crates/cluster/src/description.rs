@@ -23,15 +23,15 @@ pub struct Description {
     pub options: Options,
     /// The number of API servers that founded the Raft group. They are numbered from 0.
     pub founders: usize,
-    /// Whether the Raft group has been running. Until then, the founders may create it. Afterwards, no API server may
-    /// come back without its data.
+    /// Whether the Raft group has been running. Until then, the founders may create the group. Afterwards, an API
+    /// server that has lost its data must not start again.
     pub founded: bool,
     /// The numbers of the current apiservers. Numbers are never reused.
     pub apiservers: Vec<usize>,
     /// The number of the next apiserver.
     pub next_apiserver: usize,
-    /// Whether the API servers also listen on a shared address, which their certificates include. A cluster created by
-    /// an earlier release has none until all of its API servers restart.
+    /// Whether the API servers also listen on one shared address, which their certificates include. A cluster created
+    /// by an earlier release gets this address only when it is started with no API server running.
     #[serde(default)]
     pub shared_address: bool,
 }

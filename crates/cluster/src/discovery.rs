@@ -1,6 +1,6 @@
-//! Finds the processes of a cluster by their working directory, which is the cluster directory. This works even if the
-//! directory was moved, and does not match a copy of it. The process records in the directory are not used, because
-//! they may be outdated, damaged, or from another cluster.
+//! Finds the processes of a cluster (its members) by their working directory, which is the cluster directory. This
+//! works even if the directory was moved, and does not match a copy of the directory. The files in which the directory
+//! records its processes are not used, because they may be outdated, damaged, or copied from another cluster.
 
 use std::ffi::OsStr;
 use std::fs;
@@ -62,8 +62,8 @@ pub fn orphans_of(path: &Path) -> Vec<MemberProcess> {
     find_members(|cwd| fs::read_link(cwd).is_ok_and(|link| link.as_os_str() == removed))
 }
 
-/// Returns whether the working directory of a process may be `dir`. This is true for an exiting process, whose
-/// directory is unknown.
+/// Returns whether the working directory of a process may be `dir`. Also returns true for an exiting process, because
+/// its directory can no longer be read.
 pub fn is_in(process: ProcessId, dir: &Path) -> bool {
     let cwd = identity(&cwd(process.pid()));
     cwd.is_none() || cwd == identity(dir)
@@ -86,7 +86,8 @@ fn find_members(matches_cwd: impl Fn(&Path) -> bool) -> Vec<MemberProcess> {
         let arguments = arguments(pid).filter(|arguments| is_squall_binary(arguments))?;
         let matches_cwd = matches_cwd(&cwd(i32::try_from(pid).ok()?));
         let found = matches_cwd.then_some(MemberProcess { process: ProcessId::of(pid).ok()?, arguments });
-        // The same binaries also run short commands for snapshots and images.
+        // Skip processes that are not members, because the same binaries also run short commands for snapshots and
+        // images.
         found.filter(|found| found.member().is_some())
     })
     .collect()
@@ -127,8 +128,8 @@ pub fn stop(processes: &[ProcessId]) -> anyhow::Result<()> {
     }
 }
 
-/// Stops all member processes in a directory, or in a removed directory with this path, without reading the
-/// description. Returns the number of processes.
+/// Stops all member processes in a directory, or in a removed directory with this path. Works without reading the
+/// cluster's description. Returns the number of processes.
 pub fn stop_all_in(dir: &Path) -> anyhow::Result<usize> {
     stop_found(working_in(dir).into_iter().chain(orphans_of(&kernel_path(dir))))
 }

@@ -1,4 +1,5 @@
-//! Injects faults into members, and into the links between them.
+//! Injects faults into members (the cluster's processes) and into links (the connections between them, which pass
+//! through the link proxy).
 
 use std::net::SocketAddr;
 use std::path::Path;
@@ -15,11 +16,11 @@ use crate::links::{Backend, CLIENTS, Direction, End, Proxy};
 use crate::member::{MULTI_NODE, MemberName, Role};
 use crate::programs::own_name;
 
-/// The only member with this role.
+/// The link proxy. A cluster has at most one.
 const LINKS: MemberName = MemberName { role: Role::Links, index: 0 };
 
 impl Cluster {
-    /// Returns the switch that injects faults into a member.
+    /// Returns a client for injecting faults into a member.
     pub fn switch(&self, member: MemberName) -> anyhow::Result<FaultClient> {
         ensure!(member.role != Role::Runtime, "{member} can only be killed, stopped and paused");
         ensure!(
@@ -29,8 +30,8 @@ impl Cluster {
         FaultClient::of(self.dir(), &faults_socket(member))
     }
 
-    /// Returns the switch that injects link faults. With the multi-node kubelet, the switch can only partition whole
-    /// nodes.
+    /// Returns a client for injecting link faults. If the nodes share one process (the multi-node kubelet), this client
+    /// can only partition whole nodes.
     pub fn links(&self) -> anyhow::Result<FaultClient> {
         if self.options().crowd {
             return self.switch(MULTI_NODE);
@@ -43,7 +44,8 @@ impl Cluster {
         self.switch(LINKS)
     }
 
-    /// Returns the kubeconfig entry of a client whose links can be faulted.
+    /// Returns an admin kubeconfig entry that connects through the link proxy as `client-{index}`, so that faults can
+    /// break its connections.
     pub fn linked_client(&self, index: usize) -> anyhow::Result<ClusterEntry> {
         let port = End::Client(index).port().filter(|_| index < CLIENTS).context("finding the port of the client")?;
         let mut entry = self.dir.admin()?;
@@ -55,7 +57,7 @@ impl Cluster {
         Ok(entry)
     }
 
-    /// Appends half a frame to the log of a stopped API server, as a power cut may do.
+    /// Appends an incomplete record to the Raft log of a stopped API server, as a power cut may do.
     pub fn tear_log(&self, member: MemberName) -> anyhow::Result<()> {
         let mut command = self.launcher.programs.command("apiserver")?;
         let output = command.arg("tear").arg(self.dir.data(member)).output().context("starting apiserver")?;
@@ -71,8 +73,11 @@ impl Cluster {
         }
     }
 
-    /// Sets up the proxy for all links of this cluster: from members and clients to API servers, from API servers and
-    /// nodes to nodes, and from pods to API servers.
+    /// Sets up the proxy for all links of this cluster:
+    ///
+    /// - from members and clients to API servers
+    /// - from API servers and nodes to nodes
+    /// - from pods to API servers
     pub fn connect_links(&self, proxy: &Arc<Proxy>) -> anyhow::Result<()> {
         let clients = (0..CLIENTS).map(End::Client);
         let ends: Vec<End> = self.members().into_iter().map(End::Member).chain(clients).collect();

@@ -1,4 +1,5 @@
-//! Starts members as separate processes, and keeps track of those processes.
+//! Starts the members of a cluster (API servers, kubelets and so on) as separate processes, and keeps track of those
+//! processes.
 
 use std::fs::File;
 use std::os::unix::process::CommandExt;
@@ -23,7 +24,7 @@ pub struct Launcher {
     /// The binaries of the members.
     pub programs: Programs,
     lifetime: Lifetime,
-    /// The started processes. Attached members exit when their stdin is closed.
+    /// The started processes. With [`Lifetime::Attached`], each one exits when its stdin is closed.
     children: Vec<OwnChild>,
 }
 
@@ -48,8 +49,8 @@ impl Launcher {
         self.start_absent(dir, member)
     }
 
-    /// Starts a member without checking that it is stopped. The caller must have checked that while holding the
-    /// directory lock.
+    /// Starts a member without checking whether it is already running. The caller must have checked that while holding
+    /// the directory lock.
     pub fn start_absent(&mut self, dir: &ClusterDir, member: MemberName) -> anyhow::Result<()> {
         if dir.is_in_multi_node(member) {
             return multi_node::start(dir, member);
@@ -75,7 +76,8 @@ impl Launcher {
         let at = Timestamp::now();
         let mut process = command.spawn().with_context(|| format!("starting {:?}", command.get_program()))?;
         let written = ProcessId::of(process.id()).and_then(|process| Signals(dir).record(member, process));
-        // A stale record is harmless: it names an exited process, and the new process is found without a record.
+        // Tolerate a failed write if an old record exists. That record is harmless: it names an exited process, and the
+        // new process can be found without a record.
         if let Err(error) = written.or_else(|error| if dir.record(member).exists() { Ok(()) } else { Err(error) }) {
             process.kill().and_then(|()| process.wait().map(drop))?;
             return Err(error);
@@ -84,7 +86,7 @@ impl Launcher {
         Ok(())
     }
 
-    /// Returns when this launcher started a member, or `None` if another launcher did.
+    /// Returns when this launcher started a member, or `None` if the member was started by another launcher.
     pub fn started_at(&self, member: MemberName) -> Option<Timestamp> {
         self.children.iter().rev().find(|child| child.member == member).map(|child| child.at)
     }

@@ -1,4 +1,5 @@
-//! Finds the Raft leader of the API servers and the controller manager that holds the Lease.
+//! Finds the two leaders of a cluster: the API server that is the Raft leader, and the controller manager that holds
+//! the Lease.
 
 use squall_api::coordination::v1::Lease;
 use squall_client::{Api, Client, MemberStatus};
@@ -6,7 +7,8 @@ use squall_server::flags::LEASE;
 
 use crate::member::{MemberName, Role};
 
-/// The Lease of the controllers that keep running when kube-controller-manager replaces the others.
+/// The name of the Lease of Squall's controller manager when an external kube-controller-manager replaces most of its
+/// controllers.
 pub const REMAINING: &str = "squall-controller-manager";
 
 /// Returns the API server that is the Raft leader, and its term. The error lists the state of each API server.
@@ -36,7 +38,7 @@ fn apiserver(raft_id: u64) -> MemberName {
 pub async fn elected(client: &Client) -> Result<(MemberName, i32), String> {
     let leases: Api<Lease> = Api::new(client.clone(), "kube-system");
     let mut problem = String::new();
-    // The first Lease may be held by an external controller manager.
+    // Try both Leases, because the standard one may be held by an external controller manager.
     for name in [LEASE, REMAINING] {
         let lease = leases.get(name).await.map_err(|error| error.to_string());
         let holder = |lease: &Lease| lease.spec.holder_identity.clone().unwrap_or_default().parse();

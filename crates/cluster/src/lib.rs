@@ -1,9 +1,9 @@
-//! Manages a local cluster, which consists of real processes and a directory. No other crate starts or stops these
-//! processes.
+//! Manages a local cluster, which consists of real processes and a directory. Each process, such as an API server or a
+//! kubelet, is called a member. No other crate starts or stops these processes.
 //!
-//! `cluster_dir` handles the cluster's description and files, `signals` finds and signals the member processes,
-//! `launcher` starts them, and `cluster` combines the three. `multi_node` controls nodes that share one process. The
-//! servers' command-line flags are structs that they share with this crate.
+//! `cluster_dir` handles the cluster's description and files. `signals` finds and signals the member processes, and
+//! `launcher` starts them. `cluster` combines these three modules. `multi_node` controls nodes that share one process.
+//! The servers' command-line flags are defined as structs, which both the servers and this crate use.
 //!
 //! # Example
 //!

@@ -1,4 +1,5 @@
-//! The `link-proxy` binary, which proxies the links of a cluster. It runs in the cluster directory.
+//! The `link-proxy` binary, which forwards the connections within a cluster (its links) so that faults can delay or
+//! break them. It runs in the cluster directory.
 
 use std::path::Path;
 use std::process::ExitCode;
@@ -13,7 +14,7 @@ use crate::cluster::Cluster;
 use crate::links::Proxy;
 use crate::process::Lifetime;
 
-/// Proxies the connections between members, and can delay or break them.
+/// Forwards the connections between the processes of a cluster, and can delay or break them.
 #[derive(Debug, Parser)]
 #[command(name = "link-proxy", version)]
 struct Arguments {
@@ -33,7 +34,7 @@ pub fn main() -> ExitCode {
 
 async fn run(flags: LinkProxyFlags, stopping: CancellationToken) -> anyhow::Result<()> {
     let proxy = Arc::new(Proxy::default());
-    // Register the handler first, because an API server may be added at any time.
+    // SIGHUP means that an API server was added. Register the handler first, because that may happen at any time.
     let mut reload = signal(SignalKind::hangup())?;
     squall_server::faults::serve(&flags.faults, proxy.clone())?;
     tracing::info!(name = flags.name, "started");

@@ -1,4 +1,4 @@
-//! The lock of a cluster directory. A launcher holds it while it starts or stops members.
+//! The lock of a cluster directory. A process holds it while it starts or stops the cluster's processes.
 
 use std::fs::File;
 use std::io::ErrorKind;
@@ -15,8 +15,8 @@ use crate::programs::own_name;
 
 /// The lock file in a cluster directory.
 pub const LOCK: &str = "lock";
-/// The maximum wait for the lock. It is longer than stopping all members takes, but adding an API server with much data
-/// may take longer.
+/// The maximum wait for the lock. This is enough for another holder to stop the whole cluster. It may not be enough if
+/// the holder is adding an API server to a cluster with a lot of data.
 const LOCK_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// The lock, which is held until this value is dropped.

@@ -1,4 +1,5 @@
-//! The members of a cluster and their names.
+//! The members of a cluster and their names. A member is one of the cluster's processes, such as an API server or a
+//! kubelet.
 
 use std::fmt::{self, Display};
 use std::str::FromStr;
@@ -51,7 +52,7 @@ pub const MULTI_NODE: MemberName = MemberName { role: Role::Crowd, index: 0 };
 pub struct MemberName {
     /// The first part of the name.
     pub role: Role,
-    /// The number within the role, counted from 0.
+    /// The index among the members with the same role, counted from 0.
     pub index: usize,
 }
 

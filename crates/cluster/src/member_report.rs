@@ -1,4 +1,5 @@
-//! A point-in-time report on every member: its process, its role, and the status that an API server reports.
+//! A point-in-time report on every member (process) of a cluster: the state of the process, whether it is a leader, and
+//! the Raft status of each API server.
 
 use std::time::Duration;
 
@@ -29,8 +30,8 @@ pub struct MemberReport {
     pub role: &'static str,
     /// The status of an API server, or `None` if it does not respond.
     pub status: Option<MemberStatus>,
-    /// The number of log entries by which an API server trails the most advanced one. A partitioned leader may trail
-    /// the followers of a newer leader.
+    /// The number of log entries by which an API server trails the most advanced API server. This can be nonzero even
+    /// for a leader, if it is partitioned and the others have elected a new leader.
     pub lag: u64,
 }
 

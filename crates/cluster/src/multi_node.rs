@@ -1,4 +1,5 @@
-//! Controls the kubelets and runtimes inside the multi-node kubelet, which kills and starts each of them on request.
+//! Controls the kubelets and runtimes inside the multi-node kubelet, the process that runs many nodes. Killing one of
+//! them is requested by injecting a fault, and restarting it by healing that fault.
 
 use std::thread;
 

@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use serde::{Deserialize, Serialize};
 use squall_server::flags::{Part, ProcessImages, TimingProfile};
 
-/// The members of a cluster, and how they run.
+/// The processes (members) of a cluster, and how they run.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Options {
@@ -26,13 +26,14 @@ pub struct Options {
     /// Whether pulls fail for images that are not in a catalog.
     #[serde(default)]
     pub strict_images: bool,
-    /// How the programs of process images are confined.
+    /// How the real programs of `process:` images are confined.
     #[serde(default)]
     pub process_images: ProcessImages,
-    /// The base directory of relative program paths, or `None` for the working directory when the cluster is created.
+    /// The base directory of relative program paths. `None` means the working directory at the time when the cluster is
+    /// created.
     #[serde(default)]
     pub program_folder: Option<PathBuf>,
-    /// Whether members reach each other over links that can be broken.
+    /// Whether the cluster's connections pass through a proxy, so that faults can delay or break them.
     #[serde(default)]
     pub links: bool,
     /// Whether Services try another pod when one refuses a connection.
@@ -44,30 +45,33 @@ pub struct Options {
     /// Whether nodes record each Service connection that a pod did not respond to.
     #[serde(default)]
     pub losses: bool,
-    /// Whether API servers keep a journal of every change and its author.
+    /// Whether API servers keep a journal, which records every change to an object and who made it.
     #[serde(default = "yes")]
     pub journal: bool,
     /// Whether the cluster replays a journal and rejects all writes.
     #[serde(default)]
     pub read_only: bool,
-    /// The parts that external programs replace.
+    /// The parts of the control plane, such as the scheduler, that are left out because external programs replace them.
     #[serde(default)]
     pub without: Vec<Part>,
-    /// The test suite that the cluster is dedicated to, if any.
+    /// The settings for an external test suite, if the cluster is dedicated to one.
     #[serde(default)]
     pub suite: Option<Suite>,
-    /// The safeguard that the members disable, to test whether its absence is detected.
+    /// The name of a safeguard that the members deliberately disable, to test whether the resulting failures are
+    /// detected.
     #[serde(default)]
     pub mutant: Option<String>,
 }
 
-/// The settings for a test suite that brings its own certificates and may need little more than an API server.
+/// The settings for an external test suite, such as one that uses controller-runtime's envtest. Such a suite brings its
+/// own certificates and may need little more than an API server.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Suite {
     /// The address at which the suite expects the apiserver.
     pub listen: SocketAddr,
-    /// The Service address range, or `None` for the cluster's own range, which is the only one that nodes can serve.
+    /// The Service address range, or `None` for the cluster's own range. Nodes can serve Services only in the cluster's
+    /// own range.
     pub services: Option<String>,
     /// The controllers that run; `None` for all.
     pub controllers: Option<Vec<String>>,
@@ -79,7 +83,7 @@ impl Suite {
     pub const CERTIFICATES: &str = "pki/suite";
 }
 
-/// The number of nodes at which they share a process by default.
+/// By default, the nodes share one process if there are at least this many.
 const MULTI_NODE_THRESHOLD: usize = 16;
 
 impl Options {
@@ -90,7 +94,7 @@ impl Options {
     }
 }
 
-/// Enables journals for clusters created before journals existed.
+/// The default of `journal`, for cluster descriptions that were written before journals existed.
 fn yes() -> bool {
     true
 }

@@ -1,4 +1,4 @@
-//! The certificates of a cluster: a CA, and one certificate for each member and user.
+//! The certificates of a cluster: a CA, and one certificate for each cluster process and user.
 
 use std::path::Path;
 
@@ -78,7 +78,7 @@ impl Authority {
         self.sign(params(subject.user, subject.group)?, subject)
     }
 
-    /// Issues a certificate whose subject is in a second group.
+    /// Like [`Authority::issue`], but also puts the subject in `group`.
     pub fn issue_with_group(&self, subject: &Subject<'_>, group: &str) -> anyhow::Result<(String, String)> {
         let mut params = params(subject.user, subject.group)?;
         // Specify the organization attribute by its OID, because rcgen allows each attribute type only once.
@@ -123,7 +123,8 @@ pub fn ensure_service_account_key(dir: &Path) -> anyhow::Result<()> {
     if path.exists() { Ok(()) } else { write_private(&path, KeyPair::generate()?.serialize_pem().as_bytes()) }
 }
 
-/// Returns the CA parameters, which must always be the same, because the name and the key identify an issuer.
+/// Returns the CA parameters. They must be the same every time the CA is opened, because an issuer is identified by its
+/// name and its key.
 fn ca_params() -> anyhow::Result<CertificateParams> {
     let mut params = params("squall-ca", "squall")?;
     params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
@@ -156,7 +157,7 @@ mod tests {
             [0, now, years(9), years(11)].map(|at| is_valid_at(certificate.der(), at)),
             [false, true, true, false]
         );
-        // This expiry year cannot be encoded with two digits.
+        // An expiry 40 years from now is after 2049, so X.509 encodes its year with four digits instead of two.
         let mut old = params("a", "b").unwrap();
         old.not_after = OffsetDateTime::now_utc() + Duration::days(365 * 40);
         let old = old.self_signed(&KeyPair::generate().unwrap()).unwrap();

@@ -1,4 +1,5 @@
-//! Member processes and their lifetime. A process is identified by its PID and start time, because a PID may be reused.
+//! The processes of a cluster (its members) and their lifetime. A process is identified by its PID and start time,
+//! because a PID may be reused.
 
 use std::fs;
 use std::time::Duration;
@@ -23,7 +24,7 @@ pub enum ProcessState {
     Running,
     /// The process is paused by SIGSTOP.
     Paused,
-    /// The process has exited.
+    /// The process has exited. (A process that received SIGSTOP is `Paused`.)
     Stopped,
 }
 
@@ -124,7 +125,7 @@ pub fn poll_sleep() {
 /// Whether members outlive the process that starts them.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Lifetime {
-    /// The members exit with the launcher, however it exits.
+    /// The members exit when the process that started them exits, even if that process is killed.
     Attached,
     /// The members keep running.
     Detached,

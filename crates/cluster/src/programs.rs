@@ -1,5 +1,6 @@
-//! Locates the binaries of the members. They are either separate files next to the current binary, or the current
-//! multi-call binary itself.
+//! Locates the binaries of the cluster's processes (its members). They are either separate files next to the current
+//! binary, or the current binary itself. In the latter case it is a multi-call binary: like busybox, it contains all
+//! the programs.
 
 use std::ffi::OsStr;
 use std::os::unix::process::CommandExt;
@@ -22,12 +23,12 @@ static IS_MULTI_CALL: OnceLock<()> = OnceLock::new();
 pub enum Programs {
     /// Separate binaries in a directory.
     Folder(PathBuf),
-    /// One multi-call binary, which acts according to the name that it is called by.
+    /// One multi-call binary, which picks the program to run from the name under which it is invoked.
     One(PathBuf),
 }
 
 impl Programs {
-    /// Declares that the current binary is the multi-call binary.
+    /// Declares that the current binary is the multi-call binary, so that members are started by running it again.
     pub fn are_this_one() {
         IS_MULTI_CALL.get_or_init(|| ());
     }

@@ -1,5 +1,6 @@
-//! Waits until a cluster is ready, which means that every member is running and working. A cluster that has been ready
-//! before may have lost members permanently; it is then usable if the remaining API servers form a quorum.
+//! Waits until a cluster is ready, which means that all of its processes (members) are running and working. A cluster
+//! that has been ready before may have lost members permanently. Such a cluster is still usable if the remaining API
+//! servers form a quorum.
 
 use std::collections::BTreeMap;
 use std::fs::File;
@@ -52,8 +53,9 @@ pub async fn wait_until_ready(cluster: &mut Cluster, client: &Client, timeout: D
     wait(cluster, client, timeout, MissingMembers::Forbidden).await.map(drop)
 }
 
-/// Waits until every member is ready, except those that have exited unexpectedly, and returns those. Fails like
-/// [`wait_until_ready`] if the cluster is new or the remaining API servers do not form a quorum.
+/// Waits until every member is ready, except the members that have exited unexpectedly, and returns the exited members.
+/// Their absence is an error only if the cluster has never been ready, or if the remaining API servers do not form a
+/// quorum. Otherwise fails like [`wait_until_ready`].
 pub async fn wait_until_usable(
     cluster: &mut Cluster,
     client: &Client,
@@ -150,8 +152,8 @@ fn reach_runtime(cluster: &Cluster, node: usize) -> std::io::Result<()> {
     UnixStream::connect(format!("/proc/self/fd/{}/{}", dir.as_raw_fd(), runtime_socket(node))).map(drop)
 }
 
-/// Checks that every node is ready, and that each kubelet that was just started has renewed its Lease since then: the
-/// Node may still show an earlier state.
+/// Checks that every node is ready. A Node may still show the state from before a restart, so also checks that each
+/// newly started kubelet has renewed its Lease since it started.
 async fn check_nodes(
     cluster: &Cluster,
     client: &Client,

@@ -1,12 +1,14 @@
-//! Chooses a network for a new cluster: one in which nothing listens, and which no other cluster will want back.
+//! Chooses the network (the loopback address range) of a new cluster. Nothing may be listening in that network, and it
+//! should not belong to a stopped cluster.
 //!
-//! A stopped cluster keeps its network, because its services and pods have addresses there. So each network has a file,
-//! in the user's own temporary directory, that names the directory of its cluster. Clusters of other users, or with
-//! another temporary directory, are only noticed while they listen.
+//! A stopped cluster keeps its network, because its services and pods have addresses there. To record this, each
+//! network has a file that names the directory of its cluster. These files are in the user's own temporary directory.
+//! Clusters of other users, or with another temporary directory, are therefore only noticed while they listen.
 //!
-//! There are two locks. A launcher holds the lock of the whole [`Registry`] for the moment in which it inspects or
-//! changes any file. It holds the lock of a network's file for as long as it has a [`Reservation`]. A launcher that
-//! finds a network locked therefore knows that the network is reserved, and not just being inspected.
+//! There are two locks, which are taken by launchers (the processes that create or start clusters). A launcher briefly
+//! holds the lock of the whole [`Registry`] while it inspects or changes any file. It holds the lock of a network's
+//! file for as long as it has a [`Reservation`]. A launcher that finds a network locked therefore knows that the
+//! network is reserved, and not just being inspected.
 
 use std::ffi::OsString;
 use std::fs::File;
@@ -36,7 +38,8 @@ pub struct Registry {
 }
 
 /// A network that is reserved for a new cluster. While this value exists, no other launcher of this user takes the
-/// network. Until the members listen on it, nothing else shows that it is in use.
+/// network. The reservation is needed because nothing else shows that the network is in use until the API servers
+/// listen.
 #[derive(Debug)]
 pub struct Reservation {
     pub network: Network,
@@ -61,11 +64,12 @@ impl Registry {
         Ok(Self { directory: directory.to_owned(), _lock: lock })
     }
 
-    /// Reserves an unused network for the cluster in `owner`; failing that, the network of a stopped cluster.
+    /// Reserves an unused network for the cluster in the directory `owner`. If there is none, takes the network of a
+    /// stopped cluster.
     pub fn reserve_unused(self, nodes: usize, owner: &Path) -> anyhow::Result<Reservation> {
         let mut networks: Vec<Network> = Network::all().collect();
         fastrand::shuffle(&mut networks);
-        // Few networks have capacity for many nodes, so those are taken last.
+        // Only a few networks (the wide ones) have enough addresses for very many nodes, so take those last.
         networks.sort_by_key(|network| network.is_wide());
         networks.retain(|network| nodes <= MAX_NODES || network.is_wide());
         for include_stopped in [false, true] {
@@ -87,15 +91,17 @@ impl Registry {
         file.into_reservation(owner)
     }
 
-    /// Records again that the cluster in `owner` has its network: the directory may have been moved since, and nothing
-    /// else keeps the network while an apiserver restarts. Fails if the network is reserved for another cluster.
+    /// Records again that the cluster in `owner` has its network. This is needed because the directory may have been
+    /// moved, and because only this record protects the network while an apiserver restarts. Fails if the network is
+    /// reserved for another cluster.
     pub fn renew(self, network: Network, owner: &Path) -> anyhow::Result<()> {
         let file = self.open(network)?;
         let recorded = file.owner()?;
         if recorded == owner {
             return Ok(());
         }
-        // If the recorded directory is gone, the cluster was moved while the launcher that created it is still running.
+        // The network may be locked although the recorded directory is gone. Then this cluster was moved, and the lock
+        // is held by the launcher that created it, so there is no conflict.
         ensure!(
             file.try_lock()? || !recorded.exists(),
             "the addresses {network} are in use by the cluster in {}; stop that cluster first",
@@ -127,8 +133,8 @@ impl NetworkFile {
         Ok(Reservation { network: self.network, _locked: self })
     }
 
-    /// Whether the recorded directory has a cluster with this network. A directory that was moved or removed, or that
-    /// cannot be read, does not count: the file is a hint.
+    /// Returns whether the recorded directory contains a cluster with this network. The record may be outdated, so a
+    /// directory that was moved or removed, or that cannot be read, does not count.
     fn has_owner(&self) -> anyhow::Result<bool> {
         let description = Description::read(&self.owner()?);
         Ok(description.is_ok_and(|description| description.network == self.network))
@@ -166,8 +172,8 @@ impl Network {
     }
 }
 
-/// Binds a socket, which fails if something listens at the address. The socket does not listen itself, so it cannot
-/// block an apiserver that is starting, even if a forked child inherits it.
+/// Binds a socket, which fails if something listens at the address. The socket itself does not listen. It therefore
+/// cannot block an apiserver that is starting, even if a forked child inherits the socket.
 fn probe(address: SocketAddr) -> std::io::Result<TcpSocket> {
     let socket = TcpSocket::new_v4()?;
     socket.set_reuseaddr(true)?;

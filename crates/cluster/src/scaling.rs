@@ -13,7 +13,7 @@ use crate::member::{MemberName, Role};
 use crate::pki::Authority;
 use crate::programs::own_name;
 
-/// How long a new member may take to catch up.
+/// How long a new apiserver may take to catch up with the Raft log.
 const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(120);
 /// The timeout for removing a member from the Raft group.
 const REMOVE_TIMEOUT: Duration = Duration::from_secs(30);
@@ -21,8 +21,9 @@ const REMOVE_TIMEOUT: Duration = Duration::from_secs(30);
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 impl Cluster {
-    /// Starts another API server and adds it to the Raft group. Returns once it has caught up and is a voter. A failure
-    /// is rolled back. After an interruption, use [`Cluster::remove_apiserver`] to undo the change.
+    /// Starts another API server and adds it to the Raft group. Returns once it has caught up and is a voter. If a step
+    /// fails, the change is rolled back. If the call is interrupted, use [`Cluster::remove_apiserver`] to undo the
+    /// change.
     pub async fn add_apiserver(&mut self) -> anyhow::Result<MemberName> {
         let _lock = self.dir.lock()?;
         ensure!(
@@ -98,7 +99,7 @@ impl Cluster {
         update_kubeconfig(&self.dir)
     }
 
-    /// Stops a member that is no longer in the Raft group, and deletes its files except for its log.
+    /// Stops an apiserver that is no longer in the Raft group, and deletes its files except for its log file.
     fn clean_up_member(&mut self, member: MemberName) -> anyhow::Result<()> {
         self.stop_members(&[member])?;
         let pki = self.dir.pki();

@@ -1,4 +1,4 @@
-//! Finds the processes of a cluster's members, reads their state, and signals or stops them.
+//! Finds the processes of a cluster (its members), reads their state, and signals or stops them.
 
 use std::fs::File;
 use std::io::{self, Read, Seek, SeekFrom};
@@ -17,7 +17,7 @@ use crate::multi_node;
 use crate::process::poll_sleep;
 use crate::process::{ProcessId, ProcessState};
 
-/// Finds and signals the member processes, regardless of which launcher started them.
+/// Finds and signals the member processes, regardless of which process started them.
 #[derive(Debug, Clone, Copy)]
 pub struct Signals<'a>(pub &'a ClusterDir);
 
@@ -33,8 +33,11 @@ impl Signals<'_> {
         write_json(&self.0.record(member), &ProcessRecord { process })
     }
 
-    /// Returns a member's process. Prefers the recorded process if it is alive, then a process found on the host, then
-    /// the recorded process that has exited. Returns `None` if there never was one.
+    /// Returns a member's process, or `None` if it never had one. In order of preference, this is:
+    ///
+    /// 1. the recorded process, if it is alive
+    /// 2. a process of this member that is found by searching the host
+    /// 3. the recorded process that has exited
     pub fn process(self, member: MemberName) -> Option<ProcessId> {
         let recorded = read_json::<ProcessRecord>(&self.0.record(member)).ok().map(|started| started.process);
         let is_current =
@@ -43,7 +46,7 @@ impl Signals<'_> {
             return recorded;
         }
         let found = working_in(self.0.path()).into_iter().find(|found| found.member() == Some(member));
-        // A recorded process that is alive elsewhere belongs to another cluster.
+        // If the recorded process is alive but in another directory, it belongs to another cluster, so ignore it.
         let exited = recorded.filter(|process| process.state() == ProcessState::Stopped);
         found.map(|found| found.process).or(exited)
     }
@@ -65,7 +68,8 @@ impl Signals<'_> {
 
     /// Returns the members that are running or paused.
     pub fn alive(self) -> Vec<MemberName> {
-        // Search the host once for all members that have no record.
+        // Looking up a member without a record searches all processes of the host. Skip those searches if one search
+        // finds no process of this cluster at all.
         let has_no_processes = working_in(self.0.path()).is_empty();
         let members =
             self.0.members().into_iter().filter(|member| !has_no_processes || self.0.record(*member).exists());
@@ -113,7 +117,7 @@ impl Signals<'_> {
     /// Sends SIGTERM to a member and waits for it to exit.
     pub fn stop(self, member: MemberName) -> anyhow::Result<()> {
         match self.running(member)? {
-            // A paused process does not react to SIGTERM.
+            // Resume the process first, because a paused process does not react to SIGTERM.
             Some(process) => process.signal(Signal::CONT).and_then(|()| process.signal(Signal::TERM))?,
             None => multi_node::kill(self.0, member)?,
         }
@@ -129,8 +133,8 @@ impl Signals<'_> {
         Ok(())
     }
 
-    /// Stops the given members. Sends SIGTERM first, and kills those that do not exit in time. Members that need an API
-    /// server to shut down cleanly are stopped first.
+    /// Stops the given members. Sends SIGTERM first, and kills those that do not exit in time. API servers and the link
+    /// proxy are stopped last, because the other members need them to shut down cleanly.
     pub fn stop_all(self, members: &[MemberName]) -> anyhow::Result<()> {
         let is_needed = |member: &&MemberName| matches!(member.role, Role::Apiserver | Role::Links);
         let (needed, others): (Vec<&MemberName>, Vec<&MemberName>) = members.iter().partition(is_needed);

@@ -1,4 +1,5 @@
-//! Summarizes snapshot files and creates clusters from them. The `apiserver` binary reads and writes the files.
+//! Summarizes snapshot files, and creates clusters from a snapshot or from a journal (an API server's history of
+//! changes). The `apiserver` binary reads and writes the files.
 
 use std::ffi::OsStr;
 use std::path::Path;
@@ -18,7 +19,8 @@ use crate::process::Lifetime;
 use crate::programs::Programs;
 use crate::reservation::Registry;
 
-/// Reads a snapshot completely. Any damage is an error that names the file and the position.
+/// Reads a whole snapshot and returns its summary. If the snapshot is damaged, the error names the file and the
+/// position.
 pub fn snapshot_summary(file: &Path) -> anyhow::Result<SnapshotSummary> {
     ensure!(file.is_file(), "the path {:?} does not exist", file.display().to_string());
     run_for_summary(Programs::find()?.command("apiserver")?.arg("summary").arg(file))
@@ -31,8 +33,8 @@ fn run_for_summary(command: &mut Command) -> anyhow::Result<SnapshotSummary> {
 }
 
 impl Cluster {
-    /// Creates a cluster from a snapshot, without starting it. It uses the network of the cluster that the snapshot was
-    /// taken from, because the services and pods in the snapshot have addresses there.
+    /// Creates a cluster from a snapshot, without starting it. The new cluster uses the same network as the original
+    /// one, because the services and pods in the snapshot have addresses there.
     pub fn restore(path: &Path, options: Options, file: &Path) -> anyhow::Result<(Self, SnapshotSummary)> {
         let summary = snapshot_summary(file)?;
         let (path, _lock) = prepare(path, &options)?;
@@ -87,7 +89,7 @@ fn copy_journal(from: &Path, to: &Path) -> anyhow::Result<()> {
     }
     for entry in std::fs::read_dir(from).with_context(|| format!("reading {}", from.display()))? {
         let path = entry.with_context(|| format!("reading {}", from.display()))?.path();
-        // The journal may belong to a running apiserver, which removes its oldest files.
+        // A file may disappear while copying, because a running apiserver removes the oldest files of its journal.
         if let Some(name) = path.file_name()
             && path.extension().is_some_and(|extension| extension == "journal")
             && path.exists()

@@ -50,13 +50,13 @@ fn mib(bytes: u64) -> f64 {
     bytes as f64 / f64::from(1 << 20)
 }
 
-/// Linux: `sysconf(_SC_CLK_TCK)` is 100 on every architecture that we run on.
+/// The duration of a clock tick in `/proc`. `sysconf(_SC_CLK_TCK)` is 100 on every supported architecture.
 const TICK: Duration = Duration::from_millis(10);
 
 fn read_usage(pid: i32) -> Option<Usage> {
     let stat = fs::read_to_string(format!("/proc/{pid}/stat")).ok()?;
-    // The name is in parentheses and may contain any character. User and system time are the 12th and 13th fields after
-    // it.
+    // The process name is in parentheses and may contain any character. User and system time are the 12th and 13th
+    // fields after the name.
     let mut fields = stat.rsplit_once(") ")?.1.split(' ').skip(11);
     let ticks = fields.next()?.parse::<u32>().ok()? + fields.next()?.parse::<u32>().ok()?;
     let statm = fs::read_to_string(format!("/proc/{pid}/statm")).ok()?;

@@ -1,5 +1,6 @@
-//! The startup code of each program. A child of the supervisor reads its launch spec, enters its sandbox, drops its
-//! privileges and executes the program, so no Squall code remains in the container.
+//! The code that runs just before each sandboxed program. A child of the sandbox supervisor reads its [`Launch`] spec,
+//! enters its sandbox, drops its privileges and executes the program. No Squall code remains in the container after
+//! that.
 
 use std::convert::Infallible;
 use std::fs::File;
@@ -52,8 +53,8 @@ fn launch_program(launch: &Launch, mut streams: Vec<OwnedFd>) -> anyhow::Result<
                 .context("entering the pod")?;
             rustix::process::umask(Mode::from_raw_mode(0o022));
             root::build(root_spec, &launch.dir)?;
-            // In the nested user namespace, the program cannot change the mounts or the network, which belong to the
-            // supervisor's user namespace.
+            // Enter a nested user namespace. From there the program cannot change the mounts or the network, because
+            // they belong to the supervisor's user namespace.
             namespaces::become_user(root_spec.user.0, root_spec.user.1)?;
             confine()?;
         }

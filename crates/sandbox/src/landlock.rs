@@ -19,7 +19,8 @@ use super::root::{DEVICES, SYSTEM_FILES, open_volume};
 use super::system::SYSTEM_DIRECTORIES;
 use super::wire::FileAccess;
 
-/// The newest Landlock version whose features are requested. An older kernel enforces those that it has.
+/// The newest Landlock version whose features are requested. An older kernel enforces only the features that it
+/// supports.
 const NEWEST_ABI: ABI = ABI::V9;
 /// The paths that C libraries and language runtimes read. The rest of `/etc` may hold credentials.
 ///
@@ -46,7 +47,8 @@ const RUNTIME_PATHS: [&str; 19] = [
     "/sys/fs/cgroup",
     "/sys/kernel/mm/transparent_hugepage",
 ];
-/// Prefixes of the directories in `/etc` that distributions link to from `/usr`, such as `/etc/python3.12`.
+/// Name prefixes of the directories in `/etc` that interpreters need, such as `/etc/python3.12`. Distributions link to
+/// them from `/usr`.
 const INTERPRETER_PREFIXES: [&str; 3] = ["java", "perl", "python"];
 
 /// Restricts this thread, and every program that it executes, to system directories and `access`.
@@ -97,8 +99,8 @@ fn system_paths() -> impl Iterator<Item = PathBuf> {
 
 /// Allows reading everything below `path` except the files in the `hidden` directories.
 ///
-/// Landlock has no deny rules. A directory that contains a hidden one may only be listed, and each of its other entries
-/// gets a rule of its own.
+/// Landlock has no deny rules. So a directory that contains a hidden directory is only allowed to be listed, and each
+/// of its other entries gets its own rule.
 fn allow_reading(rules: &mut RulesetCreated, path: &Path, hidden: &[PathBuf]) -> anyhow::Result<()> {
     if hidden.iter().any(|hidden| path.starts_with(hidden)) {
         return Ok(());
@@ -128,8 +130,8 @@ fn allow(rules: &mut RulesetCreated, file: BorrowedFd<'_>, access: BitFlags<Acce
 
 /// Drops the capabilities with which root could get around Landlock, for example by loading a kernel module.
 ///
-/// Root may still listen on low ports and read a project that another user owns. `no_new_privs` keeps `exec` from
-/// restoring the other capabilities.
+/// Root may still listen on low ports and read a project that another user owns. `no_new_privs` prevents `exec` from
+/// restoring the dropped capabilities.
 fn drop_capabilities() -> rustix::io::Result<()> {
     let harmless = CapabilitySet::NET_BIND_SERVICE | CapabilitySet::DAC_OVERRIDE;
     let retained = rustix::thread::capabilities(None)?.permitted & harmless;

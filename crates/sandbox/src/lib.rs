@@ -2,14 +2,15 @@
 //! depends on no other Squall crate.
 //!
 //! The container runtime starts a supervisor ([`run_supervisor`]): a small helper process that creates pod sandboxes
-//! and is the parent of their processes. It is root in its own user namespace, so the runtime needs no privileges. The
-//! supervisor is stateless: a sandbox lives while a descriptor of its namespaces is open.
+//! and is the parent of their processes. The supervisor is root in its own user namespace, so the runtime needs no
+//! privileges. The supervisor is stateless: a sandbox lives while a descriptor of its namespaces is open.
 //!
 //! [`wire`] defines the messages between the runtime and the supervisor. [`namespaces`] creates the namespaces of a
-//! pod, and [`netlink`] configures their network. Each program starts in [`enter()`], which builds the container's
-//! `root` file system, or applies [`landlock`](mod@crate::landlock) if namespaces are unavailable.
+//! pod, and [`netlink`] configures their network. Each program starts in [`enter()`]. That function builds the
+//! container's root file system (see `root`), or applies [`landlock`](mod@crate::landlock) if namespaces are
+//! unavailable.
 
-// This crate reads numbers from untrusted input.
+// This crate does arithmetic on untrusted input, so overflow must be handled.
 #![cfg_attr(not(test), warn(clippy::arithmetic_side_effects))]
 
 mod enter;
@@ -59,8 +60,8 @@ pub fn run_supervisor() -> anyhow::Result<()> {
     wire::respond(&control_socket, ready.map(|()| ((), Vec::new())))?;
     let children: &Children = &Mutex::new(Some(BTreeSet::new()));
     std::thread::scope(|scope| {
-        // Use one thread per request: a request may move its thread to other namespaces, and a child dies with the
-        // thread that started it.
+        // Use one thread per request, for two reasons. A request may move its thread to other namespaces. And a child
+        // dies with the thread that started it, so that thread must live as long as the child.
         while let Ok(((), fds)) = wire::receive(&control_socket) {
             for connection in fds.into_iter().map(UnixStream::from) {
                 // If spawning or serving fails, the runtime reports the missing response.
@@ -112,8 +113,8 @@ fn start(pid_mode: PidMode, fds: Vec<OwnedFd>) -> anyhow::Result<(Child, OwnedFd
     }
     let mut child =
         self_command("enter").stdin(launch_socket).stdout(Stdio::piped()).spawn().context("starting a process")?;
-    // The child writes one byte once it has set its parent death signal. It must not receive the launch spec before
-    // that.
+    // The child writes one byte once it has set its parent death signal. Wait for that byte before the launch spec is
+    // sent, so that no program can outlive the supervisor.
     let bound = child.stdout.take().map_or(Ok(()), |mut output| output.read_exact(&mut [0]));
     match bound.and_then(|()| Ok(rustix::process::pidfd_open(Pid::from_child(&child), PidfdFlags::empty())?)) {
         Ok(pidfd) => Ok((child, pidfd)),

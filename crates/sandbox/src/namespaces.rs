@@ -14,13 +14,15 @@ use socket2::{Domain, Protocol, SockFilter, Socket, Type};
 use super::netlink;
 use super::wire::{MAX_FDS, SandboxSpec};
 
-/// The address that accepts the connections leaving a sandbox.
+/// The address of the relay, a listener inside the sandbox. The runtime redirects all outgoing TCP connections to it,
+/// and forwards them to their destinations.
 pub const RELAY: SocketAddrV4 = SocketAddrV4::new(Ipv4Addr::new(169, 254, 1, 1), 1);
 /// The namespaces of a sandbox, in the order in which [`create`] returns their descriptors.
 const NAMESPACES: [&str; 4] = ["net", "uts", "ipc", "mnt"];
 /// The prefixes of the sysctls that are namespaced.
 const NAMESPACED_SYSCTLS: [&str; 5] = ["net.", "kernel.shm", "kernel.msg", "kernel.sem", "fs.mqueue."];
-/// The socket buffer size of a connection. It is small because all packets of a sandbox share one queue.
+/// The socket buffer size of a relayed connection. It is small because all packets of a sandbox share one queue, whose
+/// size is the next constant.
 const RELAY_BUFFER_BYTES: usize = 64 << 10;
 const PACKET_QUEUE_BYTES: usize = 4 << 20;
 
@@ -36,7 +38,7 @@ pub(crate) fn create(spec: &SandboxSpec) -> anyhow::Result<Vec<OwnedFd>> {
         set_sysctl("net.ipv6.conf.default.disable_ipv6", "1")?;
     }
     set_sysctl("net.ipv4.conf.all.route_localnet", "1")?;
-    // containerd does the same.
+    // Let programs listen on ports below 1024, as containerd does.
     set_sysctl("net.ipv4.ip_unprivileged_port_start", "0")?;
     netlink::configure_network(spec.address, *RELAY.ip()).context("configuring the network")?;
     spec.sysctls.iter().try_for_each(|(name, value)| set_sysctl(name, value))?;
@@ -55,7 +57,7 @@ fn set_sysctl(name: &str, value: &str) -> anyhow::Result<()> {
 
 fn sockets() -> io::Result<[Socket; 3]> {
     let outgoing = Socket::new(Domain::PACKET, Type::DGRAM, Some(Protocol::from(i32::from(0x0800_u16.to_be()))))?;
-    // Load the packet type. Accept packets addressed to another host and drop the rest.
+    // A BPF filter: load the packet type, accept packets that are addressed to another host, and drop the rest.
     let filter = [(0x20, 0, 0xffff_f004), (0x15, 1, 3), (0x06, 0, u32::MAX), (0x06, 0, 0)];
     outgoing.attach_filter(&filter.map(|(code, otherwise, value)| SockFilter::new(code, 0, otherwise, value)))?;
     outgoing.set_recv_buffer_size(PACKET_QUEUE_BYTES)?;

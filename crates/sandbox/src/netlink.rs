@@ -25,7 +25,7 @@ const IPV4: u8 = 2;
 const IPV6: u8 = 10;
 
 const HEADER_LEN: usize = 16;
-/// The interface indexes in a sandbox: loopback, the pod's veth device, and its peer.
+/// The interface indexes in a sandbox: loopback, the pod's veth device, and that device's peer.
 const LOOPBACK: u32 = 1;
 const POD_DEVICE: u32 = 100;
 const PEER_DEVICE: u32 = 101;
@@ -53,8 +53,9 @@ impl Transport {
     }
 }
 
-/// Configures this thread's network namespace with the pod and relay addresses, and routes all other traffic to an
-/// unused veth peer. Cluster addresses are in the loopback range, so only `127.0.0.0/16` stays local.
+/// Configures this thread's network namespace. Assigns the address of the pod and the address of the relay (the
+/// listener for outgoing connections), and routes all other traffic to an unused veth peer. Only `127.0.0.0/16` stays
+/// local, because the rest of the loopback range holds cluster addresses.
 pub(crate) fn configure_network(pod: Ipv4Addr, relay: Ipv4Addr) -> io::Result<()> {
     let socket = open(None)?;
     let request = |kind, flags, body: Vec<u8>| exchange(&socket, kind, flags, &body, &mut |_| {});

@@ -1,5 +1,5 @@
-//! Builds the root file system of a container and detaches the host's. The root is a tmpfs, and the image directories
-//! are the lower layers of overlays, so a program can write anywhere without changing the host.
+//! Builds the root file system of a container and detaches the host's file system. The root is a tmpfs. Each image
+//! directory is the read-only lower layer of an overlay, so a program can write anywhere without changing the host.
 
 use std::ffi::{CString, OsString};
 use std::fs::{self, File};
@@ -25,11 +25,11 @@ use super::wire::{Root, Volume};
 pub const MAX_PROCESSES: u64 = 1_024;
 /// The first Linux version in which `pid_max` is per PID namespace. In older versions, it applies to the whole host.
 const NAMESPACED_PID_MAX_VERSION: (u32, u32) = (6, 14);
-/// The maximum number of bytes that a container may write outside its volumes, and the maximum number of inodes in each
-/// tmpfs.
+/// The maximum number of bytes that a container may write outside its volumes. The next constant is the maximum number
+/// of inodes in each tmpfs.
 const ROOT_FS_BYTES: u64 = 256 << 20;
 const MAX_INODES: u64 = 100_000;
-/// Additional paths that system programs need, and the devices of a container.
+/// Additional paths that system programs need. The next constant lists the devices of a container.
 pub const SYSTEM_FILES: [&str; 6] =
     ["/etc/ld.so.cache", "/etc/alternatives", "/etc/ssl/certs", "/etc/services", "/etc/protocols", "/nix/store"];
 pub const DEVICES: [&str; 6] = ["/dev/null", "/dev/zero", "/dev/full", "/dev/random", "/dev/urandom", "/dev/tty"];
@@ -91,7 +91,8 @@ pub fn build(root: &Root, dir: &Path) -> anyhow::Result<()> {
 
 /// Opens the part of a volume that a container mounts, and creates that part if it is missing.
 ///
-/// Containers may have left symbolic links in the volume. No link leads out of the volume.
+/// Containers may have left symbolic links in the volume. They are resolved within the volume, so they cannot lead out
+/// of it.
 pub fn open_volume(volume: &Volume) -> io::Result<OwnedFd> {
     let top = File::open(&volume.dir)?;
     let find = |path: &Path| {
@@ -145,7 +146,7 @@ fn mount_tmpfs(dir: &Path, bytes: u64, mode: &str) -> io::Result<()> {
     Ok(mount::mount("tmpfs", dir, "tmpfs", MountFlags::NOSUID | MountFlags::NODEV, options.as_c_str())?)
 }
 
-/// Symbolic links and their targets.
+/// Symbolic links, as (link, target) pairs.
 type Links = Vec<(PathBuf, PathBuf)>;
 
 /// Returns the layers of an image, and the top-level symbolic links.
@@ -196,8 +197,8 @@ fn mount_layer(layer: &DetachedMount, targets: &[&Path]) -> anyhow::Result<()> {
     layer.attach_at(&lower)?;
     remount_read_only(&lower)?;
     fs::create_dir_all(&upper).and_then(|()| fs::create_dir_all(&work))?;
-    // An unprivileged user cannot create files in directories owned by root, unless the directories already exist in
-    // the upper layer.
+    // Create the parents of each mount point in the upper layer. An unprivileged user could not create files in root's
+    // directories if those existed only in the lower layer.
     for target in targets.iter().filter(|target| target.starts_with(&layer.at)) {
         let parents: Vec<&Path> = target.ancestors().skip(1).collect();
         let is_dir = |path: &&&Path| fs::symlink_metadata(within("root", path)).map_or(true, |found| found.is_dir());
@@ -205,7 +206,8 @@ fn mount_layer(layer: &DetachedMount, targets: &[&Path]) -> anyhow::Result<()> {
     }
     let [from, upper, work] = [&lower, &upper, &work].map(|path| path.display());
     let options = CString::new(format!("lowerdir={from},upperdir={upper},workdir={work},userxattr"))?;
-    // Some file systems cannot be the lower layer of an overlay. They remain readable.
+    // Ignore the error: some file systems cannot be the lower layer of an overlay. Such a layer stays mounted
+    // read-only.
     mount::mount("overlay", &lower, "overlay", MountFlags::empty(), options.as_c_str()).ok();
     Ok(())
 }
@@ -228,7 +230,7 @@ fn populate(root: &Root, links: &Links) -> io::Result<()> {
     let accounts = [("/etc/passwd", users), ("/etc/group", format!("root:x:0:\napp:x:{group}:\nnogroup:x:65534:\n"))];
     accounts.iter().filter(|(path, _)| !Path::new(path).exists()).try_for_each(|(path, text)| fs::write(path, text))?;
     for (path, text) in &root.texts {
-        // The image may have a symbolic link at this path.
+        // Remove the file first, because the image may have a symbolic link at this path.
         fs::remove_file(path).ok();
         fs::write(path, text)?;
     }

@@ -1,5 +1,5 @@
-//! The messages between the runtime, its supervisor and a process that is about to execute a program. They are JSON
-//! over Unix sockets instead of gRPC, because they carry file descriptors.
+//! The messages between the container runtime, the sandbox supervisor, and a process that is about to execute a
+//! program. The messages are JSON over Unix sockets instead of gRPC, because they carry file descriptors.
 
 use std::error::Error;
 use std::fmt;
@@ -19,7 +19,8 @@ use serde::{Deserialize, Serialize};
 
 /// The maximum number of file descriptors in one message.
 pub const MAX_FDS: usize = 8;
-/// The maximum message size. It exceeds the Linux limit for a program's arguments and environment.
+/// The maximum message size. It is larger than the Linux limit for a program's arguments and environment, so every
+/// valid launch spec fits.
 const MAX_MESSAGE_BYTES: u32 = 16 << 20;
 
 /// A request to the supervisor. Each request uses its own socket.
@@ -202,8 +203,8 @@ pub fn receive_response<T: DeserializeOwned, const N: usize>(socket: &UnixStream
     Ok((value, fds.try_into().map_err(|_| missing_descriptors())?))
 }
 
-/// Returns the error for a message that arrived without all of its file descriptors. Linux drops the descriptors that
-/// exceed the receiver's limit.
+/// Returns the error for a message that arrived without all of its file descriptors. This happens because Linux drops
+/// the descriptors that exceed the receiver's open file limit.
 pub(crate) fn missing_descriptors() -> io::Error {
     io::Error::other(Failure { message: "too many files are open (ulimit -n)".to_owned(), is_transient: true })
 }

@@ -21,7 +21,7 @@ pub struct Environment {
     pub image: Arc<dyn PredefinedCommands>,
     /// The network of the pod.
     pub network: Arc<dyn PodNetwork>,
-    /// The real duration of one second of cluster time.
+    /// The real duration of one second of cluster time. Cluster time may run faster than real time.
     pub second: Duration,
     /// The environment variables.
     pub variables: Arc<[cri::Variable]>,
@@ -64,7 +64,7 @@ impl Environment {
     }
 }
 
-/// Converts real time to cluster time.
+/// Converts real time to cluster time. `second` is the real duration of one second of cluster time.
 pub fn cluster_time(elapsed: Duration, second: Duration) -> Duration {
     elapsed.checked_div(u32::try_from(second.as_micros()).unwrap_or(0)).unwrap_or_default().saturating_mul(1_000_000)
 }

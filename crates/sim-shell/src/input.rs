@@ -1,5 +1,5 @@
-//! The standard input that a client sends to a command. It is buffered until the command reads it, and discarded
-//! otherwise.
+//! The standard input that a client sends to a command. The input is buffered until the command reads it. If the
+//! command never does, the input is discarded.
 
 use bytes::Bytes;
 use parking_lot::Mutex;

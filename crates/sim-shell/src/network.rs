@@ -25,7 +25,7 @@ pub trait PodNetwork: Send + Sync {
     fn connect<'a>(&'a self, host: &'a str, port: u16, timeout: Duration) -> BoxFuture<'a, Connection>;
 
     /// Returns whether a dependency, given as `host` or `host:port`, is available. Hosts outside the cluster are
-    /// always available.
+    /// assumed to be available.
     fn is_up(&self, service: &str) -> bool {
         let host = service.split_once(':').map_or(service, |(host, _)| host);
         match self.look_up(host) {
@@ -52,7 +52,7 @@ pub struct PodIdentity {
 }
 
 impl PodIdentity {
-    /// Takes the pod's identity from a start request.
+    /// Creates the pod's identity from a start request. Moves the host name and the host aliases out of `request`.
     pub fn from_request(request: &mut cri::StartContainerRequest, address: IpAddr) -> Self {
         Self {
             namespace: request.pod_namespace.clone(),

@@ -7,7 +7,7 @@ use parking_lot::Mutex;
 use squall_proto::squall::cri::v1::exec_output::Output as Chunk;
 use tokio::sync::Notify;
 
-/// The number of buffered bytes above which the next command must wait.
+/// When more than this many bytes are buffered, the script pauses before its next command.
 const MAX_BUFFERED_BYTES: usize = 1 << 20;
 
 /// An output stream.

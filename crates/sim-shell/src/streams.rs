@@ -42,7 +42,7 @@ impl Sink {
         }
     }
 
-    /// Records that unknown output would be written.
+    /// Records that a real command would have written output here whose content the simulation does not know.
     pub(crate) fn mark_unknown(&self) {
         match self {
             Self::Buffer(value) => value.lock().basis = Basis::Assumed,

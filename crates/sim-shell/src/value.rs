@@ -1,8 +1,9 @@
-//! The strings and exit codes that commands pass to each other. Each is either simulated (known) or assumed (unknown).
+//! The strings and exit codes that commands pass to each other. Each is either simulated or assumed. A simulated value
+//! is known. An assumed value depends on a command that is not simulated, so its real content is unknown.
 
 use std::borrow::Cow;
 
-/// The maximum length of a string in a script. Excess data is dropped, and the string becomes assumed.
+/// The maximum length of a string in a script. Excess data is dropped, and the string is then marked as assumed.
 const MAX_LEN: usize = 1 << 18;
 /// The maximum length of the data that passes through a pipe.
 const MAX_PIPED_LEN: usize = 1 << 25;
@@ -20,7 +21,7 @@ pub enum Basis {
 }
 
 impl Basis {
-    /// Returns the basis of a result that depends on both inputs.
+    /// Combines the provenance of two inputs. A result that depends on both is assumed if either input is assumed.
     pub const fn and(self, other: Self) -> Self {
         match self {
             Self::Simulated => other,
@@ -29,7 +30,7 @@ impl Basis {
     }
 }
 
-/// A string and its [`Basis`].
+/// A string, and whether it is known or assumed.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Value {
     /// The string, which is empty if it is entirely unknown.
@@ -78,7 +79,7 @@ impl Value {
         }
     }
 
-    /// Appends another value and combines the bases.
+    /// Appends another value. The result is assumed if either value is assumed.
     pub fn append(&mut self, other: &Self) {
         self.push(&other.text);
         self.basis = self.basis.and(other.basis);

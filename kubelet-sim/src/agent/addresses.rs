@@ -5,7 +5,7 @@ use std::net::Ipv4Addr;
 
 use squall_server::flags::Cidr;
 
-/// The address range of one node. The first address is the node's own; the others are for its pods.
+/// The address range of one node. The first host address belongs to the node itself, and the others are for its pods.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct PodRange {
     base: u32,
@@ -34,8 +34,8 @@ impl PodRange {
         Self { base: self.base.saturating_add(offset), ..*self }
     }
 
-    /// Returns the index of the range that contains `address`, counting from this range, or `None` if the address is
-    /// lower than this range.
+    /// Returns the index of the range that contains `address`. This range has index 0, and ranges of the same size
+    /// follow it. Returns `None` if the address is below this range.
     #[must_use]
     pub fn index_of(&self, address: Ipv4Addr) -> Option<usize> {
         usize::try_from(u32::from(address).checked_sub(self.base)?.checked_div(self.size)?).ok()
@@ -49,7 +49,7 @@ impl PodRange {
     }
 }
 
-/// Allocates the pod addresses of a node. A freed address is not reused until all others have been.
+/// Allocates the pod addresses of a node in round-robin order, so that a freed address is reused as late as possible.
 #[derive(Debug)]
 pub struct AddressPool {
     range: PodRange,

@@ -64,7 +64,7 @@ impl AttachedVolumes {
         self.changed.notify_one();
     }
 
-    /// Marks the volumes of a pod as in use and waits until they are attached. Stops waiting if the pod is deleted.
+    /// Marks the volumes of a pod as in use and waits until they are attached. Fails if the pod is deleted first.
     pub async fn acquire(&self, client: &Client, pod: &Pod, volumes: &BTreeSet<String>) -> Result<(), String> {
         if volumes.is_empty() {
             return Ok(());
@@ -104,8 +104,8 @@ impl AttachedVolumes {
         }
     }
 
-    /// Releases the volumes of all pods that are not in `uids`. Those pods may have been deleted while the node was
-    /// down.
+    /// Releases the volumes of all pods that are not in `uids`. This cleans up after pods that were deleted while the
+    /// node was down.
     pub fn retain(&self, uids: &HashSet<&str>) {
         for file in fs::read_dir(&self.dir).into_iter().flatten().flatten() {
             if let Some(uid) = file.file_name().to_str().filter(|uid| !uids.contains(uid)) {

@@ -29,7 +29,8 @@ pub fn hook_commands(container: &Container) -> Vec<cri::Hook> {
     hooks.filter_map(|hook| Some(cri::Hook { command: hook.exec.as_ref()?.command.clone() })).collect()
 }
 
-/// Returns the process settings of a container that runs a real program. `variables` is its environment.
+/// Returns the process settings of a container that runs a real program. `variables` holds the container's environment
+/// variables.
 pub fn process_settings(pod: &Pod, container: &Container, variables: &[(String, String)]) -> cri::Process {
     let container_level = container.security_context.as_deref();
     let pod_level = pod.spec.security_context.as_ref();

@@ -1,5 +1,5 @@
-//! Reads the `ConfigMap`s and Secrets that a container's environment refers to. The container cannot start without
-//! them.
+//! Reads the `ConfigMap`s and Secrets that a container's environment refers to. The container cannot start while a
+//! required one is missing.
 
 use std::collections::BTreeSet;
 
@@ -52,7 +52,7 @@ fn found<T>(response: Result<T, Error>) -> Result<Option<T>, StartError> {
     }
 }
 
-/// Checks that all objects and keys that the variables of the container require exist.
+/// Checks that the container's environment variables do not require a missing object or key.
 pub async fn check(client: &Client, pod: &Pod, container: &Container) -> Result<(), StartError> {
     let sources = config_sources(pod, container);
     for source in sources.iter().filter(|source| !source.is_optional && source.volume.is_empty()) {

@@ -39,8 +39,10 @@ pub struct Target {
 }
 
 impl Target {
-    /// Runs an exec probe. On failure, the error contains the command's output. A command that the simulator does not
-    /// implement, such as an application binary, succeeds as soon as the application listens.
+    /// Runs an exec probe. On failure, the error contains the command's output.
+    ///
+    /// The simulated shell does not implement every command, for example an application's own binary. A probe with such
+    /// a command succeeds as soon as the container listens on its first TCP port.
     pub async fn exec(&self, action: &ExecAction) -> Result<(), HandlerError> {
         match self.run(&action.command).await? {
             (0, output) if output.contains(SIMULATED_NOTICE) => {
@@ -131,8 +133,8 @@ impl Target {
         }
     }
 
-    /// Runs a lifecycle hook. As in Kubernetes, any HTTP response is a success, and a `tcpSocket` hook is accepted but
-    /// fails.
+    /// Runs a lifecycle hook. As in Kubernetes, any HTTP response counts as a success, and a `tcpSocket` hook always
+    /// fails even though the API accepts it.
     pub async fn hook(&self, handler: &LifecycleHandler) -> Result<(), HandlerError> {
         match (&handler.exec, &handler.http_get, &handler.sleep) {
             (Some(exec), _, _) => match self.run(&exec.command).await? {
@@ -183,7 +185,8 @@ async fn http_status(
     }
 }
 
-/// Calls `grpc.health.v1.Health/Check`. The request has a string in field 1, and the response has an enum in field 1.
+/// Calls `grpc.health.v1.Health/Check`. Each message has only field 1, so the request is encoded as a plain string (the
+/// service name) and the response is decoded as a plain integer (the status).
 async fn serving_status(address: SocketAddr, service: &str) -> anyhow::Result<&'static str> {
     let stream = TokioIo::new(privileged_ports::connect(address).await?);
     let (mut sender, connection) = hyper::client::conn::http2::handshake(TokioExecutor::new(), stream).await?;

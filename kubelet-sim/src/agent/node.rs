@@ -24,7 +24,7 @@ use super::volumes::Volumes;
 /// The capacity of a simulated node.
 const CAPACITY: [(&str, &str); 4] =
     [("cpu", "32"), ("memory", "128Gi"), ("ephemeral-storage", "200Gi"), ("pods", "110")];
-/// The conditions of a healthy node, with the reasons and messages that Kubernetes uses.
+/// The conditions of a healthy node as (type, status, reason, message), with the texts that Kubernetes uses.
 const CONDITIONS: [(&str, &str, &str, &str); 4] = [
     ("MemoryPressure", "False", "KubeletHasSufficientMemory", "kubelet has sufficient memory available"),
     ("DiskPressure", "False", "KubeletHasNoDiskPressure", "kubelet has no disk pressure"),
@@ -51,7 +51,8 @@ pub struct NodeAgent {
     pub timing: Timing,
     /// The cache of the nodes that this process watches.
     pub nodes: Cache<Node>,
-    /// The time of the second heartbeat. Heartbeats that many nodes send at the same time are written in one batch.
+    /// The time of the second heartbeat; the first is sent right after registration. Nodes share this schedule, so that
+    /// their heartbeats can be written in one batch.
     pub next_heartbeat: Instant,
     /// The node's volumes. The node status lists the attachable ones.
     pub volumes: Arc<Volumes>,
@@ -144,7 +145,7 @@ impl NodeAgent {
         ] {
             node.metadata.labels.insert(key.to_owned(), value.to_owned());
         }
-        // Clients need the cluster's time scale to interpret the durations in objects.
+        // Cluster time can run faster than real time. Clients need this factor to interpret the durations in objects.
         node.metadata.annotations.insert(timing::DIVISOR.to_owned(), self.timing.divisor.to_string());
         node
     }
@@ -183,10 +184,10 @@ impl NodeAgent {
         node
     }
 
-    /// Renews the Lease. Starts from `last` if given, otherwise from the stored Lease, and creates the Lease if it does
-    /// not exist.
+    /// Renews the Lease. Updates `last`, the result of the previous renewal, if given. Otherwise reads the stored
+    /// Lease, and creates the Lease if it does not exist.
     async fn renew(&self, last: Option<Lease>) -> Result<Lease, Error> {
-        // A slower renewal would be too late. This deadline leaves time to try another API server.
+        // A renewal that takes longer than this would come too late. Giving up leaves time to try another API server.
         let client = self.client.with_deadline(self.timing.node_renew.saturating_mul(2));
         let leases: Api<Lease> = Api::new(client, "kube-node-lease");
         let now = MicroTime::from_timestamp(squall_server::faults::now());

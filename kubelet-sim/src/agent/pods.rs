@@ -151,7 +151,8 @@ impl PodWorkers {
         rejection(pod, &others, is_admitted)
     }
 
-    /// Sends a message to the worker of a pod. If `pod` is given, starts a missing worker first.
+    /// Sends a message to the worker of a pod. If the pod has no worker yet and `pod` is given, starts the worker
+    /// first.
     async fn notify(&mut self, uid: &str, message: Message, pod: Option<&Arc<Pod>>) {
         if !self.workers.contains_key(uid)
             && let Some(pod) = pod

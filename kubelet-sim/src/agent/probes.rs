@@ -1,4 +1,5 @@
-//! Probes: checks a container periodically, and reports a verdict once the results reach a threshold.
+//! Probes: checks a container periodically, and reports a verdict (success or failure) once enough consecutive results
+//! agree.
 
 use std::time::Duration;
 
@@ -10,7 +11,8 @@ use tokio::time::{Instant, Interval, MissedTickBehavior, interval};
 use super::hooks::{Target, with_timeout};
 use crate::lifecycle::{HandlerError, ProbeKind};
 
-/// The minimum probe period and timeout. Scaled cluster time could otherwise make them too short.
+/// The minimum probe period and timeout. Without it, both could become too short when cluster time runs faster than
+/// real time.
 const MIN_PERIOD: Duration = Duration::from_millis(100);
 
 /// The result of one attempt.
@@ -36,8 +38,8 @@ impl Counter {
         }
     }
 
-    /// Counts one result, and returns the verdict once a threshold is reached. As in Kubernetes, errors are not
-    /// counted.
+    /// Counts one result, and returns the verdict once a threshold is reached. As in Kubernetes, an attempt that could
+    /// not be run at all counts as neither a success nor a failure.
     pub fn count(&mut self, result: &ProbeResult) -> Option<bool> {
         match result {
             Ok(()) => {

@@ -17,7 +17,7 @@ const SERVICE_NAME: &str = "kubernetes.io/service-name";
 pub struct Route {
     /// The Service or pod that declares the port.
     pub object: ObjectId,
-    /// The frontends and backends of the port.
+    /// The addresses that clients connect to (frontends), and the pod addresses that receive the traffic (backends).
     pub port: cri::ServicePort,
 }
 
@@ -91,8 +91,8 @@ fn endpoint(address: &str, port: i32) -> cri::Endpoint {
     cri::Endpoint { address: address.to_owned(), port: u32::try_from(port).unwrap_or(0) }
 }
 
-/// Returns the frontends of a Service port, grouped by the backends that may receive their traffic. With a `Local`
-/// traffic policy, the backends are the endpoints on the node that receives the traffic.
+/// Returns the frontends of a Service port in groups that share the same backends, as (frontends, backends) pairs. With
+/// a `Local` traffic policy, the backends are the endpoints on the node that receives the traffic.
 fn paths(
     service: &Service,
     port: &ServicePort,
@@ -111,8 +111,8 @@ fn paths(
     if spec.internal_traffic_policy.as_deref() == Some("Local") {
         let mut local_backends = local_backends();
         if local_backends.is_empty() && !all_backends.is_empty() {
-            // Every node serves this address. A node without a local pod must refuse the connection, or another node
-            // would respond instead.
+            // The runtimes of all nodes share the cluster IP. A node without a local pod must refuse the connection, or
+            // another node would respond instead. So route to port 0, where nothing listens.
             local_backends.extend(nodes.first().map(|node| node.endpoint(0)));
         }
         paths.push((vec![cluster], local_backends));
@@ -180,7 +180,7 @@ fn headless_records(service: &Service, name: &str, slices: &[Arc<EndpointSlice>]
     let ready: Vec<&Endpoint> = endpoints.filter(|endpoint| endpoint.conditions.ready.unwrap_or(true)).collect();
     let addresses = ready.iter().flat_map(|endpoint| endpoint.addresses.clone()).collect();
     let pods = ready.iter().filter_map(|endpoint| {
-        // Squall's slices only carry the pod name, which is also the pod's host name.
+        // Squall's slices do not set `hostname`. Use the pod name, which is also the pod's host name.
         let host = endpoint.hostname.as_ref().or(endpoint.target_ref.as_ref().map(|pod| &pod.name))?;
         Some(cri::HostName {
             name: format!("{host}.{name}"),

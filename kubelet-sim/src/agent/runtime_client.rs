@@ -14,7 +14,7 @@ use tonic::body::Body;
 use tonic::transport::{Channel, Endpoint, Uri};
 use tower::{BoxError, Service};
 
-/// A client of the runtime. Connects when first used, and again when the connection breaks.
+/// A client of the runtime. Connects on first use, and reconnects when the connection breaks.
 pub type Runtime = RuntimeClient<Transport>;
 
 /// The pending response to a runtime request.

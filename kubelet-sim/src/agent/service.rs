@@ -31,7 +31,7 @@ pub const PORT: u16 = 10_250;
 struct KubeletService {
     context: WorkerContext,
     bound_pods: Arc<BoundPods>,
-    /// Closes when the kubelet stops.
+    /// A channel that carries no values. It closes when the kubelet stops.
     kubelet: watch::Receiver<()>,
 }
 
@@ -110,7 +110,7 @@ impl Kubelet for KubeletService {
         let running = find_container(&state.containers, &ContainerRef::from_exec_request(&request))
             .ok()
             .filter(|c| c.exit.is_none());
-        // This is the message of the Kubernetes kubelet.
+        // The Kubernetes kubelet uses the same message.
         let missing = || Status::failed_precondition(format!("container not found ({:?})", request.container));
         let id = running.ok_or_else(missing)?.id.clone();
         if let Some(pod) = self.bound_pods.pods.get(&request.pod_namespace, &request.pod_name) {
@@ -177,7 +177,7 @@ impl<'a> ContainerRef<'a> {
     }
 }
 
-/// Returns the requested container: its last attempt, or the one before.
+/// Returns the latest attempt (run) of the requested container, or the attempt before it if `target.previous` is set.
 fn find_container<'a>(
     containers: &'a [cri::Container],
     target: &ContainerRef<'_>,

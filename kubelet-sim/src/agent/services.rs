@@ -26,17 +26,18 @@ const MAX_SYNC_PAUSE: Duration = Duration::from_secs(1);
 /// The table is sent again after this time, in case the runtime has restarted.
 const RESYNC_INTERVAL: Duration = Duration::from_secs(2);
 
-/// The maximum lag of kube-proxy (its `minSyncPeriod`), in seconds of cluster time.
+/// The maximum lag of kube-proxy (its `minSyncPeriod`), in seconds before [`Timing`] scales them.
 const PROXY_LAG_SECONDS: i64 = 1;
 
-/// Returns how long a node waits before it removes an endpoint.
+/// Returns how long a node keeps routing to an endpoint after the endpoint was removed.
 pub fn delay(flags: &KubeletFlags, timing: Timing) -> Duration {
     if flags.late_services { timing.seconds(PROXY_LAG_SECONDS) } else { Duration::ZERO }
 }
 
-/// Watches Services and endpoints, and updates the routing table. Removals are applied after `delay` and other changes
-/// immediately; kube-proxy can behave this way, and it is the worst case for a rollout. `nodes` returns the nodes that
-/// run in this process. Returns only on an unrecoverable error.
+/// Watches Services and endpoints, and updates the routing table. Returns only on an unrecoverable error.
+///
+/// The removal of an endpoint is applied after `delay`, and other changes are applied immediately. kube-proxy can
+/// behave this way, and it is the worst case for a rollout. `nodes` returns the nodes that run in this process.
 pub async fn follow(
     nodes: &(dyn Fn() -> Vec<ServedNode> + Sync),
     client: &Client,
@@ -101,7 +102,8 @@ impl RouteSources<'_> {
                         .filter(|unbound| !reported.contains(*unbound))
                         .for_each(|new| self.report(&routes, new));
                     (reported, sent) = (unbound, routes);
-                    // Throttle updates, because the table is large with many nodes. kube-proxy waits for one second.
+                    // Throttle updates, because the table is large when there are many nodes. (kube-proxy waits for one
+                    // second.)
                     tokio::time::sleep(start.elapsed().saturating_mul(SYNC_PAUSE_FACTOR).min(MAX_SYNC_PAUSE)).await;
                     // Send the table again after a change or a timeout.
                     tokio::time::timeout(RESYNC_INTERVAL, self.bound_pods.changed.notified()).await.ok();
@@ -124,7 +126,8 @@ impl RouteSources<'_> {
     fn report(&self, routes: &[Route], cri::Unbound { name, reason }: &cri::Unbound) {
         tracing::warn!(name, reason, "could not bind an address as requested");
         let Some(route) = routes.iter().find(|route| route.port.name == *name) else { return };
-        // Every node serves every Service, so only the node of the first backend records the event.
+        // Every node serves every Service and would record the same event. To avoid duplicates, only the node that runs
+        // the first backend records it.
         let is_local = |first: &cri::Endpoint| (self.nodes)().iter().any(|node| node.range.contains(&first.address));
         if route.port.backends.first().is_some_and(is_local) {
             self.recorder.record(EventRecord {

@@ -1,6 +1,6 @@
 //! Limits the number of concurrent pod status updates. Without a limit, thousands of pods in one process could have
-//! updates in flight, each holding copies of its pod. A worker keeps running while it waits for a permit and then
-//! reports its latest status, like the Kubernetes status manager.
+//! updates in flight, each holding copies of its pod. A pod worker keeps running while it waits for a permit. When the
+//! worker gets the permit, it reports the latest status, like the Kubernetes status manager.
 
 use std::pin::Pin;
 use std::sync::Arc;
@@ -10,8 +10,8 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 use crate::node_link::NodeLink;
 
-/// Maximum number of status updates in flight per process. This exceeds the pod capacity of one node, and is enough to
-/// fill the batched requests.
+/// Maximum number of status updates in flight per process. This exceeds the pod capacity of one node, and is large
+/// enough to fill the batches in which the client sends writes.
 const MAX_CONCURRENT_UPDATES: usize = 256;
 
 /// The status update permits of a process. Clones share the same permits.
@@ -32,7 +32,7 @@ impl Default for StatusPermits {
 }
 
 impl Ticket {
-    /// Returns a permit if one is available, and otherwise joins the queue.
+    /// Returns a permit if one is available. Otherwise joins the queue and returns `None`.
     pub fn try_acquire(&mut self, permits: &StatusPermits) -> Option<StatusPermit> {
         let wait = || permits.0.clone().acquire_owned().map(Result::ok);
         let permit = self.0.get_or_insert_with(|| Box::pin(wait())).now_or_never()?;

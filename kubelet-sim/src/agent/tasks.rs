@@ -34,7 +34,7 @@ pub struct ContainerTask {
 }
 
 impl ContainerTask {
-    /// Pulls the image, as far as the pull policy requires.
+    /// Pulls the image if the pull policy requires it.
     pub fn pull(self) {
         let puller = Puller {
             runtime: self.context.runtime.clone(),
@@ -49,7 +49,7 @@ impl ContainerTask {
         });
     }
 
-    /// Starts the container if its config maps and secrets exist, and runs its postStart hook.
+    /// Starts the container if the config maps and secrets that it needs exist, and then runs its postStart hook.
     pub fn start(self, pod: Arc<Pod>, attempt: i32) {
         let tcp = self.container.ports.iter().filter(|port| matches!(port.protocol.as_str(), "" | "TCP"));
         let ports = tcp.filter_map(|port| u32::try_from(port.container_port).ok());
@@ -112,7 +112,8 @@ impl ContainerTask {
         contents.service_links = service_links::variables(&self.context.services.all(), pod);
         let downward = Downward { pod_ip: &self.pod_ip, host_ip: &self.context.host_ip, node: node::capacity() };
         let variables = environment::variables(pod, container, &contents, downward);
-        // A simulated container needs the token only if it has a command.
+        // A simulated container can read the service account token only from a command, so skip the token if there is
+        // no command.
         if self.is_process || !container.command.is_empty() || !container.args.is_empty() {
             self.context.volumes.set_up_service_account(client, pod).await;
         }
@@ -128,7 +129,8 @@ impl ContainerTask {
     async fn run(&self, request: cri::StartContainerRequest) -> Result<cri::Container, String> {
         let reply = self.context.runtime.clone().start_container(request).await;
         let reply = reply.map_err(|status| status.message().to_owned())?.into_inner();
-        // Warn only on the first attempt, except for a real program, which may have lost its sandbox since then.
+        // Warn only on the first attempt of a simulated container. For a real program, warn on every attempt, because a
+        // restart may find that the sandbox is no longer available.
         let should_warn = self.is_process || reply.container.as_ref().is_some_and(|container| container.attempt == 0);
         for warning in reply.warnings.iter().filter(|_| should_warn) {
             self.record(EventType::Warning, "NotAsInKubernetes", warning.clone());
@@ -213,7 +215,7 @@ impl ContainerTask {
     }
 
     async fn notify(&self, message: Message) {
-        // The worker may be gone.
+        // Ignore the error, because the worker may have stopped.
         drop(self.inbox.send(Box::new(message)).await);
     }
 }
@@ -223,7 +225,7 @@ pub fn refresh(inbox: &Inbox, context: WorkerContext, pod: Arc<Pod>, pod_ip: Str
     spawn(inbox, async move {
         let addresses = PodAddresses { pod_ip: &pod_ip, host_ip: &context.host_ip };
         if let Err(message) = context.volumes.set_up(&context.client, &pod, addresses).await {
-            // The existing files are left unchanged.
+            // Only report the failure. The existing files are left unchanged.
             let object = ObjectId::of(pod.as_ref());
             let event_type = EventType::Warning;
             let reason = "FailedMount";

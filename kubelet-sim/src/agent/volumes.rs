@@ -24,7 +24,8 @@ use crate::volumes::payload::{File, Payload, VolumeInputs};
 use crate::volumes::sources::{Claim, Objects, Read, TokenSpec, attached, mounted, sources};
 use crate::volumes::writer;
 
-/// The lifetime of the automatically mounted service account token. Kubernetes extends it to a year for old clients.
+/// The lifetime of the automatically mounted service account token: one year. Kubernetes uses the same lifetime, for
+/// the sake of old clients that never reload the token.
 const DEFAULT_TOKEN_SECONDS: i64 = 31_536_000;
 
 /// The volumes of the pods of one node.
@@ -85,7 +86,7 @@ impl Volumes {
         Ok(volumes)
     }
 
-    /// Writes the bundle that describes a container's mounts to the runtime.
+    /// Writes the container's bundle: a file from which the runtime learns the container's mounts.
     pub async fn write_bundle(
         &self,
         pod: &Pod,
@@ -108,8 +109,8 @@ impl Volumes {
         written.await.map_err(|error| StartError::Runtime(format!("writing the files of the container: {error}")))
     }
 
-    /// Writes the service account token of a pod, unless it exists. If no token can be issued, the pod runs without
-    /// one.
+    /// Writes the service account token of a pod, unless it was already written. If no token can be issued, the pod
+    /// runs without a token.
     pub async fn set_up_service_account(&self, client: &Client, pod: &Pod) {
         let dir = self.paths.path(&service_account_dir(&pod.metadata.uid));
         if pod.spec.automount_service_account_token == Some(false) || dir.exists() {

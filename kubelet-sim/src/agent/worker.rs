@@ -37,7 +37,7 @@ const QUEUE_CAPACITY: usize = 256;
 /// Delay before a failed report is retried.
 const RETRY_DELAY: Duration = Duration::from_millis(50);
 /// The minimum and maximum interval between volume refreshes, in seconds (Kubernetes: `syncFrequency` plus up to 50%
-/// jitter).
+/// jitter). A refresh rewrites the volume's files from the current config maps, secrets and other sources.
 const REFRESH_SECONDS: (i64, i64) = (60, 90);
 
 /// The clients and settings that all workers share.
@@ -66,11 +66,11 @@ pub enum Message {
     Containers(Vec<cri::Container>),
     /// A container has started or exited.
     Container(cri::Container),
-    /// An image is present, or could not be obtained.
+    /// An image pull has finished. On success, the result is the image ID.
     Pulled(usize, Result<String, PullFailure>),
     /// Starting a container has succeeded or failed.
     Started(usize, Result<cri::Container, StartError>),
-    /// The postStart hook of the container with this id has succeeded or failed.
+    /// The postStart hook of the container with this ID has succeeded or failed.
     PostStarted(usize, String, Result<(), String>),
     /// The preStop hook of the container with this ID has finished.
     PreStopped(usize, String),
@@ -78,7 +78,7 @@ pub enum Message {
     Probed(ProbeReport),
 }
 
-/// Starts the worker of a pod. If `rejection` is set, the worker reports it and the pod never runs.
+/// Starts the worker of a pod. If `rejection` is set, the worker reports the rejection and the pod never runs.
 pub fn start(context: WorkerContext, pod: Arc<Pod>, rejection: Option<Rejection>) -> (Inbox, JoinHandle<()>) {
     let (sender, receiver) = mpsc::channel(QUEUE_CAPACITY);
     let pod = with_ephemeral(pod);
@@ -131,7 +131,7 @@ struct ProbeTasks {
 struct Worker {
     context: WorkerContext,
     pod: Arc<Pod>,
-    /// The reason why the node rejects the pod. Cleared once it is reported.
+    /// The reason why the node rejects the pod. Cleared once the rejection is reported.
     rejection: Option<Rejection>,
     views: Views,
     probe_tasks: Vec<ProbeTasks>,
@@ -148,7 +148,8 @@ struct Worker {
 impl Worker {
     async fn run(mut self, mut receiver: mpsc::Receiver<Box<Message>>) {
         let mut wake: Option<tokio::time::Instant> = None;
-        // The first decision needs the runtime's containers, or the pod itself if it is new.
+        // Do not decide anything until the first `Containers` or `Pod` message has arrived. After a kubelet restart,
+        // `Containers` comes first, so running containers are not started again.
         let mut is_initialized = false;
         loop {
             let refresh_at = self.refresh_at.filter(|_| !self.finished);
@@ -218,7 +219,7 @@ impl Worker {
         }
     }
 
-    /// Accepts a pod from the watch, unless it is older than the worker's last write.
+    /// Accepts a pod from the watch, unless that version is older than the one that the worker already has.
     fn on_pod_change(&mut self, pod: Arc<Pod>) {
         let version = |pod: &Pod| parse_resource_version(&pod.metadata.resource_version).unwrap_or(0);
         if version(&pod) >= version(&self.pod) {
@@ -286,7 +287,7 @@ impl Worker {
             let inbox = self.inbox.clone();
             let target = task.target(&id);
             let container = id.clone();
-            // If the queue is full, the result is dropped; the next one follows.
+            // If the queue is full, drop the result. The next probe attempt sends another one.
             let report = move |outcome, verdict| {
                 let report = ProbeReport { index, container: container.clone(), kind, outcome, verdict };
                 drop(inbox.try_send(Box::new(Message::Probed(report))));
@@ -336,7 +337,8 @@ impl Worker {
             self.act(action);
         }
         for event in decision.events {
-            // Events are derived from the stored status, so they recur until the new status is written.
+            // Events are derived from the stored status, so each sync yields the same events until the new status is
+            // written. Record each event only once.
             if !self.recorded.contains(&event) {
                 self.record(event.clone());
                 self.recorded.push(event);
@@ -410,7 +412,7 @@ impl Worker {
                 }
                 _ => false,
             },
-            // Force-deleted: the watch will report it.
+            // The pod was force-deleted. The watch will report the deletion, so there is no need to retry.
             Err(error) if error.is_not_found() => true,
             Err(error) => {
                 tracing::debug!(%error, "could not report the pod status");

@@ -1,5 +1,5 @@
-//! The image catalog. A simulated image has pull and start times, responses and failure modes. An image with a
-//! `process` runs a real program.
+//! The image catalog, which describes how each image behaves. A simulated image has pull and start times, responses and
+//! failure modes. An image whose `process` field is set runs a real program.
 
 mod process;
 mod project;
@@ -50,7 +50,7 @@ pub struct Image {
     /// Whether pulling the image fails.
     #[serde(default)]
     pub missing: bool,
-    /// The real program to run. If set, only the pull is simulated.
+    /// The real program to run. If set, the pull is the only part of the image that is simulated.
     #[serde(default)]
     pub process: Option<Box<Process>>,
     /// The kind of program that the image contains.
@@ -85,7 +85,8 @@ pub struct Image {
     /// Whether probes still get the normal response while the container is failing.
     #[serde(default)]
     pub spares_probes: bool,
-    /// The Services that must be reachable for probes to succeed, by the names that the pod resolves.
+    /// The Services that must be reachable for probes to succeed. Each is given as a DNS name, as the pod would resolve
+    /// it.
     #[serde(default)]
     pub probes_need: Vec<String>,
     /// The time after which the container exits by itself, or `None` if it never does.
@@ -100,7 +101,7 @@ pub struct Image {
     /// The predefined results of commands that run in the container.
     #[serde(default)]
     exec: Vec<Exec>,
-    /// Whether this description is a fallback for an image that is not in the catalog.
+    /// Whether this description was generated because the image is not in the catalog.
     #[serde(skip)]
     is_fallback: bool,
 }
@@ -120,7 +121,8 @@ pub enum ProgramKind {
     Agnhost,
 }
 
-/// The predefined result of a command. Other commands use the simulated implementation, if there is one, or do nothing.
+/// The predefined result of a command. A command without a predefined result runs in the simulated shell, and does
+/// nothing if that shell does not implement it.
 #[derive(Debug, Clone, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 struct Exec {
@@ -141,8 +143,8 @@ impl Image {
     /// The CPU time per request if the image does not specify it.
     const DEFAULT_REQUEST_COST: Duration = Duration::from_millis(5);
 
-    /// Returns the description of an image that is not in the catalog: a small server that responds with its tag, or a
-    /// real program if the name refers to one.
+    /// Returns the description of an image that is not in the catalog. A name of the form `process:PATH` runs the real
+    /// program at that path. Any other image is a small server that responds with its tag.
     fn fallback(name: &str) -> Self {
         let process = path_and_tag(name).map(|(path, _)| Box::new(Process::at(path)));
         let tag = name.rsplit('/').next().and_then(|last| last.split_once([':', '@'])).map_or("latest", |(_, tag)| tag);
@@ -320,7 +322,8 @@ impl Catalog {
         let mut originals = self.images.iter().filter(|original| original.like.is_none());
         let base =
             originals.find(|original| original.name == *like || entry_matches(short_name(&original.name), short));
-        // A fallback base must respond with the derived image's tag.
+        // If the base image is not in the catalog, generate it under the name of the derived image, so that it responds
+        // with the derived image's tag.
         let name = if like.starts_with(PROCESS_PREFIX) { like } else { &image.name };
         image.inheriting_from(base.cloned().unwrap_or_else(|| Image::fallback(name)))
     }
@@ -336,8 +339,8 @@ fn short_name(name: &str) -> &str {
 const MISSING_MARKERS: [&str; 8] =
     ["missing", "nonexistent", "non-existent", "nonexisting", "not-exist", "notexist", "notfound", "not-found"];
 
-/// Returns whether the name marks the image as nonexistent, such as `nginx:does-not-exist` or `webserver:404`. A
-/// rollout to such an image is meant to get stuck.
+/// Returns whether the name marks the image as nonexistent, such as `nginx:does-not-exist` or `webserver:404`. Users
+/// pick such names when they want a rollout to get stuck.
 fn name_implies_missing(name: &str) -> bool {
     let last = name.rsplit('/').next().unwrap_or(name);
     let words: Vec<&str> = last.split('@').next().unwrap_or(last).split([':', '.', '_']).collect();

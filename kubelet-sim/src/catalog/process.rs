@@ -1,4 +1,4 @@
-//! Process images, which run a real program, and how their files are located on the host.
+//! Process images, which are images that run a real program from the host. Also locates the program and its files.
 
 use std::collections::BTreeMap;
 use std::os::unix::fs::PermissionsExt;
@@ -34,7 +34,8 @@ pub struct Process {
     /// A directory with the image's root file system. If set, `command` and `workdir` are paths inside it.
     #[serde(default)]
     root: Option<PathBuf>,
-    /// Whether the path comes from an image name, which a manifest controls, instead of from the user's catalog.
+    /// Whether the program's path comes from an image name (`process:PATH`) instead of from the user's catalog. Any
+    /// manifest can choose an image name, so such a path is trusted less.
     #[serde(skip)]
     pub is_from_image_name: bool,
 }
@@ -97,7 +98,8 @@ impl Process {
     }
 }
 
-/// Finds a program as a shell would. A symbolic link is not resolved, because the program may depend on its name.
+/// Finds a program as a shell would. If the program is a symbolic link, the link is not resolved, because a program may
+/// behave differently depending on the name that it is called by.
 fn program(name: &str, workdir: Option<&Path>, dir: &Path) -> Result<PathBuf, String> {
     let mut dirs: Vec<PathBuf> = workdir.into_iter().chain([dir]).map(Path::to_owned).collect();
     if !name.contains('/') {

@@ -1,4 +1,5 @@
-//! The project directory, and the host files that a manifest may name as its program.
+//! The project directory, in which the user created the cluster. It limits the host files that a manifest may name as
+//! the program of a `process:` image.
 
 use std::path::{Path, PathBuf};
 
@@ -14,31 +15,35 @@ const CLUSTER_DIRECTORY: &str = ".squall";
 pub struct Project {
     /// The base of relative program paths.
     pub directory: PathBuf,
-    /// The cluster directories, which hold keys and which no sandboxed program may read.
+    /// The cluster directories. They hold private keys, so no sandboxed program may read them.
     pub hidden: Vec<PathBuf>,
     home: Option<PathBuf>,
 }
 
 impl Project {
-    /// Describes the project in `directory`. The working directory of this process is the directory of its cluster.
+    /// Describes the project in `directory`. Assumes that the working directory of this process is the cluster's
+    /// directory.
     #[must_use]
     pub fn at(directory: &Path) -> Self {
         let canonical = |path: &Path| path.canonicalize().unwrap_or_else(|_| path.to_owned());
-        // `squall test` has a temporary cluster, and the project may have another one.
+        // Hide two directories: `squall test` runs a temporary cluster elsewhere, while the project may also contain a
+        // cluster of its own.
         let clusters = [PathBuf::from("."), directory.join(CLUSTER_DIRECTORY)];
         let mut hidden: Vec<PathBuf> = clusters.iter().map(|path| canonical(path)).collect();
         hidden.dedup();
         Self { directory: canonical(directory), hidden, home: std::env::home_dir().map(|home| canonical(&home)) }
     }
 
-    /// Returns the directory if programs may read all of it: not if it is `/` or contains the user's home directory.
+    /// Returns the project directory if programs may read all of it. Returns `None` if the directory is `/` or contains
+    /// the user's home directory.
     #[must_use]
     pub fn readable_directory(&self) -> Option<&Path> {
         let contains_home = self.home.as_ref().is_some_and(|home| home.starts_with(&self.directory));
         (!contains_home && self.directory.parent().is_some()).then_some(&self.directory)
     }
 
-    /// Checks that a manifest may name `program`. The container can read that file regardless of its `command`.
+    /// Checks that a manifest may name `program` in a `process:` image. The check is needed because the container can
+    /// read the named file, even if its `command` runs something else.
     ///
     /// # Errors
     /// Returns a user-facing message if the file is not in the project directory, a system directory or `$PATH`.
@@ -48,7 +53,8 @@ impl Project {
             return Err(format!("{} is in the directory of a cluster", target.display()));
         }
         let is_system = SYSTEM_DIRECTORIES.iter().any(|system| target.starts_with(system));
-        // The user installed what is in `$PATH`, so a link there may lead anywhere. A link in the project may not.
+        // The user installed the programs in `$PATH`, so a symbolic link there may point anywhere. A symbolic link in
+        // the project must point into the project or a system directory.
         let is_installed = !program.starts_with(&self.directory)
             && search_directories().iter().any(|search| search.canonicalize().ok().as_deref() == program.parent());
         if is_system || is_installed || target.starts_with(&self.directory) {

@@ -8,8 +8,9 @@ use squall_server::Timing;
 
 use super::ContainerView;
 
-/// Returns the restart delay after the latest attempt has exited. As in Kubernetes, the first restart is immediate and
-/// the delay then doubles up to a limit. The delay resets after a run of twice the limit, or when the image changes.
+/// Returns the restart delay after the latest attempt has exited. As in Kubernetes, the first restart is immediate, and
+/// the delay then doubles up to a limit. The delay resets when the container has run for twice that limit, or when the
+/// image changes.
 pub fn restart_wait(view: &ContainerView, timing: &Timing) -> Duration {
     let Some(newest) = &view.current else { return Duration::ZERO };
     let attempts = std::iter::once(newest).chain(view.previous.iter().rev());
@@ -25,7 +26,7 @@ pub fn pull_wait(failures: u32, timing: &Timing) -> Duration {
     exponential_delay(usize::try_from(failures).unwrap_or(usize::MAX).saturating_add(1), timing)
 }
 
-/// Returns zero for the first time, then 10 s, 20 s, 40 s, … up to 300 s.
+/// Returns the delay after `times` consecutive failures: zero after the first, then 10 s, 20 s, 40 s, … up to 300 s.
 fn exponential_delay(times: usize, timing: &Timing) -> Duration {
     match u32::try_from(times).unwrap_or(u32::MAX) {
         0 | 1 => Duration::ZERO,

@@ -82,7 +82,7 @@ impl Planner<'_> {
         init.all(|index| self.is_initialized(index))
     }
 
-    /// Returns the state of a container that has to start, now or once its image is present.
+    /// Plans the next step of a container's start (pull the image, or start it), and returns the container's state.
     fn start(&mut self, index: usize) -> ContainerState {
         let (_, _, view) = self.slots[index];
         if let Some(failure) = view.start_failure.as_ref().filter(|failure| self.now < failure.retry_at) {
@@ -112,7 +112,8 @@ impl Planner<'_> {
         self.slots.iter().all(|(_, _, view)| view.start_step == StartStep::Idle) && !self.actions.iter().any(starts)
     }
 
-    /// Returns the state to show until a container has started, which is its previous state.
+    /// Returns the state to show until a container has started. A container that has run before keeps its previous
+    /// state.
     fn before_start(&self, index: usize) -> ContainerState {
         let view = self.slots[index].2;
         let Some(last) = self.attempts(index).next() else {

@@ -1,9 +1,12 @@
 //! Decides the next actions for a pod's containers and computes the pod status. This is a pure function of the pod, the
-//! runtime's containers and the probe results.
+//! runtime's containers and the probe results. Each run of a container is called an attempt, so a restart begins a new
+//! attempt.
 //!
-//! `views` folds action and probe results into the known state of the containers. `container` plans for one container,
-//! `restart` decides whether it restarts, `backoff` decides when, and `termination` decides how it stops. `status`
-//! builds the pod status.
+//! - `views` updates the known state of the containers from action and probe results.
+//! - `container` plans the next action for one container.
+//! - `restart` decides whether a container restarts, and `backoff` computes the delay before the restart.
+//! - `termination` decides how a container stops.
+//! - `status` builds the pod status.
 
 mod backoff;
 mod container;
@@ -28,7 +31,8 @@ pub use termination::{Termination, TerminationStage};
 pub use views::{HandlerError, PullFailure, StartError};
 pub use views::{ProbeReport, ReadinessRule, Views};
 
-/// The number of previous attempts to keep per container. The back-off reaches its maximum with fewer.
+/// The number of previous attempts to keep per container. This is more than the restart back-off needs to reach its
+/// maximum.
 const MAX_PREVIOUS_ATTEMPTS: usize = 12;
 
 /// How long a deleted pod remains after its last container has exited, in seconds. A real kubelet uses this time to
@@ -42,7 +46,7 @@ const DEADLINE_EXCEEDED: (&str, &str) =
 /// The known state of a container of a pod.
 #[derive(Debug, Clone, Default)]
 pub struct ContainerView {
-    /// Whether the image is present for the next start.
+    /// Whether the image is present on the node, as last checked for the next start.
     pub image: Image,
     /// The ID of the image that the container was last started with.
     pub image_id: String,
@@ -54,9 +58,9 @@ pub struct ContainerView {
     pub start_step: StartStep,
     /// The progress of the termination, or `None` if the container is not terminating.
     pub termination: Option<Termination>,
-    /// Whether the startup probe has succeeded, or true if there is none.
+    /// Whether the startup probe has succeeded. True if the container has no startup probe.
     pub started: bool,
-    /// Whether the readiness probe is succeeding, or true if there is none.
+    /// Whether the readiness probe is succeeding. True if the container has no readiness probe.
     pub ready: bool,
     /// The reason why the kubelet must stop the container, if any.
     pub unhealthy: Option<Unhealthy>,
@@ -163,7 +167,7 @@ pub enum Unhealthy {
     PostStart,
 }
 
-/// An action for a container, identified by its index in [`all_containers`], or for the pod.
+/// An action for the pod or for one container. A container is identified by its index in [`all_containers`].
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Action {
     /// Pull the container's image.
@@ -314,7 +318,8 @@ impl Planner<'_> {
     fn tear_down(&mut self) {
         let exits = self.slots.iter().filter_map(|(_, _, view)| view.current.as_ref()?.exit.as_ref());
         let exited = exits.filter_map(|exit| Timestamp::from_nanosecond(exit.finished_at.into()).ok()).max();
-        // Ignore exit times in the future, so a clock that was set back does not delay the removal.
+        // If the clock was set back, the exit time is in the future. Ignore it then, so that it does not delay the
+        // removal.
         let due = exited.filter(|exited| *exited <= self.now);
         let due = due.map(|exited| backoff::after(exited, self.timing.seconds(TEARDOWN_SECONDS)));
         self.actions.clear();
@@ -344,7 +349,7 @@ impl Planner<'_> {
         self.wake_at = Some(self.wake_at.map_or(at, |earlier| earlier.min(at)));
     }
 
-    /// Returns whether the containers after the one at `index` may start.
+    /// Returns whether the container at `index` has progressed far enough for the containers after it to start.
     fn is_initialized(&self, index: usize) -> bool {
         let (role, _, view) = &self.slots[index];
         match role {

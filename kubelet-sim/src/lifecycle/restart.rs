@@ -1,5 +1,5 @@
-//! Decides whether an exited container restarts. Its first matching restart rule takes precedence, then its own restart
-//! policy, then the pod's (Kubernetes: `ContainerShouldRestart`).
+//! Decides whether an exited container restarts (Kubernetes: `ContainerShouldRestart`). The container's first matching
+//! restart rule takes precedence, then the container's restart policy, then the pod's restart policy.
 
 use squall_api::core::v1::{Container, ContainerRestartRule, Pod};
 use squall_proto::squall::cri::v1 as cri;
@@ -49,8 +49,8 @@ impl Planner<'_> {
     pub fn restarts(&self, index: usize, exited: &cri::Container) -> bool {
         let (role, container, view) = self.slots[index];
         let code = exit_code(exited).unwrap_or(0);
-        // As in Kubernetes, a container that the kubelet stopped in order to restart it restarts regardless of its exit
-        // code.
+        // As in Kubernetes, the exit code does not matter if the kubelet itself stopped the container for a restart
+        // (after an image change or a failed probe).
         let was_replaced = view.termination.is_some()
             && (exited.image != container.image
                 || matches!(view.unhealthy, Some(Unhealthy::Probe { .. })) && self.may_restart(container));
@@ -103,7 +103,7 @@ mod tests {
     #[test]
     fn rule_overrides_container_policy_overrides_pod_policy() {
         for (pod_policy, own, rules, restarting) in [
-            // Exit codes 0, 1 and 42.
+            // The last column says whether the container restarts after exit codes 0, 1 and 42.
             ("Always", None, &[][..], [true, true, true]),
             ("OnFailure", None, &[], [false, true, true]),
             ("Never", None, &[], [false, false, false]),
@@ -115,7 +115,7 @@ mod tests {
             ("Never", Some("Never"), &["In 42: Restart"], [false, false, true]),
             ("Always", Some("Never"), &["NotIn 0,42: Restart"], [false, true, false]),
             ("Never", Some("Never"), &["In 7: Restart", "In 1: RestartAllContainers"], [false, true, false]),
-            // An unknown action leaves the decision to the policy, and hides the rules after it.
+            // A rule with an unknown action leaves the decision to the policy. Later rules are not considered.
             ("Always", Some("Never"), &["In 1: Wait", "In 1: Restart"], [false, false, false]),
             ("Always", Some("Never"), &["Near 1: Restart"], [false, false, false]),
         ] {

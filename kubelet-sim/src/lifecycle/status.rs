@@ -194,7 +194,7 @@ fn conditions(
     own.chain(others.cloned()).collect()
 }
 
-/// Returns whether all containers are about to restart, or `None` if no container has a rule for that.
+/// Returns the `AllContainersRestarting` condition, or `None` if no container has a `RestartAllContainers` rule.
 fn restarting(planner: &Planner<'_>, phase: &str) -> Option<Verdict> {
     planner.slots.iter().any(|(_, container, _)| could_restart_all(container)).then(|| match phase {
         "Succeeded" => Verdict::no("PodCompleted", ""),
@@ -236,7 +236,7 @@ impl Verdict {
     }
 }
 
-/// Builds a condition. The transition time changes only with the status.
+/// Builds a condition. Its transition time changes only when its status changes.
 fn condition(planner: &Planner<'_>, kind: &str, verdict: Verdict) -> PodCondition {
     let (status, reason, message) = match verdict {
         Verdict::Yes => ("True", "", String::new()),

@@ -1,5 +1,6 @@
-//! Container termination: the preStop hook runs, the container waits for its turn, and it is then signalled with the
-//! remaining grace period (Kubernetes: `killContainer`, `terminationOrdering`).
+//! Container termination (Kubernetes: `killContainer`, `terminationOrdering`). First the preStop hook runs. Then the
+//! container waits for the containers that must stop before it. Finally it is signalled, and has the rest of the grace
+//! period to exit.
 
 use std::time::Duration;
 
@@ -103,7 +104,8 @@ impl Planner<'_> {
         }
     }
 
-    /// Returns the current termination stage of a container. A shorter grace period replaces the previous one.
+    /// Returns the current termination stage of a container. If `grace` is shorter than what remains of the previous
+    /// grace period, it replaces that period.
     fn next_stage(&self, index: usize, grace: Duration) -> Termination {
         let (_, container, view) = self.slots[index];
         let hook = container.lifecycle.as_ref().and_then(|lifecycle| lifecycle.pre_stop.as_ref());
@@ -124,8 +126,8 @@ impl Planner<'_> {
         Termination { stage, ..termination }
     }
 
-    /// Returns whether no other container must stop first. When a pod terminates, its sidecars stop after the main
-    /// containers, in reverse start order.
+    /// Returns whether a container may be signalled now, because no other container must stop first. When a pod
+    /// terminates, its sidecars stop after the main containers, in reverse start order.
     fn may_signal(&self, index: usize) -> bool {
         let is_alone = !self.is_terminating() && !self.mains_finished();
         let mut later = self
@@ -146,9 +148,11 @@ mod tests {
     use super::*;
     use crate::lifecycle::tests::{at, attempt, deleted, pod_of, with};
 
-    /// Simulates the termination of a deleted pod with the sidecars `a` and `b`, starting at second 100. Each container
-    /// is given as its name, the duration of its preStop hook, and the time it takes to exit after the signal unless it
-    /// is killed. Returns the times of all signals and exits, in order.
+    /// Simulates the termination of a deleted pod with the sidecars `a` and `b`, starting at second 100. Returns the
+    /// times of all signals and exits, in order.
+    ///
+    /// Each container is a tuple of its name, the seconds that its preStop hook takes, and the seconds that it needs to
+    /// exit after the signal.
     fn termination_log(containers: [(&str, i64, i64); 3], grace: i64) -> Vec<String> {
         let container = |(name, hook, _): (&str, i64, i64), policy: Option<&str>| {
             let hook = if hook > 0 { json!({"preStop": {"sleep": {"seconds": hook}}}) } else { json!(null) };

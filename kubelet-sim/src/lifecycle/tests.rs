@@ -32,7 +32,8 @@ pub fn deleted(mut pod: Pod, grace: i64) -> Pod {
     pod
 }
 
-/// Builds an attempt. If `exit` is given, the attempt ran for one second and exited with that code at that second.
+/// Builds an attempt (one run of a container). If `exit` is `(code, second)`, the attempt ran for one second and exited
+/// with `code` at `second`.
 pub fn attempt(number: i32, exit: Option<(i32, i64)>) -> cri::Container {
     let nanos = 1_000_000_000;
     let started_at = exit.map_or(0, |(_, second)| (second - 1) * nanos);
@@ -72,7 +73,7 @@ fn termination(stage: TerminationStage, since: i64, grace: u64) -> Termination {
     Termination { stage, since: Timestamp::from_second(since).unwrap(), grace: Duration::from_secs(grace) }
 }
 
-/// Returns the signalled containers and their remaining grace periods in seconds.
+/// Returns the index and the remaining grace period, in seconds, of each container that is signalled.
 pub fn signalled(decision: &Decision, second: i64) -> Vec<(usize, u64)> {
     let now = Timestamp::from_second(second).unwrap();
     let ends = decision.actions.iter().filter_map(|action| match action {
@@ -428,7 +429,7 @@ fn active_deadline_fails_pod_and_stops_containers() {
     assert_eq!(decided(&done, &with(attempt(0, Some((0, 110)))), 999).status.phase, "Succeeded");
 }
 
-/// As in Kubernetes, a pod that has run stays `Running`, and its restarts are counted.
+/// As in Kubernetes, a pod that has run stays `Running` after a node restart, and its container restarts are counted.
 #[test]
 fn pod_stays_running_and_reruns_init_containers_after_node_restart() {
     let lost = with(attempt(0, Some((137, 9))));

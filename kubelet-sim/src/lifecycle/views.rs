@@ -1,5 +1,5 @@
-//! The known state of a pod's containers, and how each report updates it. Performs no I/O: the worker only delivers the
-//! reports.
+//! The known state of a pod's containers, and how reports from the runtime, probes and hooks update that state.
+//! Performs no I/O: the pod worker delivers the reports. Each run of a container is called an attempt.
 
 use jiff::Timestamp;
 use squall_api::core::v1::{Container, Pod, Probe};
@@ -24,7 +24,8 @@ const KILLED_EXIT_CODE: i32 = 137;
 pub enum ReadinessRule {
     /// Readiness follows the probe, as in Kubernetes.
     Probed,
-    /// Every running container is ready. This deliberately disables a safeguard, for mutation testing.
+    /// Every running container is treated as ready. This deliberately disables a safeguard, to verify that the
+    /// fault-injection tests detect the resulting failures.
     Assumed,
 }
 
@@ -33,13 +34,13 @@ pub enum ReadinessRule {
 pub struct ProbeReport {
     /// The container's index.
     pub index: usize,
-    /// The ID of the probed container. The result may belong to an earlier attempt.
+    /// The ID of the probed container. It identifies a late result from an earlier attempt.
     pub container: String,
     /// The kind of the probe.
     pub kind: ProbeKind,
     /// The result.
     pub outcome: Result<(), HandlerError>,
-    /// The verdict, once the results have reached a threshold.
+    /// Whether the probe has succeeded or failed. `None` until enough consecutive results agree.
     pub verdict: Option<bool>,
 }
 
@@ -89,7 +90,8 @@ impl Views {
     /// list was killed with the runtime.
     pub fn resync(&mut self, pod: &Pod, mut containers: Vec<cri::Container>, now: Timestamp) {
         for (view, (role, spec)) in self.all.iter_mut().zip(all_containers(pod)) {
-            // As in Kubernetes, init containers run again after the pod's sandbox is lost, unless the pod has finished.
+            // Recover an attempt that the runtime no longer has from the pod status. Skip init containers unless the
+            // pod has finished: as in Kubernetes, they run again after the pod's sandbox is lost.
             let is_in_runtime = containers.iter().any(|container| container.name == spec.name);
             if view.current.is_none() && !is_in_runtime && (role != Role::Init || is_pod_terminal(pod)) {
                 view.current = attempt_from_status(pod, spec);
@@ -110,14 +112,14 @@ impl Views {
         }
     }
 
-    /// Records that a container has started or exited. Returns its index if it belongs to the pod.
+    /// Records that a container has started or exited. Returns the container's index if it belongs to the pod.
     pub fn container_changed(&mut self, pod: &Pod, container: cri::Container) -> Option<usize> {
         let named = all_containers(pod).enumerate().find(|(_, (_, spec))| spec.name == container.name);
         let (index, (role, spec)) = named?;
         let view = &mut self.all[index];
         match &view.current {
             Some(current) if current.id == container.id => {
-                // The exit may be reported before the start.
+                // The exit may be reported before the start, so never overwrite a recorded exit.
                 if current.exit.is_none() {
                     if container.exit.is_some() && view.unhealthy == Some(Unhealthy::PostStart) {
                         view.start_step = StartStep::Idle;
@@ -161,7 +163,7 @@ impl Views {
         view.hook_failure = result.err();
         let problem = view.hook_failure.as_ref();
         if problem.is_some() && current.exit.is_none() {
-            // As in Kubernetes, the start only completes when the container has exited.
+            // The container must be stopped. As in Kubernetes, it counts as starting until it has exited.
             view.unhealthy = Some(Unhealthy::PostStart);
         } else {
             view.start_step = StartStep::Idle;
@@ -181,8 +183,8 @@ impl Views {
         }
     }
 
-    /// Returns the probes that should be running for a container. Only the startup probe runs until the container has
-    /// started, and only the readiness probe runs once the pod is deleted.
+    /// Returns the probes that should be running for a container. Until the container has started, only the startup
+    /// probe runs. Once the pod is deleted, only the readiness probe runs.
     #[must_use]
     pub fn probes<'a>(&self, pod: &'a Pod, index: usize) -> Vec<(ProbeKind, &'a Probe)> {
         let view = &self.all[index];
@@ -253,7 +255,8 @@ impl Views {
         let view = &mut self.all[index];
         view.start_step = StartStep::Idle;
         let before = view.start_failure.as_ref().map_or(0, |failure| failure.failures);
-        // Missing objects are looked up at a constant interval; runtime failures back off.
+        // A start that failed because of a missing object is retried at a constant interval. Only runtime failures back
+        // off.
         let (reason, message, failures, event) = match problem {
             StartError::Volume(problem) => {
                 ("ContainerCreating", String::new(), 1, warning(None, "FailedMount", problem))

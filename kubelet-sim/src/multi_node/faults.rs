@@ -1,5 +1,5 @@
-//! Faults that target a single node: killing its kubelet or runtime, and partitioning it from everything else. All
-//! other faults affect the whole process.
+//! Faults that target a single node of the multi-node kubelet: killing its kubelet or runtime, and partitioning it from
+//! everything else. All other faults affect the whole process.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -11,7 +11,7 @@ use squall_server::faults::{
 
 use super::host::Host;
 
-/// The error for a partial partition, which requires separate processes for the node.
+/// The error for a partial partition. Such a partition is possible only if the node runs in its own processes.
 const PARTIAL_PARTITION_ERROR: &str = "nodes that share a process can only be partitioned from everything, \
     in both directions and without a reset; for other link faults, create the cluster with --processes --links";
 
@@ -32,7 +32,8 @@ struct Entry {
 enum Effect {
     /// The kubelet or the runtime was killed.
     Killed(Arc<Host>, NodePart),
-    /// The node is partitioned. The number is the link's count of held operations when the partition began.
+    /// The node is partitioned. The number is how many operations the node's network link had delayed before the
+    /// partition. Subtracting it gives the number of operations that this partition has delayed.
     Partitioned(Arc<Host>, u64),
 }
 
@@ -67,7 +68,7 @@ fn partitioned_node(link: &LinkFault) -> Option<&str> {
 }
 
 impl Faults {
-    /// Creates the fault target for the given nodes.
+    /// Creates the fault injector for the given nodes.
     pub fn new(hosts: Arc<BTreeMap<String, Arc<Host>>>) -> Self {
         Self { hosts, active: Mutex::default(), process: process() }
     }

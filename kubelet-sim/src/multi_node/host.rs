@@ -43,7 +43,7 @@ pub struct Shared {
     pub permits: StatusPermits,
 }
 
-/// A node.
+/// One node, with its kubelet and its runtime.
 pub struct Host {
     name: String,
     range: PodRange,
@@ -52,7 +52,7 @@ pub struct Host {
     shared: Arc<Shared>,
     /// The runtime, or `None` while it is stopped.
     runtime: Arc<ArcSwapOption<InProcessRuntime>>,
-    /// The kubelet task, or `None` while it is stopped.
+    /// The kubelet task, or `None` while the kubelet is stopped.
     kubelet: Mutex<Option<AbortHandle>>,
     /// Sends pod changes to the kubelet.
     changes: ArcSwapOption<ChangeSender>,
@@ -81,7 +81,8 @@ impl Host {
         &self.link
     }
 
-    /// Returns the node if its ports are being served, which requires a running runtime.
+    /// Returns the node's name and addresses if its ports are being served, which is the case while its runtime is
+    /// running.
     pub fn served(&self) -> Option<ServedNode> {
         self.runtime.load().is_some().then(|| ServedNode { name: self.name.clone(), range: self.range })
     }
@@ -103,7 +104,7 @@ impl Host {
         self.start_kubelet();
     }
 
-    /// Starts the runtime, without containers, unless it is running.
+    /// Starts the runtime unless it is already running. A new runtime has no containers.
     pub fn start_runtime(&self) {
         if self.runtime.load().is_none() {
             self.runtime.store(Some(Arc::new(InProcessRuntime::new(&self.shared.config))));

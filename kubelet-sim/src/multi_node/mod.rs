@@ -42,8 +42,8 @@ const FDS_PER_NODE: u64 = 120;
 const RESERVED_FDS_PER_NODE: u64 = 2;
 /// The number of file descriptors that the process needs apart from its nodes.
 const PROCESS_FDS: u64 = 1_024;
-/// The number of heartbeat phases. Groups of this many consecutive nodes share a phase, so their heartbeats are batched
-/// into one request.
+/// The number of time slots into which the heartbeat period is divided. This is also the number of consecutive nodes
+/// that share a slot, so that their heartbeats are batched into one request.
 const HEARTBEAT_PHASES: usize = 16;
 
 /// Runs the given nodes until `stopping` is cancelled. Their pods stop with them.
@@ -51,8 +51,8 @@ pub fn run_multi_node(flags: KubeletFlags, nodes: Range<usize>, stopping: Cancel
     Box::pin(run(flags, nodes, stopping))
 }
 
-/// Raises the open file limit, and returns the total number of ports on which the containers of `nodes` nodes may
-/// listen.
+/// Raises the open file limit as needed for this number of nodes. Returns the total number of ports on which their
+/// containers may listen.
 fn max_listeners(nodes: usize) -> anyhow::Result<usize> {
     let nodes = u64::try_from(nodes)?;
     let needed = nodes.saturating_mul(FDS_PER_NODE).saturating_add(PROCESS_FDS);

@@ -1,4 +1,5 @@
-//! The containers of a node, by ID.
+//! The containers of a node, by ID. A container is either simulated or runs a real program, and each run of a container
+//! is called an attempt.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -27,7 +28,7 @@ use super::termination_message::TerminationMessageSource;
 use super::usage::Meter;
 use crate::catalog::{Image, PROCESS_PREFIX, ResolvedProcess};
 
-/// The number of events that a kubelet may lag behind before it must resync.
+/// The number of unread events that are buffered for a kubelet. A kubelet that falls further behind must resync.
 const EVENT_CAPACITY: usize = 256;
 /// The reported size of each image.
 const IMAGE_BYTES: i64 = 50_000_000;
@@ -71,7 +72,8 @@ struct Running {
 enum Backend {
     Simulated(Box<Simulated>),
     Real(Arc<Process>),
-    /// A program that could not be started, with the reason, or an old attempt whose resources were released.
+    /// There is no program. Either it could not be started, and the string gives the reason, or this is an old attempt
+    /// whose resources were released.
     Gone(String),
 }
 
@@ -123,7 +125,7 @@ impl Containers {
         self.inner.events.subscribe()
     }
 
-    /// Looks up an image, and locates its program if it is a process image.
+    /// Looks up an image. If the image runs a real program, also locates that program.
     fn image(&self, name: &str) -> Result<(Image, Option<ResolvedProcess>), Status> {
         let config = &self.inner.config;
         let missing = |reason: &str| {
@@ -142,7 +144,8 @@ impl Containers {
         Ok((image, Some(program)))
     }
 
-    /// Returns the ID of an image and whether it is present. A process image is present if its file exists.
+    /// Returns the ID of an image and whether it is present. An image that runs a real program and has no pull time is
+    /// present as soon as the program's file exists.
     pub fn image_status(&self, name: &str) -> cri::ImageStatusReply {
         let is_pulled = self.state().images.contains(name);
         match self.image(name) {
@@ -278,8 +281,8 @@ impl Containers {
         Ok(cri::StartContainerReply { container: Some(info), warnings })
     }
 
-    /// Releases the files and logs of a real container's attempts before the previous one, because no client can
-    /// request them.
+    /// Releases the files and logs of a real container's old attempts. Clients can request only the current and the
+    /// previous attempt, so all earlier ones are released.
     fn release_old_attempts(&self, new: &cri::Container) {
         let is_old = |info: &cri::Container| {
             (&info.pod_uid, &info.name) == (&new.pod_uid, &new.name) && info.attempt < new.attempt.saturating_sub(1)
@@ -336,7 +339,7 @@ impl Containers {
                 )
             }
             Err(error) => {
-                // The cause is the host, not the container, so also report it in an event.
+                // The host cannot run real programs. This is not the container's fault, so also report it in an event.
                 if error.kind() == std::io::ErrorKind::Unsupported {
                     warnings.push(format!("The program was not started: {error}"));
                 }
@@ -351,7 +354,7 @@ impl Containers {
         if let Some(running) = self.state().containers.get(id) {
             running.control.send_replace(Control::Terminate);
         }
-        // The runtime may be dropped before the grace period expires.
+        // Hold only a weak reference, because the runtime may be dropped before the grace period expires.
         let runtime = Arc::downgrade(&self.inner);
         let id = id.to_owned();
         tokio::spawn(async move {
@@ -441,7 +444,7 @@ impl Containers {
     }
 
     fn publish(&self, info: &cri::Container) {
-        // Without a kubelet there is no subscriber.
+        // Sending fails if no kubelet is subscribed, which is harmless.
         drop(self.inner.events.send(Arc::new(info.clone())));
     }
 }

@@ -1,4 +1,5 @@
-//! The signals that a container receives and the way it exits, for both backends.
+//! The control signals that a container receives, and how a container exits. Simulated and real containers both use
+//! these types.
 
 /// The exit code of a container that was killed.
 pub const KILLED_EXIT_CODE: i32 = 137;
@@ -12,7 +13,8 @@ pub enum Control {
     Terminate,
     /// Exit with this code, because the user left the container's shell.
     Leave(i32),
-    /// Exit immediately. A simulated container is dropped instead.
+    /// Exit immediately, as after SIGKILL. Only real programs receive this; the runtime aborts the task of a simulated
+    /// container instead.
     Kill,
 }
 

@@ -10,7 +10,7 @@ use squall_proto::squall::cri::v1 as cri;
 use squall_sim_shell::streams::ContainerLog;
 use tokio::sync::watch;
 
-/// The maximum number of lines to keep for a simulated container and for a real one.
+/// The maximum number of lines to keep for a simulated container. The next constant is the limit for a real program.
 const MAX_LINES: usize = 1_000;
 const MAX_PROCESS_LINES: usize = 8_192;
 /// The maximum total size of the retained lines.

@@ -1,9 +1,9 @@
-//! The container runtime of a node. It runs simulated and real containers and the Service data plane, and serves its
-//! API on a Unix socket.
+//! The container runtime of a node. It runs simulated and real containers, forwards Service traffic, and serves its API
+//! on a Unix socket.
 //!
-//! Each backend has a directory: `simulated` runs containers that are described by data, and `process` runs real
-//! programs. Both use `network`, and `containers` chooses between them. `service` implements the API. `control`, `log`,
-//! `usage` and `termination_message` hold what the backends share.
+//! There are two backends. `simulated` runs containers whose behavior is described by the image catalog, and `process`
+//! runs real programs. Both backends use `network`, and `containers` picks the backend for each container. `service`
+//! implements the API. `control`, `log`, `usage` and `termination_message` contain code that the backends share.
 
 mod containers;
 mod control;
@@ -51,7 +51,7 @@ pub struct RuntimeConfig {
     listeners: Arc<Semaphore>,
     /// The locations of the containers' files.
     paths: DataPaths,
-    /// Starts real programs, or `None` if process images are disabled.
+    /// The sandbox supervisor, which starts real programs. `None` if `process:` images are disabled.
     supervisors: Option<Arc<LazySupervisor>>,
     /// The project directory, against which relative program paths are resolved.
     project: Arc<Project>,
@@ -82,7 +82,7 @@ impl RuntimeConfig {
         Self { listeners: Arc::new(Semaphore::new(max)), ..self }
     }
 
-    /// Routes Service connections through the given node links.
+    /// Routes Service connections through the given node links, so that traffic pauses while a node is partitioned.
     pub fn with_node_links(self, links: LinkLookup) -> Self {
         Self { dialer: Dialer { links, ..self.dialer }, ..self }
     }

@@ -2,7 +2,8 @@
 
 use super::log::Log;
 
-/// The limits of Kubernetes: the maximum size of a message, and the maximum bytes and lines taken from the log.
+/// The maximum size of a message, as in Kubernetes. The next two constants limit the bytes and lines that are taken
+/// from the log.
 pub const MAX_MESSAGE_BYTES: usize = 4_096;
 const MAX_LOG_BYTES: usize = 2_048;
 const MAX_LOG_LINES: usize = 80;

@@ -1,5 +1,6 @@
-//! The resource usage of a container: a CPU cost per request plus a small idle cost, counted in consecutive windows of
-//! cluster time. The first window starts with the container.
+//! The resource usage of a container. A simulated container uses a fixed CPU time per request, plus a little while
+//! idle. Usage is counted in consecutive windows, the first of which starts with the container. Windows are measured in
+//! cluster time, which may run faster than real time.
 
 use std::sync::atomic::{AtomicI64, Ordering};
 use std::time::Duration;
@@ -98,8 +99,8 @@ impl Meter {
 mod tests {
     use super::*;
 
-    /// Counts requests of 30 ms at the given tenths of a second, in a cluster where a second lasts 100 ms. Returns the
-    /// end of the measurement in tenths of a second, and the usage in millicores.
+    /// Adds a request that costs 30 ms at each time in `requests`, and reads the usage at time `at`. Times are seconds
+    /// of cluster time, each of which lasts 100 ms. Returns the end of the measured window and the usage in millicores.
     fn used(requests: &[u64], at: u64) -> Option<(i64, i64)> {
         let start = Instant::now();
         let second = Duration::from_millis(100);

@@ -34,9 +34,10 @@ pub struct ReadyVolume {
 /// The mounts of a container, and the files that must be written for this container only.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct ContainerMounts {
-    /// The bundle.
+    /// The description of the mounts that is written for the runtime.
     pub bundle: Bundle,
-    /// The `subPath` copies of kubelet-written volumes, by directory. They are not updated after the container starts.
+    /// The files for `subPath` mounts of volumes that the kubelet writes, keyed by the directory to copy them to. These
+    /// copies are not updated after the container starts.
     pub parts: BTreeMap<String, Payload>,
 }
 
@@ -78,7 +79,8 @@ fn external_volume(inputs: VolumeInputs<'_>, volume: &Volume, node: &str) -> Res
         });
     }
     if let Some(host) = &source.host_path {
-        // Keep the path relative to the node's directory, because containers may have left links along it.
+        // Host paths live in a directory per node. Keep the path separate from that directory, because containers may
+        // have created symbolic links along the path, which must not lead outside.
         let sub_path = normalize_path(&host.path);
         let is_new = host.r#type.as_deref() == Some("DirectoryOrCreate") && is_temporary(&sub_path);
         let filled_by = if is_new { FilledBy::Containers } else { FilledBy::Others };
@@ -95,7 +97,8 @@ fn external_volume(inputs: VolumeInputs<'_>, volume: &Volume, node: &str) -> Res
     Ok(ready(pod_dir(), FilledBy::Others))
 }
 
-/// Returns whether a host path is below a temporary directory, which only contains what containers created.
+/// Returns whether a host path is below a temporary directory. Such a path is assumed to contain only what containers
+/// have created.
 fn is_temporary(path: &str) -> bool {
     ["tmp/", "var/tmp/"].iter().any(|dir| path.trim_start_matches('/').starts_with(dir))
 }

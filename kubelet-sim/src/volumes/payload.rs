@@ -40,8 +40,8 @@ pub struct VolumeInputs<'a> {
 }
 
 impl VolumeInputs<'_> {
-    /// Returns the files of a volume or the reason why it cannot be set up, or `None` if the kubelet does not write
-    /// this volume.
+    /// Returns the files of a volume, or the reason why it cannot be set up. Returns `None` if the kubelet does not
+    /// write the files of this type of volume.
     pub fn payload(&self, volume: &Volume) -> Option<Result<Payload, String>> {
         let source = &volume.volume_source;
         let payload = if let Some(map) = &source.config_map {
@@ -93,7 +93,7 @@ impl VolumeInputs<'_> {
     fn config_map(&self, name: &str, selection: KeySelection<'_>) -> Result<Payload, String> {
         let contents = |map: &ConfigMap| -> BTreeMap<String, Vec<u8>> {
             let texts = map.data.iter().map(|(key, text)| (key.clone(), text.clone().into_bytes()));
-            // Kubernetes allows each key in only one of the two maps.
+            // Keys cannot collide, because Kubernetes allows each key in only one of `data` and `binaryData`.
             map.binary_data.clone().into_iter().chain(texts).collect()
         };
         let missing = |key: &str| format!("configmap references non-existent config key: {key}");

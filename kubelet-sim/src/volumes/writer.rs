@@ -1,5 +1,5 @@
-//! Updates a volume atomically, like the Kubernetes `AtomicWriter`. Each file is a link through `..data`, which is
-//! itself a link that is replaced in one step.
+//! Updates a volume atomically, like the Kubernetes `AtomicWriter`. Each visible file is a symbolic link into `..data`.
+//! `..data` is itself a symbolic link to the directory with the current files, and is replaced in one step.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{self, Permissions};
@@ -13,7 +13,7 @@ use super::payload::Payload;
 
 /// The link to the directory with the current files.
 const DATA_LINK: &str = "..data";
-/// The temporary link that is renamed to replace it.
+/// The temporary link that is renamed to `..data`.
 const TEMP_LINK: &str = "..data_tmp";
 
 /// Makes `dir` contain exactly the files of `payload`. Returns whether anything changed.

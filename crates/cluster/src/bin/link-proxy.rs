@@ -1,4 +1,5 @@
-//! The entry point of the `link-proxy` binary, which proxies the links of a cluster.
+//! The entry point of the `link-proxy` binary, which forwards the connections within a cluster so that faults can delay
+//! or break them.
 
 use std::process::ExitCode;
 

@@ -1,5 +1,5 @@
-//! The directory of each host: certificates, the command lines of its members, its routes, and a systemd unit. It
-//! contains only the credentials that the host's members need.
+//! Writes the directory of each host: certificates, the command lines of its members (the cluster processes that it
+//! runs), its routes, and a systemd unit. A host's directory contains only the credentials that its own members need.
 
 use std::collections::BTreeMap;
 use std::fmt::Write;
@@ -53,8 +53,8 @@ pub struct MemberSpec {
 }
 
 impl MemberSpec {
-    /// Returns the command-line arguments. A restarting API server must have its data, so `--founder` and `--join` are
-    /// removed.
+    /// Returns the command-line arguments. On a restart, `--founder` and `--join` are removed, so that an API server
+    /// that has lost its data fails instead of starting empty.
     pub fn arguments(&self, is_restart: bool) -> Vec<&str> {
         let mut args = self.arguments.iter().map(String::as_str);
         let mut filtered = Vec::new();
@@ -157,7 +157,7 @@ fn certify_once(
     host: &Host,
     member: MemberName,
 ) -> anyhow::Result<()> {
-    // The key is written last.
+    // The key is written after the certificate, so both exist if the key does.
     if pki.join(format!("{member}.key")).exists() {
         return Ok(());
     }

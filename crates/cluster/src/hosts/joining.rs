@@ -1,4 +1,4 @@
-//! Runs the members of this host, and restarts any member that exits.
+//! Runs the cluster processes (members) of this host, and restarts any member that exits.
 
 use std::fs::File;
 use std::os::unix::process::CommandExt;
@@ -39,7 +39,8 @@ struct Running {
     since: Instant,
 }
 
-/// The remaining work to make a host part of its cluster.
+/// The work that remains after a host's members have started: adding its API server to the Raft group and waiting until
+/// it is ready.
 #[derive(Debug)]
 pub struct Arrival {
     dir: PathBuf,
@@ -58,8 +59,8 @@ pub struct MemberRestart {
 }
 
 impl Joined {
-    /// Starts the members that the host directory lists. They run in that directory, or in a copy of it at `work_dir`,
-    /// because the original may be read-only.
+    /// Starts the members that the host directory `dir` lists. If `work_dir` is given, they run in a copy of the
+    /// directory at that path, which allows the original to be read-only.
     ///
     /// # Errors
     /// Fails if the directory is incomplete, its members are already running, or a member cannot be started.
@@ -176,8 +177,8 @@ impl Joined {
     }
 }
 
-/// Returns the name of the marker file that records that an API server has been part of the Raft group. From then on it
-/// must not come back without its data, because it could violate Raft's guarantees.
+/// Returns the name of the marker file that records that an API server has been part of the Raft group. From then on,
+/// the API server must not start without its data, because that could violate Raft's guarantees.
 fn joined_marker(apiserver: MemberName) -> String {
     format!("{apiserver}.begun")
 }

@@ -1,5 +1,6 @@
-//! The layout, which assigns members to hosts. It is a pure function of the previous layout and the user's hosts file.
-//! Member numbers are never reused, because a member that comes back without its data would violate Raft's guarantees.
+//! The layout, which assigns members (the cluster's processes) to hosts. It is a pure function of the previous layout
+//! and the user's hosts file. Member numbers are never reused, because a new API server with an old Raft ID but no data
+//! would violate Raft's guarantees.
 
 use std::collections::BTreeSet;
 use std::net::Ipv4Addr;
@@ -53,7 +54,7 @@ pub struct HostEntry {
     pub nodes: usize,
 }
 
-/// Defaults to the Kubernetes timing, because hosts have higher latency than local processes.
+/// Defaults to the Kubernetes timing, because the latency between hosts is higher than between local processes.
 fn default_timing() -> TimingProfile {
     TimingProfile::K8s
 }
@@ -90,7 +91,7 @@ pub struct Host {
     pub address: Ipv4Addr,
     pub listen: Ipv4Addr,
     pub apiserver: Option<usize>,
-    /// Whether the host's API server founds the Raft group. Otherwise it is added to the group.
+    /// Whether the host's API server is an initial member of the Raft group. Otherwise it is added to the group later.
     pub founds: bool,
     pub controller_manager: Option<usize>,
     pub nodes: Vec<usize>,
@@ -174,7 +175,7 @@ impl Layout {
             host: String::new(),
             command: format!("{name} cluster leave {} --plan {quoted}", host.name),
         });
-        // Update the existing hosts first, because they need routes to the new ones.
+        // Update the existing hosts first, because they need routes to the new hosts.
         routing.chain(leaving).chain(joining).collect()
     }
 }

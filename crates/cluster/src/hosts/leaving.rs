@@ -1,4 +1,5 @@
-//! Removes the members of a host from the cluster. They must have stopped first, or they would register again.
+//! Removes the API server and the nodes of a host from the cluster. The host's processes must have stopped first, or
+//! its nodes would register again.
 
 use std::path::Path;
 use std::time::Duration;

@@ -1,8 +1,10 @@
-//! Clusters whose members run on several hosts.
+//! Clusters whose processes, called members, run on several hosts.
 //!
-//! `layout` assigns members to hosts and stores the assignment. `network` assigns their addresses. `dirs` writes the
-//! files that a host needs to run its members, `joining` runs the members on a host, and `leaving` removes a host's
-//! members from the cluster.
+//! - `layout` assigns members to hosts and stores the assignment.
+//! - `network` assigns the addresses of Services and pods.
+//! - `dirs` writes the files that a host needs to run its members.
+//! - `joining` runs the members on a host.
+//! - `leaving` removes a host's members from the cluster.
 
 mod dirs;
 mod joining;
@@ -52,8 +54,8 @@ pub struct Plan {
 }
 
 /// Plans a cluster. Writes a directory for each host and an admin kubeconfig into `dir`. If a plan already exists, it
-/// is updated to match the hosts file, and unchanged hosts keep their members. `name` is the binary name to use in the
-/// steps.
+/// is updated to match the hosts file, and unchanged hosts keep their members. `name` is the name of the binary in the
+/// commands of the returned steps.
 ///
 /// # Errors
 /// Fails if the hosts file is invalid or conflicts with the existing plan, or if the directory cannot be written.
@@ -62,7 +64,7 @@ pub fn plan(dir: &Path, file: &HostsFile, name: &str) -> anyhow::Result<Plan> {
     let before: Option<Layout> = if path.exists() { Some(read_json(&path)?) } else { None };
     let after = Layout::next(before.as_ref(), file)?;
     make_dir(dir)?;
-    // Write the layout first, so no member number is ever assigned twice.
+    // Write the layout first, so that no member number is assigned twice even if a later step fails.
     write_json(&path, &after)?;
     dirs::write(dir, &after)?;
     let steps = after.steps(before.as_ref(), dir, name);

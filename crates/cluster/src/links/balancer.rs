@@ -1,5 +1,5 @@
-//! Balances connections to the shared API server address, like a load balancer with health checks. The checks run when
-//! a client connects, so an idle balancer costs nothing.
+//! Balances the connections to the address that all API servers share, like a load balancer with health checks. The
+//! checks run when a client connects, so an idle balancer costs nothing.
 
 use std::io;
 use std::net::SocketAddr;
@@ -38,8 +38,8 @@ enum Health {
 }
 
 impl Proxy {
-    /// Accepts the connections from one end to the shared API server address, for as long as the async runtime lives.
-    /// `backends` returns the current API servers and a client for their health checks.
+    /// Accepts the connections of the client `from` to the shared API server address, for as long as the async runtime
+    /// lives. `backends` returns the current API servers and a client for their health checks.
     pub fn balance(
         self: &Arc<Self>,
         from: End,
@@ -69,8 +69,8 @@ impl Proxy {
         all: Vec<Backend>,
         client: &Client,
     ) -> io::Result<()> {
-        // A real health check would take the same path, and so would fail for the API servers that this end is
-        // partitioned from.
+        // Prefer the API servers that `from` can reach. A real load balancer would check health over the same network
+        // path, so its checks of the partitioned API servers would fail.
         let (reachable, partitioned): (Vec<_>, Vec<_>) =
             all.into_iter().partition(|backend| self.is_open(Direction { from, to: backend.end }));
         let chosen = match healthiest(reachable, client).await {

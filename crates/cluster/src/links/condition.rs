@@ -1,4 +1,5 @@
-//! The condition of one direction of a link, with all the faults that affect it.
+//! The condition of one direction of a link (a proxied connection within the cluster): the combined effect of all
+//! faults on that direction.
 
 use std::time::Duration;
 
@@ -22,7 +23,7 @@ impl Condition {
     pub const HEALTHY: Self =
         Self { passage: Passage::Open, delay: Duration::ZERO, jitter: Duration::ZERO, bytes_per_second: 0 };
 
-    /// Adds a fault, keeping the worse of each value.
+    /// Adds the effects of a fault, keeping the worse value for each field.
     pub fn and(self, fault: &LinkFault) -> Self {
         let limits = [self.bytes_per_second, fault.bytes_per_second];
         Self {
@@ -41,7 +42,7 @@ pub struct FaultEnds {
     pub to: Option<End>,
 }
 
-/// Parses the ends that a fault names. The error names the invalid one.
+/// Parses the ends that a fault names. The error identifies the invalid end.
 pub fn ends(fault: &LinkFault) -> Result<FaultEnds, String> {
     let end = |text: &str| if text.is_empty() { Ok(None) } else { text.parse().map(Some) };
     Ok(FaultEnds { from: end(&fault.from)?, to: end(&fault.to)? })

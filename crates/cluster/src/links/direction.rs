@@ -1,14 +1,15 @@
-//! The ends and directions of links, and the ports that identify where a connection comes from.
+//! The ends and directions of links, and the ports that identify where a connection comes from. A link is the proxied
+//! network path between two ends, each of which is a client or a cluster process (a member).
 
 use std::fmt::{self, Display};
 use std::str::FromStr;
 
 use crate::member::{MemberName, Role};
 
-/// Number of clients that have their own links.
+/// The number of clients that the proxy can tell apart, so that their connections can be broken separately.
 pub const CLIENTS: usize = 16;
-/// The first port of each kind of end. The address selects the destination API server, and the port identifies the
-/// source.
+/// The first port for each kind of end. When an end connects to the proxy, the IP address selects the destination API
+/// server, and the port identifies the end that connects.
 const CLIENT_PORTS: u16 = 10_000;
 const APISERVER_PORTS: u16 = 10_100;
 const CONTROLLER_MANAGER_PORTS: u16 = 10_400;
@@ -17,15 +18,15 @@ const KUBELET_PORTS: u16 = 10_500;
 /// One end of a link.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum End {
-    /// `client-3`: a client outside the cluster, with its own kubeconfig.
+    /// A client outside the cluster, such as `client-3`. It has its own kubeconfig.
     Client(usize),
     /// A member of the cluster, such as `kubelet-1`.
     Member(MemberName),
 }
 
 impl End {
-    /// Returns the end that a member uses to connect to nodes and pods, if it makes such connections. A runtime uses
-    /// the same end as its kubelet.
+    /// Returns the end as which a member connects to nodes and pods, or `None` if the member makes no such connections.
+    /// A runtime uses the same end as its kubelet.
     pub fn at_gateway(member: MemberName) -> Option<Self> {
         match member.role {
             Role::Apiserver => Some(Self::Member(member)),
@@ -34,7 +35,7 @@ impl End {
         }
     }
 
-    /// Returns the port on which the proxy accepts this end's connections, or `None` if it makes none.
+    /// Returns the port on which the proxy accepts this end's connections, or `None` if this end opens no connections.
     pub fn port(self) -> Option<u16> {
         let (first, index) = match self {
             Self::Client(index) => (CLIENT_PORTS, index),

@@ -1,4 +1,5 @@
-//! Accepts connections to nodes and their pods. The client first sends the destination address.
+//! The gateway of the link proxy, which accepts connections to nodes and their pods. The client first sends the
+//! destination address.
 
 use std::io;
 use std::net::{IpAddr, SocketAddr};
@@ -16,8 +17,8 @@ use super::proxy::{Lanes, Proxy, accept_loop};
 const DESTINATION_TIMEOUT: Duration = Duration::from_secs(5);
 
 impl Proxy {
-    /// Accepts the connections from one end to nodes, for as long as the async runtime lives. `owner_of` returns the
-    /// end that an address belongs to.
+    /// Accepts the connections that `from` opens to nodes and pods, for as long as the async runtime lives. `owner_of`
+    /// returns the node or API server that an address belongs to.
     pub fn gateway(
         self: &Arc<Self>,
         from: End,
@@ -44,7 +45,7 @@ impl Proxy {
     ) -> io::Result<()> {
         let target = tokio::time::timeout(DESTINATION_TIMEOUT, destination(&mut inbound)).await??;
         let to = owner_of(target.ip()).ok_or_else(|| io::Error::other(format!("no node has the address {target}")))?;
-        // There is no link between a node and its own pods.
+        // Traffic between a node and its own pods never leaves the node, so no fault applies to it.
         let lanes = if from == to {
             Lanes { forward: Arc::new(Lane::new()), back: Arc::new(Lane::new()) }
         } else {
@@ -60,7 +61,7 @@ async fn relay(mut inbound: TcpStream, target: SocketAddr, lanes: &Lanes) -> io:
     let relaying = async {
         let outbound = tokio::select! {
             outbound = connect(target, lanes) => outbound?,
-            // A client sends nothing before it is connected, so this only returns if the client has given up.
+            // A client sends nothing more until it is connected, so `peek` returns only if the client has given up.
             gone = inbound.peek(&mut nothing) => return gone.map(drop),
         };
         confirm_connected(&mut inbound).await?;

@@ -1,4 +1,5 @@
-//! Forwards the bytes of one direction of a link, holding, delaying or throttling them as needed.
+//! A lane is one direction of a proxied link between two processes. It forwards the bytes, and holds, delays or
+//! throttles them as the active faults require.
 
 use std::io;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -60,7 +61,7 @@ impl Lane {
         let _ = self.condition.subscribe().wait_for(|condition| passage(condition.passage)).await;
     }
 
-    /// Waits until connections must be reset, and counts this one.
+    /// Waits until a fault requires connections to be reset, and counts the caller's connection as broken.
     pub async fn wait_for_reset(&self) {
         self.until(|passage| passage == Passage::Reset).await;
         self.broken.fetch_add(1, Ordering::Relaxed);

@@ -1,11 +1,17 @@
-//! Links route traffic through one process, `link-proxy`, which can hold, delay or reset each direction independently.
-//! They cover all traffic between a member or client and an API server, between an API server and a node, and between
-//! nodes. No privileges are needed: links reach an API server on another port of its address, and reach nodes and pods
-//! through a gateway that is sent the destination.
+//! Links: the connections within a cluster, routed through one process, `link-proxy`, which can hold, delay or reset
+//! each direction independently.
 //!
-//! `direction` defines the ends and directions of links, and `condition` is the state of a direction. `lane` forwards
-//! the bytes. `proxy` accepts connections and applies the faults, `gateway` accepts connections to nodes, and
-//! `balancer` accepts connections to the shared API server address.
+//! A link connects an API server to a client or to any other process of the cluster, or connects two nodes. No
+//! privileges are needed. To reach an API server, a process connects to another port of that server's address, where
+//! the proxy listens. To reach a node or pod, it connects to the proxy's gateway and sends the destination address
+//! first.
+//!
+//! - `direction` defines the ends and directions of links.
+//! - `condition` combines the faults that affect one direction.
+//! - `lane` forwards the bytes of one direction.
+//! - `proxy` accepts connections to API servers and applies the faults.
+//! - `gateway` accepts connections to nodes.
+//! - `balancer` accepts connections to the address that all API servers share.
 
 mod balancer;
 mod condition;

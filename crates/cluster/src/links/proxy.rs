@@ -1,4 +1,6 @@
-//! Accepts connections and forwards their bytes, subject to the active faults.
+//! The link proxy, which accepts the connections within a cluster and forwards their bytes, subject to the active
+//! faults. A link connects two ends, such as a kubelet and an API server, and has one [`Lane`] for each direction. A
+//! fault's [`Receipt`] counts the traffic that the fault has affected.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
@@ -61,7 +63,8 @@ impl Counters {
         }
     }
 
-    /// Keeps the counters that a fault of this kind changes; the others belong to other faults.
+    /// Keeps only the counters that this kind of fault can change. Changes to the other counters were caused by other
+    /// faults.
     fn of(self, link: &LinkFault) -> Self {
         match link.passage() {
             Passage::Open => Self { delayed: self.delayed, ..Self::default() },
@@ -89,7 +92,8 @@ impl Proxy {
         self.0.lock()
     }
 
-    /// Accepts the connections from one end to an API server, for as long as the async runtime lives.
+    /// Accepts the connections from `direction.from` to the API server at `target`, for as long as the async runtime
+    /// lives.
     pub fn connect(&self, direction: Direction, listen_address: SocketAddr, target: SocketAddr) -> anyhow::Result<()> {
         let mut state = self.state();
         if state.listening.contains(&direction) {
@@ -243,12 +247,13 @@ where
     tokio::spawn(async move {
         loop {
             let Ok((stream, _)) = listener.accept().await else {
-                // The connection is already gone, or there are no free descriptors, which may last a while.
+                // Either the connection is already gone, or the process is out of file descriptors. The latter may last
+                // a while, so wait before trying again.
                 tokio::time::sleep(RETRY_DELAY).await;
                 continue;
             };
             let serving = serve(stream);
-            // Both ends notice a broken connection themselves.
+            // Ignore errors, because both ends notice a broken connection themselves.
             tokio::spawn(async move { drop(serving.await) });
         }
     });

@@ -9,7 +9,7 @@ use rustix::io::Errno;
 pub enum FileError {
     /// The operation would also fail in a real container.
     Os(Errno),
-    /// It is unknown whether the file exists.
+    /// The simulation cannot tell whether the file would exist in a real container.
     Unknown,
 }
 

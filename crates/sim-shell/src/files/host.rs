@@ -1,5 +1,5 @@
-//! Directories on the host. Entries are opened relative to their directory and links are never followed, so a container
-//! cannot escape by changing its files concurrently.
+//! Directories on the host. Entries are opened relative to their directory, and symbolic links are never followed. A
+//! container therefore cannot escape, even by changing its files concurrently.
 
 use std::fs::{File, Metadata};
 use std::os::fd::OwnedFd;
@@ -9,7 +9,7 @@ use std::sync::Arc;
 use rustix::fs::{AtFlags, CWD, Dir, Mode, OFlags, mkdirat, openat, readlinkat, renameat, symlinkat, unlinkat};
 use rustix::io::Errno;
 
-/// The flags that prevent following links and blocking.
+/// The flags that make `open` neither follow a symbolic link nor block.
 const SAFE_FLAGS: OFlags = OFlags::NOFOLLOW.union(OFlags::NONBLOCK).union(OFlags::CLOEXEC);
 /// The mode of new directories.
 const DIR_MODE: Mode = Mode::RWXU.union(Mode::RGRP).union(Mode::XGRP).union(Mode::ROTH).union(Mode::XOTH);

@@ -1,7 +1,7 @@
-//! The files of an image before anything runs in it. The contents of most images are unknown, but all images have the
-//! same standard directories, and some of those are empty. Performs no I/O.
+//! The files of a simulated image before anything runs in it. The real contents of most images are unknown. However,
+//! all images have the same standard directories, and some of those are known to be empty. Performs no I/O.
 
-/// The known contents of an image.
+/// What an image is assumed to contain.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub enum Contents {
     /// Only the standard system files.
@@ -75,8 +75,8 @@ pub fn image_entry(path: &str, contents: Contents) -> ImageEntry {
     }
 }
 
-/// Returns whether an unknown path could plausibly be a directory. In temporary directories, applications create files
-/// but rarely subdirectories.
+/// Returns whether a path whose existence is unknown could plausibly be a directory. This is false inside temporary
+/// directories, where applications create files but rarely subdirectories.
 pub fn may_be_dir(path: &str) -> bool {
     image_entry(path, Contents::Application) != ImageEntry::Missing
 }

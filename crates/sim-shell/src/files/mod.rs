@@ -1,8 +1,9 @@
-//! The file system of a simulated container. No path that the container uses can escape it.
+//! The file system of a simulated container. No path that the container uses can escape this file system.
 //!
-//! `walk` resolves a path one component at a time, and `tree` maps each component to a `host` directory, a volume, or a
-//! directory of the `image`. `reading` and `writing` implement the file operations of commands, within the quota that
-//! `space` enforces.
+//! - `walk` resolves a path one component at a time.
+//! - `tree` maps each component to a directory on the host (`host`), a volume, or a directory of the image (`image`).
+//! - `reading` and `writing` implement the file operations of commands.
+//! - `space` enforces the quota.
 
 mod error;
 mod host;

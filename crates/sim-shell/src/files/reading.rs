@@ -15,7 +15,8 @@ use super::tree::{Location, View};
 use super::walk::{LastLink, Step};
 use crate::value::{Basis, Value};
 
-/// The mode bit that marks a file's content as unknown. This is the sticky bit, which has no meaning on files.
+/// The mode bit that marks a file whose real content the simulation does not know, for example because an unsimulated
+/// command wrote it. This is the sticky bit, which has no meaning on files.
 pub(crate) const ASSUMED_BIT: u32 = 0o1000;
 
 /// The type of a file system entry.
@@ -44,7 +45,7 @@ pub struct Info {
     pub target: String,
     /// The canonical path of a directory.
     pub path: String,
-    /// Whether the content is known.
+    /// Whether the content is known (simulated) or only assumed.
     pub basis: Basis,
 }
 
@@ -53,7 +54,7 @@ pub struct Info {
 pub struct Listing {
     /// The names, sorted.
     pub names: BTreeSet<String>,
-    /// Whether the list is known to be complete.
+    /// Whether the list is known to be complete. If it is only assumed, a real container may have more entries.
     pub basis: Basis,
 }
 

@@ -1,5 +1,5 @@
-//! The quota of each volume and of a container's own files. It is large enough for experiments and too small to fill
-//! the host's disk.
+//! The disk quota of a simulated container. Each volume has its own quota, as do the container's files outside the
+//! volumes. A quota is large enough for experiments and too small to fill the host's disk.
 
 use std::time::{Duration, Instant};
 
@@ -13,8 +13,8 @@ use super::walk::MAX_DEPTH;
 pub const MAX_BYTES: u64 = 16 << 20;
 /// The maximum number of files, directories and links.
 const MAX_FILES: u64 = 10_000;
-/// Free space is measured again after this time, because other containers may also write. A write that does not fit
-/// uses the shorter interval.
+/// Free space is measured again after this time, because other containers may also write. If a write does not fit, the
+/// shorter interval below applies.
 const REMEASURE_INTERVAL: Duration = Duration::from_secs(10);
 const REMEASURE_INTERVAL_WHEN_FULL: Duration = Duration::from_secs(1);
 

@@ -1,4 +1,7 @@
-//! The file tree that a container sees: its volumes at their mount points, and its own files everywhere else.
+//! The file tree that a simulated container sees: its volumes at their mount points, and its own files everywhere else.
+//!
+//! A file is unknown if the simulation cannot tell whether it would exist in a real container. For example, a command
+//! that is not simulated could have created it.
 
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -137,14 +140,16 @@ impl Files {
         })
     }
 
-    /// Records that an unsimulated command has run. From now on, missing files count as unknown.
+    /// Records that an unsimulated command has run. From now on, a file that is not found is reported as unknown
+    /// instead of missing, because that command could have created it.
     pub fn mark_unknown_writes(&self) {
         self.inner.may_have_unknown_files.store(true, Ordering::Relaxed);
         let filled = |mount: &&Mount| !mount.is_read_only && mount.filled_by == FilledBy::Containers;
         for mount in self.bundle().mounts.iter().filter(filled) {
             let mark = unknown_writes_marker(&self.inner.paths.path(&mount.dir));
             if !mark.exists() {
-                // If the marker cannot be written, missing files keep counting as missing.
+                // Ignore errors. Without the marker, files that are not found in this volume are still reported as
+                // missing.
                 drop(mark.parent().map(std::fs::create_dir_all));
                 drop(std::fs::write(mark, ""));
             }
@@ -184,7 +189,7 @@ impl Files {
     /// Returns the existing mounts below a path.
     pub(super) fn mounts_below(&self, at: &str) -> impl Iterator<Item = &Mount> {
         let is_below = move |mount: &&Mount| mount.at.strip_prefix(at).is_some_and(|rest| rest.starts_with('/'));
-        // A pod may have no token.
+        // Skip the service account mount if the pod has no token.
         let exists =
             move |mount: &&Mount| mount.at != SERVICE_ACCOUNT_DIR || self.inner.paths.path(&mount.dir).exists();
         self.bundle().mounts.iter().filter(is_below).filter(exists)
@@ -208,7 +213,7 @@ impl Files {
         create_dirs(&base, &names)
     }
 
-    /// Fails if the mount, or the root file system for `None`, is read-only.
+    /// Fails if the mount with this index is read-only. `None` stands for the root file system.
     pub(super) fn check_writable(&self, mount: Option<usize>) -> Result<(), Errno> {
         let is_read_only = match mount.and_then(|index| self.bundle().mounts.get(index)) {
             Some(mount) => mount.is_read_only,
@@ -329,7 +334,7 @@ impl View<'_> {
         mount.is_some_and(|mount| mount.is_in_memory)
     }
 
-    /// Returns whether a directory may have unknown entries.
+    /// Returns whether a directory may have more entries in a real container than in the simulation.
     pub(super) fn may_have_more(&self, location: &Location) -> bool {
         let inside = format!("{}/?", location.at);
         let is_full =

@@ -20,7 +20,8 @@ pub enum Step<F> {
     Link(String),
     /// The name does not exist.
     Missing,
-    /// The name may or may not exist. The value is the directory to continue with if it is one.
+    /// The name may or may not exist in a real container. The value is the directory in which to continue, in case the
+    /// name is a directory.
     Unknown(F),
 }
 

@@ -1,4 +1,7 @@
-//! File system operations that modify files and directories.
+//! The operations that modify files and directories in a simulated container.
+//!
+//! The content of a file is unknown if a command that is not simulated would have written it. A mode bit on the file
+//! records this.
 
 use std::fs::{File, Permissions};
 use std::io::Write;
@@ -45,7 +48,7 @@ impl FileWriter {
         }
     }
 
-    /// Marks the content of the file as unknown.
+    /// Records that the real content of the file is unknown, because an unsimulated command would have written to it.
     pub(crate) fn mark_unknown(&self) {
         self.set_mode(|mode| mode | ASSUMED_BIT);
     }
@@ -59,7 +62,7 @@ impl FileWriter {
         if let Ok(data) = self.file.metadata()
             && change(data.mode()) != data.mode()
         {
-            // On failure, the content keeps its previous known or unknown state.
+            // Ignore errors. The file then stays marked as known or unknown, as it was before.
             drop(self.file.set_permissions(Permissions::from_mode(change(data.mode()) & 0o7777)));
         }
     }
@@ -82,7 +85,7 @@ impl View<'_> {
         let written = FileWriter { file, files: self.files.clone(), mount, has_failed: AtomicBool::new(false) };
         match (write_mode, &found.step) {
             (WriteMode::Replace, _) => written.set_mode(|mode| mode & !ASSUMED_BIT),
-            // The file may already have had content.
+            // In a real container the file may already exist, so its full content is unknown.
             (WriteMode::Append, Step::Unknown(_)) => written.mark_unknown(),
             (WriteMode::Append, _) => {}
         }

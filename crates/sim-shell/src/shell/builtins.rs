@@ -1,4 +1,6 @@
-//! Shell builtins, and commands that only wait.
+//! Shell builtins, and commands that only wait, such as `sleep`.
+//!
+//! A value or outcome is assumed if it depends on a command that is not simulated, so that its real value is unknown.
 
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
@@ -94,8 +96,8 @@ impl Builtin {
     }
 }
 
-/// Returns whether a word can be part of an `expr` calculation. Before a script runs, `$` represents a value that is
-/// not known yet.
+/// Returns whether a word can be part of an `expr` calculation. A bare `$` is accepted because the static analysis in
+/// `survey` substitutes it for each word whose value is not known yet.
 fn is_expr_token(word: &str) -> bool {
     const OPERATORS: [&str; 14] = ["+", "-", "*", "/", "%", "=", "!=", "<", "<=", ">", ">=", "(", ")", "$"];
     OPERATORS.contains(&word) || word.parse::<i64>().is_ok()
@@ -176,8 +178,8 @@ impl Shell<'_> {
         Outcome::of(i32::from(value == 0))
     }
 
-    /// Returns the outcome of `exit` or `return`. In a branch that depends on an assumption, the outcome is assumed
-    /// too: a script that exits because a file is missing would find that file in a real container.
+    /// Returns the outcome of `exit` or `return`. If the current branch was chosen by an assumed condition, the outcome
+    /// is assumed too, and counts as success. For example, `pgrep x && exit 1` might not exit in a real container.
     fn exit_outcome(&self, code: Option<i32>) -> Outcome {
         let outcome = code.map_or(self.last, |code| Outcome::of(code & 0xff));
         match self.branch {
@@ -250,7 +252,7 @@ impl Shell<'_> {
             let mut outcome = Outcome::of(0);
             for item in std::mem::take(&mut self.background_jobs) {
                 outcome = self.item(&item).await?;
-                // In a long-running container, an unsimulated background command is taken to be the server.
+                // In a long-running container, treat an unsimulated background command as the container's server.
                 if outcome.basis == Basis::Assumed && !self.environment.runs_once {
                     return Err(Unwind::Serve);
                 }

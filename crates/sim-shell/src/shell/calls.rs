@@ -1,4 +1,4 @@
-//! Dispatches a command to a function, a builtin, a tool or another shell.
+//! Dispatches a command to a shell function, a builtin, a simulated tool such as `wget`, or another shell.
 
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
@@ -105,14 +105,15 @@ impl Shell<'_> {
         Ok(outcome)
     }
 
-    /// Returns the outcome of a command that is not simulated.
+    /// Returns the outcome of a command that is not simulated. In general, it is assumed to succeed with unknown
+    /// output.
     pub fn unsimulated(&self, argv: &[Value]) -> Outcome {
         let is_without_input = |input: &Value| input.text.is_empty() && input.basis == Basis::Simulated;
         let texts: Vec<&str> = argv.iter().map(text).collect();
         if is_shell(&texts) {
             return Outcome::of(0);
         }
-        // A filter with empty input produces no output.
+        // If the input is known to be empty, treat the command as a filter, which then produces no output.
         if self.streams.input.as_deref().is_some_and(is_without_input) {
             return Outcome::of(if texts.starts_with(&["jq", "-e"]) { 4 } else { 0 });
         }
@@ -184,7 +185,7 @@ impl Shell<'_> {
     /// Looks up a program, as `command -v` does.
     pub fn which(&self, program: &Value) -> Outcome {
         let name = program.text.as_str();
-        // Some builtins are only recognized with an argument.
+        // Pass a dummy argument, because some builtins, such as `sleep`, are only recognized with one.
         if Builtin::of(&[name, "1"]).is_some() || tools::simulates(&[name]) {
             self.streams.output.print(&format!("/usr/bin/{}\n", base_name(name)));
             return Outcome::of(0);

@@ -1,4 +1,6 @@
 //! Word expansion: variables, `$(…)`, `$((…))` and `{1..9}`.
+//!
+//! A value is assumed if it depends on a command that is not simulated, so that its real text is unknown.
 
 use std::sync::Arc;
 
@@ -19,7 +21,8 @@ use crate::value::{Basis, Outcome, Value, text};
 const MAX_RANGE_LEN: usize = 10_000;
 /// The largest value of `$RANDOM`.
 const MAX_RANDOM: u16 = 32_767;
-/// The maximum length of a value from which a prefix or suffix pattern is removed.
+/// The maximum length of a value from which a prefix or suffix pattern is removed. For a longer value, the result is
+/// only assumed.
 const MAX_TRIM_LEN: usize = 256;
 
 impl Shell<'_> {
@@ -103,7 +106,7 @@ impl Shell<'_> {
             self.substituted = Some(subshell_result(shell.call(&argv).await).unwrap_or(Outcome::ASSUMED));
             return trimmed(&written);
         }
-        // A server in a substitution writes nothing and never exits, so its outcome is assumed.
+        // If the substitution runs a server, it never exits, so there is no real outcome. Use an assumed one.
         self.substituted = Some(subshell_result(shell.list(list).await).unwrap_or(Outcome::ASSUMED));
         trimmed(&written)
     }
@@ -174,7 +177,7 @@ fn trimmed(written: &Mutex<Value>) -> Value {
     value
 }
 
-/// Returns the file of `$(<file)`.
+/// Returns the file name if the list consists only of an input redirection, as in `$(<file)`.
 fn only_file(list: &List) -> Option<&Word> {
     let [Item { first, then, .. }] = list.items.as_slice() else { return None };
     let [Command { kind: CommandKind::Simple(simple), redirects }] = first.commands.as_slice() else { return None };
@@ -191,7 +194,8 @@ fn trim_pattern(value: Value, modifier: Modifier, pattern: &str) -> Value {
         return Value { basis: Basis::Assumed, ..value };
     }
     let mut offsets: Vec<usize> = text.char_indices().map(|(at, _)| at).chain([text.len()]).collect();
-    // In ascending order, the first match is the shortest prefix or the longest suffix.
+    // With the offsets in ascending order, the first match is the shortest prefix or the longest suffix. The other two
+    // modifiers need descending order.
     if matches!(modifier, Modifier::TrimLongestPrefix | Modifier::TrimSuffix) {
         offsets.reverse();
     }

@@ -33,7 +33,8 @@ fn is_pattern(text: &str) -> bool {
     text.contains(['*', '?']) || text.split_once('[').is_some_and(|(_, rest)| rest.contains(']'))
 }
 
-/// Returns the paths that match a pattern, or `None` if unknown files might also match.
+/// Returns the paths that match a pattern. Returns `None` if a real container might have further matching files that
+/// the simulation does not know about.
 fn glob(files: View<'_>, pattern: &str) -> Option<Vec<String>> {
     let root = if pattern.starts_with('/') { "/" } else { "" };
     let mut paths = vec![root.to_owned()];

@@ -31,9 +31,9 @@ const INTERACTIVE_FLAGS: [&str; 5] = ["-i", "-l", "-il", "-li", "--login"];
 
 /// A script and the options that it runs with.
 pub struct Script<'a, T> {
-    /// The script text.
+    /// The script text. In the result of [`script_file`], this is the path of the file instead.
     pub text: &'a str,
-    /// The script's name and arguments.
+    /// The script's name (`$0`), followed by its arguments.
     pub arguments: &'a [T],
     /// Whether the script exits when a command fails (`-e`).
     pub errexit: bool,
@@ -41,7 +41,7 @@ pub struct Script<'a, T> {
     pub pipefail: bool,
 }
 
-/// Whether a line is a shell without a command: `bash`, `/bin/sh -i`.
+/// Returns whether a command line starts a shell without a command, for example `bash` or `/bin/sh -i`.
 pub fn is_shell<T: AsRef<str>>(line: &[T]) -> bool {
     let Some((first, rest)) = line.split_first() else { return false };
     names_shell(first.as_ref()) && rest.iter().all(|flags| INTERACTIVE_FLAGS.contains(&flags.as_ref()))
@@ -57,8 +57,8 @@ pub fn inline_script<T: AsRef<str>>(line: &[T]) -> Option<Script<'_, T>> {
     parse_invocation(line).filter(|(_, is_command)| *is_command).map(|(script, _)| script)
 }
 
-/// Parses `sh FILE`, `. FILE`, or a path that is not a system command. The `text` of the result is the file's path,
-/// which is also the script's name.
+/// Parses a command line that runs a script file: `sh FILE`, `. FILE`, or a path outside the system directories. In the
+/// result, `text` holds the path of the file instead of the script text. That path is also `$0`.
 pub fn script_file<T: AsRef<str>>(line: &[T]) -> Option<Script<'_, T>> {
     if let Some((script, is_command)) = parse_invocation(line) {
         return Some(script).filter(|_| !is_command);
@@ -75,8 +75,8 @@ pub fn is_source(word: &str) -> bool {
     [".", "source"].contains(&word)
 }
 
-/// Parses a shebang line such as `#!/bin/sh -e`. Returns whether it sets `-e`, or `None` if the interpreter is not a
-/// shell.
+/// Parses the shebang line of a script, such as `#!/bin/sh -e`, and returns whether it sets `-e`. Returns `Some(false)`
+/// if there is no shebang line, and `None` if the interpreter is not a shell.
 pub fn parse_shebang(text: &str) -> Option<bool> {
     let Some(rest) = text.strip_prefix("#!") else { return Some(false) };
     let mut words = rest.lines().next().unwrap_or_default().split_whitespace();
@@ -125,7 +125,7 @@ pub fn parse_timeout<T: AsRef<str>>(line: &[T]) -> Option<(&str, &[T])> {
     if base_name(first.as_ref()) != "timeout" {
         return None;
     }
-    // An older form passes the duration as an option.
+    // Older versions take the duration as an option: `timeout -t 60 …`.
     let rest = match rest.split_first() {
         Some((option, rest)) if option.as_ref() == "-t" => rest,
         _ => after_options(rest),

@@ -3,8 +3,8 @@
 use super::syntax::{Modifier, Part, Piece, Variable, Word};
 use crate::variables::{REMATCH, rematch_name};
 
-/// The maximum nesting depth of commands and words. A real shell has no limit, but real scripts need about a tenth of
-/// this.
+/// The maximum nesting depth of commands and words. A real shell has no limit, but real scripts reach only about a
+/// tenth of this depth.
 const MAX_DEPTH: usize = 48;
 
 /// The characters that may have a special meaning.
@@ -32,7 +32,8 @@ pub struct Lexer<'a> {
     text: &'a str,
     at: usize,
     depth: usize,
-    /// The start of the next line, after the here-documents of the current line.
+    /// If the current line has here-documents, the position after the last of them. Reading continues there when the
+    /// line ends.
     next_line: Option<usize>,
 }
 
@@ -136,7 +137,8 @@ impl<'a> Lexer<'a> {
     pub fn skip_lines(&mut self) {
         self.skip_blanks();
         while self.take("\n") {
-            // A quoted string may already have advanced past that position.
+            // Skip the here-documents of this line. A multi-line quoted string may already have moved past them, so
+            // never move backwards.
             self.at = self.next_line.take().unwrap_or(0).max(self.at);
             self.skip_blanks();
         }
@@ -346,7 +348,8 @@ impl<'a> Lexer<'a> {
         let mut name = self.parameter()?;
         if self.take("[") {
             let index = self.until("]")?;
-            // All other arrays are simulated as one space-separated string.
+            // Only `BASH_REMATCH` supports indexing. Any other array is simulated as one space-separated string, and
+            // the index is ignored.
             if name == REMATCH {
                 name = rematch_name(index);
             }

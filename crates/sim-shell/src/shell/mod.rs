@@ -1,8 +1,8 @@
 //! A simulated shell that runs container scripts, using the commands in `tools`.
 //!
-//! `parser` parses a script, `runner` runs it, and `survey` determines in advance which parts are not simulated. An
-//! unsimulated command does nothing, and its result is assumed to be the one that the script expects: the command
-//! succeeds, a file has been written, or a comparison is true.
+//! `parser` parses a script, and `runner` runs it. `survey` determines in advance which parts are not simulated. An
+//! unsimulated command does nothing, and its result is assumed to be the one that the script expects. For example, the
+//! command succeeds, a file has been written, or a comparison is true.
 
 mod arithmetic;
 mod builtins;

@@ -99,7 +99,7 @@ impl Lexer<'_> {
         Some(Command { kind, redirects })
     }
 
-    /// Reads a compound command, if there is one.
+    /// Reads a compound command. Returns `Some(None)` if no compound command follows, and `None` on a syntax error.
     fn compound(&mut self) -> Option<Option<CommandKind>> {
         let kind = if self.take("((") {
             CommandKind::Arithmetic(self.word(WordContext::Arithmetic)?)
@@ -289,7 +289,7 @@ impl Lexer<'_> {
         }
     }
 
-    /// Reads a redirection, if there is one.
+    /// Reads a redirection. Returns `Some(None)` if no redirection follows, and `None` on a syntax error.
     fn redirect(&mut self) -> Option<Option<Redirect>> {
         let number = self.descriptor();
         let Some(operator) = REDIRECTS.into_iter().find(|operator| self.take(operator)) else { return Some(None) };

@@ -13,7 +13,7 @@ use crate::tools::ports;
 use crate::value::{Basis, Outcome, Value};
 
 impl Shell<'_> {
-    /// Applies redirections. Returns the outcome of the command if one fails.
+    /// Applies redirections. If a redirection fails, returns the failure as the outcome of the command.
     pub async fn redirect(&mut self, redirects: &[Redirect]) -> Option<Outcome> {
         for Redirect { channel, target } in redirects {
             let sink = match target {
@@ -70,7 +70,7 @@ impl Shell<'_> {
             _ => {}
         }
         if file.basis == Basis::Assumed {
-            // The path is unknown, so any file may be written.
+            // The path comes from an unsimulated command and is unknown, so any file may be written.
             self.environment.files.mark_unknown_writes();
             return Ok(Some(Sink::Discard));
         }

@@ -1,4 +1,6 @@
-//! Runs scripts.
+//! Runs scripts in the simulated shell.
+//!
+//! A value or outcome is assumed if it depends on a command that is not simulated, so that its real value is unknown.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -23,7 +25,7 @@ use crate::variables::Variables;
 /// also counts as an iteration.
 const UNTHROTTLED_ITERATIONS: u64 = 1_000;
 const THROTTLE_DELAY: Duration = Duration::from_millis(10);
-/// The maximum number of background commands. Further ones never run.
+/// The maximum number of pending background commands. Any further background commands never run.
 const MAX_BACKGROUND_JOBS: usize = 16;
 
 /// The result of running a command line.
@@ -31,7 +33,7 @@ const MAX_BACKGROUND_JOBS: usize = 16;
 pub enum RunResult {
     /// The command exited.
     Exited(Outcome),
-    /// The command continues as a server.
+    /// The command started a server, so it never exits. The runtime simulates the server in its place.
     Serves,
 }
 
@@ -46,7 +48,7 @@ pub enum Unwind {
     Break(usize),
     /// `continue` with the nth enclosing loop.
     Continue(usize),
-    /// The script has become a server.
+    /// The script has started a server, which never exits.
     Serve,
 }
 
@@ -80,7 +82,7 @@ impl<'a> Session<'a> {
         self.shell.environment
     }
 
-    /// Runs a line and returns its exit code, as `Err` if the line exits the shell.
+    /// Runs a line and returns its exit code. The code is returned as `Err` if the line exits the shell.
     pub async fn line(&mut self, text: &str, streams: Streams) -> Result<i32, i32> {
         let Some(list) = parse(text) else { return Ok(2) };
         // Reset the state, because the previous line may have been interrupted.
@@ -261,7 +263,7 @@ impl<'a> Shell<'a> {
             self.variables.set(name, value);
         }
         if argv.is_empty() {
-            // The outcome of an assignment is that of its last `$(…)`.
+            // The outcome of an assignment is the outcome of its last `$(…)`.
             return Ok(self.substituted.take().unwrap_or(Outcome::of(0)));
         }
         let outcome = self.call(&argv).await;
@@ -298,7 +300,8 @@ impl<'a> Shell<'a> {
     async fn while_loop(&mut self, until: Until, condition: &List, body: &List) -> Flow {
         loop {
             let outcome = self.condition(condition).await?;
-            // An assumed condition never changes, so the loop would never end.
+            // Leave the loop if its condition is only assumed. Such a condition never changes, so the loop would never
+            // end.
             if outcome.basis == Basis::Assumed || outcome.succeeded() == (until == Until::Success) {
                 return Ok(Outcome::of(0));
             }
@@ -393,8 +396,8 @@ mod tests {
     use super::*;
     use crate::fakes;
 
-    /// Runs a script. Returns its exit code, its basis, its duration in tenths of a second, and its output, or `None`
-    /// if it still runs after a day.
+    /// Runs a script. Returns its exit code, whether that code is simulated or assumed, its duration in tenths of a
+    /// second, and its output. Returns `None` if the script still runs after a day.
     async fn run_script(text: &str) -> Option<(i32, Basis, u128, String)> {
         let environment = fakes::environment();
         let log = Arc::new(fakes::RecordedLog::default());

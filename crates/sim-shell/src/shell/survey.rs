@@ -1,4 +1,5 @@
-//! Static analysis of a command before it runs: which parts are not simulated, and whether it handles signals.
+//! Static analysis of a command before it runs. It finds the parts that are not simulated, and whether the command
+//! handles signals.
 
 use std::collections::BTreeSet;
 
@@ -18,7 +19,7 @@ pub struct Survey {
     pub unsimulated: Option<String>,
     /// Whether a command name is only known at run time, as in `exec "$@"`.
     pub is_dynamic: bool,
-    /// Whether the script has a `trap`. Without one, a shell running as PID 1 ignores SIGTERM.
+    /// Whether the script has a `trap`. Without a `trap`, a shell running as PID 1 ignores SIGTERM.
     pub traps: bool,
 }
 
@@ -38,7 +39,7 @@ pub fn survey(line: &[String], is_described: &dyn Fn(&str) -> bool, read: &dyn F
 struct Surveyor<'a> {
     found: Survey,
     functions: BTreeSet<String>,
-    /// The script files already visited, because they may refer to each other.
+    /// The script files that were already visited. This prevents endless recursion when they refer to each other.
     files: BTreeSet<String>,
     is_described: &'a dyn Fn(&str) -> bool,
     read: &'a dyn Fn(&str) -> Option<String>,
@@ -72,7 +73,8 @@ impl Surveyor<'_> {
         }
     }
 
-    /// Analyzes the script file that a command runs. Returns whether there is one.
+    /// Analyzes the script file that a command runs. Returns whether the command runs a shell script whose content is
+    /// known.
     fn file(&mut self, argv: &[String]) -> bool {
         let Some(script) = script_file(argv) else { return false };
         if self.files.contains(script.text) {

@@ -119,7 +119,8 @@ fn slice(bytes: &[u8], start: u64, len: u64) -> Option<&[u8]> {
     bytes.get(usize::try_from(start).ok()?..)?.get(..usize::try_from(len).ok()?)
 }
 
-/// Translates an error of the `tar` crate. Its errors differ only in their text.
+/// Translates an error of the `tar` crate into the BusyBox message. That crate's errors can only be told apart by their
+/// text.
 fn busybox_message(error: &io::Error) -> &'static str {
     let text = error.to_string();
     if text.contains("checksum mismatch") || text.contains("when getting cksum") {

@@ -93,7 +93,7 @@ pub fn run(call: &Call<'_>) -> Outcome {
     outcome
 }
 
-/// The end of the input to print.
+/// Which end of the input to print: the start for `head`, or the end for `tail`.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum End {
     First,
@@ -102,7 +102,7 @@ enum End {
 
 /// Returns the first or last lines or bytes of the input.
 fn part(call: &Call<'_>, options: &Options<'_>, content: &str, end: End) -> String {
-    // An older form passes the count as an option.
+    // In the older form, the count is itself the option, as in `head -5`.
     let old = call.arguments().iter().find_map(|word| word.text.strip_prefix('-')?.parse().ok());
     let by_bytes = options.get(&["c", "bytes"]);
     let number = by_bytes.or_else(|| options.get(&["n", "lines"]));
@@ -164,7 +164,7 @@ pub async fn follow(call: &Call<'_>) -> Infallible {
             let Ok(value) = call.read(file) else { continue };
             let new = match *printed {
                 None => part(call, &options, &value.text, End::Last),
-                // The file was truncated.
+                // The file was truncated, so print it from the start.
                 Some(before) if before > value.text.len() => value.text.clone(),
                 Some(before) => value.text.get(before..).unwrap_or_default().to_owned(),
             };

@@ -126,7 +126,7 @@ impl Client {
                 call.print("PONG\n")
             }
             Kind::MysqlAdmin if options.operands.contains(&"ping") => call.print("mysqld is alive\n"),
-            // The database is reachable, but its content is unknown.
+            // The database is reachable, but its data is not simulated, so the output of the query is unknown.
             _ => call.streams.output.mark_unknown(),
         }
         Outcome::of(0)

@@ -9,7 +9,8 @@ pub const NAME: &str = "dd";
 
 /// The default block size.
 const DEFAULT_BLOCK_SIZE: usize = 512;
-/// The maximum number of bytes read from `/dev/zero`. It exceeds the file system quota.
+/// The maximum number of bytes read from `/dev/zero`. It exceeds the file system quota, so that an unlimited copy fails
+/// with "No space left on device".
 const MAX_ZEROS: usize = 17 << 20;
 
 /// Returns whether `dd` is simulated with these arguments. Only copies from and to the start of a file are simulated.
@@ -72,7 +73,7 @@ fn write(call: &Call<'_>, path: Option<&str>, value: &Value) -> Result<(), Strin
     if file.has_failed() { Err("dd: error writing: No space left on device".to_owned()) } else { Ok(()) }
 }
 
-/// Reads a number of bytes: `1`, `4k`, `1M`.
+/// Parses a number of bytes, such as `1`, `4k` or `1M`.
 fn size(text: &str) -> Option<usize> {
     let digits = text.trim_end_matches(|ch: char| !ch.is_ascii_digit());
     let factor = match text.strip_prefix(digits)? {

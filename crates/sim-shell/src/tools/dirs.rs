@@ -53,7 +53,7 @@ impl Call<'_> {
         for path in paths {
             match act(path) {
                 Ok(()) => {}
-                // The path may be a file of the image, so assume success.
+                // The simulation does not know whether the path exists, but the real image may have it. Assume success.
                 Err((FileError::Unknown, _)) => outcome.basis = Basis::Assumed,
                 Err((_, message)) => outcome = self.fail(1, &message),
             }
@@ -93,7 +93,7 @@ fn ls(call: &Call<'_>, options: &Options<'_>) -> Outcome {
         }
     }
     let has_titles = paths.len() > 1 || options.has(&["R"]);
-    // Use the list as a stack.
+    // Reverse the list, because it is used as a stack.
     dirs.reverse();
     let mut is_first = paths.len() == dirs.len();
     while let Some(dir) = dirs.pop() {

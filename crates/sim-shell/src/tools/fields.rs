@@ -62,8 +62,8 @@ pub fn run(call: &Call<'_>) -> Outcome {
 }
 
 impl FieldSelection<'_> {
-    /// Returns the selected fields of a line. `cut` joins them with the separator, and prints a line without a
-    /// separator unchanged.
+    /// Returns the selected fields of a line. `cut` joins the fields with the separator. If a line does not contain the
+    /// separator, `cut` prints it unchanged.
     fn select(&self, line: &str, is_cut: bool) -> String {
         let fields: Vec<&str> = match self.separator {
             Some(delimiter) if is_cut && !line.contains(delimiter) => return line.to_owned(),

@@ -74,7 +74,8 @@ pub async fn fetch(call: &Call<'_>, method: &str, url: &str, seconds: Option<&st
         let request = Request::builder().method(method).uri(path).header("host", target.to_string());
         match send_request(stream, request.header("user-agent", call.name())).await {
             Some(response) => FetchResult::Response(response),
-            // API servers use TLS, which is not simulated here, so a successful connection counts as success.
+            // The server accepted the connection but speaks TLS, as API servers do. TLS is not simulated here, so
+            // assume that the request succeeds.
             None if url.starts_with("https") => FetchResult::Outside,
             None => FetchResult::Broken,
         }
@@ -189,7 +190,8 @@ fn print_curl_result(call: &Call<'_>, options: &Options<'_>, url: &str, fetched:
     call.fail(code, &if code == 0 || is_silent { String::new() } else { format!("curl: ({code}) {message}") })
 }
 
-/// Writes a response body to a file. `None` means that the body is unknown. The error is the message to print.
+/// Writes a response body to a file. `body` is `None` if the request was not simulated, so the body is unknown. The
+/// error is the message to print.
 fn save(call: &Call<'_>, file: &str, body: Option<&str>) -> Result<(), String> {
     if file == "/dev/null" {
         return Ok(());

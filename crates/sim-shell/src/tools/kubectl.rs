@@ -1,5 +1,5 @@
 //! `kubectl wait --for=condition=…` and the `k8s-wait-for` image, which init containers use to wait for a Job. Both
-//! query an API server with the pod's token, so they only see what its service account may see.
+//! query an API server with the pod's token, so they see only what the pod's service account may see.
 
 use std::time::Duration;
 
@@ -21,7 +21,7 @@ use crate::value::{Basis, Outcome};
 const SERVICE_ACCOUNT_DIR: &str = "/var/run/secrets/kubernetes.io/serviceaccount";
 /// The Service of the API servers.
 const API_SERVER: (&str, u16) = ("kubernetes.default.svc", 443);
-/// The poll interval, in cluster time.
+/// The poll interval, in milliseconds of cluster time.
 const POLL_INTERVAL_MILLIS: u64 = 1_000;
 /// The timeout of a request to an API server.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);

@@ -48,7 +48,8 @@ pub fn run(call: &Call<'_>) -> Outcome {
                     "host" => call.print(&format!("{fqdn} has address {address}\n")),
                     "getent" => call.print(&format!("{address:<15} {fqdn}\n")),
                     "dig" => call.print(&format!("{address}\n")),
-                    // In clusters where a Service IP responds to ping, it only does so if it has endpoints.
+                    // This is `ping`. In real clusters where a Service IP responds to ping at all, it does so only if
+                    // the Service has endpoints.
                     _ => {
                         let responds = call.environment.network.has_endpoints(*address).unwrap_or(true);
                         let (received, lost) = if responds { (1, 0) } else { (0, 100) };
@@ -70,7 +71,8 @@ fn record(call: &Call<'_>, host: &str) -> Option<Outcome> {
         call.print(&call.environment.network.name_of(&address).map_or_else(String::new, |name| format!("{name}.\n")));
         return Some(Outcome::of(0));
     }
-    // An SRV name such as `_http._tcp.web`. Port names are not known here.
+    // Handle an SRV name such as `_http._tcp.web`. Port names are not known here, so only check that the Service
+    // exists.
     let service: Vec<&str> = host.split('.').skip_while(|label| label.starts_with('_')).collect();
     let exists = || !matches!(call.environment.network.look_up(&service.join(".")), Lookup::Missing);
     host.starts_with('_').then(|| if exists() { call.assume() } else { Outcome::of(0) })

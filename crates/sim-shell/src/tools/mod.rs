@@ -1,4 +1,6 @@
 //! The simulated commands: text, file and network tools.
+//!
+//! A value is assumed if it depends on a command that is not simulated, so that its real text is unknown.
 
 mod archive;
 pub(crate) mod contents;
@@ -89,7 +91,8 @@ pub fn base_name(word: &str) -> &str {
     word.rsplit('/').next().unwrap_or(word)
 }
 
-/// Returns the base name of a system program, or `None` if its path is outside the system directories.
+/// Returns the name of a program that is given without a directory or in a system directory such as `/usr/bin`. Returns
+/// `None` for any other path.
 pub(crate) fn system_name(word: &str) -> Option<&str> {
     let (dir, name) = word.rsplit_once('/').unwrap_or(("", word));
     ["", "/bin", "/usr/bin", "/sbin", "/usr/sbin", "/usr/local/bin"].contains(&dir).then_some(name)

@@ -1,4 +1,4 @@
-//! agnhost's `mounttest`, which the Kubernetes e2e tests use to inspect volumes.
+//! The `mounttest` subcommand of agnhost, the Kubernetes test image. The e2e tests use it to inspect volumes.
 
 use super::Call;
 use super::dirs::format_mode;
@@ -10,7 +10,7 @@ pub const NAME: &str = "mounttest";
 
 /// The content of new files.
 const CONTENT: &str = "mount-tester new file\n";
-/// The poll interval for a file, and the default total retry time in seconds.
+/// The interval at which a file is polled. The next constant is how long polling continues by default.
 const POLL_INTERVAL_MILLIS: u64 = 2_000;
 const DEFAULT_RETRY_SECONDS: u64 = 180;
 

@@ -75,7 +75,8 @@ fn copy(call: &Call<'_>, path: &str, new: &str, is_recursive: bool) -> Result<()
     let info = match files.info(path, if is_recursive { LastLink::NoFollow } else { LastLink::Follow }) {
         Ok(info) => info,
         Err(FileError::Unknown) => {
-            // The content of an image file is unknown.
+            // The source may be a file of the real image, whose content is unknown. Create the copy and mark its
+            // content as unknown.
             files
                 .write(new, WriteMode::Replace)
                 .map_err(with_message(format!("cp: can't create '{new}'")))?
@@ -111,7 +112,7 @@ fn copy(call: &Call<'_>, path: &str, new: &str, is_recursive: bool) -> Result<()
             if file.has_failed() {
                 return Err(with_message("cp: write error".to_owned())(Errno::NOSPC.into()));
             }
-            // Nothing in the simulation depends on the mode being preserved.
+            // Ignore errors, because nothing in the simulation depends on the mode being preserved.
             files.set_mode(new, info.mode).ok();
             Ok(())
         }

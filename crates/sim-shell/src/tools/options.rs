@@ -11,8 +11,9 @@ pub struct Options<'a> {
 }
 
 impl<'a> Options<'a> {
-    /// Parses the arguments of a command. `value_options` lists the options that take a value, without dashes. A
-    /// trailing `?`, as in `p?`, marks an optional value, which must be attached to the option.
+    /// Parses the arguments of a command. `value_options` lists the options that take a value, separated by spaces and
+    /// without dashes. A trailing `?`, as in `p?`, means that the value is optional and must be attached to the option,
+    /// as in `-psecret`.
     pub fn read<T: AsRef<str>>(args: &'a [T], value_options: &str) -> Self {
         let takes_value = |name: &str| value_options.split(' ').any(|value_options| value_options == name);
         let mut options = Self::default();

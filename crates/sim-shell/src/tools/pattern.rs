@@ -1,6 +1,6 @@
 //! Shell patterns, as in `case` and `[[ … ]]`: `*`, `?` and `[…]`.
 
-/// Longer strings and patterns are compared literally.
+/// If a string or pattern is longer than this, the two are compared literally.
 const MAX_LEN: usize = 2_048;
 
 /// Returns whether `text` matches `pattern`.
@@ -12,7 +12,8 @@ pub fn matches(pattern: &str, text: &str) -> bool {
     let text: Vec<char> = text.chars().collect();
     let mut pattern = pattern.as_slice();
     let mut text = text.as_slice();
-    // The backtracking point: the pattern after the last `*`, and the text that the `*` has not consumed.
+    // The point to backtrack to, as a pair: the rest of the pattern after the most recent `*`, and the part of the text
+    // that this `*` has not consumed yet.
     let mut star: Option<(&[char], &[char])> = None;
     loop {
         match (pattern.split_first(), text.split_first()) {

@@ -61,7 +61,7 @@ async fn exchange_data(call: &Call<'_>, mut stream: TcpStream, seconds: Option<&
         stream.take(MAX_RESPONSE_BYTES).read_to_end(&mut response).await
     };
     let limit = seconds.and_then(duration::millis).filter(|limit| *limit > 0).unwrap_or(DEFAULT_TIMEOUT_MILLIS);
-    // Many servers keep the connection open after responding.
+    // Ignore a timeout, because many servers keep the connection open after responding.
     drop(tokio::time::timeout(call.environment.real_duration(limit), exchange).await);
     let response = Value::of_bytes(&response).text;
     if is_realistic(&response) {
@@ -72,7 +72,7 @@ async fn exchange_data(call: &Call<'_>, mut stream: TcpStream, seconds: Option<&
 }
 
 /// Returns whether a response is what the real server would send. Simulated servers only speak HTTP, and reject other
-/// protocols with an empty 400 response.
+/// protocols with an empty 400 response. A real database, for example, would not respond that way.
 fn is_realistic(response: &str) -> bool {
     let is_rejection = response.starts_with("HTTP/1.1 400") && !response.to_ascii_lowercase().contains("content-type");
     !response.is_empty() && !is_rejection

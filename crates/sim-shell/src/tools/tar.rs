@@ -9,7 +9,7 @@ use crate::value::{Basis, Outcome, Value, bytes_of, text};
 /// The options that take a value.
 const VALUE_OPTIONS: &str = "f C b T X directory exclude file";
 
-/// Returns the arguments with a dash added to the first one, where `tar` allows omitting it.
+/// Returns the arguments with a leading dash on the first one. `tar` allows omitting that dash, as in `tar cf`.
 fn dashed<T: AsRef<str>>(arguments: &[T]) -> Vec<String> {
     let mut args: Vec<String> = arguments.iter().map(|word| text(word).to_owned()).collect();
     if let Some(first) = args.first_mut().filter(|first| !first.starts_with('-')) {
@@ -44,7 +44,7 @@ pub fn run(call: &Call<'_>) -> Outcome {
     let archive = match call.read(file) {
         Ok(value) if value.basis == Basis::Simulated => value,
         Ok(_) | Err(FileError::Unknown) => {
-            // An unknown archive could contain any file.
+            // The content of the archive is unknown, so unpacking it could write any file.
             call.environment.files.mark_unknown_writes();
             return call.assume();
         }

@@ -15,8 +15,8 @@ impl Target {
         Self { host: host.filter(|host| !host.is_empty()).unwrap_or("localhost").to_owned(), port }
     }
 
-    /// Parses `db`, `db:5432` or `scheme://user:password@db:5432/path`. Of a comma-separated list, only the first entry
-    /// is used.
+    /// Parses `db`, `db:5432` or `scheme://user:password@db:5432/path`. If the text is a comma-separated list, only the
+    /// first entry is used.
     pub fn read(text: &str, default_port: u16) -> Self {
         let (scheme, rest) = text.split_once("://").unwrap_or(("", text));
         let authority = rest.split(['/', '?', ',']).next().unwrap_or(rest);

@@ -10,7 +10,7 @@ use crate::value::{Basis, Outcome, Value};
 /// The names of this command.
 pub const NAMES: &[&str] = &["[", "[[", "test"];
 
-/// The maximum length of a regular expression and of the text that it searches.
+/// The maximum lengths of a regular expression and of the text that it searches, in that order.
 const MAX_LENGTHS: (usize, usize) = (1 << 10, 1 << 16);
 /// The maximum number of `=~` capture groups that a script can read.
 const MAX_CAPTURES: usize = 10;
@@ -36,8 +36,9 @@ pub fn run(call: &Call<'_>) -> Outcome {
     if any.code == 2 { call.fail(2, "sh: bad number") } else { any }
 }
 
-/// Evaluates one comparison. If an operand is unknown, the result is the one that scripts usually wait for: a file
-/// exists, a string is not empty, or a number has been reached.
+/// Evaluates one comparison. An operand is unknown if it comes from a command that is not simulated. The result is then
+/// assumed to be the one that scripts usually wait for: a file exists, a string is not empty, or a number has been
+/// reached.
 fn compare(args: &[&Value], has_patterns: bool, file_test: &dyn Fn(&str, &str) -> Outcome) -> Outcome {
     let is_known = args.iter().all(|word| word.basis == Basis::Simulated);
     let is_same = |left: &str, right: &str| if has_patterns { matches(right, left) } else { left == right };
@@ -79,8 +80,9 @@ fn assumed(is_true: bool) -> Outcome {
     Outcome { basis: Basis::Assumed, ..known(is_true) }
 }
 
-/// Evaluates a file test such as `-f`. A file that may exist is assumed to exist. `-d` is more careful, because
-/// `kubectl cp` uses it to check whether its target is a directory.
+/// Evaluates a file test such as `-f`. If the simulation does not know whether a file exists, it is assumed to exist.
+/// For `-d`, this is assumed only where a directory is plausible, because `kubectl cp` uses `-d` to check whether its
+/// target is a directory.
 fn test_file(call: &Call<'_>, operator: &str, path: &str) -> Outcome {
     let last = if matches!(operator, "-L" | "-h") { LastLink::NoFollow } else { LastLink::Follow };
     match call.files().info(path, last) {

@@ -123,7 +123,7 @@ fn format_printf(arguments: &[&str]) -> String {
         text.push_str(parts.next().unwrap_or_default());
         while let Some(part) = parts.next() {
             if part.is_empty() {
-                // `%%`
+                // `%%` prints a percent sign.
                 text.push('%');
                 text.push_str(parts.next().unwrap_or_default());
                 continue;
@@ -140,7 +140,8 @@ fn format_printf(arguments: &[&str]) -> String {
     }
 }
 
-/// Prints the current time, which advances at the speed of cluster time.
+/// Prints the current time. The container's clock advances at the speed of cluster time, which may be faster than real
+/// time.
 fn date(call: &Call<'_>, format: Option<&str>) {
     let real = call.environment.started_at.elapsed();
     let scaled = call.environment.age();
@@ -198,8 +199,8 @@ fn grep(call: &Call<'_>) -> Outcome {
     if problem.succeeded() { Outcome::of(i32::from(!has_found)) } else { Outcome::of(2) }
 }
 
-/// Converts a basic regular expression, in which `+` and similar characters are only special after a backslash, to an
-/// extended one.
+/// Converts a basic regular expression to an extended one. In a basic expression, `+` and similar characters are
+/// special only after a backslash.
 fn extended(basic: &str) -> String {
     let mut extended = String::new();
     let mut chars = basic.chars();

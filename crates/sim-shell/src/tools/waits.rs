@@ -31,7 +31,7 @@ pub struct Wait<'a, T> {
     /// The timeout. 0 means no timeout.
     limit: &'a str,
     is_quiet: bool,
-    /// Whether the command runs only if the wait succeeds.
+    /// Whether the command runs only if the wait succeeds. Otherwise it also runs after a timeout.
     pub is_strict: bool,
     /// The command that runs afterwards.
     pub command: &'a [T],
@@ -89,7 +89,7 @@ fn dockerize<T: AsRef<str>>(args: &[T]) -> Wait<'_, T> {
     Wait { program: Program::Dockerize, targets, limit, is_quiet: false, is_strict: true, command: rest }
 }
 
-/// Waits for the targets. The caller runs the command.
+/// Waits for the targets. The caller then runs `wait.command`.
 pub async fn run<T>(wait: &Wait<'_, T>, call: &Call<'_>) -> Outcome {
     let name = call.name();
     let report = |message: String| {

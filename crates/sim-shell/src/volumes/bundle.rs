@@ -1,5 +1,6 @@
-//! The description of a container's mounts that the runtime needs (the bundle, in OCI terms). The kubelet writes it,
-//! and the runtime reads it when the container's files are first used. A container without volumes has no bundle.
+//! The bundle of a container (an OCI term): a file that describes the container's mounts to the runtime. The kubelet
+//! writes the bundle, and the runtime reads it when the container's files are first used. A container without volumes
+//! has no bundle.
 
 use std::io;
 use std::path::Path;
@@ -56,7 +57,8 @@ pub enum FilledBy {
     Containers,
     /// Only the kubelet.
     Kubelet,
-    /// Unknown writers as well, as for a `hostPath` or NFS volume.
+    /// The containers, and also writers outside the simulation, as for a `hostPath` or NFS volume. The volume may
+    /// therefore have unknown files.
     Others,
 }
 

@@ -37,7 +37,7 @@ impl DataPaths {
         self.path(&format!("attached/{}", safe_component(node)))
     }
 
-    /// Returns the path of a container's bundle.
+    /// Returns the path of a container's bundle, the file that describes its mounts.
     pub fn bundle(&self, uid: &str, container: &str) -> PathBuf {
         self.pod(uid).join(format!("{}.json", safe_component(container)))
     }
@@ -53,7 +53,8 @@ pub fn pod_volume_dir(uid: &str, volume: &str) -> String {
     format!("pods/{}/volumes/{}", safe_component(uid), safe_component(volume))
 }
 
-/// Returns the directory with the `subPath` copy that was made when the container started.
+/// Returns the directory for a container's `subPath` mount. It holds a copy of the files, made when the container
+/// started.
 pub fn sub_path_dir(uid: &str, container: &str, mount: usize) -> String {
     format!("pods/{}/parts/{}-{mount}", safe_component(uid), safe_component(container))
 }
@@ -79,8 +80,8 @@ pub(crate) fn unknown_writes_marker(dir: &Path) -> PathBuf {
     dir.with_file_name(format!(".{name}.open"))
 }
 
-/// Makes a name safe to use as one path component. API servers only accept such names, but this code does not rely on
-/// that.
+/// Makes a name safe to use as one path component. API servers accept only names that are already safe, but this code
+/// does not rely on that.
 pub fn safe_component(name: &str) -> String {
     if matches!(name, "" | "." | "..") { "_".to_owned() } else { name.replace(['/', '\0'], "_") }
 }

@@ -10,7 +10,8 @@ use tokio::net::TcpStream;
 use super::loss_log::LossLog;
 use crate::node_link::NodeLink;
 
-/// Returns the link of the node that owns an address, if that node can be partitioned individually.
+/// Returns the simulated network link of the node that owns an address. Only the nodes of a multi-node kubelet have
+/// such links.
 pub type LinkLookup = Arc<dyn Fn(IpAddr) -> Option<NodeLink> + Send + Sync>;
 
 /// Connects to pods.
@@ -25,7 +26,7 @@ pub struct Dialer {
 }
 
 impl Dialer {
-    /// Connects to a pod, waiting first until the link to its node is up.
+    /// Connects to a pod. If the pod's node is partitioned, waits until the partition is healed.
     pub async fn connect(&self, pod: SocketAddr) -> io::Result<TcpStream> {
         if let Some(link) = (self.links)(pod.ip()) {
             link.wait_until_up().await;

@@ -1,5 +1,5 @@
-//! Records which pod lost a request and why: each Service connection that a pod did not respond to, and the output of
-//! real programs.
+//! Logs from which the cause of a lost request can be found. One log records each Service connection that a pod did not
+//! respond to. The other records the output of real programs.
 
 use std::fs::{File, OpenOptions};
 use std::io::Write;
@@ -52,7 +52,7 @@ impl LossLog {
         }
     }
 
-    /// Records a line of output from, or about, a container's program.
+    /// Records a line that a container's program printed, or a note about the program such as its exit code.
     pub fn record_output(&self, container: &cri::Container, line: &str) {
         if let Some(LogFiles { programs, .. }) = self.0.as_deref() {
             let cri::Container { pod_name, pod_ip, name, .. } = container;

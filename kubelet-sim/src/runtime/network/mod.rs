@@ -45,7 +45,8 @@ pub struct Network {
     services: Services,
     dialer: Dialer,
     pod: PodIdentity,
-    /// The port of the container's server if no port was specified. Connections to any port of the pod fall back to it.
+    /// The port of the container's server, if neither the image nor the container specifies a port. When a connection
+    /// to another port of this pod fails, it is retried on this port.
     fallback_port: Option<u16>,
 }
 
@@ -55,7 +56,7 @@ impl Network {
         Self { services, dialer, pod, fallback_port: None }
     }
 
-    /// Sets the port to which connections to any other port of the pod fall back.
+    /// Sets the port on which failed connections to this pod are retried.
     pub fn with_fallback_port(self, port: Option<u16>) -> Self {
         Self { fallback_port: port, ..self }
     }
@@ -79,8 +80,8 @@ impl Network {
         services.ports.iter().flat_map(|port| &port.frontends).any(|frontend| frontend.address == text)
     }
 
-    /// Returns the resolved address and the address of the pod that receives the connection, or the outcome of the
-    /// attempt if there is no such pod.
+    /// Returns the address that `host` resolves to, and the address of the pod that receives the connection. If there
+    /// is no such pod, returns the outcome of the connection attempt as the error.
     fn route(&self, host: &str, port: u16) -> Result<(SocketAddr, SocketAddr), Connection> {
         let addresses = match self.look_up(host) {
             Lookup::Found(_, addresses) => addresses,
@@ -122,7 +123,7 @@ impl Network {
     }
 }
 
-/// The operations that the sandbox network proxy uses.
+/// The operations for the network proxy of a sandbox, which carries the traffic of real programs.
 impl Network {
     /// Returns the dialer for connections to pods.
     pub const fn dialer(&self) -> &Dialer {
@@ -142,18 +143,20 @@ impl Network {
         let Some(mut pods) = self.backends(transport, address) else {
             return Some(address).filter(is_in_node_network).into_iter().collect();
         };
-        // API servers are in the Service network, even if the nodes use a separate network.
+        // Also keep backends in the Service's own /16. API servers have their addresses there, even if the nodes use a
+        // separate network.
         pods.retain(|pod| is_in_node_network(pod) || share_prefix(pod.ip(), address.ip(), 16));
         pods
     }
 
-    /// Returns whether an address is in the node network. Clusters with very many nodes use a wider prefix.
+    /// Returns whether an address is in the network of nodes and pods. That network is a /16, or a /11 in clusters with
+    /// very many nodes.
     pub fn is_in_node_network(&self, address: Ipv4Addr) -> bool {
         let is_wide = matches!(address.octets(), [127, 128..=255, _, _]);
         share_prefix(address.into(), self.pod.address, if is_wide { 11 } else { 16 })
     }
 
-    /// Runs `work`, pausing it whenever the link of this pod's node or of `other`'s node is cut.
+    /// Runs `work`, pausing it whenever this pod's node or the node that owns `other` is partitioned.
     pub async fn run_while_connected<T>(&self, other: IpAddr, work: impl Future<Output = T>) -> T {
         match [self.pod.address, other].map(&*self.dialer.links) {
             [Some(own), Some(theirs)] => own.run_while_up(theirs.run_while_up(work)).await,
@@ -162,7 +165,7 @@ impl Network {
         }
     }
 
-    /// Returns whether the link of this pod's node or of `other`'s node is cut.
+    /// Returns whether this pod's node or the node that owns `other` is partitioned.
     pub fn is_cut_from(&self, other: IpAddr) -> bool {
         [self.pod.address, other].into_iter().filter_map(&*self.dialer.links).any(|link| link.is_cut())
     }

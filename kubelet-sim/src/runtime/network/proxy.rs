@@ -1,6 +1,6 @@
-//! The Service data plane, which forwards each connection to one of the Service's backends. The backend is random, or
-//! fixed per client with `sessionAffinity: ClientIP`. As with kube-proxy, the connection fails if the backend refuses
-//! it; only `--retry-backends` tries the next backend.
+//! The Service data plane, which forwards each connection to one of the Service's backends. The backend is chosen at
+//! random, unless `sessionAffinity: ClientIP` fixes it for each client. As with kube-proxy, the connection fails if
+//! that backend refuses it. With `--retry-backends`, the proxy tries the next backend instead.
 
 use std::cmp::Reverse;
 use std::collections::HashMap;
@@ -28,9 +28,9 @@ const SOLE_BACKEND_TIMEOUT: Duration = Duration::from_secs(30);
 /// How many backends are tried for a connection.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Retries {
-    /// One, as kube-proxy does.
+    /// Try only one backend, as kube-proxy does.
     None,
-    /// One after the other, until one accepts.
+    /// Try the backends one after the other, until one accepts.
     EachBackend,
 }
 
@@ -45,7 +45,8 @@ struct Table {
 
 impl Table {
     /// Returns the backends in the order in which to try them for a client. With affinity, each client has its own
-    /// order. It is the same on every node, and changes for few clients when backends come and go (rendezvous hashing).
+    /// order, which is the same on every node. When a backend is added or removed, most clients keep their first choice
+    /// (rendezvous hashing).
     fn order(&self, client: IpAddr) -> Vec<SocketAddr> {
         let mut order = self.backends.clone();
         if self.client_affinity {
@@ -115,7 +116,7 @@ impl Proxy {
     }
 }
 
-/// Listens with `SO_REUSEPORT`: every node listens on the addresses of every service.
+/// Listens with `SO_REUSEPORT`, because every node listens on the addresses of every Service.
 fn listen(address: SocketAddr) -> std::io::Result<TcpListener> {
     let socket = TcpSocket::new_v4()?;
     socket.set_reuseaddr(true)?;
@@ -124,7 +125,8 @@ fn listen(address: SocketAddr) -> std::io::Result<TcpListener> {
     socket.listen(BACKLOG)
 }
 
-/// Listens on an address. If its port is privileged, listens on the substitute port instead and also returns a warning.
+/// Listens on an address. If this user may not bind the port, listens on an unprivileged substitute port instead and
+/// also returns a warning.
 fn listen_or_substitute(address: SocketAddr) -> std::io::Result<(TcpListener, Option<String>)> {
     match (listen(address), fallback(address)) {
         (Ok(listener), _) => Ok((listener, None)),
@@ -136,7 +138,8 @@ fn listen_or_substitute(address: SocketAddr) -> std::io::Result<(TcpListener, Op
 }
 
 async fn accept(listener: TcpListener, backends: Backends, dialer: Dialer, retries: Retries) {
-    // A node port is at the address of its node.
+    // If the listener is a node port, its address belongs to a node. A partition of that node must pause the
+    // connections.
     let node_link = listener.local_addr().ok().and_then(|address| (dialer.links)(address.ip()));
     loop {
         if let Ok((client, from)) = listener.accept().await {

@@ -17,7 +17,7 @@ pub enum Confinement {
 }
 
 impl Confinement {
-    /// Returns the message of the pod's event.
+    /// Returns the message of the pod event that tells the user how the program is confined.
     pub fn describe(&self) -> String {
         match self {
             Self::Namespaces => "The program is confined by namespaces: it sees system directories, the files of its \

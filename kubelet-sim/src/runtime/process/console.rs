@@ -20,12 +20,12 @@ use tokio::sync::{Mutex, broadcast, mpsc, watch};
 const CHUNK_SIZE: usize = 16 << 10;
 /// The number of chunks that an attached client may lag behind. A program is never blocked by a slow client.
 const MAX_LAG_CHUNKS: usize = 64;
-/// Stop reading a stream that is silent for this long after its command has exited. Only a leftover background process
-/// keeps it open.
+/// After a command has exited, stop reading its output once the stream has been silent for this long. The stream can
+/// only still be open because of a leftover background process.
 const IDLE_TIMEOUT: Duration = Duration::from_millis(200);
 const TERMINAL_SIZE: Winsize = Winsize { ws_row: 24, ws_col: 80, ws_xpixel: 0, ws_ypixel: 0 };
 
-/// An output stream, and the constructor for its chunks.
+/// An output stream, paired with the function that wraps its bytes as a stdout or stderr chunk.
 type Output = (fn(Bytes) -> Chunk, Receiver);
 
 /// The runtime's ends of a program's standard streams.
@@ -44,7 +44,7 @@ pub struct Console {
 }
 
 impl Streams {
-    /// Opens the streams. Returns the runtime's ends and the program's three ends.
+    /// Opens the streams. Returns the runtime's ends, and the program's standard input, output and error.
     pub fn open(has_input: bool, is_terminal: bool) -> io::Result<(Self, [OwnedFd; 3])> {
         let reader =
             |end: OwnedFd| rustix::io::ioctl_fionbio(&end, true).map(|()| Receiver::from_owned_fd_unchecked(end));
@@ -87,7 +87,7 @@ impl Streams {
                 };
                 let read = tokio::select! { biased; read = next(&mut stream) => read, () = silent => None };
                 let Some(bytes) = read else { return };
-                // If the client has disconnected, the command is about to be dropped.
+                // Ignore the error. If the client has disconnected, the command is about to be killed anyway.
                 drop(output.send(wrap(bytes)).await);
             }
         });
@@ -136,7 +136,7 @@ impl Console {
             let mut partial = Vec::new();
             while let Some(bytes) = next(&mut stream).await {
                 split_lines(&mut partial, &bytes, &mut |line| log(line));
-                // Usually no client is attached.
+                // Sending fails when no client is attached, which is the usual case.
                 drop(self.output.send(wrap(bytes)));
             }
             if !partial.is_empty() {

@@ -24,7 +24,8 @@ use crate::runtime::termination_message::MAX_MESSAGE_BYTES;
 
 /// The name of the termination message file in the container's private directory.
 const MESSAGE_FILE: &str = "termination-log";
-/// The size of `/dev/shm` (as in containerd), and the default and maximum size of a memory-backed volume.
+/// The size of `/dev/shm`, as in containerd. The next two constants are the default and the maximum size of a
+/// memory-backed volume.
 const SHM_BYTES: u64 = 64 << 20;
 const DEFAULT_TMPFS_BYTES: u64 = 256 << 20;
 const MAX_TMPFS_BYTES: u64 = 1 << 30;
@@ -89,8 +90,8 @@ impl LaunchPlan {
             fs::create_dir_all(&temporary)?;
             let directories = [("HOME", &root), ("POD_ROOT", &root), ("TMPDIR", &temporary)];
             variables.extend(directories.map(|(name, path)| (name.to_owned(), path.display().to_string())));
-            // Do not make the whole private directory writable: the program could replace its termination message with
-            // a link, which the runtime would follow.
+            // Do not make the whole private directory writable: the program could replace its termination message file
+            // with a symbolic link, which the runtime would follow.
             let writable = vec![root.clone(), temporary];
             writable_dirs.extend(writable.clone());
             let isolation = if *confinement == Confinement::Unconfined {
@@ -117,8 +118,10 @@ impl LaunchPlan {
 }
 
 /// Returns the command line. As in Kubernetes, `command` replaces the entry point and its arguments, and `args`
-/// replaces the arguments. A command with the same file name as the program refers to the program, whatever its path in
-/// the real image.
+/// replaces only the arguments.
+///
+/// A `command` with the same file name as the host program runs that program. For example, `/app/web` in a manifest
+/// runs `/home/me/web`.
 fn command_line(program: &ResolvedProcess, request: &cri::StartContainerRequest) -> Vec<String> {
     let Some((first, rest)) = request.command.split_first() else {
         return [&program.command[..], if request.args.is_empty() { &program.args } else { &request.args }].concat();
@@ -152,7 +155,8 @@ fn default_variables(
     all.into_iter().chain(terminal).map(|(name, value)| (name.to_owned(), value)).collect()
 }
 
-/// Returns the mounts of a container: the standard ones, followed by its own volumes, which may hide them.
+/// Returns the mounts of a container: the standard mounts, followed by the container's volumes. A volume may be mounted
+/// over a standard mount.
 fn volumes(spec: &ProcessSpec, bundle: &Bundle, private_dir: &Path) -> io::Result<Vec<Volume>> {
     let paths = &spec.paths;
     let uid = &spec.request.pod_uid;
@@ -164,7 +168,8 @@ fn volumes(spec: &ProcessSpec, bundle: &Bundle, private_dir: &Path) -> io::Resul
         Volume { is_read_only: true, ..volume_at(paths.path(&service_account_dir(uid)), SERVICE_ACCOUNT_DIR) };
     all.extend([message, account].into_iter().filter(|volume| !volume.mount_path.is_empty() && volume.dir.exists()));
     for mount in &bundle.mounts {
-        // A small volume is also kept in memory, so its size limit can be enforced.
+        // A volume with a small size limit is kept in memory even if it does not ask for that, because tmpfs can
+        // enforce the limit.
         let memory = match (mount.is_in_memory && mount.filled_by == FilledBy::Containers, mount.bytes) {
             (true, bytes) => Some(bytes.map_or(DEFAULT_TMPFS_BYTES, |bytes| bytes.min(MAX_TMPFS_BYTES))),
             (false, bytes) => bytes.filter(|bytes| *bytes <= DEFAULT_TMPFS_BYTES),
@@ -184,7 +189,8 @@ fn volumes(spec: &ProcessSpec, bundle: &Bundle, private_dir: &Path) -> io::Resul
     Ok(all)
 }
 
-/// Returns a volume with the real path of its mounted part, so that a `subPath` that is a link stays inside the volume.
+/// Returns a copy of `volume` whose `dir` is the real path of the mounted file or directory. A `subPath` that is a
+/// symbolic link is resolved within the volume, so it cannot escape.
 fn resolve_links(volume: &Volume) -> io::Result<Volume> {
     let part = open_volume(volume)
         .map_err(|error| io::Error::other(format!("opening the volume at {}: {error}", volume.mount_path)))?;
@@ -200,7 +206,7 @@ fn link_volumes(root: &Path, mut volumes: Vec<Volume>) -> io::Result<()> {
     volumes.sort_by_key(|volume| std::cmp::Reverse(volume.mount_path.len()));
     for volume in volumes {
         let at = root.join(volume.mount_path.trim_start_matches('/'));
-        // Joining an empty path would add a slash, which the path of a file must not have.
+        // Joining an empty path would add a trailing slash, which is invalid if the volume is a single file.
         let from = if volume.sub_path.is_empty() { volume.dir } else { volume.dir.join(&volume.sub_path) };
         if !at.exists() {
             [at.parent(), Some(from.as_path()).filter(|from| !from.exists())]
@@ -213,7 +219,7 @@ fn link_volumes(root: &Path, mut volumes: Vec<Volume>) -> io::Result<()> {
     Ok(())
 }
 
-/// Reads the end of the termination message in a container's private directory.
+/// Reads the termination message from a container's private directory. Only the end of a long message is returned.
 pub fn message(private_dir: &Path) -> io::Result<String> {
     let mut file = File::open(private_dir.join(MESSAGE_FILE))?;
     let mut bytes = Vec::new();

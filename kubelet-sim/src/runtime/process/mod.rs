@@ -1,8 +1,13 @@
 //! Containers that run a real program.
 //!
-//! `launch_plan` decides what to start and with which files. `supervisor` starts it with the strongest `confinement`
-//! that Linux allows. `console` handles the standard streams, and `monitor` tracks the container's resource usage.
-//! `net_proxy` connects a sandbox to the cluster network. The sandbox itself is implemented in [`squall_sandbox`].
+//! - `launch_plan` decides which command to start and which files the program sees.
+//! - `supervisor` starts the program, with the strongest confinement that Linux allows. `confinement` lists the
+//!   options.
+//! - `console` handles the standard streams.
+//! - `monitor` tracks the container's resource usage.
+//! - `net_proxy` connects a pod's sandbox to the cluster network.
+//!
+//! The sandbox itself is implemented in [`squall_sandbox`].
 
 mod confinement;
 mod console;
@@ -50,7 +55,7 @@ pub struct ProcessSpec {
     pub id: String,
     /// The program to run.
     pub program: ResolvedProcess,
-    /// The project of the cluster.
+    /// The project directory, in which the user created the cluster.
     pub project: Arc<Project>,
     /// The network of the pod.
     pub network: Network,
@@ -99,7 +104,8 @@ pub fn start(supervisors: &LazySupervisor, spec: &ProcessSpec) -> io::Result<Run
     let child =
         supervisor.launch(&plan.launch, child_ends, sandbox.as_deref(), target.map(|(_, other)| &*other.pidfd))?;
     let warnings = vec![supervisor.confinement.describe()];
-    // Without namespaces to join, exec commands, probes and hooks apply the same restrictions again.
+    // In a sandbox, exec commands, probes and hooks join the container's namespaces. Without a sandbox, each of them is
+    // restricted in the same way as the main process.
     let isolation = if sandbox.is_some() { Isolation::ExistingContainer } else { plan.launch.isolation };
     let exec_template = Launch { args: Vec::new(), isolation, ..plan.launch };
     let console = Console::new(&mut streams, &settings);
@@ -194,14 +200,14 @@ impl Process {
         match starting.await.map_err(io::Error::other).flatten() {
             Ok((mut child, streams)) => streams.relay(stdin, output, child.wait()).await,
             Err(error) => {
-                // The client may have disconnected.
+                // Ignore the error, because the client may have disconnected.
                 drop(output.send(Chunk::Stderr(format!("{error}\n").into())).await);
                 NOT_STARTED_EXIT_CODE
             }
         }
     }
 
-    /// Returns the end of the termination message, and removes the container's private files.
+    /// Returns the termination message, truncated to its last bytes, and removes the container's private files.
     pub fn take_message(&self) -> String {
         let message = launch_plan::message(&self.private_dir).unwrap_or_default();
         // If this fails, the files are removed with their pod.

@@ -1,5 +1,6 @@
-//! Monitors the resource usage of a real container and detects when it exceeds a limit. This polls instead of using a
-//! cgroup, which would need privileges that most users lack and would leak when its owner is killed.
+//! Monitors the resource usage of a real container and detects when it exceeds a limit. This polls `/proc` instead of
+//! using a cgroup. A cgroup would need privileges that most users lack, and would be left behind if the runtime were
+//! killed.
 
 use std::fs;
 use std::os::unix::fs::MetadataExt;
@@ -10,7 +11,8 @@ use tokio::time::{Instant, sleep};
 
 use crate::runtime::usage::Meter;
 
-/// The poll intervals for the processes of a container with and without a memory limit, and for its directories.
+/// How often the processes of a container with a memory limit are polled. The next two constants are the intervals for
+/// a container without a limit, and for its directories on disk.
 const POLL_INTERVAL_WITH_LIMIT: Duration = Duration::from_millis(250);
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 const DISK_POLL_INTERVAL: Duration = Duration::from_secs(2);
@@ -35,7 +37,7 @@ pub struct Limits {
 pub enum LimitExceeded {
     /// The container exceeded its memory limit.
     Memory,
-    /// The container exceeded a limit that applies to all containers.
+    /// The container exceeded a fixed limit that applies to all containers. The string describes the limit.
     Global(&'static str),
 }
 
@@ -56,8 +58,8 @@ pub async fn until_exceeded(pid: i32, limits: &Limits, meter: &Meter) -> LimitEx
             meter.add(time.saturating_sub(counted), Instant::now());
             meter.set_memory(memory);
             counted = counted.max(time);
-            // Forked processes share most of their pages. Measuring the exact share is slow, so only do it when the
-            // estimate exceeds the limit.
+            // Forked processes share most of their pages, so `memory` overestimates. Measuring the exact share is slow,
+            // so only do it when the estimate exceeds the limit.
             let exact = || {
                 sum(all.iter().map(|dir| {
                     let rollup = text(dir, "smaps_rollup");
@@ -139,7 +141,8 @@ struct ProcessUsage {
 
 impl ProcessUsage {
     fn read(stat: &str, status: &str) -> Self {
-        // The name is in parentheses and may contain any character. Times are in hundredths of a second.
+        // In `stat`, the process name is in parentheses and may contain any character. Times are in hundredths of a
+        // second.
         let fields = stat.rsplit_once(") ").unwrap_or_default().1.split(' ');
         let ticks = sum(fields.skip(11).take(4).filter_map(|field| field.parse().ok()));
         let of = |name| bytes(status, name);
@@ -150,7 +153,7 @@ impl ProcessUsage {
     }
 }
 
-/// Reads a line such as `RssAnon:   12 kB`.
+/// Returns the number of bytes in the line that starts with `name`, such as `RssAnon:   12 kB`.
 fn bytes(text: &str, name: &str) -> u64 {
     let number = text.lines().find_map(|line| line.strip_prefix(name)?.split_whitespace().next()?.parse::<u64>().ok());
     number.unwrap_or(0).saturating_mul(1_024)

@@ -1,5 +1,6 @@
-//! The runtime's client for the sandbox supervisor. The supervisor is started with the first real container, so other
-//! clusters do not pay for it. All operations block, except waiting for an exit.
+//! The runtime's client for the sandbox supervisor, the process that creates sandboxes and starts real programs. The
+//! supervisor is started with the first real container, so a cluster without real programs has none. All operations
+//! block, except waiting for an exit.
 
 use std::io;
 use std::net::{IpAddr, Ipv4Addr, Shutdown};
@@ -59,7 +60,7 @@ pub struct Child {
 }
 
 impl LazySupervisor {
-    /// Creates the slot without starting a supervisor. Returns `None` if process images are disabled.
+    /// Creates the handle without starting a supervisor. Returns `None` if `process:` images are disabled.
     pub fn new(mode: ProcessImages) -> Option<Self> {
         (mode != ProcessImages::Off).then(|| Self { mode, current: Mutex::default() })
     }
@@ -122,7 +123,8 @@ impl Supervisor {
         Ok(supervisor)
     }
 
-    /// Creates an empty container as a test, because a host may allow only some of the required steps.
+    /// Checks that namespaces work by creating an empty container, because a host may allow only some of the required
+    /// steps.
     fn check_namespaces(self) -> io::Result<Self> {
         let spec =
             SandboxSpec { address: Ipv4Addr::new(127, 64, 0, 2), host_name: "trial".to_owned(), sysctls: Vec::new() };

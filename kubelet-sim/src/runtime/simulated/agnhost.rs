@@ -1,5 +1,5 @@
-//! The dynamic behavior of simulated agnhost servers: handling non-HTTP clients, serving admission reviews, and dialing
-//! other pods.
+//! The dynamic behavior of simulated servers that imitate agnhost, the Kubernetes test image: handling non-HTTP
+//! clients, serving admission reviews, and dialing other pods.
 
 use std::future::pending;
 use std::time::Duration;
@@ -29,7 +29,7 @@ const NOT_HTTP: &[u8] =
 const HANDSHAKE: u8 = 0x16;
 /// The maximum size of a review request.
 const MAX_REVIEW_BYTES: usize = 4 << 20;
-/// The maximum number of tries in one `/dial` request, and the timeout of each.
+/// The maximum number of tries in one `/dial` request. The next constant is the timeout of each try.
 const MAX_TRIES: usize = 100;
 const DIAL_TIMEOUT: Duration = Duration::from_secs(5);
 

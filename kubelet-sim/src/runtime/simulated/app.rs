@@ -158,8 +158,9 @@ async fn run_command(
         () = terminated => return Some(Exit::with(0)),
     };
     match result {
-        // A command that is not simulated is treated as a server, unless the container runs to completion. Even then,
-        // the image's `exitAfter` may delay the exit.
+        // `Assumed` means that the command is not simulated. Treat such a command as a server, unless the container is
+        // expected to run to completion. If the image has `exitAfter`, keep running as a server in any case, so that
+        // the container exits after that time.
         RunResult::Exited(outcome) if outcome.basis == Basis::Assumed => {
             let ends = environment.runs_once && image.exit_after.is_none();
             ends.then_some(Exit::with(outcome.code))
@@ -200,7 +201,7 @@ impl App {
         }
     }
 
-    /// Waits for the start time, then serves forever. Returns only if listening fails.
+    /// Waits for the image's `startTime`, then serves forever. Returns only if listening fails.
     async fn serve(
         self: Arc<Self>,
         server: &Server,
@@ -239,7 +240,8 @@ impl App {
         from: SocketAddr,
         control: watch::Receiver<Control>,
     ) {
-        // agnhost's behavior towards non-HTTP clients is known, so it is simulated too.
+        // For agnhost (the Kubernetes test image), also simulate the behavior towards TLS and non-HTTP clients. Other
+        // servers always expect HTTP.
         let protocol =
             if self.site == Site::Image { ClientProtocol::Http } else { agnhost::detect_protocol(&stream).await };
         match protocol {
@@ -309,8 +311,8 @@ impl App {
         builder.body(Full::new(Bytes::from(body))).unwrap_or_default()
     }
 
-    /// Serves until no request has arrived for a while, because some may still be in flight. Probes do not count,
-    /// because they continue until the container exits.
+    /// Serves until no request has arrived for a while, because requests may still be on their way. Probes do not count
+    /// as requests, because they continue until the container exits.
     async fn drain(&self) {
         let drain_start = Instant::now();
         loop {

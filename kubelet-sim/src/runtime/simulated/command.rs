@@ -80,7 +80,8 @@ impl Command {
         }
     }
 
-    /// Applies the image's predefined result for a command, whether or not the command is wrapped in a shell.
+    /// If the image catalog has a predefined result for a command, prints its output and returns its exit code. The
+    /// command may be wrapped in `sh -c`.
     async fn run_predefined(&self, args: &[String], environment: &Environment) -> Option<i32> {
         let predefined = environment
             .predefined_result(&args.join(" "))

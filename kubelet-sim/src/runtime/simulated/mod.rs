@@ -1,8 +1,9 @@
 //! Simulated containers: how they start, and how commands run in them.
 //!
-//! `program` chooses what a container runs. `app` is the HTTP server of an image, and `site` computes its responses.
-//! `agnhost` and `reviews` imitate the test image of Kubernetes. `command` runs scripts and interactive shells with
-//! [`squall_sim_shell`], and `terminal` edits their input lines.
+//! - `program` chooses what a container runs.
+//! - `app` is the HTTP server of an image, and `site` computes the server's responses.
+//! - `agnhost` and `reviews` imitate agnhost, the test image of Kubernetes.
+//! - `command` runs scripts and interactive shells with [`squall_sim_shell`], and `terminal` edits their input lines.
 
 mod agnhost;
 pub mod app;
@@ -73,7 +74,8 @@ impl Simulated {
         let declared = request.ports.first().and_then(|port| u16::try_from(*port).ok());
         let fallback_port = image.port.is_none().then(|| declared.unwrap_or(Image::DEFAULT_PORT));
         if matches!(&chosen.program, Program::Server(server) if server.site == Site::Image) {
-            // A real server could write any file. Only the files of agnhost are fully known.
+            // A real server could write any file, so the container may have files that the simulation does not know
+            // about. This does not apply to agnhost, whose behavior is fully simulated.
             files.mark_unknown_writes();
         }
         let image = Arc::new(image);
@@ -159,8 +161,8 @@ fn warnings(
         .collect()
 }
 
-/// Returns a warning for each port that is served on a substitute port. `if_taken` describes the consequence of a port
-/// that is in use.
+/// Returns a warning for each port that the container cannot bind as declared, because the port is privileged or in
+/// use. `if_taken` describes the consequence of a port that is in use.
 pub fn port_warnings(ip: IpAddr, ports: &[u16], if_taken: &str) -> impl Iterator<Item = String> {
     ports.iter().filter_map(move |port| {
         let address = SocketAddr::new(ip, *port);

@@ -1,4 +1,5 @@
-//! The agnhost webhooks that the Kubernetes e2e tests use for admission and conversion. Performs no I/O.
+//! Simulates the admission and conversion webhooks of agnhost, the image that the Kubernetes e2e tests use. Performs no
+//! I/O.
 
 use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
@@ -8,7 +9,7 @@ use serde_json::{Value, json};
 pub const SLOW_PATH: &str = "/always-allow-delay-5s";
 pub const DELAY_MILLIS: u64 = 5_000;
 
-/// The label and data key with which a test selects the webhook's behavior.
+/// The key, in labels or in `data`, with which a test selects the webhook's behavior.
 const TEST_KEY: &str = "webhook-e2e-test";
 
 /// The decision on an admission request.

@@ -8,7 +8,8 @@ use squall_sim_shell::value::readable;
 
 use crate::catalog::{HttpResponse, Image};
 
-/// The behavior of a simulated server.
+/// The kind of a simulated server, which determines its responses. Most variants are subcommands of agnhost, the
+/// Kubernetes test image.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Site {
     /// Responds as the image's catalog entry describes.
@@ -28,9 +29,9 @@ pub enum Site {
 /// The inputs that determine a response.
 #[derive(Clone, Copy)]
 pub struct Request<'a> {
-    /// The path without its query: `/healthz`.
+    /// The path without its query, for example `/healthz`.
     pub path: &'a str,
-    /// The query: `msg=hi`.
+    /// The query, for example `msg=hi`.
     pub query: &'a str,
     /// The zero-based sequence number of the request.
     pub number: u64,
@@ -40,9 +41,9 @@ pub struct Request<'a> {
     pub pod: &'a str,
     /// Whether the request is a probe.
     pub is_probe: bool,
-    /// A service that the image's probes need and that has no endpoint.
+    /// A Service that has no endpoints although the image lists it in `probesNeed`, if any.
     pub missing: Option<&'a str>,
-    /// How long the container has run, in the cluster's time.
+    /// How long the container has run, in cluster time, which may run faster than real time.
     pub age: Duration,
     /// The files of the container.
     pub files: &'a Files,
@@ -93,7 +94,7 @@ impl Site {
             Self::Files => match request.files.seen_from("/").read(request.path) {
                 Ok(value) => page(200, readable(&value.text).into_owned()),
                 Err(FileError::Os(Errno::NOENT | Errno::NOTDIR)) => page(404, "404 page not found\n".to_owned()),
-                // A directory, or a file of the image.
+                // The path is a directory, or an image file whose content is not simulated.
                 Err(_) => page(200, String::new()),
             },
             Self::Liveness if request.path == "/healthz" && request.age > HEALTHY_PERIOD => {

@@ -1,5 +1,5 @@
-//! UDP relaying. For each UDP port of a program, the proxy binds the same port at the pod's address and forwards
-//! datagrams in both directions.
+//! Relays UDP between a sandbox and the cluster network. For each UDP port of a sandboxed program, the proxy binds the
+//! same port at the pod's address on the host, and forwards datagrams in both directions.
 
 use std::collections::{BTreeSet, HashMap};
 use std::net::{SocketAddr, SocketAddrV4};
@@ -19,7 +19,8 @@ use crate::environment::NAME_SERVER;
 /// The maximum number of destinations remembered per port.
 const MAX_ROUTES: usize = 1_024;
 
-/// Maps each destination of a program to the chosen pod and the address at which that pod is bound.
+/// Maps each address that a program sends to onto a pair: the pod that was chosen for it, and the host address at which
+/// that pod's socket is bound.
 type Routes = Arc<Mutex<HashMap<SocketAddrV4, (SocketAddr, SocketAddr)>>>;
 
 /// The UDP ports of a sandbox.
@@ -62,8 +63,8 @@ impl Datagrams {
         }
     }
 
-    /// Returns the destination of a datagram. As with kube-proxy, the same pod is used while it remains an endpoint of
-    /// the Service.
+    /// Returns the address to forward a datagram to. As with kube-proxy, the same pod is used while it remains an
+    /// endpoint of the Service.
     fn route(&self, routes: &Routes, destination: SocketAddrV4) -> Option<SocketAddr> {
         let external = self.shared.aliases.lock().resolve(*destination.ip());
         if let Some(client) = external {
@@ -108,7 +109,8 @@ async fn read(shared: Arc<Shared>, socket: Arc<UdpSocket>, routes: Routes, port:
         let Ok((_, SocketAddr::V4(from))) = socket.try_recv_buf_from(&mut data) else { continue };
         let destination =
             routes.lock().iter().find(|(_, (_, at))| *at == from.into()).map(|(destination, _)| *destination);
-        // A sender outside the cluster can only be replied to through an alias.
+        // A sender outside the cluster appears under an alias address, so that the program's reply can be routed back
+        // to it.
         let alias = || SocketAddrV4::new(shared.aliases.lock().alias_for(from), from.port());
         let source = destination
             .or_else(|| Some(from).filter(|_| shared.network.is_in_node_network(*from.ip())))

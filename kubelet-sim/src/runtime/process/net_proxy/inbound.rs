@@ -1,5 +1,6 @@
-//! Inbound connections to programs. The proxy listens at the pod's address only while a program listens in the sandbox,
-//! so earlier connections are refused. Linux has no notification for new listeners, so the proxy polls.
+//! Inbound connections to sandboxed programs. The proxy listens at the pod's address only while a program listens in
+//! the sandbox, so a client that connects too early is refused. Linux has no notification for new listeners, so the
+//! proxy polls.
 
 use std::collections::hash_map::Entry;
 use std::collections::{BTreeSet, HashMap};
@@ -35,7 +36,8 @@ pub async fn mirror(shared: Arc<Shared>, sock_diag: OwnedFd, datagrams: Arc<Data
     let mut since = Instant::now();
     let (connections, mut arrived) = mpsc::channel(1);
     let forwarder = shared.clone();
-    // Connections outlive their listener, as they do for a program that is draining.
+    // Relay connections in a separate task, so that they outlive their listener. A draining program closes its listener
+    // but finishes its connections.
     tasks.spawn(async move {
         let mut relays = JoinSet::new();
         while let Some((client, port)) = arrived.recv().await {
@@ -76,8 +78,8 @@ fn ports(shared: &Shared, sock_diag: &OwnedFd, transport: Transport) -> BTreeSet
     public.map(|at| at.port()).collect::<BTreeSet<_>>().into_iter().take(MAX_PORTS).collect()
 }
 
-/// Listens on a port at the pod's address. This fails if a host process uses the port; a pod event reports that, and
-/// the next poll tries again.
+/// Listens on a port at the pod's address. Returns `None` if a host process uses the port. A pod event reports that
+/// conflict, and the next poll tries again.
 fn listen(shared: &Shared, port: u16) -> Option<TcpListener> {
     let address = SocketAddr::from((shared.address, port));
     let socket = bind_socket(address).ok()?;
@@ -88,9 +90,9 @@ fn listen(shared: &Shared, port: u16) -> Option<TcpListener> {
 async fn accept(listener: TcpListener, port: u16, connections: mpsc::Sender<(TcpStream, u16)>) {
     loop {
         match listener.accept().await {
-            // The receiver is only dropped together with this task.
+            // Sending cannot fail, because the receiver is dropped only together with this task.
             Ok((client, _)) => drop(connections.send((client, port)).await),
-            // Too many files are open.
+            // Accepting fails when too many files are open. Wait before trying again.
             Err(_) => tokio::time::sleep(POLL_INTERVAL_BOUNDS.1).await,
         }
     }

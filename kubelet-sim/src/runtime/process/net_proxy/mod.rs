@@ -1,9 +1,11 @@
 //! The sandbox network proxy, which connects a sandbox's network to the cluster network on the host's loopback
 //! interface. Real and simulated programs can therefore reach each other, and the same faults affect both.
 //!
-//! `inbound` listens at the pod's address on every port that its programs listen on. `outbound` opens connections on
-//! their behalf, `datagrams` relays UDP in both directions, and `name_server` responds to their DNS queries. `packet`
-//! parses and builds packets.
+//! - `inbound` listens at the pod's address on the host, on every port that the pod's programs listen on.
+//! - `outbound` opens TCP connections on behalf of those programs.
+//! - `datagrams` relays UDP in both directions.
+//! - `name_server` responds to the programs' DNS queries.
+//! - `packet` parses and builds packets.
 
 mod datagrams;
 mod inbound;
@@ -32,8 +34,8 @@ use datagrams::Datagrams;
 use outbound::Outbound;
 use packet::Packet;
 
-/// The first alias address. Inside a sandbox, aliases represent external peers. RFC 2544 reserves this range, so no
-/// real host uses it.
+/// The first alias address. An alias is the address under which a peer outside the sandbox appears inside the sandbox.
+/// RFC 2544 reserves this range, so no real host uses it.
 const ALIAS_BASE: Ipv4Addr = Ipv4Addr::new(198, 18, 0, 0);
 
 /// Opens a batch of TCP sockets in a sandbox. The call blocks.
@@ -102,7 +104,7 @@ struct CaptureSocket(Option<UdpSocket>);
 
 impl Drop for CaptureSocket {
     fn drop(&mut self) {
-        // Closing the socket blocks in the kernel for several milliseconds.
+        // Close the socket on a blocking thread, because closing blocks in the kernel for several milliseconds.
         if let Some((socket, runtime)) = self.0.take().zip(tokio::runtime::Handle::try_current().ok()) {
             runtime.spawn_blocking(move || drop(socket));
         }
@@ -117,7 +119,7 @@ async fn handle_outgoing(
     datagrams: Arc<Datagrams>,
 ) {
     let Some(outgoing) = &outgoing.0 else { return };
-    // The buffer's pages are only touched if a pod sends that much at once.
+    // This large buffer is cheap, because its pages use memory only if a pod sends that much at once.
     let mut bytes = Vec::with_capacity(1 << 16);
     loop {
         bytes.clear();
@@ -140,8 +142,9 @@ impl Shared {
     }
 }
 
-/// Returns the socket address at which a cluster address is actually served. Only exact binds count: a host process
-/// bound to the wildcard address would also respond at cluster addresses, and pods must not reach it.
+/// Returns the socket address at which a cluster address is actually served: the address itself, or its substitute for
+/// a privileged port. A socket counts only if it is bound to exactly that address. A host process that is bound to the
+/// wildcard address would also respond at cluster addresses, and pods must not reach such a process.
 fn bound_address(transport: Transport, address: SocketAddr) -> Option<SocketAddr> {
     if !address.ip().is_loopback() {
         return Some(address);

@@ -1,7 +1,9 @@
-//! Outbound connections from programs. The SYN is held until the destination accepts, so the program sees a refused
-//! connection or a timeout exactly as it would in a cluster. After that, packets are rewritten and injected back into
-//! the sandbox: they go to the relay and appear to come from an alias of their destination. The kernel therefore
-//! handles TCP on both ends.
+//! Outbound TCP connections from sandboxed programs.
+//!
+//! The proxy holds a program's SYN until the destination accepts, so the program sees a refused connection or a timeout
+//! exactly as it would in a cluster. After that, the proxy rewrites the packets and injects them back into the sandbox.
+//! They now go to the relay, a listener of the proxy inside the sandbox, and appear to come from an alias address that
+//! stands for the destination. The kernel therefore handles TCP on both ends.
 
 use std::collections::HashMap;
 use std::net::SocketAddrV4;
@@ -22,7 +24,8 @@ use crate::environment::NAME_SERVER;
 
 /// The maximum number of outbound connections per pod. Further connections wait.
 const MAX_CONNECTIONS: usize = 4_096;
-/// How long Linux retries a SYN, and how long a program may take to complete the handshake once it is accepted.
+/// How long to wait for the destination to accept, which is as long as Linux retries a SYN. The next constant is how
+/// long a program may then take to complete the handshake.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(130);
 const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(10);
 
@@ -82,7 +85,7 @@ impl Outbound {
     /// Handles a connection that the relay has accepted.
     pub fn accepted(&self, stream: TcpStream, alias: SocketAddrV4) {
         if let Some(PendingConnection::Accepted(waiting)) = self.pending.lock().remove(&alias) {
-            // If the handshake has timed out, the connection is closed.
+            // If the handshake has already timed out, sending fails, and dropping the stream closes the connection.
             drop(waiting.send(stream));
         }
     }
@@ -104,7 +107,7 @@ impl Request {
         let network = &self.shared.network;
         if self.to == NAME_SERVER {
             if let Some(stream) = self.complete_handshake().await {
-                // The session normally ends with an end-of-file error.
+                // Ignore the error, because the session normally ends with an end-of-file error.
                 drop(name_server::serve_tcp(stream, network).await);
             }
             return;

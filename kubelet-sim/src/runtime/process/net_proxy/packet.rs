@@ -1,8 +1,8 @@
 //! Parses and builds IPv4 packets that carry TCP or UDP. Performs no I/O.
 //!
-//! The capture socket delivers whole packets, starting at the IP header. Their checksums are not verified: Linux leaves
-//! TCP and UDP checksums to the network device, so they are incomplete at that point. Injected packets are verified by
-//! Linux, so every packet built here has complete checksums.
+//! The packets that are captured from a sandbox are whole, starting at the IP header. Their checksums are not verified:
+//! Linux leaves TCP and UDP checksums to the network device, so the checksums are incomplete at that point. Linux does
+//! verify injected packets, so every packet built here has complete checksums.
 
 use std::net::SocketAddrV4;
 
@@ -72,7 +72,7 @@ impl Segment<'_> {
 }
 
 impl Datagram<'_> {
-    /// Builds the packet. Returns `None` if the data does not fit into one.
+    /// Builds the packet. Returns `None` if the data does not fit into a single packet.
     pub fn to_packet(self) -> Option<Vec<u8>> {
         let builder = PacketBuilder::ipv4(self.from.ip().octets(), self.to.ip().octets(), TIME_TO_LIVE)
             .udp(self.from.port(), self.to.port());
@@ -82,7 +82,7 @@ impl Datagram<'_> {
     }
 }
 
-/// Builds a TCP packet. Returns `None` if the payload does not fit into one.
+/// Builds a TCP packet. Returns `None` if the payload does not fit into a single packet.
 fn tcp_packet(from: SocketAddrV4, to: SocketAddrV4, header: TcpHeader, payload: &[u8]) -> Option<Vec<u8>> {
     let header = TcpHeader { source_port: from.port(), destination_port: to.port(), ..header };
     let builder = PacketBuilder::ipv4(from.ip().octets(), to.ip().octets(), TIME_TO_LIVE).tcp_header(header);

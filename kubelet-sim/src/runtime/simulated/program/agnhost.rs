@@ -9,8 +9,8 @@ use crate::runtime::simulated::site::Site;
 /// The paths of the agnhost binary.
 pub(super) const NAMES: [&str; 2] = ["/agnhost", "/agnhost-2"];
 
-/// Chooses the program for a subcommand such as `netexec --http-port=8083`. `name` is the path that the binary was
-/// called by.
+/// Chooses the program for a subcommand such as `netexec --http-port=8083`. `name` is the path under which the binary
+/// was invoked.
 pub(super) fn choose(name: &str, args: &[String], environment: &[cri::Variable], runs_once: bool) -> Selection {
     let text = |name: &str| {
         let mut parts = args.iter().flat_map(|arg| arg.split('='));

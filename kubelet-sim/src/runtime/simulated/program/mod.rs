@@ -72,7 +72,7 @@ pub type Read<'a> = &'a dyn Fn(&str) -> Option<String>;
 pub fn choose(image: &Image, request: &cri::StartContainerRequest, read: Read<'_>) -> Selection {
     let chosen = |program| Selection { program, ignored: None };
     let line = command_line(image, request);
-    // An image without an entry point is a shell.
+    // A shell image such as busybox runs a shell if no command is given.
     let is_terminal = is_shell(&line) || (line.is_empty() && image.nature == ProgramKind::Shell);
     if request.stdin && is_terminal {
         return chosen(Program::Terminal);
@@ -107,7 +107,7 @@ fn command_line(image: &Image, request: &cri::StartContainerRequest) -> Vec<Stri
     let Some(first) = args.first().filter(|_| request.runs_once && image.nature == ProgramKind::Server) else {
         return Vec::new();
     };
-    // The entry points of most images run the command that they are given.
+    // The entry point of most images runs its arguments as a command.
     if names_shell(first) || tools::simulates(args) || waits::read(args).is_some() {
         return args.clone();
     }
