@@ -178,7 +178,7 @@ fn write_changes(
                 }
                 continue;
             }
-            Some(Ok(changes)) => files.append(changes.iter().map(written))?,
+            Some(Ok(changes)) => files.append(changes.iter().map(to_new_change))?,
             None | Some(Err(_)) => start_file(&mut files, &view.state())?,
         }
         if let Some(position) = files.position() {
@@ -195,7 +195,7 @@ fn write_changes(
     }
 }
 
-fn written(change: &Change) -> NewChange<'_> {
+fn to_new_change(change: &Change) -> NewChange<'_> {
     NewChange {
         revision: change.revision,
         key: &change.key,

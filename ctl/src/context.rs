@@ -32,7 +32,7 @@ pub struct Context {
     /// The point in the past at which objects are read, or `None` for the present.
     past: Option<PointInTime>,
     /// The custom resource kinds, fetched on first use.
-    pub custom: OnceCell<Kinds>,
+    pub custom_kinds: OnceCell<Kinds>,
 }
 
 impl Context {
@@ -70,12 +70,12 @@ impl Context {
             explicit_namespace: global.namespace.clone(),
             is_external,
             past: None,
-            custom: OnceCell::new(),
+            custom_kinds: OnceCell::new(),
         })
     }
 
     /// Returns a copy of the context that reads objects as of `moment`, which is the value of `--at`.
-    pub async fn at(&self, moment: Option<&str>) -> Result<Self, Failure> {
+    pub async fn as_of(&self, moment: Option<&str>) -> Result<Self, Failure> {
         let past = match moment {
             Some(text) => Some(point_in_time::find(&self.client, text).await?),
             None => None,
@@ -94,7 +94,7 @@ impl Context {
             explicit_namespace: self.explicit_namespace.clone(),
             is_external: self.is_external,
             past: self.past,
-            custom: OnceCell::new(),
+            custom_kinds: OnceCell::new(),
         }
     }
 
@@ -105,7 +105,7 @@ impl Context {
 
     /// Returns the custom resource kinds.
     pub async fn kinds(&self) -> Result<&Kinds, squall_client::Error> {
-        self.custom.get_or_try_init(async || Ok(Kinds::of(&self.client.kinds("").await?))).await
+        self.custom_kinds.get_or_try_init(async || Ok(Kinds::of(&self.client.kinds("").await?))).await
     }
 
     /// Resolves a resource type name, such as `po` or `deployments`.
@@ -119,7 +119,7 @@ impl Context {
 
     /// Attaches the printer columns of the object's CRD, if it is a custom resource.
     pub fn with_printer_columns(&self, mut object: Object) -> Object {
-        if let Some(kinds) = self.custom.get() {
+        if let Some(kinds) = self.custom_kinds.get() {
             kinds.attach_printer_columns(&mut object);
         }
         object

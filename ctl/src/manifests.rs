@@ -144,29 +144,29 @@ fn expand_glob(path: &Path) -> Vec<PathBuf> {
 fn matches_glob(name: &str, pattern: &str) -> bool {
     let name: Vec<char> = name.chars().collect();
     let pattern: Vec<char> = pattern.chars().collect();
-    let mut at = 0;
-    let mut next = 0;
+    let mut name_index = 0;
+    let mut pattern_index = 0;
     // The point to backtrack to after a mismatch, as `(index of the latest * in the pattern, index in the name where
     // the text matched by that * ends)`. Each retry lets the `*` match one more character.
-    let mut star = None;
-    while let Some(letter) = name.get(at) {
-        match (pattern.get(next), star) {
+    let mut backtrack = None;
+    while let Some(letter) = name.get(name_index) {
+        match (pattern.get(pattern_index), backtrack) {
             (Some('*'), _) => {
-                star = Some((next, at));
-                next += 1;
+                backtrack = Some((pattern_index, name_index));
+                pattern_index += 1;
             }
             (Some(expected), _) if *expected == '?' || expected == letter => {
-                at += 1;
-                next += 1;
+                name_index += 1;
+                pattern_index += 1;
             }
-            (_, Some((star_at, tried))) => {
-                star = Some((star_at, tried + 1));
-                (at, next) = (tried + 1, star_at + 1);
+            (_, Some((star_index, star_end))) => {
+                backtrack = Some((star_index, star_end + 1));
+                (name_index, pattern_index) = (star_end + 1, star_index + 1);
             }
             (_, None) => return false,
         }
     }
-    pattern.iter().skip(next).all(|letter| *letter == '*')
+    pattern.iter().skip(pattern_index).all(|letter| *letter == '*')
 }
 
 /// Reads a file, or each manifest file in a directory. Returns the names and contents.

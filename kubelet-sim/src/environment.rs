@@ -12,7 +12,7 @@ pub const NAME_SERVER: SocketAddrV4 = SocketAddrV4::new(Ipv4Addr::new(169, 254, 
 
 /// The sources of a container's environment variables: config maps, secrets and Service links.
 #[derive(Debug, Clone, Default)]
-pub struct Contents {
+pub struct EnvSources {
     /// The data of each config map, by the config map's name.
     pub config_maps: HashMap<String, BTreeMap<String, String>>,
     /// The data of each secret, by the secret's name.
@@ -87,7 +87,7 @@ pub fn whole_units(amount: &Quantity) -> Option<u64> {
 pub fn variables(
     pod: &Pod,
     container: &Container,
-    contents: &Contents,
+    contents: &EnvSources,
     downward: Downward<'_>,
 ) -> Vec<(String, String)> {
     let mut defined = contents.service_links.clone();
@@ -167,7 +167,7 @@ fn source_value(
     source: &EnvVarSource,
     pod: &Pod,
     container: &Container,
-    contents: &Contents,
+    contents: &EnvSources,
     downward: Downward<'_>,
 ) -> Option<String> {
     let key = |all: &HashMap<String, BTreeMap<String, String>>, name: &str, key: &str| all.get(name)?.get(key).cloned();
@@ -240,7 +240,7 @@ mod tests {
     const DOWNWARD: Downward<'_> =
         Downward { pod_ip: "127.64.64.2", host_ip: "127.64.64.1", node: (Milli(32_000), Milli(1 << 40)) };
 
-    fn variables_of(container: &str, contents: &Contents) -> Vec<(String, String)> {
+    fn variables_of(container: &str, contents: &EnvSources) -> Vec<(String, String)> {
         let container: Container = serde_json::from_str(container).unwrap();
         let mut pod = Pod::default();
         "p".clone_into(&mut pod.metadata.name);
@@ -275,7 +275,7 @@ mod tests {
     #[test]
     fn variables_combine_env_from_and_value_from() {
         let map = BTreeMap::from([("a".to_owned(), "1".to_owned()), ("b".to_owned(), "2".to_owned())]);
-        let contents = Contents { config_maps: HashMap::from([("m".to_owned(), map)]), ..Contents::default() };
+        let contents = EnvSources { config_maps: HashMap::from([("m".to_owned(), map)]), ..EnvSources::default() };
         let container = r#"{"envFrom": [{"prefix": "X_", "configMapRef": {"name": "m"}}], "env": [
             {"name": "X_a", "value": "own"}, {"name": "B", "valueFrom": {"configMapKeyRef": {"name": "m", "key": "b"}}},
             {"name": "NONE", "valueFrom": {"configMapKeyRef": {"name": "m", "key": "z"}}},
@@ -301,7 +301,7 @@ mod tests {
             let mut pod = Pod::default();
             (pod.spec.host_network, pod.spec.node_name, pod.spec.hostname) =
                 (host_network, "n".into(), hostname.into());
-            let found = variables(&pod, &Container::default(), &Contents::default(), DOWNWARD);
+            let found = variables(&pod, &Container::default(), &EnvSources::default(), DOWNWARD);
             assert_eq!(found.first().map(|(_, value)| value.as_str()), expected, "{host_network} {hostname}");
         }
     }
@@ -313,7 +313,7 @@ mod tests {
             {"name": "B", "valueFrom": {"resourceFieldRef": {"resource": "limits.cpu", "divisor": "1m"}}},
             {"name": "C", "valueFrom": {"resourceFieldRef": {"resource": "requests.memory", "divisor": "32Mi"}}},
             {"name": "D", "valueFrom": {"resourceFieldRef": {"resource": "limits.memory", "divisor": "1Mi"}}}]}"#;
-        let found = variables_of(container, &Contents::default());
+        let found = variables_of(container, &EnvSources::default());
         assert_eq!(found, pairs(&[("A", "2"), ("B", "1250"), ("C", "2"), ("D", "1049")]));
     }
 }

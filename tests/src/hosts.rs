@@ -16,7 +16,7 @@ pub struct Hosts {
     /// name.
     switch: String,
     dir: PathBuf,
-    path: String,
+    search_path: String,
 }
 
 /// Returns whether this process can create network namespaces.
@@ -31,9 +31,9 @@ pub fn can_create_hosts() -> bool {
 impl Hosts {
     /// Creates the named hosts. Commands run in `dir`, with `bin_dir` at the front of `PATH`.
     pub fn new(names: &[&str], dir: &Path, bin_dir: &Path) -> anyhow::Result<Self> {
-        let path = format!("{}:{}", bin_dir.display(), std::env::var("PATH").unwrap_or_default());
+        let search_path = format!("{}:{}", bin_dir.display(), std::env::var("PATH").unwrap_or_default());
         let switch = format!("sq{}", std::process::id());
-        let mut hosts = Self { names: Vec::new(), switch, dir: dir.to_owned(), path };
+        let mut hosts = Self { names: Vec::new(), switch, dir: dir.to_owned(), search_path };
         ip(&format!("netns add {}", hosts.switch))?;
         hosts.on_switch("link add name lan type bridge")?;
         hosts.on_switch("link set dev lan up")?;
@@ -71,7 +71,7 @@ impl Hosts {
     fn command(&self, name: &str, line: &str) -> tokio::process::Command {
         let mut command = tokio::process::Command::new("ip");
         command.args(["netns", "exec", &self.namespace(name), "sh", "-c", line]);
-        command.current_dir(&self.dir).env("PATH", &self.path).env_remove("KUBECONFIG").stdin(Stdio::null());
+        command.current_dir(&self.dir).env("PATH", &self.search_path).env_remove("KUBECONFIG").stdin(Stdio::null());
         command.stdout(Stdio::piped()).stderr(Stdio::piped()).kill_on_drop(true);
         command
     }

@@ -74,11 +74,15 @@ pub fn set_runtime(pod: &mut Pod, class: Option<&SchemaDefinedObject>) -> Result
 /// Returns the name of the default class. If several classes are marked as default, the newest wins.
 #[must_use]
 pub fn default_class(classes: Vec<SchemaDefinedObject>) -> Option<String> {
-    let age = |class: &SchemaDefinedObject| {
+    let recency = |class: &SchemaDefinedObject| {
         // Kubernetes: ties are broken by name, in ascending order.
         (class.metadata.creation_timestamp.seconds, std::cmp::Reverse(class.metadata.name.clone()))
     };
-    classes.into_iter().filter(SchemaDefinedObject::is_default_class).max_by_key(age).map(|class| class.metadata.name)
+    classes
+        .into_iter()
+        .filter(SchemaDefinedObject::is_default_class)
+        .max_by_key(recency)
+        .map(|class| class.metadata.name)
 }
 
 #[cfg(test)]
@@ -89,7 +93,9 @@ mod tests {
 
     fn class(group: &str, plural: &str, json: Value) -> SchemaDefinedObject {
         let kind = Kind::find(group, plural).unwrap();
-        let Object::Kept(object) = Object::from_json(kind, json).unwrap() else { panic!("expected {plural} to be a schema-defined kind") };
+        let Object::Kept(object) = Object::from_json(kind, json).unwrap() else {
+            panic!("expected {plural} to be a schema-defined kind")
+        };
         *object
     }
 
@@ -123,15 +129,20 @@ mod tests {
 
     #[test]
     fn newest_default_class_wins() {
-        let of = |name: &str, is_default: &str, created: &str| {
+        let storage_class = |name: &str, is_default: &str, created: &str| {
             let json = json!({"metadata": {"name": name, "creationTimestamp": created, "annotations": {"storageclass.kubernetes.io/is-default-class": is_default}},
                 "provisioner": "p"});
             class("storage.k8s.io", "storageclasses", json)
         };
         let old = "2020-01-01T00:00:00Z";
         let new = "2021-01-01T00:00:00Z";
-        let classes = vec![of("a", "true", old), of("b", "true", new), of("c", "true", new), of("d", "false", new)];
+        let classes = vec![
+            storage_class("a", "true", old),
+            storage_class("b", "true", new),
+            storage_class("c", "true", new),
+            storage_class("d", "false", new),
+        ];
         assert_eq!(default_class(classes), Some("b".to_owned()));
-        assert_eq!(default_class(vec![of("d", "false", new)]), None);
+        assert_eq!(default_class(vec![storage_class("d", "false", new)]), None);
     }
 }

@@ -221,7 +221,7 @@ mod tests {
 
     #[test]
     fn limit_violations_match_kubernetes_messages() {
-        let of = |limit, resources| pod_violations(&pod(resources), &limits(json!([limit]))).join("; ");
+        let violations = |limit, resources| pod_violations(&pod(resources), &limits(json!([limit]))).join("; ");
         let requirements = json!({"requests": {"cpu": "100m"}, "limits": {"cpu": "1"}});
         for (limit, expected) in [
             (json!({"type": "Container", "min": {"cpu": "100m"}, "max": {"cpu": "1"}}), ""),
@@ -239,7 +239,7 @@ mod tests {
                 "cpu max limit to request ratio per Container is 4, but provided ratio is 10.000000",
             ),
         ] {
-            assert_eq!(of(limit, requirements.clone()), expected);
+            assert_eq!(violations(limit, requirements.clone()), expected);
         }
     }
 }

@@ -223,18 +223,18 @@ mod tests {
     fn kubelet_gets_only_pods_of_its_node() {
         let node = Caller::new("system:node:node-0", &["system:nodes"]);
         let pod = resource(Kind::Pod, "default", "x", "");
-        let of = |name: &str| {
+        let pod_on = |name: &str| {
             let mut pod = Pod::default();
             name.clone_into(&mut pod.spec.node_name);
             Object::from(pod).to_any()
         };
-        assert!(restrict_node_get(&node, &pod, &of("node-0")).is_ok());
+        assert!(restrict_node_get(&node, &pod, &pod_on("node-0")).is_ok());
         assert_eq!(
-            restrict_node_get(&node, &pod, &of("node-1")).unwrap_err().to_string(),
+            restrict_node_get(&node, &pod, &pod_on("node-1")).unwrap_err().to_string(),
             "pods \"x\" is forbidden: no relationship found between node 'node-0' and this object"
         );
-        assert!(restrict_node_get(&node, &pod, &of("")).is_err(), "not bound yet");
-        assert!(restrict_node_get(&Caller::server(), &pod, &of("node-1")).is_ok());
+        assert!(restrict_node_get(&node, &pod, &pod_on("")).is_err(), "not bound yet");
+        assert!(restrict_node_get(&Caller::server(), &pod, &pod_on("node-1")).is_ok());
     }
 
     #[test]

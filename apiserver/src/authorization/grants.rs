@@ -70,7 +70,7 @@ impl Grants {
         let mut seen = HashSet::new();
         for subject in subjects {
             let account_namespace = if subject.namespace.is_empty() { namespace } else { &subject.namespace };
-            let (bound, display_name) = match subject.kind.as_str() {
+            let (subject_key, display_name) = match subject.kind.as_str() {
                 "User" => (SubjectKey::User(subject.name.clone()), subject.name.clone()),
                 "Group" => (SubjectKey::Group(subject.name.clone()), subject.name.clone()),
                 "ServiceAccount" if !account_namespace.is_empty() => (
@@ -80,12 +80,12 @@ impl Grants {
                 _ => continue,
             };
             // Skip duplicate subjects.
-            if !seen.insert(bound.clone()) {
+            if !seen.insert(subject_key.clone()) {
                 continue;
             }
             let description = format!("{name} of {} {:?} to {} {display_name:?}", role.kind, role.name, subject.kind);
             let grant = Grant { namespace: namespace.to_owned(), role: role.clone(), description };
-            self.grants.entry(bound).or_default().push(grant);
+            self.grants.entry(subject_key).or_default().push(grant);
         }
     }
 
@@ -127,8 +127,8 @@ impl Grants {
     /// Returns the caller's grants that apply in `namespace`.
     fn grants_for<'a>(&'a self, caller: &Caller, namespace: &'a str) -> impl Iterator<Item = &'a Grant> {
         let groups = caller.groups().iter().map(|group| SubjectKey::Group(group.clone()));
-        let bound: Vec<SubjectKey> = groups.chain([SubjectKey::User(caller.user().to_owned())]).collect();
-        let grants = bound.into_iter().filter_map(|bound| self.grants.get(&bound)).flatten();
+        let subject_key: Vec<SubjectKey> = groups.chain([SubjectKey::User(caller.user().to_owned())]).collect();
+        let grants = subject_key.into_iter().filter_map(|subject_key| self.grants.get(&subject_key)).flatten();
         grants.filter(move |grant| grant.namespace.is_empty() || grant.namespace == namespace)
     }
 }

@@ -51,7 +51,7 @@ fn impersonates_own_node(caller: &Caller, action: &Action<'_>) -> bool {
 mod tests {
     use super::*;
 
-    fn on<'a>(verb: Verb, group: &'a str, resource: &'a str, namespace: &'a str, name: &'a str) -> Action<'a> {
+    fn action_on<'a>(verb: Verb, group: &'a str, resource: &'a str, namespace: &'a str, name: &'a str) -> Action<'a> {
         let (resource, subresource) = resource.split_once('/').unwrap_or((resource, ""));
         Action { verb: verb.as_str(), target: Target::Resource { group, resource, subresource, namespace, name } }
     }
@@ -65,12 +65,12 @@ mod tests {
         let anonymous = Caller::anonymous();
         let text = |action: &Action<'_>| action.forbidden(anonymous.user()).to_string();
         assert_eq!(
-            text(&on(Verb::List, "", "pods", "", "")),
+            text(&action_on(Verb::List, "", "pods", "", "")),
             "pods is forbidden: User \"system:anonymous\" cannot list resource \"pods\" in API group \"\" at the \
              cluster scope"
         );
         assert_eq!(
-            text(&on(Verb::Get, "apps", "deployments/scale", "default", "kubia")),
+            text(&action_on(Verb::Get, "apps", "deployments/scale", "default", "kubia")),
             "deployments.apps \"kubia\" is forbidden: User \"system:anonymous\" cannot get resource \
              \"deployments/scale\" in API group \"apps\" in the namespace \"default\""
         );
@@ -96,12 +96,12 @@ mod tests {
     #[test]
     fn viewer_reads_all_but_secrets_and_cannot_write() {
         let viewer = Caller::new("eve", &["squall:viewers"]);
-        assert!(is_allowed(&viewer, &on(Verb::List, "apps", "deployments", "", "")));
-        assert!(is_allowed(&viewer, &on(Verb::Get, "", "pods/log", "default", "x")));
-        assert!(!is_allowed(&viewer, &on(Verb::Get, "", "secrets", "default", "x")));
-        assert!(!is_allowed(&viewer, &on(Verb::Create, "", "pods", "default", "")));
+        assert!(is_allowed(&viewer, &action_on(Verb::List, "apps", "deployments", "", "")));
+        assert!(is_allowed(&viewer, &action_on(Verb::Get, "", "pods/log", "default", "x")));
+        assert!(!is_allowed(&viewer, &action_on(Verb::Get, "", "secrets", "default", "x")));
+        assert!(!is_allowed(&viewer, &action_on(Verb::Create, "", "pods", "default", "")));
         assert!(
-            !is_allowed(&viewer, &on(Verb::Get, "", "pods/proxy", "default", "x")),
+            !is_allowed(&viewer, &action_on(Verb::Get, "", "pods/proxy", "default", "x")),
             "a proxied request can change things"
         );
     }
@@ -109,12 +109,12 @@ mod tests {
     #[test]
     fn node_role_permits_only_kubelet_operations() {
         let node = Caller::new("system:node:node-0", &["system:nodes"]);
-        assert!(is_allowed(&node, &on(Verb::Watch, "discovery.k8s.io", "endpointslices", "", "")));
-        assert!(is_allowed(&node, &on(Verb::Update, "", "pods/status", "default", "x")));
-        assert!(is_allowed(&node, &on(Verb::Create, "", "events", "default", "")));
-        assert!(!is_allowed(&node, &on(Verb::Create, "", "pods", "default", "")));
-        assert!(!is_allowed(&node, &on(Verb::List, "apps", "deployments", "", "")));
-        assert!(!is_allowed(&node, &on(Verb::List, "", "secrets", "default", "")));
+        assert!(is_allowed(&node, &action_on(Verb::Watch, "discovery.k8s.io", "endpointslices", "", "")));
+        assert!(is_allowed(&node, &action_on(Verb::Update, "", "pods/status", "default", "x")));
+        assert!(is_allowed(&node, &action_on(Verb::Create, "", "events", "default", "")));
+        assert!(!is_allowed(&node, &action_on(Verb::Create, "", "pods", "default", "")));
+        assert!(!is_allowed(&node, &action_on(Verb::List, "apps", "deployments", "", "")));
+        assert!(!is_allowed(&node, &action_on(Verb::List, "", "secrets", "default", "")));
     }
 
     #[test]
@@ -141,14 +141,14 @@ mod tests {
         );
         assert!(acts_as(&Caller::new("system:node-crowd:0..20", &["others"]), "system:node:node-1").is_err());
         assert!(
-            is_allowed(&multi_node, &on(Verb::Watch, "", "pods", "", ""))
-                && !is_allowed(&multi_node, &on(Verb::Update, "", "pods/status", "a", "x"))
+            is_allowed(&multi_node, &action_on(Verb::Watch, "", "pods", "", ""))
+                && !is_allowed(&multi_node, &action_on(Verb::Update, "", "pods/status", "a", "x"))
         );
     }
 
     #[test]
     fn masters_group_is_allowed_everything() {
-        assert!(is_allowed(&Caller::server(), &on(Verb::DeleteCollection, "", "secrets", "", "")));
+        assert!(is_allowed(&Caller::server(), &action_on(Verb::DeleteCollection, "", "secrets", "", "")));
         assert!(is_allowed(&Caller::server(), &Action { verb: "get", target: Target::Path("/metrics") }));
     }
 }

@@ -384,13 +384,13 @@ mod tests {
 
     /// Returns every resource and subresource of the API, with its group.
     fn resources() -> Vec<(&'static str, String)> {
-        let of = |kind: &Kind| {
+        let resources_of_kind = |kind: &Kind| {
             let info = kind.info();
             let parts = kind.subresources().into_iter().map(|part| format!("{}/{}", info.plural, part.name));
             let all: Vec<String> = std::iter::once(info.plural.to_owned()).chain(parts).collect();
             all.into_iter().map(move |resource| (info.group, resource))
         };
-        let mut all: Vec<_> = Kind::ALL.iter().flat_map(of).collect();
+        let mut all: Vec<_> = Kind::ALL.iter().flat_map(resources_of_kind).collect();
         all.extend(METRICS_RESOURCES.iter().map(|name| (METRICS, (*name).to_owned())));
         // One example stands for all custom kinds.
         all.extend(["widgets", "widgets/scale", "widgets/status"].map(|name| ("example.com", name.to_owned())));

@@ -202,16 +202,18 @@ impl<'a> Admission<'a> {
         Ok(objects)
     }
 
-    fn values(&self, JsonPair { new, old }: &JsonPair, request: &Json) -> EvalContext {
-        let values =
+    fn eval_context(&self, JsonPair { new, old }: &JsonPair, request: &Json) -> EvalContext {
+        let eval_context =
             EvalContext::new(new, old, request, &self.namespace.as_ref().map(Object::to_json).unwrap_or_default());
-        self.authorizer_variables().into_iter().fold(values, |values, (name, value)| values.with(name, value))
+        self.authorizer_variables()
+            .into_iter()
+            .fold(eval_context, |eval_context, (name, value)| eval_context.with(name, value))
     }
 
     /// Calls a webhook. Returns `None` if the webhook does not match the request, or if its failure is ignored.
     async fn call_webhook(
         &self,
-        role: WebhookType,
+        webhook_type: WebhookType,
         hook: &Webhook,
         pair: ObjectPair<'_>,
     ) -> Result<Option<WebhookOutcome>, Error> {
@@ -221,8 +223,8 @@ impl<'a> Admission<'a> {
         let objects = self.to_json(pair, served).await?;
         let request = self.request.fields(served, pair.new.or(pair.old));
         if !hook.conditions.is_empty() {
-            let values = self.values(&objects, &request).with(NAMESPACE, Value::Null);
-            match values.matches(&hook.conditions, Scope::Webhook) {
+            let eval_context = self.eval_context(&objects, &request).with(NAMESPACE, Value::Null);
+            match eval_context.matches(&hook.conditions, Scope::Webhook) {
                 Ok(true) => {}
                 Err(problem) if hook.on_failure == FailurePolicy::Fail => {
                     return Err(Error::forbidden(self.stored.kind, self.request.name(), &problem));
@@ -236,7 +238,7 @@ impl<'a> Admission<'a> {
         let timeout = Duration::from_secs(hook.timeout_seconds.unwrap_or(DEFAULT_TIMEOUT_SECONDS));
         let result = crate::webhook::call(self.registry, &hook.client_config, timeout, &document).await;
         let response = result.map_err(|problem| format!("failed to call webhook: {problem}"));
-        let response = match response.and_then(|bytes| hook.parse_response(role, &uid, &bytes)) {
+        let response = match response.and_then(|bytes| hook.parse_response(webhook_type, &uid, &bytes)) {
             Ok(response) => response,
             Err(problem) => {
                 let problem = format!("failed calling webhook {:?}: {problem}", hook.name);

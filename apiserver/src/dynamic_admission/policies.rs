@@ -47,7 +47,7 @@ impl Admission<'_> {
             return Ok(None);
         }
         let objects = self.to_json(pair, served).await?;
-        let values = self.values(&objects, &self.request.fields(served, pair.new.or(pair.old)));
+        let values = self.eval_context(&objects, &self.request.fields(served, pair.new.or(pair.old)));
         Ok(Some(PolicyInput { served, object: objects.new, values, params: self.params(policy, binding) }))
     }
 

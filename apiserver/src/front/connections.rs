@@ -84,7 +84,7 @@ where
     request.extensions_mut().insert(caller.clone());
     // Clients must send their request body within a timeout. Other apiservers of the cluster, which have no priority
     // level, are exempt, because their Raft streams stay open indefinitely.
-    let request = request.map(if Level::of(&caller).is_some() {
+    let request = request.map(if Level::for_caller(&caller).is_some() {
         TimeoutBody::with_timeout
     } else {
         TimeoutBody::without_timeout

@@ -42,7 +42,7 @@ where
     if let Some(error) = head_size_error(&request) {
         return rejection_for(&request).into_response(error);
     }
-    let level = Level::of(caller).filter(|_| !EXEMPT.contains(&request.uri().path()));
+    let level = Level::for_caller(caller).filter(|_| !EXEMPT.contains(&request.uri().path()));
     let Some(level) = level else { return call_service(service, request).await };
     let rejection = rejection_for(&request);
     let is_read = is_read(&request);

@@ -66,7 +66,7 @@ impl Handlers {
         let now = self.registry().now();
         let metrics = |pod: &Pod| {
             let reading = readings.get(&pod.spec.node_name)?;
-            Some(PodUsage::of(pod, reading, now)?.metrics(pod, now))
+            Some(PodUsage::from_reading(pod, reading, now)?.metrics(pod, now))
         };
         pods.iter().filter_map(metrics).collect()
     }

@@ -60,7 +60,7 @@ pub struct WatchQuery {
 impl ListQuery {
     /// Returns the same query for exactly this revision, to simulate a stale read. The limit is removed, because only
     /// lists with `resourceVersion=0` can be stale, and Kubernetes does not paginate those.
-    fn at(&self, revision: Revision) -> Self {
+    fn at_revision(&self, revision: Revision) -> Self {
         Self { version: revision.to_string(), matching: "Exact".to_owned(), limit: 0, ..self.clone() }
     }
 
@@ -144,7 +144,7 @@ impl Handlers {
     /// Lists a collection. The list is truncated when its objects exceed `max_bytes`.
     pub async fn list(&self, resource: &ResourceRef, query: &ListQuery, max_bytes: usize) -> Result<Listing, Error> {
         let guard = self.start_request(Verb::List, resource, RequestPayload::Query(query), DryRun::default()).await?;
-        let stale_revision = guard.stale_revision().map(|revision| query.at(revision));
+        let stale_revision = guard.stale_revision().map(|revision| query.at_revision(revision));
         guard.finish(self.list_authorized(resource, stale_revision.as_ref().unwrap_or(query), max_bytes).await).await
     }
 

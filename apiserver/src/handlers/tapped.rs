@@ -115,7 +115,7 @@ impl Handlers {
     pub(super) fn tap_watch(&self, watcher: Watcher, resource: &ResourceRef, query: &ListQuery) -> Watch {
         let mut call = self.call(Verb::Watch, resource);
         RequestPayload::Query(query).describe(resource, &mut call);
-        let mut wakeups = taps::prods();
+        let mut wakeups = taps::watch_rechecks();
         let caller = self.caller.clone();
         let open = step(&call, Stage::Open);
         let agent = call.agent.clone();

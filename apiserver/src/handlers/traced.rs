@@ -18,6 +18,6 @@ pub(super) fn start_write_span(
     let id = options.request_id.unwrap_or_else(|| Uuid::new_v4().into_bytes());
     let name = resource.key().unwrap_or_else(|_| resource.kind.info().plural.to_owned());
     let span = Span::start(Hop::Serve, id).map(|span| span.with("verb", verb.to_owned()).with("object", name));
-    let span = if options.request_id.is_none() { span.map(Span::first) } else { span };
+    let span = if options.request_id.is_none() { span.map(Span::into_root) } else { span };
     (WriteOptions { request_id: Some(id), ..options }, span)
 }

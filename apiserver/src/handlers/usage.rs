@@ -43,7 +43,7 @@ pub struct PodUsage {
 impl PodUsage {
     /// Returns the usage of a running pod. Returns `None` if the pod has no usage annotations and one of its containers
     /// has not been measured.
-    pub fn of(pod: &Pod, reading: &Reading, now: Timestamp) -> Option<Self> {
+    pub fn from_reading(pod: &Pod, reading: &Reading, now: Timestamp) -> Option<Self> {
         if pod.status.phase != "Running" {
             return None;
         }
@@ -57,7 +57,9 @@ impl PodUsage {
         let cpu = declared(CPU_ANNOTATION);
         let memory = declared(MEMORY_ANNOTATION);
         let (time, window) = match oldest {
-            Some(oldest) if cpu.is_none() && memory.is_none() => (at(oldest.measured_at), nanos(oldest.window_nanos)),
+            Some(oldest) if cpu.is_none() && memory.is_none() => {
+                (timestamp_from_nanos(oldest.measured_at), nanos(oldest.window_nanos))
+            }
             None if cpu.is_none() && memory.is_none() => return None,
             _ => (now, reading.window),
         };
@@ -104,7 +106,7 @@ pub fn node_usage<'a>(
     now: Timestamp,
 ) -> Option<Metrics> {
     reading.containers.as_ref()?;
-    let pods: Vec<PodUsage> = pods.filter_map(|pod| PodUsage::of(pod, reading, now)).collect();
+    let pods: Vec<PodUsage> = pods.filter_map(|pod| PodUsage::from_reading(pod, reading, now)).collect();
     let sum = |amounts: fn(&PodUsage) -> &Amounts| {
         pods.iter().flat_map(|pod| amounts(pod).values()).fold(0_i64, |sum, amount| sum.saturating_add(*amount))
     };
@@ -176,7 +178,7 @@ fn memory(bytes: i64) -> Quantity {
     Quantity { string: quantity::binary(Milli(i128::from(bytes).saturating_mul(1_000))) }
 }
 
-fn at(nanos: i64) -> Timestamp {
+fn timestamp_from_nanos(nanos: i64) -> Timestamp {
     Timestamp::from_nanosecond(nanos.into()).unwrap_or(Timestamp::UNIX_EPOCH)
 }
 
@@ -219,7 +221,7 @@ mod tests {
     /// Returns the end time of the measurement in seconds, and a text with the usage of each container.
     fn used(pod: &Pod, reading: &Reading) -> Option<(i64, String)> {
         let now = Timestamp::from_second(20).unwrap();
-        let metrics = PodUsage::of(pod, reading, now)?.metrics(pod, now);
+        let metrics = PodUsage::from_reading(pod, reading, now)?.metrics(pod, now);
         let amounts = |usage: &BTreeMap<String, Quantity>| {
             usage.values().map(|amount| amount.string.clone()).collect::<Vec<_>>().join("/")
         };

@@ -20,21 +20,21 @@ pub type WritePermit = OwnedSemaphorePermit;
 /// The writes of one member that are in flight.
 #[derive(Clone)]
 pub struct InFlight {
-    units: Arc<Semaphore>,
+    permits: Arc<Semaphore>,
 }
 
 impl InFlight {
     /// Creates a limiter with nothing in flight.
     #[must_use]
     pub fn new() -> Self {
-        Self { units: Arc::new(Semaphore::new(MAX_BYTES / BYTES_PER_PERMIT)) }
+        Self { permits: Arc::new(Semaphore::new(MAX_BYTES / BYTES_PER_PERMIT)) }
     }
 
     /// Waits until a write fits in the budget, in FIFO order. A write larger than the whole budget waits until nothing
     /// else is in flight. Returns `None` after the deadline.
     pub async fn acquire(&self, bytes: usize, deadline: Instant) -> Option<WritePermit> {
-        let units = u32::try_from(bytes.div_ceil(BYTES_PER_PERMIT).clamp(1, MAX_BYTES / BYTES_PER_PERMIT)).ok()?;
-        tokio::time::timeout_at(deadline, self.units.clone().acquire_many_owned(units)).await.ok()?.ok()
+        let permits = u32::try_from(bytes.div_ceil(BYTES_PER_PERMIT).clamp(1, MAX_BYTES / BYTES_PER_PERMIT)).ok()?;
+        tokio::time::timeout_at(deadline, self.permits.clone().acquire_many_owned(permits)).await.ok()?.ok()
     }
 }
 

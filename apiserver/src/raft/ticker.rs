@@ -24,7 +24,7 @@ pub struct Ticker {
 
 /// The part of a member's state that determines what is due.
 #[derive(Debug, Clone, Copy)]
-enum Observed {
+enum ObservedRole {
     /// The member is the leader. The value is the time since the last response of the follower that has been silent the
     /// longest.
     Leader(Duration),
@@ -36,7 +36,7 @@ enum Observed {
 
 /// What the member does until it checks its state again.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Due {
+enum NextAction {
     /// Sleep for this long.
     Sleep(Duration),
     /// Send a heartbeat.
@@ -59,26 +59,26 @@ impl Ticker {
                 )
             };
             let observed = match (is_leader, has_leader) {
-                (true, _) => Observed::Leader(longest_silence(&raft)),
+                (true, _) => ObservedRole::Leader(longest_silence(&raft)),
                 (false, true) => {
                     let last_contact = raft.with_raft_state(|state| state.vote_last_modified()).await?;
-                    Observed::Follower(last_contact.map_or(Duration::MAX, |at| at.elapsed()))
+                    ObservedRole::Follower(last_contact.map_or(Duration::MAX, |at| at.elapsed()))
                 }
-                (false, false) => Observed::Leaderless,
+                (false, false) => ObservedRole::Leaderless,
             };
             let due = self.due(observed);
-            raft.runtime_config().tick(due == Due::Ticks);
-            if due == Due::Heartbeat {
+            raft.runtime_config().tick(due == NextAction::Ticks);
+            if due == NextAction::Heartbeat {
                 raft.trigger().heartbeat().await?;
             }
-            let delay = if let Due::Sleep(delay) = due { delay } else { self.heartbeat };
+            let delay = if let NextAction::Sleep(delay) = due { delay } else { self.heartbeat };
             if let Ok(Err(_)) = tokio::time::timeout(delay, leadership.changed()).await {
                 return Ok(());
             }
         }
     }
 
-    fn due(&self, observed: Observed) -> Due {
+    fn due(&self, observed: ObservedRole) -> NextAction {
         let (min, max) = self.election;
         // Cap the time between heartbeats even if the election timeout is long. `membership` uses heartbeat responses
         // to decide which members are alive.
@@ -86,10 +86,10 @@ impl Ticker {
         match observed {
             // An acknowledged entry also counts as a heartbeat. Waiting for `min` is safe, because a follower waits at
             // least three times as long before it starts an election.
-            Observed::Leader(silence) if silence < min => Due::Sleep(min.saturating_sub(silence)),
-            Observed::Leader(_) => Due::Heartbeat,
-            Observed::Follower(silence) if silence < max => Due::Sleep(max.saturating_sub(silence)),
-            Observed::Follower(_) | Observed::Leaderless => Due::Ticks,
+            ObservedRole::Leader(silence) if silence < min => NextAction::Sleep(min.saturating_sub(silence)),
+            ObservedRole::Leader(_) => NextAction::Heartbeat,
+            ObservedRole::Follower(silence) if silence < max => NextAction::Sleep(max.saturating_sub(silence)),
+            ObservedRole::Follower(_) | ObservedRole::Leaderless => NextAction::Ticks,
         }
     }
 }
@@ -111,15 +111,15 @@ mod tests {
         let ms = Duration::from_millis;
         let ticker = Ticker { heartbeat: ms(100), election: (ms(250), ms(500)) };
         for (observed, due) in [
-            (Observed::Leader(ms(50)), Due::Sleep(ms(200))),
-            (Observed::Leader(ms(250)), Due::Heartbeat),
-            (Observed::Follower(ms(100)), Due::Sleep(ms(400))),
-            (Observed::Follower(ms(500)), Due::Ticks),
-            (Observed::Leaderless, Due::Ticks),
+            (ObservedRole::Leader(ms(50)), NextAction::Sleep(ms(200))),
+            (ObservedRole::Leader(ms(250)), NextAction::Heartbeat),
+            (ObservedRole::Follower(ms(100)), NextAction::Sleep(ms(400))),
+            (ObservedRole::Follower(ms(500)), NextAction::Ticks),
+            (ObservedRole::Leaderless, NextAction::Ticks),
         ] {
             assert_eq!(ticker.due(observed), due, "{observed:?}");
         }
         let slow = Ticker { election: (ms(2_000), ms(4_000)), ..ticker };
-        assert_eq!(slow.due(Observed::Leader(ms(250))), Due::Heartbeat);
+        assert_eq!(slow.due(ObservedRole::Leader(ms(250))), NextAction::Heartbeat);
     }
 }

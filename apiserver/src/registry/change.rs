@@ -293,11 +293,11 @@ impl Registry {
         let value = writes.first().and_then(|write| write.value.clone());
         let mut draft = TransactionDraft { compares: vec![compare_revision(&key, read_at)], writes };
         // Fail the write if the CRD has changed since the object was validated.
-        let rules = new
+        let crd_unchanged = new
             .version()
             .filter(|_| !remove)
             .map(|version| compare_revision(&definition_key(new.kind()), version.revision()));
-        draft.compares.extend(rules);
+        draft.compares.extend(crd_unchanged);
         let guard_count = draft.compares.len();
         draft.writes.extend(super::fence::record_election(old.as_ref(), &new).filter(|_| !remove));
         claims.add_to(&mut draft);

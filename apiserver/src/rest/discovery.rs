@@ -76,7 +76,7 @@ struct CatalogEntry {
 }
 
 impl CatalogEntry {
-    fn of_built_in(kind: Kind) -> Self {
+    fn from_built_in(kind: Kind) -> Self {
         let info = kind.info();
         let mut categories: Vec<String> = info.in_all.then(|| "all".to_owned()).into_iter().collect();
         if kind == Kind::CustomResourceDefinition {
@@ -91,7 +91,7 @@ impl CatalogEntry {
         }
     }
 
-    fn of_version(definition: &Definition, version: &Version) -> Self {
+    fn from_crd_version(definition: &Definition, version: &Version) -> Self {
         let names = definition.names();
         Self {
             info: version.kind().info(),
@@ -140,11 +140,13 @@ impl Catalog {
     /// response.
     fn kinds(&self, group: &str, version: &str) -> Vec<CatalogEntry> {
         let in_group_version = |info: &KindInfo| info.group == group && info.version == version;
-        let built_in =
-            Kind::ALL.iter().filter(|kind| in_group_version(kind.info())).map(|kind| CatalogEntry::of_built_in(*kind));
+        let built_in = Kind::ALL
+            .iter()
+            .filter(|kind| in_group_version(kind.info()))
+            .map(|kind| CatalogEntry::from_built_in(*kind));
         let custom = self.definitions.iter().flat_map(|definition| {
             let served = definition.served().filter(|version| in_group_version(version.kind().info()));
-            served.map(move |version| CatalogEntry::of_version(definition, version))
+            served.map(move |version| CatalogEntry::from_crd_version(definition, version))
         });
         let mut kinds: Vec<CatalogEntry> = built_in.chain(custom).collect();
         kinds.sort_by_key(|listed| listed.info.plural);

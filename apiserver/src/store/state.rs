@@ -231,16 +231,19 @@ mod tests {
         Transaction { request_id: [id; 16], compares: Vec::new(), writes, author: Bytes::new() }
     }
 
-    fn at(key: &str, revision: Revision) -> Compare {
+    fn has_revision(key: &str, revision: Revision) -> Compare {
         Compare { key: key.to_owned(), target: Target::ModRevision(revision) }
     }
 
     #[test]
     fn transaction_is_atomic() {
         let mut store = Store::default();
-        assert_eq!(store.apply(put(1, "a", "1", vec![at("a", 0)])), Outcome::Applied(1));
-        assert_eq!(store.apply(put(2, "a", "2", vec![at("a", 0)])), Outcome::CompareFailed(0, 1));
-        assert_eq!(store.apply(put(3, "a", "2", vec![at("b", 0), at("a", 1)])), Outcome::Applied(2));
+        assert_eq!(store.apply(put(1, "a", "1", vec![has_revision("a", 0)])), Outcome::Applied(1));
+        assert_eq!(store.apply(put(2, "a", "2", vec![has_revision("a", 0)])), Outcome::CompareFailed(0, 1));
+        assert_eq!(
+            store.apply(put(3, "a", "2", vec![has_revision("b", 0), has_revision("a", 1)])),
+            Outcome::Applied(2)
+        );
         let value = Compare { key: "a".to_owned(), target: Target::Value(Bytes::from("2")) };
         assert_eq!(store.apply(put(4, "b", "x", vec![value])), Outcome::Applied(3));
         assert_eq!(store.changes.len(), 3);
@@ -251,7 +254,7 @@ mod tests {
     fn duplicate_request_is_applied_once() {
         let mut store = Store::default();
         for _ in 0..3 {
-            assert_eq!(store.apply(put(1, "a", "1", vec![at("a", 0)])), Outcome::Applied(1));
+            assert_eq!(store.apply(put(1, "a", "1", vec![has_revision("a", 0)])), Outcome::Applied(1));
         }
         assert_eq!((store.changes.len(), store.state.revision()), (1, 1));
     }

@@ -53,14 +53,14 @@ impl Controller for EndpointSliceMirroringController {
     fn all_keys(&self, caches: &Caches) -> Vec<Key> {
         let endpoints = caches.endpoints.all();
         let slices = caches.endpoint_slices.all();
-        let of_slices = slices
+        let slice_keys = slices
             .iter()
             .filter(|slice| is_mirror(slice))
             .filter_map(|slice| Some(Key::new(&slice.metadata.namespace, slice.metadata.labels.get(SERVICE_NAME)?)));
         endpoints
             .iter()
             .map(|object| Key::new(&object.metadata.namespace, &object.metadata.name))
-            .chain(of_slices)
+            .chain(slice_keys)
             .collect()
     }
 

@@ -139,11 +139,13 @@ pub fn owned<K: OneKind>(
 
 /// Sorts revisions from oldest to newest.
 pub fn sort(revisions: &mut [ControllerRevision]) {
-    let age = |revision: &ControllerRevision| {
+    let sort_key = |revision: &ControllerRevision| {
         let created = revision.metadata.creation_timestamp;
         (revision.revision, created.seconds, created.nanos)
     };
-    revisions.sort_by(|one, other| age(one).cmp(&age(other)).then_with(|| one.metadata.name.cmp(&other.metadata.name)));
+    revisions.sort_by(|one, other| {
+        sort_key(one).cmp(&sort_key(other)).then_with(|| one.metadata.name.cmp(&other.metadata.name))
+    });
 }
 
 /// Returns the revision number that follows the `sorted` revisions.

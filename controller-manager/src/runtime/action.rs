@@ -14,7 +14,7 @@ pub enum Action {
     /// Create the object.
     Create(Box<Object>),
     /// Create an object whose name the server generates, and record an event.
-    CreateNamed {
+    CreateWithGeneratedName {
         /// The object, with `generateName`.
         object: Box<Object>,
         /// The event to record on success; the name is appended to its message.
@@ -142,7 +142,7 @@ impl Action {
             Self::Create(object) | Self::Update(object) | Self::UpdateStatus(object) | Self::Finalize(object) => {
                 kinds.insert(object.kind());
             }
-            Self::CreateNamed { object, .. }
+            Self::CreateWithGeneratedName { object, .. }
             | Self::Scale { object, .. }
             | Self::SetOwners { object, .. }
             | Self::DeleteUnchanged { object, .. } => {

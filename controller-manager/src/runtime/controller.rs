@@ -164,14 +164,14 @@ impl<C: Controller> Runner<C> {
     /// Waits until the caches contain all previous writes for the key, so that no plan uses state older than the
     /// controller's own last write. Returns the error of the previous reconciliation, if it failed.
     async fn catch_up(&self, key: &Key) -> Result<Option<String>, Error> {
-        let mut key_states = self.take_state(key);
+        let mut key_state = self.take_state(key);
         if Mutant::StaleReads.is_on() {
-            return Ok(key_states.failure);
+            return Ok(key_state.failure);
         }
-        if !key_states.uncertain.is_empty() {
+        if !key_state.uncertain.is_empty() {
             // A write that got no response may have been applied, so wait for the store's current revision.
             match self.executor.revision().await {
-                Ok(revision) => key_states.written.extend(key_states.uncertain.iter().map(|kind| (*kind, revision))),
+                Ok(revision) => key_state.written.extend(key_state.uncertain.iter().map(|kind| (*kind, revision))),
                 Err(error) => {
                     tracing::debug!(
                         controller = C::NAME,
@@ -179,15 +179,15 @@ impl<C: Controller> Runner<C> {
                         %error,
                         "failed to get the current revision after an uncertain write"
                     );
-                    self.save_state(key, key_states);
+                    self.save_state(key, key_state);
                     return Err(error);
                 }
             }
         }
-        for (kind, revision) in &key_states.written {
+        for (kind, revision) in &key_state.written {
             self.caches.wait_for(*kind, *revision).await;
         }
-        Ok(key_states.failure)
+        Ok(key_state.failure)
     }
 
     async fn execute(&self, key: &Key, actions: Vec<Action>, revisions: Shown) -> Attempt {
@@ -213,8 +213,8 @@ impl<C: Controller> Runner<C> {
         if result.is_ok() { Attempt::Succeeded } else { Attempt::Failed }
     }
 
-    fn save_state(&self, key: &Key, key_states: KeyState) {
-        self.key_states.lock().insert(key.clone(), key_states);
+    fn save_state(&self, key: &Key, key_state: KeyState) {
+        self.key_states.lock().insert(key.clone(), key_state);
     }
 
     fn take_state(&self, key: &Key) -> KeyState {

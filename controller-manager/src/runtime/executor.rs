@@ -81,7 +81,9 @@ impl Executor {
                         return Err(error);
                     }
                 },
-                Action::CreateNamed { object, created } => self.create_named(*object, created, written).await?,
+                Action::CreateWithGeneratedName { object, created } => {
+                    self.create_named(*object, created, written).await?
+                }
                 Action::Scale { object, replicas } => self.scale(&object, replicas, written).await?,
                 other => {
                     if let Some(reply) = self.write(other).await? {
@@ -222,7 +224,7 @@ impl Executor {
             | Action::Concurrent(_)
             | Action::WithEvent { .. }
             | Action::Record(_)
-            | Action::CreateNamed { .. }
+            | Action::CreateWithGeneratedName { .. }
             | Action::Scale { .. } => return Ok(None),
         };
         reply.map(Some)

@@ -15,7 +15,7 @@ pub struct SourceLocation {
     /// concatenated JSON documents.
     section: Arc<Section>,
     /// The 1-based line on which the section starts.
-    first: u64,
+    first_line: u64,
     /// The JSON pointer of the document in the section, if it is the item of a list.
     pointer: String,
 }
@@ -38,9 +38,9 @@ impl Eq for Section {}
 
 impl SourceLocation {
     /// Returns the location of a section that starts on line `first_line` and contains `documents` documents.
-    pub(crate) fn of(section: &str, first: u64, documents: usize) -> Self {
+    pub(crate) fn of(section: &str, first_line: u64, documents: usize) -> Self {
         let text = if documents == 1 { section.into() } else { "".into() };
-        Self { section: Arc::new(Section { text, lines: OnceLock::new() }), first, pointer: String::new() }
+        Self { section: Arc::new(Section { text, lines: OnceLock::new() }), first_line, pointer: String::new() }
     }
 
     /// Returns the location of an item of a list.
@@ -56,7 +56,7 @@ impl SourceLocation {
         let mut pointer = format!("{}{field}", self.pointer);
         loop {
             if let Some(line) = lines.get(&pointer) {
-                return self.first.saturating_add(*line).saturating_sub(1);
+                return self.first_line.saturating_add(*line).saturating_sub(1);
             }
             match pointer.rfind('/') {
                 Some(end) => pointer.truncate(end),
@@ -67,8 +67,8 @@ impl SourceLocation {
 
     /// Returns the line of the first field, skipping leading comments.
     fn start(&self, lines: &BTreeMap<String, u64>) -> u64 {
-        let first = lines.values().min().copied().unwrap_or(1);
-        self.first.saturating_add(first).saturating_sub(1)
+        let first_field_line = lines.values().min().copied().unwrap_or(1);
+        self.first_line.saturating_add(first_field_line).saturating_sub(1)
     }
 }
 

@@ -121,9 +121,10 @@ impl Checker {
             Type::Object(object) => {
                 let Shape::Object(fields) = &object.shape else { return (Type::Error, None) };
                 match fields.get(field) {
-                    Some(substitution) => {
-                        (crate::types::type_of(&substitution.declaration), Some(substitution.declaration.clone()))
-                    }
+                    Some(field_declaration) => (
+                        crate::types::type_of(&field_declaration.declaration),
+                        Some(field_declaration.declaration.clone()),
+                    ),
                     None => {
                         self.report(at, format!("undefined field '{field}'"));
                         (Type::Error, None)
@@ -174,15 +175,15 @@ impl Checker {
     /// Returns the qualified name of a namespaced function such as `sets.contains`, or `None` if the call is a method
     /// call.
     fn namespaced_function(&self, target: &Expr, name: &str) -> Option<String> {
-        let Node::Ident(namespaced_function) = &target.node else { return None };
-        let qualified = format!("{namespaced_function}.{name}");
+        let Node::Ident(namespace) = &target.node else { return None };
+        let qualified = format!("{namespace}.{name}");
         // As in Kubernetes, `jsonpatch` is available only to expressions that build patches.
-        if namespaced_function == "jsonpatch"
+        if namespace == "jsonpatch"
             && !self.scope.iter().any(|variable| matches!(variable.kind, Type::Library(MESSAGES)))
         {
             return None;
         }
-        (!self.is_variable(namespaced_function) && functions::find(&qualified).is_some()).then_some(qualified)
+        (!self.is_variable(namespace) && functions::find(&qualified).is_some()).then_some(qualified)
     }
 
     fn logical(&mut self, at: usize, name: &str, args: Vec<Expr>) -> Checked {
@@ -312,10 +313,9 @@ impl Checker {
     /// Checks an object of a named type, such as `Object.spec{replicas: 1}`. The object is treated as a map. Its fields
     /// are validated later, by the code that uses the value.
     fn message(&mut self, at: usize, Message { name, fields }: Message) -> Checked {
-        let namespaced_function = name.split('.').next().unwrap_or_default();
-        let is_known = |variable: &Variable| {
-            variable.name == namespaced_function && matches!(variable.kind, Type::Library(MESSAGES))
-        };
+        let root_type = name.split('.').next().unwrap_or_default();
+        let is_known =
+            |variable: &Variable| variable.name == root_type && matches!(variable.kind, Type::Library(MESSAGES));
         if !self.scope.iter().any(is_known) {
             self.report(at, format!("undeclared reference to '{name}' (in container '')"));
             return Checked::error(at);
@@ -350,8 +350,8 @@ fn declared_name(target: &Type, field: String) -> String {
 }
 
 fn element_declaration(name: &str, args: &[Checked]) -> Option<Arc<Declaration>> {
-    let of = args.first()?.declaration.as_ref()?;
-    matches!(name, "_[_]" | "_[?_]").then(|| of.element().cloned()).flatten()
+    let container = args.first()?.declaration.as_ref()?;
+    matches!(name, "_[_]" | "_[?_]").then(|| container.element().cloned()).flatten()
 }
 
 fn instantiate(kind: &Type, variables: &[Type; 2]) -> Type {
@@ -360,7 +360,7 @@ fn instantiate(kind: &Type, variables: &[Type; 2]) -> Type {
         Type::Variable(index) => variables.get(*index).cloned().unwrap_or(Type::Dyn),
         Type::List(element) => Type::List(inner(element)),
         Type::Map(key, value) => Type::Map(inner(key), inner(value)),
-        Type::Optional(of) => Type::Optional(inner(of)),
+        Type::Optional(element) => Type::Optional(inner(element)),
         other => other.clone(),
     }
 }

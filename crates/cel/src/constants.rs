@@ -25,11 +25,11 @@ pub fn fold(expr: &mut Checked) {
         _ => false,
     };
     if is_foldable && let Some(value) = value(expr) {
-        let of = std::mem::replace(expr, Checked::error(expr.at));
-        let at = of.at;
-        let kind = of.kind.clone();
-        let declaration = of.declaration.clone();
-        *expr = Checked { at, kind, declaration, node: Typed::Constant { value, original: Box::new(of) } };
+        let original = std::mem::replace(expr, Checked::error(expr.at));
+        let at = original.at;
+        let kind = original.kind.clone();
+        let declaration = original.declaration.clone();
+        *expr = Checked { at, kind, declaration, node: Typed::Constant { value, original: Box::new(original) } };
     }
 }
 

@@ -49,12 +49,12 @@ fn cost(cost: Range) -> CallCost {
     CallCost { cost, size: None }
 }
 
-fn text(size: Range, factor: f64) -> CallCost {
+fn string_result_cost(size: Range, factor: f64) -> CallCost {
     CallCost { cost: size.scaled(factor), size: Some(size) }
 }
 
 /// Returns the cost of a call that builds a list of this size.
-fn list(size: Range, factor: f64) -> CallCost {
+fn list_result_cost(size: Range, factor: f64) -> CallCost {
     CallCost { cost: size.scaled(factor).plus(ONE).plus(NEW_LIST), size: Some(size) }
 }
 
@@ -66,7 +66,7 @@ pub fn call_cost(function: &str, overload: &str, args: &[Arg]) -> CallCost {
     match function {
         "isSorted" | "sum" | "max" | "min" | "indexOf" | "lastIndexOf" => cost(traversal_cost(&arg(0))),
         "url" | "lowerAscii" | "upperAscii" | "substring" | "trim" | "jsonpatch.escapeKey" => {
-            text(size(0), CHARACTER_COST)
+            string_result_cost(size(0), CHARACTER_COST)
         }
         "replace" => CallCost {
             cost: size(0).scaled(2.0 * CHARACTER_COST),
@@ -76,7 +76,7 @@ pub fn call_cost(function: &str, overload: &str, args: &[Arg]) -> CallCost {
             let max = arg(2).literal.filter(|_| args.len() > 2).unwrap_or(size(0).max);
             CallCost { cost: size(0).scaled(2.0 * CHARACTER_COST), size: Some(Range::up_to(max)) }
         }
-        "join" => text(joined_size(args), CHARACTER_COST),
+        "join" => string_result_cost(joined_size(args), CHARACTER_COST),
         "find" | "findAll" => CallCost { cost: regex_cost(size(0), size(1)), size: Some(Range::up_to(size(0).max)) },
         "matches" if overload.starts_with("string.") => cost(regex_cost(size(0), size(1))),
         "ip" if overload.starts_with("CIDR") => cost(ONE),
@@ -100,14 +100,14 @@ pub fn call_cost(function: &str, overload: &str, args: &[Arg]) -> CallCost {
         "slice" => {
             let end = arg(2).literal.unwrap_or(size(0).max);
             // Kubernetes subtracts without an overflow check, so it rejects `slice(2, 1)` as too expensive.
-            list(Range::of(end.wrapping_sub(arg(1).literal.unwrap_or(0))), 1.0)
+            list_result_cost(Range::of(end.wrapping_sub(arg(1).literal.unwrap_or(0))), 1.0)
         }
-        "lists.range" => list(Range::of(arg(0).literal.unwrap_or(u64::MAX)), 1.0),
-        "flatten" if args.len() > 1 => list(size(0), depth(arg(1).literal)),
-        "reverse" | "flatten" => list(size(0), 1.0),
-        "distinct" => list(size(0).times(size(0)), 2.0),
+        "lists.range" => list_result_cost(Range::of(arg(0).literal.unwrap_or(u64::MAX)), 1.0),
+        "flatten" if args.len() > 1 => list_result_cost(size(0), depth(arg(1).literal)),
+        "reverse" | "flatten" => list_result_cost(size(0), 1.0),
+        "distinct" => list_result_cost(size(0).times(size(0)), 2.0),
         "sort" | "@sortByAssociatedKeys" => {
-            list(size(0).times(size(0)), if arg(0).element.is_some() { 2.0 + CHARACTER_COST } else { 2.0 })
+            list_result_cost(size(0).times(size(0)), if arg(0).element.is_some() { 2.0 + CHARACTER_COST } else { 2.0 })
         }
         _ => core_call_cost(function, overload, size(0), size(1)),
     }
@@ -128,13 +128,13 @@ fn core_call_cost(function: &str, overload: &str, first: Range, second: Range) -
         ("bytes", "bytes(string) -> bytes") => {
             CallCost { cost: first.scaled(CHARACTER_COST), size: Some(first.scaled(4.0)) }
         }
-        ("string", "string(bytes) -> string") => text(first, CHARACTER_COST),
+        ("string", "string(bytes) -> string") => string_result_cost(first, CHARACTER_COST),
         ("startsWith" | "endsWith", _) => cost(second.scaled(CHARACTER_COST)),
         ("contains", _) => cost(first.scaled(CHARACTER_COST).times(second.scaled(CHARACTER_COST))),
         ("@in", "@in(A, list<A>) -> bool") => cost(second),
         ("_+_", "_+_(list<A>, list<A>) -> list<A>") => CallCost { cost: ONE, size: Some(first.plus(second)) },
         ("_+_", "_+_(string, string) -> string" | "_+_(bytes, bytes) -> bytes") => {
-            text(first.plus(second), CHARACTER_COST)
+            string_result_cost(first.plus(second), CHARACTER_COST)
         }
         ("_==_" | "_!=_", _) => cost(comparison_cost(first, second)),
         ("_<_" | "_<=_" | "_>_" | "_>=_", _) if overload.contains("(string") || overload.contains("(bytes") => {

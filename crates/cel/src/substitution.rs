@@ -43,7 +43,7 @@ impl Substitution {
             Type::Map(key, value) => {
                 Type::map(self.apply(key, inner_depth, size), self.apply(value, inner_depth, size))
             }
-            Type::Optional(of) => Type::optional(self.apply(of, inner_depth, size)),
+            Type::Optional(inner) => Type::optional(self.apply(inner, inner_depth, size)),
             other => other.clone(),
         }
     }
@@ -79,7 +79,7 @@ impl Substitution {
             (_, Type::Variable(index)) => self.bind(*index, one, inner_depth, size),
             (Type::Variable(index), _) => self.bind(*index, other, inner_depth, size),
             _ if one.is_dyn() || other.is_dyn() => true,
-            (Type::Null, of) | (of, Type::Null) => of.is_nullable(),
+            (Type::Null, other_type) | (other_type, Type::Null) => other_type.is_nullable(),
             (Type::List(a), Type::List(b)) | (Type::Optional(a), Type::Optional(b)) => {
                 self.unify(a, b, inner_depth, size)
             }

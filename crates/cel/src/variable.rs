@@ -46,10 +46,10 @@ impl Variable {
     /// Declares the authorization variables. [`crate::Value::authorizer`] provides their values.
     #[must_use]
     pub fn authorizer() -> [Self; 2] {
-        let of = |name: &str, kind| Self { name: name.to_owned(), kind: Type::Library(kind), declaration: None };
+        let variable = |name: &str, kind| Self { name: name.to_owned(), kind: Type::Library(kind), declaration: None };
         [
-            of(AUTHORIZER, "kubernetes.authorization.Authorizer"),
-            of(REQUEST_RESOURCE, "kubernetes.authorization.ResourceCheck"),
+            variable(AUTHORIZER, "kubernetes.authorization.Authorizer"),
+            variable(REQUEST_RESOURCE, "kubernetes.authorization.ResourceCheck"),
         ]
     }
 

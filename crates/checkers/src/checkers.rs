@@ -20,16 +20,16 @@ const COUNTER_CLIENTS: usize = 3;
 /// The checking clients of a scenario and their records.
 pub struct Checkers {
     writers: usize,
-    others: ReadClients,
+    read_clients: ReadClients,
     ledger: RefCell<Ledger>,
     counter: Counter,
 }
 
 impl Checkers {
     /// Creates checkers with `writers` writers. Without writers, nothing is checked.
-    pub fn new(writers: usize, others: ReadClients) -> Self {
+    pub fn new(writers: usize, read_clients: ReadClients) -> Self {
         let ledger = RefCell::new(Ledger::new(writers * KEYS_PER_WRITER));
-        Self { writers, others, counter: Counter::new(COUNTER_CLIENTS), ledger }
+        Self { writers, read_clients, counter: Counter::new(COUNTER_CLIENTS), ledger }
     }
 
     /// Returns the live counter of acknowledged writes.
@@ -58,7 +58,7 @@ impl Checkers {
         let prepared = join_all(writers.iter().map(|writer| writer.prepare(&self.ledger))).await;
         prepared.into_iter().collect::<anyhow::Result<()>>()?;
         let counting = self.counter.run(client, &cancel);
-        let requests = clients::run(client, writers, self.others, &self.ledger, cancel.clone());
+        let requests = clients::run(client, writers, self.read_clients, &self.ledger, cancel.clone());
         let (counted, ()) = tokio::join!(counting, requests);
         counted
     }
@@ -72,7 +72,7 @@ impl Checkers {
         let mut ledger = self.ledger.into_inner();
         ledger.check_watches();
         let (steps, problems) = self.counter.verify(client).await?;
-        problems.into_iter().for_each(|problem| ledger.violation(problem));
+        problems.into_iter().for_each(|problem| ledger.record_violation(problem));
         Ok(CheckerResults {
             steps,
             acknowledged: ledger.acknowledged(),

@@ -82,7 +82,7 @@ impl Writer {
     pub async fn prepare(&self, ledger: &RefCell<Ledger>) -> anyhow::Result<()> {
         for key in self.keys() {
             let created = self.maps.create(map(key, 0)).await?;
-            ledger.borrow_mut().wrote(key, revision_of(&created)?, 0);
+            ledger.borrow_mut().record_write(key, revision_of(&created)?, 0);
         }
         Ok(())
     }
@@ -107,7 +107,7 @@ impl Writer {
         let (rejected, error) = match self.maps.update(next).await {
             Ok(stored) => match revision_of(&stored) {
                 Ok(revision) => {
-                    ledger.borrow_mut().wrote(key, revision, value);
+                    ledger.borrow_mut().record_write(key, revision, value);
                     return KeyState { revision, value };
                 }
                 Err(error) => (false, format!("{error:#}")),
@@ -125,9 +125,9 @@ impl Writer {
         let was_applied = now.value == value && now.revision > last.revision;
         let is_unchanged = now.value == last.value && now.revision == last.revision;
         match (was_applied, is_unchanged) {
-            (true, _) => ledger.wrote(key, now.revision, value),
+            (true, _) => ledger.record_write(key, now.revision, value),
             (false, true) if !rejected => {}
-            _ => ledger.violation(format!(
+            _ => ledger.record_violation(format!(
                 "key {key} was {last:?}, a write of {value} failed with {error:?}, and the key is now {now:?}"
             )),
         }
@@ -210,7 +210,7 @@ async fn read(client: &Client, ledger: &RefCell<Ledger>, done: CancellationToken
         if let Ok(map) = maps.get(&name(key)).await
             && let Ok(revision) = revision_of(&map)
         {
-            ledger.borrow_mut().read(key, floor, revision, &format!("sent to apiserver-{index} first"));
+            ledger.borrow_mut().record_read(key, floor, revision, &format!("sent to apiserver-{index} first"));
         }
         tokio::time::sleep(READ_PAUSE).await;
     }
@@ -236,32 +236,32 @@ async fn watch(
             // A relist delivers the current state, not the changes that led to it. It therefore ends the current
             // segment, which is a gapless sequence of events.
             Ok(Event::Begin) => {
-                segment.take().into_iter().for_each(|finished| ledger.borrow_mut().watched_segment(finished))
+                segment.take().into_iter().for_each(|finished| ledger.borrow_mut().record_segment(finished))
             }
             Ok(Event::Complete(revision)) => segment = Some(Segment::starting_at(revision)),
-            Ok(Event::Progress(revision)) => segment.iter_mut().for_each(|segment| segment.reached(revision)),
+            Ok(Event::Progress(revision)) => segment.iter_mut().for_each(|segment| segment.advance_to(revision)),
             Ok(Event::Applied(object, revision)) => {
                 if let (Object::ConfigMap(map), Some(segment)) = (*object, &mut segment) {
                     match key_of(&map.metadata.name) {
-                        Some(key) => segment.event(revision, key, value_of(&map)),
-                        None => segment.reached(revision),
+                        Some(key) => segment.record_event(revision, key, value_of(&map)),
+                        None => segment.advance_to(revision),
                     }
                 }
             }
             Ok(Event::Deleted(object, revision)) => match key_of(&object.meta().name) {
                 Some(key) if object.meta().namespace == NAMESPACE => {
-                    ledger.borrow_mut().violation(format!("a watch reported that key {key} was removed"));
+                    ledger.borrow_mut().record_violation(format!("a watch reported that key {key} was removed"));
                 }
                 // The deleted object is not one of the keys, so only record the progress.
-                _ => segment.iter_mut().for_each(|segment| segment.reached(revision)),
+                _ => segment.iter_mut().for_each(|segment| segment.advance_to(revision)),
             },
             Err(error) => {
-                ledger.borrow_mut().violation(format!("a watch ended: {error}"));
+                ledger.borrow_mut().record_violation(format!("a watch ended: {error}"));
                 break;
             }
         }
     }
-    segment.into_iter().for_each(|finished| ledger.borrow_mut().watched_segment(finished));
+    segment.into_iter().for_each(|finished| ledger.borrow_mut().record_segment(finished));
 }
 
 /// Checks that every key is at least at the highest revision that any client has seen.
@@ -272,13 +272,13 @@ pub async fn read_back(client: &Client, ledger: &RefCell<Ledger>) -> anyhow::Res
     for map in &maps {
         if let Some(key) = key_of(&map.metadata.name) {
             let floor = ledger.floor(key);
-            ledger.read(key, floor, revision_of(map).context("parsing a revision")?, "at the end");
+            ledger.record_read(key, floor, revision_of(map).context("parsing a revision")?, "at the end");
             found += 1;
         }
     }
     let keys = ledger.keys();
     if found != keys {
-        ledger.violation(format!("at the end there were {found} of {keys} keys"));
+        ledger.record_violation(format!("at the end there were {found} of {keys} keys"));
     }
     Ok(())
 }

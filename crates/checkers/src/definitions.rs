@@ -70,7 +70,7 @@ pub async fn churn_crd(client: &Client, ledger: &RefCell<Ledger>, done: Cancella
             _ => crd_client.create_and_read().await,
         };
         if let Some(violation) = violation {
-            ledger.borrow_mut().violation(violation);
+            ledger.borrow_mut().record_violation(violation);
         }
     }
     crd_client.stats

@@ -35,12 +35,12 @@ impl Segment {
     }
 
     /// Records an event.
-    pub fn event(&mut self, revision: u64, key: usize, value: u64) {
+    pub fn record_event(&mut self, revision: u64, key: usize, value: u64) {
         if revision <= self.to {
             self.out_of_order.push(revision);
         }
         self.events.insert(revision, Acknowledged { key, value });
-        self.reached(revision);
+        self.advance_to(revision);
     }
 
     /// Returns the last revision that the watch has reached.
@@ -49,7 +49,7 @@ impl Segment {
     }
 
     /// Records that the watch has progressed to `revision` without further events.
-    pub fn reached(&mut self, revision: u64) {
+    pub fn advance_to(&mut self, revision: u64) {
         self.to = self.to.max(revision);
     }
 }
@@ -103,7 +103,7 @@ impl Ledger {
     }
 
     /// Records a violation.
-    pub fn violation(&mut self, text: String) {
+    pub fn record_violation(&mut self, text: String) {
         if self.violations.len() < MAX_VIOLATIONS {
             self.violations.push(text);
         }
@@ -115,13 +115,13 @@ impl Ledger {
     }
 
     /// Records a write that was acknowledged, or read back, at a revision.
-    pub fn wrote(&mut self, key: usize, revision: u64, value: u64) {
+    pub fn record_write(&mut self, key: usize, revision: u64, value: u64) {
         self.acknowledged.fetch_add(1, Ordering::Relaxed);
         self.longest_silence = self.longest_silence.max(self.last_acknowledged.elapsed());
         self.last_acknowledged = Instant::now();
         let write = Acknowledged { key, value };
         if let Some(other) = self.writes.insert(revision, write).filter(|other| *other != write) {
-            self.violation(format!("revision {revision} was acknowledged for {other:?} and for {write:?}"));
+            self.record_violation(format!("revision {revision} was acknowledged for {other:?} and for {write:?}"));
         }
         self.raise_floor(key, revision);
     }
@@ -133,10 +133,10 @@ impl Ledger {
 
     /// Records a read that returned `revision`. `floor` is the result of [`Self::floor`] when the read started.
     /// `source` describes where the read was sent.
-    pub fn read(&mut self, key: usize, floor: u64, revision: u64, source: &str) {
+    pub fn record_read(&mut self, key: usize, floor: u64, revision: u64, source: &str) {
         self.reads += 1;
         if revision < floor {
-            self.violation(format!(
+            self.record_violation(format!(
                 "a read of key {key} returned revision {revision} after {floor} had been seen \
                  ({source}, {:.3} s after the start)",
                 self.start.elapsed().as_secs_f64()
@@ -150,7 +150,7 @@ impl Ledger {
     }
 
     /// Records a segment of a watch.
-    pub fn watched_segment(&mut self, segment: Segment) {
+    pub fn record_segment(&mut self, segment: Segment) {
         self.segments.push(segment);
     }
 
@@ -180,7 +180,7 @@ impl Ledger {
                 }
             }
         }
-        found.into_iter().for_each(|text| self.violation(text));
+        found.into_iter().for_each(|text| self.record_violation(text));
     }
 }
 
@@ -191,14 +191,14 @@ mod tests {
     #[test]
     fn read_of_older_revision_is_violation() {
         let mut ledger = Ledger::new(2);
-        ledger.wrote(0, 5, 1);
+        ledger.record_write(0, 5, 1);
         let floor = ledger.floor(0);
-        ledger.wrote(0, 6, 2);
-        ledger.read(0, floor, 5, "");
+        ledger.record_write(0, 6, 2);
+        ledger.record_read(0, floor, 5, "");
         assert_eq!(ledger.violations, [""; 0], "the read may have happened before the second write");
-        ledger.read(0, ledger.floor(0), 5, "");
+        ledger.record_read(0, ledger.floor(0), 5, "");
         assert_eq!(ledger.violations.len(), 1);
-        ledger.read(1, ledger.floor(1), 1, "");
+        ledger.record_read(1, ledger.floor(1), 1, "");
         assert_eq!(ledger.violations.len(), 1, "keys are independent");
     }
 
@@ -207,11 +207,11 @@ mod tests {
         let violations_for = |events: &[(u64, u64)]| {
             let mut ledger = Ledger::new(1);
             for (revision, value) in [(5, 1), (6, 2), (9, 3)] {
-                ledger.wrote(0, revision, value);
+                ledger.record_write(0, revision, value);
             }
             let mut segment = Segment::starting_at(5);
-            events.iter().for_each(|(revision, value)| segment.event(*revision, 0, *value));
-            ledger.watched_segment(segment);
+            events.iter().for_each(|(revision, value)| segment.record_event(*revision, 0, *value));
+            ledger.record_segment(segment);
             ledger.check_watches();
             ledger.violations
         };
@@ -224,10 +224,10 @@ mod tests {
     #[test]
     fn two_writes_at_one_revision_are_violation() {
         let mut ledger = Ledger::new(2);
-        ledger.wrote(0, 5, 1);
-        ledger.wrote(0, 5, 1);
+        ledger.record_write(0, 5, 1);
+        ledger.record_write(0, 5, 1);
         assert_eq!(ledger.violations, [""; 0]);
-        ledger.wrote(1, 5, 1);
+        ledger.record_write(1, 5, 1);
         assert_eq!(ledger.violations.len(), 1);
     }
 
@@ -236,8 +236,8 @@ mod tests {
         for (revisions, expected) in [(vec![6, 7, 9], 0), (vec![6, 6], 1), (vec![7, 6], 1), (vec![5], 1)] {
             let mut ledger = Ledger::new(1);
             let mut segment = Segment::starting_at(5);
-            revisions.iter().for_each(|revision| segment.event(*revision, 0, *revision));
-            ledger.watched_segment(segment);
+            revisions.iter().for_each(|revision| segment.record_event(*revision, 0, *revision));
+            ledger.record_segment(segment);
             ledger.check_watches();
             assert_eq!(ledger.violations.len(), expected, "{revisions:?}");
         }

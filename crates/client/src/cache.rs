@@ -152,9 +152,9 @@ impl<K: Meta + TryFrom<Object, Error = Kind> + Send + Sync> Cache<K> {
     /// Follows the collection and calls `changed` after each change. Returns only on an error that a retry cannot fix.
     pub async fn follow(&self, client: Client, selection: Selection, changed: impl Fn(Change<K>)) -> Error {
         let mut watch = Watch::new(client, selection);
-        let mut seen: Option<BTreeSet<Key>> = None;
+        let mut relisted_keys: Option<BTreeSet<Key>> = None;
         loop {
-            match watch.next().await.and_then(|event| self.apply_event(event, &mut seen, &changed)) {
+            match watch.next().await.and_then(|event| self.apply_event(event, &mut relisted_keys, &changed)) {
                 Ok(()) => {}
                 Err(error) => return error,
             }
@@ -164,18 +164,18 @@ impl<K: Meta + TryFrom<Object, Error = Kind> + Send + Sync> Cache<K> {
     fn apply_event(
         &self,
         event: Event,
-        seen: &mut Option<BTreeSet<Key>>,
+        relisted_keys: &mut Option<BTreeSet<Key>>,
         changed: &impl Fn(Change<K>),
     ) -> Result<(), Error> {
         match event {
-            Event::Begin => *seen = Some(BTreeSet::new()),
+            Event::Begin => *relisted_keys = Some(BTreeSet::new()),
             Event::Applied(object, revision) => {
                 let new: Arc<K> = Arc::new((self.transform)(typed(shrink_pod_lists(*object))?));
-                if let Some(seen) = seen {
-                    seen.insert(key(new.as_ref()));
+                if let Some(relisted_keys) = relisted_keys {
+                    relisted_keys.insert(key(new.as_ref()));
                 }
                 let old = self.write().insert(new.clone());
-                if seen.is_none() {
+                if relisted_keys.is_none() {
                     self.advance_revision(revision);
                 }
                 changed(Change { old, new: Some(new) });
@@ -183,13 +183,13 @@ impl<K: Meta + TryFrom<Object, Error = Kind> + Send + Sync> Cache<K> {
             Event::Deleted(object, revision) => {
                 let deleted: K = typed(*object)?;
                 let old = self.write().remove(&key(&deleted));
-                if seen.is_none() {
+                if relisted_keys.is_none() {
                     self.advance_revision(revision);
                 }
                 changed(Change { old: old.or_else(|| Some(Arc::new(deleted))), new: None });
             }
             Event::Complete(revision) => {
-                let listed = seen.take().unwrap_or_default();
+                let listed = relisted_keys.take().unwrap_or_default();
                 let deleted: Vec<Key> =
                     self.read().by_key.keys().filter(|key| !listed.contains(*key)).cloned().collect();
                 for key in deleted {
@@ -201,7 +201,7 @@ impl<K: Meta + TryFrom<Object, Error = Kind> + Send + Sync> Cache<K> {
                 self.advance_revision(revision.max(1));
             }
             Event::Progress(revision) => {
-                if seen.is_none() {
+                if relisted_keys.is_none() {
                     self.advance_revision(revision);
                 }
             }
@@ -321,11 +321,11 @@ mod tests {
     #[test]
     fn relist_removes_deleted_objects() {
         let cache = Cache::<Pod>::new();
-        let mut seen = None;
+        let mut relisted_keys = None;
         let changes = std::cell::RefCell::new(Vec::new());
         let mut take = |event| {
             cache
-                .apply_event(event, &mut seen, &|change: Change<Pod>| {
+                .apply_event(event, &mut relisted_keys, &|change: Change<Pod>| {
                     changes.borrow_mut().push((change.old.is_some(), change.new.is_some()));
                 })
                 .unwrap();

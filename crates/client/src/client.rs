@@ -320,13 +320,13 @@ impl Client {
         F: Future<Output = Result<Response<A>, Status>>,
     {
         let deadline = later(Instant::now(), self.deadline);
-        with_retries(deadline, || self.call_before(deadline, &request, &call)).await
+        with_retries(deadline, || self.call_with_failover(deadline, &request, &call)).await
     }
 
     /// Tries each apiserver in turn until one responds or the deadline passes. An apiserver without a quorum counts as
     /// unreachable. If an apiserver lags behind the requested resource version, the next apiserver is tried. If all of
     /// them lag, the call fails.
-    async fn call_before<Q: Clone, A, F>(
+    async fn call_with_failover<Q: Clone, A, F>(
         &self,
         deadline: Instant,
         request: &Q,

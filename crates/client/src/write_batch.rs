@@ -28,7 +28,7 @@ type WriteResult = Result<Response<proto::ObjectReply>, Status>;
 /// The encoded writes that have not been sent yet, by apiserver index.
 #[derive(Default)]
 pub struct WriteBatcher {
-    waiting: Mutex<BTreeMap<usize, Arc<Batcher<Bytes, WriteResult>>>>,
+    batchers: Mutex<BTreeMap<usize, Arc<Batcher<Bytes, WriteResult>>>>,
 }
 
 impl WriteBatcher {
@@ -39,7 +39,7 @@ impl WriteBatcher {
         client: ObjectsClient<AuthChannel>,
         operation: proto::Operation,
     ) -> WriteResult {
-        let batcher = self.waiting.lock().entry(index).or_insert_with(|| Batcher::new(BATCH_BOUNDS)).clone();
+        let batcher = self.batchers.lock().entry(index).or_insert_with(|| Batcher::new(BATCH_BOUNDS)).clone();
         let operation: Bytes = operation.encode_to_vec().into();
         let length = operation.len();
         let response = batcher.submit(operation, length, move |batch| send(client.clone(), batch)).await;

@@ -133,10 +133,10 @@ impl ClusterDir {
 
     /// Resolves a name to members. A member name such as `apiserver-0` yields that member. A node name such as `node-0`
     /// yields the node's runtime and kubelet.
-    pub fn named(&self, word: &str) -> anyhow::Result<Vec<MemberName>> {
-        let names = match word.strip_prefix("node-").and_then(|index| index.parse().ok()) {
+    pub fn named(&self, name: &str) -> anyhow::Result<Vec<MemberName>> {
+        let names = match name.strip_prefix("node-").and_then(|index| index.parse().ok()) {
             Some(index) => vec![MemberName { role: Role::Runtime, index }, MemberName { role: Role::Kubelet, index }],
-            None => vec![word.parse().map_err(anyhow::Error::msg)?],
+            None => vec![name.parse().map_err(anyhow::Error::msg)?],
         };
         match names.iter().find(|name| !self.has(**name)) {
             Some(name) => bail!("this cluster has no member {name}"),

@@ -80,7 +80,7 @@ fn apiserver(dir: &ClusterDir, member: MemberName) -> anyhow::Result<ApiserverFl
         join: !is_founder && !dir.record(member).exists(),
         link_port: link_port(dir, member),
         gateway: gateway(dir, member),
-        faults: faults(dir, member),
+        faults: fault_flags(dir, member),
         service_cidr: services.parse().map_err(anyhow::Error::msg)?,
         heartbeat_ms: None,
         election_ms: None,
@@ -103,7 +103,7 @@ fn controller_manager(dir: &ClusterDir, member: MemberName) -> ControllerManager
         controllers: chosen.cloned().unwrap_or_else(|| controllers(&dir.options().without)),
         leader_elect_resource_name: lease(&dir.options().without).to_owned(),
         link_port: link_port(dir, member),
-        faults: faults(dir, member),
+        faults: fault_flags(dir, member),
         tls: tls(member),
     }
 }
@@ -129,8 +129,8 @@ fn runtime(dir: &ClusterDir, member: MemberName) -> RuntimeFlags {
     RuntimeFlags {
         socket: runtime_socket(member.index).into(),
         gateway: gateway(dir, member),
-        containers: containers(dir),
-        faults: FaultFlags { faults: None, ..faults(dir, member) },
+        containers: container_flags(dir),
+        faults: FaultFlags { faults: None, ..fault_flags(dir, member) },
     }
 }
 
@@ -145,7 +145,7 @@ fn kubelet(dir: &ClusterDir, member: MemberName) -> anyhow::Result<KubeletFlags>
         apiserver: dir.apiserver_urls(),
         timing: dir.options().timing,
         link_port: link_port(dir, member),
-        faults: faults(dir, member),
+        faults: fault_flags(dir, member),
         tls: tls(member),
     })
 }
@@ -155,12 +155,12 @@ fn multi_node(dir: &ClusterDir, member: MemberName) -> anyhow::Result<KubeletFla
         node: None,
         nodes: Some(NodeRange(0..dir.options().nodes)),
         runtime: None,
-        containers: containers(dir),
+        containers: container_flags(dir),
         ..kubelet(dir, member)?
     })
 }
 
-fn containers(dir: &ClusterDir) -> ContainerFlags {
+fn container_flags(dir: &ClusterDir) -> ContainerFlags {
     let Options { images, strict_images, retry_backends, losses, process_images, program_folder: program_dir, .. } =
         dir.options();
     ContainerFlags {
@@ -184,7 +184,7 @@ fn gateway(dir: &ClusterDir, member: MemberName) -> Option<SocketAddr> {
     Some(dir.description.network.gateway(port))
 }
 
-fn faults(dir: &ClusterDir, member: MemberName) -> FaultFlags {
+fn fault_flags(dir: &ClusterDir, member: MemberName) -> FaultFlags {
     FaultFlags { faults: Some(faults_socket(member).into()), mutant: dir.options().mutant.clone() }
 }
 

@@ -34,11 +34,11 @@ pub struct MemberProcess {
 impl MemberProcess {
     /// Returns the member that the process was started as.
     pub fn member(&self) -> Option<MemberName> {
-        self.arguments.windows(2).find_map(|pair| member_of(&pair[0], &pair[1]))
+        self.arguments.windows(2).find_map(|pair| member_from_flag(&pair[0], &pair[1]))
     }
 }
 
-fn member_of(flag: &str, value: &str) -> Option<MemberName> {
+fn member_from_flag(flag: &str, value: &str) -> Option<MemberName> {
     let of_node = |role, name: &str| Some(MemberName { role, index: name.strip_prefix("node-")?.parse().ok()? });
     match flag.strip_prefix("--")? {
         NAME => value.parse().ok(),
@@ -160,7 +160,7 @@ mod tests {
 
     #[test]
     fn member_is_identified_by_flags() {
-        let name = |flag, value| member_of(flag, value).map(|member| member.to_string());
+        let name = |flag, value| member_from_flag(flag, value).map(|member| member.to_string());
         assert_eq!(name("--name", "apiserver-2").as_deref(), Some("apiserver-2"));
         assert_eq!(name("--name", "controller-manager-0").as_deref(), Some("controller-manager-0"));
         assert_eq!(name("--node", "node-1").as_deref(), Some("kubelet-1"));

@@ -32,7 +32,7 @@ pub struct Launcher {
 #[derive(Debug)]
 struct OwnChild {
     member: MemberName,
-    at: Timestamp,
+    started_at: Timestamp,
     process: Child,
 }
 
@@ -73,7 +73,7 @@ impl Launcher {
             Lifetime::Attached => Stdio::piped(),
             Lifetime::Detached => empty_stdin()?,
         });
-        let at = Timestamp::now();
+        let started_at = Timestamp::now();
         let mut process = command.spawn().with_context(|| format!("starting {:?}", command.get_program()))?;
         let written = ProcessId::of(process.id()).and_then(|process| Signals(dir).record(member, process));
         // Tolerate a failed write if an old record exists. That record is harmless: it names an exited process, and the
@@ -82,13 +82,13 @@ impl Launcher {
             process.kill().and_then(|()| process.wait().map(drop))?;
             return Err(error);
         }
-        self.children.push(OwnChild { member, at, process });
+        self.children.push(OwnChild { member, started_at, process });
         Ok(())
     }
 
     /// Returns when this launcher started a member, or `None` if the member was started by another launcher.
     pub fn started_at(&self, member: MemberName) -> Option<Timestamp> {
-        self.children.iter().rev().find(|child| child.member == member).map(|child| child.at)
+        self.children.iter().rev().find(|child| child.member == member).map(|child| child.started_at)
     }
 
     /// Reaps exited child processes, so they do not remain as zombies.

@@ -12,7 +12,7 @@ use crate::member::{MULTI_NODE, MemberName, Role};
 
 /// Returns the kubelets and runtimes that have been killed. Fails if the multi-node kubelet does not respond.
 pub fn killed_members(dir: &ClusterDir) -> anyhow::Result<Vec<MemberName>> {
-    let listed = send_request(dir, async |switch| switch.list().await)?;
+    let listed = send_request(dir, async |fault_client| fault_client.list().await)?;
     Ok(listed.iter().filter_map(killed_member).collect())
 }
 
@@ -39,12 +39,12 @@ pub fn kill(dir: &ClusterDir, member: MemberName) -> anyhow::Result<()> {
     let part = if member.role == Role::Runtime { NodePart::Runtime } else { NodePart::Kubelet };
     let what = What::Node(NodeFault { node: format!("node-{}", member.index), part: part.into() });
     let fault = Fault { name: member.to_string(), what: Some(what) };
-    send_request(dir, async move |switch| switch.inject(fault).await)
+    send_request(dir, async move |fault_client| fault_client.inject(fault).await)
 }
 
 /// Restarts a kubelet or a runtime that was killed.
 pub fn start(dir: &ClusterDir, member: MemberName) -> anyhow::Result<()> {
-    send_request(dir, async move |switch| switch.heal(&member.to_string()).await.map(drop))
+    send_request(dir, async move |fault_client| fault_client.heal(&member.to_string()).await.map(drop))
 }
 
 /// Sends a request to the multi-node kubelet.
@@ -52,12 +52,12 @@ fn send_request<T: Send>(
     dir: &ClusterDir,
     request: impl AsyncFnOnce(FaultClient) -> Result<T, FaultClientError> + Send,
 ) -> anyhow::Result<T> {
-    let switch = || FaultClient::of(dir.path(), &faults_socket(MULTI_NODE));
+    let fault_client = || FaultClient::of(dir.path(), &faults_socket(MULTI_NODE));
     // Use a separate thread, because the caller's thread may run an async runtime that must not block.
     let result = thread::scope(|scope| {
         let handle = scope.spawn(|| {
             let runtime = Builder::new_current_thread().enable_all().build()?;
-            runtime.block_on(async { Ok(request(switch()?).await?) })
+            runtime.block_on(async { Ok(request(fault_client()?).await?) })
         });
         handle.join().unwrap_or_else(|_| Err(anyhow!("the request thread panicked")))
     });

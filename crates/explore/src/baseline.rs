@@ -30,10 +30,10 @@ pub struct Baseline {
 
 impl Baseline {
     /// Builds the baseline from runs without faults.
-    pub fn of(traces: Vec<Trace>, project: &Project) -> Self {
-        let state_diff = StateDiff::of(&traces, &project.ignore);
+    pub fn from_traces(traces: Vec<Trace>, project: &Project) -> Self {
+        let state_diff = StateDiff::from_traces(&traces, &project.ignore);
         let peaks = traces.iter().flat_map(|trace| rules::peaks(trace, &state_diff));
-        let peaks = max_by_key(peaks.map(|(purpose, peak)| (purpose, peak.children)));
+        let peaks = max_by_key(peaks.map(|(group, peak)| (group, peak.children)));
         let deletions = max_by_key(traces.iter().flat_map(|trace| rules::deletions(trace, &state_diff)));
         let at_start = traces.iter().filter_map(|trace| Some(watched(trace.entries_of(trace.phases.first()?))));
         let watched = at_start.reduce(|one, other| &one & &other).unwrap_or_default();

@@ -74,7 +74,7 @@ pub struct Plan {
     /// The number of the phase in which the fault is injected.
     pub(super) phase: usize,
     /// The request or event within the phase, or `None` for a fault that applies to the whole phase.
-    pub(super) at: Option<Position>,
+    pub(super) fault_point: Option<Position>,
 }
 
 impl FaultType {
@@ -107,23 +107,25 @@ impl FaultType {
 impl Plan {
     /// Describes the fault for a report.
     pub(super) fn describe(&self) -> String {
-        let at = self.at.as_ref().map(Position::to_string).unwrap_or_default();
+        let fault_point = self.fault_point.as_ref().map(Position::to_string).unwrap_or_default();
         match self.fault {
-            FaultType::CrashAfter => format!("the controller is killed and restarted after {at}"),
-            FaultType::CrashBefore => format!("the controller is killed and restarted before {at} is applied"),
-            FaultType::Hold => format!("watch events of this kind are delayed, starting at {at}"),
+            FaultType::CrashAfter => format!("the controller is killed and restarted after {fault_point}"),
+            FaultType::CrashBefore => format!("the controller is killed and restarted before {fault_point} is applied"),
+            FaultType::Hold => format!("watch events of this kind are delayed, starting at {fault_point}"),
             FaultType::Lag => {
-                format!("watch events of this kind are delayed from {at} until the next step has run")
+                format!("watch events of this kind are delayed from {fault_point} until the next step has run")
             }
             FaultType::Miss => {
-                format!("the controller misses {at}: its watch is delayed and expires after the next step")
+                format!("the controller misses {fault_point}: its watch is delayed and expires after the next step")
             }
-            FaultType::Skip => format!("watch events of this kind are delayed from {at}, and then the watch expires"),
-            FaultType::LoseResponse => format!("{at} is applied, but the response is lost"),
-            FaultType::ErrorResponse(504) => format!("{at} is applied, but returns 504"),
-            FaultType::ErrorResponse(code) => format!("{at} fails with {code}"),
-            FaultType::Hurry => format!("the next step starts while {at} is in flight"),
-            FaultType::Delay => format!("{at} is delayed"),
+            FaultType::Skip => {
+                format!("watch events of this kind are delayed from {fault_point}, and then the watch expires")
+            }
+            FaultType::LoseResponse => format!("{fault_point} is applied, but the response is lost"),
+            FaultType::ErrorResponse(504) => format!("{fault_point} is applied, but returns 504"),
+            FaultType::ErrorResponse(code) => format!("{fault_point} fails with {code}"),
+            FaultType::Hurry => format!("the next step starts while {fault_point} is in flight"),
+            FaultType::Delay => format!("{fault_point} is delayed"),
             FaultType::Rewind => "the controller then restarts and lists stale state from before the step".to_owned(),
             FaultType::RewindFar => {
                 "the controller then restarts and lists the user's objects as of the previous step".to_owned()
@@ -140,54 +142,55 @@ pub fn all(traces: &[Trace], state_diff: &StateDiff) -> Vec<Plan> {
     // Generated names differ between runs, so match them by prefix.
     let generalize = |entry: &TapEntry| {
         let position = Position::of(&entry.step)?;
-        let name = aliases.of(&position.name);
+        let name = aliases.apply_to(&position.name);
         Some(Position { name: name.split_inclusive('*').next().unwrap_or_default().to_owned(), ..position })
     };
     let accepts_stale_lists = trace::requests_at(&first.entries, Stage::Asked).any(|(_, call)| call.version == "0");
     let uses_leader_election = trace::leases(&first.entries).any(|(_, call)| !trace::instance(call).is_empty());
     let mut plans = BTreeSet::new();
     for (phase_index, phase) in first.phases.iter().enumerate() {
-        let mut add = |fault, at| plans.insert(Plan { fault, phase: phase.number, at });
+        let mut add = |fault, fault_point| plans.insert(Plan { fault, phase: phase.number, fault_point });
         let entries = first.entries_of(phase);
-        let overwritten = overwritten(first, phase_index);
+        let overwritten_revisions = overwritten_revisions(first, phase_index);
         let writes: Vec<_> =
             trace::writes(entries).filter_map(|(entry, call)| Some((generalize(entry)?, call))).collect();
         for write in writes.iter().map(|(write, _)| write).collect::<BTreeSet<_>>() {
             let conflicts = writes.iter().all(|(other, call)| !write.matches(other) || may_conflict(call));
-            for at in occurrences_to_test(write, traces, phase_index) {
+            for fault_point in occurrences_to_test(write, traces, phase_index) {
                 // Only the first write needs `CrashBefore`. A crash before any later write is equivalent to a crash
                 // after the previous write.
-                let is_first = at.number == Some(1) && writes.first().is_some_and(|(first, _)| first == write);
+                let is_first = fault_point.number == Some(1) && writes.first().is_some_and(|(first, _)| first == write);
                 let always = [FaultType::CrashAfter, FaultType::LoseResponse, FaultType::Delay].into_iter();
-                let always = always.chain((!overwritten.is_empty()).then_some(FaultType::Hurry));
+                let always = always.chain((!overwritten_revisions.is_empty()).then_some(FaultType::Hurry));
                 let error_responses =
                     [429, 500, 504].into_iter().chain(conflicts.then_some(409)).map(FaultType::ErrorResponse);
                 for fault in always.chain(error_responses).chain(is_first.then_some(FaultType::CrashBefore)) {
-                    add(fault, Some(at.clone()));
+                    add(fault, Some(fault_point.clone()));
                 }
             }
         }
-        let is_overwritten = |entry: &&TapEntry| entry.step.objects.iter().any(|it| overwritten.contains(&it.revision));
-        for at in trace::requests_at(entries, Stage::Event)
+        let is_overwritten =
+            |entry: &&TapEntry| entry.step.objects.iter().any(|it| overwritten_revisions.contains(&it.revision));
+        for fault_point in trace::requests_at(entries, Stage::Event)
             .map(|(entry, _)| entry)
             .filter(is_overwritten)
             .filter_map(generalize)
         {
-            add(FaultType::Miss, Some(Position { number: Some(1), ..at }));
+            add(FaultType::Miss, Some(Position { number: Some(1), ..fault_point }));
         }
         if writes.is_empty() {
             continue;
         }
         let events: BTreeSet<Position> =
             trace::requests_at(entries, Stage::Event).filter_map(|(entry, _)| generalize(entry)).collect();
-        for at in events.iter().flat_map(|event| occurrences_to_test(event, traces, phase_index)) {
-            if at.number == Some(1) {
-                add(FaultType::Skip, Some(at.clone()));
-                if !overwritten.is_empty() {
-                    add(FaultType::Lag, Some(at.clone()));
+        for fault_point in events.iter().flat_map(|event| occurrences_to_test(event, traces, phase_index)) {
+            if fault_point.number == Some(1) {
+                add(FaultType::Skip, Some(fault_point.clone()));
+                if !overwritten_revisions.is_empty() {
+                    add(FaultType::Lag, Some(fault_point.clone()));
                 }
             }
-            add(FaultType::Hold, Some(at));
+            add(FaultType::Hold, Some(fault_point));
         }
         for (fault, applies) in [
             (FaultType::Rewind, accepts_stale_lists),
@@ -220,7 +223,7 @@ fn occurrences_to_test(position: &Position, traces: &[Trace], phase_index: usize
 }
 
 /// Returns the revisions of those user changes in a phase that the next step overwrites by changing the same object.
-fn overwritten(trace: &Trace, phase_index: usize) -> BTreeSet<u64> {
+fn overwritten_revisions(trace: &Trace, phase_index: usize) -> BTreeSet<u64> {
     let by_users = |phase_index: usize| {
         let changes = trace.phases.get(phase_index).into_iter().flat_map(|phase| trace.changes_of(phase));
         changes.filter(|change| change.user == STEP_USER)
@@ -237,7 +240,7 @@ impl Display for Plan {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let word = FAULT_NAMES.iter().find(|(_, fault)| *fault == self.fault).map_or("", |(word, _)| word);
         write!(f, "{} {word}", self.phase)?;
-        self.at.iter().try_for_each(|at| write!(f, " {at}"))
+        self.fault_point.iter().try_for_each(|fault_point| write!(f, " {fault_point}"))
     }
 }
 
@@ -256,10 +259,10 @@ impl FromStr for Plan {
             .and_then(|word| FAULT_NAMES.iter().find(|(known, _)| *known == word))
             .ok_or_else(syntax_error)?
             .1;
-        let at: Option<Position> = parts.next().map(str::parse).transpose()?;
+        let fault_point: Option<Position> = parts.next().map(str::parse).transpose()?;
         let targets_event = fault.tap_action().map(|tap_action| matches!(tap_action, Action::Hold | Action::Skip));
-        (at.as_ref().map(|at| at.method == EVENT) == targets_event)
-            .then_some(Self { fault, phase, at })
+        (fault_point.as_ref().map(|fault_point| fault_point.method == EVENT) == targets_event)
+            .then_some(Self { fault, phase, fault_point })
             .ok_or_else(syntax_error)
     }
 }
@@ -297,7 +300,7 @@ mod tests {
     #[test]
     fn plans_cover_shared_fault_points_and_skip_equivalent_ones() {
         let traces = [run(9, "bcdfg"), run(7, "hjklm")];
-        let plans = all(&traces, &StateDiff::of(&traces, &[]));
+        let plans = all(&traces, &StateDiff::from_traces(&traces, &[]));
         let texts: Vec<String> = plans.iter().map(Plan::to_string).collect();
         let with = |word: &str| texts.iter().filter_map(|text| text.strip_prefix(word)).collect::<Vec<_>>();
         let writes = ["DELETE pods web-* #1", "POST pods web-* #1", "POST pods web-* #2", "POST pods web-* #7"];

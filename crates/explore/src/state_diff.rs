@@ -95,11 +95,15 @@ pub struct Aliases(HashMap<String, String>);
 
 impl StateDiff {
     /// Builds the expected states from the baseline runs.
-    pub fn of(traces: &[Trace], ignored: &[String]) -> Self {
+    pub fn from_traces(traces: &[Trace], ignored: &[String]) -> Self {
         let mut state_diff = Self { ignored: ignored.to_vec(), ..Self::default() };
         let names = |trace: &Trace| -> BTreeSet<(&'static str, String)> {
             let aliases = state_diff.aliases(&trace.changes);
-            trace.changes.iter().map(|change| (change.kind.info().kind, aliases.of(change.meta("name")))).collect()
+            trace
+                .changes
+                .iter()
+                .map(|change| (change.kind.info().kind, aliases.apply_to(change.meta("name"))))
+                .collect()
         };
         let names: Vec<_> = traces.iter().map(names).collect();
         let (stable, others): (BTreeSet<_>, BTreeSet<_>) =
@@ -164,7 +168,7 @@ impl StateDiff {
         for change in changes.iter().filter(|change| change.is_new) {
             let kind = change.kind.info().kind;
             let name = change.meta("name");
-            let mut alias = aliases.of(&name_pattern(name, change.meta("generateName")));
+            let mut alias = aliases.apply_to(&name_pattern(name, change.meta("generateName")));
             if self.varying.contains(kind) && !alias.contains('*') && !self.stable.contains(&(kind, alias.clone())) {
                 alias = "*".to_owned();
             }
@@ -190,13 +194,13 @@ impl StateDiff {
 impl Aliases {
     /// Returns a name for the object that is the same in every run, such as `Pod default/web-*`.
     pub fn object_name(&self, change: &Change) -> String {
-        let qualified_name = [change.meta("namespace"), change.meta("name")].map(|name| self.of(name)).join("/");
+        let qualified_name = [change.meta("namespace"), change.meta("name")].map(|name| self.apply_to(name)).join("/");
         format!("{} {}", change.kind.info().kind, qualified_name.trim_start_matches('/'))
     }
 
     /// Replaces the names and UIDs in `text` with their aliases. This includes a name at the start of a longer word,
     /// and a UID at the end of one.
-    pub fn of(&self, text: &str) -> String {
+    pub fn apply_to(&self, text: &str) -> String {
         let is_separator = |character: char| !character.is_ascii_alphanumeric() && character != '-';
         let replaced = text.split_inclusive(is_separator).map(|piece| {
             let (word, separator) = piece.split_at(piece.trim_end_matches(is_separator).len());
@@ -267,7 +271,7 @@ fn is_time(text: &str) -> bool {
 fn flatten(value: &Value, path: &str, aliases: &Aliases, fields: &mut Fields) {
     let mut flatten_child = |name: &str, value: &Value| {
         if !is_incidental(path, name) {
-            flatten(value, &format!("{path}.{}", aliases.of(name)), aliases, fields);
+            flatten(value, &format!("{path}.{}", aliases.apply_to(name)), aliases, fields);
         }
     };
     let key = |item: &Value| item["type"].as_str().or(item["name"].as_str()).map(str::to_owned);
@@ -275,7 +279,7 @@ fn flatten(value: &Value, path: &str, aliases: &Aliases, fields: &mut Fields) {
         Value::Null => return,
         Value::Object(all) => return all.iter().for_each(|(name, value)| flatten_child(name, value)),
         Value::Array(items) => {
-            let keys: BTreeSet<String> = items.iter().filter_map(key).map(|key| aliases.of(&key)).collect();
+            let keys: BTreeSet<String> = items.iter().filter_map(key).map(|key| aliases.apply_to(&key)).collect();
             if keys.len() == items.len() {
                 return items.iter().for_each(|item| flatten_child(&key(item).unwrap_or_default(), item));
             }
@@ -285,7 +289,7 @@ fn flatten(value: &Value, path: &str, aliases: &Aliases, fields: &mut Fields) {
             format!("[{}]", items.join(", "))
         }
         Value::String(text) if is_time(text) => return,
-        Value::String(text) => aliases.of(&without_addresses(text)),
+        Value::String(text) => aliases.apply_to(&without_addresses(text)),
         other => other.to_string(),
     };
     fields.insert(path.to_owned(), text);
@@ -388,7 +392,7 @@ mod tests {
 
     fn compared(trace: &Trace, ignored: &[&str]) -> Vec<String> {
         let ignored: Vec<String> = ignored.iter().map(|it| (*it).to_owned()).collect();
-        let state_diff = StateDiff::of(&[run("bcdfg", |_| {}), run("hjklm", |_| {})], &ignored);
+        let state_diff = StateDiff::from_traces(&[run("bcdfg", |_| {}), run("hjklm", |_| {})], &ignored);
         state_diff.compare(1, trace, &trace.state()).iter().map(Difference::to_string).collect()
     }
 

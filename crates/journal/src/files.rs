@@ -74,7 +74,7 @@ struct Newest {
     unsynced: u64,
     position: Position,
     /// The length of the file's initial state.
-    state: u64,
+    state_len: u64,
 }
 
 /// Returns the journal files in a directory, oldest first, each with the revision of its initial state.
@@ -132,7 +132,8 @@ impl Files {
     #[must_use]
     pub fn is_full(&self) -> bool {
         let is_full = |newest: &Newest| {
-            newest.position.len.saturating_sub(newest.state) > MIN_FILE_BYTES.max(newest.state.saturating_mul(2))
+            newest.position.len.saturating_sub(newest.state_len)
+                > MIN_FILE_BYTES.max(newest.state_len.saturating_mul(2))
         };
         self.newest.as_ref().is_some_and(is_full)
     }
@@ -150,14 +151,14 @@ impl Files {
         let path = self.dir.join(format!("{revision:020}.{EXTENSION}"));
         let temporary = path.with_extension(UNFINISHED);
         let result = write_state(&temporary, revision, count, entries);
-        let state = result.inspect_err(|_| {
+        let state_len = result.inspect_err(|_| {
             // Free the space in case the disk is full. If this fails, the next writer removes the file.
             fs::remove_file(&temporary).ok();
         })?;
         fs::rename(&temporary, &path)?;
         let file = OpenOptions::new().append(true).open(&path)?;
-        let position = Position { file: revision, len: state, revision };
-        self.newest = Some(Newest { file, unsynced: 0, position, state });
+        let position = Position { file: revision, len: state_len, revision };
+        self.newest = Some(Newest { file, unsynced: 0, position, state_len });
         self.prune()
     }
 
@@ -242,7 +243,7 @@ fn resume(first_revision: u64, path: &Path) -> io::Result<(Option<Newest>, Optio
     let mut input = File::open(path)?;
     let mut buffer = BytesMut::new();
     let mut chunk = vec![0; BUFFER_BYTES];
-    let mut scan = Scan { len: 0, state: 0, remaining: None, revision: first_revision };
+    let mut scan = Scan { len: 0, state_len: 0, remaining: None, revision: first_revision };
     let mut damage = None;
     while damage.is_none() {
         let len = input.read(&mut chunk)?;
@@ -258,14 +259,14 @@ fn resume(first_revision: u64, path: &Path) -> io::Result<(Option<Newest>, Optio
     let file = OpenOptions::new().append(true).open(path)?;
     file.set_len(scan.len)?;
     let position = Position { file: first_revision, len: scan.len, revision: scan.revision };
-    Ok((Some(Newest { file, unsynced: 0, position, state: scan.state }), damage))
+    Ok((Some(Newest { file, unsynced: 0, position, state_len: scan.state_len }), damage))
 }
 
 /// The result of scanning a file up to its last complete record.
 struct Scan {
     len: u64,
     /// The length of the initial state, in bytes.
-    state: u64,
+    state_len: u64,
     /// The number of state entries still to be read, or `None` before the state starts.
     remaining: Option<u64>,
     revision: u64,
@@ -279,9 +280,10 @@ impl Scan {
             let len = self.len.saturating_add(before.saturating_sub(buffer.len()) as u64);
             match record.kind {
                 Some(RecordKind::Change(change)) => self.revision = change.revision,
-                Some(RecordKind::State(state)) => (self.remaining, self.state) = (Some(state.entries), len),
+                Some(RecordKind::State(state_len)) => (self.remaining, self.state_len) = (Some(state_len.entries), len),
                 Some(RecordKind::Entry(_)) => {
-                    (self.remaining, self.state) = (self.remaining.map(|remaining| remaining.saturating_sub(1)), len)
+                    (self.remaining, self.state_len) =
+                        (self.remaining.map(|remaining| remaining.saturating_sub(1)), len)
                 }
                 None => return Err(Damage("unknown record type".to_owned())),
             }

@@ -25,12 +25,12 @@ pub fn scenario(seed: u64, duration: Duration) -> Scenario {
     let mut steps = vec![
         Step::ctl("create -f ../careful/deployment.yaml", Exit::Success),
         wait_for_rollout(None),
-        Step::Load(StartLoad { load: Load::of(DEPLOYMENT, 2), within: TIMEOUT }),
+        Step::Load(StartLoad { load: Load::new(DEPLOYMENT, 2), within: TIMEOUT }),
     ];
     // Each track is a separate sequence of faults that never overlap. This way, a process fault does not target a
     // process that an earlier fault has already stopped.
     for (track, name) in [(Track::Processes, "process"), (Track::Others, "other")] {
-        let generated = faults(&mut random, duration, track);
+        let generated = generate_track(&mut random, duration, track);
         let named = generated.map(|(number, step)| FaultStep { name: format!("{name}-{number}"), ..step });
         steps.extend(named.map(|fault| Step::Fault(Box::new(fault))));
     }
@@ -95,7 +95,7 @@ fn expectation(condition: Condition) -> Expectation {
 fn rollout_complete(image: Option<&str>) -> Condition {
     let name = DEPLOYMENT.to_owned();
     let image = image.map(str::to_owned);
-    Condition::RolledOut(Rollout { of: WorkloadKind::Deployment, name, image })
+    Condition::RolledOut(Rollout { workload_kind: WorkloadKind::Deployment, name, image })
 }
 
 fn wait_for_rollout(image: Option<&str>) -> Step {
@@ -103,27 +103,31 @@ fn wait_for_rollout(image: Option<&str>) -> Step {
 }
 
 /// Generates a sequence of faults, each starting after the previous one is healed.
-fn faults(random: &mut Rng, duration: Duration, track: Track) -> impl Iterator<Item = (usize, FaultStep)> + use<> {
+fn generate_track(
+    random: &mut Rng,
+    duration: Duration,
+    track: Track,
+) -> impl Iterator<Item = (usize, FaultStep)> + use<> {
     let fault_types: Vec<FaultInfo> = faults::all().into_iter().filter(|info| info.track == track).collect();
     let mut steps = Vec::new();
-    let mut at = 0;
+    let mut start_ms = 0;
     let end = u64::try_from(duration.as_millis()).unwrap_or(u64::MAX);
     loop {
-        at += random.u64(PAUSE_MS);
+        start_ms += random.u64(PAUSE_MS);
         let fault_ms = random.u64(FAULT_DURATION_MS);
-        if at >= end {
+        if start_ms >= end {
             break;
         }
-        let trigger = Trigger::After(Duration::from_millis(at));
+        let trigger = Trigger::After(Duration::from_millis(start_ms));
         let healing = Healing::After(Duration::from_millis(fault_ms));
-        steps.push(FaultStep { name: String::new(), fault: generate(random, &fault_types), trigger, healing });
-        at += fault_ms;
+        steps.push(FaultStep { name: String::new(), fault: generate_fault(random, &fault_types), trigger, healing });
+        start_ms += fault_ms;
     }
     (1..).zip(steps)
 }
 
 /// Generates a fault, choosing its type by weight.
-fn generate(random: &mut Rng, fault_types: &[FaultInfo]) -> Fault {
+fn generate_fault(random: &mut Rng, fault_types: &[FaultInfo]) -> Fault {
     let mut number = random.u32(..fault_types.iter().map(|info| info.weight).sum::<u32>());
     let chosen = fault_types.iter().find(|info| match number.checked_sub(info.weight) {
         Some(remaining) => {

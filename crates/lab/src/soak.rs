@@ -208,7 +208,7 @@ pub fn scenario(plan: &Plan, apiservers: usize) -> Scenario {
 impl Report {
     /// Summarizes a finished soak.
     #[must_use]
-    pub fn of(plan: &Plan, record: &Record) -> Self {
+    pub fn from_record(plan: &Plan, record: &Record) -> Self {
         let checked = record.verdict.checked.clone().unwrap_or_default();
         let failures = record.verdict.reasons.iter().filter(|reason| reason.outcome > Outcome::Degraded);
         let mut faults: BTreeMap<String, u64> = BTreeMap::new();

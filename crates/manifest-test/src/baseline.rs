@@ -50,7 +50,7 @@ impl Baseline {
                 .findings
                 .iter()
                 .filter(|finding| finding.fails())
-                .map(|finding| identity(&target.model, finding, repository))
+                .map(|finding| baseline_line(&target.model, finding, repository))
         });
         Self { lines: lines.collect(), is_format_1: false }
     }
@@ -73,7 +73,7 @@ impl Baseline {
             for finding in target.findings.iter_mut().filter(|finding| finding.fails()) {
                 let is_known = match self.is_format_1 {
                     true => format_1_lines(&target.model, finding).iter().any(|line| self.lines.contains(line)),
-                    false => self.lines.contains(&identity(&target.model, finding, repository)),
+                    false => self.lines.contains(&baseline_line(&target.model, finding, repository)),
                 };
                 if is_known {
                     finding.status = Status::Known;
@@ -85,7 +85,7 @@ impl Baseline {
 
 /// Returns the baseline line of a finding. The line omits counts and line numbers, which change from run to run.
 #[must_use]
-pub fn identity(model: &Model, finding: &Finding, repository: &Repository) -> String {
+pub fn baseline_line(model: &Model, finding: &Finding, repository: &Repository) -> String {
     let subject = match finding.workload.map(|index| &model.workloads[index].object) {
         Some(object) => {
             format!(

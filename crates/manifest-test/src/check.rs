@@ -13,7 +13,7 @@ use crate::model::{Model, Role, Strategy, Workload, items};
 
 /// The range of dead-node tolerations, in seconds, for which the `node-lost` check is skipped. These tolerations take
 /// too long to wait for, and are no longer than Kubernetes' default.
-const ORDINARY_TOLERATION: std::ops::RangeInclusive<i64> = 31..=300;
+const SKIPPED_TOLERATION_SECONDS: std::ops::RangeInclusive<i64> = 31..=300;
 
 /// Declares [`Check`] with the name, title, duration and description of each variant.
 macro_rules! checks {
@@ -120,7 +120,7 @@ impl Check {
             Self::Drain | Self::NodeDies => true,
             Self::NodeLost => {
                 let is_unusual =
-                    |seconds: Option<i64>| seconds.is_none_or(|seconds| !ORDINARY_TOLERATION.contains(&seconds));
+                    |seconds: Option<i64>| seconds.is_none_or(|seconds| !SKIPPED_TOLERATION_SECONDS.contains(&seconds));
                 let tolerates = workload.dead_node_toleration().is_some_and(|(_, seconds)| is_unusual(seconds));
                 tolerates && workload.kind == WorkloadKind::Deployment && !is_singleton
             }

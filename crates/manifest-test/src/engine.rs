@@ -157,7 +157,7 @@ async fn verify(targets: &mut [TargetOutcome], options: &Options, runner: &mut R
         // A fix that makes an object invalid stays unverified.
         .filter(|(index, model)| model.workloads.len() == targets[*index].model.workloads.len())
         .collect();
-    let deciding = |model: &Model, finding: &Finding| {
+    let deciding_checks = |model: &Model, finding: &Finding| {
         let workload = finding.workload.map(|index| &model.workloads[index]);
         workload
             .map(|workload| verification::deciding_checks(finding, model, workload, &options.checks))
@@ -166,12 +166,12 @@ async fn verify(targets: &mut [TargetOutcome], options: &Options, runner: &mut R
     let mut jobs = Vec::new();
     for (target, model) in &fixed {
         for batch in batches(model) {
-            let is_own = |finding: &&Finding| {
+            let is_pending_in_batch = |finding: &&Finding| {
                 is_pending(finding) && finding.workload.is_some_and(|index| batch.observed.contains(&index))
             };
-            let pending: Vec<&Finding> = targets[*target].findings.iter().filter(is_own).collect();
+            let pending: Vec<&Finding> = targets[*target].findings.iter().filter(is_pending_in_batch).collect();
             let mut checks = verification::guard_checks(&options.checks);
-            checks.extend(pending.iter().flat_map(|finding| deciding(model, finding)));
+            checks.extend(pending.iter().flat_map(|finding| deciding_checks(model, finding)));
             let variant = if pending.iter().any(|finding| finding.rule == Rule::Spread) {
                 Variant::TaintedNode
             } else {
@@ -194,7 +194,7 @@ async fn verify(targets: &mut [TargetOutcome], options: &Options, runner: &mut R
     for (target, model) in &fixed {
         let TargetOutcome { findings, behaviors: before, .. } = &mut targets[*target];
         for finding in findings.iter_mut().filter(|finding| is_pending(finding)) {
-            let checks = deciding(model, finding);
+            let checks = deciding_checks(model, finding);
             if let (Some(index), Remedy::Fix(fix)) = (finding.workload, &mut finding.remedy) {
                 let after = behaviors.get(&[*target, index]).cloned().unwrap_or_default();
                 fix.verification = verification::compare(fix.symptom, &checks, &before[index], &after);

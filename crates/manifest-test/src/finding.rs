@@ -144,7 +144,7 @@ impl Symptom {
     #[must_use]
     pub fn measure(self, observation: &Observation) -> usize {
         match self {
-            Self::Lost(breaker) => observation.lost_to(breaker),
+            Self::Lost(cause_kind) => observation.lost_to(cause_kind),
             Self::AnyLost => observation.lost(),
             Self::Stall => observation.stall.is_some().into(),
             Self::EvictionRejected => observation.eviction_rejected.into(),

@@ -84,9 +84,9 @@ pub fn yaml(text: &str) -> Value {
 /// Returns a behavior for each workload in which every applicable check shows every possible symptom.
 pub fn worst_behaviors(model: &Model) -> Vec<Behavior> {
     let worst = |check: Check| {
-        let breakers = [CauseKind::Gap, CauseKind::EarlyEnd, CauseKind::EarlyStart];
+        let cause_kinds = [CauseKind::Gap, CauseKind::EarlyEnd, CauseKind::EarlyStart];
         Observation {
-            causes: breakers.into_iter().flat_map(|breaker| losing(breaker, 9).causes).collect(),
+            causes: cause_kinds.into_iter().flat_map(|cause_kind| losing(cause_kind, 9).causes).collect(),
             stall: matches!(check, Check::NodeLost | Check::Webhook).then(Obstacle::default),
             eviction_rejected: true,
             deadline_exceeded: check == Check::SlowStart,

@@ -123,8 +123,8 @@ impl Observation {
 
     /// Returns the number of requests that failed for one kind of cause.
     #[must_use]
-    pub fn lost_to(&self, breaker: CauseKind) -> usize {
-        self.causes.iter().find(|cause| cause.breaker == breaker).map_or(0, |cause| cause.lost)
+    pub fn lost_to(&self, cause_kind: CauseKind) -> usize {
+        self.causes.iter().find(|cause| cause.breaker == cause_kind).map_or(0, |cause| cause.lost)
     }
 }
 
@@ -173,7 +173,7 @@ fn start_failure(workload: &Workload, workload_arm: &WorkloadArm, arm: &ArmRecor
 impl StartFailure {
     /// Whether the pods are unschedulable only because the test cluster is too small.
     #[must_use]
-    pub fn is_lab_limit(&self, workload: &Workload) -> bool {
+    pub fn is_test_cluster_too_small(&self, workload: &Workload) -> bool {
         let is_unschedulable =
             matches!(self, Self::NotReady(obstacle) if obstacle.blocker == Some(Blocker::Unschedulable));
         is_unschedulable && !has_impossible_request(workload)
@@ -182,8 +182,8 @@ impl StartFailure {
 
 /// Describes a kind of cause of failed requests.
 #[must_use]
-pub const fn describe_breaker(breaker: CauseKind) -> &'static str {
-    match breaker {
+pub const fn describe_cause_kind(cause_kind: CauseKind) -> &'static str {
+    match cause_kind {
         CauseKind::EarlyEnd => "pods exit while nodes still send them requests",
         CauseKind::EarlyStart => "new pods get requests before they listen",
         CauseKind::Crash => "pods get requests while their program restarts",

@@ -10,7 +10,7 @@ use serde_json::Value;
 use squall_api::manifest;
 
 use crate::finding::{Finding, Status};
-use crate::inline_yaml::scalar;
+use crate::inline_yaml::to_inline_yaml;
 use crate::model::{Facts, Model};
 use crate::repository::Repository;
 use crate::rule::Rule;
@@ -238,9 +238,10 @@ impl Project {
 /// Returns the text of a new project file that is equivalent to `request`, with an entry for each chart in `targets`.
 #[must_use]
 pub fn template(request: &Request, targets: &[Target]) -> String {
-    let list =
-        |items: Vec<String>| items.iter().map(|item| scalar(&item.as_str().into())).collect::<Vec<_>>().join(", ");
-    let quoted = |text: &str| scalar(&text.into());
+    let list = |items: Vec<String>| {
+        items.iter().map(|item| to_inline_yaml(&item.as_str().into())).collect::<Vec<_>>().join(", ")
+    };
+    let quoted = |text: &str| to_inline_yaml(&text.into());
     let charts: Vec<&Target> =
         targets.iter().filter(|target| matches!(target.kind, TargetKind::Chart { .. })).collect();
     let paths = request.paths.iter().filter(|path| charts.iter().all(|chart| Path::new(&chart.name) != path.as_path()));

@@ -13,7 +13,7 @@ impl Repository {
     /// Finds the repository root: the closest directory, at or above `working_directory`, that contains `.git`. If
     /// there is none, the working directory is the root.
     #[must_use]
-    pub fn around(working_directory: &Path) -> Self {
+    pub fn containing(working_directory: &Path) -> Self {
         let root = working_directory.ancestors().find(|directory| directory.join(".git").exists());
         Self { root: root.unwrap_or(working_directory).to_owned(), working_directory: working_directory.to_owned() }
     }

@@ -117,7 +117,7 @@ impl Runner<'_> {
                 .iter()
                 .for_each(|(check, observation)| progress(Progress::Observed { workload, check: *check, observation }));
         }
-        Ok((result, self.timelines.as_ref().map(|_| Summary::of(&record).section)))
+        Ok((result, self.timelines.as_ref().map(|_| Summary::from_record(&record).section)))
     }
 
     async fn record(&self, plan: &Plan, progress: ProgressCallback) -> anyhow::Result<Record> {

@@ -56,10 +56,10 @@ impl Timeline {
         timelines
     }
 
-    fn record(&mut self, pod: &Pod, fate: ChangeType, at: Duration) {
+    fn record(&mut self, pod: &Pod, change_type: ChangeType, at: Duration) {
         let mut pods = self.at(Duration::MAX).clone();
         let before = pods.remove(&pod.metadata.name);
-        if fate != ChangeType::Removed && is_pod_active(pod) {
+        if change_type != ChangeType::Removed && is_pod_active(pod) {
             let restarts = pod.status.container_statuses.iter().map(|container| container.restart_count).sum();
             self.restarts.extend(before.is_some_and(|before| before.restarts < restarts).then_some(at));
             let state = PodState {

@@ -23,7 +23,7 @@ pub const SUFFIX_LENGTH: usize = 5;
 /// The maximum length of a generated name's prefix, so that the suffix still fits into a DNS label.
 pub const MAX_GENERATED_PREFIX: usize = 63 - SUFFIX_LENGTH;
 
-fn lower(c: char) -> bool {
+fn is_lower_alphanumeric(c: char) -> bool {
     c.is_ascii_lowercase() || c.is_ascii_digit()
 }
 
@@ -44,7 +44,7 @@ fn too_long(text: &str, limit: usize) -> Option<String> {
 /// Checks a DNS-1123 subdomain of at most 253 bytes. The names of most kinds follow this rule.
 #[must_use]
 pub fn dns1123_subdomain(name: &str) -> Vec<String> {
-    let shape = name.split('.').all(|part| matches_shape(part, lower, &['-']));
+    let shape = name.split('.').all(|part| matches_shape(part, is_lower_alphanumeric, &['-']));
     let violation = (!shape).then(|| {
         format!(
             "a lowercase RFC 1123 subdomain must consist of lower case alphanumeric characters, '-' or '.', and \
@@ -61,7 +61,7 @@ pub fn dns1123_label(name: &str) -> Vec<String> {
     if name.contains('.') && name.len() <= 253 && dns1123_subdomain(name).is_empty() {
         return too_long(name, 63).into_iter().chain(["must not contain dots".to_owned()]).collect();
     }
-    let violation = (!matches_shape(name, lower, &['-'])).then(|| {
+    let violation = (!matches_shape(name, is_lower_alphanumeric, &['-'])).then(|| {
         format!(
             "a lowercase RFC 1123 label must consist of lower case alphanumeric characters or '-', and must start \
              and end with an alphanumeric character (e.g. 'my-name',  or '123-abc', regex used for validation is \
@@ -74,7 +74,8 @@ pub fn dns1123_label(name: &str) -> Vec<String> {
 /// Checks a DNS-1035 label of at most 63 bytes. Unlike a DNS-1123 label, it must start with a letter.
 #[must_use]
 pub fn dns1035_label(name: &str) -> Vec<String> {
-    let shape = matches_shape(name, lower, &['-']) && name.starts_with(|c: char| c.is_ascii_lowercase());
+    let shape =
+        matches_shape(name, is_lower_alphanumeric, &['-']) && name.starts_with(|c: char| c.is_ascii_lowercase());
     let violation = (!shape).then(|| {
         format!(
             "a DNS-1035 label must consist of lower case alphanumeric characters or '-', start with an alphabetic \
@@ -155,7 +156,7 @@ pub fn port_name(name: &str) -> Vec<String> {
     if name.len() > 15 {
         problems.push("must be no more than 15 characters".to_owned());
     }
-    if !name.chars().all(|c| lower(c) || c == '-') {
+    if !name.chars().all(|c| is_lower_alphanumeric(c) || c == '-') {
         problems.push("must contain only alpha-numeric characters (a-z, 0-9), and hyphens (-)".to_owned());
     }
     if !name.contains(|c: char| c.is_ascii_lowercase()) {
@@ -173,7 +174,8 @@ pub fn port_name(name: &str) -> Vec<String> {
 /// Checks a DNS-1123 subdomain that may also contain underscores, as for a pod's search domains.
 #[must_use]
 pub fn dns1123_subdomain_with_underscore(name: &str) -> Vec<String> {
-    let is_part = |part: &str| matches_shape(part.strip_prefix('_').unwrap_or(part), lower, &['-', '_']);
+    let is_part =
+        |part: &str| matches_shape(part.strip_prefix('_').unwrap_or(part), is_lower_alphanumeric, &['-', '_']);
     let violation = (!name.split('.').all(is_part)).then(|| {
         format!(
             "a lowercase RFC 1123 subdomain must consist of lower case alphanumeric characters, '_', '-' or '.', \

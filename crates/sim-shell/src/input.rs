@@ -5,7 +5,7 @@ use bytes::Bytes;
 use parking_lot::Mutex;
 use tokio::sync::{mpsc, watch};
 
-use super::value::{Basis, Value};
+use super::value::{Provenance, Value};
 
 /// The maximum number of bytes to buffer.
 const MAX_INPUT_BYTES: usize = 1 << 25;
@@ -56,7 +56,7 @@ impl StdinBuffer {
         let mut progress = self.progress.subscribe();
         let end = progress.wait_for(|progress| *progress != Progress::Open).await.map(|end| *end);
         let value = Value::of_bytes(&std::mem::take(&mut *self.bytes.lock()));
-        let basis = if matches!(end, Ok(Progress::TooLong)) { Basis::Assumed } else { Basis::Simulated };
-        Value { basis, ..value }
+        let provenance = if matches!(end, Ok(Progress::TooLong)) { Provenance::Assumed } else { Provenance::Simulated };
+        Value { provenance, ..value }
     }
 }

@@ -7,7 +7,7 @@ use parking_lot::Mutex;
 use super::files::FileWriter;
 use super::input::StdinBuffer;
 use super::outlet::{Outlet, Stream};
-use super::value::{Basis, Value, bytes_of, readable};
+use super::value::{Provenance, Value, bytes_of, readable};
 
 /// The log of a container.
 pub trait ContainerLog: Send + Sync {
@@ -45,7 +45,7 @@ impl Sink {
     /// Records that a real command would have written output here whose content the simulation does not know.
     pub(crate) fn mark_unknown(&self) {
         match self {
-            Self::Buffer(value) => value.lock().basis = Basis::Assumed,
+            Self::Buffer(value) => value.lock().provenance = Provenance::Assumed,
             Self::File(file) => file.mark_unknown(),
             Self::Log(_) | Self::Outlet(..) | Self::Discard => {}
         }

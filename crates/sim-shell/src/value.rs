@@ -12,7 +12,7 @@ const BYTE_ESCAPE_BASE: u32 = 0x10_ff00;
 
 /// Whether a string or an exit code is known or assumed.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub enum Basis {
+pub enum Provenance {
     /// The result comes from the script itself or from a simulated command.
     #[default]
     Simulated,
@@ -20,7 +20,7 @@ pub enum Basis {
     Assumed,
 }
 
-impl Basis {
+impl Provenance {
     /// Combines the provenance of two inputs. A result that depends on both is assumed if either input is assumed.
     pub const fn and(self, other: Self) -> Self {
         match self {
@@ -36,13 +36,13 @@ pub struct Value {
     /// The string, which is empty if it is entirely unknown.
     pub text: String,
     /// Whether the string is known.
-    pub basis: Basis,
+    pub provenance: Provenance,
 }
 
 impl Value {
     /// Creates a known value.
-    pub fn of(text: impl Into<String>) -> Self {
-        Self { text: text.into(), basis: Basis::Simulated }
+    pub fn known(text: impl Into<String>) -> Self {
+        Self { text: text.into(), provenance: Provenance::Simulated }
     }
 
     /// Creates a value from arbitrary bytes. [`bytes_of`] restores them.
@@ -58,7 +58,7 @@ impl Value {
             }
             text.extend(chunk.invalid().iter().map(escape));
         }
-        Self::of(text)
+        Self::known(text)
     }
 
     /// Appends a string.
@@ -75,14 +75,14 @@ impl Value {
         if self.text.len().saturating_add(text.len()) <= max_len {
             self.text.push_str(text);
         } else {
-            self.basis = Basis::Assumed;
+            self.provenance = Provenance::Assumed;
         }
     }
 
     /// Appends another value. The result is assumed if either value is assumed.
     pub fn append(&mut self, other: &Self) {
         self.push(&other.text);
-        self.basis = self.basis.and(other.basis);
+        self.provenance = self.provenance.and(other.provenance);
     }
 }
 
@@ -130,16 +130,16 @@ pub struct Outcome {
     /// The exit code.
     pub code: i32,
     /// Whether the exit code is known.
-    pub basis: Basis,
+    pub provenance: Provenance,
 }
 
 impl Outcome {
     /// The outcome of a command that is not simulated.
-    pub(crate) const ASSUMED: Self = Self { code: 0, basis: Basis::Assumed };
+    pub(crate) const ASSUMED: Self = Self { code: 0, provenance: Provenance::Assumed };
 
     /// Creates a known outcome.
-    pub const fn of(code: i32) -> Self {
-        Self { code, basis: Basis::Simulated }
+    pub const fn from_code(code: i32) -> Self {
+        Self { code, provenance: Provenance::Simulated }
     }
 
     /// Whether the command succeeded.
@@ -163,8 +163,8 @@ mod tests {
 
     #[test]
     fn overlong_value_becomes_assumed() {
-        let mut value = Value::of("a");
+        let mut value = Value::known("a");
         value.push(&"b".repeat(MAX_LEN));
-        assert_eq!((value.text.as_str(), value.basis), ("a", Basis::Assumed));
+        assert_eq!((value.text.as_str(), value.provenance), ("a", Provenance::Assumed));
     }
 }

@@ -29,7 +29,7 @@ pub struct Variables {
 
 impl Variables {
     /// Returns the initial variables of a container.
-    pub fn of(environment: &Environment) -> Self {
+    pub fn from_environment(environment: &Environment) -> Self {
         Self {
             environment: environment.variables.clone(),
             pod: environment.network.pod().name.clone(),
@@ -44,9 +44,9 @@ impl Variables {
         }
         let found = self.environment.iter().find(|variable| variable.name == name);
         match (found, name) {
-            (Some(found), _) => Some(Value::of(&found.value)),
+            (Some(found), _) => Some(Value::known(&found.value)),
             // As in Kubernetes, the host name defaults to the pod name.
-            (None, "HOSTNAME") => Some(Value::of(&self.pod)),
+            (None, "HOSTNAME") => Some(Value::known(&self.pod)),
             (None, _) => None,
         }
     }

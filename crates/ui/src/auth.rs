@@ -55,14 +55,14 @@ pub enum Rejection {
 impl Auth {
     /// Creates the authentication state for a UI at `address:port`.
     #[must_use]
-    pub fn of(address: &str) -> Self {
+    pub fn new(address: &str) -> Self {
         // Browsers omit the default port.
         let host = address.strip_suffix(":80").unwrap_or(address).to_owned();
         Self {
             host,
-            admin_prefix: key(),
-            read_only_prefix: key(),
-            keys: Mutex::new(Keys { link: key(), sessions: Vec::new() }),
+            admin_prefix: random_key(),
+            read_only_prefix: random_key(),
+            keys: Mutex::new(Keys { link: random_key(), sessions: Vec::new() }),
         }
     }
 
@@ -90,8 +90,8 @@ impl Auth {
         if !constant_time_eq(&keys.link, link_key) {
             return None;
         }
-        keys.link = key();
-        let session = key();
+        keys.link = random_key();
+        let session = random_key();
         keys.sessions.push(session.clone());
         if keys.sessions.len() > MAX_SESSIONS {
             keys.sessions.remove(0);
@@ -130,7 +130,7 @@ impl Auth {
 }
 
 /// Returns a key with 244 bits of system randomness.
-fn key() -> String {
+fn random_key() -> String {
     let mut text = String::new();
     for part in [Uuid::new_v4(), Uuid::new_v4()] {
         // Writing to a string cannot fail.
@@ -156,7 +156,7 @@ mod tests {
 
     #[test]
     fn link_authenticates_one_browser() {
-        let auth = Auth::of("127.0.0.1:8080");
+        let auth = Auth::new("127.0.0.1:8080");
         let link = auth.link();
         let key = link.split_once("key=").unwrap().1;
         assert_eq!(auth.redeem("x"), None);
@@ -177,7 +177,7 @@ mod tests {
 
     #[test]
     fn cross_origin_and_wrong_host_are_rejected() {
-        let auth = Auth::of("127.0.0.1:8080");
+        let auth = Auth::new("127.0.0.1:8080");
         let check = |method, pairs: &[_]| auth.check_origin(&method, &headers(pairs));
         let host = (header::HOST, "127.0.0.1:8080");
         assert_eq!(check(Method::GET, std::slice::from_ref(&host)), Ok(()));
@@ -192,7 +192,7 @@ mod tests {
         }
         assert_eq!(check(Method::GET, &[(header::HOST, "evil.example:8080")]), Err(Rejection::Host));
         assert_eq!(check(Method::GET, &[]), Err(Rejection::Host));
-        let usual = Auth::of("127.0.0.1:80").check_origin(&Method::GET, &headers(&[(header::HOST, "127.0.0.1")]));
+        let usual = Auth::new("127.0.0.1:80").check_origin(&Method::GET, &headers(&[(header::HOST, "127.0.0.1")]));
         assert_eq!(usual, Ok(()));
     }
 }

@@ -100,7 +100,7 @@ pub struct Load {
 
 impl Environment {
     /// Polls the members of the cluster in `dir`. The cluster is reopened each time, because it may have been scaled.
-    pub async fn of(dir: &Path, client: &Client) -> anyhow::Result<Self> {
+    pub async fn poll(dir: &Path, client: &Client) -> anyhow::Result<Self> {
         let cluster = Cluster::open(dir, Lifetime::Detached)?;
         let (members, faults) = tokio::join!(cluster.member_reports(client), active_faults(&cluster));
         Ok(Self { members, faults, has_links: cluster.options().links, ..Self::default() })
@@ -110,8 +110,8 @@ impl Environment {
     #[must_use]
     pub fn leader(&self, role: Role) -> Option<&MemberReport> {
         let leads = |report: &&MemberReport| {
-            let is_followed = report.status.as_ref().is_none_or(|status| status.ready);
-            report.role == "leader" && report.state == ProcessState::Running && is_followed
+            let has_quorum = report.status.as_ref().is_none_or(|status| status.ready);
+            report.role == "leader" && report.state == ProcessState::Running && has_quorum
         };
         self.of_role(role).filter(leads).max_by_key(|report| report.status.as_ref().map(|status| status.term))
     }

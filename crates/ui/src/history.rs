@@ -148,7 +148,7 @@ mod tests {
 
     /// Builds an environment from member names. The suffix `*` marks a leader, and `-` a stopped member.
     fn env(members: &str) -> Environment {
-        let standing = |name: &str| MemberReport {
+        let report = |name: &str| MemberReport {
             member: name.trim_end_matches(['*', '-']).parse().unwrap(),
             state: if name.ends_with('-') { ProcessState::Stopped } else { ProcessState::Running },
             pid: None,
@@ -157,7 +157,7 @@ mod tests {
             status: None,
             lag: 0,
         };
-        Environment { members: members.split(' ').map(standing).collect(), ..Environment::default() }
+        Environment { members: members.split(' ').map(report).collect(), ..Environment::default() }
     }
 
     #[test]

@@ -20,7 +20,7 @@ pub type Text = [&'static str; 2];
 impl Language {
     /// Selects the text for this language.
     #[must_use]
-    pub const fn of(self, [english, korean]: Text) -> &'static str {
+    pub const fn select(self, [english, korean]: Text) -> &'static str {
         match self {
             Self::English => english,
             Self::Korean => korean,
@@ -29,10 +29,11 @@ impl Language {
 
     /// Translates the description of a common fault.
     #[must_use]
-    pub fn fault(self, text: &str) -> String {
+    pub fn translate_fault(self, text: &str) -> String {
         let known =
             [["not running", "실행 중이 아님"], ["frozen", "일시 정지"], [": cut", ": 끊김"], [" ms late", "ms 지연"]];
-        let translated = known.into_iter().find_map(|end| Some([text.strip_suffix(end[0])?, self.of(end)].concat()));
+        let translated =
+            known.into_iter().find_map(|end| Some([text.strip_suffix(end[0])?, self.select(end)].concat()));
         translated.unwrap_or_else(|| text.to_owned())
     }
 }

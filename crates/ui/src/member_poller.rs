@@ -23,7 +23,7 @@ const ACTIVE_PERIOD: Duration = Duration::from_secs(5);
 pub async fn poll_members(dir: &Path, client: &Client, publisher: &watch::Sender<Environment>, poll_now: &Notify) {
     let mut last_change = Instant::now();
     loop {
-        match Environment::of(dir, client).await {
+        match Environment::poll(dir, client).await {
             Ok(found) => {
                 if !found.renders_same(&publisher.borrow()) {
                     last_change = Instant::now();

@@ -50,7 +50,7 @@ pub struct AppState {
     /// The link to the read-only view.
     pub read_only_link: String,
     /// Limits the number of read-only browsers.
-    pub watchers: Arc<Semaphore>,
+    pub read_only_permits: Arc<Semaphore>,
     /// The changes of the store.
     pub timeline: Arc<Timeline>,
     /// The past states of processes, faults and load.
@@ -62,7 +62,7 @@ pub struct AppState {
     /// Reads objects at a revision.
     pub client: Client,
     /// Called with a new link each time that a link is used.
-    pub opened: Box<dyn Fn(&str) + Send + Sync>,
+    pub on_link_used: Box<dyn Fn(&str) + Send + Sync>,
 }
 
 /// Binds a listener for the UI.
@@ -149,7 +149,7 @@ struct OpenQuery {
 
 async fn open(State(state): State<Arc<AppState>>, Query(OpenQuery { key }): Query<OpenQuery>) -> Response {
     let Some(cookie) = state.auth.redeem(&key) else { return forbidden(Rejection::Unauthenticated) };
-    (state.opened)(&state.auth.link());
+    (state.on_link_used)(&state.auth.link());
     ([(header::SET_COOKIE, cookie)], Redirect::to(&state.auth.path())).into_response()
 }
 
@@ -179,7 +179,8 @@ async fn document((State(state), Extension(access), Query(query)): ViewRequest) 
 }
 
 async fn live((State(state), Extension(access), Query(query)): ViewRequest) -> Response {
-    let Ok(permit) = (access == Access::ReadOnly).then(|| state.watchers.clone().try_acquire_owned()).transpose()
+    let Ok(permit) =
+        (access == Access::ReadOnly).then(|| state.read_only_permits.clone().try_acquire_owned()).transpose()
     else {
         return (StatusCode::TOO_MANY_REQUESTS, "too many read-only viewers").into_response();
     };

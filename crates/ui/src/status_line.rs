@@ -112,7 +112,9 @@ fn cause(app: &App<'_>, explanation: Option<&Explanation>, language: Language) -
     match (known, failing) {
         // The `NewTemplate` gate also appears during a normal StatefulSet rollout, so report it only if a pod is
         // failing.
-        (Some((gate, text)), _) if *gate != "NewTemplate" || failing.is_some() => Some(language.of(*text).to_owned()),
+        (Some((gate, text)), _) if *gate != "NewTemplate" || failing.is_some() => {
+            Some(language.select(*text).to_owned())
+        }
         (_, Some(pod)) if app.kind != "Job" => {
             let status = &pod.status;
             Some(localize!(language, "a pod has the status {status}", "파드 상태 {status}"))

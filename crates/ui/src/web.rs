@@ -37,7 +37,7 @@ impl Ui {
     pub async fn open(cluster: Cluster, port: u16) -> anyhow::Result<Self> {
         let listener = bind(SocketAddr::from(([127, 0, 0, 1], port))).await?;
         let read_only_address = listener.local_addr()?;
-        Ok(Self { listener, shared: None, read_only_address, auth: Auth::of(&read_only_address.to_string()), cluster })
+        Ok(Self { listener, shared: None, read_only_address, auth: Auth::new(&read_only_address.to_string()), cluster })
     }
 
     /// Also serves the read-only view at `address`, and returns its link.
@@ -73,13 +73,13 @@ impl Ui {
         let state = Arc::new(AppState {
             auth: self.auth,
             read_only_link,
-            watchers: Arc::new(Semaphore::new(MAX_READ_ONLY_VIEWERS)),
+            read_only_permits: Arc::new(Semaphore::new(MAX_READ_ONLY_VIEWERS)),
             timeline: Arc::new(Timeline::with_max_bytes(DEFAULT_MAX_BYTES)),
             history: parking_lot::Mutex::default(),
             env,
             actions,
             client: client.clone(),
-            opened: Box::new(opened),
+            on_link_used: Box::new(opened),
         });
         let timeline = &*state.timeline;
         let history = &state.history;

@@ -5,13 +5,14 @@ use squall_api::policy::v1::PodDisruptionBudget;
 use crate::{Evidence, Explanation};
 
 /// Explains whether pods may be evicted, and if not, why.
-pub fn of(budget: &PodDisruptionBudget) -> Explanation {
+pub fn explain_budget(budget: &PodDisruptionBudget) -> Explanation {
     let status = &budget.status;
     let allowed = status.disruptions_allowed;
     let pods = status.expected_pods;
     let healthy = status.current_healthy;
     let needed = status.desired_healthy;
-    let evidence = Evidence::of(budget.clone(), format!("{healthy} of {pods} pods healthy, at least {needed} needed"));
+    let evidence =
+        Evidence::about(budget.clone(), format!("{healthy} of {pods} pods healthy, at least {needed} needed"));
     let failure = status.conditions.iter().find(|condition| condition.reason == "SyncFailed");
     let explanation = if budget.metadata.generation > status.observed_generation {
         Explanation::controller_inactive(
@@ -37,7 +38,7 @@ pub fn of(budget: &PodDisruptionBudget) -> Explanation {
             format!("never allows an eviction: all {pods} pods are healthy, and it needs {needed}"),
         )
     };
-    explanation.with([evidence])
+    explanation.with_evidence([evidence])
 }
 
 #[cfg(test)]
@@ -52,7 +53,7 @@ mod tests {
         (status.disruptions_allowed, status.expected_pods) = (allowed, pods);
         (status.current_healthy, status.desired_healthy) = (healthy, needed);
         status.conditions.push(Condition { reason: reason.to_owned(), ..Condition::default() });
-        of(&budget).gate
+        explain_budget(&budget).gate
     }
 
     #[test]
@@ -64,6 +65,6 @@ mod tests {
         assert_eq!(gate([0, 0, 0, 0], "SyncFailed"), Some("Budget"));
         let mut unseen = PodDisruptionBudget::default();
         unseen.metadata.generation = 1;
-        assert_eq!(of(&unseen).gate, Some("Controller"));
+        assert_eq!(explain_budget(&unseen).gate, Some("Controller"));
     }
 }

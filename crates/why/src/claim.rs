@@ -14,12 +14,12 @@ const CLASS_ANNOTATION: &str = "volume.beta.kubernetes.io/storage-class";
 const PROTECTION_FINALIZER: &str = "kubernetes.io/pvc-protection";
 
 /// Explains what a claim waits for.
-pub fn of(claim: &PersistentVolumeClaim, facts: &Facts) -> Explanation {
+pub fn explain_claim(claim: &PersistentVolumeClaim, facts: &Facts) -> Explanation {
     let phase = match claim.status.phase.as_str() {
         "" => "Pending",
         phase => phase,
     };
-    let evidence = Evidence::of(claim.clone(), format!("phase {phase}"));
+    let evidence = Evidence::about(claim.clone(), format!("phase {phase}"));
     let users = || facts.pods.iter().filter(|pod| !is_pod_terminal(pod) && uses(pod, &claim.metadata.name));
     if claim.metadata.deletion_timestamp.is_some() {
         let user = users()
@@ -28,11 +28,11 @@ pub fn of(claim: &PersistentVolumeClaim, facts: &Facts) -> Explanation {
         let explanation = match user {
             Some(pod) => {
                 let message = format!("cannot be deleted while the pod {} uses it", pod.metadata.name);
-                Explanation::blocked("InUse", message).with([Evidence::of(pod.clone(), "uses it")])
+                Explanation::blocked("InUse", message).with_evidence([Evidence::about(pod.clone(), "uses it")])
             }
             None => Explanation::blocked("Finalizers", "is being deleted, and is waiting for its finalizers"),
         };
-        return explanation.with([evidence]);
+        return explanation.with_evidence([evidence]);
     }
     let explanation = match phase {
         "Bound" => Explanation::unblocked(format!("is bound to the volume {}", claim.spec.volume_name)),
@@ -42,7 +42,7 @@ pub fn of(claim: &PersistentVolumeClaim, facts: &Facts) -> Explanation {
         ),
         _ => pending(claim, &facts.storage, users().next(), facts),
     };
-    explanation.with([evidence])
+    explanation.with_evidence([evidence])
 }
 
 /// Explains an unbound claim. `user` is a pod that already uses the claim, if any.
@@ -86,7 +86,7 @@ fn pending(claim: &PersistentVolumeClaim, storage: &Storage, user: Option<&Pod>,
             Some(pod) => {
                 let message =
                     format!("is waiting for its first consumer: the pod {} has no node yet", pod.metadata.name);
-                Explanation::blocked("Consumer", message).with([Evidence::of(pod.clone(), "no nodeName")])
+                Explanation::blocked("Consumer", message).with_evidence([Evidence::about(pod.clone(), "no nodeName")])
             }
         };
     }
@@ -97,7 +97,7 @@ fn pending(claim: &PersistentVolumeClaim, storage: &Storage, user: Option<&Pod>,
             format!("is waiting for a volume of {request}: {}", trimmed(&event.message)),
         )
         .caused_by(Cause::Reported(trimmed(&event.message).to_owned()))
-        .with([Evidence::of(event.clone(), format!("event {}", event.reason))]);
+        .with_evidence([Evidence::about(event.clone(), format!("event {}", event.reason))]);
     }
     let provisioner = text("provisioner");
     let message = match provisioner {
@@ -108,7 +108,7 @@ fn pending(claim: &PersistentVolumeClaim, storage: &Storage, user: Option<&Pod>,
         _ => format!("is waiting for {provisioner} to provision its volume of {request} (class {name})"),
     };
     Explanation::blocked(if provisioner == "kubernetes.io/no-provisioner" { "Volume" } else { "Provisioner" }, message)
-        .with([Evidence::of(class.clone(), format!("provisioner {provisioner}"))])
+        .with_evidence([Evidence::about(class.clone(), format!("provisioner {provisioner}"))])
 }
 
 /// Lists the existing classes, starting with the default class.
@@ -122,7 +122,7 @@ fn class_names(classes: &[SchemaDefinedObject]) -> Option<String> {
 
 /// Explains an unscheduled pod by the first claim that blocks it. Returns `None` if no claim does. A claim that is
 /// waiting for its first consumer does not block the pod, because the pod is that consumer.
-pub fn of_pod(pod: &Pod, facts: &Facts) -> Option<Explanation> {
+pub fn explain_blocking_claim(pod: &Pod, facts: &Facts) -> Option<Explanation> {
     let claims = facts.storage.claims.as_ref()?;
     claims_of(pod).find_map(|name| {
         let is_match = |claim: &&PersistentVolumeClaim| {
@@ -132,7 +132,7 @@ pub fn of_pod(pod: &Pod, facts: &Facts) -> Option<Explanation> {
             let message = format!("is waiting for its claim {name}, which does not exist");
             return Some(Explanation::blocked("Claim", message).caused_by(Cause::MissingClaim(name)));
         };
-        let explanation = of(claim, facts);
+        let explanation = explain_claim(claim, facts);
         let gate = explanation.gate.filter(|gate| *gate != "Consumer")?;
         let message = format!("is waiting for its claim {name}, which {}", explanation.message);
         Some(Explanation { gate: Some(gate), message, ..explanation })
@@ -181,7 +181,7 @@ mod tests {
     #[test]
     fn pending_claim_reports_what_it_waits_for() {
         let explain = |spec: Value, phase: &str, pods: Vec<Pod>| {
-            let explanation = of(&claim(spec, phase), &facts(pods));
+            let explanation = explain_claim(&claim(spec, phase), &facts(pods));
             (explanation.gate, explanation.message)
         };
         let of_class = |name: &str| json!({"storageClassName": name});
@@ -232,9 +232,9 @@ mod tests {
         let mut terminating = claim(json!({}), "Bound");
         terminating.metadata.deletion_timestamp = Some(squall_api::metav1::v1::Time::default());
         terminating.metadata.finalizers.push(PROTECTION_FINALIZER.to_owned());
-        let explanation = of(&terminating, &facts(vec![pod("node-0")]));
+        let explanation = explain_claim(&terminating, &facts(vec![pod("node-0")]));
         assert_eq!(explanation.message, "cannot be deleted while the pod db-0 uses it");
-        assert_eq!(of(&terminating, &facts(vec![])).gate, Some("Finalizers"));
+        assert_eq!(explain_claim(&terminating, &facts(vec![])).gate, Some("Finalizers"));
     }
 
     #[test]
@@ -243,7 +243,7 @@ mod tests {
             let mut facts = facts(vec![pod("")]);
             let storage = Storage { claims: Some(claims), ..Storage::clone(&facts.storage) };
             facts.storage = storage.into();
-            of_pod(&pod(""), &facts).map(|explanation| explanation.message)
+            explain_blocking_claim(&pod(""), &facts).map(|explanation| explanation.message)
         };
         assert_eq!(with(vec![]).unwrap(), "is waiting for its claim data, which does not exist");
         let slow = with(vec![claim(json!({"storageClassName": "slow"}), "Pending")]).unwrap();

@@ -11,12 +11,12 @@ use crate::pod::format_duration;
 use crate::{Evidence, Explanation, job};
 
 /// Explains the state of a CronJob.
-pub fn of(cron_job: &CronJob, facts: &Facts, now: Timestamp) -> Explanation {
+pub fn explain_cron_job(cron_job: &CronJob, facts: &Facts, now: Timestamp) -> Explanation {
     let spec = &cron_job.spec;
     let status = &cron_job.status;
     let last = status.last_schedule_time.map(|time| time.timestamp());
     let started = last.map_or_else(|| "no start yet".to_owned(), |last| format!("last start {last}"));
-    let evidence = Evidence::of(cron_job.clone(), format!("schedule {:?}, {started}", spec.schedule));
+    let evidence = Evidence::about(cron_job.clone(), format!("schedule {:?}, {started}", spec.schedule));
     let explanation = match schedule(cron_job) {
         Err(explanation) => explanation,
         Ok(_) if spec.suspend == Some(true) => {
@@ -24,7 +24,7 @@ pub fn of(cron_job: &CronJob, facts: &Facts, now: Timestamp) -> Explanation {
         }
         Ok(schedule) => started_or_due(cron_job, &schedule, last, facts, now),
     };
-    explanation.with([evidence])
+    explanation.with_evidence([evidence])
 }
 
 /// Parses the schedule in its time zone. The error explains why the schedule is invalid.
@@ -72,7 +72,7 @@ fn started_or_due(
             );
             let job = facts.jobs.iter().find(|job| job.metadata.uid == active.uid);
             return Explanation::blocked("Concurrency", message)
-                .with(job.map(|job| Evidence::of(job.clone(), "is active")));
+                .with_evidence(job.map(|job| Evidence::about(job.clone(), "is active")));
         }
         let message =
             format!("should have started a Job {} ago: is a controller-manager elected?", format_duration(late));
@@ -80,7 +80,7 @@ fn started_or_due(
     }
     let newest = facts.jobs.iter().max_by_key(|job| (job.metadata.creation_timestamp.seconds, &job.metadata.name));
     if let Some(failed) = newest.filter(|job| has_failed(job)) {
-        let explanation = job::of(failed, &Facts::default(), now);
+        let explanation = job::explain_job(failed, &Facts::default(), now);
         let message = &explanation.message;
         let message =
             format!("started its last Job {}, which {message}{}", failed.metadata.name, next_start(schedule, now));
@@ -114,7 +114,8 @@ mod tests {
         let json = json!({"metadata": {"name": "nightly", "creationTimestamp": "1970-01-01T00:30:00Z"}, "spec": spec,
             "status": status});
         let now = "1970-01-01T02:10:00Z".parse().unwrap();
-        let explanation = of(&serde_json::from_value(json).unwrap(), &Facts { jobs, ..Facts::default() }, now);
+        let explanation =
+            explain_cron_job(&serde_json::from_value(json).unwrap(), &Facts { jobs, ..Facts::default() }, now);
         (explanation.gate, explanation.message)
     }
 

@@ -7,18 +7,18 @@ use squall_api::kinds::covers;
 use squall_api::node_affinity;
 
 use crate::facts::Facts;
-use crate::rollout::{Replicas, of_replicas};
+use crate::rollout::{Replicas, explain_replicas};
 use crate::{Evidence, Explanation};
 
 /// The prefix of the built-in taints, which DaemonSet pods tolerate automatically.
 const BUILT_IN_TAINT_PREFIX: &str = "node.kubernetes.io/";
 
 /// Explains the state of a DaemonSet.
-pub fn of(set: &DaemonSet, facts: &Facts, now: Timestamp) -> Explanation {
+pub fn explain_daemon_set(set: &DaemonSet, facts: &Facts, now: Timestamp) -> Explanation {
     let status = &set.status;
     if set.metadata.generation > status.observed_generation {
         return Explanation::unobserved(set.metadata.generation, status.observed_generation)
-            .with([Evidence::of(set.clone(), "its status is out of date")]);
+            .with_evidence([Evidence::about(set.clone(), "its status is out of date")]);
     }
     if status.desired_number_scheduled == 0 && !facts.nodes.is_empty() {
         return no_eligible_node(set, &facts.nodes);
@@ -30,7 +30,7 @@ pub fn of(set: &DaemonSet, facts: &Facts, now: Timestamp) -> Explanation {
         failure: None,
         min_ready_seconds: set.spec.min_ready_seconds,
     };
-    let explanation = of_replicas(&set.clone().into(), &replicas, facts, now);
+    let explanation = explain_replicas(&set.clone().into(), &replicas, facts, now);
     let old = status.desired_number_scheduled.saturating_sub(status.updated_number_scheduled);
     if explanation.gate.is_none() && old > 0 {
         let message = match set.spec.update_strategy.r#type.as_str() {
@@ -49,7 +49,7 @@ pub fn of(set: &DaemonSet, facts: &Facts, now: Timestamp) -> Explanation {
 fn no_eligible_node(set: &DaemonSet, nodes: &[Node]) -> Explanation {
     let spec = &set.spec.template.spec;
     let count = nodes.len();
-    let evidence = Evidence::of(set.clone(), format!("desired on 0 of {count} nodes"));
+    let evidence = Evidence::about(set.clone(), format!("desired on 0 of {count} nodes"));
     let matching: Vec<&Node> = nodes.iter().filter(|node| node_affinity::allows(spec, node)).collect();
     let labels: Vec<String> = spec.node_selector.iter().map(|(key, value)| format!("{key}={value}")).collect();
     let (gate, reason) = match (matching.first(), labels.is_empty()) {
@@ -62,11 +62,11 @@ fn no_eligible_node(set: &DaemonSet, nodes: &[Node]) -> Explanation {
             }
             None => {
                 return Explanation::blocked("Controller", "has no pods yet: its controller has not acted")
-                    .with([evidence]);
+                    .with_evidence([evidence]);
             }
         },
     };
-    Explanation::blocked(gate, format!("fits none of the {count} nodes: {reason}")).with([evidence])
+    Explanation::blocked(gate, format!("fits none of the {count} nodes: {reason}")).with_evidence([evidence])
 }
 
 fn tolerates(spec: &PodSpec, taint: &Taint) -> bool {
@@ -86,7 +86,7 @@ mod tests {
         let node = json!({"metadata": {"name": "node-0", "labels": {"disk": "hdd"}},
             "spec": {"taints": [{"key": "gpu", "value": "yes", "effect": "NoSchedule"}]}});
         let facts = Facts { nodes: vec![serde_json::from_value(node).unwrap()], ..Facts::default() };
-        let explanation = of(&serde_json::from_value(json).unwrap(), &facts, Timestamp::UNIX_EPOCH);
+        let explanation = explain_daemon_set(&serde_json::from_value(json).unwrap(), &facts, Timestamp::UNIX_EPOCH);
         (explanation.gate, explanation.message)
     }
 

@@ -11,7 +11,7 @@ const MAX_COMMAND_LENGTH: usize = 100;
 
 /// Explains a pod with a running init container. Returns `None` if no init container is running. Sidecars that have
 /// started do not count.
-pub fn of(pod: &Pod, now: Timestamp) -> Option<Explanation> {
+pub fn explain_init_container(pod: &Pod, now: Timestamp) -> Option<Explanation> {
     let statuses = &pod.status.init_container_statuses;
     let (container, since) = pod.spec.init_containers.iter().find_map(|container| {
         let status = statuses.iter().find(|status| status.name == container.name)?;
@@ -26,8 +26,8 @@ pub fn of(pod: &Pod, now: Timestamp) -> Option<Explanation> {
     } else {
         format!("is blocked by its init container {name}, which has been running for {time}{}", command(container))
     };
-    let evidence = Evidence::of(pod.clone(), format!("init container {name} running since {since:.0}"));
-    Some(Explanation::blocked("Init", message).with([evidence]))
+    let evidence = Evidence::about(pod.clone(), format!("init container {name} running since {since:.0}"));
+    Some(Explanation::blocked("Init", message).with_evidence([evidence]))
 }
 
 /// In Kubernetes, an init container with `restartPolicy: Always` is a sidecar.
@@ -60,7 +60,7 @@ mod tests {
         let json = json!({"metadata": {"name": "p"}, "spec": {"initContainers": containers},
             "status": {"initContainerStatuses": statuses}});
         let pod: Pod = serde_json::from_value(json).unwrap();
-        of(&pod, Timestamp::from_second(100).unwrap()).map(|explanation| explanation.to_string())
+        explain_init_container(&pod, Timestamp::from_second(100).unwrap()).map(|explanation| explanation.to_string())
     }
 
     #[test]

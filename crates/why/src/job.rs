@@ -8,7 +8,7 @@ use squall_api::timing::lasts;
 
 use crate::facts::Facts;
 use crate::pod::{format_duration, trimmed};
-use crate::rollout::worst;
+use crate::rollout::least_available_pod;
 use crate::{Evidence, Explanation};
 
 /// The initial back-off of a Job in Kubernetes, in seconds. The delay doubles with each failure, up to
@@ -17,7 +17,7 @@ const INITIAL_BACKOFF_SECONDS: i64 = 10;
 const MAX_BACKOFF_SECONDS: i64 = 600;
 
 /// Explains the state of a Job.
-pub fn of(job: &Job, facts: &Facts, now: Timestamp) -> Explanation {
+pub fn explain_job(job: &Job, facts: &Facts, now: Timestamp) -> Explanation {
     let spec = &job.spec;
     let status = &job.status;
     let desired = spec.completions.or(spec.parallelism).unwrap_or(1);
@@ -25,7 +25,7 @@ pub fn of(job: &Job, facts: &Facts, now: Timestamp) -> Explanation {
     if status.failed > 0 {
         counts.push_str(&format!(", {} failed", status.failed));
     }
-    let evidence = Evidence::of(job.clone(), counts);
+    let evidence = Evidence::about(job.clone(), counts);
     let true_condition =
         |kind: &str| status.conditions.iter().find(|condition| condition.r#type == kind && condition.status == "True");
     let explanation = if true_condition("Complete").is_some() {
@@ -34,7 +34,7 @@ pub fn of(job: &Job, facts: &Facts, now: Timestamp) -> Explanation {
         failure(job, failed, facts)
     } else if spec.suspend == Some(true) {
         Explanation::blocked("Suspended", "is suspended: no pods run until spec.suspend is false")
-    } else if let Some((pod, explanation)) = worst(facts.pods.iter(), facts, 0, now) {
+    } else if let Some((pod, explanation)) = least_available_pod(facts.pods.iter(), facts, 0, now) {
         Explanation {
             message: format!("is waiting for its pod {}, which {}", pod.metadata.name, explanation.message),
             ..explanation
@@ -43,13 +43,14 @@ pub fn of(job: &Job, facts: &Facts, now: Timestamp) -> Explanation {
         explanation
     } else if let Some(event) = facts.last_event(&job.metadata.uid, &["FailedCreate"]).filter(|_| facts.pods.is_empty())
     {
-        Explanation::pods_rejected(trimmed(&event.message)).with([Evidence::of(event.clone(), "event FailedCreate")])
+        Explanation::pods_rejected(trimmed(&event.message))
+            .with_evidence([Evidence::about(event.clone(), "event FailedCreate")])
     } else if facts.pods.is_empty() {
         Explanation::blocked("Controller", "has no pods: its controller has not acted yet")
     } else {
         Explanation::unblocked(format!("is running: {} of {desired} pods have succeeded", status.succeeded))
     };
-    explanation.with([evidence])
+    explanation.with_evidence([evidence])
 }
 
 /// Explains a failed Job by the limit that it reached, with the last failed pod as evidence.
@@ -77,8 +78,8 @@ fn failure(job: &Job, condition: &JobCondition, facts: &Facts) -> Explanation {
         }
         _ => ("Failed", trimmed(&condition.message).to_owned()),
     };
-    let last = last_failed(facts).map(|(pod, _)| Evidence::of(pod.clone(), describe_failure(pod)));
-    Explanation::blocked(gate, format!("has failed: {limit}")).with(last)
+    let last = last_failed(facts).map(|(pod, _)| Evidence::about(pod.clone(), describe_failure(pod)));
+    Explanation::blocked(gate, format!("has failed: {limit}")).with_evidence(last)
 }
 
 /// Explains the back-off after a failure, before the next pod is created.
@@ -98,7 +99,7 @@ fn backoff(job: &Job, facts: &Facts, now: Timestamp) -> Option<Explanation> {
         if remaining.is_positive() { format!("in {}", format_duration(remaining)) } else { "at any moment".to_owned() };
     let message =
         format!("is in back-off: {failures} pods have failed (backoffLimit {limit}), and the next one starts {when}");
-    Some(Explanation::blocked("BackOff", message).with([Evidence::of(pod.clone(), describe_failure(pod))]))
+    Some(Explanation::blocked("BackOff", message).with_evidence([Evidence::about(pod.clone(), describe_failure(pod))]))
 }
 
 /// Returns the pod that failed last, and when.
@@ -132,7 +133,8 @@ mod tests {
     fn explain(spec: Value, status: Value, pods: Vec<Pod>) -> (Option<&'static str>, String) {
         let job = json!({"metadata": {"name": "sums"}, "spec": spec, "status": status});
         let facts = Facts { pods, ..Facts::default() };
-        let explanation = of(&serde_json::from_value(job).unwrap(), &facts, Timestamp::from_second(100).unwrap());
+        let explanation =
+            explain_job(&serde_json::from_value(job).unwrap(), &facts, Timestamp::from_second(100).unwrap());
         (explanation.gate, explanation.message)
     }
 

@@ -114,14 +114,14 @@ impl Explanation {
         Self { cause, ..self }
     }
 
-    fn with(mut self, evidence: impl IntoIterator<Item = Evidence>) -> Self {
+    fn with_evidence(mut self, evidence: impl IntoIterator<Item = Evidence>) -> Self {
         self.evidence.extend(evidence);
         self
     }
 }
 
 impl Evidence {
-    fn of(object: impl Into<Object>, message: impl Into<String>) -> Self {
+    fn about(object: impl Into<Object>, message: impl Into<String>) -> Self {
         let object = object.into();
         Self {
             object: format!("{}/{}", object.kind().info().singular_group(), object.meta().name),
@@ -162,7 +162,7 @@ pub async fn explain_at(client: &Client, object: &Object, now: Timestamp) -> Res
 
 fn explain_with_facts(object: &Object, facts: &Facts, now: Timestamp) -> Option<Explanation> {
     match object {
-        Object::Deployment(deployment) => Some(rollout::of_deployment(deployment, facts, now)),
+        Object::Deployment(deployment) => Some(rollout::explain_deployment(deployment, facts, now)),
         Object::ReplicaSet(set) => {
             let status = rollout::Replicas {
                 desired: set.spec.replicas.unwrap_or(1),
@@ -171,7 +171,7 @@ fn explain_with_facts(object: &Object, facts: &Facts, now: Timestamp) -> Option<
                 failure: rollout::failure_of_set(set),
                 min_ready_seconds: set.spec.min_ready_seconds,
             };
-            Some(rollout::of_replicas(object, &status, facts, now))
+            Some(rollout::explain_replicas(object, &status, facts, now))
         }
         Object::ReplicationController(controller) => {
             let status = rollout::Replicas {
@@ -181,12 +181,12 @@ fn explain_with_facts(object: &Object, facts: &Facts, now: Timestamp) -> Option<
                 failure: rollout::failure_of_controller(controller),
                 min_ready_seconds: controller.spec.min_ready_seconds,
             };
-            Some(rollout::of_replicas(object, &status, facts, now))
+            Some(rollout::explain_replicas(object, &status, facts, now))
         }
-        Object::Pod(pod) => Some(pod::of(pod, facts, 0, now)),
-        Object::Node(node) => Some(node::of(node, facts, now)),
-        Object::Namespace(namespace) => Some(namespace::of(namespace)),
-        Object::PodDisruptionBudget(budget) => Some(budget::of(budget)),
-        other => workload::of(other, facts, now),
+        Object::Pod(pod) => Some(pod::explain_pod(pod, facts, 0, now)),
+        Object::Node(node) => Some(node::explain_node(node, facts, now)),
+        Object::Namespace(namespace) => Some(namespace::explain_namespace(namespace)),
+        Object::PodDisruptionBudget(budget) => Some(budget::explain_budget(budget)),
+        other => workload::explain_schema_defined(other, facts, now),
     }
 }

@@ -6,7 +6,7 @@ use squall_api::kinds::NAMESPACE_CONTENT;
 use crate::{Evidence, Explanation};
 
 /// Explains whether a namespace is active, and if not, what blocks its deletion.
-pub fn of(namespace: &Namespace) -> Explanation {
+pub fn explain_namespace(namespace: &Namespace) -> Explanation {
     if namespace.metadata.deletion_timestamp.is_none() {
         return Explanation::unblocked("is active");
     }
@@ -15,9 +15,9 @@ pub fn of(namespace: &Namespace) -> Explanation {
     let active: Vec<&NamespaceCondition> =
         namespace.status.conditions.iter().filter(|condition| condition.status == "True").collect();
     let evidence = active.iter().map(|condition| {
-        Evidence::of(namespace.clone(), format!("condition {} is True: {}", condition.r#type, condition.message))
+        Evidence::about(namespace.clone(), format!("condition {} is True: {}", condition.r#type, condition.message))
     });
-    let has = |of: &str| active.iter().any(|condition| condition.r#type == of);
+    let has = |condition_type: &str| active.iter().any(|condition| condition.r#type == condition_type);
     let explanation = if has("NamespaceFinalizersRemaining") {
         Explanation::blocked(
             "Finalizers",
@@ -31,7 +31,7 @@ pub fn of(namespace: &Namespace) -> Explanation {
         let text = format!("is being deleted and is empty, but still has finalizers: {}", others.join(", "));
         Explanation::blocked("Finalizers", text)
     };
-    explanation.with(evidence)
+    explanation.with_evidence(evidence)
 }
 
 #[cfg(test)]
@@ -46,19 +46,19 @@ mod tests {
         namespace.spec.finalizers = finalizers.iter().map(|name| (*name).to_owned()).collect();
         namespace.status.conditions = conditions
             .iter()
-            .map(|of| NamespaceCondition {
-                r#type: (*of).to_owned(),
+            .map(|condition_type| NamespaceCondition {
+                r#type: (*condition_type).to_owned(),
                 status: "True".to_owned(),
                 ..NamespaceCondition::default()
             })
             .collect();
-        let explanation = of(&namespace);
+        let explanation = explain_namespace(&namespace);
         (explanation.gate, explanation.evidence.len())
     }
 
     #[test]
     fn terminating_namespace_reports_blocker() {
-        assert_eq!(of(&Namespace::default()).gate, None);
+        assert_eq!(explain_namespace(&Namespace::default()).gate, None);
         let both = ["NamespaceContentRemaining", "NamespaceFinalizersRemaining"];
         assert_eq!(explain(&both, &[NAMESPACE_CONTENT]), (Some("Finalizers"), 2));
         assert_eq!(explain(&both[..1], &[NAMESPACE_CONTENT]), (Some("Content"), 1));

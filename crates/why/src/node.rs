@@ -8,18 +8,18 @@ use crate::pod::format_duration;
 use crate::{Evidence, Explanation};
 
 /// Explains whether a node accepts pods, and if not, why.
-pub fn of(node: &Node, facts: &Facts, now: Timestamp) -> Explanation {
+pub fn explain_node(node: &Node, facts: &Facts, now: Timestamp) -> Explanation {
     let ready = node.status.conditions.iter().find(|condition| condition.r#type == "Ready");
     let (status, message) = ready.map_or(("", ""), |condition| (condition.status.as_str(), condition.message.as_str()));
     let lease_age =
         facts.lease.as_ref().and_then(|lease| lease.spec.renew_time).map(|time| now.duration_since(time.timestamp()));
     let pods = facts.pods.len();
-    let evidence = Evidence::of(
+    let evidence = Evidence::about(
         node.clone(),
         format!("condition Ready is {}: {message}", if status.is_empty() { "missing" } else { status }),
     );
     let lease = facts.lease.iter().map(|lease| {
-        Evidence::of(
+        Evidence::about(
             lease.clone(),
             lease_age.map_or_else(|| "never renewed".to_owned(), |ago| format!("renewed {} ago", format_duration(ago))),
         )
@@ -47,7 +47,7 @@ pub fn of(node: &Node, facts: &Facts, now: Timestamp) -> Explanation {
             )
         }
     };
-    explanation.with(std::iter::once(evidence).chain(lease))
+    explanation.with_evidence(std::iter::once(evidence).chain(lease))
 }
 
 #[cfg(test)]
@@ -68,7 +68,7 @@ mod tests {
             effect: effect.to_owned(),
             ..Taint::default()
         }));
-        of(&node, &Facts::default(), Timestamp::UNIX_EPOCH).gate
+        explain_node(&node, &Facts::default(), Timestamp::UNIX_EPOCH).gate
     }
 
     #[test]

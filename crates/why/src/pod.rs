@@ -10,8 +10,8 @@ use crate::facts::Facts;
 use crate::{Cause, Evidence, Explanation, Termination, claim, init};
 
 /// Explains why a pod is not available. The pod must stay ready for `min_ready_seconds` to count as available.
-pub fn of(pod: &Pod, facts: &Facts, min_ready_seconds: i32, now: Timestamp) -> Explanation {
-    let evidence = |message: &str| Evidence::of(pod.clone(), message);
+pub fn explain_pod(pod: &Pod, facts: &Facts, min_ready_seconds: i32, now: Timestamp) -> Explanation {
+    let evidence = |message: &str| Evidence::about(pod.clone(), message);
     let status = &pod.status;
     if let Some(deleted) = pod.metadata.deletion_timestamp {
         let remaining = deleted.timestamp().duration_since(now);
@@ -23,17 +23,17 @@ pub fn of(pod: &Pod, facts: &Facts, min_ready_seconds: i32, now: Timestamp) -> E
             let message = format!("is being deleted, and has {} left to terminate", format_duration(remaining));
             Explanation::blocked("Terminating", message)
         };
-        return explanation.with([evidence("it has a deletionTimestamp")]);
+        return explanation.with_evidence([evidence("it has a deletionTimestamp")]);
     }
     if is_pod_terminal(pod) {
         let detail = if status.message.is_empty() { String::new() } else { format!(": {}", status.message) };
         return Explanation::unblocked(format!("has ended ({}){detail}", status.phase))
-            .with([evidence(&format!("phase {}", status.phase))]);
+            .with_evidence([evidence(&format!("phase {}", status.phase))]);
     }
     if pod.spec.node_name.is_empty() {
-        return unscheduled(pod, facts).with([evidence("no nodeName")]);
+        return unscheduled(pod, facts).with_evidence([evidence("no nodeName")]);
     }
-    if let Some(explanation) = init::of(pod, now) {
+    if let Some(explanation) = init::explain_init_container(pod, now) {
         return explanation;
     }
     let statuses = status.init_container_statuses.iter().chain(&status.container_statuses);
@@ -50,15 +50,17 @@ pub fn of(pod: &Pod, facts: &Facts, min_ready_seconds: i32, now: Timestamp) -> E
             }
             (_, None) => failing_container(pod, facts, &container, &reason, trimmed(&message)),
         };
-        return explanation.with([evidence(&format!("container {container} waiting: {reason}"))]);
+        return explanation.with_evidence([evidence(&format!("container {container} waiting: {reason}"))]);
     }
     if status.container_statuses.is_empty() && status.phase == "Pending" {
         let message = format!("is bound to the node {}, whose kubelet has not started it yet", pod.spec.node_name);
         let cause = Cause::NotStarted { node: pod.spec.node_name.clone() };
-        return Explanation::blocked("Unbegun", message).caused_by(cause).with([evidence("no containerStatuses")]);
+        return Explanation::blocked("Unbegun", message)
+            .caused_by(cause)
+            .with_evidence([evidence("no containerStatuses")]);
     }
     if !is_pod_ready(pod) {
-        return unready(pod, facts).with([evidence("its condition Ready is False")]);
+        return unready(pod, facts).with_evidence([evidence("its condition Ready is False")]);
     }
     let since = pod_condition(pod, "Ready").map_or(now, |condition| condition.last_transition_time.timestamp());
     let ready_for = now.duration_since(since);
@@ -70,9 +72,9 @@ pub fn of(pod: &Pod, facts: &Facts, min_ready_seconds: i32, now: Timestamp) -> E
             format_duration(required.saturating_sub(ready_for))
         );
         return Explanation::blocked("MinReadySeconds", message)
-            .with([evidence(&format!("ready for {}", format_duration(ready_for)))]);
+            .with_evidence([evidence(&format!("ready for {}", format_duration(ready_for)))]);
     }
-    Explanation::unblocked("is ready").with([evidence(&format!("ready for {}", format_duration(ready_for)))])
+    Explanation::unblocked("is ready").with_evidence([evidence(&format!("ready for {}", format_duration(ready_for)))])
 }
 
 /// Explains a container that cannot run. `reason` and `message` are those of its waiting state.
@@ -99,7 +101,7 @@ fn failing_container(pod: &Pod, facts: &Facts, container: &str, reason: &str, me
 
 /// Explains a pod that has no node.
 fn unscheduled(pod: &Pod, facts: &Facts) -> Explanation {
-    if let Some(explanation) = claim::of_pod(pod, facts) {
+    if let Some(explanation) = claim::explain_blocking_claim(pod, facts) {
         return explanation;
     }
     if !pod.spec.scheduling_gates.is_empty() {
@@ -127,8 +129,9 @@ fn unready(pod: &Pod, facts: &Facts) -> Explanation {
     match facts.last_event(&pod.metadata.uid, &["Unhealthy"]) {
         Some(event) => {
             let times = if event.count > 1 { format!(" ({} times)", event.count) } else { String::new() };
-            Explanation::blocked("Probe", format!("is not ready: {}{times}", trimmed(&event.message)))
-                .with([Evidence::of(event.clone(), format!("event {}: {}", event.reason, trimmed(&event.message)))])
+            Explanation::blocked("Probe", format!("is not ready: {}{times}", trimmed(&event.message))).with_evidence([
+                Evidence::about(event.clone(), format!("event {}: {}", event.reason, trimmed(&event.message))),
+            ])
         }
         None if facts.last_event(&pod.metadata.uid, &["NodeNotReady"]).is_some() => {
             Explanation::blocked("Node", format!("is not ready: its node {} has stopped reporting", pod.spec.node_name))
@@ -237,7 +240,7 @@ mod tests {
 
     fn explain(spec: Value, status: Value, min_ready_seconds: i32) -> (Option<&'static str>, String) {
         let now = Timestamp::from_second(1_000).unwrap();
-        let explanation = of(&pod(spec, status), &Facts::default(), min_ready_seconds, now);
+        let explanation = explain_pod(&pod(spec, status), &Facts::default(), min_ready_seconds, now);
         assert_eq!(explanation.evidence[0].resource_version, "7");
         (explanation.gate, explanation.message)
     }
@@ -287,7 +290,7 @@ mod tests {
             let status = json!({"containerStatuses": [{"name": "c",
                 "state": {"waiting": {"reason": "CrashLoopBackOff"}},
                 "lastState": {"terminated": {"exitCode": 1, "reason": reason}}}]});
-            let explanation = of(&pod(bound(), status), &Facts::default(), 0, Timestamp::UNIX_EPOCH);
+            let explanation = explain_pod(&pod(bound(), status), &Facts::default(), 0, Timestamp::UNIX_EPOCH);
             assert_eq!(explanation.remedy().unwrap(), remedy);
         }
     }
@@ -316,13 +319,13 @@ mod tests {
         };
         let facts = Facts { events: vec![event], ..Facts::default() };
         let status = json!({"containerStatuses": [{"name": "c", "state": {"waiting": {"reason": "ErrImagePull"}}}]});
-        let explanation = of(&pod(bound(), status), &facts, 0, Timestamp::from_second(1_000).unwrap());
+        let explanation = explain_pod(&pod(bound(), status), &facts, 0, Timestamp::from_second(1_000).unwrap());
         assert_eq!(explanation.message, "has container c waiting (ErrImagePull); it has no pull secret regcred");
         assert_eq!(explanation.remedy().unwrap(), "create the secret regcred with credentials for the registry");
         // The image was pulled without the missing secret, so the message must not mention the secret.
         let status =
             json!({"containerStatuses": [{"name": "c", "state": {"waiting": {"reason": "CrashLoopBackOff"}}}]});
-        let explanation = of(&pod(bound(), status), &facts, 0, Timestamp::from_second(1_000).unwrap());
+        let explanation = explain_pod(&pod(bound(), status), &facts, 0, Timestamp::from_second(1_000).unwrap());
         assert_eq!(explanation.message, "has container c waiting (CrashLoopBackOff)");
     }
 
@@ -343,7 +346,7 @@ mod tests {
         };
         let waiting = json!({"containerStatuses": [{"name": "c", "state": {"waiting": {"reason": "CrashLoopBackOff"}},
             "lastState": {"terminated": {"exitCode": 137}}}]});
-        let explanation = of(&pod(bound(), waiting), &facts, 0, Timestamp::from_second(1_000).unwrap());
+        let explanation = explain_pod(&pod(bound(), waiting), &facts, 0, Timestamp::from_second(1_000).unwrap());
         let message = "has container c waiting (CrashLoopBackOff); Container c failed liveness probe, will be \
                        restarted (Liveness probe failed: connection refused)";
         assert_eq!(explanation.message, message);

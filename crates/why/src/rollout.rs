@@ -36,34 +36,34 @@ pub fn failure_of_controller(controller: &ReplicationController) -> Option<Strin
 }
 
 /// Explains the state of a ReplicaSet or ReplicationController.
-pub fn of_replicas(object: &Object, replicas: &Replicas, facts: &Facts, now: Timestamp) -> Explanation {
-    let own_evidence = Evidence::of(
+pub fn explain_replicas(object: &Object, replicas: &Replicas, facts: &Facts, now: Timestamp) -> Explanation {
+    let own_evidence = Evidence::about(
         object.clone(),
         format!("{} of {} pods, {} available", replicas.current, replicas.desired, replicas.available),
     );
     if let Some(failure) = &replicas.failure {
-        return Explanation::pods_rejected(failure).with([own_evidence]);
+        return Explanation::pods_rejected(failure).with_evidence([own_evidence]);
     }
-    if let Some((pod, explanation)) = worst(facts.pods.iter(), facts, replicas.min_ready_seconds, now) {
+    if let Some((pod, explanation)) = least_available_pod(facts.pods.iter(), facts, replicas.min_ready_seconds, now) {
         let message = format!(
             "has {} of {} pods available: pod {} {}",
             replicas.available, replicas.desired, pod.metadata.name, explanation.message
         );
-        return Explanation { message, ..explanation }.with([own_evidence]);
+        return Explanation { message, ..explanation }.with_evidence([own_evidence]);
     }
     if replicas.current != replicas.desired {
         let message =
             format!("has {} of {} pods: its controller has not acted yet", replicas.current, replicas.desired);
-        return Explanation::blocked("Controller", message).with([own_evidence]);
+        return Explanation::blocked("Controller", message).with_evidence([own_evidence]);
     }
-    Explanation::unblocked(format!("has its {} pods, all available", replicas.desired)).with([own_evidence])
+    Explanation::unblocked(format!("has its {} pods, all available", replicas.desired)).with_evidence([own_evidence])
 }
 
 /// Explains the state of a Deployment.
-pub fn of_deployment(deployment: &Deployment, facts: &Facts, now: Timestamp) -> Explanation {
+pub fn explain_deployment(deployment: &Deployment, facts: &Facts, now: Timestamp) -> Explanation {
     let status = &deployment.status;
     let limits = Limits::of(deployment);
-    let own_evidence = Evidence::of(
+    let own_evidence = Evidence::about(
         deployment.clone(),
         format!(
             "{} of {} pods updated, {} in all (at most {}), {} available (at least {})",
@@ -117,7 +117,7 @@ fn explain_progress(deployment: &Deployment, limits: &Limits, facts: &Facts, now
     let Some(new) = revision::find_new(deployment, &mut sets).and_then(|index| sets.get(index)) else {
         return Explanation::blocked("Controller", "has no ReplicaSet for its template yet");
     };
-    let set_evidence = Evidence::of(
+    let set_evidence = Evidence::about(
         new.clone(),
         format!(
             "revision {}: {} of {} pods, {} available",
@@ -128,18 +128,21 @@ fn explain_progress(deployment: &Deployment, limits: &Limits, facts: &Facts, now
         ),
     );
     if let Some(failure) = failure_of_set(new) {
-        return Explanation::pods_rejected(&failure).with([set_evidence]);
+        return Explanation::pods_rejected(&failure).with_evidence([set_evidence]);
     }
-    if let Some((pod, explanation)) = worst(facts.pods_of(new), facts, deployment.spec.min_ready_seconds, now) {
+    if let Some((pod, explanation)) =
+        least_available_pod(facts.pods_of(new), facts, deployment.spec.min_ready_seconds, now)
+    {
         let message = format!(
             "is waiting for a new pod: {} {}{}",
             pod.metadata.name,
             explanation.message,
             consequence(limits, status.replicas, status.available_replicas)
         );
-        return Explanation { message, evidence: vec![set_evidence], ..explanation }.with(explanation.evidence);
+        return Explanation { message, evidence: vec![set_evidence], ..explanation }
+            .with_evidence(explanation.evidence);
     }
-    explain_next_step(deployment, limits, new, facts, now).with([set_evidence])
+    explain_next_step(deployment, limits, new, facts, now).with_evidence([set_evidence])
 }
 
 /// Explains what delays the next step when all existing new pods are available.
@@ -154,13 +157,13 @@ fn explain_next_step(
     let old =
         || facts.pods.iter().filter(|pod| !facts.pods_of(new).any(|new_pod| new_pod.metadata.uid == pod.metadata.uid));
     if let Some(terminating) = old().find(|pod| !is_pod_active(pod)) {
-        let explanation = pod::of(terminating, facts, 0, now);
+        let explanation = pod::explain_pod(terminating, facts, 0, now);
         let message =
             format!("is waiting for an old pod to terminate: {} {}", terminating.metadata.name, explanation.message);
         return Explanation { gate: Some("Terminating"), message, ..explanation };
     }
     if status.available_replicas < limits.min_available()
-        && let Some((pod, explanation)) = worst(old(), facts, deployment.spec.min_ready_seconds, now)
+        && let Some((pod, explanation)) = least_available_pod(old(), facts, deployment.spec.min_ready_seconds, now)
     {
         let message = format!(
             "has only {} pods available and may delete none: old pod {} {}",
@@ -193,14 +196,14 @@ fn consequence(limits: &Limits, total: i32, available: i32) -> String {
 
 /// Returns the pod that is furthest from being available, with its explanation. Problems that need action rank above
 /// those that only need time.
-pub fn worst<'a>(
+pub fn least_available_pod<'a>(
     pods: impl Iterator<Item = &'a Pod>,
     facts: &Facts,
     min_ready_seconds: i32,
     now: Timestamp,
 ) -> Option<(&'a Pod, Explanation)> {
     let active = pods.filter(|pod| is_pod_active(pod));
-    let explained = active.map(|pod| (pod, pod::of(pod, facts, min_ready_seconds, now)));
+    let explained = active.map(|pod| (pod, pod::explain_pod(pod, facts, min_ready_seconds, now)));
     let rank = |(pod, explanation): &(&Pod, Explanation)| match explanation.gate {
         None => 0,
         Some("MinReadySeconds") => 1,
@@ -271,7 +274,7 @@ mod tests {
     }
 
     fn explain(deployment: &Deployment, facts: &Facts) -> Explanation {
-        of_deployment(deployment, facts, Timestamp::from_second(700).unwrap())
+        explain_deployment(deployment, facts, Timestamp::from_second(700).unwrap())
     }
 
     #[test]

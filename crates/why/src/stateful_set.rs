@@ -14,17 +14,17 @@ use crate::{Evidence, Explanation};
 const REVISION_LABEL: &str = "controller-revision-hash";
 
 /// Explains the state of a StatefulSet.
-pub fn of(set: &StatefulSet, facts: &Facts, now: Timestamp) -> Explanation {
+pub fn explain_stateful_set(set: &StatefulSet, facts: &Facts, now: Timestamp) -> Explanation {
     let status = &set.status;
     let desired = set.spec.replicas.unwrap_or(1);
-    let own_evidence = Evidence::of(
+    let own_evidence = Evidence::about(
         set.clone(),
         format!(
             "{} of {desired} pods, {} available, {} updated",
             status.replicas, status.available_replicas, status.updated_replicas
         ),
     );
-    explain_set(set, desired, facts, now).with([own_evidence])
+    explain_set(set, desired, facts, now).with_evidence([own_evidence])
 }
 
 fn explain_set(set: &StatefulSet, desired: i32, facts: &Facts, now: Timestamp) -> Explanation {
@@ -41,7 +41,7 @@ fn explain_set(set: &StatefulSet, desired: i32, facts: &Facts, now: Timestamp) -
     }
     if let Some(event) = facts.last_event(&set.metadata.uid, &["FailedCreate"]).filter(|_| status.replicas < desired) {
         return Explanation::pods_rejected(pod::trimmed(&event.message))
-            .with([Evidence::of(event.clone(), "event FailedCreate")]);
+            .with_evidence([Evidence::about(event.clone(), "event FailedCreate")]);
     }
     let rolling = set.spec.update_strategy.rolling_update.as_ref();
     let partition = rolling.and_then(|rolling| rolling.partition).unwrap_or(0);
@@ -69,7 +69,7 @@ fn first_blocked_pod<'a>(set: &StatefulSet, facts: &'a Facts, now: Timestamp) ->
     let number = |pod: &Pod| pod.metadata.name.rsplit_once('-').and_then(|(_, number)| number.parse::<i64>().ok());
     let mut pods: Vec<&Pod> = facts.pods.iter().collect();
     pods.sort_by_key(|pod| number(pod));
-    let explanations = pods.into_iter().map(|pod| (pod, pod::of(pod, facts, set.spec.min_ready_seconds, now)));
+    let explanations = pods.into_iter().map(|pod| (pod, pod::explain_pod(pod, facts, set.spec.min_ready_seconds, now)));
     let waiting: Vec<(&Pod, Explanation)> =
         explanations.filter(|(_, explanation)| explanation.gate.is_some()).collect();
     // Prefer an active pod: a terminating pod is making progress, but an active one may need a fix.
@@ -135,7 +135,7 @@ mod tests {
     }
 
     fn explain(set: &StatefulSet, pods: Vec<Pod>) -> (Option<&'static str>, String) {
-        let explanation = of(set, &Facts { pods, ..Facts::default() }, Timestamp::UNIX_EPOCH);
+        let explanation = explain_stateful_set(set, &Facts { pods, ..Facts::default() }, Timestamp::UNIX_EPOCH);
         (explanation.gate, explanation.message)
     }
 

@@ -17,14 +17,14 @@ pub fn workload_kinds() -> [Kind; 4] {
 }
 
 /// Explains what a schema-defined object is waiting for. Returns `None` for an unsupported kind.
-pub fn of(object: &Object, facts: &Facts, now: Timestamp) -> Option<Explanation> {
+pub fn explain_schema_defined(object: &Object, facts: &Facts, now: Timestamp) -> Option<Explanation> {
     fn typed<T: OneKind + TryFrom<Object>>(object: &Object) -> Option<T> {
         (object.kind() == T::kind()).then(|| T::try_from(object.clone()).ok()).flatten()
     }
     typed::<StatefulSet>(object)
-        .map(|set| stateful_set::of(&set, facts, now))
-        .or_else(|| typed::<DaemonSet>(object).map(|set| daemon_set::of(&set, facts, now)))
-        .or_else(|| typed::<Job>(object).map(|job| job::of(&job, facts, now)))
-        .or_else(|| typed::<CronJob>(object).map(|cron_job| cron_job::of(&cron_job, facts, now)))
-        .or_else(|| typed::<PersistentVolumeClaim>(object).map(|claim| claim::of(&claim, facts)))
+        .map(|set| stateful_set::explain_stateful_set(&set, facts, now))
+        .or_else(|| typed::<DaemonSet>(object).map(|set| daemon_set::explain_daemon_set(&set, facts, now)))
+        .or_else(|| typed::<Job>(object).map(|job| job::explain_job(&job, facts, now)))
+        .or_else(|| typed::<CronJob>(object).map(|cron_job| cron_job::explain_cron_job(&cron_job, facts, now)))
+        .or_else(|| typed::<PersistentVolumeClaim>(object).map(|claim| claim::explain_claim(&claim, facts)))
 }

@@ -47,7 +47,7 @@ pub async fn run(context: &Context, args: AutoscaleArgs) -> Result<(), Failure> 
         let name = args.name.as_ref().unwrap_or(target);
         let autoscaler = json!({"apiVersion": kind.info().api_version(), "kind": kind.info().kind,
             "metadata": {"name": name}, "spec": spec});
-        create::store(context, kind, autoscaler, &args.change, "autoscaled").await?;
+        create::create_and_report(context, kind, autoscaler, &args.change, "autoscaled").await?;
     }
     Failure::all(failures)
 }

@@ -37,7 +37,7 @@ pub fn run(global: &Global, command: ConfigCommand) -> Result<(), Failure> {
             let context = config
                 .get_mut("contexts")
                 .and_then(Value::as_array_mut)
-                .and_then(|print_contexts| print_contexts.iter_mut().find(|context| context["name"] == name.as_str()))
+                .and_then(|contexts| contexts.iter_mut().find(|context| context["name"] == name.as_str()))
                 .and_then(|context| context.get_mut("context"))
                 .and_then(Value::as_object_mut);
             let context =

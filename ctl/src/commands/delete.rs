@@ -80,12 +80,12 @@ async fn delete(
 }
 
 /// Formats a line like `pod "kubia" deleted from default namespace`.
-pub fn deleted_message(resource: &ResourceRef, done: &str) -> String {
+pub fn deleted_message(resource: &ResourceRef, verb: &str) -> String {
     let namespace = match resource.namespace.as_str() {
         "" => String::new(),
         namespace => format!(" from {namespace} namespace"),
     };
-    format!("{} {:?} {done}{namespace}", resource.kind.info().singular_group(), resource.name)
+    format!("{} {:?} {verb}{namespace}", resource.kind.info().singular_group(), resource.name)
 }
 
 fn delete_request(args: &DeleteArgs) -> Result<DeleteRequest, Failure> {

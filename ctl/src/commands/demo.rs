@@ -9,7 +9,7 @@ use tokio::sync::watch;
 use crate::cli::{LabArgs, StatusOutput};
 use crate::failure::Failure;
 use crate::interruption::Interruption;
-use crate::output::{Live, line, line_error, number};
+use crate::output::{Live, line, line_error, with_thousands_separators};
 use crate::topology::{DEFAULT_APISERVERS, DEFAULT_CONTROLLER_MANAGERS};
 
 /// Runs the demo. If it does not pass, the error lists every reason.
@@ -69,12 +69,12 @@ fn lines_of(View { phase, runner: status }: &View) -> Vec<String> {
     let versions = status.pods.keys().chain(status.requests.keys()).collect::<std::collections::BTreeSet<_>>();
     for version in versions {
         let pods = status.pods.get(version).copied().unwrap_or_default();
-        let dots = "●".repeat(pods.ready) + &"○".repeat(pods.all - pods.ready);
-        let responses = number(status.requests.get(version).copied().unwrap_or(0));
-        lines.push(format!("{version} {dots:<4} {} of {} ready, {responses} responses", pods.ready, pods.all));
+        let dots = "●".repeat(pods.ready) + &"○".repeat(pods.active - pods.ready);
+        let responses = with_thousands_separators(status.requests.get(version).copied().unwrap_or(0));
+        lines.push(format!("{version} {dots:<4} {} of {} ready, {responses} responses", pods.ready, pods.active));
     }
-    lines.push(format!("Raft: {}; controllers: {}", leader(&status.raft_leader), leader(&status.elected)));
-    lines.push(format!("{} requests failed", number(status.failed)));
+    lines.push(format!("Raft: {}; controllers: {}", leader(&status.raft_leader), leader(&status.controller_leader)));
+    lines.push(format!("{} requests failed", with_thousands_separators(status.failed)));
     lines
 }
 
@@ -99,14 +99,17 @@ fn report(summary: &Summary, nodes: usize) {
         );
     }
     row("rollout", format!("from v1 to v2 in {:.1} s", summary.rollout_seconds));
-    let responses: Vec<String> =
-        summary.requests.iter().map(|(version, count)| format!("{} by {version}", number(*count))).collect();
+    let responses: Vec<String> = summary
+        .requests
+        .iter()
+        .map(|(version, count)| format!("{} by {version}", with_thousands_separators(*count)))
+        .collect();
     row(
         "requests",
         format!(
             "{} served, {} failed, the slowest took {:.0} ms",
             responses.join(" and "),
-            number(summary.failed_requests),
+            with_thousands_separators(summary.failed_requests),
             summary.slowest_request_ms
         ),
     );
@@ -122,7 +125,7 @@ fn report(summary: &Summary, nodes: usize) {
             "referee",
             format!(
                 "{} changes in revisions {} to {} checked against {invariants} invariants: {} violations",
-                number(verdict.changes),
+                with_thousands_separators(verdict.changes),
                 revisions.start(),
                 revisions.end(),
                 verdict.violations.len()

@@ -144,7 +144,8 @@ impl Session<'_> {
         };
         let mut problems = Vec::new();
         for value in values {
-            let Some(original) = self.originals.iter_mut().find(|original| is_same(&original.json, &value)) else {
+            let Some(original) = self.originals.iter_mut().find(|original| is_same_object(&original.json, &value))
+            else {
                 return Ok(SaveOutcome::Reopen(vec![
                     "At least one of apiVersion, kind and name was changed".to_owned(),
                 ]));
@@ -215,7 +216,7 @@ fn name_of(resource: &ResourceRef) -> String {
     format!("{}/{}", resource.kind.info().singular_group(), resource.name)
 }
 
-fn is_same(one: &Value, other: &Value) -> bool {
+fn is_same_object(one: &Value, other: &Value) -> bool {
     let kind = |value: &Value| {
         let text = |key: &str| value.get(key).and_then(Value::as_str).unwrap_or_default().to_owned();
         (text("apiVersion"), text("kind"))

@@ -37,10 +37,10 @@ pub async fn run(global: &Global, args: ExploreArgs) -> Result<(), Failure> {
     }
     let mut interruption = Interruption::listen()?;
     let dir = tempfile::Builder::new().prefix("squall-explore-").tempdir().map_err(Failure::error)?;
-    let lanes =
+    let default_parallelism =
         std::thread::available_parallelism().map_or(1, usize::from).saturating_mul(CLUSTERS_PER_CPU).min(MAX_CLUSTERS);
     let options = Options {
-        parallelism: args.clusters.map_or(lanes, usize::from),
+        parallelism: args.clusters.map_or(default_parallelism, usize::from),
         dir: dir.path().to_owned(),
         plans: args.plan.clone(),
         repeats: args.repeat.into(),

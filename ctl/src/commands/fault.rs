@@ -48,7 +48,7 @@ async fn inject(fault: &Fault, flags: FaultFlags) -> Result<(), Failure> {
     let mut active = fault.inject(&name, &target).await?;
     line(&format!("{name}: {fault}"));
     if flags.duration.is_none() && !fault.needs_polling() {
-        return Ok(manual::remember(&*cluster.lock().await, &name, &before).await?);
+        return Ok(manual::record_fault_name(&*cluster.lock().await, &name, &before).await?);
     }
     let mut interruption = Interruption::listen()?;
     if flags.duration.is_none() {

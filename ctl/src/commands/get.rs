@@ -22,7 +22,7 @@ pub async fn run(context: &Context, args: GetArgs) -> Result<(), Failure> {
     let mut failures = Vec::new();
     let from_files = !args.files.filename.is_empty();
     let targets = if from_files { Vec::new() } else { selection::parse(context, &args.select.resource).await? };
-    let mut rows = TableOptions {
+    let mut table_options = TableOptions {
         wide: matches!(format, Format::Wide),
         show_labels: args.show_labels,
         no_headers: args.no_headers,
@@ -35,7 +35,7 @@ pub async fn run(context: &Context, args: GetArgs) -> Result<(), Failure> {
         if from_files {
             return Err(Failure::error("-w cannot be used with -f: name the objects instead"));
         }
-        return watch(context, &args, &targets, &format, rows).await;
+        return watch(context, &args, &targets, &format, table_options).await;
     }
     let mut groups: Vec<(Kind, Vec<Object>)> = Vec::new();
     for target in &targets {
@@ -49,12 +49,12 @@ pub async fn run(context: &Context, args: GetArgs) -> Result<(), Failure> {
         let selected = selection::select(context, query, &mut failures).await?;
         let objects = selection::fetch_selected(context, selected, &mut failures).await?;
         groups.extend(objects.into_iter().map(|object| (object.kind(), vec![object])));
-        rows.with_kind |= groups.iter().any(|(kind, _)| Some(kind) != groups.first().map(|(first, _)| first));
+        table_options.with_kind |= groups.iter().any(|(kind, _)| Some(kind) != groups.first().map(|(first, _)| first));
     }
     if args.ignore_not_found {
         failures.retain(|failure| !failure.is_not_found());
     }
-    show(context, &args, &targets, &format, &rows, groups)?;
+    show(context, &args, &targets, &format, &table_options, groups)?;
     Failure::all(failures)
 }
 
@@ -63,7 +63,7 @@ fn show(
     args: &GetArgs,
     targets: &[Target],
     format: &Format,
-    rows: &TableOptions,
+    table_options: &TableOptions,
     groups: Vec<(Kind, Vec<Object>)>,
 ) -> Result<(), Failure> {
     let by_name = targets.is_empty() || targets.iter().any(|target| !target.names.is_empty());
@@ -96,7 +96,7 @@ fn show(
             line("");
         }
         sorting::sort(objects, args.sort_by.as_deref())?;
-        print_table(*kind, objects, rows, context.now());
+        print_table(*kind, objects, table_options, context.now());
     }
     Ok(())
 }
@@ -112,7 +112,7 @@ async fn watch(
     args: &GetArgs,
     targets: &[Target],
     format: &Format,
-    rows: TableOptions,
+    table_options: TableOptions,
 ) -> Result<(), Failure> {
     let [target] = targets else {
         return Err(Failure::error("you may only specify a single resource type"));
@@ -136,7 +136,7 @@ async fn watch(
         fields,
     };
     let mut watch = Watch::new(context.client.clone(), selection);
-    let mut printer = Printer { kind: target.kind, args, format, rows };
+    let mut printer = Printer { kind: target.kind, args, format, table_options };
     let mut initial = true;
     let mut stop = pin!(interrupted_or_stdout_closed());
     loop {
@@ -167,7 +167,7 @@ struct Printer<'a> {
     kind: Kind,
     args: &'a GetArgs,
     format: &'a Format,
-    rows: TableOptions,
+    table_options: TableOptions,
 }
 
 impl Printer<'_> {
@@ -175,9 +175,9 @@ impl Printer<'_> {
         if !self.format.is_table() {
             return print_objects(&[object], PrintOptions { single: true, ..print_options(self.args) }, self.format);
         }
-        self.rows.event = self.args.output_watch_events.then_some(event);
-        self.rows.widths = print_table(self.kind, &[object], &self.rows, Timestamp::now());
-        self.rows.no_headers = true;
+        self.table_options.event = self.args.output_watch_events.then_some(event);
+        self.table_options.widths = print_table(self.kind, &[object], &self.table_options, Timestamp::now());
+        self.table_options.no_headers = true;
         Ok(())
     }
 }

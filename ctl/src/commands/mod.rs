@@ -81,8 +81,8 @@ pub async fn run(cli: Cli) -> Result<(), Failure> {
 
 async fn read(context: &Context, command: ReadCommand) -> Result<(), Failure> {
     match command {
-        ReadCommand::Get(args) => get::run(&context.at(args.at.as_deref()).await?, args).await,
-        ReadCommand::Describe(args) => describe::run(&context.at(args.at.as_deref()).await?, args).await,
+        ReadCommand::Get(args) => get::run(&context.as_of(args.at.as_deref()).await?, args).await,
+        ReadCommand::Describe(args) => describe::run(&context.as_of(args.at.as_deref()).await?, args).await,
         ReadCommand::History(args) => history::run(context, args).await,
         ReadCommand::Why(args) => why::run(context, args).await,
         ReadCommand::Events(args) => events::run(context, args).await,

@@ -23,9 +23,10 @@ pub async fn run(context: &Context, args: RunArgs) -> Result<(), Failure> {
     };
     let pod = pod(&args, &labels)?;
     if let Some(port) = args.port.filter(|_| args.expose) {
-        create::store(context, Kind::Service, service(&args.name, port, &labels), &args.change, CREATED).await?;
+        create::create_and_report(context, Kind::Service, service(&args.name, port, &labels), &args.change, CREATED)
+            .await?;
     }
-    create::store(context, Kind::Pod, pod, &args.change, CREATED).await
+    create::create_and_report(context, Kind::Pod, pod, &args.change, CREATED).await
 }
 
 fn pod(args: &RunArgs, labels: &Pairs) -> Result<Value, Failure> {

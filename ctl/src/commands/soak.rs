@@ -8,7 +8,7 @@ use super::chaos::print_note;
 use crate::cli::SoakArgs;
 use crate::failure::Failure;
 use crate::interruption::Interruption;
-use crate::output::{line, line_error, number};
+use crate::output::{line, line_error, with_thousands_separators};
 use crate::topology::DEFAULT_APISERVERS;
 
 /// Runs a soak test on a temporary cluster. If there are violations, the error lists all of them.
@@ -45,7 +45,7 @@ pub async fn run(args: SoakArgs) -> Result<(), Failure> {
             wait_for_finish(&mut running, &mut interruption).await?
         }
     }?;
-    let report = Report::of(&plan, &record);
+    let report = Report::from_record(&plan, &record);
     if !report.violations.is_empty() {
         line_error(&format!("the logs of the cluster are in {}", dir.keep().join("cluster/logs").display()));
     }
@@ -78,7 +78,7 @@ fn reproduce_command(plan: &Plan) -> String {
 fn print(report: &Report) {
     let faults: u64 = report.faults.iter().map(|(_, count)| count).sum();
     let kinds: Vec<String> = report.faults.iter().map(|(fault, count)| format!("{fault} {count}")).collect();
-    let count = |count: u64| number(usize::try_from(count).unwrap_or(usize::MAX));
+    let count = |count: u64| with_thousands_separators(usize::try_from(count).unwrap_or(usize::MAX));
     line(if report.violations.is_empty() { "HELD" } else { "BROKEN" });
     line(&format!("  {} faults in {:.0} s: {}", faults, report.seconds, kinds.join(", ")));
     line(&format!(

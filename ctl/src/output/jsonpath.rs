@@ -57,14 +57,14 @@ impl Template {
 fn end_of_action(text: &str) -> Option<usize> {
     let mut quote = None;
     let mut escaped = false;
-    for (at, character) in text.char_indices() {
+    for (index, character) in text.char_indices() {
         match (quote, character) {
             _ if escaped => escaped = false,
             (_, '\\') => escaped = true,
             (Some(open), _) if open == character => quote = None,
             (Some(_), _) => {}
             (None, '"' | '\'') => quote = Some(character),
-            (None, '}') => return Some(at),
+            (None, '}') => return Some(index),
             (None, _) => {}
         }
     }
@@ -98,11 +98,11 @@ fn parse_action(action: &str) -> Result<Vec<Node>, String> {
 /// Returns the end of the leading path: the first space or quote outside brackets.
 fn end_of_path(text: &str) -> usize {
     let mut depth = 0;
-    for (at, character) in text.char_indices() {
+    for (index, character) in text.char_indices() {
         match character {
             '[' => depth += 1,
             ']' => depth -= 1,
-            ' ' | '"' | '\'' if depth == 0 => return at,
+            ' ' | '"' | '\'' if depth == 0 => return index,
             _ => {}
         }
     }
@@ -112,11 +112,11 @@ fn end_of_path(text: &str) -> usize {
 /// Returns the position of the quote that closes the leading quote.
 fn end_of_quote(text: &str, quote: char) -> Option<usize> {
     let mut escaped = true;
-    for (at, character) in text.char_indices() {
+    for (index, character) in text.char_indices() {
         match character {
             _ if escaped => escaped = false,
             '\\' => escaped = true,
-            other if other == quote => return Some(at),
+            other if other == quote => return Some(index),
             _ => {}
         }
     }

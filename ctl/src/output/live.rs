@@ -59,7 +59,7 @@ fn redraw(stamp: &str, lines: &[String], drawn: usize, columns: usize) -> String
 }
 
 /// Formats a count with thousands separators.
-pub fn number(count: usize) -> String {
+pub fn with_thousands_separators(count: usize) -> String {
     let digits = count.to_string();
     let groups = digits.as_bytes().rchunks(3).rev().map(String::from_utf8_lossy);
     groups.collect::<Vec<_>>().join(",")
@@ -78,6 +78,6 @@ mod tests {
 
     #[test]
     fn thousands_have_commas() {
-        assert_eq!([0, 999, 1_000, 1_234_567].map(number), ["0", "999", "1,000", "1,234,567"]);
+        assert_eq!([0, 999, 1_000, 1_234_567].map(with_thousands_separators), ["0", "999", "1,000", "1,234,567"]);
     }
 }

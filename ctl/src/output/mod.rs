@@ -12,7 +12,7 @@ use std::io::{self, ErrorKind, Write};
 use std::sync::OnceLock;
 
 pub use changes::Changes;
-pub use live::{Live, number};
+pub use live::{Live, with_thousands_separators};
 pub use object::{Format, ManagedFields, PrintOptions, indented, json_of, list_of, named, print_objects};
 pub use report::interrupted_or_stdout_closed;
 pub use report::{report, report_usage};

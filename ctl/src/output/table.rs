@@ -29,13 +29,13 @@ pub struct TableOptions {
 }
 
 /// Prints the table of objects of one kind; returns how wide its columns are.
-pub fn print_table(kind: Kind, objects: &[Object], rows: &TableOptions, now: Timestamp) -> Vec<usize> {
+pub fn print_table(kind: Kind, objects: &[Object], options: &TableOptions, now: Timestamp) -> Vec<usize> {
     let mut cells = Vec::new();
-    if !rows.no_headers {
-        cells.push(header(kind, objects, rows));
+    if !options.no_headers {
+        cells.push(header(kind, objects, options));
     }
-    cells.extend(objects.iter().map(|object| row(object, rows, now)));
-    let widths = widths(&cells, &rows.widths);
+    cells.extend(objects.iter().map(|object| row(object, options, now)));
+    let widths = widths(&cells, &options.widths);
     aligned(&cells, &widths, GAP).iter().for_each(|text| line(text));
     widths
 }
@@ -54,27 +54,28 @@ fn columns(kind: Kind, object: Option<&Object>) -> Vec<(String, Width)> {
     }
 }
 
-fn header(kind: Kind, objects: &[Object], rows: &TableOptions) -> Vec<String> {
-    let mut cells: Vec<String> = rows.event.map(|_| "EVENT".to_owned()).into_iter().collect();
-    cells.extend(rows.all_namespaces.then(|| "NAMESPACE".to_owned()));
-    let visible = columns(kind, objects.first()).into_iter().filter(|(_, width)| rows.wide || *width == Width::Narrow);
+fn header(kind: Kind, objects: &[Object], options: &TableOptions) -> Vec<String> {
+    let mut cells: Vec<String> = options.event.map(|_| "EVENT".to_owned()).into_iter().collect();
+    cells.extend(options.all_namespaces.then(|| "NAMESPACE".to_owned()));
+    let visible =
+        columns(kind, objects.first()).into_iter().filter(|(_, width)| options.wide || *width == Width::Narrow);
     cells.extend(visible.map(|(heading, _)| heading));
     let short = |key: &str| key.rsplit('/').next().unwrap_or(key).to_uppercase();
-    cells.extend(rows.label_columns.iter().map(|key| short(key)));
-    cells.extend(rows.show_labels.then(|| "LABELS".to_owned()));
+    cells.extend(options.label_columns.iter().map(|key| short(key)));
+    cells.extend(options.show_labels.then(|| "LABELS".to_owned()));
     cells
 }
 
-fn row(object: &Object, rows: &TableOptions, now: Timestamp) -> Vec<String> {
+fn row(object: &Object, options: &TableOptions, now: Timestamp) -> Vec<String> {
     let kind = object.kind();
-    let mut cells: Vec<String> = rows.event.map(str::to_owned).into_iter().collect();
-    cells.extend(rows.all_namespaces.then(|| object.meta().namespace.clone()));
+    let mut cells: Vec<String> = options.event.map(str::to_owned).into_iter().collect();
+    cells.extend(options.all_namespaces.then(|| object.meta().namespace.clone()));
     for ((heading, width), cell) in columns(kind, Some(object)).into_iter().zip(object.row(now)) {
-        if width == Width::Wide && !rows.wide {
+        if width == Width::Wide && !options.wide {
             continue;
         }
         let is_name = heading == "NAME";
-        let cell = if is_name && rows.with_kind { format!("{}/{cell}", kind.info().singular_group()) } else { cell };
+        let cell = if is_name && options.with_kind { format!("{}/{cell}", kind.info().singular_group()) } else { cell };
         // As in Kubernetes, a cell is truncated at its first line break.
         cells.push(match cell.split_once(['\n', '\r', '\u{c}']) {
             Some((first, _)) => format!("{first}..."),
@@ -82,8 +83,8 @@ fn row(object: &Object, rows: &TableOptions, now: Timestamp) -> Vec<String> {
         });
     }
     let labels = &object.meta().labels;
-    cells.extend(rows.label_columns.iter().map(|key| labels.get(key).cloned().unwrap_or_default()));
-    cells.extend(rows.show_labels.then(|| squall_api::table::pairs(labels)));
+    cells.extend(options.label_columns.iter().map(|key| labels.get(key).cloned().unwrap_or_default()));
+    cells.extend(options.show_labels.then(|| squall_api::table::pairs(labels)));
     cells
 }
 

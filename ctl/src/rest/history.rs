@@ -58,7 +58,7 @@ pub async fn run(context: &Context, args: &HistoryArgs) -> Result<(), Failure> {
     if entries.is_empty() {
         return Err(Failure::error("no matching objects found"));
     }
-    entries.sort_by_key(|new_entry| new_entry.time);
+    entries.sort_by_key(|entry| entry.time);
     for Entry { time, object, text, fields } in &entries {
         if args.output.is_some() {
             let time = time.map(|time| time.to_string());
@@ -137,10 +137,7 @@ mod tests {
              "fieldsType": "FieldsV1", "fieldsV1": fields}]}});
         let object = Object::from_json(Kind::Deployment, deployment).unwrap();
         let entries = entries_for(&object, &[]);
-        assert_eq!(
-            entries.iter().map(|new_entry| new_entry.text.as_str()).collect::<Vec<_>>(),
-            ["created", "updated by helm"]
-        );
+        assert_eq!(entries.iter().map(|entry| entry.text.as_str()).collect::<Vec<_>>(), ["created", "updated by helm"]);
         assert_eq!(entries[1].fields, ["spec.replicas", "spec.template.spec.containers[name=web].image"]);
         assert!(entries[0].time < entries[1].time);
     }

@@ -54,14 +54,14 @@ impl PodRange {
 pub struct AddressPool {
     range: PodRange,
     used: BTreeSet<Ipv4Addr>,
-    last: u32,
+    last_offset: u32,
 }
 
 impl AddressPool {
     /// Creates a pool in which all addresses are free.
     #[must_use]
     pub fn new(range: PodRange) -> Self {
-        Self { range, used: BTreeSet::new(), last: 1 }
+        Self { range, used: BTreeSet::new(), last_offset: 1 }
     }
 
     /// Marks an address as used, for a pod that already has it.
@@ -74,9 +74,9 @@ impl AddressPool {
         let pods = 2..self.range.size.saturating_sub(1);
         let count = pods.len();
         for _ in 0..count {
-            let next = self.last.saturating_add(1);
-            self.last = if pods.contains(&next) { next } else { pods.start };
-            let address = Ipv4Addr::from(self.range.base.saturating_add(self.last));
+            let next = self.last_offset.saturating_add(1);
+            self.last_offset = if pods.contains(&next) { next } else { pods.start };
+            let address = Ipv4Addr::from(self.range.base.saturating_add(self.last_offset));
             if self.used.insert(address) {
                 return Some(address.to_string());
             }

@@ -7,13 +7,13 @@ use squall_api::config_source::{ConfigSource, config_sources};
 use squall_api::core::v1::{ConfigMap, Container, LocalObjectReference, Pod, Secret};
 use squall_client::{Api, Client, Error};
 
-use crate::environment::Contents;
+use crate::environment::EnvSources;
 use crate::lifecycle::StartError;
 
 /// Reads the objects that a container's environment variables refer to. Missing objects are skipped, as they may be
 /// optional.
-pub async fn contents(client: &Client, namespace: &str, container: &Container) -> Result<Contents, StartError> {
-    let mut contents = Contents::default();
+pub async fn contents(client: &Client, namespace: &str, container: &Container) -> Result<EnvSources, StartError> {
+    let mut contents = EnvSources::default();
     let sources = || container.env.iter().filter_map(|variable| variable.value_from.as_ref());
     let maps = names(
         sources().filter_map(|source| Some(&source.config_map_key_ref.as_ref()?.local_object_reference)),
@@ -24,12 +24,12 @@ pub async fn contents(client: &Client, namespace: &str, container: &Container) -
         container.env_from.iter().filter_map(|source| Some(&source.secret_ref.as_ref()?.local_object_reference)),
     );
     for name in maps {
-        if let Some(map) = found(Api::<ConfigMap>::new(client.clone(), namespace).get(name).await)? {
+        if let Some(map) = none_if_not_found(Api::<ConfigMap>::new(client.clone(), namespace).get(name).await)? {
             contents.config_maps.insert(name.clone(), map.data);
         }
     }
     for name in secrets {
-        if let Some(secret) = found(Api::<Secret>::new(client.clone(), namespace).get(name).await)? {
+        if let Some(secret) = none_if_not_found(Api::<Secret>::new(client.clone(), namespace).get(name).await)? {
             let text = |(key, bytes): (String, Vec<u8>)| (key, String::from_utf8_lossy(&bytes).into_owned());
             contents.secrets.insert(name.clone(), secret.data.into_iter().map(text).collect());
         }
@@ -44,7 +44,7 @@ fn names<'a>(
     key_refs.chain(env_from_refs).map(|reference| &reference.name).collect()
 }
 
-fn found<T>(response: Result<T, Error>) -> Result<Option<T>, StartError> {
+fn none_if_not_found<T>(response: Result<T, Error>) -> Result<Option<T>, StartError> {
     match response {
         Ok(object) => Ok(Some(object)),
         Err(error) if error.is_not_found() => Ok(None),
@@ -65,11 +65,11 @@ async fn look_up(client: &Client, namespace: &str, source: &ConfigSource<'_>) ->
     let ConfigSource { name, key, .. } = source;
     let kind = if source.is_secret { "Secret" } else { "ConfigMap" };
     let keys: Result<BTreeSet<String>, _> = if source.is_secret {
-        let found = Api::<Secret>::new(client.clone(), namespace).get(name).await;
-        found.map(|secret| secret.data.into_keys().collect())
+        let response = Api::<Secret>::new(client.clone(), namespace).get(name).await;
+        response.map(|secret| secret.data.into_keys().collect())
     } else {
-        let found = Api::<ConfigMap>::new(client.clone(), namespace).get(name).await;
-        found.map(|map| map.data.into_keys().chain(map.binary_data.into_keys()).collect())
+        let response = Api::<ConfigMap>::new(client.clone(), namespace).get(name).await;
+        response.map(|map| map.data.into_keys().chain(map.binary_data.into_keys()).collect())
     };
     match keys {
         Ok(keys) if key.is_empty() || keys.contains(*key) => Ok(()),

@@ -75,8 +75,10 @@ pub fn service_routes(services: &[Arc<Service>], slices: &[Arc<EndpointSlice>], 
         let name = service.metadata.name.as_str();
         let slices = by_service.get(&(namespace, name)).map_or(&[][..], Vec::as_slice);
         for port in &service.spec.ports {
-            let paths = paths(service, port, slices, nodes).into_iter().filter(|(frontends, _)| !frontends.is_empty());
-            routes.extend(paths.map(|(frontends, backends)| {
+            let frontend_groups = frontend_groups(service, port, slices, nodes)
+                .into_iter()
+                .filter(|(frontends, _)| !frontends.is_empty());
+            routes.extend(frontend_groups.map(|(frontends, backends)| {
                 let name = format!("service/{namespace}/{name}:{}", port.port);
                 let client_affinity = service.spec.session_affinity == "ClientIP";
                 let port = cri::ServicePort { name, frontends, backends, client_affinity, udp: port.protocol == "UDP" };
@@ -93,7 +95,7 @@ fn endpoint(address: &str, port: i32) -> cri::Endpoint {
 
 /// Returns the frontends of a Service port in groups that share the same backends, as (frontends, backends) pairs. With
 /// a `Local` traffic policy, the backends are the endpoints on the node that receives the traffic.
-fn paths(
+fn frontend_groups(
     service: &Service,
     port: &ServicePort,
     slices: &[&Arc<EndpointSlice>],
@@ -107,7 +109,7 @@ fn paths(
     let external = service.status.load_balancer.ingress.iter().map(|ingress| endpoint(&ingress.ip, port.port));
     let node_ports = nodes.iter().filter(|_| port.node_port != 0).map(|node| (node, node.endpoint(port.node_port)));
     let mut shared = Vec::new();
-    let mut paths = Vec::new();
+    let mut frontend_groups = Vec::new();
     if spec.internal_traffic_policy.as_deref() == Some("Local") {
         let mut local_backends = local_backends();
         if local_backends.is_empty() && !all_backends.is_empty() {
@@ -115,20 +117,20 @@ fn paths(
             // another node would respond instead. So route to port 0, where nothing listens.
             local_backends.extend(nodes.first().map(|node| node.endpoint(0)));
         }
-        paths.push((vec![cluster], local_backends));
+        frontend_groups.push((vec![cluster], local_backends));
     } else {
         shared.push(cluster);
     }
     if spec.external_traffic_policy == "Local" {
         // Like a load balancer, skip the nodes that have no local pod.
-        paths.push((external.collect(), local_backends()));
-        paths.extend(node_ports.map(|(node, frontend)| (vec![frontend], backends_on(node))));
+        frontend_groups.push((external.collect(), local_backends()));
+        frontend_groups.extend(node_ports.map(|(node, frontend)| (vec![frontend], backends_on(node))));
     } else {
         shared.extend(external);
         shared.extend(node_ports.map(|(_, frontend)| frontend));
     }
-    paths.push((shared, all_backends));
-    paths
+    frontend_groups.push((shared, all_backends));
+    frontend_groups
 }
 
 /// Returns the ready endpoints on `node`, or on all nodes. If none is ready, falls back to the endpoints that are

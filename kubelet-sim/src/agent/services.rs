@@ -44,12 +44,12 @@ pub async fn follow(
     runtime: &Runtime,
     recorder: &Recorder,
     bound_pods: &BoundPods,
-    delay: Duration,
+    removal_delay: Duration,
 ) -> Error {
     let services = &bound_pods.services;
     let slices = Cache::<EndpointSlice>::new();
     let changed = &bound_pods.changed;
-    let sources = RouteSources { services, slices: &slices, bound_pods, nodes, recorder, delay };
+    let sources = RouteSources { services, slices: &slices, bound_pods, nodes, recorder, delay: removal_delay };
     tokio::select! {
         error = services.follow(client.clone(), Selection::all(Kind::Service), |_| changed.notify_one()) => error,
         error = slices.follow(client.clone(), Selection::all(Kind::EndpointSlice), |_| changed.notify_one()) => error,

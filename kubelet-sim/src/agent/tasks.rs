@@ -89,7 +89,8 @@ impl ContainerTask {
             self.notify(Message::Started(self.index, result)).await;
             let hook = self.container.lifecycle.as_ref().and_then(|lifecycle| lifecycle.post_start.as_ref());
             if let Some((id, hook)) = started.zip(hook) {
-                let result = self.target(&id).hook(hook).await.map_err(|problem| self.failure(hook, problem));
+                let result =
+                    self.target(&id).hook(hook).await.map_err(|problem| self.hook_failure_message(hook, problem));
                 self.notify(Message::PostStarted(self.index, id, result)).await;
             }
         });
@@ -156,7 +157,7 @@ impl ContainerTask {
         let Some(hook) = hook.filter(|_| !Mutant::NoDraining.is_on()) else { return };
         let problem = match timeout(termination.grace, self.target(id).hook(hook)).await {
             Ok(Ok(())) => return,
-            Ok(Err(problem)) => self.failure(hook, problem),
+            Ok(Err(problem)) => self.hook_failure_message(hook, problem),
             Err(_) => {
                 if self.is_process && self.context.timing.seconds(1) < Duration::from_secs(1) {
                     let text = format!(
@@ -174,7 +175,7 @@ impl ContainerTask {
     }
 
     /// Formats a hook failure as Kubernetes does.
-    fn failure(&self, hook: &LifecycleHandler, problem: HandlerError) -> String {
+    fn hook_failure_message(&self, hook: &LifecycleHandler, problem: HandlerError) -> String {
         let (HandlerError::Failed(problem) | HandlerError::Error(problem)) = problem;
         let kind = match (&hook.exec, &hook.http_get) {
             (Some(exec), _) => format!("Exec lifecycle hook ([{}])", exec.command.join(" ")),

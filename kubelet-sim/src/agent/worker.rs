@@ -108,7 +108,7 @@ pub fn start(context: WorkerContext, pod: Arc<Pod>, rejection: Option<Rejection>
 }
 
 /// Waits until `deadline`, or forever if it is `None`.
-async fn until(deadline: Option<tokio::time::Instant>) {
+async fn sleep_until_some(deadline: Option<tokio::time::Instant>) {
     match deadline {
         Some(at) => tokio::time::sleep_until(at).await,
         None => std::future::pending().await,
@@ -163,8 +163,8 @@ impl Worker {
                     }
                     None => return,
                 },
-                () = until(wake) => {}
-                () = until(refresh_at) => {
+                () = sleep_until_some(wake) => {}
+                () = sleep_until_some(refresh_at) => {
                     self.refresh();
                     continue;
                 }
@@ -187,7 +187,7 @@ impl Worker {
             Message::Containers(containers) => {
                 containers.iter().for_each(|container| self.record_address(container));
                 self.views.resync(&self.pod, containers, now);
-                (0..self.probe_tasks.len()).for_each(|index| self.probe(index));
+                (0..self.probe_tasks.len()).for_each(|index| self.sync_probes(index));
             }
             Message::Container(container) => self.record_container(container),
             Message::Pulled(index, result) => self.views.pulled(index, result, &timing, now),
@@ -204,7 +204,7 @@ impl Worker {
             Message::PostStarted(index, id, result) => {
                 let event = self.views.post_started(index, &id, result);
                 event.into_iter().for_each(|event| self.record(event));
-                self.probe(index);
+                self.sync_probes(index);
             }
             Message::PreStopped(index, id) => self.views.pre_stopped(index, &id),
             Message::Probed(report) => {
@@ -213,7 +213,7 @@ impl Worker {
                 let event = self.views.probed(&self.pod, report);
                 event.into_iter().for_each(|event| self.record(event));
                 if has_verdict {
-                    self.probe(index);
+                    self.sync_probes(index);
                 }
             }
         }
@@ -230,13 +230,13 @@ impl Worker {
                 // As in Kubernetes, a change to the pod refreshes all of its volumes.
                 self.refresh_at = Some(tokio::time::Instant::now());
             }
-            self.adopt(pod);
-            (0..self.probe_tasks.len()).for_each(|index| self.probe(index));
+            self.set_pod(pod);
+            (0..self.probe_tasks.len()).for_each(|index| self.sync_probes(index));
         }
     }
 
     /// Switches to another version of the pod, which may have more containers.
-    fn adopt(&mut self, pod: Arc<Pod>) {
+    fn set_pod(&mut self, pod: Arc<Pod>) {
         let pod = with_ephemeral(pod);
         self.views.pod_changed(&self.pod, &pod);
         self.probe_tasks.resize_with(self.views.all().len(), ProbeTasks::default);
@@ -264,12 +264,12 @@ impl Worker {
     fn record_container(&mut self, container: cri::Container) {
         self.record_address(&container);
         if let Some(index) = self.views.container_changed(&self.pod, container) {
-            self.probe(index);
+            self.sync_probes(index);
         }
     }
 
     /// Starts the probes that a container currently needs, and stops the others.
-    fn probe(&mut self, index: usize) {
+    fn sync_probes(&mut self, index: usize) {
         let required = self.views.probes(&self.pod, index);
         let current = self.views.all()[index].current.as_ref();
         let (id, started_at) = current.map(|current| (current.id.clone(), current.started_at)).unwrap_or_default();
@@ -402,12 +402,12 @@ impl Worker {
         let api: Api<Pod> = Api::new(self.context.client.clone(), &pod.metadata.namespace);
         match api.update_status(pod).await {
             Ok(pod) => {
-                self.adopt(Arc::new(pod));
+                self.set_pod(Arc::new(pod));
                 true
             }
             Err(error) if error.is(Reason::Conflict) => match api.get(&self.pod.metadata.name).await {
                 Ok(pod) if pod.metadata.uid == self.pod.metadata.uid => {
-                    self.adopt(Arc::new(pod));
+                    self.set_pod(Arc::new(pod));
                     false
                 }
                 _ => false,

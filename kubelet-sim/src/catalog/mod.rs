@@ -174,7 +174,7 @@ impl Image {
 
     /// Returns this image with its unset fields taken from `base`.
     fn inheriting_from(&self, base: Self) -> Self {
-        let time = |own: Duration, other: Duration| if own.is_zero() { other } else { own };
+        let time = |own: Duration, inherited: Duration| if own.is_zero() { inherited } else { own };
         let has_response = self.response.status != 200 || !self.response.body.is_empty();
         let has_own_exit = self.exit_after.is_some();
         Self {
@@ -359,8 +359,8 @@ fn entry_matches(entry: &str, image: &str) -> bool {
         (repository.to_owned(), if tag.is_empty() { ":latest".to_owned() } else { tag.to_owned() })
     };
     let (entry, tag) = parts(entry);
-    let (image, other) = parts(image);
-    entry == image && (tag == other || tag == ":*")
+    let (image, image_tag) = parts(image);
+    entry == image && (tag == image_tag || tag == ":*")
 }
 
 #[cfg(test)]

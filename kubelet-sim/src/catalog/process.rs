@@ -76,7 +76,7 @@ impl Process {
     /// # Errors
     /// Returns a user-facing message if a file is missing.
     pub fn find(&self, dir: &Path) -> Result<ResolvedProcess, String> {
-        let found = |field: &str, path: &PathBuf| {
+        let resolve = |field: &str, path: &PathBuf| {
             let full_path = dir.join(path);
             full_path
                 .canonicalize()
@@ -84,12 +84,12 @@ impl Process {
         };
         let Self { mut command, args, env, workdir, files, root, .. } = self.clone();
         let first = command.first_mut().filter(|first| !first.is_empty()).ok_or("`command` is empty")?;
-        let mut files = files.iter().map(|path| found("files", path)).collect::<Result<Vec<_>, _>>()?;
-        if let Some(root) = root.as_ref().map(|path| found("root", path)).transpose()? {
+        let mut files = files.iter().map(|path| resolve("files", path)).collect::<Result<Vec<_>, _>>()?;
+        if let Some(root) = root.as_ref().map(|path| resolve("root", path)).transpose()? {
             return Ok(ResolvedProcess { command, args, env, workdir, files, root: Some(root) });
         }
-        let workdir = workdir.as_ref().map(|path| found("workdir", path)).transpose()?;
-        let program = program(first, workdir.as_deref(), dir)?;
+        let workdir = workdir.as_ref().map(|path| resolve("workdir", path)).transpose()?;
+        let program = locate_program(first, workdir.as_deref(), dir)?;
         *first = program.to_string_lossy().into_owned();
         files.extend(workdir.clone());
         files.sort();
@@ -100,7 +100,7 @@ impl Process {
 
 /// Finds a program as a shell would. If the program is a symbolic link, the link is not resolved, because a program may
 /// behave differently depending on the name that it is called by.
-fn program(name: &str, workdir: Option<&Path>, dir: &Path) -> Result<PathBuf, String> {
+fn locate_program(name: &str, workdir: Option<&Path>, dir: &Path) -> Result<PathBuf, String> {
     let mut dirs: Vec<PathBuf> = workdir.into_iter().chain([dir]).map(Path::to_owned).collect();
     if !name.contains('/') {
         dirs.extend(search_directories());

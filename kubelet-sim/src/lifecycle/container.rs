@@ -120,10 +120,12 @@ impl Planner<'_> {
             let has_init = !self.pod.spec.init_containers.is_empty();
             return waiting(if has_init { "PodInitializing" } else { "ContainerCreating" }, "");
         };
-        let shown = self.shown(index).filter(|status| status.state.waiting.is_some());
-        match (shown, &view.hook_failure) {
-            (Some(shown), None) => shown.state.clone(),
-            (Some(shown), Some(_)) if self.shows(index, CRASH_LOOP) => shown.state.clone(),
+        let stored_status = self.stored_status(index).filter(|status| status.state.waiting.is_some());
+        match (stored_status, &view.hook_failure) {
+            (Some(stored_status), None) => stored_status.state.clone(),
+            (Some(stored_status), Some(_)) if self.is_stored_as_waiting(index, CRASH_LOOP) => {
+                stored_status.state.clone()
+            }
             (_, Some(problem)) => waiting("PostStartHookError", problem),
             (None, None) if view.current.is_none() => waiting(RESTARTING_ALL.0, RESTARTING_ALL.1),
             (None, None) => terminated(last),
@@ -135,7 +137,7 @@ impl Planner<'_> {
         let meta = &self.pod.metadata;
         let pod = format!("{}_{}({})", meta.name, meta.namespace, meta.uid);
         let text = duration::format(wait);
-        if !self.shows(index, CRASH_LOOP) {
+        if !self.is_stored_as_waiting(index, CRASH_LOOP) {
             let message = format!("Back-off restarting failed container {name} in pod {pod}");
             let container = Some(index);
             let event_type = EventType::Warning;
@@ -158,7 +160,7 @@ impl Planner<'_> {
             return waiting(failure.reason, &failure.message);
         }
         let image = &self.slots[index].1.image;
-        if !self.shows(index, "ImagePullBackOff") {
+        if !self.is_stored_as_waiting(index, "ImagePullBackOff") {
             let event = |event_type, reason, message| PodEvent { container: Some(index), event_type, reason, message };
             self.events.push(event(EventType::Normal, "BackOff", format!("Back-off pulling image {image:?}")));
             self.events.push(event(EventType::Warning, "Failed", "Error: ImagePullBackOff".to_owned()));
@@ -167,13 +169,13 @@ impl Planner<'_> {
     }
 
     /// Returns the container's status as it was last written.
-    fn shown(&self, index: usize) -> Option<&ContainerStatus> {
+    fn stored_status(&self, index: usize) -> Option<&ContainerStatus> {
         super::statuses(self.pod).find(|status| status.name == self.slots[index].1.name)
     }
 
     /// Returns whether the stored status already shows the container as waiting for `reason`.
-    fn shows(&self, index: usize, reason: &str) -> bool {
-        let waiting = self.shown(index).and_then(|status| status.state.waiting.as_ref());
+    fn is_stored_as_waiting(&self, index: usize, reason: &str) -> bool {
+        let waiting = self.stored_status(index).and_then(|status| status.state.waiting.as_ref());
         waiting.is_some_and(|waiting| waiting.reason == reason)
     }
 }

@@ -83,7 +83,9 @@ mod tests {
     use serde_json::json;
 
     use super::*;
-    use crate::lifecycle::tests::{at, attempt, condition, pod_of, present, signalled, waits_for, with};
+    use crate::lifecycle::tests::{
+        attempt, condition, decide_at, pod_of, signalled, view_with, view_with_image, waiting_reason,
+    };
     use crate::lifecycle::{Action, ContainerView, Decision};
 
     /// Builds a container with rules in the form `In 1,2: Restart`.
@@ -135,23 +137,23 @@ mod tests {
             "containers": [{"name": "a", "image": "x"},
                 {"name": "b", "image": "x", "restartPolicy": "Never", "restartPolicyRules": rules}]}));
         let restarting = |decision: &Decision| condition(decision, "AllContainersRestarting").0 == "True";
-        let done = with(attempt(0, Some((0, 2))));
-        let running = with(attempt(0, None));
-        let other = at(&pod, &[done.clone(), running.clone(), with(attempt(0, Some((1, 9))))], 9);
+        let done = view_with(attempt(0, Some((0, 2))));
+        let running = view_with(attempt(0, None));
+        let other = decide_at(&pod, &[done.clone(), running.clone(), view_with(attempt(0, Some((1, 9))))], 9);
         assert_eq!((other.actions.len(), other.status.phase.as_str(), restarting(&other)), (0, "Running", false));
-        let triggering = with(attempt(0, Some((42, 9))));
-        let first = at(&pod, &[done.clone(), running, triggering.clone()], 9);
+        let triggering = view_with(attempt(0, Some((42, 9))));
+        let first = decide_at(&pod, &[done.clone(), running, triggering.clone()], 9);
         assert_eq!((signalled(&first, 9), restarting(&first)), (vec![(1, 2)], true));
-        let mut views = [done, with(attempt(0, Some((137, 11)))), triggering];
-        let all = at(&pod, &views, 11);
+        let mut views = [done, view_with(attempt(0, Some((137, 11)))), triggering];
+        let all = decide_at(&pod, &views, 11);
         assert_eq!((all.actions, all.status.phase.as_str()), (vec![Action::Restart], "Running"));
         views.iter_mut().for_each(ContainerView::reset);
-        let restarted = at(&pod, &views, 11);
+        let restarted = decide_at(&pod, &views, 11);
         assert_eq!(
-            (restarted.actions.as_slice(), waits_for(&restarted).as_str()),
+            (restarted.actions.as_slice(), waiting_reason(&restarted).as_str()),
             (&[Action::Pull(0)][..], "RestartingAllContainers")
         );
-        views[0].image = present().image;
-        assert_eq!(at(&pod, &views, 11).actions, [Action::Start(0, 1)]);
+        views[0].image = view_with_image().image;
+        assert_eq!(decide_at(&pod, &views, 11).actions, [Action::Start(0, 1)]);
     }
 }

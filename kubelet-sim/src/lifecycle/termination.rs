@@ -42,10 +42,10 @@ impl Termination {
     /// Returns how long a container that is signalled at `now` may take to exit.
     #[must_use]
     pub fn remaining_grace(&self, timing: &Timing, now: Timestamp) -> Duration {
-        self.left(now).max(timing.seconds(MIN_GRACE_SECONDS))
+        self.time_left(now).max(timing.seconds(MIN_GRACE_SECONDS))
     }
 
-    fn left(&self, now: Timestamp) -> Duration {
+    fn time_left(&self, now: Timestamp) -> Duration {
         // A clock that was set back must not extend the grace period.
         timing::left(self.grace, self.since, now).min(self.grace)
     }
@@ -110,11 +110,11 @@ impl Planner<'_> {
         let (_, container, view) = self.slots[index];
         let hook = container.lifecycle.as_ref().and_then(|lifecycle| lifecycle.pre_stop.as_ref());
         let (since, grace) = match view.termination {
-            Some(before) if before.left(self.now) <= grace => (before.since, before.grace),
+            Some(before) if before.time_left(self.now) <= grace => (before.since, before.grace),
             _ => (self.now, grace),
         };
         let termination = Termination { stage: TerminationStage::Signalled, since, grace };
-        let is_due = termination.left(self.now).is_zero();
+        let is_due = termination.time_left(self.now).is_zero();
         let stage = match view.termination.map(|before| before.stage) {
             Some(TerminationStage::Signalled) => TerminationStage::Signalled,
             _ if is_due => TerminationStage::Signalled,
@@ -129,14 +129,14 @@ impl Planner<'_> {
     /// Returns whether a container may be signalled now, because no other container must stop first. When a pod
     /// terminates, its sidecars stop after the main containers, in reverse start order.
     fn may_signal(&self, index: usize) -> bool {
-        let is_alone = !self.is_terminating() && !self.mains_finished();
+        let pod_keeps_running = !self.is_terminating() && !self.mains_finished();
         let mut later = self
             .slots
             .iter()
             .skip(index.saturating_add(1))
             .filter(|(role, _, _)| matches!(role, Role::Sidecar | Role::Main));
         self.slots[index].0 != Role::Sidecar
-            || is_alone
+            || pod_keeps_running
             || later.all(|(_, _, view)| !view.is_running() && view.start_step != StartStep::Starting)
     }
 }
@@ -146,7 +146,7 @@ mod tests {
     use serde_json::json;
 
     use super::*;
-    use crate::lifecycle::tests::{at, attempt, deleted, pod_of, with};
+    use crate::lifecycle::tests::{attempt, decide_at, deleted, pod_of, view_with};
 
     /// Simulates the termination of a deleted pod with the sidecars `a` and `b`, starting at second 100. Returns the
     /// times of all signals and exits, in order.
@@ -162,7 +162,7 @@ mod tests {
         let pod = pod_of(json!({"restartPolicy": "Always", "containers": [container(main, None)],
             "initContainers": [container(a, Some("Always")), container(b, Some("Always"))]}));
         let pod = deleted(pod, grace);
-        let mut views = [with(attempt(0, None)), with(attempt(0, None)), with(attempt(0, None))];
+        let mut views = [view_with(attempt(0, None)), view_with(attempt(0, None)), view_with(attempt(0, None))];
         let mut exits = [i64::MAX; 3];
         let mut log = Vec::new();
         for second in 100..300 {
@@ -180,7 +180,7 @@ mod tests {
                     termination.stage = TerminationStage::Waiting;
                 }
             }
-            for action in at(&pod, &views, second).actions {
+            for action in decide_at(&pod, &views, second).actions {
                 let Action::Terminate(index, termination) = action else { return log };
                 views[index].termination = Some(termination);
                 if termination.stage == TerminationStage::Signalled {

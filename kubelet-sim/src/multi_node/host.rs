@@ -83,7 +83,7 @@ impl Host {
 
     /// Returns the node's name and addresses if its ports are being served, which is the case while its runtime is
     /// running.
-    pub fn served(&self) -> Option<ServedNode> {
+    pub fn as_served_node(&self) -> Option<ServedNode> {
         self.runtime.load().is_some().then(|| ServedNode { name: self.name.clone(), range: self.range })
     }
 
@@ -148,11 +148,11 @@ impl Host {
     fn new_kubelet(&self) -> Kubelet {
         let Shared { client, recorder, timing, bound_pods, nodes, tls, ca, permits, .. } = self.shared.as_ref();
         let link = self.link.clone();
-        let passage: RequestGate = Arc::new(move || {
+        let request_gate: RequestGate = Arc::new(move || {
             let link = link.clone();
             Box::pin(async move { link.wait_until_up().await })
         });
-        let client = client.acting_as(&format!("system:node:{}", self.name), &[NODES]).with_request_gate(passage);
+        let client = client.acting_as(&format!("system:node:{}", self.name), &[NODES]).with_request_gate(request_gate);
         let recorder = recorder.on(&self.name);
         let volumes = Arc::new(Volumes::new(&self.name, ca.clone()));
         Kubelet {

@@ -124,7 +124,7 @@ async fn run(flags: KubeletFlags, nodes: Range<usize>, stopping: CancellationTok
             host.notify(change);
         }
     };
-    let running = || hosts.values().filter_map(|host| host.served()).collect();
+    let running = || hosts.values().filter_map(|host| host.as_served_node()).collect();
     tokio::select! {
         () = recording => bail!("the event recorder stopped"),
         error = client.follow_apiservers() => bail!("the API server watch failed permanently: {error}"),

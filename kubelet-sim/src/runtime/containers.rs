@@ -53,11 +53,11 @@ struct Inner {
 
 #[derive(Default)]
 struct State {
-    containers: BTreeMap<String, Running>,
+    containers: BTreeMap<String, ContainerEntry>,
     images: BTreeSet<String>,
 }
 
-struct Running {
+struct ContainerEntry {
     info: cri::Container,
     control: watch::Sender<Control>,
     log: Arc<Log>,
@@ -275,7 +275,7 @@ impl Containers {
         let task = Some(tokio::spawn(async move { containers.record_exit(&id, run.await) }).abort_handle());
         state.containers.insert(
             info.id.clone(),
-            Running { info: info.clone(), control, log, meter, backend, termination_message, task },
+            ContainerEntry { info: info.clone(), control, log, meter, backend, termination_message, task },
         );
         self.publish(&info);
         Ok(cri::StartContainerReply { container: Some(info), warnings })
@@ -296,9 +296,10 @@ impl Containers {
     /// Returns the real containers of a pod and their names, oldest first.
     fn processes_of_pod(&self, uid: &str) -> Vec<(String, Arc<Process>)> {
         let state = self.state();
-        let mut of_pod: Vec<&Running> = state.containers.values().filter(|entry| entry.info.pod_uid == uid).collect();
+        let mut of_pod: Vec<&ContainerEntry> =
+            state.containers.values().filter(|entry| entry.info.pod_uid == uid).collect();
         of_pod.sort_by_key(|entry| entry.info.started_at);
-        let real = |entry: &Running| {
+        let real = |entry: &ContainerEntry| {
             if let Backend::Real(real) = &entry.backend { Some((entry.info.name.clone(), real.clone())) } else { None }
         };
         of_pod.into_iter().filter_map(real).collect()
@@ -367,7 +368,7 @@ impl Containers {
 
     /// Kills a container. A real container only counts as exited once its processes have exited.
     fn kill(&self, id: &str) {
-        let is_process = |running: &&Running| matches!(running.backend, Backend::Real(_));
+        let is_process = |running: &&ContainerEntry| matches!(running.backend, Backend::Real(_));
         let signalled = self
             .state()
             .containers
@@ -383,7 +384,7 @@ impl Containers {
         let task = self.state().containers.get_mut(id).and_then(|running| running.task.take());
         if let Some(task) = task {
             task.abort();
-            self.record_exit(id, Exit::with(KILLED_EXIT_CODE));
+            self.record_exit(id, Exit::from_code(KILLED_EXIT_CODE));
         }
     }
 
@@ -413,9 +414,10 @@ impl Containers {
     fn record_exit(&self, id: &str, Exit { code, reason }: Exit) {
         let reason = reason.unwrap_or(if code == 0 { "Completed" } else { "Error" }).to_owned();
         let finished_at = nanos_now();
-        let is_running = |running: &&mut Running| running.info.exit.is_none();
-        let parts =
-            |running: &mut Running| (running.log.clone(), running.backend.clone(), running.termination_message.clone());
+        let is_running = |running: &&mut ContainerEntry| running.info.exit.is_none();
+        let parts = |running: &mut ContainerEntry| {
+            (running.log.clone(), running.backend.clone(), running.termination_message.clone())
+        };
         let Some((log, backend, termination_message)) =
             self.state().containers.get_mut(id).filter(is_running).map(parts)
         else {

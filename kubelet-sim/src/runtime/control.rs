@@ -29,7 +29,7 @@ pub struct Exit {
 
 impl Exit {
     /// Creates an exit whose reason is derived from the code.
-    pub const fn with(code: i32) -> Self {
+    pub const fn from_code(code: i32) -> Self {
         Self { code, reason: None }
     }
 }

@@ -96,7 +96,7 @@ impl Log {
     }
 
     /// Returns the retained lines starting at the zero-based line `number`, and the number of the next line.
-    pub fn after(&self, number: usize) -> (Vec<Line>, usize) {
+    pub fn lines_from(&self, number: usize) -> (Vec<Line>, usize) {
         let lines = self.lines();
         let selected = lines.retained.iter().skip(number.saturating_sub(lines.dropped)).cloned().collect();
         (selected, lines.dropped.saturating_add(lines.retained.len()))
@@ -128,12 +128,12 @@ impl ContainerLog for Log {
 pub fn lines(log: Arc<Log>, request: cri::LogsRequest) -> impl Stream<Item = cri::LogLine> {
     let progress = log.subscribe();
     // The lines and the position are read together, so that each later line is sent once.
-    let (lines, seen) = log.after(0);
+    let (lines, seen) = log.lines_from(0);
     let first = select_lines(lines, &request);
     let later = stream::unfold((log, progress, seen), |(log, mut progress, seen)| async move {
         // The stream ends once the log has ended and its last lines have been sent.
         progress.wait_for(|count| count.lines > seen || count.ended).await.ok()?;
-        let (lines, next) = log.after(seen);
+        let (lines, next) = log.lines_from(seen);
         (next > seen).then_some((lines, (log, progress, next)))
     });
     let later = if request.follow { later.left_stream() } else { stream::empty().right_stream() };
@@ -161,8 +161,8 @@ mod tests {
         let log = Log::new();
         (0..MAX_LINES + 5).for_each(|number| log.write(number.to_string()));
         let text = |lines: Vec<Line>| lines.into_iter().map(|line| line.text).collect::<Vec<_>>();
-        assert_eq!(log.after(0).0.len(), MAX_LINES);
-        let (last, next) = log.after(MAX_LINES + 3);
+        assert_eq!(log.lines_from(0).0.len(), MAX_LINES);
+        let (last, next) = log.lines_from(MAX_LINES + 3);
         assert_eq!((text(last), next), (vec![(MAX_LINES + 3).to_string(), (MAX_LINES + 4).to_string()], MAX_LINES + 5));
         assert_eq!(*log.subscribe().borrow(), LogProgress { lines: MAX_LINES + 5, ended: false });
         log.end();
@@ -173,7 +173,7 @@ mod tests {
     fn print_joins_partial_lines() {
         let log = Log::new();
         ["a\n\nb", "c", "\nd"].iter().for_each(|text| log.print(text));
-        let texts = || log.after(0).0.into_iter().map(|line| line.text).collect::<Vec<_>>();
+        let texts = || log.lines_from(0).0.into_iter().map(|line| line.text).collect::<Vec<_>>();
         assert_eq!(texts(), ["a", "", "bc"]);
         log.end();
         assert_eq!(texts(), ["a", "", "bc", "d"]);
@@ -183,9 +183,9 @@ mod tests {
     fn total_size_is_limited() {
         let log = Log::new();
         (0..9).for_each(|_| log.write("x".repeat(MAX_BYTES / 4)));
-        assert_eq!(log.after(0).0.len(), 4);
+        assert_eq!(log.lines_from(0).0.len(), 4);
         log.write("x".repeat(MAX_BYTES + 1));
-        assert_eq!(log.after(0), (vec![], 10), "a line that is too long by itself is dropped too");
+        assert_eq!(log.lines_from(0), (vec![], 10), "a line that is too long by itself is dropped too");
     }
 
     async fn texts(log: &Arc<Log>, request: cri::LogsRequest) -> Vec<String> {

@@ -24,7 +24,7 @@ impl TerminationMessageSource {
         if !written.is_empty() || code == 0 || !self.is_from_log {
             return tail(written, MAX_MESSAGE_BYTES).to_owned();
         }
-        let lines: Vec<String> = log.after(0).0.into_iter().map(|line| line.text).collect();
+        let lines: Vec<String> = log.lines_from(0).0.into_iter().map(|line| line.text).collect();
         let last = lines.get(lines.len().saturating_sub(MAX_LOG_LINES)..).unwrap_or_default();
         tail(&last.join("\n"), MAX_LOG_BYTES).to_owned()
     }

@@ -38,8 +38,8 @@ async fn measure() {
     let started = Instant::now();
     rest.create_all((0..KINDS).map(|number| (CRDS.to_owned(), definition(number)))).await;
     wait_for("the kinds to be served", || async {
-        let (paths, _) = rest.get("/apis/example.com/v1").await;
-        let found = serde_json::from_slice::<Value>(&paths).unwrap()["resources"].as_array().map_or(0, Vec::len);
+        let (discovery, _) = rest.get("/apis/example.com/v1").await;
+        let found = serde_json::from_slice::<Value>(&discovery).unwrap()["resources"].as_array().map_or(0, Vec::len);
         // Discovery lists each kind twice: the resource and its status subresource.
         if found == 2 * KINDS { Ok(()) } else { Err(found) }
     })

@@ -60,7 +60,7 @@ impl Herder {
         }
     }
 
-    async fn record(&self, herd: &Herd, status: serde_json::Value) -> kube::Result<()> {
+    async fn patch_status(&self, herd: &Herd, status: serde_json::Value) -> kube::Result<()> {
         let patch = Patch::Merge(json!({"status": status}));
         self.herds.patch_status(&herd.name_any(), &PatchParams::default(), &patch).await.map(drop)
     }
@@ -72,7 +72,7 @@ impl Herder {
         // a second key.
         if status.key.is_empty() {
             let key = self.create_child(&herd, "key", (self.bug != "records-late").then_some(0)).await?;
-            self.record(&herd, json!({"key": key})).await?;
+            self.patch_status(&herd, json!({"key": key})).await?;
         }
         // The cache may not yet contain recently created objects. The bug `trusts-cache` uses generated names, so it
         // creates those objects again.
@@ -87,11 +87,11 @@ impl Herder {
             for version in first..=herd.spec.version {
                 self.create_child(&herd, "migration", Some(version)).await?;
             }
-            self.record(&herd, json!({"version": herd.spec.version})).await?;
+            self.patch_status(&herd, json!({"version": herd.spec.version})).await?;
         }
         // The bug `notes-the-time` changes the status on every reconcile, and each change triggers another reconcile.
         if self.bug == "notes-the-time" {
-            self.record(&herd, json!({"at": format!("{:?}", SystemTime::now())})).await?;
+            self.patch_status(&herd, json!({"at": format!("{:?}", SystemTime::now())})).await?;
         }
         Ok(Action::await_change())
     }

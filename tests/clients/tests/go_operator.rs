@@ -17,9 +17,9 @@ const SITES: &str = "/apis/go.example.com/v1/namespaces/default/websites";
 const DEPLOYMENT: &str = "/apis/apps/v1/namespaces/default/deployments/shop";
 
 /// The path of the operator binary, or `None` if Go is not installed.
-static BUILT: LazyLock<Option<PathBuf>> = LazyLock::new(built);
+static OPERATOR_BINARY: LazyLock<Option<PathBuf>> = LazyLock::new(build_operator);
 
-fn built() -> Option<PathBuf> {
+fn build_operator() -> Option<PathBuf> {
     if Command::new("go").arg("version").stdout(Stdio::null()).status().is_err() {
         return None;
     }
@@ -27,14 +27,14 @@ fn built() -> Option<PathBuf> {
     let program = Path::new(env!("CARGO_TARGET_TMPDIR")).join("go-operator");
     // Disable optimizations, because optimizing the dependencies takes far longer than running the test.
     let build_args = ["build", "-gcflags=all=-N -l -dwarf=false", "-ldflags=-s -w", "-o"];
-    let built = Command::new("go")
+    let status = Command::new("go")
         .envs([("CGO_ENABLED", "0"), ("GOGC", "400")])
         .args(build_args)
         .arg(&program)
         .arg("./operator")
         .current_dir(dir)
         .status();
-    assert!(built.unwrap().success(), "the operator does not compile");
+    assert!(status.unwrap().success(), "the operator does not compile");
     Some(program)
 }
 
@@ -46,12 +46,12 @@ struct Operator {
 
 impl Operator {
     /// Starts the operator with its service account token, connected to one apiserver.
-    async fn start(program: &Path, lab: &Lab, ctl: &Ctl, member: usize) -> Self {
+    async fn start(program: &Path, lab: &Lab, ctl: &Ctl, apiserver_index: usize) -> Self {
         let dir = lab.cluster.dir().parent().unwrap();
         let text = ctl.succeed("create token go-operator -o kubeconfig").await.unwrap().stdout;
         let mut config = Kubeconfig::from_yaml(&text).unwrap();
         for cluster in config.clusters.iter_mut().filter_map(|named| named.cluster.as_mut()) {
-            cluster.server = Some(lab.cluster.apiserver_url(member));
+            cluster.server = Some(lab.cluster.apiserver_url(apiserver_index));
         }
         let kubeconfig = dir.join("go.kubeconfig");
         let log = dir.join("go-operator.log");
@@ -89,7 +89,7 @@ impl Operator {
 
 #[tokio::test]
 async fn go_operator_reconciles_with_own_rbac_across_leader_crash() {
-    let Some(program) = require_some("Go", BUILT.as_ref()) else { return };
+    let Some(program) = require_some("Go", OPERATOR_BINARY.as_ref()) else { return };
     let mut lab = Lab::with_size(3, 2, 0).await.unwrap();
     let leader = lab.raft_leader().await.unwrap();
     let survivor = (leader.index + 1) % 3;
@@ -137,7 +137,7 @@ async fn go_operator_reconciles_with_own_rbac_across_leader_crash() {
 
 #[tokio::test]
 async fn explore_detects_go_operator_that_drops_errors_or_outlives_its_lease() {
-    let Some(program) = require_some("Go", BUILT.as_ref()) else { return };
+    let Some(program) = require_some("Go", OPERATOR_BINARY.as_ref()) else { return };
     let dir = Path::new(env!("CARGO_TARGET_TMPDIR")).join("explore-go");
     std::fs::create_dir_all(&dir).unwrap();
     let install = Path::new(env!("CARGO_MANIFEST_DIR")).join("../go/operator/install.yaml");

@@ -62,7 +62,7 @@ fn memory(lab: &Lab) -> (u64, u64) {
 }
 
 /// Asserts that the apiserver has not restarted and still serves requests.
-async fn assert_serving(lab: &Lab, pid: i32) {
+async fn wait_for_replicas(lab: &Lab, pid: i32) {
     lab.list(Kind::ConfigMap).await.unwrap();
     assert_eq!(pid_of(lab), pid);
 }
@@ -114,7 +114,7 @@ async fn oversized_and_malformed_bodies_are_rejected() {
         assert!(actual_message.contains(message), "{start}: {}", &actual_message[..actual_message.len().min(300)]);
     }
     assert_eq!(post(&client, json, text(1).into_bytes()).await.0, 201);
-    assert_serving(&lab, pid).await;
+    wait_for_replicas(&lab, pid).await;
 }
 
 #[tokio::test]
@@ -143,7 +143,7 @@ async fn stalled_connections_do_not_block_other_clients() {
         slow.push(stream);
     }
     for _ in 0..20 {
-        assert_serving(&lab, pid).await;
+        wait_for_replicas(&lab, pid).await;
         for stream in &mut slow {
             // Send one more byte of the request. The write fails if the server has closed the connection.
             let _ = stream.write_all(b"a").await;
@@ -155,7 +155,7 @@ async fn stalled_connections_do_not_block_other_clients() {
     let mut response = String::new();
     stream.read_to_string(&mut response).await.unwrap();
     assert!(response.starts_with("HTTP/1.1 200 OK") && response.ends_with("ok"), "{response}");
-    assert_serving(&lab, pid).await;
+    wait_for_replicas(&lab, pid).await;
 }
 
 #[tokio::test]

@@ -130,7 +130,7 @@ async fn run(client: Client, last_error: LastError) {
 }
 
 /// Waits until the Deployment has this number of replicas and the Website's status is up to date.
-async fn assert_serving(admin: &Client, last_error: &LastError, replicas: i32) {
+async fn wait_for_replicas(admin: &Client, last_error: &LastError, replicas: i32) {
     let deployments: Api<Deployment> = Api::default_namespaced(admin.clone());
     let websites: Api<Website> = Api::default_namespaced(admin.clone());
     let reached = wait_for("the operator to reconcile", || async {
@@ -175,7 +175,7 @@ async fn operator_installs_crd_and_reconciles_with_own_rbac() {
     assert!(rejected.contains("spec.replicas in body should be less than or equal to 9"), "{rejected}");
     let website = Website::new("shop", WebsiteSpec { image: "nginx:1".to_owned(), replicas: 2 });
     websites.create(&PostParams::default(), &website).await.unwrap();
-    assert_serving(&admin, &last_error, 2).await;
+    wait_for_replicas(&admin, &last_error, 2).await;
 
     lab.cluster.kill(leader).unwrap();
     let more = json!({"spec": {"replicas": 3}});
@@ -184,7 +184,7 @@ async fn operator_installs_crd_and_reconciles_with_own_rbac() {
         patched.map(drop).map_err(|error| error.to_string())
     });
     scaled.await.unwrap();
-    assert_serving(&admin, &last_error, 3).await;
+    wait_for_replicas(&admin, &last_error, 3).await;
 
     websites.delete("shop", &DeleteParams::default()).await.unwrap();
     let deployments: Api<Deployment> = Api::default_namespaced(admin.clone());

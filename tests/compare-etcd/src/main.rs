@@ -54,7 +54,7 @@ const CONNECTIONS: usize = 8;
 /// One measurement of one store.
 #[derive(Clone)]
 struct Sample {
-    figures: Stats,
+    stats: Stats,
     cpu_micros: f64,
 }
 
@@ -95,10 +95,10 @@ async fn compare(arguments: &Arguments) -> anyhow::Result<()> {
                 .await?;
             peak_mib = report.members.iter().map(|member| member.peak_mib).fold(peak_mib, f64::max);
             let cpu_micros = report.members.iter().map(|member| member.cpu_micros_per_operation).sum();
-            ours.push(Sample { figures: report.figures, cpu_micros });
-            let (figures, cpu_micros) =
+            ours.push(Sample { stats: report.figures, cpu_micros });
+            let (stats, cpu_micros) =
                 etcd.run(&load, CONNECTIONS, workload == Workload::Put, arguments.keys, arguments.value_bytes).await?;
-            theirs.push(Sample { figures, cpu_micros });
+            theirs.push(Sample { stats, cpu_micros });
         }
         print_row(name, clients, &ours, &theirs)?;
     }
@@ -109,17 +109,17 @@ async fn compare(arguments: &Arguments) -> anyhow::Result<()> {
 /// Prints the medians over the rounds. Each ratio is computed per round, and the median of those ratios is printed.
 fn print_row(name: &str, clients: usize, ours: &[Sample], theirs: &[Sample]) -> anyhow::Result<()> {
     for sample in ours.iter().chain(theirs) {
-        if let Some(error) = &sample.figures.first_error {
-            anyhow::bail!("{name} with {clients} clients: {} errors, the first: {error}", sample.figures.errors);
+        if let Some(error) = &sample.stats.first_error {
+            anyhow::bail!("{name} with {clients} clients: {} errors, the first: {error}", sample.stats.errors);
         }
     }
     let median_of = |samples: &[Sample], value: fn(&Sample) -> f64| median(samples.iter().map(value).collect());
     let ratio = |value: fn(&Sample) -> f64| {
         median(ours.iter().zip(theirs).map(|(one, other)| value(one) / value(other)).collect())
     };
-    let rate = |sample: &Sample| sample.figures.per_second;
-    let p50 = |sample: &Sample| sample.figures.p50_ms;
-    let p99 = |sample: &Sample| sample.figures.p99_ms;
+    let rate = |sample: &Sample| sample.stats.per_second;
+    let p50 = |sample: &Sample| sample.stats.p50_ms;
+    let p99 = |sample: &Sample| sample.stats.p99_ms;
     let cpu = |sample: &Sample| sample.cpu_micros;
     println!(
         "| {name} | {clients} | {:.0} | {:.0} | {:.2} | {:.2} / {:.2} | {:.1} / {:.1} | {:.2} | {:.0} / {:.0} | {:.2} |",

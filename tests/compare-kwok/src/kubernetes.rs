@@ -37,9 +37,9 @@ impl Kubernetes {
         write_credentials(dir.path(), ports.apiserver)?;
         let kubectl = Kubectl::new(kubectl, &dir.path().join("kubeconfig"));
         let mut kubernetes = Self { kubectl, children: Vec::new(), dir };
-        kubernetes.spawn(programs::store(&bin_dir, &ports))?;
+        kubernetes.spawn(programs::storage_commands(&bin_dir, &ports))?;
         kubernetes.retry(&["get", "--raw", "/readyz"]).await?;
-        kubernetes.spawn(programs::clients(&bin_dir, &ports))?;
+        kubernetes.spawn(programs::client_commands(&bin_dir, &ports))?;
         // The controller manager creates the default service account; no pod can be created before that.
         kubernetes.retry(&["get", "serviceaccount", "default"]).await?;
         kubernetes.add_nodes(nodes).await?;

@@ -33,7 +33,7 @@ impl Ports {
 }
 
 /// Returns the commands for etcd and the apiserver. All commands must run in the certificate directory.
-pub fn store(bin_dir: &Path, ports: &Ports) -> [Command; 2] {
+pub fn storage_commands(bin_dir: &Path, ports: &Ports) -> [Command; 2] {
     let etcd_url = format!("http://127.0.0.1:{}", ports.etcd);
     let peer_url = format!("http://127.0.0.1:{}", ports.etcd_peer);
     let mut etcd = Command::new(bin_dir.join("etcd"));
@@ -56,7 +56,7 @@ pub fn store(bin_dir: &Path, ports: &Ports) -> [Command; 2] {
 }
 
 /// Returns the commands for the API clients: the controller manager, the scheduler and KWOK.
-pub fn clients(bin_dir: &Path, ports: &Ports) -> [Command; 3] {
+pub fn client_commands(bin_dir: &Path, ports: &Ports) -> [Command; 3] {
     let client = |name: &str, port: u16| {
         let mut command = Command::new(bin_dir.join(name));
         command

@@ -34,7 +34,7 @@ const MAX_SIMULATED_TIME: Duration = Duration::from_secs(300);
 const MAX_CONNECTS_PER_SECOND: u64 = 160;
 /// How long the clients continue after all faults are healed.
 const POST_HEAL_DURATION: Duration = Duration::from_millis(1_500);
-const OTHERS: ReadClients = ReadClients { readers: 2, watchers: 3 };
+const READ_CLIENTS: ReadClients = ReadClients { readers: 2, watchers: 3 };
 
 /// The parameters of a run.
 #[derive(Debug, Clone)]
@@ -69,7 +69,7 @@ pub struct Report {
     elapsed: Duration,
     state: AgreedState,
     /// Counts of the operations on a CRD that is changed during the run.
-    kind: CrdStats,
+    crd_stats: CrdStats,
     /// The consistency violations that were found. Empty if all checks passed.
     pub violations: Vec<String>,
 }
@@ -101,10 +101,10 @@ pub fn run(plan: Plan) -> anyhow::Result<Report> {
     let stop = CancellationToken::new();
     let state = Rc::new(RefCell::new(AgreedState::default()));
     // In runs with an even seed, a client also creates, changes and deletes a CRD.
-    let kind = Rc::new(RefCell::new(CrdStats::default()));
-    let changing = plan.seed.is_multiple_of(2).then(|| kind.clone());
+    let crd_stats = Rc::new(RefCell::new(CrdStats::default()));
+    let crd_churn = plan.seed.is_multiple_of(2).then(|| crd_stats.clone());
     let workload =
-        run_clients(urls, plan.writers, ledger.clone(), phase.clone(), stop.clone(), state.clone(), changing);
+        run_clients(urls, plan.writers, ledger.clone(), phase.clone(), stop.clone(), state.clone(), crd_churn);
     sim.client("clients", async { workload.await.map_err(Into::into) });
 
     let mut faults = None;
@@ -128,7 +128,7 @@ pub fn run(plan: Plan) -> anyhow::Result<Report> {
     let mut ledger = ledger.borrow_mut();
     ledger.check_watches();
     if let Some(storm) = reconnect_storm(sim.elapsed()) {
-        ledger.violation(storm);
+        ledger.record_violation(storm);
     }
     Ok(Report {
         plan,
@@ -139,7 +139,7 @@ pub fn run(plan: Plan) -> anyhow::Result<Report> {
         faults: faults.map(|faults| faults.injected.into_iter().collect()).unwrap_or_default(),
         elapsed: sim.elapsed(),
         state: *state.borrow(),
-        kind: *kind.borrow(),
+        crd_stats: *crd_stats.borrow(),
         violations: std::mem::take(&mut ledger.violations),
     })
 }
@@ -160,7 +160,7 @@ async fn run_clients(
     phase: Rc<RefCell<Phase>>,
     stop: CancellationToken,
     state: Rc<RefCell<AgreedState>>,
-    changing: Option<Rc<RefCell<CrdStats>>>,
+    crd_churn: Option<Rc<RefCell<CrdStats>>>,
 ) -> anyhow::Result<()> {
     let client = cluster::client(&urls)?;
     let namespace = ResourceRef::object(Kind::Namespace, "", "default");
@@ -168,8 +168,8 @@ async fn run_clients(
     let writers: Vec<_> = clients::writers(&client, writers).collect();
     join_all(writers.iter().map(|writer| writer.prepare(&ledger))).await.into_iter().collect::<Result<(), _>>()?;
     phase.replace(Phase::Running);
-    let workload = clients::run(&client, writers, OTHERS, &ledger, stop.clone());
-    match changing {
+    let workload = clients::run(&client, writers, READ_CLIENTS, &ledger, stop.clone());
+    match crd_churn {
         Some(kind) => {
             let ((), used) = join(workload, churn_crd(&client, &ledger, stop)).await;
             kind.replace(used);
@@ -200,7 +200,7 @@ impl fmt::Display for Report {
             self.watched,
             self.elapsed.as_secs_f64(),
             self.faults,
-            self.kind,
+            self.crd_stats,
             if self.violations.is_empty() { "all held" } else { "FAILED" }
         )
     }

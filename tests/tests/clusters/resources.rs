@@ -41,7 +41,7 @@ struct Harness {
 /// The measurements during a pattern.
 #[derive(Debug)]
 struct Measurements {
-    mib: f64,
+    memory_growth_mib: f64,
     stall: Duration,
     slowest_write: Duration,
 }
@@ -89,7 +89,7 @@ impl Harness {
                 async { tokio::spawn(longest_stall(self.raw.clone(), done.clone())).await.unwrap() },
                 self.slowest_write(&done),
             );
-            Measurements { mib: memory - before, stall, slowest_write }
+            Measurements { memory_growth_mib: memory - before, stall, slowest_write }
         };
         let pattern = async {
             pattern.await;
@@ -98,11 +98,11 @@ impl Harness {
         let (measured, ()) = tokio::join!(monitor, pattern);
         eprintln!(
             "{name}: {:.0} MiB more, /livez at most {:.0} ms, another client's write at most {:.0} ms",
-            measured.mib,
+            measured.memory_growth_mib,
             measured.stall.as_secs_f64() * 1_000.0,
             measured.slowest_write.as_secs_f64() * 1_000.0
         );
-        assert!(measured.mib < MAX_GROWTH_MIB, "{name}: {measured:?}");
+        assert!(measured.memory_growth_mib < MAX_GROWTH_MIB, "{name}: {measured:?}");
         assert!(measured.stall < MAX_STALL, "{name}: {measured:?}");
         assert_eq!(self.term().await, term, "{name} caused a leader election");
     }

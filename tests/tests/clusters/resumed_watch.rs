@@ -47,14 +47,14 @@ fn revision_of(object: &Object) -> u64 {
 #[derive(Default)]
 struct EventLog {
     changes: BTreeMap<String, Vec<u64>>,
-    last: u64,
+    last_revision: u64,
 }
 
 impl EventLog {
     fn record(&mut self, object: &Object) {
         let revision = revision_of(object);
-        assert!(revision > self.last, "revision {revision} comes after {}", self.last);
-        self.last = revision;
+        assert!(revision > self.last_revision, "revision {revision} comes after {}", self.last_revision);
+        self.last_revision = revision;
         self.changes.entry(object.meta().name.clone()).or_default().push(revision);
     }
 }
@@ -84,7 +84,7 @@ async fn watch_resumes_without_gaps_when_its_member_crashes() {
         match watch.next().await.unwrap() {
             Event::Applied(..) => listed += 1,
             Event::Complete(revision) => {
-                events.last = revision;
+                events.last_revision = revision;
                 break;
             }
             _ => {}

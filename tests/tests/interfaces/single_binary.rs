@@ -9,9 +9,9 @@ use std::process::{Command, Output};
 use squall_tests::{Ctl, require_some};
 
 /// A chroot with only the binary and `/proc`. Removed on drop.
-struct Bare(tempfile::TempDir);
+struct MinimalChroot(tempfile::TempDir);
 
-impl Bare {
+impl MinimalChroot {
     /// Returns `None` if this user cannot create mounts.
     fn new(program: &Path) -> Option<Self> {
         let root = tempfile::tempdir().unwrap();
@@ -28,7 +28,7 @@ impl Bare {
     }
 }
 
-impl Drop for Bare {
+impl Drop for MinimalChroot {
     fn drop(&mut self) {
         // Unmount first, or removing the directory would recurse into `/proc`.
         let unmounted = Command::new("umount").arg(self.0.path().join("proc")).status();
@@ -42,8 +42,8 @@ fn program() -> PathBuf {
 
 #[test]
 fn binary_runs_with_only_proc() {
-    let Some(bare) = require_some("root, to mount /proc in a chroot", Bare::new(&program())) else { return };
-    let demo = bare.run("demo -o json");
+    let Some(chroot) = require_some("root, to mount /proc in a chroot", MinimalChroot::new(&program())) else { return };
+    let demo = chroot.run("demo -o json");
     let text = String::from_utf8_lossy(&demo.stdout);
     assert!(demo.status.success(), "{text}\n{}", String::from_utf8_lossy(&demo.stderr));
     let result: serde_json::Value = serde_json::from_str(&text).unwrap();

@@ -223,23 +223,23 @@ async fn shared_view_hides_secrets_and_is_read_only() {
     let (_dir, ctl) = Scratch::new().unwrap();
     ctl.succeed("cluster up --detach --nodes 1").await.unwrap();
     let mut server = UiServer::start(&ctl, "ui --share 127.0.0.1:0").unwrap();
-    let driver = Session::open(&server.link().await.unwrap()).await.unwrap();
+    let owner = Session::open(&server.link().await.unwrap()).await.unwrap();
     let link = server.link().await.unwrap();
     let (host, path) = link.trim_start_matches("http://").split_once('/').unwrap();
     let viewer = Session { host: host.to_owned(), path: path.to_owned(), cookie: String::new() };
 
     ctl.succeed("create configmap vault --from-literal=a=b").await.unwrap();
-    driver.post("run=label+configmap+vault+word%3Dsesame").await.unwrap();
-    driver.wait_for_texts(&["sesame", "labeled"]).await.unwrap();
+    owner.post("run=label+configmap+vault+word%3Dsesame").await.unwrap();
+    owner.wait_for_texts(&["sesame", "labeled"]).await.unwrap();
     let page = viewer.live().await.unwrap();
     assert!(page.contains("node-0") && !page.contains("sesame") && !page.contains("<form"), "{page}");
     let revision = ctl.succeed("get configmap vault -o jsonpath={.metadata.resourceVersion}").await.unwrap().stdout;
-    for (session, sees_secret) in [(&driver, true), (&viewer, false)] {
+    for (session, sees_secret) in [(&owner, true), (&viewer, false)] {
         let frame = raw(&session.host, &get(&format!("{}at/{revision}", session.path), &session.cookie)).await.unwrap();
         assert_eq!((frame.contains("default/vault"), frame.contains("sesame")), (true, sees_secret), "{frame}");
     }
     assert!(viewer.post("inject=kill&of=node-0").await.unwrap().starts_with("HTTP/1.1 403"));
-    let elsewhere = Session { host: viewer.host, ..driver };
+    let elsewhere = Session { host: viewer.host, ..owner };
     assert!(elsewhere.post("inject=kill&of=node-0").await.unwrap().starts_with("HTTP/1.1 403"));
 }
 

@@ -263,7 +263,7 @@ async fn example_runs_as_a_file_from_another_directory() {
 }
 
 /// A cluster in which API faults are injected into the admin's ConfigMap requests.
-struct Tapped {
+struct FaultyApi {
     lab: Lab,
     cluster: tokio::sync::Mutex<Cluster>,
     commands: Commands,
@@ -271,17 +271,17 @@ struct Tapped {
 
 const CONFIG_MAPS: &str = "/api/v1/namespaces/default/configmaps";
 
-impl Tapped {
+impl FaultyApi {
     /// Runs `work` while the fault is active. Returns the result and whether the fault took effect.
     async fn with_fault<T>(&self, mut fault: Value, work: impl Future<Output = T>) -> (T, bool) {
         (fault["user"], fault["kind"]) = ("admin".into(), "ConfigMap".into());
         let fault: Fault = serde_json::from_value(json!({"api": fault})).unwrap();
-        let scene =
+        let context =
             FaultContext { cluster: &self.cluster, client: &self.lab.client, commands: &self.commands, slot: 0 };
-        let mut active = fault.inject("api", &scene).await.unwrap();
+        let mut active = fault.inject("api", &context).await.unwrap();
         let mut result = None;
-        active.poll_during(&scene, async { result = Some(work.await) }).await;
-        (result.unwrap(), active.heal(&scene).await.unwrap().took_effect)
+        active.poll_during(&context, async { result = Some(work.await) }).await;
+        (result.unwrap(), active.heal(&context).await.unwrap().took_effect)
     }
 
     /// Creates a ConfigMap through one apiserver. Returns the status code, or 0 if there is no response.
@@ -300,7 +300,7 @@ impl Tapped {
 async fn api_faults_have_the_configured_effect() {
     let lab = Lab::with_size(3, 1, 0).await.unwrap();
     let cluster = Cluster::open(lab.cluster.dir(), Lifetime::Detached).unwrap().into();
-    let tapped = Tapped { lab, cluster, commands: Commands::default() };
+    let api = FaultyApi { lab, cluster, commands: Commands::default() };
     for (name, fault, second, is_stored) in [
         ("busy", json!({"answer": 429, "write": 2}), 429, false),
         ("broken", json!({"answer": 500, "request": "POST configmaps #2"}), 500, false),
@@ -312,24 +312,23 @@ async fn api_faults_have_the_configured_effect() {
         let writes = async {
             let mut codes = Vec::new();
             for member in 0..3 {
-                codes.push(tapped.create(member, &format!("{name}-{member}")).await);
+                codes.push(api.create(member, &format!("{name}-{member}")).await);
             }
             codes
         };
-        assert_eq!(tapped.with_fault(fault, writes).await, (vec![201, second, 201], true), "{name}");
-        assert_eq!(tapped.text("").await.contains(&format!("{name}-1")), is_stored, "{name}");
+        assert_eq!(api.with_fault(fault, writes).await, (vec![201, second, 201], true), "{name}");
+        assert_eq!(api.text("").await.contains(&format!("{name}-1")), is_stored, "{name}");
     }
-    let lists =
-        async { [tapped.text("?resourceVersion=0").await, tapped.text("").await].map(|it| it.contains("slow-2")) };
-    assert_eq!(tapped.with_fault(json!({"older": 20}), lists).await, ([false, true], true));
-    assert_eq!(tapped.with_fault(json!({"answer": 409}), tapped.create(0, "new")).await, (201, false));
+    let lists = async { [api.text("?resourceVersion=0").await, api.text("").await].map(|it| it.contains("slow-2")) };
+    assert_eq!(api.with_fault(json!({"older": 20}), lists).await, ([false, true], true));
+    assert_eq!(api.with_fault(json!({"answer": 409}), api.create(0, "new")).await, (201, false));
 
-    let (_, list) = Rest::new(&tapped.lab).unwrap().send("GET", CONFIG_MAPS, "", &Value::Null).await.unwrap();
+    let (_, list) = Rest::new(&api.lab).unwrap().send("GET", CONFIG_MAPS, "", &Value::Null).await.unwrap();
     let watch = format!("?watch=1&resourceVersion={}", list["metadata"]["resourceVersion"].as_str().unwrap());
-    assert_eq!([tapped.create(0, "first").await, tapped.create(0, "second").await], [201; 2]);
+    assert_eq!([api.create(0, "first").await, api.create(0, "second").await], [201; 2]);
     for (mode, is_expired) in [("expire", true), ("close", false)] {
         let fault = json!({"watch": mode, "request": "EVENT configmaps #2"});
-        let (events, took_effect) = tapped.with_fault(fault, tapped.text(&watch)).await;
+        let (events, took_effect) = api.with_fault(fault, api.text(&watch)).await;
         assert_eq!(
             [took_effect, events.contains("first"), events.contains("second"), events.contains(":410")],
             [true, true, false, is_expired]

@@ -175,16 +175,16 @@ fn scopes_select_pods() {
 fn pod_past_deletion_deadline_counts_only_as_object() {
     let Object::Pod(mut pod) = pod(&[("cpu", "1")], &[]) else { unreachable!() };
     pod.metadata.deletion_grace_period_seconds = Some(30);
-    let of = |pod: &Pod, second| {
+    let used_at = |pod: &Pod, second| {
         let all = quota(&[("pods", "9"), ("requests.cpu", "9"), ("count/pods", "9")]);
         let now = Timestamp::from_second(second).unwrap();
         let counted = recount(&all, std::iter::once(pod.clone().into()), now);
         used(&counted).into_iter().map(|(_, amount)| amount.to_owned()).collect::<Vec<_>>().join(" ")
     };
-    assert_eq!(of(&pod, 9_999), "1 1 1", "the pod is not being deleted");
+    assert_eq!(used_at(&pod, 9_999), "1 1 1", "the pod is not being deleted");
     pod.metadata.deletion_timestamp = Some(Time { seconds: 100, nanos: 0 });
     for (second, expected) in [(99, "1 1 1"), (130, "1 1 1"), (131, "1 0 0")] {
-        assert_eq!(of(&pod, second), expected, "{second}");
+        assert_eq!(used_at(&pod, second), expected, "{second}");
     }
 }
 

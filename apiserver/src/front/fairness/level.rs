@@ -28,7 +28,7 @@ impl Level {
 
     /// Returns the level of a caller. Returns `None` if the caller is another apiserver of the Raft group. Such a
     /// caller is never throttled, because replication depends on its requests.
-    pub fn of(caller: &Caller) -> Option<Self> {
+    pub fn for_caller(caller: &Caller) -> Option<Self> {
         if caller.is_member() {
             return None;
         }
@@ -74,9 +74,9 @@ mod tests {
             ("kube-apiserver", &[], Some(Level::Users)),
             ("ann", &["viewers"], Some(Level::Users)),
         ] {
-            assert_eq!(Level::of(&Caller::new(user, groups)), level, "{user}");
+            assert_eq!(Level::for_caller(&Caller::new(user, groups)), level, "{user}");
         }
-        assert_eq!(Level::of(&Caller::anonymous()), Some(Level::Anonymous));
+        assert_eq!(Level::for_caller(&Caller::anonymous()), Some(Level::Anonymous));
         for level in Level::ALL {
             assert!(level.per_caller().seats <= level.total().seats && level.per_caller().bytes <= level.total().bytes);
         }

@@ -37,14 +37,14 @@ struct Callers {
 /// The available seats and byte budget.
 struct Budget {
     seats: Arc<Semaphore>,
-    units: Arc<Semaphore>,
+    byte_permits: Arc<Semaphore>,
 }
 
 impl Budget {
     fn new(limit: Limit) -> Self {
         Self {
             seats: Arc::new(Semaphore::new(limit.seats)),
-            units: Arc::new(Semaphore::new(limit.bytes / BYTES_PER_PERMIT)),
+            byte_permits: Arc::new(Semaphore::new(limit.bytes / BYTES_PER_PERMIT)),
         }
     }
 }
@@ -58,7 +58,7 @@ pub struct Seat {
 
 /// Bytes reserved for a response, released on drop.
 pub struct ByteReservation {
-    _units: [OwnedSemaphorePermit; 2],
+    _permits: [OwnedSemaphorePermit; 2],
 }
 
 impl Default for Fairness {
@@ -78,7 +78,7 @@ impl Fairness {
             Some([first, pool.total.seats.clone().acquire_owned().await.ok()?])
         };
         let seats = tokio::time::timeout(SEAT_TIMEOUT, seats).await.ok()??;
-        Some(Seat { per_caller, total: pool.total.units.clone(), _seats: seats })
+        Some(Seat { per_caller, total: pool.total.byte_permits.clone(), _seats: seats })
     }
 }
 
@@ -110,9 +110,9 @@ impl Seat {
     /// Reserves `bytes` for a response that is already in memory. Returns `None` if the budget is exhausted. The
     /// response must then be dropped, because waiting would keep it in memory.
     pub fn reserve(&self, bytes: usize) -> Option<ByteReservation> {
-        let units = u32::try_from(bytes.div_ceil(BYTES_PER_PERMIT)).ok()?;
-        let per_caller = self.per_caller.units.clone().try_acquire_many_owned(units).ok()?;
-        Some(ByteReservation { _units: [per_caller, self.total.clone().try_acquire_many_owned(units).ok()?] })
+        let permits = u32::try_from(bytes.div_ceil(BYTES_PER_PERMIT)).ok()?;
+        let per_caller = self.per_caller.byte_permits.clone().try_acquire_many_owned(permits).ok()?;
+        Some(ByteReservation { _permits: [per_caller, self.total.clone().try_acquire_many_owned(permits).ok()?] })
     }
 }
 

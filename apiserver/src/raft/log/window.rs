@@ -29,10 +29,10 @@ pub struct Location {
 impl Location {
     /// Returns the location of a record. `body` is the offset of the frame body in the segment, and `start` is the
     /// offset of the record in that body.
-    pub fn new(segment: Arc<Path>, body: u64, record: &[u8], start: usize) -> Self {
+    pub fn new(segment: Arc<Path>, body_offset: u64, record: &[u8], start: usize) -> Self {
         Self {
             segment,
-            offset: body.saturating_add(start as u64),
+            offset: body_offset.saturating_add(start as u64),
             len: record.len(),
             checksum: crc32fast::hash(record),
         }

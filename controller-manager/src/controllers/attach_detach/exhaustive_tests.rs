@@ -12,7 +12,7 @@ use super::plan::{VolumeWaits, plan};
 struct NodeState {
     has_pod: bool,
     is_used: bool,
-    is_listed: bool,
+    is_listed_in_status: bool,
     is_attached: bool,
 }
 
@@ -21,7 +21,7 @@ struct NodeState {
 struct Model {
     nodes: [NodeState; 2],
     /// Whether each node runs containers that use the volume.
-    runs: [bool; 2],
+    is_running: [bool; 2],
     /// The state in the caches.
     cached: [NodeState; 2],
     /// The controller's remaining planned steps.
@@ -31,10 +31,11 @@ struct Model {
 }
 
 fn planned(seen: &[NodeState; 2]) -> Vec<Step> {
-    let nodes = seen.iter().zip(NODES).filter(|(state, _)| state.has_pod || state.is_listed || state.is_attached);
+    let nodes =
+        seen.iter().zip(NODES).filter(|(state, _)| state.has_pod || state.is_listed_in_status || state.is_attached);
     let nodes = nodes.map(|(state, name)| {
         let mut volume_node = volume_node(name, true, state.is_used, "True", if state.has_pod { &["p"] } else { &[] });
-        if !state.is_listed {
+        if !state.is_listed_in_status {
             let mut node = volume_node.node.as_deref().unwrap().clone();
             node.status.volumes_attached.clear();
             volume_node.node = Some(Arc::new(node));
@@ -58,17 +59,17 @@ impl Model {
         };
         for node in 0..2 {
             let state = self.nodes[node];
-            let runs = self.runs[node];
+            let is_running = self.is_running[node];
             // A pod is created or force-deleted. Its kubelet finds out later.
             add(&|next| next.nodes[node].has_pod = !state.has_pod);
-            if !runs {
+            if !is_running {
                 add(&|next| next.nodes[node].is_used = state.has_pod);
             }
-            if state.is_used && state.is_listed {
-                add(&|next| next.runs[node] = true);
+            if state.is_used && state.is_listed_in_status {
+                add(&|next| next.is_running[node] = true);
             }
             if !state.has_pod {
-                add(&|next| next.runs[node] = false);
+                add(&|next| next.is_running[node] = false);
             }
             // Each cache can be arbitrarily stale.
             add(&|next| next.cached[node].has_pod = state.has_pod);
@@ -96,8 +97,8 @@ impl Model {
         self.planned = if is_conflict { Vec::new() } else { remaining_steps.to_vec() };
         for state in [&mut self.nodes[node], &mut self.cached[node]].into_iter().filter(|_| !is_conflict) {
             match write {
-                Write::AddToStatus => state.is_listed = true,
-                Write::RemoveFromStatus => state.is_listed = false,
+                Write::AddToStatus => state.is_listed_in_status = true,
+                Write::RemoveFromStatus => state.is_listed_in_status = false,
                 Write::CreateAttachment => state.is_attached = true,
                 Write::DeleteAttachment => state.is_attached = false,
             }
@@ -109,10 +110,14 @@ impl Model {
 fn exclusive_volume_is_never_used_by_two_nodes() {
     let mut known = HashSet::from([Model::default()]);
     let mut plans = HashMap::new();
-    let mut open = vec![Model::default()];
-    while let Some(model) = open.pop() {
-        assert_ne!(model.runs, [true, true], "{model:?}");
-        open.extend(model.next(&mut plans).into_iter().filter(|next| known.insert(next.clone())));
+    let mut unvisited = vec![Model::default()];
+    while let Some(model) = unvisited.pop() {
+        assert_ne!(model.is_running, [true, true], "{model:?}");
+        unvisited.extend(model.next(&mut plans).into_iter().filter(|next| known.insert(next.clone())));
     }
-    assert!([[true, false], [false, true]].iter().all(|runs| known.iter().any(|model| model.runs == *runs)));
+    assert!(
+        [[true, false], [false, true]]
+            .iter()
+            .all(|is_running| known.iter().any(|model| model.is_running == *is_running))
+    );
 }

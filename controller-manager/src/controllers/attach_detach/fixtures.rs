@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 use squall_api::Object;
 use squall_api::core::v1::{Node, Pod};
 
-use super::objects::text;
+use super::objects::string_at;
 use super::observed::{Observed, VolumeNode};
 use crate::controllers::volume_attacher::attachment_kind;
 use crate::runtime::{Action, Plan, Untyped};
@@ -38,11 +38,11 @@ pub const NODES: [&str; 2] = ["a", "b"];
 /// Builds a node with the given attachment, mount and readiness state.
 pub fn volume_node(name: &str, is_attached: bool, is_mounted: bool, ready: &str, pods: &[&str]) -> VolumeNode {
     let unique_name = "kubernetes.io/csi/d^h";
-    let all = |is: bool, value: Value| if is { vec![value] } else { Vec::new() };
+    let list_if = |condition: bool, value: Value| if condition { vec![value] } else { Vec::new() };
     let node = json!({"metadata": {"name": name}, "status": {
         "conditions": [{"type": "Ready", "status": ready}],
-        "volumesInUse": all(is_mounted, unique_name.into()),
-        "volumesAttached": all(is_attached, json!({"name": unique_name, "devicePath": ""}))}});
+        "volumesInUse": list_if(is_mounted, unique_name.into()),
+        "volumesAttached": list_if(is_attached, json!({"name": unique_name, "devicePath": ""}))}});
     let attachment = json!({"metadata": {"name": name}, "spec": {"nodeName": name}, "status": {"attached": true}});
     let pod = |name: &&str| {
         let mut pod = Pod::default();
@@ -73,7 +73,7 @@ fn steps_of(action: &Action) -> Vec<Step> {
     match action {
         Action::Sequential(actions) => actions.iter().flat_map(steps_of).collect(),
         Action::Create(attachment) => {
-            on_node(Write::CreateAttachment, text(&Untyped(attachment.as_ref().clone()), "spec.nodeName"))
+            on_node(Write::CreateAttachment, string_at(&Untyped(attachment.as_ref().clone()), "spec.nodeName"))
         }
         Action::Delete { name, .. } => on_node(Write::DeleteAttachment, name),
         Action::UpdateStatus(node) => {

@@ -31,7 +31,7 @@ use super::persistent_volume::volume::Volume;
 use super::volume_attacher::attachment_kind;
 use super::volume_users::{IndexKey, VolumeIndex};
 use crate::runtime::{CachedKind, Caches, Controller, Key, ObjectChange, Plan, Untyped};
-use objects::{all_attachments, attachment_name, bound_volume, find, text, volume_of, volumes_of};
+use objects::{all_attachments, attachment_name, bound_volume, find, string_at, volume_of, volumes_of};
 use observed::{Observed, observe};
 use plan::{VolumeWaits, plan};
 
@@ -73,7 +73,7 @@ impl AttachDetachController {
 impl State {
     fn add_attachment(&mut self, attachment: &Untyped) {
         let volume = volume_of(attachment);
-        let node = text(attachment, "spec.nodeName");
+        let node = string_at(attachment, "spec.nodeName");
         self.users.add(IndexKey::Node(node.to_owned()), &volume);
         self.users.add(IndexKey::Volume(volume), &attachment.meta().name);
     }
@@ -142,10 +142,10 @@ impl Controller for AttachDetachController {
             caches.nodes.all().iter().for_each(|node| state.users.add_node(node));
             attached.iter().for_each(|attachment| state.add_attachment(attachment));
         }
-        let of_pods = pods.iter().map(|pod| (pod.metadata.uid.clone(), volumes_of(pod, caches)));
+        let pod_volumes = pods.iter().map(|pod| (pod.metadata.uid.clone(), volumes_of(pod, caches)));
         let attached = attached.iter().map(|object| (object.meta().uid.clone(), vec![volume_of(object)]));
         let found: HashMap<String, Vec<String>> =
-            of_pods.chain(attached).filter(|(_, volumes)| !volumes.is_empty()).collect();
+            pod_volumes.chain(attached).filter(|(_, volumes)| !volumes.is_empty()).collect();
         let names: BTreeSet<String> = found.values().flatten().cloned().collect();
         self.state.lock().volumes = found;
         names.into_iter().map(|volume| Key::new("", volume)).collect()

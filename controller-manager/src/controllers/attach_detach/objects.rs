@@ -26,12 +26,12 @@ pub fn schema_defined(object: &Untyped) -> Option<&SchemaDefinedObject> {
 }
 
 /// Returns the string at a field path, or an empty string if there is none.
-pub fn text<'a>(object: &'a Untyped, path: &str) -> &'a str {
+pub fn string_at<'a>(object: &'a Untyped, path: &str) -> &'a str {
     schema_defined(object).and_then(|schema_defined| schema_defined.at(path)?.as_str()).unwrap_or_default()
 }
 
 pub fn volume_of(attachment: &Untyped) -> String {
-    text(attachment, "spec.source.persistentVolumeName").to_owned()
+    string_at(attachment, "spec.source.persistentVolumeName").to_owned()
 }
 
 /// Returns the name of the attachment of a volume to a node.
@@ -43,17 +43,17 @@ pub fn attachment_name(volume: &str, node: &str) -> String {
 /// Returns the volume that a claim is bound to.
 pub fn bound_volume(caches: &Caches, namespace: &str, claim: &str) -> Option<String> {
     let claim = find(caches, Some(PersistentVolumeClaim::kind()), namespace, claim)?;
-    Some(text(&claim, "spec.volumeName").to_owned()).filter(|volume| !volume.is_empty())
+    Some(string_at(&claim, "spec.volumeName").to_owned()).filter(|volume| !volume.is_empty())
 }
 
 /// Returns the volumes of a pod that have to be attached to its node.
 pub fn volumes_of(pod: &Pod, caches: &Caches) -> Vec<String> {
     let volumes = pods::claims(pod).filter_map(|used| bound_volume(caches, &pod.metadata.namespace, &used.name));
-    let is_attached = |volume: &String| {
+    let needs_attachment = |volume: &String| {
         let volume = find(caches, Volume::kind(), "", volume);
         volume.is_some_and(|volume| schema_defined(&volume).and_then(attached_name).is_some())
     };
-    volumes.filter(is_attached).collect()
+    volumes.filter(needs_attachment).collect()
 }
 
 /// Returns whether the node's status lists the volume as attached.

@@ -8,7 +8,9 @@ use squall_api::attachment::{attached_name, name_of};
 use squall_api::core::v1::{Node, Pod};
 use squall_api::kinds::{Meta, is_pod_terminal};
 
-use super::objects::{attachment_name, bound_volume, find, is_listed_as_attached, schema_defined, text, volume_of};
+use super::objects::{
+    attachment_name, bound_volume, find, is_listed_as_attached, schema_defined, string_at, volume_of,
+};
 use crate::controllers::persistent_volume::pods;
 use crate::controllers::persistent_volume::volume::Volume;
 use crate::controllers::volume_attacher::attachment_kind;
@@ -43,15 +45,17 @@ pub fn observe(caches: &Caches, users: &mut VolumeIndex, name: &str) -> Option<O
     let attached = users.lookup(&IndexKey::Volume(name.to_owned()), |attachment| {
         // As in Kubernetes, ignore attachments that this controller did not create.
         let is_own = |item: &Arc<Untyped>| {
-            volume_of(item) == name && item.meta().name == attachment_name(name, text(item, "spec.nodeName"))
+            volume_of(item) == name && item.meta().name == attachment_name(name, string_at(item, "spec.nodeName"))
         };
         find(caches, attachment_kind(), "", attachment).filter(is_own)
     });
     let volume = find(caches, Volume::kind(), "", name);
     // A volume can be deleted before it is detached. In that case, read the driver and the handle from the attachment.
     let (driver, handle) = match (&volume, attached.first()) {
-        (Some(volume), _) => (text(volume, "spec.csi.driver"), text(volume, "spec.csi.volumeHandle")),
-        (None, Some(item)) => (text(item, "spec.attacher"), text(item, "status.attachmentMetadata.volumeHandle")),
+        (Some(volume), _) => (string_at(volume, "spec.csi.driver"), string_at(volume, "spec.csi.volumeHandle")),
+        (None, Some(item)) => {
+            (string_at(item, "spec.attacher"), string_at(item, "status.attachmentMetadata.volumeHandle"))
+        }
         (None, None) => return None,
     };
     if attached.is_empty() && volume.as_deref().and_then(schema_defined).and_then(attached_name).is_none() {
@@ -67,12 +71,12 @@ pub fn observe(caches: &Caches, users: &mut VolumeIndex, name: &str) -> Option<O
     });
     let names: BTreeSet<String> = listed
         .into_iter()
-        .chain(attached.iter().map(|attachment| text(attachment, "spec.nodeName").to_owned()))
+        .chain(attached.iter().map(|attachment| string_at(attachment, "spec.nodeName").to_owned()))
         .chain(pods.iter().map(|pod| pod.spec.node_name.clone()))
         .collect();
     let volume_node = |name: String| VolumeNode {
         node: caches.nodes.get("", &name),
-        attachment: attached.iter().find(|item| text(item, "spec.nodeName") == name).cloned(),
+        attachment: attached.iter().find(|item| string_at(item, "spec.nodeName") == name).cloned(),
         pods: pods.iter().filter(|pod| pod.spec.node_name == name).cloned().collect(),
         name,
     };
@@ -82,8 +86,8 @@ pub fn observe(caches: &Caches, users: &mut VolumeIndex, name: &str) -> Option<O
 
 /// Returns the scheduled, unterminated pods that use a volume.
 fn pods_of(caches: &Caches, users: &mut VolumeIndex, volume: &Untyped) -> Vec<Arc<Pod>> {
-    let namespace = text(volume, "spec.claimRef.namespace");
-    let claim = text(volume, "spec.claimRef.name");
+    let namespace = string_at(volume, "spec.claimRef.namespace");
+    let claim = string_at(volume, "spec.claimRef.name");
     if bound_volume(caches, namespace, claim).as_deref() != Some(volume.meta().name.as_str()) {
         return Vec::new();
     }
@@ -95,6 +99,6 @@ fn pods_of(caches: &Caches, users: &mut VolumeIndex, volume: &Untyped) -> Vec<Ar
 
 /// Returns whether a pod no longer needs its volumes (Kubernetes: `IsPodTerminated`).
 fn is_terminated(pod: &Pod) -> bool {
-    let runs = pod.status.container_statuses.iter().any(|status| status.state.running.is_some());
-    is_pod_terminal(pod) || (pod.metadata.deletion_timestamp.is_some() && !runs)
+    let is_running = pod.status.container_statuses.iter().any(|status| status.state.running.is_some());
+    is_pod_terminal(pod) || (pod.metadata.deletion_timestamp.is_some() && !is_running)
 }

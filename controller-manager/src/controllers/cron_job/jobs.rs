@@ -15,11 +15,11 @@ const SCHEDULED_TIMESTAMP_ANNOTATION: &str = "batch.kubernetes.io/cronjob-schedu
 
 /// Returns the name of the Job for a scheduled time. The name is deterministic, which prevents duplicate Jobs.
 pub fn job_name(cron_job: &CronJob, start: Timestamp) -> String {
-    format!("{}-{}", cron_job.metadata.name, minute(start))
+    format!("{}-{}", cron_job.metadata.name, epoch_minute(start))
 }
 
 /// Returns the minutes since the Unix epoch, which Job names use as a suffix.
-pub fn minute(start: Timestamp) -> i64 {
+pub fn epoch_minute(start: Timestamp) -> i64 {
     start.as_second().div_euclid(60)
 }
 
@@ -52,7 +52,7 @@ fn format_rfc3339(time: Timestamp, zone: TimeZone) -> String {
 pub fn scheduled_time(job: &ObjectMeta, cron_job: &str) -> Option<Timestamp> {
     let start: Timestamp = job.annotations.get(SCHEDULED_TIMESTAMP_ANNOTATION)?.parse().ok()?;
     let number = job.name.strip_prefix(cron_job)?.strip_prefix('-')?;
-    (number == minute(start).to_string()).then_some(start)
+    (number == epoch_minute(start).to_string()).then_some(start)
 }
 
 /// Returns the `Complete` or `Failed` condition of a finished Job.

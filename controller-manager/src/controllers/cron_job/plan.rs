@@ -102,53 +102,53 @@ impl Evaluation<'_> {
         // interval such as `@every 5m` is measured from the same point.
         let last = last_schedule_time(status).unwrap_or(cron_job.metadata.creation_timestamp);
         let last = Timestamp::from_second(last.seconds).unwrap_or(Timestamp::MIN);
-        let latest = self.schedule.latest(last, self.now);
-        match self.schedule.next(latest.unwrap_or(last)) {
+        let latest_due = self.schedule.latest(last, self.now);
+        match self.schedule.next(latest_due.unwrap_or(last)) {
             Some(next) => {
                 let wait = Duration::try_from(next.duration_since(self.now)).unwrap_or_default();
                 plan.requeue(wait.min(self.timing.seconds(MAX_REQUEUE_SECONDS)));
             }
-            None if latest.is_none() => {
+            None if latest_due.is_none() => {
                 let problem = "time difference between two schedules is less than 1 second";
                 let message = format!("invalid schedule: {} : {problem}", cron_job.spec.schedule);
                 plan.actions.push(event(cron_job, Warning, "InvalidSchedule", message));
             }
             None => {}
         }
-        let earliest = self.earliest();
-        let Some(start_due_job) =
-            latest.filter(|start_due_job| *start_due_job > earliest && !self.is_started(*start_due_job, status))
+        let missed_run_cutoff = self.missed_run_cutoff();
+        let Some(due_time) =
+            latest_due.filter(|due_time| *due_time > missed_run_cutoff && !self.is_started(*due_time, status))
         else {
             return;
         };
-        if self.schedule.has_more_than(MAX_MISSED_STARTS, last.max(earliest), self.now) {
+        if self.schedule.has_more_than(MAX_MISSED_STARTS, last.max(missed_run_cutoff), self.now) {
             let message =
                 "too many missed start times. Set or decrease .spec.startingDeadlineSeconds or check clock skew";
             plan.actions.push(event(cron_job, Warning, "TooManyMissedTimes", message.to_owned()));
         }
-        self.create_job(start_due_job, status, plan);
+        self.create_job(due_time, status, plan);
     }
 
     /// Returns the time at or before which missed runs are skipped. A run starts only if its scheduled time is within
     /// the starting deadline and after the last schedule change.
-    fn earliest(&self) -> Timestamp {
+    fn missed_run_cutoff(&self) -> Timestamp {
         let deadline = self.observed.cron_job.spec.starting_deadline_seconds;
         let deadline = deadline.map(|seconds| self.now.checked_sub(self.timing.seconds(seconds)));
-        let earliest = deadline.and_then(Result::ok).unwrap_or(Timestamp::MIN);
-        earliest.max(self.observed.schedule_changed_at.unwrap_or(Timestamp::MIN))
+        let missed_run_cutoff = deadline.and_then(Result::ok).unwrap_or(Timestamp::MIN);
+        missed_run_cutoff.max(self.observed.schedule_changed_at.unwrap_or(Timestamp::MIN))
     }
 
     /// Returns whether a Job with the name for this scheduled time exists or has existed. Times within the same minute
     /// share a name.
-    fn is_started(&self, start_due_job: Timestamp, status: &CronJobStatus) -> bool {
-        let name = jobs::job_name(&self.observed.cron_job, start_due_job);
-        let last = last_schedule_time(status).map(|time| jobs::minute(time.timestamp()));
+    fn is_started(&self, due_time: Timestamp, status: &CronJobStatus) -> bool {
+        let name = jobs::job_name(&self.observed.cron_job, due_time);
+        let last = last_schedule_time(status).map(|time| jobs::epoch_minute(time.timestamp()));
         let exists = self.observed.jobs.iter().any(|job| job.metadata.name == name);
-        last == Some(jobs::minute(start_due_job)) || exists || self.observed.taken_names.contains(&name)
+        last == Some(jobs::epoch_minute(due_time)) || exists || self.observed.taken_names.contains(&name)
     }
 
     /// Creates the Job for a scheduled time, if the concurrency policy allows it.
-    fn create_job(&self, start_due_job: Timestamp, status: &mut CronJobStatus, plan: &mut Plan) {
+    fn create_job(&self, due_time: Timestamp, status: &mut CronJobStatus, plan: &mut Plan) {
         let cron_job = &self.observed.cron_job;
         match cron_job.spec.concurrency_policy.as_str() {
             "Forbid" if !status.active.is_empty() => {
@@ -164,7 +164,7 @@ impl Evaluation<'_> {
             }
             _ => {}
         }
-        let job = jobs::build_job(cron_job, start_due_job);
+        let job = jobs::build_job(cron_job, due_time);
         let created = format!("Created job {}", job.metadata.name);
         plan.actions.push(Action::WithEvent {
             action: Box::new(Action::Create(Box::new(job.into()))),

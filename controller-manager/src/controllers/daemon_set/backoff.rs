@@ -31,7 +31,7 @@ struct OwnerState {
 /// The most recent failed pod on a node whose backoff has expired.
 struct LastFailure {
     uid: String,
-    at: Instant,
+    released_at: Instant,
     /// Minimum time after `released_at` before the next failed pod on the node is deleted.
     delay: Duration,
 }
@@ -54,19 +54,19 @@ impl FailureBackoff {
         }
         let max_delay = timing.seconds(MAX_BACKOFF_SECONDS);
         // As in Kubernetes, old failures expire.
-        owner.nodes.retain(|_, last| now.duration_since(last.at) <= max_delay.saturating_mul(2));
+        owner.nodes.retain(|_, last| now.duration_since(last.released_at) <= max_delay.saturating_mul(2));
         let mut waits = HashMap::new();
         for pod in failed {
             let uid = &pod.metadata.uid;
             let node = pod::node_of(pod).unwrap_or_default();
             let wait = match owner.nodes.get(node) {
-                Some(last) if last.uid != *uid => last.delay.saturating_sub(now.duration_since(last.at)),
+                Some(last) if last.uid != *uid => last.delay.saturating_sub(now.duration_since(last.released_at)),
                 _ => Duration::ZERO,
             };
             if wait.is_zero() && owner.nodes.get(node).is_none_or(|last| last.uid != *uid) {
                 let doubled = owner.nodes.get(node).map(|last| last.delay.saturating_mul(2).min(max_delay));
                 let delay = doubled.unwrap_or(timing.seconds(INITIAL_BACKOFF_SECONDS));
-                owner.nodes.insert(node.to_owned(), LastFailure { uid: uid.clone(), at: now, delay });
+                owner.nodes.insert(node.to_owned(), LastFailure { uid: uid.clone(), released_at: now, delay });
             }
             waits.insert(uid.clone(), wait);
         }

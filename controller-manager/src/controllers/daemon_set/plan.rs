@@ -132,7 +132,7 @@ fn terminal_pod_events(observed: &Observed, nodes: &[NodePods], changes: &Change
 /// Returns the action that creates and deletes pods. One failure does not block the other changes.
 fn pod_actions(observed: &Observed, latest: &LatestTemplate<'_>, changes: &Changes) -> Option<Action> {
     let targets = changes.create.iter().filter_map(|index| observed.nodes.get(*index));
-    let creations = targets.take(BURST_REPLICAS).map(|node| Action::CreateNamed {
+    let creations = targets.take(BURST_REPLICAS).map(|node| Action::CreateWithGeneratedName {
         object: Box::new(latest.pod_for(&node.metadata.name).into()),
         created: event(observed, EventType::Normal, "SuccessfulCreate", "Created pod: ".to_owned()),
     });

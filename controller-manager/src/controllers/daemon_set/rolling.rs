@@ -51,11 +51,11 @@ pub fn roll(nodes: &[NodePods], limits: Limits) -> Changes {
 }
 
 /// The new pod and the old pod of a node, excluding terminating pods.
-type Pair = (Option<DaemonPod>, Option<DaemonPod>);
+type NewAndOldPod = (Option<DaemonPod>, Option<DaemonPod>);
 
 /// Returns the new and old pod of a node, or `None` if it has several new or several old pods. `manage` deletes such
 /// duplicates.
-fn pair(node: &NodePods) -> Option<Pair> {
+fn new_and_old_pod(node: &NodePods) -> Option<NewAndOldPod> {
     let (new, old): (Vec<DaemonPod>, Vec<DaemonPod>) = node.active_pods().partition(|pod| pod.is_new);
     (new.len() <= 1 && old.len() <= 1).then(|| (new.first().copied(), old.first().copied()))
 }
@@ -74,7 +74,7 @@ fn delete_then_create(nodes: &[NodePods], max_unavailable: usize) -> Changes {
         Fit::NodeDeleted => false,
     };
     for node in nodes.iter().filter(is_counted) {
-        match pair(node) {
+        match new_and_old_pod(node) {
             Some((new, None)) if is_available(new) => {}
             Some((None, Some(old))) if old.health == Health::Available => candidates.push(old.index),
             other => {
@@ -98,7 +98,7 @@ fn create_then_delete(nodes: &[NodePods], max_surge: usize) -> Changes {
     let mut candidates = Vec::new();
     let mut removable = Vec::new();
     for node in nodes.iter().filter(|node| node.fit != Fit::NodeDeleted) {
-        let Some((new, old)) = pair(node) else {
+        let Some((new, old)) = new_and_old_pod(node) else {
             surging = surging.saturating_add(1);
             continue;
         };

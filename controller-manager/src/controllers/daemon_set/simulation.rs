@@ -120,7 +120,7 @@ impl Simulation {
             }
             Action::Record(event) => self.events.push(event.reason),
             Action::UpdateStatus(object) => self.set = DaemonSet::try_from(*object).unwrap(),
-            Action::CreateNamed { object, created } => {
+            Action::CreateWithGeneratedName { object, created } => {
                 self.events.push(created.reason);
                 let mut pod = Pod::try_from(*object).unwrap();
                 self.pods_created += 1;

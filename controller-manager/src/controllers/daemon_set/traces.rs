@@ -102,9 +102,9 @@ fn rollback_to_earlier_template_reuses_revision() {
         sim.set_version(version);
         sim.settle(|_| true);
     }
-    let mut status_counts: Vec<i64> = sim.revisions.iter().map(|revision| revision.revision).collect();
-    status_counts.sort_unstable();
-    assert_eq!(status_counts, [3, 4], "the revision of version 2 is pruned");
+    let mut revision_numbers: Vec<i64> = sim.revisions.iter().map(|revision| revision.revision).collect();
+    revision_numbers.sort_unstable();
+    assert_eq!(revision_numbers, [3, 4], "the revision of version 2 is pruned");
 }
 
 #[test]

@@ -297,21 +297,24 @@ impl Reconciliation<'_> {
         // Sort by size, largest first. Among equal sizes, put the newer ReplicaSet first when scaling up, and the older
         // one first when scaling down.
         active.sort_by_key(|index| {
-            let age = i32::try_from(*index).unwrap_or(i32::MAX);
-            (Reverse(size(&sets[*index])), if allowed > total { age.saturating_neg() } else { age })
+            let creation_order = i32::try_from(*index).unwrap_or(i32::MAX);
+            (
+                Reverse(size(&sets[*index])),
+                if allowed > total { creation_order.saturating_neg() } else { creation_order },
+            )
         });
-        let before = |set: &ReplicaSet| {
+        let previous_max_total = |set: &ReplicaSet| {
             let annotated = set.metadata.annotations.get(MAX_REPLICAS).and_then(|text| text.parse().ok());
             annotated.filter(|max| *max > 0).unwrap_or(self.deployment.status.replicas)
         };
-        let part = |index: &usize| {
+        let to_active_set = |index: &usize| {
             let set = &sets[*index];
             let Sizes { spec, available } = sizes_of(set);
             let expendable = if Some(*index) == self.new { 0 } else { spec.saturating_sub(available) };
-            ActiveSet { spec, max_before: before(set), expendable }
+            ActiveSet { spec, max_before: previous_max_total(set), expendable }
         };
-        let parts: Vec<ActiveSet> = active.iter().map(part).collect();
-        for (index, desired) in active.iter().zip(proportional::scale(&parts, allowed)) {
+        let active_sets: Vec<ActiveSet> = active.iter().map(to_active_set).collect();
+        for (index, desired) in active.iter().zip(proportional::scale(&active_sets, allowed)) {
             self.resize_and_annotate(&mut sets[*index], desired, actions);
         }
     }

@@ -60,7 +60,7 @@ impl Controller for DisruptionController {
                     .pods
                     .get(&meta.namespace, &meta.name)
                     .filter(|pod| stale::disruption_condition(pod).is_some());
-                budgets().chain(pod.map(|pod| key_of(&pod))).collect()
+                budgets().chain(pod.map(|pod| pod_key(&pod))).collect()
             }
             // These kinds can have a scale subresource, which determines the expected number of pods.
             CachedKind::Deployment
@@ -76,7 +76,7 @@ impl Controller for DisruptionController {
         let pods = caches.pods.all();
         let budgets = budgets.iter().map(|budget| Key::new(&budget.metadata.namespace, &budget.metadata.name));
         budgets
-            .chain(pods.iter().filter(|pod| stale::disruption_condition(pod).is_some()).map(|pod| key_of(pod)))
+            .chain(pods.iter().filter(|pod| stale::disruption_condition(pod).is_some()).map(|pod| pod_key(pod)))
             .collect()
     }
 
@@ -105,7 +105,7 @@ impl Controller for DisruptionController {
     }
 }
 
-fn key_of(pod: &Pod) -> Key {
+fn pod_key(pod: &Pod) -> Key {
     Key::new(&pod.metadata.namespace, format!("{POD_KEY_PREFIX}{}", pod.metadata.name))
 }
 

@@ -37,9 +37,10 @@ impl Controller for EndpointSliceController {
     const WORKERS: usize = 2;
 
     fn keys(&self, change: &ObjectChange, caches: &Caches) -> Vec<Key> {
-        let slice_of = |meta: &ObjectMeta| meta.labels.get(SERVICE_NAME).map(|name| Key::new(&meta.namespace, name));
+        let service_of_slice =
+            |meta: &ObjectMeta| meta.labels.get(SERVICE_NAME).map(|name| Key::new(&meta.namespace, name));
         match change.kind {
-            CachedKind::EndpointSlice => change.old_and_new().filter_map(slice_of).collect(),
+            CachedKind::EndpointSlice => change.old_and_new().filter_map(service_of_slice).collect(),
             _ => affected_services(change, caches),
         }
     }

@@ -18,7 +18,7 @@ const ORPHAN_FINALIZER: &str = "orphan";
 pub struct GarbageCollector;
 
 /// An object that has owners or a garbage collector finalizer.
-pub struct Item {
+pub struct ObservedObject {
     object: Object,
     /// The object's owner references, each with the state of that owner.
     owners: Vec<(OwnerReference, OwnerState)>,
@@ -70,7 +70,7 @@ fn is_deleting_dependents(meta: &ObjectMeta) -> bool {
 }
 
 impl Controller for GarbageCollector {
-    type Observed = Item;
+    type Observed = ObservedObject;
     const NAME: &'static str = "garbage-collector";
     const WORKERS: usize = 20;
 
@@ -122,7 +122,7 @@ impl Controller for GarbageCollector {
         keys
     }
 
-    fn observe(&self, caches: &Caches, key: &Key, _: Option<&str>) -> Option<Item> {
+    fn observe(&self, caches: &Caches, key: &Key, _: Option<&str>) -> Option<ObservedObject> {
         let object_ref = object_ref(key, caches)?;
         // Most objects need no action, so avoid cloning them.
         let needs_no_action = |meta: &ObjectMeta| {
@@ -143,7 +143,7 @@ impl Controller for GarbageCollector {
             .filter_map(|object_ref| caches.find(object_ref.kind, &object_ref.namespace, &object_ref.name));
         let is_in_deletion_cycle =
             is_deleting_dependents(object.meta()) && is_in_deletion_cycle(&object.meta().uid, caches);
-        Some(Item {
+        Some(ObservedObject {
             owners: owners.collect(),
             cross_namespace_owners: cross_namespace.collect(),
             dependents: dependents.collect(),
@@ -152,7 +152,7 @@ impl Controller for GarbageCollector {
         })
     }
 
-    fn plan(&self, item: Item, _: Timestamp) -> Plan {
+    fn plan(&self, item: ObservedObject, _: Timestamp) -> Plan {
         plan::plan(&item)
     }
 }

@@ -6,7 +6,7 @@ use squall_api::Object;
 use squall_api::event_record::{EventRecord, EventType, ObjectId};
 use squall_api::metav1::v1::OwnerReference;
 
-use super::{FOREGROUND_FINALIZER, Item, ORPHAN_FINALIZER, OwnerState, has_finalizer};
+use super::{FOREGROUND_FINALIZER, ORPHAN_FINALIZER, ObservedObject, OwnerState, has_finalizer};
 use crate::runtime::{Action, Plan};
 
 /// Delay before an unobserved owner is looked up again. Watches report their current revision every few seconds, so the
@@ -16,7 +16,7 @@ const UNSEEN_OWNER_RETRY: Duration = Duration::from_millis(100);
 const UNKNOWN_KIND_RETRY: Duration = Duration::from_secs(30);
 
 /// Decides what to do with an object (Kubernetes: `attemptToDeleteItem`).
-pub fn plan(item: &Item) -> Plan {
+pub fn plan(item: &ObservedObject) -> Plan {
     let meta = item.object.meta();
     if meta.deletion_timestamp.is_some() {
         return Plan::of(finalize(item));
@@ -57,7 +57,7 @@ pub fn plan(item: &Item) -> Plan {
 
 /// Completes the deletion of an object: orphans its dependents, or removes the foreground finalizer once no dependent
 /// blocks the deletion.
-fn finalize(item: &Item) -> Vec<Action> {
+fn finalize(item: &ObservedObject) -> Vec<Action> {
     let meta = item.object.meta();
     if has_finalizer(meta, ORPHAN_FINALIZER) {
         let others = |dependent: &Object| {
@@ -110,13 +110,13 @@ mod tests {
     use squall_api::core::v1::Pod;
     use squall_api::metav1::v1::Time;
 
-    fn item(owners: &[OwnerState], dependents: usize) -> Item {
+    fn item(owners: &[OwnerState], dependents: usize) -> ObservedObject {
         let pod = Pod::default();
         let owners = owners
             .iter()
             .enumerate()
             .map(|(number, state)| (OwnerReference { uid: number.to_string(), ..OwnerReference::default() }, *state));
-        Item {
+        ObservedObject {
             object: pod.into(),
             owners: owners.collect(),
             cross_namespace_owners: Vec::new(),

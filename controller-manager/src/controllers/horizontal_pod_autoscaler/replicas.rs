@@ -101,7 +101,7 @@ impl Load<'_> {
         }
         let classes: Vec<(&str, PodClass)> =
             self.pods.iter().map(|pod| (pod.metadata.name.as_str(), self.classify(pod))).collect();
-        let pods_in = |classify| classes.iter().filter(move |(_, other)| *other == classify).map(|(name, _)| *name);
+        let pods_in = |class| classes.iter().filter(move |(_, other)| *other == class).map(|(name, _)| *name);
         let unready: Vec<&str> = pods_in(PodClass::Unready).collect();
         let unmeasured: Vec<&str> = pods_in(PodClass::Unmeasured).collect();
         let value = |name: &str| self.samples.get(name).map_or(0, |sample| sample.value);

@@ -50,7 +50,7 @@ pub fn finished_time(pod: &Pod) -> Timestamp {
         let terminated = status.state.terminated.as_ref()?;
         (!terminated.finished_at.is_zero()).then(|| terminated.finished_at.timestamp())
     });
-    let of_containers = || finish_times.collect::<Option<Vec<Timestamp>>>()?.into_iter().max();
+    let last_container_exit = || finish_times.collect::<Option<Vec<Timestamp>>>()?.into_iter().max();
     let unready = || {
         let ready = pod_condition(pod, "Ready").filter(|ready| ready.status == "False")?;
         Some(ready.last_transition_time).filter(|time| !time.is_zero()).map(|time| time.timestamp())
@@ -61,7 +61,7 @@ pub fn finished_time(pod: &Pod) -> Timestamp {
         Some(shifted(deadline.timestamp(), grace.saturating_neg()))
     };
     let created = || pod.metadata.creation_timestamp.timestamp();
-    of_containers().or_else(unready).or_else(deleted).unwrap_or_else(created)
+    last_container_exit().or_else(unready).or_else(deleted).unwrap_or_else(created)
 }
 
 #[cfg(test)]

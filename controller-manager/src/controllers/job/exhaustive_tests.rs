@@ -57,7 +57,7 @@ fn run(case: Case, mut before_reconcile: impl FnMut(&mut Simulation, usize)) -> 
             let number: usize = uid.parse().unwrap();
             sim.exit_pod(&uid, i32::from(number < 3 && (case.failing >> number) & 1 == 1));
         } else if !sim.stop_one() && !has_written && sim.job.spec.suspend != Some(true) {
-            let wait = sim.wake_after.unwrap_or_else(|| unreachable!("the job is stuck: {case:?} {:?}", sim.trace));
+            let wait = sim.requeue_after.unwrap_or_else(|| unreachable!("the job is stuck: {case:?} {:?}", sim.trace));
             sim.second += i64::try_from(wait.as_secs()).unwrap() + 1;
         }
     }

@@ -54,8 +54,8 @@ impl JobTracker {
 
 impl Record {
     /// Adds the pods that have finished since the last call.
-    fn add_finished_pods(&mut self, job_uid: &Job, pods: &[Arc<Pod>]) {
-        let rules = Rules::of(job_uid);
+    fn add_finished_pods(&mut self, job: &Job, pods: &[Arc<Pod>]) {
+        let rules = Rules::of(job);
         let pods: Vec<JobPod<'_>> = pods.iter().map(|pod| JobPod::of(pod, &rules)).collect();
         let present: HashSet<&str> = pods.iter().map(JobPod::uid).collect();
         self.added.retain(|uid| present.contains(uid.as_str()));

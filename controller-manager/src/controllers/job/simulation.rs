@@ -29,7 +29,7 @@ pub struct Simulation {
     /// The total number of pods created.
     pub created: usize,
     /// The requeue delay of the last plan.
-    pub wake_after: Option<Duration>,
+    pub requeue_after: Option<Duration>,
     tracker: JobTracker,
 }
 
@@ -46,7 +46,7 @@ impl Simulation {
         let trace = Vec::new();
         let tracker = JobTracker::default();
         let job = Job::try_from(object).unwrap();
-        Self { job, pods, second: 100, trace, created: 0, wake_after: None, tracker }
+        Self { job, pods, second: 100, trace, created: 0, requeue_after: None, tracker }
     }
 
     pub fn now(&self) -> Timestamp {
@@ -55,7 +55,7 @@ impl Simulation {
 
     /// Reconciles once, and crashes after at most `max_writes` writes. Returns whether the plan had any write.
     pub fn reconcile(&mut self, max_writes: usize) -> bool {
-        self.wake_after = None;
+        self.requeue_after = None;
         if conditions::is_finished(&self.job) {
             return false;
         }
@@ -65,7 +65,7 @@ impl Simulation {
             self.tracker.observe(&Key::new("default", "j"), &self.job, &own.collect::<Vec<_>>(), self.now());
         let observed = ObservedJob { job: self.job.clone(), pods, failures, started_at, failure: None };
         let plan = plan::plan(&observed, &Timing::KUBERNETES, self.now());
-        self.wake_after = plan.requeue_after;
+        self.requeue_after = plan.requeue_after;
         let mut steps = Vec::new();
         plan.actions.into_iter().for_each(|action| flatten(action, &mut steps));
         let count = steps.iter().filter(|step| !matches!(step, Action::Record(_))).count();
@@ -98,7 +98,7 @@ impl Simulation {
 
     fn write(&mut self, action: Action) {
         match action {
-            Action::CreateNamed { object, .. } => {
+            Action::CreateWithGeneratedName { object, .. } => {
                 let mut pod = Pod::try_from(*object).unwrap();
                 pod.metadata.name = self.created.to_string();
                 pod.metadata.uid.clone_from(&pod.metadata.name);

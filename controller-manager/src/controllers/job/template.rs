@@ -32,7 +32,7 @@ pub fn create(snapshot: &Snapshot<'_>, index: Option<usize>) -> Action {
             index_failures::annotate(&mut pod, snapshot.to_replace.get(&index), &snapshot.rules);
         }
     }
-    Action::CreateNamed {
+    Action::CreateWithGeneratedName {
         object: Box::new(pod.into()),
         created: EventRecord {
             object: ObjectId::of(job),

@@ -115,7 +115,7 @@ fn suspend_deletes_pods_and_resume_restarts_deadline() {
     sim.job.spec.suspend = Some(false);
     assert_eq!(sim.settle(), "+1 1/0/0 Resumed");
     assert_eq!(sim.job.status.start_time.unwrap().seconds, 160);
-    assert_eq!(sim.wake_after.map(|wait| wait.as_secs()), Some(30));
+    assert_eq!(sim.requeue_after.map(|wait| wait.as_secs()), Some(30));
 }
 
 #[test]

@@ -30,7 +30,7 @@ fn read_all<T>(caches: &Caches, kind: Option<Kind>, read: impl Fn(&SchemaDefined
     found.collect()
 }
 
-fn text<'a>(object: &'a SchemaDefinedObject, path: &str) -> &'a str {
+fn string_at<'a>(object: &'a SchemaDefinedObject, path: &str) -> &'a str {
     object.at(path).and_then(Value::as_str).unwrap_or_default()
 }
 
@@ -59,7 +59,7 @@ pub fn all_keys(caches: &Caches) -> Vec<Key> {
 
 /// Returns the volumes that refer to a claim.
 fn volumes_of(caches: &Caches, uid: &str) -> Vec<Key> {
-    let refers = |volume: &SchemaDefinedObject| text(volume, "spec.claimRef.uid") == uid;
+    let refers = |volume: &SchemaDefinedObject| string_at(volume, "spec.claimRef.uid") == uid;
     read_all(caches, Volume::kind(), |volume| refers(volume).then(|| key(&volume.metadata)))
 }
 
@@ -72,14 +72,14 @@ fn claims_of(caches: &Caches, volume: &str) -> Vec<Key> {
         Some(Volume { claim: Some(claim), .. }) => vec![Key::new(claim.namespace, claim.name)],
         Some(_) => unbound_claims(caches),
         None => read_all(caches, Some(PersistentVolumeClaim::kind()), |claim| {
-            (text(claim, "spec.volumeName") == volume).then(|| key(&claim.metadata))
+            (string_at(claim, "spec.volumeName") == volume).then(|| key(&claim.metadata))
         }),
     }
 }
 
 /// Returns the claims that have no volume.
 fn unbound_claims(caches: &Caches) -> Vec<Key> {
-    let is_bound = |claim: &SchemaDefinedObject| text(claim, "status.phase") == "Bound";
+    let is_bound = |claim: &SchemaDefinedObject| string_at(claim, "status.phase") == "Bound";
     read_all(caches, Some(PersistentVolumeClaim::kind()), |claim| (!is_bound(claim)).then(|| key(&claim.metadata)))
 }
 
@@ -102,7 +102,7 @@ fn candidate_volumes(caches: &Caches, claim: &PersistentVolumeClaim) -> Vec<Volu
     let meta = &claim.metadata;
     let is_candidate = |volume: &SchemaDefinedObject| {
         volume.at("spec.claimRef").is_none()
-            || (text(volume, "spec.claimRef.name"), text(volume, "spec.claimRef.namespace"))
+            || (string_at(volume, "spec.claimRef.name"), string_at(volume, "spec.claimRef.namespace"))
                 == (meta.name.as_str(), meta.namespace.as_str())
     };
     read_all(caches, Volume::kind(), |volume| is_candidate(volume).then(|| read(volume)).flatten())
@@ -110,7 +110,8 @@ fn candidate_volumes(caches: &Caches, claim: &PersistentVolumeClaim) -> Vec<Volu
 
 /// Returns the volumes that are not bound yet.
 pub fn unbound_volumes(caches: &Caches) -> Vec<Volume> {
-    let is_unbound = |volume: &SchemaDefinedObject| ["Available", "Pending"].contains(&text(volume, "status.phase"));
+    let is_unbound =
+        |volume: &SchemaDefinedObject| ["Available", "Pending"].contains(&string_at(volume, "status.phase"));
     read_all(caches, Volume::kind(), |volume| is_unbound(volume).then(|| read(volume)).flatten())
 }
 

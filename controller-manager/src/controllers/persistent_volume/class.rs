@@ -84,8 +84,8 @@ pub fn has_class(claim: &PersistentVolumeClaim) -> bool {
 
 /// Returns the name of the default StorageClass. If several classes are marked as default, the newest wins.
 pub fn default_class<'a>(classes: impl Iterator<Item = &'a SchemaDefinedObject>) -> Option<String> {
-    let age = |class: &&SchemaDefinedObject| {
+    let creation_order = |class: &&SchemaDefinedObject| {
         (class.metadata.creation_timestamp.seconds, Reverse(class.metadata.name.clone()))
     };
-    classes.filter(|class| class.is_default_class()).max_by_key(age).map(|class| class.metadata.name.clone())
+    classes.filter(|class| class.is_default_class()).max_by_key(creation_order).map(|class| class.metadata.name.clone())
 }

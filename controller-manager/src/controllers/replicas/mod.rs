@@ -89,7 +89,7 @@ pub struct Observed {
     pub ready_for: HashMap<String, Duration>,
     /// The number of active pods on each node, by node name. Counts the pods of all ReplicaSets that belong to the same
     /// Deployment as this owner.
-    pub related_on_node: HashMap<String, usize>,
+    pub sibling_pods_per_node: HashMap<String, usize>,
     /// The error of the previous reconciliation, if it failed.
     pub failure: Option<String>,
     /// Returns a copy of the object with this status.
@@ -294,7 +294,7 @@ where
     let mut pods = caches.pods.controlled_by(&owner.meta.uid);
     let orphans = caches.pods.controlled_by("");
     pods.extend(orphans.into_iter().filter(|pod| pod.metadata.namespace == owner.meta.namespace));
-    let mut related_on_node = HashMap::new();
+    let mut sibling_pods_per_node = HashMap::new();
     // The number of pods per node is used only to choose which pods to delete, so count them only if there are too many
     // pods.
     let surplus = pods.len() > usize::try_from(owner.replicas).unwrap_or(0);
@@ -303,12 +303,12 @@ where
             for pod in
                 caches.pods.controlled_by(&set.metadata.uid).iter().filter(|pod| squall_api::kinds::is_pod_active(pod))
             {
-                let related = related_on_node.entry(pod.spec.node_name.clone()).or_default();
+                let related = sibling_pods_per_node.entry(pod.spec.node_name.clone()).or_default();
                 *related = usize::saturating_add(*related, 1);
             }
         }
     }
     let with_status = Box::new(move |counts, failure| Object::from(object.with_status(counts, failure)));
     let ready_for = readiness.observe(key, pods.iter().map(AsRef::as_ref));
-    Some(Observed { owner, pods, ready_for, related_on_node, failure: failure.map(str::to_owned), with_status })
+    Some(Observed { owner, pods, ready_for, sibling_pods_per_node, failure: failure.map(str::to_owned), with_status })
 }

@@ -66,7 +66,7 @@ fn create(owner: &Owner, count: usize) -> Vec<Action> {
     pod.metadata.annotations.clone_from(&template.metadata.annotations);
     pod.metadata.finalizers.clone_from(&template.metadata.finalizers);
     pod.metadata.owner_references.push(owner.reference.clone());
-    let action = Action::CreateNamed {
+    let action = Action::CreateWithGeneratedName {
         object: Box::new(pod.into()),
         created: EventRecord {
             object: owner.id.clone(),
@@ -80,7 +80,7 @@ fn create(owner: &Owner, count: usize) -> Vec<Action> {
 
 fn delete(observed: &Observed, mut active: Vec<&Pod>, desired: usize, now: Timestamp) -> Action {
     let excess = active.len().saturating_sub(desired).min(BURST_REPLICAS);
-    ranking::sort(&mut active, &observed.related_on_node, now);
+    ranking::sort(&mut active, &observed.sibling_pods_per_node, now);
     let deletions = active.into_iter().take(excess).map(|pod| Action::delete_pod(&observed.owner.id, pod));
     Action::Concurrent(deletions.collect())
 }
@@ -165,7 +165,7 @@ mod tests {
             owner: set.owner().unwrap(),
             pods,
             ready_for: Default::default(),
-            related_on_node: Default::default(),
+            sibling_pods_per_node: Default::default(),
             failure: failure.map(str::to_owned),
             with_status: Box::new(move |counts, failure| Object::from(changed.with_status(counts, failure))),
         };

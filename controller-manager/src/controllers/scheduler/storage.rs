@@ -66,10 +66,10 @@ impl Claims {
         let exclusive: Vec<&Arc<PersistentVolumeClaim>> =
             self.bound.iter().chain(&self.delayed).filter(is_exclusive).collect();
         let uses = |pod: &&Pod| {
-            let of = |claim: &&Arc<PersistentVolumeClaim>| {
+            let is_used_by_pod = |claim: &&Arc<PersistentVolumeClaim>| {
                 claim.metadata.namespace == pod.metadata.namespace && pods::uses(pod, &claim.metadata.name)
             };
-            exclusive.iter().any(of)
+            exclusive.iter().any(is_used_by_pod)
         };
         !exclusive.is_empty() && node_infos.iter().flat_map(|node_info| &node_info.pods).any(uses)
     }
@@ -183,10 +183,10 @@ impl Storage {
         let mut taken: HashSet<&str> = HashSet::new();
         let mut sources = Vec::new();
         for claim in claims {
-            let selected_nodes =
+            let selected_node =
                 self.selected_nodes.get(&claim.metadata.uid).or_else(|| claim.metadata.annotations.get(SELECTED_NODE));
-            if let Some(selected_nodes) = selected_nodes {
-                if *selected_nodes != node.metadata.name {
+            if let Some(selected_node) = selected_node {
+                if *selected_node != node.metadata.name {
                     return None;
                 }
                 sources.push((claim, VolumeSource::InProgress));

@@ -175,22 +175,19 @@ impl ActionBuilder<'_> {
         EventRecord { object: ObjectId::of(self.set), event_type, reason, message }
     }
 
-    fn failure_prefix(&self, step_action: &Operation, pod: &Pod) -> String {
-        format!(
-            "{} Pod {} in StatefulSet {} failed error: ",
-            step_action.verb, pod.metadata.name, self.set.metadata.name
-        )
+    fn failure_prefix(&self, operation: &Operation, pod: &Pod) -> String {
+        format!("{} Pod {} in StatefulSet {} failed error: ", operation.verb, pod.metadata.name, self.set.metadata.name)
     }
 
     /// Runs a pod's actions in order, and records an event for the result.
-    fn with_events(&self, step_action: &Operation, pod: &Pod, actions: Vec<Action>) -> Action {
+    fn with_events(&self, operation: &Operation, pod: &Pod, actions: Vec<Action>) -> Action {
         let pod_name = &pod.metadata.name;
         let set = &self.set.metadata.name;
-        let done = format!("{} Pod {pod_name} in StatefulSet {set} successful", step_action.verb);
+        let done = format!("{} Pod {pod_name} in StatefulSet {set} successful", operation.verb);
         Action::WithEvent {
             action: Box::new(Action::Sequential(actions)),
-            done: self.event(EventType::Normal, step_action.done, done),
-            failed: Some(self.event(EventType::Warning, step_action.failed, self.failure_prefix(step_action, pod))),
+            done: self.event(EventType::Normal, operation.done, done),
+            failed: Some(self.event(EventType::Warning, operation.failed, self.failure_prefix(operation, pod))),
         }
     }
 }

@@ -3,7 +3,7 @@
 //! Each step must reduce the remaining work. A state without steps must be either complete or waiting for an
 //! unavailable pod. Every update or scaling therefore completes unless, as in Kubernetes, a broken pod blocks it.
 
-use super::order::{DesiredState, Member, State, Step, UpdateStrategy};
+use super::order::{DesiredState, PodState, State, Step, UpdateStrategy};
 
 /// Pod states as `(state, is_terminating)` pairs. `HEALTHY` has only the states without failures.
 const HEALTHY: &[(State, bool)] = &[(State::Pending, false), (State::Available, false)];
@@ -15,18 +15,18 @@ const ALL: &[(State, bool)] = &[
     (State::Terminal, true),
 ];
 
-type Visit<'a> = &'a mut dyn FnMut(&[Member]);
+type Visit<'a> = &'a mut dyn FnMut(&[PodState]);
 
 /// Visits every combination of pods with ordinals in `ordinal..end`. Each pod is either missing or in one of `states`.
 /// An existing pod is either old or updated.
-fn for_each_state(ordinal: i32, end: i32, states: &[(State, bool)], pods: &mut Vec<Member>, visit: Visit<'_>) {
+fn for_each_state(ordinal: i32, end: i32, states: &[(State, bool)], pods: &mut Vec<PodState>, visit: Visit<'_>) {
     if ordinal == end {
         return visit(pods);
     }
     for_each_state(ordinal + 1, end, states, pods, visit);
     for (state, is_terminating) in states {
         for is_updated in [false, true] {
-            pods.push(Member { ordinal, state: *state, is_terminating: *is_terminating, is_updated });
+            pods.push(PodState { ordinal, state: *state, is_terminating: *is_terminating, is_updated });
             for_each_state(ordinal + 1, end, states, pods, visit);
             pods.pop();
         }
@@ -40,26 +40,26 @@ struct Case {
     max_unavailable: Option<i32>,
 }
 
-fn is_available(pod: &Member) -> bool {
+fn is_available(pod: &PodState) -> bool {
     pod.state == State::Available && !pod.is_terminating
 }
 
-fn find(pods: &[Member], ordinal: i32) -> Option<&Member> {
+fn find(pods: &[PodState], ordinal: i32) -> Option<&PodState> {
     pods.iter().find(|pod| pod.ordinal == ordinal)
 }
 
-fn are_available(pods: &[Member], mut ordinals: std::ops::Range<i32>) -> bool {
+fn are_available(pods: &[PodState], mut ordinals: std::ops::Range<i32>) -> bool {
     ordinals.all(|ordinal| find(pods, ordinal).is_some_and(is_available))
 }
 
 impl Case {
     /// Returns the number of desired pods that are available.
-    fn available(&self, pods: &[Member]) -> usize {
+    fn available(&self, pods: &[PodState]) -> usize {
         pods.iter().filter(|pod| self.desired.includes(pod.ordinal) && is_available(pod)).count()
     }
 
     /// Returns the remaining work for an ordinal, as a number that each step reduces.
-    fn remaining_work(&self, pods: &[Member], ordinal: i32) -> i32 {
+    fn remaining_work(&self, pods: &[PodState], ordinal: i32) -> i32 {
         let is_desired = self.desired.includes(ordinal);
         match find(pods, ordinal) {
             None => 2 * i32::from(is_desired),
@@ -70,19 +70,19 @@ impl Case {
     }
 
     /// Returns the pods after the pod with this ordinal is created or deleted.
-    fn after(&self, pods: &[Member], ordinal: i32) -> Vec<Member> {
+    fn after(&self, pods: &[PodState], ordinal: i32) -> Vec<PodState> {
         let mut pods = pods.to_vec();
         if let Some(pod) = pods.iter_mut().find(|pod| pod.ordinal == ordinal) {
             pod.is_terminating = true;
         } else {
             let is_updated = !self.desired.is_current(ordinal);
-            pods.push(Member { ordinal, state: State::Pending, is_terminating: false, is_updated });
+            pods.push(PodState { ordinal, state: State::Pending, is_terminating: false, is_updated });
         }
         pods
     }
 
     /// Returns whether the ordering rules allow acting on this ordinal.
-    fn is_next(&self, pods: &[Member], ordinal: i32) -> bool {
+    fn is_next(&self, pods: &[PodState], ordinal: i32) -> bool {
         let desired = &self.desired;
         let is_parallel = self.desired.is_parallel;
         let is_complete = is_parallel || are_available(pods, 0..desired.replicas);
@@ -91,7 +91,7 @@ impl Case {
                 is_parallel || (is_complete && pods.iter().all(|pod| pod.ordinal <= ordinal))
             }
             Some(pod) if pod.state != State::Terminal => {
-                let is_later = |pod: &Member| pod.ordinal > ordinal && desired.includes(pod.ordinal);
+                let is_later = |pod: &PodState| pod.ordinal > ordinal && desired.includes(pod.ordinal);
                 let is_last = pods.iter().all(|pod| pod.is_updated || !is_later(pod));
                 let has_surplus = pods.iter().any(|pod| !desired.includes(pod.ordinal));
                 let is_due = ordinal >= self.partition && (self.max_unavailable.is_some() || is_last);
@@ -101,7 +101,7 @@ impl Case {
         }
     }
 
-    fn check(&self, pods: &[Member]) {
+    fn check(&self, pods: &[PodState]) {
         let context = || format!("{:?}: {pods:?}", self.desired);
         let steps = changes(&self.desired, pods);
         let mut now = pods.to_vec();
@@ -140,7 +140,7 @@ impl Case {
 }
 
 /// Returns the next creations and deletions.
-fn changes(desired: &DesiredState, pods: &[Member]) -> Vec<Step> {
+fn changes(desired: &DesiredState, pods: &[PodState]) -> Vec<Step> {
     let steps = desired.steps(pods).into_iter().flatten();
     steps.filter(|step| matches!(step, Step::Create(_) | Step::Delete(_))).collect()
 }
@@ -154,7 +154,8 @@ fn check_all(end: i32, states: &[(State, bool)]) -> usize {
                 [(false, None), (true, None), (false, Some(2)), (true, Some(1)), (true, Some(3))]
             {
                 let update = UpdateStrategy::Rolling { partition, max_unavailable };
-                let desired = DesiredState { start: 0, replicas, current: partition, is_parallel, update };
+                let desired =
+                    DesiredState { start: 0, replicas, old_revision_replicas: partition, is_parallel, update };
                 let case = Case { desired, partition, max_unavailable };
                 for_each_state(0, end, states, &mut Vec::new(), &mut |pods| {
                     count += 1;
@@ -181,7 +182,13 @@ fn terminal_and_terminating_pods_keep_order() {
 #[test]
 fn on_delete_strategy_deletes_no_pods() {
     for is_parallel in [false, true] {
-        let desired = DesiredState { start: 0, replicas: 3, current: 0, is_parallel, update: UpdateStrategy::OnDelete };
+        let desired = DesiredState {
+            start: 0,
+            replicas: 3,
+            old_revision_replicas: 0,
+            is_parallel,
+            update: UpdateStrategy::OnDelete,
+        };
         for_each_state(0, 3, HEALTHY, &mut Vec::new(), &mut |pods| {
             assert!(!changes(&desired, pods).iter().any(|step| matches!(step, Step::Delete(_))), "{pods:?}");
         });
@@ -194,19 +201,19 @@ const NO_STEPS: [Step; 0] = [];
 /// is in upper case if the pod is available.
 fn next(desired: &DesiredState, pods: &str) -> Vec<Step> {
     let state = |is_available: bool| if is_available { State::Available } else { State::Unavailable };
-    let member = |(ordinal, letter): (i32, char)| Member {
+    let member = |(ordinal, letter): (i32, char)| PodState {
         ordinal,
         state: state(letter.is_uppercase()),
         is_terminating: false,
         is_updated: letter.eq_ignore_ascii_case(&'n'),
     };
-    let pods: Vec<Member> = (0..).zip(pods.chars()).map(member).collect();
+    let pods: Vec<PodState> = (0..).zip(pods.chars()).map(member).collect();
     changes(desired, &pods)
 }
 
 fn rolling(replicas: i32, is_parallel: bool, max_unavailable: Option<i32>) -> DesiredState {
     let update = UpdateStrategy::Rolling { partition: 0, max_unavailable };
-    DesiredState { start: 0, replicas, current: 0, is_parallel, update }
+    DesiredState { start: 0, replicas, old_revision_replicas: 0, is_parallel, update }
 }
 
 /// Kubernetes issue 67250: after an update breaks the last pod, neither a rollback nor a fixed template replaces that

@@ -17,7 +17,7 @@ const MAX_BATCH_SIZE: usize = 500;
 
 /// The properties of a pod that affect ordering.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Member {
+pub struct PodState {
     pub ordinal: i32,
     pub state: State,
     /// Whether the pod is being deleted.
@@ -39,7 +39,7 @@ pub enum State {
     Terminal,
 }
 
-impl Member {
+impl PodState {
     fn is_available(&self) -> bool {
         self.state == State::Available && !self.is_terminating
     }
@@ -59,7 +59,7 @@ pub struct DesiredState {
     pub replicas: i32,
     /// The number of pods, counted from the lowest ordinal, that are created from the current (old) revision instead of
     /// the update revision.
-    pub current: i32,
+    pub old_revision_replicas: i32,
     /// Whether the pod management policy is `Parallel`, so that creations and removals do not wait for other pods.
     pub is_parallel: bool,
     pub update: UpdateStrategy,
@@ -96,7 +96,7 @@ pub enum Step {
 
 impl DesiredState {
     /// Returns the desired state of a StatefulSet. `current` is the number of its pods that use the current revision.
-    pub fn of(set: &StatefulSet, current: i32) -> Self {
+    pub fn of(set: &StatefulSet, old_revision_replicas: i32) -> Self {
         let spec = &set.spec;
         let replicas = spec.replicas.unwrap_or(1);
         let rolling = spec.update_strategy.rolling_update.as_ref();
@@ -104,17 +104,17 @@ impl DesiredState {
         let resolve =
             |amount: &IntOrString| Limits::resolve(replicas, &IntOrString::int(0), amount).max_unavailable.max(1);
         let max_unavailable = rolling.and_then(|rolling| rolling.max_unavailable.as_ref()).map(resolve);
-        let (current, update) = match spec.update_strategy.r#type.as_str() {
+        let (old_revision_replicas, update) = match spec.update_strategy.r#type.as_str() {
             "OnDelete" => (0, UpdateStrategy::OnDelete),
             // As in Kubernetes, without `rollingUpdate` settings, a pod that is lost during an update is recreated at
             // its old revision.
-            _ if rolling.is_none() => (current, UpdateStrategy::Rolling { partition, max_unavailable }),
+            _ if rolling.is_none() => (old_revision_replicas, UpdateStrategy::Rolling { partition, max_unavailable }),
             _ => (partition, UpdateStrategy::Rolling { partition, max_unavailable }),
         };
         Self {
             start: spec.ordinals.as_ref().map_or(0, |ordinals| ordinals.start),
             replicas,
-            current,
+            old_revision_replicas,
             is_parallel: spec.pod_management_policy == "Parallel",
             update,
         }
@@ -134,17 +134,17 @@ impl DesiredState {
 
     /// Returns whether the pod with this ordinal is created from the current revision instead of the update revision.
     pub fn is_current(&self, ordinal: i32) -> bool {
-        ordinal.saturating_sub(self.start) < self.current
+        ordinal.saturating_sub(self.start) < self.old_revision_replicas
     }
 
     /// Returns the next steps for `pods`, which must be sorted by ordinal. Each batch of steps starts after the
     /// previous batch.
-    pub fn steps(&self, pods: &[Member]) -> Vec<Vec<Step>> {
-        let (desired_pods, surplus): (Vec<Member>, Vec<Member>) =
+    pub fn steps(&self, pods: &[PodState]) -> Vec<Vec<Step>> {
+        let (desired_pods, surplus): (Vec<PodState>, Vec<PodState>) =
             pods.iter().copied().partition(|pod| self.includes(pod.ordinal));
         let mut steps = vec![self.ensure_pods(&desired_pods)];
         let is_complete = usize::try_from(self.replicas).is_ok_and(|replicas| desired_pods.len() == replicas);
-        if self.is_parallel || (is_complete && desired_pods.iter().all(Member::is_available)) {
+        if self.is_parallel || (is_complete && desired_pods.iter().all(PodState::is_available)) {
             steps.push(surplus.iter().rev().map(|pod| Step::UpdateClaimOwners(pod.ordinal)).collect());
             steps.push(self.remove(&surplus));
             if self.is_parallel || surplus.is_empty() {
@@ -155,15 +155,15 @@ impl DesiredState {
     }
 
     /// Creates missing pods, and deletes terminal pods.
-    fn ensure_pods(&self, desired_pods: &[Member]) -> Vec<Step> {
+    fn ensure_pods(&self, desired_pods: &[PodState]) -> Vec<Step> {
         let mut steps = Vec::new();
         let mut pods = desired_pods.iter().peekable();
         for ordinal in self.ordinals(desired_pods.len()) {
             let pod = pods.next_if(|pod| pod.ordinal == ordinal);
-            let is_available = pod.is_some_and(Member::is_available);
+            let is_available = pod.is_some_and(PodState::is_available);
             match pod {
                 None => steps.push(Step::Create(ordinal)),
-                Some(Member { state: State::Terminal, is_terminating, .. }) => {
+                Some(PodState { state: State::Terminal, is_terminating, .. }) => {
                     steps.extend((!is_terminating).then_some(Step::Delete(ordinal)));
                 }
                 Some(pod) => {
@@ -180,16 +180,16 @@ impl DesiredState {
 
     /// Deletes surplus pods. With `OrderedReady`, deletes only the pod with the highest ordinal. As in Kubernetes, if
     /// that pod is unavailable, it is not deleted while a surplus pod with a lower ordinal is also unavailable.
-    fn remove(&self, surplus: &[Member]) -> Vec<Step> {
+    fn remove(&self, surplus: &[PodState]) -> Vec<Step> {
         let first_unavailable = surplus.iter().find(|pod| !pod.is_available());
-        let is_due = |pod: &&Member| pod.is_available() || first_unavailable == Some(*pod);
+        let is_due = |pod: &&PodState| pod.is_available() || first_unavailable == Some(*pod);
         let candidates = surplus.iter().rev().take(if self.is_parallel { surplus.len() } else { 1 });
         let due = candidates.filter(|pod| !pod.is_terminating && (self.is_parallel || is_due(pod)));
         due.map(|pod| Step::Delete(pod.ordinal)).collect()
     }
 
     /// Deletes outdated pods so that they are recreated.
-    fn update(&self, desired_pods: &[Member]) -> Vec<Step> {
+    fn update(&self, desired_pods: &[PodState]) -> Vec<Step> {
         let UpdateStrategy::Rolling { partition, max_unavailable } = self.update else { return Vec::new() };
         let first = self.start.saturating_add(partition);
         let Some(max_unavailable) = max_unavailable else {
@@ -204,7 +204,7 @@ impl DesiredState {
         let outdated = desired_pods.iter().rev().filter(|pod| pod.ordinal >= first && pod.is_outdated());
         // Unavailable pods can be replaced without reducing availability. In Kubernetes issue 137409, they used up
         // `maxUnavailable` and blocked the update.
-        let (available, broken): (Vec<&Member>, Vec<&Member>) = outdated.partition(|pod| pod.is_available());
+        let (available, broken): (Vec<&PodState>, Vec<&PodState>) = outdated.partition(|pod| pod.is_available());
         let count = i32::try_from(desired_pods.iter().filter(|pod| pod.is_available()).count()).unwrap_or(i32::MAX);
         let headroom = max_unavailable.saturating_sub(self.replicas.saturating_sub(count));
         let replaced = available.into_iter().take(usize::try_from(headroom).unwrap_or(0));

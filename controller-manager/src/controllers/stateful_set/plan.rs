@@ -13,7 +13,7 @@ use squall_server::faults::mutants::Mutant;
 use super::Observed;
 use super::actions::{ActionBuilder, PodRevision};
 use super::identity::ordinal_of;
-use super::order::{DesiredState, Member, UpdateStrategy};
+use super::order::{DesiredState, PodState, UpdateStrategy};
 use super::status::{Replica, compute_status};
 use crate::controllers::availability::until_available;
 use crate::controllers::revisions::{self, CurrentRevision, Naming, Snapshot};
@@ -108,7 +108,7 @@ fn reconcile(observed: &Observed, own: &[ControllerRevision], replicas: &[Replic
     if Mutant::NoLimit.is_on() {
         desired.update = UpdateStrategy::Rolling { partition: 0, max_unavailable: Some(desired.replicas) };
     }
-    let members: Vec<Member> = replicas.iter().map(|replica| replica.member(newest_name)).collect();
+    let pod_states: Vec<PodState> = replicas.iter().map(|replica| replica.pod_state(newest_name)).collect();
     let current_template = Some(current).filter(|_| current_name != newest_name).and_then(template_of);
     let builder = ActionBuilder {
         set,
@@ -118,7 +118,7 @@ fn reconcile(observed: &Observed, own: &[ControllerRevision], replicas: &[Replic
         current: PodRevision { name: current_name, template: current_template.as_ref().unwrap_or(&set.spec.template) },
         newest: PodRevision { name: newest_name, template: &set.spec.template },
     };
-    actions.extend(builder.build(&desired.steps(&members)));
+    actions.extend(builder.build(&desired.steps(&pod_states)));
     if Mutant::ForceAway.is_on() {
         let terminating =
             replicas.iter().map(|replica| &replica.pod.metadata).filter(|pod| pod.deletion_timestamp.is_some());

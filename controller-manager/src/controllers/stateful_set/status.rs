@@ -7,7 +7,7 @@ use squall_api::controller_revision::REVISION_LABEL;
 use squall_api::core::v1::Pod;
 use squall_api::kinds::is_pod_ready;
 
-use super::order::{Member, State};
+use super::order::{PodState, State};
 
 /// A pod of the set.
 #[derive(Clone, Copy)]
@@ -33,14 +33,14 @@ impl Replica<'_> {
     }
 
     /// Returns the pod's properties that affect ordering. `newest` is the name of the update revision.
-    pub fn member(&self, newest: &str) -> Member {
+    pub fn pod_state(&self, newest: &str) -> PodState {
         let state = match self.pod.status.phase.as_str() {
             "Failed" | "Succeeded" => State::Terminal,
             "Pending" => State::Pending,
             _ if self.is_running() && self.wait == Some(Duration::ZERO) => State::Available,
             _ => State::Unavailable,
         };
-        Member {
+        PodState {
             ordinal: self.ordinal,
             state,
             is_terminating: self.is_terminating(),

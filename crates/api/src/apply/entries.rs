@@ -70,7 +70,7 @@ impl Owner {
     }
 
     /// Returns whether this entry belongs to `manager`. An `Apply` entry matches regardless of the API version.
-    pub(super) fn is(&self, manager: &Manager<'_>, operation: Operation, api_version: &str) -> bool {
+    pub(super) fn belongs_to(&self, manager: &Manager<'_>, operation: Operation, api_version: &str) -> bool {
         self.entry.manager == manager.name
             && self.entry.operation == operation.as_str()
             && self.entry.subresource == manager.subresource
@@ -106,13 +106,13 @@ pub(super) fn initial_entries(
 ) -> Vec<ManagedFieldsEntry> {
     match requested.as_slice() {
         [one] if subresource.is_empty() && *one == ManagedFieldsEntry::default() => Vec::new(),
-        [_, ..] if subresource.is_empty() && read(&requested).is_some() => requested,
+        [_, ..] if subresource.is_empty() && parse_entries(&requested).is_some() => requested,
         _ => stored.to_vec(),
     }
 }
 
 /// Parses entries. Returns `None` if any entry is invalid.
-pub(super) fn read(entries: &[ManagedFieldsEntry]) -> Option<Vec<Owner>> {
+pub(super) fn parse_entries(entries: &[ManagedFieldsEntry]) -> Option<Vec<Owner>> {
     let owner = |entry: &ManagedFieldsEntry| {
         let is_known = [Operation::Apply, Operation::Update].iter().any(|known| known.as_str() == entry.operation);
         let is_valid = is_known && !entry.api_version.is_empty() && entry.fields_type == FIELDS_TYPE;
@@ -127,7 +127,7 @@ pub(super) fn read(entries: &[ManagedFieldsEntry]) -> Option<Vec<Owner>> {
 
 /// Returns the entries of the owners that have fields. `Apply` entries come before `Update` entries, and each group is
 /// sorted oldest first.
-pub(super) fn write(mut owners: Vec<Owner>) -> Vec<ManagedFieldsEntry> {
+pub(super) fn to_entries(mut owners: Vec<Owner>) -> Vec<ManagedFieldsEntry> {
     owners.retain(|owner| !owner.fields.is_empty());
     owners.sort_by_cached_key(|owner| (owner.entry.operation.clone(), age_key(owner)));
     let entry = |owner: Owner| ManagedFieldsEntry {
@@ -191,7 +191,7 @@ mod tests {
     fn entries_are_sorted_by_operation_then_time() {
         use Operation::{Apply, Update};
         let owners = vec![owner("a", Update, 3), owner("b", Update, 1), owner("d", Apply, 9), owner("c", Apply, 9)];
-        assert_eq!(names(&write(owners)), ["c", "d", "b", "a"]);
+        assert_eq!(names(&to_entries(owners)), ["c", "d", "b", "a"]);
     }
 
     #[test]
@@ -199,7 +199,7 @@ mod tests {
         let mut owners: Vec<Owner> =
             (0..12).map(|number| owner(&format!("m{number:02}"), Operation::Update, number)).collect();
         owners.push(owner("apply", Operation::Apply, 0));
-        let entries = write(cap_updaters(owners));
+        let entries = to_entries(cap_updaters(owners));
         assert_eq!(names(&entries)[..3], ["apply", ANCIENT_CHANGES_MANAGER, "m03"]);
         assert_eq!(entries.len(), MAX_UPDATERS + 1);
         let fields = String::from_utf8(entries[1].fields_v1.clone().unwrap().raw).unwrap();
@@ -208,8 +208,8 @@ mod tests {
 
     #[test]
     fn request_without_valid_entries_keeps_stored_entries() {
-        let stored = write(vec![owner("a", Operation::Apply, 1)]);
-        let other = write(vec![owner("b", Operation::Update, 1)]);
+        let stored = to_entries(vec![owner("a", Operation::Apply, 1)]);
+        let other = to_entries(vec![owner("b", Operation::Update, 1)]);
         let broken = vec![ManagedFieldsEntry { operation: "Edit".to_owned(), ..other[0].clone() }];
         for (requested, subresource, expected) in [
             (vec![], "", &["a"][..]),

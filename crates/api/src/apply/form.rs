@@ -76,7 +76,7 @@ impl<'a> Schema<'a> {
 
 /// The granularity at which a value is owned.
 #[derive(Debug, Clone)]
-pub(super) enum Form<'a> {
+pub(super) enum Granularity<'a> {
     /// The value is owned as a whole.
     Atomic,
     /// An object whose fields are owned separately.
@@ -89,7 +89,7 @@ pub(super) enum Form<'a> {
     Values,
 }
 
-impl<'a> Form<'a> {
+impl<'a> Granularity<'a> {
     /// Returns the form of a field. For a field that is not in the schema, the value determines the form.
     pub(super) fn of(field: FieldSchema<'a>, value: &Value) -> Self {
         match field {

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde_json::{Map, Value};
 
 use super::fields::{FieldSet, PathElement};
-use super::form::{FieldSchema, Form, Schema, element_of, value_of};
+use super::form::{FieldSchema, Granularity, Schema, element_of, value_of};
 use super::order::{self, Item};
 
 /// Merges a configuration into an object. The object's other fields are unchanged.
@@ -22,9 +22,9 @@ pub(super) fn merge(object: &mut Map<String, Value>, config: &Map<String, Value>
 }
 
 fn merge_in(old: &mut Value, new: &Value, field: FieldSchema<'_>) {
-    match (Form::of(field, new), old, new) {
-        (Form::Fields(schema), Value::Object(old), Value::Object(new)) => merge(old, new, schema),
-        (Form::Keys(schema), Value::Object(old), Value::Object(new)) => {
+    match (Granularity::of(field, new), old, new) {
+        (Granularity::Fields(schema), Value::Object(old), Value::Object(new)) => merge(old, new, schema),
+        (Granularity::Keys(schema), Value::Object(old), Value::Object(new)) => {
             for (key, value) in new {
                 match (old.get_mut(key), value) {
                     (Some(Value::Object(old)), Value::Object(value)) if schema.is_some() => merge(old, value, schema),
@@ -34,7 +34,7 @@ fn merge_in(old: &mut Value, new: &Value, field: FieldSchema<'_>) {
                 }
             }
         }
-        (Form::Elements(keys, schema), Value::Array(old), Value::Array(new)) => {
+        (Granularity::Elements(keys, schema), Value::Array(old), Value::Array(new)) => {
             let combine = |old: &Value, new: &Value| match (old, new) {
                 (Value::Object(old), Value::Object(new)) => {
                     let mut both = old.clone();
@@ -45,7 +45,7 @@ fn merge_in(old: &mut Value, new: &Value, field: FieldSchema<'_>) {
             };
             *old = merge_list(old, new, |item| element_of(&keys, schema, item), combine);
         }
-        (Form::Values, Value::Array(old), Value::Array(new)) => {
+        (Granularity::Values, Value::Array(old), Value::Array(new)) => {
             *old = merge_list(old, new, value_of, |_, new| new.clone());
         }
         (_, old, new) => *old = new.clone(),
@@ -94,8 +94,8 @@ pub(super) fn remove(object: &mut Map<String, Value>, removed: &FieldSet, retain
 /// Returns whether a value has only scalar fields, and no non-empty lists or maps. Such a value may consist of defaults
 /// only.
 fn has_only_scalars(value: &Value, field: FieldSchema<'_>) -> bool {
-    match (Form::of(field, value), value) {
-        (Form::Fields(schema), Value::Object(object)) => {
+    match (Granularity::of(field, value), value) {
+        (Granularity::Fields(schema), Value::Object(object)) => {
             object.iter().all(|(name, inner)| has_only_scalars(inner, schema.field(name)))
         }
         (_, Value::Object(entries)) => entries.is_empty(),
@@ -107,12 +107,12 @@ fn has_only_scalars(value: &Value, field: FieldSchema<'_>) -> bool {
 /// Removes fields from a value. Returns whether the value itself must be removed.
 fn remove_in(value: &mut Value, removed: &FieldSet, retained: &FieldSet, field: FieldSchema<'_>) -> bool {
     let empty = FieldSet::default();
-    match (Form::of(field, value), value) {
-        (Form::Fields(schema), Value::Object(object)) => {
+    match (Granularity::of(field, value), value) {
+        (Granularity::Fields(schema), Value::Object(object)) => {
             remove(object, removed, retained, schema);
             removed.member && object.is_empty()
         }
-        (Form::Keys(schema), Value::Object(entries)) => {
+        (Granularity::Keys(schema), Value::Object(entries)) => {
             for (element, set) in &removed.children {
                 let PathElement::Field(key) = element else { continue };
                 if set.member {
@@ -123,7 +123,7 @@ fn remove_in(value: &mut Value, removed: &FieldSet, retained: &FieldSet, field: 
             }
             entries.is_empty()
         }
-        (Form::Elements(keys, schema), Value::Array(items)) => {
+        (Granularity::Elements(keys, schema), Value::Array(items)) => {
             let mut seen = BTreeSet::new();
             items.retain_mut(|item| {
                 let element = element_of(&keys, schema, item);
@@ -140,7 +140,7 @@ fn remove_in(value: &mut Value, removed: &FieldSet, retained: &FieldSet, field: 
             });
             items.is_empty()
         }
-        (Form::Values, Value::Array(items)) => {
+        (Granularity::Values, Value::Array(items)) => {
             items.retain(|item| !removed.children.contains_key(&value_of(item)));
             items.is_empty()
         }

@@ -4,7 +4,7 @@ use serde_json::{Map, Value, json};
 use squall_proto::meta::v1::ManagedFieldsEntry;
 
 use super::conflict::{Conflict, OnConflict};
-use super::entries::{Manager, Operation, Owner, cap_updaters, initial_entries, read, write};
+use super::entries::{Manager, Operation, Owner, cap_updaters, initial_entries, parse_entries, to_entries};
 use super::fields::FieldSet;
 use super::form::Schema;
 use super::last_applied::{self, inherited_fields};
@@ -104,22 +104,22 @@ pub fn updated(old: Option<&Object>, new: &mut Object, manager: &Manager<'_>) {
         return;
     }
     let api_version = kind.info().api_version();
-    let mut owners = read(&entries).unwrap_or_default();
+    let mut owners = parse_entries(&entries).unwrap_or_default();
     for owner in &mut owners {
-        let own = owner.is(manager, Operation::Update, &api_version);
+        let own = owner.belongs_to(manager, Operation::Update, &api_version);
         let lost = if own { found.removed.clone() } else { found.removed.clone().union(&found.set) };
         owner.fields = owner.fields.without(&lost);
     }
     if !manager.name.is_empty() && !found.set.is_empty() {
-        if !owners.iter().any(|owner| owner.is(manager, Operation::Update, &api_version)) {
+        if !owners.iter().any(|owner| owner.belongs_to(manager, Operation::Update, &api_version)) {
             owners.push(Owner::new(manager, Operation::Update, api_version.clone()));
         }
-        for owner in owners.iter_mut().filter(|owner| owner.is(manager, Operation::Update, &api_version)) {
+        for owner in owners.iter_mut().filter(|owner| owner.belongs_to(manager, Operation::Update, &api_version)) {
             owner.fields = owner.fields.clone().union(&found.set);
             owner.entry.time = Some(manager.timestamp());
         }
     }
-    new.meta_mut().managed_fields = write(cap_updaters(owners));
+    new.meta_mut().managed_fields = to_entries(cap_updaters(owners));
 }
 
 /// Applies a configuration to an object. Returns the object's JSON with the new `managedFields`, or the conflicts with
@@ -146,9 +146,9 @@ pub fn applied(
     merge(&mut merged, &config, schema);
     let changed = difference(&before, &merged, schema).set;
 
-    let mut owners = read(&live.meta().managed_fields).unwrap_or_default();
+    let mut owners = parse_entries(&live.meta().managed_fields).unwrap_or_default();
     owners.extend(before_first_apply_owner(live, &before, manager));
-    let own = owners.iter().position(|owner| owner.is(manager, Operation::Apply, &api_version));
+    let own = owners.iter().position(|owner| owner.belongs_to(manager, Operation::Apply, &api_version));
     let is_other = |index: usize| Some(index) != own;
     let inherited = inherited_fields(live, &before, manager, schema, strip_server_fields);
     let conflicts = conflicts(&owners, &changed.without(&inherited), is_other);
@@ -174,7 +174,7 @@ pub fn applied(
         owner.entry.time = Some(manager.timestamp());
     }
     owners.push(owner);
-    let mut object = with_managed_fields(live, merged, &write(owners));
+    let mut object = with_managed_fields(live, merged, &to_entries(owners));
     last_applied::update_annotation(&mut object, full_config, manager);
     Ok(object)
 }

@@ -184,7 +184,7 @@ fn manager(name: &str) -> Manager<'_> {
 }
 
 impl<'a> Fixture<'a> {
-    fn of(shape: &'a Shape) -> Self {
+    fn new(shape: &'a Shape) -> Self {
         let live = Object::from_json(shape.kind, json!({"metadata": {"name": "x"}})).unwrap();
         Self { shape, live }
     }
@@ -250,55 +250,55 @@ type Case = (&'static str, fn(&Shape));
 
 const CASES: [Case; 14] = [
     ("an applied field is set and owned", |shape| {
-        let fixture = Fixture::of(shape).apply("one", &shape.one);
+        let fixture = Fixture::new(shape).apply("one", &shape.one);
         assert_eq!((fixture.value(), fixture.owners()), (shape.at(&shape.one), vec!["one"]));
     }),
     ("reapplying changes nothing", |shape| {
-        let fixture = Fixture::of(shape).apply("one", &shape.one);
+        let fixture = Fixture::new(shape).apply("one", &shape.one);
         assert_eq!(fixture.apply("one", &shape.one).live, fixture.live);
     }),
     ("the owner can change the field", |shape| {
-        let fixture = Fixture::of(shape).apply("one", &shape.one).apply("one", &shape.other);
+        let fixture = Fixture::new(shape).apply("one", &shape.one).apply("one", &shape.other);
         assert_eq!((fixture.value(), fixture.owners()), (shape.at(&shape.other), vec!["one"]));
     }),
     ("a field released by its only owner is removed", |shape| {
-        let fixture = Fixture::of(shape).apply("one", &shape.one).apply("one", &json!({}));
+        let fixture = Fixture::new(shape).apply("one", &shape.one).apply("one", &json!({}));
         assert_eq!((fixture.value(), fixture.owners()), (None, vec![]));
     }),
     ("the same value is shared without a conflict", |shape| {
-        let fixture = Fixture::of(shape).apply("one", &shape.one).apply("two", &shape.one);
+        let fixture = Fixture::new(shape).apply("one", &shape.one).apply("two", &shape.one);
         assert_eq!((fixture.value(), fixture.owners()), (shape.at(&shape.one), vec!["one", "two"]));
     }),
     ("a shared field stays when one owner releases it", |shape| {
-        let fixture = Fixture::of(shape).apply("one", &shape.one).apply("two", &shape.one).apply("one", &json!({}));
+        let fixture = Fixture::new(shape).apply("one", &shape.one).apply("two", &shape.one).apply("one", &json!({}));
         assert_eq!((fixture.value(), fixture.owners()), (shape.at(&shape.one), vec!["two"]));
     }),
     ("a field released by all owners is removed", |shape| {
-        let shared = Fixture::of(shape).apply("one", &shape.one).apply("two", &shape.one);
+        let shared = Fixture::new(shape).apply("one", &shape.one).apply("two", &shape.one);
         let fixture = shared.apply("one", &json!({})).apply("two", &json!({}));
         assert_eq!((fixture.value(), fixture.owners()), (None, vec![]));
     }),
     ("another value is a conflict at the field", |shape| {
-        let fixture = Fixture::of(shape).apply("one", &shape.one);
+        let fixture = Fixture::new(shape).apply("one", &shape.one);
         assert_eq!(fixture.conflicts("two", &shape.other), [("\"one\"".to_owned(), shape.path.to_owned())]);
     }),
     ("another value for a shared field conflicts with each owner", |shape| {
-        let fixture = Fixture::of(shape).apply("one", &shape.one).apply("two", &shape.one);
+        let fixture = Fixture::new(shape).apply("one", &shape.one).apply("two", &shape.one);
         let conflicts: Vec<String> =
             fixture.conflicts("three", &shape.other).into_iter().map(|(owner, _)| owner).collect();
         assert_eq!(conflicts, ["\"one\"", "\"two\""]);
     }),
     ("force takes ownership, and the old owner then conflicts", |shape| {
-        let fixture = Fixture::of(shape).apply("one", &shape.one).force("two", &shape.other);
+        let fixture = Fixture::new(shape).apply("one", &shape.one).force("two", &shape.other);
         assert_eq!(fixture.value(), shape.at(&shape.other));
         assert_eq!(fixture.conflicts("one", &shape.one), [("\"two\"".to_owned(), shape.path.to_owned())]);
     }),
     ("a field stays when its former owner releases it", |shape| {
-        let fixture = Fixture::of(shape).apply("one", &shape.one).force("two", &shape.other).apply("one", &json!({}));
+        let fixture = Fixture::new(shape).apply("one", &shape.one).force("two", &shape.other).apply("one", &json!({}));
         assert_eq!(fixture.value(), shape.at(&shape.other));
     }),
     ("an update takes ownership of the fields that it changes", |shape| {
-        let fixture = Fixture::of(shape).apply("one", &shape.one).update("hand", |json| shape.set_other(json));
+        let fixture = Fixture::new(shape).apply("one", &shape.one).update("hand", |json| shape.set_other(json));
         let conflicts = fixture.conflicts("one", &shape.one);
         assert_eq!((conflicts.len(), &conflicts[0].1), (1, &shape.path.to_owned()));
         assert!(conflicts[0].0.starts_with("\"hand\" using "), "{conflicts:?}");
@@ -308,7 +308,7 @@ const CASES: [Case; 14] = [
         assert_eq!(fixture.apply("one", &json!({})).value(), remaining, "the update owns it");
     }),
     ("a field removed by an update has no owner", |shape| {
-        let fixture = Fixture::of(shape).apply("one", &shape.one).update("hand", |json| shape.remove(json));
+        let fixture = Fixture::new(shape).apply("one", &shape.one).update("hand", |json| shape.remove(json));
         assert_eq!(fixture.value(), None);
         assert_eq!(fixture.apply("two", &shape.other).value(), shape.at(&shape.other), "no conflict");
     }),
@@ -344,7 +344,7 @@ fn every_case_holds_for_every_shape() {
 fn set_is_owned_item_by_item() {
     let shape = shape("finalizers", ["/metadata/finalizers", ""], [json!({}), json!({})]);
     let of = |names: &[&str]| json!({"metadata": {"finalizers": names}});
-    let fixture = Fixture::of(&shape).apply("one", &of(&["a", "b"])).apply("two", &of(&["b", "c"]));
+    let fixture = Fixture::new(&shape).apply("one", &of(&["a", "b"])).apply("two", &of(&["b", "c"]));
     assert_eq!(fixture.value(), Some(json!(["a", "b", "c"])));
     assert_eq!(fixture.apply("one", &of(&["b"])).value(), Some(json!(["b", "c"])));
     assert_eq!(fixture.apply("one", &json!({})).value(), Some(json!(["b", "c"])));
@@ -356,7 +356,7 @@ fn set_is_owned_item_by_item() {
 fn list_item_with_fields_of_other_manager_is_kept() {
     let path = ["/spec/template/spec/containers", ""];
     let shape = shape("containers", path, [json!({}), json!({})]);
-    let fixture = Fixture::of(&shape)
+    let fixture = Fixture::new(&shape)
         .apply("one", &in_container(&json!({"image": "i:1"})))
         .apply("two", &in_container(&json!({"command": ["run"]})));
     let parts = |fixture: Fixture<'_>| {

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, HashSet};
 use serde_json::{Map, Value};
 
 use super::fields::{FieldSet, PathElement};
-use super::form::{FieldSchema, Form, Schema, element_of, has_key, value_of};
+use super::form::{FieldSchema, Granularity, Schema, element_of, has_key, value_of};
 use super::order::duplicates;
 use crate::kinds::{Kind, Version};
 
@@ -37,19 +37,19 @@ pub(super) fn fields_of(object: &Map<String, Value>, schema: Schema<'_>) -> Fiel
 
 fn fields_in(value: &Value, field: FieldSchema<'_>) -> FieldSet {
     let mut fields = FieldSet::default();
-    match (Form::of(field, value), value) {
-        (Form::Fields(schema), Value::Object(object)) if !object.is_empty() => return fields_of(object, schema),
-        (Form::Keys(schema), Value::Object(entries)) if !entries.is_empty() => {
+    match (Granularity::of(field, value), value) {
+        (Granularity::Fields(schema), Value::Object(object)) if !object.is_empty() => return fields_of(object, schema),
+        (Granularity::Keys(schema), Value::Object(entries)) if !entries.is_empty() => {
             for (key, value) in entries {
                 fields.put(PathElement::Field(key.clone()), fields_under_key(value, schema));
             }
         }
-        (Form::Elements(keys, schema), Value::Array(items)) => {
+        (Granularity::Elements(keys, schema), Value::Array(items)) => {
             for item in items {
                 fields.put(element_of(&keys, schema, item), fields_of_element(item, schema));
             }
         }
-        (Form::Values, Value::Array(items)) => {
+        (Granularity::Values, Value::Array(items)) => {
             items.iter().for_each(|item| fields.put(value_of(item), FieldSet::leaf()));
         }
         _ => return FieldSet::leaf(),
@@ -82,16 +82,16 @@ fn collect_ambiguities(object: &Map<String, Value>, schema: Schema<'_>, path: &s
     for (name, value) in object {
         let field = schema.field(name);
         let path = format!("{path}.{name}");
-        match (Form::of(field, value), value) {
-            (Form::Fields(schema), Value::Object(object)) => collect_ambiguities(object, schema, &path, found),
-            (Form::Keys(schema), Value::Object(entries)) if schema.is_some() => {
+        match (Granularity::of(field, value), value) {
+            (Granularity::Fields(schema), Value::Object(object)) => collect_ambiguities(object, schema, &path, found),
+            (Granularity::Keys(schema), Value::Object(entries)) if schema.is_some() => {
                 for (key, value) in entries {
                     if let Value::Object(value) = value {
                         collect_ambiguities(value, schema, &format!("{path}.{key}"), found);
                     }
                 }
             }
-            (Form::Elements(keys, schema), Value::Array(items)) => {
+            (Granularity::Elements(keys, schema), Value::Array(items)) => {
                 let problems = items.iter().map(|item| identity_error(&keys, schema, item));
                 let named: Vec<&Value> = identified(items, problems, &path, found).collect();
                 collect_duplicates(named.iter().map(|item| element_of(&keys, schema, item)), &path, found);
@@ -102,7 +102,7 @@ fn collect_ambiguities(object: &Map<String, Value>, schema: Schema<'_>, path: &s
                     }
                 }
             }
-            (Form::Values, Value::Array(items)) => {
+            (Granularity::Values, Value::Array(items)) => {
                 let problems = items.iter().map(|item| item.is_null().then(|| NULL_VALUE.to_owned()));
                 let values = identified(items, problems, &path, found);
                 collect_duplicates(values.map(value_of), &path, found);
@@ -184,9 +184,9 @@ fn difference_in(old: &Value, new: &Value, field: FieldSchema<'_>) -> Difference
     if old == new {
         return Difference::default();
     }
-    match (Form::of(field, new), old, new) {
-        (Form::Fields(schema), Value::Object(old), Value::Object(new)) => difference(old, new, schema),
-        (Form::Keys(schema), Value::Object(old), Value::Object(new)) => {
+    match (Granularity::of(field, new), old, new) {
+        (Granularity::Fields(schema), Value::Object(old), Value::Object(new)) => difference(old, new, schema),
+        (Granularity::Keys(schema), Value::Object(old), Value::Object(new)) => {
             let mut found = Difference::default();
             for (key, value) in new.iter().filter(|(key, value)| old.get(*key) != Some(value)) {
                 found.set.put(PathElement::Field(key.clone()), fields_under_key(value, schema));
@@ -196,10 +196,10 @@ fn difference_in(old: &Value, new: &Value, field: FieldSchema<'_>) -> Difference
             }
             found
         }
-        (Form::Elements(keys, schema), Value::Array(old), Value::Array(new)) => {
+        (Granularity::Elements(keys, schema), Value::Array(old), Value::Array(new)) => {
             list_difference(old, new, &keys, schema)
         }
-        (Form::Values, Value::Array(old), Value::Array(new)) => {
+        (Granularity::Values, Value::Array(old), Value::Array(new)) => {
             let mut found = Difference::default();
             let before: HashSet<&Value> = old.iter().collect();
             let after: HashSet<&Value> = new.iter().collect();

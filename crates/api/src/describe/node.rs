@@ -126,7 +126,7 @@ fn describe_allocated(layout: &mut Layout, node: &Node, pods: &[&Pod]) {
 }
 
 /// Selects the requests or the limits.
-type Side = fn(&ResourceRequirements) -> &BTreeMap<String, Quantity>;
+type ResourceSelector = fn(&ResourceRequirements) -> &BTreeMap<String, Quantity>;
 
 fn requests(resources: &ResourceRequirements) -> &BTreeMap<String, Quantity> {
     &resources.requests
@@ -136,7 +136,7 @@ fn limits(resources: &ResourceRequirements) -> &BTreeMap<String, Quantity> {
     &resources.limits
 }
 
-fn total(pods: &[&Pod], name: &str, side: Side) -> Milli {
+fn total(pods: &[&Pod], name: &str, side: ResourceSelector) -> Milli {
     let containers = pods.iter().flat_map(|pod| &pod.spec.containers);
     let amounts = containers.filter_map(|container| side(&container.resources).get(name)).filter_map(quantity::parse);
     amounts.fold(Milli::default(), Milli::plus)

@@ -49,10 +49,10 @@ impl Error {
     /// The object failed validation, as in `Deployment.apps "kubia" is invalid: spec.selector: Required value`.
     #[must_use]
     pub fn invalid(kind: Kind, name: &str, errors: &Errors) -> Self {
-        Self::invalid_of(kind.info().group, kind.info().kind, name, errors)
+        Self::invalid_in_group(kind.info().group, kind.info().kind, name, errors)
     }
 
-    pub(super) fn invalid_of(group: &str, kind: &str, name: &str, errors: &Errors) -> Self {
+    pub(super) fn invalid_in_group(group: &str, kind: &str, name: &str, errors: &Errors) -> Self {
         let texts: Vec<String> = errors.iter().map(ToString::to_string).collect();
         let text = match texts.as_slice() {
             [one] => one.clone(),

@@ -116,7 +116,7 @@ impl Error {
     /// An invalid request that is not about a stored object, as in `ListOptions.meta.k8s.io "" is invalid: ...`.
     #[must_use]
     pub fn invalid_request(group: &str, kind: &str, errors: &Errors) -> Self {
-        Self::invalid_of(group, kind, "", errors)
+        Self::invalid_in_group(group, kind, "", errors)
     }
 
     /// A watch from a revision that is no longer available.

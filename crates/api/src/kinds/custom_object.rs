@@ -423,7 +423,7 @@ mod tests {
     type Stored<'a> = (&'a str, &'a [&'a str], &'a str, &'a Value);
 
     /// Returns v2, which is the current storage version.
-    fn version_v2(strategy: &str, stored: &[&str]) -> Arc<Version> {
+    fn version_v2(strategy: &str, stored_versions: &[&str]) -> Arc<Version> {
         let version = |name: &str, field: &str| {
             let spec = json!({"type": "object", "properties": {field: {"type": "string"}}});
             json!({"name": name, "served": true, "storage": name == "v2",
@@ -433,7 +433,7 @@ mod tests {
             "scope": "Namespaced", "names": {"plural": "servers", "kind": "Server", "singular": "server"},
             "versions": [version("v1", "host"), version("v2", "address")],
             "conversion": {"strategy": strategy, "webhook": {"conversionReviewVersions": ["v1"]}}},
-            "status": {"storedVersions": stored}});
+            "status": {"storedVersions": stored_versions}});
         let definition: CustomResourceDefinition = serde_json::from_value(definition).unwrap();
         Definition::of(&definition, 7).unwrap().version("v2").unwrap().clone()
     }

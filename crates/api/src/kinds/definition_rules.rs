@@ -156,7 +156,7 @@ fn validate_versions(
         let is_same = |old: &CustomResourceDefinitionVersion| old.name == version.name && old.schema == version.schema;
         let is_unchanged = old.is_some_and(|old| old.versions.iter().any(is_same));
         let accepted = if is_unchanged { Accepted::Before } else { Accepted::No };
-        validate_version(version, accepted, &ErrorPaths::of(spec, index), index == 0, errors);
+        validate_version(version, accepted, &ErrorPaths::for_version(spec, index), index == 0, errors);
     }
     if seen.len() < spec.versions.len() {
         errors.invalid(path, &names_of(spec), "must contain unique version names");
@@ -188,7 +188,7 @@ struct SettingPath {
 }
 
 impl ErrorPaths {
-    fn of(spec: &CustomResourceDefinitionSpec, index: usize) -> Self {
+    fn for_version(spec: &CustomResourceDefinitionSpec, index: usize) -> Self {
         let spec_path = Path::new("spec");
         let version = Path::new("spec").child("versions").index(index);
         let setting_path = |name: &str, shared: &str, is_shared: bool| SettingPath {

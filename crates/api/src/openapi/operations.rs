@@ -164,10 +164,10 @@ pub(super) fn paths_of(info: &'static KindInfo, parts: &[Subresource], object: &
             let what = format!("{}{}", info.kind, capitalized(part.name));
             let version = if part.group == info.group { info.version } else { "v1" };
             let kind = GroupVersionKind { group: part.group, version, kind: part.kind };
-            let (request, response) = contents_of_part(part, action, object, list);
+            let (request, response) = subresource_contents(part, action, object, list);
             Operation { kind, request, response, ..operation(method, verb, &what, action, parameters) }
         };
-        let operations = operations_of_part(part, part_operation);
+        let operations = subresource_operations(part, part_operation);
         paths.push(Path { path: format!("{collection}/{{name}}/{}", part.name), operations });
     }
     paths
@@ -192,7 +192,7 @@ fn contents(action: &str, object: &Content, list: &Content) -> (Content, Content
     }
 }
 
-fn contents_of_part(part: &Subresource, action: &str, object: &Content, list: &Content) -> (Content, Content) {
+fn subresource_contents(part: &Subresource, action: &str, object: &Content, list: &Content) -> (Content, Content) {
     let for_message = |name: &str| contents(action, &Content::Message(name.to_owned()), &Content::Empty);
     match part.name {
         "attach" | "exec" | "log" | "portforward" | "proxy" => (Content::Empty, Content::Text),
@@ -209,7 +209,7 @@ fn contents_of_part(part: &Subresource, action: &str, object: &Content, list: &C
 
 type Parameters = &'static [(&'static str, &'static str)];
 
-fn operations_of_part(
+fn subresource_operations(
     part: &Subresource,
     operation: impl Fn(&'static str, &str, &'static str, Parameters) -> Operation,
 ) -> Vec<Operation> {

@@ -83,7 +83,7 @@ fn merge_field(target: &mut Object, key: String, value: Value, schema: Schema) -
     match (target.get_mut(&key), value) {
         (Some(Value::Object(old)), Value::Object(new)) if !replaces(field) => merge_object(old, new, element(field)),
         (Some(Value::Array(old)), Value::Array(new)) => {
-            let merged = merge_list(std::mem::take(old), new, merging(field), field)?;
+            let merged = merge_list(std::mem::take(old), new, list_merge(field), field)?;
             *old = merged;
             Ok(())
         }
@@ -106,7 +106,7 @@ pub(super) fn element(field: Option<&'static Field>) -> Schema {
     }
 }
 
-pub(super) fn merging(field: Option<&'static Field>) -> ListMerge {
+pub(super) fn list_merge(field: Option<&'static Field>) -> ListMerge {
     match field {
         Some(field) if field.shape == Shape::List && field.patch_strategy.contains(&"merge") => match field.merge_key {
             "" => ListMerge::ByValue,
@@ -141,7 +141,7 @@ fn set_orders(target: &mut Object, patch: &mut Object, schema: Schema) -> Result
             return malformed(format!("{directive} must be a list"));
         };
         let field = schema.and_then(|message| message.field(name));
-        let merging = merging(field);
+        let list_merge = list_merge(field);
         let new = match patch.remove(name) {
             None => None,
             Some(Value::Array(new)) => Some(new),
@@ -150,25 +150,25 @@ fn set_orders(target: &mut Object, patch: &mut Object, schema: Schema) -> Result
                 continue;
             }
         };
-        check_order(new.as_deref().unwrap_or_default(), &order, merging)?;
+        check_order(new.as_deref().unwrap_or_default(), &order, list_merge)?;
         let old = target.get(name).and_then(Value::as_array).cloned();
         let merged = match (old.clone(), new) {
             (None, None) => continue,
             (Some(old), None) => old,
             (None, Some(new)) => clean_list(new),
-            (Some(old), Some(new)) => merge_list(old, new, merging, field)?,
+            (Some(old), Some(new)) => merge_list(old, new, list_merge, field)?,
         };
-        target.insert(name.to_owned(), Value::Array(ordered(merged, &order, &old.unwrap_or_default(), merging)));
+        target.insert(name.to_owned(), Value::Array(ordered(merged, &order, &old.unwrap_or_default(), list_merge)));
     }
     Ok(())
 }
 
 /// Checks that the elements of a list are in the order that the patch specifies.
-fn check_order(list: &[Value], order: &[Value], merging: ListMerge) -> Result<(), Problem> {
+fn check_order(list: &[Value], order: &[Value], list_merge: ListMerge) -> Result<(), Problem> {
     let mut rest = order.iter();
     let kept = list.iter().filter(|item| item.get(PATCH).is_none());
     for item in kept {
-        if !rest.any(|other| same(other, item, merging)) {
+        if !rest.any(|other| same(other, item, list_merge)) {
             return malformed(format!(
                 "The order in patch list:\n{}\n doesn't match $setElementOrder list:\n{}\n",
                 Value::from(list),
@@ -182,16 +182,16 @@ fn check_order(list: &[Value], order: &[Value], merging: ListMerge) -> Result<()
 fn merge_list(
     old: Vec<Value>,
     new: Vec<Value>,
-    merging: ListMerge,
+    list_merge: ListMerge,
     field: Option<&'static Field>,
 ) -> Result<Vec<Value>, Problem> {
-    match merging {
+    match list_merge {
         ListMerge::Replace => Ok(clean_list(new)),
         ListMerge::ByValue => {
             let mut known: HashSet<&Value> = old.iter().collect();
             let added: Vec<Value> = new.iter().filter(|value| known.insert(value)).cloned().collect();
             let merged = old.iter().cloned().chain(added).collect();
-            Ok(ordered(merged, &new, &old, merging))
+            Ok(ordered(merged, &new, &old, list_merge))
         }
         ListMerge::ByKey(key) => merge_objects(old, new, key, field),
     }
@@ -203,7 +203,7 @@ fn merge_objects(
     key: &'static str,
     field: Option<&'static Field>,
 ) -> Result<Vec<Value>, Problem> {
-    let merging = ListMerge::ByKey(key);
+    let list_merge = ListMerge::ByKey(key);
     let mut kept = Vec::new();
     let mut deleted = HashSet::new();
     let mut replaced = false;
@@ -223,11 +223,14 @@ fn merge_objects(
     if replaced {
         return Ok(clean_list(kept));
     }
-    let mut merged: Vec<Value> =
-        old.iter().filter(|item| identity(item, merging).is_none_or(|name| !deleted.contains(name))).cloned().collect();
+    let mut merged: Vec<Value> = old
+        .iter()
+        .filter(|item| identity(item, list_merge).is_none_or(|name| !deleted.contains(name)))
+        .cloned()
+        .collect();
     let mut indexes: HashMap<Value, usize> = HashMap::new();
     for (index, item) in merged.iter().enumerate() {
-        identity(item, merging).map(|name| indexes.entry(name.clone()).or_insert(index));
+        identity(item, list_merge).map(|name| indexes.entry(name.clone()).or_insert(index));
     }
     for item in &kept {
         let Value::Object(patch) = item else {
@@ -244,15 +247,16 @@ fn merge_objects(
             }
         }
     }
-    Ok(ordered(merged, &kept, &old, merging))
+    Ok(ordered(merged, &kept, &old, list_merge))
 }
 
 /// Orders a merged list as Kubernetes does. Elements that are in the patch follow `order`. The other elements keep
 /// their order from `server`, the list before the patch.
-fn ordered(merged: Vec<Value>, order: &[Value], server: &[Value], merging: ListMerge) -> Vec<Value> {
-    let order = indexes(order, merging);
-    let server = indexes(server, merging);
-    let index_of = |positions: &HashMap<&Value, usize>, item: &Value| positions.get(identity(item, merging)?).copied();
+fn ordered(merged: Vec<Value>, order: &[Value], server: &[Value], list_merge: ListMerge) -> Vec<Value> {
+    let order = indexes(order, list_merge);
+    let server = indexes(server, list_merge);
+    let index_of =
+        |positions: &HashMap<&Value, usize>, item: &Value| positions.get(identity(item, list_merge)?).copied();
     let (mut named, mut others): (Vec<Value>, Vec<Value>) =
         merged.into_iter().partition(|item| index_of(&order, item).is_some());
     named.sort_by_key(|item| index_of(&order, item));
@@ -278,24 +282,24 @@ fn ordered(merged: Vec<Value>, order: &[Value], server: &[Value], merging: ListM
 }
 
 /// Returns the value that identifies an element, or `None` if it lacks the merge key.
-fn identity(item: &Value, merging: ListMerge) -> Option<&Value> {
-    match merging {
+fn identity(item: &Value, list_merge: ListMerge) -> Option<&Value> {
+    match list_merge {
         ListMerge::ByKey(key) => item.get(key),
         ListMerge::ByValue | ListMerge::Replace => Some(item),
     }
 }
 
 /// Returns the first index of each element. The map avoids quadratic comparisons on long untrusted lists.
-fn indexes(list: &[Value], merging: ListMerge) -> HashMap<&Value, usize> {
+fn indexes(list: &[Value], list_merge: ListMerge) -> HashMap<&Value, usize> {
     let mut indexes = HashMap::new();
     for (index, item) in list.iter().enumerate() {
-        identity(item, merging).map(|identity| indexes.entry(identity).or_insert(index));
+        identity(item, list_merge).map(|identity| indexes.entry(identity).or_insert(index));
     }
     indexes
 }
 
-fn same(one: &Value, other: &Value, merging: ListMerge) -> bool {
-    identity(one, merging).is_some_and(|identified| identity(other, merging) == Some(identified))
+fn same(one: &Value, other: &Value, list_merge: ListMerge) -> bool {
+    identity(one, list_merge).is_some_and(|identified| identity(other, list_merge) == Some(identified))
 }
 
 fn delete_from(target: &mut Object, list: &str, values: &Value) -> Result<(), Problem> {

@@ -10,7 +10,7 @@ use squall_proto::schema::{Field, Message};
 use crate::kinds::Kind;
 
 use super::strategic::{
-    DELETE_FROM, ListMerge, Object, PATCH, RETAIN_KEYS, SET_ORDER, Schema, element, merging, replaces,
+    DELETE_FROM, ListMerge, Object, PATCH, RETAIN_KEYS, SET_ORDER, Schema, element, list_merge, replaces,
 };
 
 /// Returns the patch to apply to `current`, the live object. `original` is the last applied configuration, and
@@ -83,7 +83,7 @@ struct Lists<'a> {
 /// Adds the patch of a list.
 fn lists(patch: &mut Object, key: &str, lists: Lists<'_>, field: Option<&'static Field>) {
     let Lists { original, modified, current } = lists;
-    match merging(field) {
+    match list_merge(field) {
         ListMerge::ByKey(name) if [original, modified, current].iter().all(|list| are_distinct(list, name)) => {
             by_key(patch, key, lists, name, field);
         }

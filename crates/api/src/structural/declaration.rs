@@ -23,7 +23,7 @@ pub(super) fn declare(schema: &Schema, is_resource: bool) -> Option<Arc<Declarat
         [Type::Boolean] => (Shape::Bool, 0, 4),
         [Type::Integer] => (Shape::Int, 0, 1),
         [Type::Number] => (Shape::Double, 0, 1),
-        [Type::String] => text(schema),
+        [Type::String] => string_declaration(schema),
         [Type::Array] => {
             let element = schema.items.as_deref().and_then(|items| declare(items, items.is_resource))?;
             let capacity = MAX_STRING_BYTES.checked_div(element.least_bytes.saturating_add(1)).unwrap_or(0);
@@ -44,7 +44,7 @@ fn kind(list: &ListType) -> ListKind {
     }
 }
 
-fn text(schema: &Schema) -> (Shape, u64, u64) {
+fn string_declaration(schema: &Schema) -> (Shape, u64, u64) {
     let length = schema.limits.max_length;
     match schema.limits.format.as_str() {
         "byte" => (Shape::Bytes, length.unwrap_or(MAX_STRING_BYTES), 2),
@@ -101,12 +101,12 @@ fn declares_identity_fields(schema: &Schema) -> bool {
 
 /// Adds the fields of a resource that Kubernetes always exposes to rules, regardless of the schema.
 fn add_identity_fields(fields: &mut BTreeMap<Arc<str>, Field>) {
-    let text = Arc::new(Declaration { shape: Shape::String, most: MAX_STRING_BYTES, least_bytes: 2 });
+    let string = Arc::new(Declaration { shape: Shape::String, most: MAX_STRING_BYTES, least_bytes: 2 });
     let mut metadata = BTreeMap::new();
-    add(&mut metadata, "name", text.clone());
-    add(&mut metadata, "generateName", text.clone());
+    add(&mut metadata, "name", string.clone());
+    add(&mut metadata, "generateName", string.clone());
     let metadata = Declaration { shape: Shape::Object(metadata), most: 0, least_bytes: 2 };
     add(fields, "metadata", Arc::new(metadata));
-    add(fields, "apiVersion", text.clone());
-    add(fields, "kind", text);
+    add(fields, "apiVersion", string.clone());
+    add(fields, "kind", string);
 }

@@ -246,12 +246,12 @@ impl Kubeconfig {
         let Some(first) = existing.next().or(paths.first()) else { return Err(missing("file", "")) };
         let mut merged = Self::read(first)?;
         for path in existing {
-            merged.add(Self::read(path)?);
+            merged.merge(Self::read(path)?);
         }
         Ok((first.clone(), merged))
     }
 
-    fn add(&mut self, other: Self) {
+    fn merge(&mut self, other: Self) {
         if self.current_context.is_empty() {
             self.current_context = other.current_context;
         }

@@ -117,7 +117,7 @@ impl Layout {
         let known = std::mem::take(&mut next.hosts);
         for entry in &file.hosts {
             let host = match known.iter().find(|host| host.name == entry.name) {
-                Some(host) => unchanged(host, entry)?,
+                Some(host) => require_unchanged(host, entry)?,
                 None => next.assign(entry, before.is_none()),
             };
             next.hosts.push(host);
@@ -180,7 +180,7 @@ impl Layout {
     }
 }
 
-fn unchanged(host: &Host, entry: &HostEntry) -> anyhow::Result<Host> {
+fn require_unchanged(host: &Host, entry: &HostEntry) -> anyhow::Result<Host> {
     let is_same = host.address == entry.address
         && host.listen == entry.listen.unwrap_or(entry.address)
         && host.apiserver.is_some() == entry.apiserver

@@ -44,16 +44,16 @@ impl Lane {
 
     /// Sets the current condition.
     pub fn set(&self, condition: Condition) {
-        self.condition.send_if_modified(|now| std::mem::replace(now, condition) != condition);
+        self.condition.send_if_modified(|current| std::mem::replace(current, condition) != condition);
     }
 
-    fn now(&self) -> Condition {
+    fn current_condition(&self) -> Condition {
         *self.condition.borrow()
     }
 
     /// Returns whether the direction is open.
     pub fn is_open(&self) -> bool {
-        self.now().passage == Passage::Open
+        self.current_condition().passage == Passage::Open
     }
 
     async fn until(&self, passage: impl Fn(Passage) -> bool) {
@@ -89,7 +89,7 @@ impl Lane {
             if read.read_buf(&mut bytes).await? == 0 {
                 return Ok(());
             }
-            let due = self.due(bytes.len());
+            let due = self.delivery_time(bytes.len());
             if chunks.send(Chunk { due, bytes }).await.is_err() {
                 // The writing side has stopped.
                 return Ok(());
@@ -98,8 +98,8 @@ impl Lane {
     }
 
     /// Returns when bytes that arrive now must be forwarded, or `None` for immediately.
-    fn due(&self, bytes: usize) -> Option<Instant> {
-        let condition = self.now();
+    fn delivery_time(&self, bytes: usize) -> Option<Instant> {
+        let condition = self.current_condition();
         let jitter = condition.jitter.mul_f64(fastrand::f64());
         let delay = condition.delay + jitter;
         (!delay.is_zero()).then(|| {
@@ -122,7 +122,7 @@ impl Lane {
             self.wait_until_open(&self.held, count).await;
             let mut rest = chunk.bytes.as_slice();
             while !rest.is_empty() {
-                let limit = self.now().bytes_per_second;
+                let limit = self.current_condition().bytes_per_second;
                 // Write in small parts, so the throttling ends soon after the limit is lifted.
                 let part =
                     if limit == 0 { rest.len() } else { rest.len().min(usize::try_from(limit / 10 + 1).unwrap_or(1)) };

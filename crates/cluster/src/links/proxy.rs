@@ -65,7 +65,7 @@ impl Counters {
 
     /// Keeps only the counters that this kind of fault can change. Changes to the other counters were caused by other
     /// faults.
-    fn of(self, link: &LinkFault) -> Self {
+    fn caused_by(self, link: &LinkFault) -> Self {
         match link.passage() {
             Passage::Open => Self { delayed: self.delayed, ..Self::default() },
             Passage::Held => Self { held: self.held, waiting: self.waiting, ..Self::default() },
@@ -170,7 +170,7 @@ impl State {
     }
 
     fn receipt(&self, entry: &Entry) -> Receipt {
-        self.counters(entry).since(entry.before).of(&entry.link).receipt()
+        self.counters(entry).since(entry.before).caused_by(&entry.link).receipt()
     }
 
     fn check(&self, link: &LinkFault) -> Result<(), String> {

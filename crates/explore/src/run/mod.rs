@@ -131,9 +131,12 @@ impl Run<'_> {
             let plan = plan.filter(|plan| plan.phase == number);
             match plan {
                 Some(Plan { fault: FaultType::Rival, .. }) => took_effect = self.start_rival().await?,
-                Some(Plan { fault, at, .. }) if let Some(action) = fault.tap_action() => {
+                Some(Plan { fault, fault_point, .. }) if let Some(action) = fault.tap_action() => {
                     self.tap
-                        .activate(FaultRule::new(action, Target { request: at.clone(), ..Target::default() }), before)
+                        .activate(
+                            FaultRule::new(action, Target { request: fault_point.clone(), ..Target::default() }),
+                            before,
+                        )
                         .await;
                 }
                 _ => {}
@@ -328,7 +331,7 @@ impl Run<'_> {
     }
 
     fn start(&mut self) -> anyhow::Result<()> {
-        self.read()?;
+        self.read_updates()?;
         self.instance_start = self.trace.entries.len();
         self.clock.idle = Duration::ZERO;
         self.program.start(&mut self.cluster)

@@ -18,7 +18,7 @@ impl Run<'_> {
     pub(super) async fn settle(&mut self, number: usize, time: Duration) -> anyhow::Result<Option<Violation>> {
         let Project { settle_time, idle_timeout, .. } = *self.project;
         let time = if self.baseline.is_some() { time } else { settle_time.saturating_mul(3) / 2 };
-        let hot = |run: &Self| {
+        let loop_violation = |run: &Self| {
             rules::looping(&run.trace.entries, Instant::now(), settle_time).filter(|_| time > SHORT_SETTLE_TIME)
         };
         // Cache the comparison, so that each state is compared only once.
@@ -28,7 +28,7 @@ impl Run<'_> {
             if is_still && compared.0 != run.trace.changes.len() {
                 compared = (run.trace.changes.len(), run.matches_baseline(number));
             }
-            is_still && compared.1 && hot(run).is_none()
+            is_still && compared.1 && loop_violation(run).is_none()
         };
         let limit = idle_timeout.saturating_mul(MAX_PHASE_IDLE_TIMEOUTS);
         let immediate = self.poll_until(limit, |run| is_settled(run) || run.clock.idle >= idle_timeout).await?;
@@ -48,7 +48,7 @@ impl Run<'_> {
         let other = absent.or(hanging).map(|text| Violation::new("same-end", &text, text.clone()));
         let rejected = rules::repeated_rejection(&self.trace.entries, Instant::now(), idle_timeout);
         Ok(rejected
-            .or_else(|| hot(self))
+            .or_else(|| loop_violation(self))
             .or_else(|| rules::same_end(&self.differences(number), idle_timeout))
             .or(other))
     }
@@ -112,7 +112,7 @@ impl Run<'_> {
 
     /// Processes new changes and requests, performs due kills and restarts, and checks for immediate violations.
     async fn poll(&mut self) -> anyhow::Result<Option<Violation>> {
-        let has_changes = self.read()?;
+        let has_changes = self.read_updates()?;
         if let Some(pending_write) = self.tap.poll(0).await {
             self.program.mark();
             self.kill().await?;
@@ -132,12 +132,12 @@ impl Run<'_> {
     }
 
     /// Reads the new object changes and intercepted requests. Returns whether any object changed.
-    pub(super) fn read(&mut self) -> anyhow::Result<bool> {
-        let read = self.objects.read();
-        if let Some(failure) = &read.failure {
+    pub(super) fn read_updates(&mut self) -> anyhow::Result<bool> {
+        let object_log = self.objects.read();
+        if let Some(failure) = &object_log.failure {
             bail!("{failure}");
         }
-        let changes = read.changes.get(self.trace.changes.len()..).unwrap_or_default();
+        let changes = object_log.changes.get(self.trace.changes.len()..).unwrap_or_default();
         let entries = self.tap.take_entries();
         // Node heartbeats do not count as changes.
         let has_changes = changes.iter().any(|change| change.kind != Kind::Node || change.user == self.trace.user);

@@ -42,7 +42,7 @@ pub async fn record_baseline(project: &Project, options: &Options) -> anyhow::Re
         }
         traces.push(trace);
     }
-    Ok(Ok(Baseline::of(traces, project)))
+    Ok(Ok(Baseline::from_traces(traces, project)))
 }
 
 /// Runs a plan until its fault takes effect, at most [`MAX_ATTEMPTS`] times.

@@ -44,11 +44,11 @@ pub async fn run(
     let phase_sender = views.clone();
     let observer = Observer {
         note: Box::new(move |note| {
-            if let Some(phase) = Phase::of(note) {
+            if let Some(phase) = Phase::started_by(note) {
                 phase_sender.send_modify(|view| view.phase = phase);
             }
         }),
         view: Some(Box::new(move |runner| views.send_modify(|view| view.runner = runner))),
     };
-    Ok(Summary::of(&runner::run(&scenario, &options, observer).await?))
+    Ok(Summary::from_record(&runner::run(&scenario, &options, observer).await?))
 }

@@ -26,7 +26,7 @@ pub enum Phase {
 impl Phase {
     /// Returns the phase that `note` starts, if any.
     #[must_use]
-    pub fn of(note: &Note) -> Option<Self> {
+    pub fn started_by(note: &Note) -> Option<Self> {
         match &note.kind {
             NoteKind::CommandStarted { args } => match args.first()?.as_str() {
                 "create" => Some(Self::Deploying),
@@ -71,7 +71,7 @@ mod tests {
             _ => None,
         });
         let notes = kinds.map(|kind| Note { at: Duration::ZERO, arm: String::new(), text: String::new(), kind });
-        let phases: Vec<Phase> = notes.filter_map(|note| Phase::of(&note)).collect();
+        let phases: Vec<Phase> = notes.filter_map(|note| Phase::started_by(&note)).collect();
         // The faults are scheduled before the command that triggers them.
         assert_eq!(phases, [Phase::Deploying, Phase::Leaderless, Phase::RollingOut, Phase::Rejoining]);
         let faults: Vec<&str> = scenario.faults().map(|(_, fault)| fault.name.as_str()).collect();

@@ -62,14 +62,14 @@ pub struct Summary {
 impl Summary {
     /// Summarizes the record of a demo run.
     #[must_use]
-    pub fn of(record: &Record) -> Self {
+    pub fn from_record(record: &Record) -> Self {
         let leaderships = [(RAFT_LEADER_FAULT, LeaderRole::Raft), (CONTROLLER_LEADER_FAULT, LeaderRole::Controllers)];
         let takeovers =
             leaderships.map(|(fault, leadership)| takeover(&record.faults, &record.lanes, fault, leadership));
         let verdict = &record.verdict;
         let failed = verdict.reasons.iter().filter(|reason| reason.outcome != Outcome::Pass);
         let missing_takeovers = takeovers.iter().filter_map(|takeover| takeover.as_ref().err().cloned());
-        let (from, to) = rollout(record);
+        let (from, to) = rollout_period(record);
         let Requests { succeeded, failed: failed_requests, slowest_ms, .. } =
             record.arms.first().map(|arm| arm.requests.clone()).unwrap_or_default();
         Self {
@@ -91,8 +91,8 @@ impl Summary {
 
 /// Returns the start and end of the rollout to v2. The rollout starts with the step that sets the image, and ends with
 /// the next step, which waits for it.
-fn rollout(record: &Record) -> (Duration, Duration) {
-    let Some(command) = record.notes.iter().find(|note| Phase::of(note) == Some(Phase::RollingOut)) else {
+fn rollout_period(record: &Record) -> (Duration, Duration) {
+    let Some(command) = record.notes.iter().find(|note| Phase::started_by(note) == Some(Phase::RollingOut)) else {
         return (Duration::ZERO, Duration::ZERO);
     };
     let mut steps = record.arms.iter().flat_map(|arm| &arm.steps).skip_while(|step| step.to < command.at);

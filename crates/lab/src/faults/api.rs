@@ -148,10 +148,11 @@ impl ApiFault {
         let delay = (!self.delay.is_zero()).then_some(Action::Delay(self.delay));
         let crash = self.crash.map(Action::Crash);
         let lose = self.lose_answer.then_some(Action::LoseResponse);
-        let answer = self.answer.map(Action::Error);
+        let error_response = self.answer.map(Action::Error);
         let lag = self.lag.map(Action::Lag);
         let older = self.older.map(Action::StaleList);
-        let actions: Vec<Action> = [crash, lose, answer, delay, watch, lag, older].into_iter().flatten().collect();
+        let actions: Vec<Action> =
+            [crash, lose, error_response, delay, watch, lag, older].into_iter().flatten().collect();
         let is_event = self.request.as_ref().map(|request| request.method == tap::EVENT);
         let problem = match actions[..] {
             _ if self.of.is_none() && [&self.user, &self.group, &self.agent].iter().all(|word| word.is_empty()) => {
@@ -232,15 +233,15 @@ impl ApiFault {
         let rule =
             FaultRule::new(action, tap::Target { verb, kind, namespace, name, group: String::new(), write, request });
         let needs_revision = rule.needs_revision();
-        let at = if needs_revision { revision(context).await } else { 0 };
+        let start_revision = if needs_revision { highest_revision(context).await } else { 0 };
         let tap = Tap::open(&*context.cluster.lock().await, &client_filter).await?;
-        tap.activate(rule, at).await;
-        Ok(ActiveApiFault { tap, of: self.of.clone(), needs_revision, error: None })
+        tap.activate(rule, start_revision).await;
+        Ok(ActiveApiFault { tap, client: self.of.clone(), needs_revision, error: None })
     }
 }
 
 /// Returns the highest revision among the apiservers.
-async fn revision(context: &FaultContext<'_>) -> u64 {
+async fn highest_revision(context: &FaultContext<'_>) -> u64 {
     let client = context.client.with_deadline(REVISION_TIMEOUT);
     let endpoints = context.client.endpoints();
     let responses = join_all(endpoints.iter().map(|endpoint| client.member_status(endpoint))).await;
@@ -250,7 +251,7 @@ async fn revision(context: &FaultContext<'_>) -> u64 {
 /// An active API fault.
 pub struct ActiveApiFault {
     tap: Tap,
-    of: Option<Target>,
+    client: Option<Target>,
     needs_revision: bool,
     /// The error from killing or restarting the client, if any.
     error: Option<String>,
@@ -259,13 +260,13 @@ pub struct ActiveApiFault {
 impl ActiveApiFault {
     /// Returns the client's name if the client is a cluster member or a background command.
     pub(super) fn victims(&self) -> Vec<String> {
-        self.of.iter().map(Target::to_string).collect()
+        self.client.iter().map(Target::to_string).collect()
     }
 
     /// Polls the tap. If the client has reached the write at which it should crash, kills and restarts the client.
     pub(super) async fn poll(&mut self, context: &FaultContext<'_>) {
-        let revision = if self.needs_revision { revision(context).await } else { 0 };
-        let (Some(pending_write), Some(victim)) = (self.tap.poll(revision).await, self.of.clone()) else { return };
+        let revision = if self.needs_revision { highest_revision(context).await } else { 0 };
+        let (Some(pending_write), Some(victim)) = (self.tap.poll(revision).await, self.client.clone()) else { return };
         let killed = Box::pin(Fault::Kill(Kill::from(victim)).inject("", context)).await;
         self.tap.drop_response(pending_write).await;
         self.error = match async { Box::pin(killed?.heal(context)).await }.await {
@@ -309,7 +310,8 @@ impl Display for ApiFault {
             Ok(Action::StaleList(_) | Action::Rewind(_)) => write!(f, "{client} gets stale lists")?,
             Err(_) => write!(f, "the requests of {client} are disrupted")?,
         }
-        let position = self.request.as_ref().map(Position::to_string).or(self.write.map(|it| format!("write {it}")));
+        let position =
+            self.request.as_ref().map(Position::to_string).or(self.write.map(|number| format!("write {number}")));
         let filters = [&self.verb, &self.kind, &self.namespace, &self.object].into_iter().chain(&position);
         let filters: Vec<&str> = filters.map(String::as_str).filter(|word| !word.is_empty()).collect();
         if filters.is_empty() { Ok(()) } else { write!(f, " ({})", filters.join(" ")) }

@@ -70,7 +70,7 @@ impl FaultKind for Clock {
 
     fn injector(&self) -> Injector<'_> {
         let what = What::Clock(ClockFault { skew_ms: self.skew.0 });
-        Injector::InProcess(InProcessFault { of: &self.of, what, unit: UNIT, survival: Survival::Expected })
+        Injector::InProcess(InProcessFault { victim: &self.of, what, unit: UNIT, survival: Survival::MustSurvive })
     }
 
     fn generate(random: &mut Rng) -> Self {

@@ -23,12 +23,12 @@ const POLL_INTERVAL: Duration = Duration::from_millis(10);
 /// The background commands of an arm. Dropping this value kills them.
 #[derive(Default)]
 pub struct Commands {
-    running: Mutex<BTreeMap<String, Running>>,
+    running: Mutex<BTreeMap<String, TrackedCommand>>,
     /// The client slot of each command that does not share the slot of the arm.
     slots: BTreeMap<String, usize>,
 }
 
-struct Running {
+struct TrackedCommand {
     process: ClientProcess,
     /// How to restart the process after a fault kills it. Only programs started by a `run` step are restarted, so this
     /// is `None` for other commands.
@@ -48,7 +48,7 @@ struct ExitStatus {
     text: String,
 }
 
-impl Running {
+impl TrackedCommand {
     /// Returns whether the process is running or will be restarted.
     fn is_alive(&self) -> bool {
         self.process.state() != ProcessState::Stopped || self.ended_by_fault && self.restart_command.is_some()
@@ -93,13 +93,13 @@ impl Commands {
         self.slots.values().copied()
     }
 
-    fn running(&self) -> MutexGuard<'_, BTreeMap<String, Running>> {
+    fn running(&self) -> MutexGuard<'_, BTreeMap<String, TrackedCommand>> {
         self.running.lock()
     }
 
     /// Adds a command, and kills any previous command with the same name.
     pub fn add(&self, name: &str, process: ClientProcess, restart_command: Option<ClientCommand>) {
-        let new = Running { process, restart_command, ended_by_fault: false, exit_status: None };
+        let new = TrackedCommand { process, restart_command, ended_by_fault: false, exit_status: None };
         self.running().insert(name.to_owned(), new);
     }
 
@@ -108,9 +108,10 @@ impl Commands {
         let running = self.running();
         let command = running.get(name)?.restart_command.as_ref()?;
         Some(match &command.account {
-            Some(it) => {
-                Askers { user: format!("system:serviceaccount:{}:{}", it.namespace, it.name), ..Askers::default() }
-            }
+            Some(account) => Askers {
+                user: format!("system:serviceaccount:{}:{}", account.namespace, account.name),
+                ..Askers::default()
+            },
             None => Askers { group: command.group(), ..Askers::default() },
         })
     }
@@ -145,7 +146,7 @@ impl Commands {
 
     /// Sends a signal that ends a command, and records that a fault ended it. Both happen under one lock, so the exit
     /// is never mistaken for a crash.
-    fn stop(&self, name: &str, send: fn(&ClientProcess) -> anyhow::Result<()>) -> anyhow::Result<()> {
+    fn end_by_fault(&self, name: &str, send: fn(&ClientProcess) -> anyhow::Result<()>) -> anyhow::Result<()> {
         self.signal_and_update(name, send, |command| command.ended_by_fault = true)
     }
 
@@ -153,7 +154,7 @@ impl Commands {
         &self,
         name: &str,
         send: fn(&ClientProcess) -> anyhow::Result<()>,
-        update: fn(&mut Running),
+        update: fn(&mut TrackedCommand),
     ) -> anyhow::Result<()> {
         let mut running = self.running();
         let found = running.get_mut(name).with_context(|| format!("no command was started as {name}"))?;
@@ -164,12 +165,12 @@ impl Commands {
 
     /// Sends SIGKILL to a command.
     pub fn kill(&self, name: &str) -> anyhow::Result<()> {
-        self.stop(name, ClientProcess::kill)
+        self.end_by_fault(name, ClientProcess::kill)
     }
 
     /// Sends SIGTERM to a command.
     pub fn terminate(&self, name: &str) -> anyhow::Result<()> {
-        self.stop(name, ClientProcess::terminate)
+        self.end_by_fault(name, ClientProcess::terminate)
     }
 
     /// Sends SIGSTOP to a command.
@@ -184,7 +185,7 @@ impl Commands {
 
     /// Returns the state of each command.
     pub fn states(&self) -> BTreeMap<String, CommandState> {
-        let state = |running: &Running| match running.process.state() {
+        let state = |running: &TrackedCommand| match running.process.state() {
             ProcessState::Running => CommandState::Running,
             ProcessState::Paused => CommandState::Stopped,
             ProcessState::Stopped => CommandState::Ended,
@@ -201,7 +202,7 @@ impl Commands {
 
     /// Returns whether any command is running or will be restarted.
     pub fn any_alive(&self) -> bool {
-        self.running().values().any(Running::is_alive)
+        self.running().values().any(TrackedCommand::is_alive)
     }
 
     /// Describes the failure if a program started by a `run` step has exited on its own with an error.
@@ -210,13 +211,15 @@ impl Commands {
     /// the same program is still running, because a controller normally exits when it loses leadership.
     pub fn failure(&self, expected: &BTreeSet<String>) -> Option<String> {
         let mut running = self.running();
-        let program = |command: &Running| {
+        let program_path = |command: &TrackedCommand| {
             command.restart_command.as_ref().and_then(|restart_command| restart_command.program.clone())
         };
         let alive_programs: Vec<PathBuf> =
-            running.values().filter(|command| command.is_alive()).filter_map(program).collect();
+            running.values().filter(|command| command.is_alive()).filter_map(program_path).collect();
         running.iter_mut().find_map(|(name, command)| {
-            if expected.contains(name) || program(command).is_none_or(|program| alive_programs.contains(&program)) {
+            if expected.contains(name)
+                || program_path(command).is_none_or(|program_path| alive_programs.contains(&program_path))
+            {
                 return None;
             }
             let ExitStatus { code, text } = command.exit_status()?;

@@ -130,9 +130,9 @@ mod tests {
 
     #[test]
     fn busiest_returns_node_with_most_pods() {
-        let of = |nodes: &[&str]| busiest(nodes.iter().copied());
-        assert_eq!(of(&["node-0", "node-2", "", "node-2", "node-1"]), Some(2));
-        assert_eq!(of(&["node-1", "node-0"]), Some(0));
-        assert_eq!(of(&["", "elsewhere"]), None);
+        let busiest_of = |nodes: &[&str]| busiest(nodes.iter().copied());
+        assert_eq!(busiest_of(&["node-0", "node-2", "", "node-2", "node-1"]), Some(2));
+        assert_eq!(busiest_of(&["node-1", "node-0"]), Some(0));
+        assert_eq!(busiest_of(&["", "elsewhere"]), None);
     }
 }

@@ -35,7 +35,7 @@ impl FaultKind for FullDisk {
 
     fn injector(&self) -> Injector<'_> {
         let what = What::Disk(DiskFault { sync_delay_ms: 0, full: true });
-        Injector::InProcess(InProcessFault { of: &self.of, what, unit: UNIT, survival: Survival::MayExit })
+        Injector::InProcess(InProcessFault { victim: &self.of, what, unit: UNIT, survival: Survival::MayExit })
     }
 
     fn generate(random: &mut Rng) -> Self {

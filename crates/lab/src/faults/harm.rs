@@ -8,22 +8,22 @@ use squall_cluster::{End, MemberName, Role};
 use squall_referee::evidence::Harm;
 use squall_server::faults::{LinkFault, Passage, WatchFault};
 
-fn node(member: &MemberName) -> String {
+fn node_name(member: &MemberName) -> String {
     format!("node-{}", member.index)
 }
 
 /// Returns the node names of those `members` that have `role`.
-fn nodes(members: &[MemberName], role: Role) -> BTreeSet<String> {
-    members.iter().filter(|member| member.role == role).map(node).collect()
+fn nodes_with_role(members: &[MemberName], role: Role) -> BTreeSet<String> {
+    members.iter().filter(|member| member.role == role).map(node_name).collect()
 }
 
 /// Returns the harm of sending a signal to `members`. `all` lists every member of the cluster. If the signal affects
 /// the pods of some nodes, `node_harm` builds the harm from the names of those nodes.
-pub fn of_processes(node_harm: fn(BTreeSet<String>) -> Harm, members: &[MemberName], all: &[MemberName]) -> Harm {
-    let every_node = || nodes(all, Role::Kubelet);
-    let count = |among: &[MemberName]| among.iter().filter(|member| member.role == Role::Apiserver).count();
-    let runtimes = nodes(members, Role::Runtime);
-    let kubelets = nodes(members, Role::Kubelet);
+pub fn process_harm(node_harm: fn(BTreeSet<String>) -> Harm, members: &[MemberName], all: &[MemberName]) -> Harm {
+    let every_node = || nodes_with_role(all, Role::Kubelet);
+    let count_apiservers = |among: &[MemberName]| among.iter().filter(|member| member.role == Role::Apiserver).count();
+    let runtimes = nodes_with_role(members, Role::Runtime);
+    let kubelets = nodes_with_role(members, Role::Kubelet);
     if members.iter().any(|member| matches!(member.role, Role::Links | Role::Crowd)) {
         // The link proxy carries all traffic between nodes, and the multi-node kubelet runs all nodes.
         node_harm(every_node())
@@ -31,7 +31,7 @@ pub fn of_processes(node_harm: fn(BTreeSet<String>) -> Harm, members: &[MemberNa
         node_harm(runtimes)
     } else if !kubelets.is_empty() {
         Harm::StaleEndpoints(kubelets)
-    } else if count(members) * 2 >= count(all) && count(members) > 0 {
+    } else if count_apiservers(members) * 2 >= count_apiservers(all) && count_apiservers(members) > 0 {
         // Without a quorum, no node learns of endpoint changes.
         Harm::StaleEndpoints(every_node())
     } else {
@@ -40,27 +40,28 @@ pub fn of_processes(node_harm: fn(BTreeSet<String>) -> Harm, members: &[MemberNa
 }
 
 /// Returns the harm of a fault on `links`. An end of `None` matches any end.
-pub fn of_links(link: &LinkFault, links: &[(Option<End>, Option<End>)], all: &[MemberName]) -> Harm {
+pub fn link_harm(link: &LinkFault, links: &[(Option<End>, Option<End>)], all: &[MemberName]) -> Harm {
     let kubelet = |end: &Option<End>| match end {
-        Some(End::Member(member)) if member.role == Role::Kubelet => Some(node(member)),
+        Some(End::Member(member)) if member.role == Role::Kubelet => Some(node_name(member)),
         _ => None,
     };
     let may_be_a_node = |end: &Option<End>| end.is_none() || kubelet(end).is_some();
-    let named: BTreeSet<String> = links.iter().flat_map(|(from, to)| [kubelet(from), kubelet(to)]).flatten().collect();
+    let named_nodes: BTreeSet<String> =
+        links.iter().flat_map(|(from, to)| [kubelet(from), kubelet(to)]).flatten().collect();
     let are_between_nodes = links.iter().any(|(from, to)| may_be_a_node(from) && may_be_a_node(to));
-    match (are_between_nodes, named.is_empty()) {
-        (true, is_any) => {
-            let nodes = if is_any { nodes(all, Role::Kubelet) } else { named };
+    match (are_between_nodes, named_nodes.is_empty()) {
+        (true, affects_all_nodes) => {
+            let nodes = if affects_all_nodes { nodes_with_role(all, Role::Kubelet) } else { named_nodes };
             if link.passage() == Passage::Reset { Harm::Resets(nodes) } else { Harm::Stalls(nodes) }
         }
-        (false, false) => Harm::StaleEndpoints(named),
+        (false, false) => Harm::StaleEndpoints(named_nodes),
         (false, true) => Harm::ControlPlane,
     }
 }
 
 /// Returns the harm of withholding watch events from `members`.
-pub fn of_watches(watch: &WatchFault, members: &[MemberName]) -> Harm {
-    let kubelets = nodes(members, Role::Kubelet);
+pub fn watch_harm(watch: &WatchFault, members: &[MemberName]) -> Harm {
+    let kubelets = nodes_with_role(members, Role::Kubelet);
     match matches!(watch.kind.as_str(), "" | "EndpointSlice" | "Service") && !kubelets.is_empty() {
         true => Harm::StaleEndpoints(kubelets),
         false => Harm::ControlPlane,
@@ -92,7 +93,7 @@ mod tests {
             ("apiserver-1 apiserver-2", Harm::StaleEndpoints(node_set("node-0 node-1"))),
             ("controller-manager-0", Harm::ControlPlane),
         ] {
-            assert_eq!(of_processes(Harm::Stops, &members(killed), &members(ALL)), harm, "{killed}");
+            assert_eq!(process_harm(Harm::Stops, &members(killed), &members(ALL)), harm, "{killed}");
         }
     }
 
@@ -109,7 +110,7 @@ mod tests {
             ("apiserver-0", "any", &held, Harm::ControlPlane),
             ("client-0", "any", &held, Harm::ControlPlane),
         ] {
-            assert_eq!(of_links(link, &[(end(from), end(to))], &members(ALL)), harm, "{from} {to}");
+            assert_eq!(link_harm(link, &[(end(from), end(to))], &members(ALL)), harm, "{from} {to}");
         }
     }
 }

@@ -67,7 +67,7 @@ impl FaultKind for Hold {
         let object = self.object.clone();
         let delay_ms = milliseconds(self.delay);
         let what = What::Watch(WatchFault { kind, object, delay_ms });
-        Injector::InProcess(InProcessFault { of: &self.of, what, unit: UNIT, survival: Survival::Expected })
+        Injector::InProcess(InProcessFault { victim: &self.of, what, unit: UNIT, survival: Survival::MustSurvive })
     }
 
     fn generate(random: &mut Rng) -> Self {

@@ -10,7 +10,7 @@ use squall_cluster::{MemberName, ProcessState, Role};
 use squall_referee::evidence::{Harm, Receipt};
 use squall_server::faults::{FaultClient, FaultClientError, What};
 
-use super::harm::of_watches;
+use super::harm::watch_harm;
 use super::{FaultContext, NotRunning, Victim};
 
 /// How long to retry healing a fault in a process that does not respond.
@@ -22,7 +22,7 @@ const RETRY_DELAY: Duration = Duration::from_millis(200);
 /// A fault that members inject into themselves.
 pub struct InProcessFault<'a> {
     /// The members to inject the fault into.
-    pub of: &'a Victim,
+    pub victim: &'a Victim,
     /// The fault's type and parameters.
     pub what: What,
     /// The unit of the count in the receipt, such as `fsyncs held up`.
@@ -35,7 +35,7 @@ pub struct InProcessFault<'a> {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Survival {
     /// The member must survive. An exit is a failure.
-    Expected,
+    MustSurvive,
     /// The fault may make the member exit. Healing restarts the member.
     MayExit,
 }
@@ -56,28 +56,28 @@ pub struct Injections {
 impl Injections {
     /// Returns the names of the affected members or links.
     pub fn victims(&self) -> Vec<String> {
-        self.all.iter().map(|injection| injection.of.clone()).collect()
+        self.all.iter().map(|injection| injection.target.clone()).collect()
     }
 }
 
 /// A fault that a process has injected on request.
 pub struct Injection {
     /// The client for the process's fault API.
-    pub switch: FaultClient,
+    pub fault_client: FaultClient,
     /// The fault's name in that process.
     pub name: String,
     /// The name of the member or link.
-    pub of: String,
+    pub target: String,
     /// The member, or `None` for a link.
     pub member: Option<MemberName>,
 }
 
 /// Injects the fault into each member. If one injection fails, the earlier injections are healed.
 pub async fn inject(fault: &InProcessFault<'_>, name: &str, context: &FaultContext<'_>) -> anyhow::Result<Injections> {
-    let InProcessFault { of, what, unit, survival } = fault;
-    let members = context.members(of).await?;
+    let InProcessFault { victim, what, unit, survival } = fault;
+    let members = context.members(victim).await?;
     let harm = match what {
-        What::Watch(watch) => of_watches(watch, &members),
+        What::Watch(watch) => watch_harm(watch, &members),
         What::Link(_) | What::Disk(_) | What::Clock(_) | What::Node(_) => Harm::ControlPlane,
     };
     let may_exit = *survival == Survival::MayExit;
@@ -85,12 +85,17 @@ pub async fn inject(fault: &InProcessFault<'_>, name: &str, context: &FaultConte
     // A node resolves to its kubelet and its container runtime. Skip the runtime, which has no watches or clock to
     // disrupt.
     for member in members.into_iter().filter(|member| member.role != Role::Runtime) {
-        let switch = context.cluster.lock().await.switch(member)?;
+        let fault_client = context.cluster.lock().await.switch(member)?;
         let fault = squall_server::faults::Fault { name: name.to_owned(), what: Some(what.clone()) };
-        match inject_with_retry(member, &switch, fault, context).await {
+        match inject_with_retry(member, &fault_client, fault, context).await {
             Ok(()) => {
-                let of = member.to_string();
-                injections.all.push(Injection { switch, name: name.to_owned(), of, member: Some(member) });
+                let victim = member.to_string();
+                injections.all.push(Injection {
+                    fault_client,
+                    name: name.to_owned(),
+                    target: victim,
+                    member: Some(member),
+                });
             }
             // Another fault stopped this member. Continue with the others.
             Err(error) if error.is::<NotRunning>() => {}
@@ -100,20 +105,20 @@ pub async fn inject(fault: &InProcessFault<'_>, name: &str, context: &FaultConte
             }
         }
     }
-    ensure!(!injections.all.is_empty(), NotRunning(of.to_string()));
+    ensure!(!injections.all.is_empty(), NotRunning(victim.to_string()));
     Ok(injections)
 }
 
 /// Injects the fault into one member, and retries while the member is starting.
 async fn inject_with_retry(
     member: MemberName,
-    switch: &FaultClient,
+    fault_client: &FaultClient,
     fault: squall_server::faults::Fault,
     context: &FaultContext<'_>,
 ) -> anyhow::Result<()> {
     let start = Instant::now();
     loop {
-        match switch.inject(fault.clone()).await {
+        match fault_client.inject(fault.clone()).await {
             Ok(()) => return Ok(()),
             Err(error @ (FaultClientError::Rejected(_) | FaultClientError::NoSuchFault(_))) => return Err(error.into()),
             Err(error @ FaultClientError::NoResponse(_)) => {
@@ -155,7 +160,7 @@ pub async fn heal(
             }
         };
         effects.push(had_effect);
-        texts.push(format!("{}: {text}", injection.of));
+        texts.push(format!("{}: {text}", injection.target));
     }
     Ok(Receipt { took_effect: took_effect(&effects), failed, text: texts.join("; ") })
 }
@@ -169,7 +174,7 @@ pub fn describe_receipt(receipt: &squall_server::faults::Receipt, unit: Option<&
 async fn heal_with_retry(injection: &Injection) -> Result<squall_server::faults::Receipt, FaultClientError> {
     let start = Instant::now();
     loop {
-        match injection.switch.heal(&injection.name).await {
+        match injection.fault_client.heal(&injection.name).await {
             Err(FaultClientError::NoResponse(_)) if start.elapsed() < HEAL_TIMEOUT => {
                 tokio::time::sleep(RETRY_DELAY).await
             }

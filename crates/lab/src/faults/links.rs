@@ -4,7 +4,7 @@
 use squall_cluster::End;
 use squall_server::faults::{LinkFault, What};
 
-use super::harm::of_links;
+use super::harm::link_harm;
 use super::in_process::{Injection, Injections, heal};
 use super::{FaultContext, LinkEnd};
 
@@ -35,23 +35,23 @@ pub async fn inject(
 ) -> anyhow::Result<Injections> {
     let senders = context.ends(from).await?;
     let receivers = context.ends(to).await?;
-    let (switch, members) = {
+    let (fault_client, members) = {
         let cluster = context.cluster.lock().await;
         (cluster.links()?, cluster.members())
     };
     let text = |end: Option<End>| end.map(|end| end.to_string()).unwrap_or_default();
     let links = pairs(&senders, &receivers);
-    let mut injections = Injections { harm: of_links(link, &links, &members), ..Injections::default() };
+    let mut injections = Injections { harm: link_harm(link, &links, &members), ..Injections::default() };
     for (from, to) in links {
         let name = format!("{name}/{}", injections.all.len());
         let link = LinkFault { from: text(from), to: text(to), ..link.clone() };
         let fault = squall_server::faults::Fault { name: name.clone(), what: Some(What::Link(link)) };
-        if let Err(error) = switch.inject(fault).await {
+        if let Err(error) = fault_client.inject(fault).await {
             heal(injections, context, |_| true).await?;
             return Err(error.into());
         }
-        let of = [from, to].map(|end| end.map_or_else(|| "any".to_owned(), |end| end.to_string())).join(" and ");
-        injections.all.push(Injection { switch: switch.clone(), name, of, member: None });
+        let target = [from, to].map(|end| end.map_or_else(|| "any".to_owned(), |end| end.to_string())).join(" and ");
+        injections.all.push(Injection { fault_client: fault_client.clone(), name, target, member: None });
     }
     Ok(injections)
 }

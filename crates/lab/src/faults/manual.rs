@@ -22,7 +22,7 @@ const QUERY_TIMEOUT: Duration = Duration::from_secs(1);
 const NAMES_FILE: &str = "run/faults.json";
 
 /// Maps the name of a fault to the processes that it stopped or froze.
-type Names = BTreeMap<String, Vec<MemberName>>;
+type FaultNames = BTreeMap<String, Vec<MemberName>>;
 
 /// An active fault.
 #[derive(Debug, Clone, Serialize)]
@@ -58,21 +58,21 @@ pub async fn active_faults(cluster: &Cluster) -> Vec<InjectedFault> {
     found
 }
 
-fn names_file(cluster: &Cluster) -> PathBuf {
+fn fault_names_file(cluster: &Cluster) -> PathBuf {
     cluster.dir().join(NAMES_FILE)
 }
 
-fn names(cluster: &Cluster) -> anyhow::Result<Names> {
-    let path = names_file(cluster);
+fn names(cluster: &Cluster) -> anyhow::Result<FaultNames> {
+    let path = fault_names_file(cluster);
     match std::fs::read(&path) {
         Ok(text) => serde_json::from_slice(&text).with_context(|| format!("reading {}", path.display())),
-        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(Names::new()),
+        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(FaultNames::new()),
         Err(error) => Err(error).with_context(|| format!("reading {}", path.display())),
     }
 }
 
-fn write_names(cluster: &Cluster, names: &Names) -> anyhow::Result<()> {
-    let path = names_file(cluster);
+fn write_fault_names(cluster: &Cluster, names: &FaultNames) -> anyhow::Result<()> {
+    let path = fault_names_file(cluster);
     std::fs::write(&path, serde_json::to_vec(names)?).with_context(|| format!("writing {}", path.display()))
 }
 
@@ -81,7 +81,7 @@ fn write_names(cluster: &Cluster, names: &Names) -> anyhow::Result<()> {
 ///
 /// # Errors
 /// Returns an error if the cluster directory cannot be written.
-pub async fn remember(cluster: &Cluster, name: &str, before: &[InjectedFault]) -> anyhow::Result<()> {
+pub async fn record_fault_name(cluster: &Cluster, name: &str, before: &[InjectedFault]) -> anyhow::Result<()> {
     // Compare the text too: a process that was frozen may now be stopped.
     let is_new = |fault: &InjectedFault| before.iter().all(|old| (&old.name, &old.text) != (&fault.name, &fault.text));
     let now = active_faults(cluster).await;
@@ -96,7 +96,7 @@ pub async fn remember(cluster: &Cluster, name: &str, before: &[InjectedFault]) -
     names.values_mut().for_each(|members| members.retain(is_down));
     names.retain(|_, members| !members.is_empty());
     names.insert(name.to_owned(), members);
-    write_names(cluster, &names)
+    write_fault_names(cluster, &names)
 }
 
 impl InjectedFault {
@@ -120,18 +120,18 @@ fn process_fault(member: MemberName, text: &str) -> InjectedFault {
 
 async fn query_member(cluster: &Cluster, member: MemberName) -> Vec<InjectedFault> {
     let unreachable = |text: String| vec![process_fault(member, &format!("cannot report its faults: {text}"))];
-    let switch = match cluster.switch(member) {
-        Ok(switch) => switch,
+    let fault_client = match cluster.switch(member) {
+        Ok(fault_client) => fault_client,
         Err(error) => return unreachable(format!("{error:#}")),
     };
-    match tokio::time::timeout(QUERY_TIMEOUT, switch.list()).await {
-        Ok(Ok(faults)) => faults.into_iter().filter_map(|fault| read(member, fault)).collect(),
+    match tokio::time::timeout(QUERY_TIMEOUT, fault_client.list()).await {
+        Ok(Ok(faults)) => faults.into_iter().filter_map(|fault| to_injected_fault(member, fault)).collect(),
         Ok(Err(error)) => unreachable(format!("{error:#}")),
         Err(_) => unreachable(format!("no response within {QUERY_TIMEOUT:?}")),
     }
 }
 
-fn read(member: MemberName, active: InForce) -> Option<InjectedFault> {
+fn to_injected_fault(member: MemberName, active: InForce) -> Option<InjectedFault> {
     let fault = active.fault?;
     if let Some(What::Node(node)) = &fault.what {
         return Some(process_fault(member_of(node)?, "not running"));
@@ -175,7 +175,7 @@ pub async fn heal(cluster: &mut Cluster, name: Option<&str>) -> Vec<HealResult> 
     let mut started = Vec::new();
     // Heal stopped and frozen members first, because only a running member can report its faults.
     for fault in active_faults(cluster).await.into_iter().filter(is_selected) {
-        let done = match cluster.state(fault.member).0 {
+        let result = match cluster.state(fault.member).0 {
             ProcessState::Paused => cluster.resume(fault.member),
             ProcessState::Stopped => {
                 started.push(fault.member);
@@ -183,7 +183,7 @@ pub async fn heal(cluster: &mut Cluster, name: Option<&str>) -> Vec<HealResult> 
             }
             ProcessState::Running => continue,
         };
-        healed.push(HealResult { fault, receipt: done.map(|()| String::new()) });
+        healed.push(HealResult { fault, receipt: result.map(|()| String::new()) });
     }
     // A member that was just started has no faults and cannot respond yet.
     let may_be_broken = |fault: &InjectedFault| is_selected(fault) && !started.contains(&fault.member);
@@ -198,7 +198,7 @@ pub async fn heal(cluster: &mut Cluster, name: Option<&str>) -> Vec<HealResult> 
     }
     if !members.is_empty() || name.is_none() {
         // Ignore write errors: stale names are removed when the next fault name is recorded.
-        write_names(cluster, &remembered).ok();
+        write_fault_names(cluster, &remembered).ok();
     }
     healed
 }

@@ -136,7 +136,7 @@ macro_rules! faults {
                 let name = match self {
                     $(Self::$name(_) => stringify!($name),)*
                 };
-                words(name).join("-")
+                split_words(name).join("-")
             }
         }
 
@@ -172,15 +172,15 @@ faults! {
 }
 
 /// Splits a type name into lower-case words.
-fn words(name: &str) -> Vec<String> {
-    let mut words: Vec<String> = Vec::new();
+fn split_words(name: &str) -> Vec<String> {
+    let mut split_words: Vec<String> = Vec::new();
     for character in name.chars() {
-        match words.last_mut().filter(|_| character.is_lowercase()) {
+        match split_words.last_mut().filter(|_| character.is_lowercase()) {
             Some(word) => word.push(character),
-            None => words.push(character.to_lowercase().collect()),
+            None => split_words.push(character.to_lowercase().collect()),
         }
     }
-    words
+    split_words
 }
 
 fn camel_case(name: &str) -> String {

@@ -9,7 +9,7 @@ use anyhow::ensure;
 use squall_cluster::{Cluster, MemberName, ProcessState};
 use squall_referee::evidence::{Harm, Receipt};
 
-use super::harm::of_processes;
+use super::harm::process_harm;
 use super::{Commands, FaultContext, NotRunning, Victim};
 
 /// A signal takes a moment to take effect, so the process state is polled up to this many times.
@@ -102,15 +102,16 @@ pub async fn signal(
     // Skip the members that another fault has stopped. They are restarted when that fault is healed.
     members.retain(|member| cluster.state(*member).0 != ProcessState::Stopped);
     ensure!(!members.is_empty(), NotRunning(victim.to_string()));
-    let before: Vec<Option<i32>> = members.iter().map(|member| cluster.state(*member).1).collect();
+    let pids_before: Vec<Option<i32>> = members.iter().map(|member| cluster.state(*member).1).collect();
     let since = Instant::now();
     let errors = (signal.send)(&mut cluster, &members);
     let error_texts = errors.iter().map(|error| format!("{error:#}")).collect();
-    let harm = of_processes(signal.harm, &members, &cluster.members());
+    let harm = process_harm(signal.harm, &members, &cluster.members());
     let mut signalled = SignalFault { signal, members, harm, since, confirmed: Vec::new(), error_texts };
     for _ in 0..MAX_POLLS {
-        let pairs = signalled.members.iter().zip(&before);
-        let confirmed = pairs.filter(|(member, before)| (signal.has_taken_effect)(&cluster, **member, **before));
+        let pairs = signalled.members.iter().zip(&pids_before);
+        let confirmed =
+            pairs.filter(|(member, pids_before)| (signal.has_taken_effect)(&cluster, **member, **pids_before));
         signalled.confirmed = confirmed.map(|(member, _)| member.to_string()).collect();
         if signalled.confirmed.len() == signalled.members.len() {
             break;

@@ -43,7 +43,7 @@ impl FaultKind for SlowDisk {
 
     fn injector(&self) -> Injector<'_> {
         let what = What::Disk(DiskFault { sync_delay_ms: milliseconds(self.sync), full: false });
-        Injector::InProcess(InProcessFault { of: &self.of, what, unit: UNIT, survival: Survival::Expected })
+        Injector::InProcess(InProcessFault { victim: &self.of, what, unit: UNIT, survival: Survival::MustSurvive })
     }
 
     fn generate(random: &mut Rng) -> Self {

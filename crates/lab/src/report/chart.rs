@@ -132,7 +132,11 @@ impl<'a> Chart<'a> {
         let mut buckets = vec![(0_usize, 0_usize); BUCKETS];
         for request in &self.arm.requests.all {
             let share = request.at.as_secs_f64() / self.record.duration.as_secs_f64().max(0.001);
-            #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "the value is between 0 and the number of buckets")]
+            #[expect(
+                clippy::cast_possible_truncation,
+                clippy::cast_sign_loss,
+                reason = "the value is between 0 and the number of buckets"
+            )]
             let bucket = ((share * BUCKETS as f64) as usize).min(BUCKETS - 1);
             let (succeeded, failed) = &mut buckets[bucket];
             if request.version.is_some() { *succeeded += 1 } else { *failed += 1 }
@@ -186,7 +190,11 @@ impl<'a> Chart<'a> {
         let duration = self.record.duration.as_secs_f64();
         let step =
             [1.0, 2.0, 5.0, 10.0, 20.0, 30.0, 60.0].into_iter().find(|step| duration / step <= 8.0).unwrap_or(120.0);
-        #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "the number of ticks is small and not negative")]
+        #[expect(
+            clippy::cast_possible_truncation,
+            clippy::cast_sign_loss,
+            reason = "the number of ticks is small and not negative"
+        )]
         let ticks = (duration / step) as u32;
         html! {
             line.axis x1=(MARGIN) x2=(WIDTH - 8.0) y1=(y) y2=(y) {}

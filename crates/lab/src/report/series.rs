@@ -46,11 +46,12 @@ fn point(world: &World, namespace: &str, at: Duration) -> Point {
         point.active += 1;
         *point.ready.entry(version).or_default() += usize::from(is_pod_ready(pod));
     }
-    let of_deployments = world.deployments().map(|object| (&object.metadata, object.status.available_replicas));
-    let of_controllers = world.controllers().map(|object| (&object.metadata, object.status.available_replicas));
-    let of_sets = world.stateful_sets().map(|object| (&object.metadata, object.status.available_replicas));
-    let of_daemons = world.daemon_sets().map(|object| (&object.metadata, object.status.number_available));
-    let all = of_deployments.chain(of_controllers).chain(of_sets).chain(of_daemons);
+    let deployments = world.deployments().map(|object| (&object.metadata, object.status.available_replicas));
+    let replication_controllers =
+        world.controllers().map(|object| (&object.metadata, object.status.available_replicas));
+    let stateful_sets = world.stateful_sets().map(|object| (&object.metadata, object.status.available_replicas));
+    let daemon_sets = world.daemon_sets().map(|object| (&object.metadata, object.status.number_available));
+    let all = deployments.chain(replication_controllers).chain(stateful_sets).chain(daemon_sets);
     let in_namespace = all.filter(|(meta, _)| meta.namespace == namespace);
     point.available = in_namespace.map(|(_, available)| available).sum();
     point

@@ -27,7 +27,7 @@ pub struct Summary {
 impl Summary {
     /// Summarizes a run.
     #[must_use]
-    pub fn of(record: &Record) -> Self {
+    pub fn from_record(record: &Record) -> Self {
         Self {
             scenario: record.scenario.clone(),
             seconds: record.seconds,

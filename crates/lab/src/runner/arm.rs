@@ -12,20 +12,20 @@ use squall_checkers::traffic::Traffic;
 use squall_client::{TimedOut, WAIT_TIMEOUT};
 use squall_cluster::{Account, ClientCommand, LOSSES};
 use squall_referee::evidence::{
-    ArmRecord, Basis, ExpectationResult, LoadRecord, Obstacle, Problem, Requests, StepRecord,
+    ArmRecord, DecidedBy, ExpectationResult, LoadRecord, Obstacle, Problem, Requests, StepRecord,
 };
 use squall_referee::history::World;
 use tokio::sync::{oneshot, watch};
 use tokio::task::JoinSet;
 
-use super::arm_state::{ArmState, MAX_RECORDING_LAG, OutOfTime, Tolerated, Unmet, UserActivity};
+use super::arm_state::{ArmState, MAX_RECORDING_LAG, TimeLimitExceeded, ToleratedFailure, Unmet, UserActivity};
 use super::blocked::{self, Blocked};
 use super::command_exit::wait_for_exit;
 use super::destination::{self, ResolvedService};
 use super::diagnosis::diagnose;
 use super::drain::{self, Scheduling};
 use super::faults::{self, Directive};
-use super::losses::Losses;
+use super::losses::LostConnections;
 use super::record::{NoteKind, summarize_requests};
 use super::state::Runner;
 use crate::faults::Commands;
@@ -48,9 +48,9 @@ pub struct ArmRunner {
     drained: Vec<Drain>,
     stopped: Option<Problem>,
     /// The Service under load and the time when the load started.
-    loaded: Option<(String, Duration)>,
+    active_load: Option<(String, Duration)>,
     steps: Vec<StepRecord>,
-    commands: usize,
+    command_count: usize,
     /// The reason why the current step's condition did not become true, if any.
     obstacle: Option<Obstacle>,
 }
@@ -78,9 +78,9 @@ impl ArmRunner {
             directives: BTreeMap::new(),
             drained: Vec::new(),
             stopped: None,
-            loaded: None,
+            active_load: None,
             steps: Vec::new(),
-            commands: 0,
+            command_count: 0,
             obstacle: None,
         }
     }
@@ -96,9 +96,9 @@ impl ArmRunner {
                 result = self.run_step(step) => result,
                 failure = state.wait_for_program_failure() => Err(anyhow!(failure)),
             };
-            let gave_up = |error: &anyhow::Error| error.is::<OutOfTime>() || error.is::<Blocked>();
+            let gave_up = |error: &anyhow::Error| error.is::<TimeLimitExceeded>() || error.is::<Blocked>();
             let (missed, error) = match result {
-                Err(error) if error.is::<Tolerated>() || (step.is_optional() && gave_up(&error)) => {
+                Err(error) if error.is::<ToleratedFailure>() || (step.is_optional() && gave_up(&error)) => {
                     (Some(format!("{error:#}")), None)
                 }
                 result => (None, result.err()),
@@ -124,7 +124,7 @@ impl ArmRunner {
     /// Records the error that stopped the arm, and heals its faults immediately.
     pub fn stop_with_error(&mut self, error: &anyhow::Error) {
         if self.stopped.is_none() {
-            let step_limit = error.downcast_ref::<OutOfTime>().map(|timeout| timeout.limit);
+            let step_limit = error.downcast_ref::<TimeLimitExceeded>().map(|timeout| timeout.limit);
             let timed_out = step_limit.or_else(|| error.is::<TimedOut>().then_some(WAIT_TIMEOUT));
             let problem = Problem { text: format!("{error:#}"), timed_out };
             self.state.note(format!("stopped: {problem}"));
@@ -135,8 +135,8 @@ impl ArmRunner {
 
     async fn run_step(&mut self, step: &Step) -> anyhow::Result<()> {
         match step {
-            Step::Ctl(ctl) => self.command(ctl).await,
-            Step::Run(run) => self.program(run).await,
+            Step::Ctl(ctl) => self.run_ctl(ctl).await,
+            Step::Run(run) => self.run_program(run).await,
             Step::Apply(apply) => self.apply(apply).await,
             Step::Drain(drain) => self.drain(drain).await,
             Step::Await(step) => self.wait(step).await,
@@ -171,7 +171,7 @@ impl ArmRunner {
     async fn wait(&mut self, Await { condition, within, fail_fast, .. }: &Await) -> anyhow::Result<()> {
         let blocked = async {
             match condition {
-                Condition::RolledOut(rollout) if *fail_fast => blocked::confirmed(&self.state, rollout).await,
+                Condition::RolledOut(rollout) if *fail_fast => blocked::wait_until_blocked(&self.state, rollout).await,
                 _ => std::future::pending().await,
             }
         };
@@ -194,13 +194,13 @@ impl ArmRunner {
         }
     }
 
-    async fn command(&mut self, step: &Ctl) -> anyhow::Result<()> {
+    async fn run_ctl(&mut self, step: &Ctl) -> anyhow::Result<()> {
         let Ctl { args, background, exit } = step;
-        self.commands += 1;
+        self.command_count += 1;
         let runner = &self.state.runner;
-        let mut all = args.clone();
-        all.extend(["--namespace".to_owned(), self.state.namespace.clone()]);
-        let command = self.client_command(None, all);
+        let mut full_args = args.clone();
+        full_args.extend(["--namespace".to_owned(), self.state.namespace.clone()]);
+        let command = self.client_command(None, full_args);
         let process = runner.cluster.lock().await.start_client(&command)?;
         let line = format!("$ {}", step.command_line());
         let kind = NoteKind::CommandStarted { args: args.clone() };
@@ -215,7 +215,7 @@ impl ArmRunner {
 
     /// Writes the objects to a file and applies it, as a user would.
     async fn apply(&mut self, step: &Apply) -> anyhow::Result<()> {
-        self.commands += 1;
+        self.command_count += 1;
         let file = tempfile::Builder::new().suffix(".json").tempfile().context("creating a manifest file")?;
         let list = json!({"apiVersion": "v1", "kind": "List", "items": step.objects});
         let list = match &step.objects {
@@ -264,12 +264,12 @@ impl ArmRunner {
     fn client_command(&self, program: Option<PathBuf>, args: Vec<String>) -> ClientCommand {
         let slot = self.state.slot;
         let dir = self.state.runner.dir.clone();
-        let log = format!("{}-{}.log", self.state.name, self.commands);
+        let log = format!("{}-{}.log", self.state.name, self.command_count);
         ClientCommand { program, words: args, slot, account: None, folder: dir, log }
     }
 
-    async fn program(&mut self, Run { args, name, service_account }: &Run) -> anyhow::Result<()> {
-        self.commands += 1;
+    async fn run_program(&mut self, Run { args, name, service_account }: &Run) -> anyhow::Result<()> {
+        self.command_count += 1;
         let (program, arguments) = args.split_first().context("`run` names no program")?;
         // A program name that contains a slash is a path relative to the scenario's directory. Any other name is looked
         // up in `PATH`.
@@ -298,7 +298,7 @@ impl ArmRunner {
         let text = format!("{} clients send requests to {load}", load.clients);
         self.state.note_event(NoteKind::LoadStarted, text);
         let traffic = Traffic::recorded(to, load.clients, load.pause);
-        self.loaded = Some((service, self.state.runner.now()));
+        self.active_load = Some((service, self.state.runner.now()));
         self.state.runner.start_load(&self.state.name, traffic);
         Ok(())
     }
@@ -383,27 +383,32 @@ impl ArmRunner {
         user_activity: UserActivity,
     ) -> ExpectationResult {
         let describe = |Unmet { actual, prospect }| match prospect {
-            Prospect::Open => (format!("did not hold within {within:?}: {actual}"), Basis::Time(*within)),
+            Prospect::Open => (format!("did not hold within {within:?}: {actual}"), DecidedBy::Time(*within)),
             Prospect::NeedsChange => {
-                (format!("no remaining step can make this true: {actual}"), Basis::Time(MAX_RECORDING_LAG))
+                (format!("no remaining step can make this true: {actual}"), DecidedBy::Time(MAX_RECORDING_LAG))
             }
-            Prospect::Impossible => (format!("can no longer hold: {actual}"), basis_of(condition)),
+            Prospect::Impossible => (format!("can no longer hold: {actual}"), failure_basis(condition)),
         };
         let reached = tokio::select! {
             biased;
             reached = self.state.wait_until(condition, *within, user_activity) => reached.map_err(describe),
-            failure = self.state.wait_for_program_failure() => Err((failure, Basis::History)),
+            failure = self.state.wait_for_program_failure() => Err((failure, DecidedBy::History)),
         };
         let held = match reached {
-            Ok(()) => self.state.check_stays_true(condition, *stays).await.map_err(|text| (text, Basis::Time(*stays))),
+            Ok(()) => {
+                self.state.check_stays_true(condition, *stays).await.map_err(|text| (text, DecidedBy::Time(*stays)))
+            }
             Err(unmet) => Err(unmet),
         };
         let text = condition.to_string();
         match held {
             Ok(()) => ExpectationResult { text, ..ExpectationResult::default() },
-            Err((instead, basis)) => {
-                ExpectationResult { text, instead: Some(instead), why: diagnose(&self.state, condition).await, basis }
-            }
+            Err((instead, decided_by)) => ExpectationResult {
+                text,
+                instead: Some(instead),
+                why: diagnose(&self.state, condition).await,
+                decided_by,
+            },
         }
     }
 
@@ -417,7 +422,7 @@ impl ArmRunner {
             Some(traffic) => {
                 let (tally, all) = traffic.stop_with_requests().await;
                 let dir = self.state.runner.cluster.lock().await.dir().to_owned();
-                summarize_requests(tally, all, self.state.runner.start, &Losses::read(&dir.join(LOSSES)))
+                summarize_requests(tally, all, self.state.runner.start, &LostConnections::read(&dir.join(LOSSES)))
             }
             None => Requests::default(),
         };
@@ -426,7 +431,7 @@ impl ArmRunner {
             name: self.state.name.clone(),
             namespace: self.arm.namespace.clone(),
             stopped: self.stopped,
-            load: self.loaded.map(|(service, from)| LoadRecord { service, from, to }),
+            load: self.active_load.map(|(service, from)| LoadRecord { service, from, to }),
             steps: self.steps,
             expected,
             requests,
@@ -438,11 +443,11 @@ impl ArmRunner {
 
 /// Returns the evidence that shows that `condition` can no longer hold: the failed requests, or the recorded history of
 /// the store.
-fn basis_of(condition: &Condition) -> Basis {
-    if condition.counts_failed_requests() { Basis::FailedRequests } else { Basis::History }
+fn failure_basis(condition: &Condition) -> DecidedBy {
+    if condition.counts_failed_requests() { DecidedBy::FailedRequests } else { DecidedBy::History }
 }
 
 /// Returns the error for a step that timed out.
 fn timeout_error(text: String, limit: Duration) -> anyhow::Error {
-    OutOfTime { text, limit }.into()
+    TimeLimitExceeded { text, limit }.into()
 }

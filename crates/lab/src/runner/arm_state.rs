@@ -22,7 +22,7 @@ pub const MAX_RECORDING_LAG: Duration = Duration::from_secs(3);
 /// The error for something that did not happen within a time limit.
 #[derive(Debug, thiserror::Error)]
 #[error("{text}")]
-pub struct OutOfTime {
+pub struct TimeLimitExceeded {
     /// The error message.
     pub text: String,
     /// The time limit.
@@ -32,7 +32,7 @@ pub struct OutOfTime {
 /// The error for a command that failed in a step that accepts any exit code.
 #[derive(Debug, thiserror::Error)]
 #[error("{0}")]
-pub struct Tolerated(pub String);
+pub struct ToleratedFailure(pub String);
 
 /// Whether users may still change objects while a condition is awaited.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -115,11 +115,12 @@ impl ArmState {
         let exited = self.commands.exited();
         let namespace = &self.namespace;
         let acknowledged = self.runner.acknowledged();
-        let read = self.runner.objects.as_ref().map(Objects::read);
-        if let Some(failure) = read.as_ref().and_then(|read| read.failure.clone()) {
+        let object_log = self.runner.objects.as_ref().map(Objects::read);
+        if let Some(failure) = object_log.as_ref().and_then(|object_log| object_log.failure.clone()) {
             return Err(Unmet { actual: failure, prospect: Prospect::Impossible });
         }
-        let objects = read.as_ref().filter(|read| read.revision > 0).map(|read| &read.state);
+        let objects =
+            object_log.as_ref().filter(|object_log| object_log.revision > 0).map(|object_log| &object_log.state);
         self.runner.state_reader.with_state(|world| {
             let observation =
                 Observation { world, objects, namespace, commands, responses, failed, acknowledged, exited };

@@ -17,7 +17,7 @@ pub struct Barriers {
 
 impl Barriers {
     /// Creates the barriers. Each barrier waits for the arms that have a step with its name.
-    pub fn of(arms: &[Arm]) -> Self {
+    pub fn new(arms: &[Arm]) -> Self {
         let arrivals = arms.iter().flat_map(|arm| {
             arm.steps.iter().filter_map(|step| match step {
                 Step::Barrier(barrier) => Some((barrier.name.clone(), arm.name.clone())),
@@ -62,7 +62,7 @@ mod tests {
                 .concat();
         let text = format!("name: n\ntitle: t\nexplain: e\narms:\n{arms}");
         let scenario = Scenario::read(&text, "x.yaml", Path::new(".")).unwrap();
-        let barriers = Barriers::of(&scenario.arms);
+        let barriers = Barriers::new(&scenario.arms);
         assert!(barriers.wait("x", "a").now_or_never().is_none());
         assert!(barriers.wait("x", "b").now_or_never().is_none(), "c has not reached the barrier");
         barriers.leave("c");

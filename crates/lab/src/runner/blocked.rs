@@ -34,7 +34,7 @@ const START_FAILURES: [&str; 6] = [
 pub struct Blocked(pub String);
 
 /// Waits until the rollout has been blocked for [`CONFIRMATION_TIME`], and returns the cause.
-pub async fn confirmed(state: &ArmState, rollout: &Rollout) -> Blocker {
+pub async fn wait_until_blocked(state: &ArmState, rollout: &Rollout) -> Blocker {
     let mut since = None;
     loop {
         match state.runner.state_reader.with_state(|world| blocker(world, &state.namespace, rollout)) {
@@ -47,14 +47,14 @@ pub async fn confirmed(state: &ArmState, rollout: &Rollout) -> Blocker {
 }
 
 fn blocker(world: &World, namespace: &str, rollout: &Rollout) -> Option<Blocker> {
-    let kind = rollout.of.kind().info().kind;
+    let kind = rollout.workload_kind.kind().info().kind;
     let belongs = |object: &ObjectMeta| {
         object.namespace == namespace
             && meta::controller_of(object).is_some_and(|owner| owner.kind == kind && owner.name == rollout.name)
     };
     let is_own = |pod: &&Pod| belongs(world.set_of(pod).map_or(&pod.metadata, |set| &set.metadata));
     let pods: Vec<&Pod> = world.pods().filter(is_own).filter(|pod| is_pod_active(pod)).collect();
-    let is_rejected = if rollout.of == WorkloadKind::Deployment {
+    let is_rejected = if rollout.workload_kind == WorkloadKind::Deployment {
         let sets = world.replica_sets().filter(|set| belongs(&set.metadata));
         sets.flat_map(|set| &set.status.conditions).any(|condition| condition.r#type == "ReplicaFailure")
     } else {
@@ -65,8 +65,8 @@ fn blocker(world: &World, namespace: &str, rollout: &Rollout) -> Option<Blocker>
     };
     // A rejected pod blocks the rollout only if all existing pods are ready. Otherwise a pod may still become ready, so
     // that an old pod is deleted and frees quota.
-    let is_idle = pods.iter().all(|pod| is_pod_ready(pod));
-    pods.iter().find_map(|pod| pod_blocker(pod)).or((is_rejected && is_idle).then_some(Blocker::PodsRejected))
+    let all_pods_ready = pods.iter().all(|pod| is_pod_ready(pod));
+    pods.iter().find_map(|pod| pod_blocker(pod)).or((is_rejected && all_pods_ready).then_some(Blocker::PodsRejected))
 }
 
 fn pod_blocker(pod: &Pod) -> Option<Blocker> {

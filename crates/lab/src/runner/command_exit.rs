@@ -7,7 +7,7 @@ use std::time::Instant;
 use anyhow::bail;
 use squall_cluster::ClientProcess;
 
-use super::arm_state::{OutOfTime, POLL_INTERVAL, Tolerated};
+use super::arm_state::{POLL_INTERVAL, TimeLimitExceeded, ToleratedFailure};
 use crate::scenario::Exit;
 
 /// The phrases with which kubectl and Kubernetes report a timeout. Squall reproduces their messages exactly.
@@ -32,9 +32,9 @@ pub async fn wait_for_exit(mut process: ClientProcess, line: &str, expected: Exi
     let last = process.last_line();
     let text = format!("{line} exited with {code}: {last}");
     if expected == Exit::Any {
-        return Err(Tolerated(text).into());
+        return Err(ToleratedFailure(text).into());
     }
-    if reports_timeout(&last) { Err(OutOfTime { text, limit: start.elapsed() }.into()) } else { bail!(text) }
+    if reports_timeout(&last) { Err(TimeLimitExceeded { text, limit: start.elapsed() }.into()) } else { bail!(text) }
 }
 
 /// Returns whether the last line of a failed command reports a timeout.

@@ -23,7 +23,7 @@ pub struct Meter {
 }
 
 /// Maps a thread ID to the thread's total `(time running, time waiting for a CPU)`.
-type Threads = BTreeMap<i32, (Duration, Duration)>;
+type ThreadTimes = BTreeMap<i32, (Duration, Duration)>;
 
 /// Starts measuring.
 pub fn measure(runner: Arc<Runner>) -> Meter {
@@ -73,7 +73,7 @@ fn idle(statistics: &str, cpus: u32) -> Option<Duration> {
 }
 
 /// Returns the thread times of every cluster process and of this process, which runs the test clients.
-async fn threads(runner: &Runner) -> Threads {
+async fn threads(runner: &Runner) -> ThreadTimes {
     let cluster = runner.cluster.lock().await;
     let members = cluster.members().into_iter().filter_map(|member| cluster.state(member).1);
     let processes = members.chain(i32::try_from(std::process::id()).ok());
@@ -83,7 +83,7 @@ async fn threads(runner: &Runner) -> Threads {
 
 /// Returns the total `(time running, time waiting)` between two samples. Threads that exited in between are not
 /// counted.
-fn since(before: &Threads, now: &Threads) -> (Duration, Duration) {
+fn since(before: &ThreadTimes, now: &ThreadTimes) -> (Duration, Duration) {
     now.iter().fold((Duration::ZERO, Duration::ZERO), |(ran, waited), (thread, (has_run, has_waited))| {
         let (had_run, had_waited) = before.get(thread).copied().unwrap_or_default();
         (ran + has_run.saturating_sub(had_run), waited + has_waited.saturating_sub(had_waited))
@@ -102,7 +102,7 @@ mod tests {
 
     #[test]
     fn since_sums_time_between_samples() {
-        let threads = |times: &[(i32, u64, u64)]| -> Threads {
+        let threads = |times: &[(i32, u64, u64)]| -> ThreadTimes {
             let time = |(thread, ran, waited): &(i32, u64, u64)| {
                 (*thread, (Duration::from_millis(*ran), Duration::from_millis(*waited)))
             };

@@ -29,13 +29,13 @@ struct LostConnection {
 /// The connections to which pods did not respond. Maps a client address to a list of `(microseconds since the Unix
 /// epoch, pod IP)`, because a client address may be reused.
 #[derive(Default)]
-pub struct Losses {
+pub struct LostConnections {
     by_client: HashMap<SocketAddr, Vec<(u64, IpAddr)>>,
     /// The same instant on the monotonic clock and on the wall clock.
     now: Option<(Instant, SystemTime)>,
 }
 
-impl Losses {
+impl LostConnections {
     /// Reads the failed connections of a cluster. A missing file counts as empty.
     pub fn read(path: &Path) -> Self {
         let text = std::fs::read_to_string(path).unwrap_or_default();
@@ -149,7 +149,7 @@ mod tests {
             |ago, pod: &str| format!("{{\"at\": {}, \"client\": \"{client}\", \"pod\": \"{pod}:80\"}}\n", at(ago));
         let path = tempfile::NamedTempFile::new().unwrap();
         std::fs::write(path.path(), entry(100, "127.1.0.1") + &entry(20, "127.1.0.2") + "{\"at\": 1").unwrap();
-        let losses = Losses::read(path.path());
+        let losses = LostConnections::read(path.path());
         let reset = |connection| {
             Err(RequestError { connection, mode: FailureMode::ConnectionError, message: "reset".to_owned() })
         };

@@ -11,7 +11,7 @@ use squall_referee::evidence::{ArmRecord, FailedRequest, FaultRecord, Lane, Requ
 use squall_referee::history::History;
 use squall_referee::verdict::Verdict;
 
-use super::losses::{Losses, ProgramLog};
+use super::losses::{LostConnections, ProgramLog};
 
 /// The result of running a scenario.
 #[derive(Debug, Serialize, JsonSchema)]
@@ -103,7 +103,7 @@ pub enum NoteKind {
 /// Summarizes the requests of a `load` step, with times relative to `start`. The causes of failures are filled in
 /// later, when the run is judged.
 #[must_use]
-pub fn summarize_requests(tally: Tally, all: Vec<Request>, start: Instant, losses: &Losses) -> Requests {
+pub fn summarize_requests(tally: Tally, all: Vec<Request>, start: Instant, losses: &LostConnections) -> Requests {
     let succeeded = all.iter().filter(|request| request.response.is_ok());
     let mut times: Vec<Duration> = succeeded.map(|request| request.duration).collect();
     times.sort_unstable();

@@ -21,7 +21,7 @@ use squall_referee::verdict::{self, Evidence};
 use tokio_util::sync::CancellationToken;
 
 use super::arm::ArmRunner;
-use super::arm_state::{OutOfTime, UserActivity};
+use super::arm_state::{TimeLimitExceeded, UserActivity};
 use super::faults::Directive;
 use super::losses::ProgramLog;
 use super::record::Record;
@@ -73,21 +73,21 @@ pub fn run<'a>(
     options: &'a RunOptions,
     observer: Observer,
 ) -> LocalBoxFuture<'a, anyhow::Result<Record>> {
-    Box::pin(recorded(scenario, options, observer))
+    Box::pin(run_and_judge(scenario, options, observer))
 }
 
-async fn recorded(scenario: &Scenario, options: &RunOptions, observer: Observer) -> anyhow::Result<Record> {
+async fn run_and_judge(scenario: &Scenario, options: &RunOptions, observer: Observer) -> anyhow::Result<Record> {
     let started = Instant::now();
     let (cluster, client) = start_cluster(scenario, options).await?;
     let ready_seconds = started.elapsed().as_secs_f64();
     let recorder = Recorder::start(client.clone()).await?;
-    let checkers = Checkers::new(scenario.cluster.checkers, scenario.cluster.others());
+    let checkers = Checkers::new(scenario.cluster.checkers, scenario.cluster.read_clients());
     let acknowledged = checkers.acknowledged();
     let runner = Arc::new(Runner::new(cluster, &client, &recorder, scenario, acknowledged, observer));
     let mut observed = observe(scenario, options, &runner, checkers, recorder).await?;
     let (notes, faults) = runner.take_records();
     let unexpected_exit = runner.cluster.lock().await.first_failure();
-    let (verdict, history) = verdict::reach(Evidence {
+    let (verdict, history) = verdict::compute_verdict(Evidence {
         arms: &mut observed.arms,
         faults: &faults,
         faults_may_miss: scenario.faults_may_miss,
@@ -151,7 +151,7 @@ async fn observe(
     let (arms, requests_result) = tokio::join!(arms, checkers.run(&runner.client, arms_done.clone()));
     let arms = arms?;
     wait_for_cleanup(&runner.state_reader, scenario.settle).await;
-    let agreed = agreed(&runner.client, scenario.settle).await;
+    let agreed = wait_for_agreement(&runner.client, scenario.settle).await;
     let checked = match requests_result {
         Ok(()) => checkers.verify(&runner.client).await,
         Err(error) => Err(error),
@@ -184,7 +184,7 @@ async fn observe(
 }
 
 /// Waits until all apiservers have the same state, and returns its revision and hash.
-async fn agreed(client: &Client, limit: Duration) -> Result<(u64, u64), Problem> {
+async fn wait_for_agreement(client: &Client, limit: Duration) -> Result<(u64, u64), Problem> {
     let error = match with_timeout(limit, wait_for("all members to agree", || agreement::check_agreement(client))).await
     {
         Ok(members) => return Ok(members.first().map_or((0, 0), |member| (member.revision, member.state_hash))),
@@ -302,6 +302,6 @@ async fn with_timeout<T, E: Into<anyhow::Error>>(
 ) -> anyhow::Result<T> {
     match tokio::time::timeout(limit, work).await {
         Ok(result) => result.map_err(Into::into),
-        Err(_) => Err(OutOfTime { text: format!("timed out after {limit:?}"), limit }.into()),
+        Err(_) => Err(TimeLimitExceeded { text: format!("timed out after {limit:?}"), limit }.into()),
     }
 }

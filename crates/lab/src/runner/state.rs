@@ -16,7 +16,7 @@ use tokio::sync::Mutex as AsyncMutex;
 
 use super::barriers::Barriers;
 use super::record::{Note, NoteKind};
-use super::view::{View, by_version};
+use super::view::{View, pods_by_version};
 use crate::objects::Objects;
 use crate::scenario::{Arm, Condition, Scenario};
 
@@ -50,7 +50,7 @@ pub struct Runner {
     pub barriers: Barriers,
     /// The number of client slots in use. A slot is a set of link proxy addresses, so a fault can target the clients of
     /// one slot.
-    clients: AtomicUsize,
+    used_client_slots: AtomicUsize,
     /// The number of acknowledged writes by the checkers, which are the clients that test the store's consistency.
     acknowledged: Arc<AtomicU64>,
     /// The load of each arm.
@@ -78,8 +78,8 @@ impl Runner {
             state_reader: recorder.reader(),
             start: recorder.start_time(),
             dir: scenario.dir.clone(),
-            barriers: Barriers::of(&scenario.arms),
-            clients: AtomicUsize::default(),
+            barriers: Barriers::new(&scenario.arms),
+            used_client_slots: AtomicUsize::default(),
             acknowledged,
             loads: Mutex::default(),
             faults: Mutex::default(),
@@ -90,12 +90,12 @@ impl Runner {
 
     /// Reserves the first client slots for the arms.
     pub fn reserve_client_slots(&self, arms: usize) {
-        self.clients.store(arms, Ordering::Relaxed);
+        self.used_client_slots.store(arms, Ordering::Relaxed);
     }
 
     /// Allocates a separate client slot for the program of a `run` step. Returns `None` if no slot is left.
     pub fn allocate_client_slot(&self) -> Option<usize> {
-        Some(self.clients.fetch_add(1, Ordering::Relaxed)).filter(|client| *client < CLIENTS)
+        Some(self.used_client_slots.fetch_add(1, Ordering::Relaxed)).filter(|client| *client < CLIENTS)
     }
 
     /// Returns the time since the start of the recording.
@@ -147,9 +147,9 @@ impl Runner {
     pub fn publish_view(&self, raft_leader: &str, elected: &str) {
         let Some(callback) = &self.observer.view else { return };
         let mut view = View {
-            pods: self.state_reader.with_state(by_version),
+            pods: self.state_reader.with_state(pods_by_version),
             raft_leader: raft_leader.to_owned(),
-            elected: elected.to_owned(),
+            controller_leader: elected.to_owned(),
             ..View::default()
         };
         for tally in self.loads.lock().values().map(Traffic::tally) {

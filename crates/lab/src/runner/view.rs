@@ -11,7 +11,7 @@ pub struct VersionPods {
     /// The number of ready pods.
     pub ready: usize,
     /// The number of pods that are not terminating.
-    pub all: usize,
+    pub active: usize,
 }
 
 /// A snapshot of a run.
@@ -22,7 +22,7 @@ pub struct View {
     /// The name of the Raft leader, or an empty string if there is none.
     pub raft_leader: String,
     /// The name of the leading controller-manager, or an empty string if it is unknown.
-    pub elected: String,
+    pub controller_leader: String,
     /// The number of successful requests of all arms, by version.
     pub requests: BTreeMap<String, usize>,
     /// The number of failed requests of all arms.
@@ -30,13 +30,13 @@ pub struct View {
 }
 
 /// Counts pods by the tag of their first image.
-pub fn by_version(world: &World) -> BTreeMap<String, VersionPods> {
+pub fn pods_by_version(world: &World) -> BTreeMap<String, VersionPods> {
     let mut pods: BTreeMap<String, VersionPods> = BTreeMap::new();
     for pod in world.pods().filter(|pod| is_pod_active(pod)) {
         let image = pod.spec.containers.first().map_or("", |container| container.image.as_str());
         let version = image.rsplit_once(':').map_or(image, |(_, tag)| tag);
         let counts = pods.entry(version.to_owned()).or_default();
-        counts.all += 1;
+        counts.active += 1;
         counts.ready += usize::from(is_pod_ready(pod));
     }
     pods

@@ -156,7 +156,7 @@ impl Condition {
             Self::Claim(claim) => claim.holds(observed),
             Self::Objects(objects) => objects.holds(observed),
             Self::NewReplicaSet { deployment, image, replicas, available } => {
-                let (new, _) = observed.sets(deployment)?;
+                let (new, _) = observed.new_and_old_replica_sets(deployment)?;
                 let new = new.ok_or_else(|| format!("deployment {deployment} has no new ReplicaSet"))?;
                 let actual_image = first_image(&new.spec.template.spec.containers);
                 if let Some(expected) = image.as_ref().filter(|expected| *expected != actual_image) {
@@ -171,7 +171,7 @@ impl Condition {
                 actual.check(&new.metadata.name, *replicas, *available)
             }
             Self::OldReplicaSets { deployment, replicas } => {
-                let (_, old) = observed.sets(deployment)?;
+                let (_, old) = observed.new_and_old_replica_sets(deployment)?;
                 let total = old.iter().map(|set| i64::from(set.spec.replicas.unwrap_or(1))).sum();
                 require(replicas.holds(total), || {
                     format!("the old ReplicaSets of {deployment} have {total} desired pods")
@@ -271,7 +271,7 @@ impl Condition {
     /// Returns the objects that the condition refers to, other than pods.
     pub fn referenced_objects(&self) -> Vec<(Kind, String)> {
         match self {
-            Self::RolledOut(rollout) => vec![(rollout.of.kind(), rollout.name.clone())],
+            Self::RolledOut(rollout) => vec![(rollout.workload_kind.kind(), rollout.name.clone())],
             Self::Job(job) => vec![(Job::kind(), job.name.clone())],
             Self::Jobs(jobs) => vec![(CronJob::kind(), jobs.cron_job.clone())],
             Self::Claim(claim) => vec![(PersistentVolumeClaim::kind(), claim.name.clone())],
@@ -374,7 +374,7 @@ impl Observation<'_> {
         found.ok_or_else(|| format!("there is no Deployment {name}"))
     }
 
-    fn sets(&self, deployment: &str) -> Result<(Option<&ReplicaSet>, Vec<&ReplicaSet>), String> {
+    fn new_and_old_replica_sets(&self, deployment: &str) -> Result<(Option<&ReplicaSet>, Vec<&ReplicaSet>), String> {
         let deployment = self.deployment(deployment)?;
         let mut sets: Vec<&ReplicaSet> = self.world.sets_of(&deployment.metadata.uid).collect();
         let new = squall_api::revision::find_new(deployment, &mut sets).map(|index| sets.remove(index));

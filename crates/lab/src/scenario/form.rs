@@ -60,7 +60,7 @@ impl<'de> Visitor<'de> for StepVisitor {
         let mut before = Vec::new();
         while let Some(key) = map.next_key::<String>()? {
             if STEP_KEYS.contains(&key.as_str()) || STEP_KEY_ALIASES.contains(&key.as_str()) {
-                let fields = Fields { before: before.into_iter(), head: Some(key.clone()), value: None, rest: map };
+                let fields = Fields { before: before.into_iter(), step_key: Some(key.clone()), value: None, rest: map };
                 return read(&key, fields);
             }
             before.push((key, map.next_value::<Value>()?));
@@ -78,7 +78,7 @@ impl<'de> Visitor<'de> for StepVisitor {
 /// buffered fields `before` the step key, the step key itself, and the `rest`.
 struct Fields<M> {
     before: vec::IntoIter<(String, Value)>,
-    head: Option<String>,
+    step_key: Option<String>,
     /// The value of the buffered field whose key was just read.
     value: Option<Value>,
     rest: M,
@@ -92,8 +92,8 @@ impl<'de, M: MapAccess<'de>> MapAccess<'de> for Fields<M> {
             self.value = Some(value);
             return seed.deserialize(key.into_deserializer()).map(Some);
         }
-        match self.head.take() {
-            Some(head) => seed.deserialize(head.into_deserializer()).map(Some),
+        match self.step_key.take() {
+            Some(step_key) => seed.deserialize(step_key.into_deserializer()).map(Some),
             None => self.rest.next_key_seed(seed),
         }
     }

@@ -56,7 +56,7 @@ impl Display for Port {
 impl Load {
     /// Returns a load of `clients` clients on `service`.
     #[must_use]
-    pub fn of(service: &str, clients: usize) -> Self {
+    pub fn new(service: &str, clients: usize) -> Self {
         Self {
             service: service.to_owned(),
             port: None,

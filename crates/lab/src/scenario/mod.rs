@@ -172,7 +172,7 @@ impl Arm {
 impl ClusterConfig {
     /// Returns the numbers of read-only and watch-only clients.
     #[must_use]
-    pub fn others(&self) -> ReadClients {
+    pub fn read_clients(&self) -> ReadClients {
         ReadClients { readers: self.readers, watchers: self.watchers }
     }
 }
@@ -180,7 +180,7 @@ impl ClusterConfig {
 impl Scenario {
     /// Returns the scenario with only this arm, or `None` if there is no such arm.
     #[must_use]
-    pub fn only(&self, arm: &str) -> Option<Self> {
+    pub fn with_only_arm(&self, arm: &str) -> Option<Self> {
         let arms: Vec<Arm> = self.arms.iter().filter(|candidate| candidate.name == arm).cloned().collect();
         (!arms.is_empty()).then(|| Self { arms, ..self.clone() })
     }

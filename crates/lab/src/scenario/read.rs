@@ -101,11 +101,11 @@ impl Scenario {
     /// scenario's commands.
     pub fn read(text: &str, file: &str, dir: &Path) -> Result<Self, String> {
         let read: ScenarioFile = manifest::typed(text).map_err(|error| error.in_file(file))?;
-        finish(read, dir).map_err(|(at, problem)| format!("{file}:{}:{}: {problem}", at.line(), at.column()))
+        validate_scenario(read, dir).map_err(|(at, problem)| format!("{file}:{}:{}: {problem}", at.line(), at.column()))
     }
 }
 
-fn finish(file: ScenarioFile, dir: &Path) -> Result<Scenario, LocatedError> {
+fn validate_scenario(file: ScenarioFile, dir: &Path) -> Result<Scenario, LocatedError> {
     let mut arms: Vec<Arm> = Vec::new();
     for form in file.arms {
         let at = form.referenced;

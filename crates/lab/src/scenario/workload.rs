@@ -20,7 +20,8 @@ use super::count::Count;
 #[serde(try_from = "RolloutFields", into = "RolloutFields")]
 pub struct Rollout {
     /// The kind of the workload.
-    pub of: WorkloadKind,
+    #[serde(rename = "of")]
+    pub workload_kind: WorkloadKind,
     /// The workload's name.
     pub name: String,
     /// The expected image of the workload's pods. By default, any image is accepted.
@@ -62,20 +63,20 @@ impl TryFrom<RolloutFields> for Rollout {
 
     fn try_from(fields: RolloutFields) -> Result<Self, Self::Error> {
         let RolloutFields { deployment, stateful_set, daemon_set, image } = fields;
-        let (of, name) = match (deployment, stateful_set, daemon_set) {
+        let (workload_kind, name) = match (deployment, stateful_set, daemon_set) {
             (Some(name), None, None) => (WorkloadKind::Deployment, name),
             (None, Some(name), None) => (WorkloadKind::StatefulSet, name),
             (None, None, Some(name)) => (WorkloadKind::DaemonSet, name),
             _ => return Err("`rolledOut` needs one of `deployment`, `statefulSet` and `daemonSet`"),
         };
-        Ok(Self { of, name, image })
+        Ok(Self { workload_kind, name, image })
     }
 }
 
 impl From<Rollout> for RolloutFields {
-    fn from(Rollout { of, name, image }: Rollout) -> Self {
+    fn from(Rollout { workload_kind, name, image }: Rollout) -> Self {
         let fields = Self { image, ..Self::default() };
-        match of {
+        match workload_kind {
             WorkloadKind::Deployment => Self { deployment: Some(name), ..fields },
             WorkloadKind::StatefulSet => Self { stateful_set: Some(name), ..fields },
             WorkloadKind::DaemonSet => Self { daemon_set: Some(name), ..fields },
@@ -108,7 +109,7 @@ struct Progress<'a> {
 impl Rollout {
     fn progress<'a>(&self, observation: &'a Observation<'_>) -> Result<Progress<'a>, String> {
         let is_selected = |meta: &ObjectMeta| has_name(meta, observation.namespace, &self.name);
-        let found = match self.of {
+        let found = match self.workload_kind {
             WorkloadKind::Deployment => {
                 observation.world.deployments().find(|found| is_selected(&found.metadata)).map(|found| Progress {
                     meta: &found.metadata,
@@ -151,16 +152,16 @@ impl Rollout {
                 })
             }
         };
-        found.ok_or_else(|| format!("there is no {} {}", self.of.kind().info().kind, self.name))
+        found.ok_or_else(|| format!("there is no {} {}", self.workload_kind.kind().info().kind, self.name))
     }
 
     /// Checks the condition. The error describes the actual state.
     pub fn holds(&self, observation: &Observation<'_>) -> Result<(), String> {
         let Progress { meta, template, observed_generation, desired, counts } = self.progress(observation)?;
         let name = &meta.name;
-        let has = first_image(&template.spec.containers);
-        if let Some(image) = self.image.as_ref().filter(|image| *image != has) {
-            return Err(format!("{name} has the image {has}, not {image}"));
+        let actual_image = first_image(&template.spec.containers);
+        if let Some(image) = self.image.as_ref().filter(|image| *image != actual_image) {
+            return Err(format!("{name} has the image {actual_image}, not {image}"));
         }
         require(observed_generation >= meta.generation && counts == [desired; 3], || {
             let [total, updated, available] = counts;
@@ -170,14 +171,16 @@ impl Rollout {
 
     /// Returns whether the workload exists and has the expected image, so that its controller can complete the rollout.
     pub fn is_started(&self, observation: &Observation<'_>) -> bool {
-        let has = |progress: Progress<'_>, image: &String| image == first_image(&progress.template.spec.containers);
-        self.progress(observation).is_ok_and(|progress| self.image.as_ref().is_none_or(|image| has(progress, image)))
+        let has_image =
+            |progress: Progress<'_>, image: &String| image == first_image(&progress.template.spec.containers);
+        self.progress(observation)
+            .is_ok_and(|progress| self.image.as_ref().is_none_or(|image| has_image(progress, image)))
     }
 }
 
 impl Display for Rollout {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{} {} is rolled out", self.of.kind().info().singular, self.name)?;
+        write!(f, "{} {} is rolled out", self.workload_kind.kind().info().singular, self.name)?;
         self.image.as_ref().map_or(Ok(()), |image| write!(f, " with {image}"))
     }
 }

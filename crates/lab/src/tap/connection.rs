@@ -65,17 +65,26 @@ struct State {
 impl Tap {
     /// Connects to the running apiservers. A stopped apiserver is connected when it starts again.
     pub async fn open(cluster: &Cluster, clients: &Askers) -> anyhow::Result<Self> {
-        let apiservers = cluster.members().into_iter().filter(|member| member.role == Role::Apiserver);
-        let switches = apiservers.map(|member| cluster.switch(member)).collect::<anyhow::Result<Vec<FaultClient>>>()?;
-        let first = join_all(switches.iter().map(|switch| switch.tap(clients.clone()))).await;
-        let problems: Vec<String> = first.iter().filter_map(|it| Some(it.as_ref().err()?.to_string())).collect();
-        ensure!(problems.len() < first.len(), "could not intercept requests on any apiserver: {}", problems.join("; "));
-        let verdicts = first.iter().map(|opened| Some(opened.as_ref().ok()?.0.clone())).collect();
+        let apiservers =
+            cluster.members().into_iter().filter(|apiserver_index| apiserver_index.role == Role::Apiserver);
+        let fault_clients = apiservers
+            .map(|apiserver_index| cluster.switch(apiserver_index))
+            .collect::<anyhow::Result<Vec<FaultClient>>>()?;
+        let first_attempts = join_all(fault_clients.iter().map(|fault_client| fault_client.tap(clients.clone()))).await;
+        let problems: Vec<String> =
+            first_attempts.iter().filter_map(|it| Some(it.as_ref().err()?.to_string())).collect();
+        ensure!(
+            problems.len() < first_attempts.len(),
+            "could not intercept requests on any apiserver: {}",
+            problems.join("; ")
+        );
+        let verdicts = first_attempts.iter().map(|opened| Some(opened.as_ref().ok()?.0.clone())).collect();
         let shared = Arc::new(Mutex::new(State { verdicts, ..State::default() }));
         let closing = CancellationToken::new();
         let mut tasks = JoinSet::new();
-        for (member, (switch, opened)) in switches.into_iter().zip(first).enumerate() {
-            let connection = Connection { member, switch, clients: clients.clone(), shared: shared.clone() };
+        for (apiserver_index, (fault_client, opened)) in fault_clients.into_iter().zip(first_attempts).enumerate() {
+            let connection =
+                Connection { apiserver_index, fault_client, clients: clients.clone(), shared: shared.clone() };
             tasks.spawn(connection.follow(opened.ok(), closing.clone()));
         }
         Ok(Self { shared, closing, tasks })
@@ -95,20 +104,20 @@ impl Tap {
     }
 
     /// Activates `rule`. `revision` is the current revision of the store.
-    pub async fn activate(&self, activate: FaultRule, revision: u64) {
+    pub async fn activate(&self, rule: FaultRule, revision: u64) {
         let to_notify: Vec<TapHandle> = {
             let mut state = self.shared.lock();
-            let to_notify = state.verdicts.iter().flatten().filter(|_| activate.ends_watches()).cloned().collect();
-            (state.rule, state.revision) = (Some(activate), revision);
+            let to_notify = state.verdicts.iter().flatten().filter(|_| rule.ends_watches()).cloned().collect();
+            (state.rule, state.revision) = (Some(rule), revision);
             to_notify
         };
-        join_all(to_notify.iter().map(TapHandle::prod)).await;
+        join_all(to_notify.iter().map(TapHandle::recheck_watches)).await;
     }
 
     /// Returns how often the active fault has taken effect.
     #[must_use]
     pub fn hits(&self) -> usize {
-        self.shared.lock().rule.as_ref().map_or(0, |activate| activate.hits().0)
+        self.shared.lock().rule.as_ref().map_or(0, |rule| rule.hits().0)
     }
 
     /// Releases the steps whose delay has elapsed or whose revision has been reached.
@@ -141,14 +150,14 @@ impl Tap {
 
     /// Deactivates the active rule and returns it.
     pub async fn heal(&self) -> Option<FaultRule> {
-        let (activate, waiting) = {
+        let (rule, waiting) = {
             let mut state = self.shared.lock();
             (state.rule.take()?, std::mem::take(&mut state.waiting))
         };
         for (_, pending) in waiting {
-            send_verdict(&self.shared, pending, activate.verdict_on_heal()).await;
+            send_verdict(&self.shared, pending, rule.verdict_on_heal()).await;
         }
-        Some(activate)
+        Some(rule)
     }
 
     /// Closes the connections after the apiservers have received all verdicts.
@@ -172,8 +181,8 @@ async fn send_verdict(
 
 /// The connection to one apiserver.
 struct Connection {
-    member: usize,
-    switch: FaultClient,
+    apiserver_index: usize,
+    fault_client: FaultClient,
     clients: Askers,
     shared: Arc<Mutex<State>>,
 }
@@ -194,14 +203,14 @@ impl Connection {
             }
             let reconnect = async {
                 tokio::time::sleep(RECONNECT_DELAY).await;
-                self.switch.tap(self.clients.clone()).await.ok()
+                self.fault_client.tap(self.clients.clone()).await.ok()
             };
             opened = closing.run_until_cancelled(reconnect).await.flatten();
         }
     }
 
     fn set_channel(&self, verdicts: Option<TapHandle>) {
-        if let Some(slot) = self.shared.lock().verdicts.get_mut(self.member) {
+        if let Some(slot) = self.shared.lock().verdicts.get_mut(self.apiserver_index) {
             *slot = verdicts;
         }
     }
@@ -210,7 +219,7 @@ impl Connection {
         let verdict = {
             let mut state = self.shared.lock();
             let revision = state.revision;
-            match state.rule.as_mut().map(|rule| rule.decide(self.member, &pending.step, revision)) {
+            match state.rule.as_mut().map(|rule| rule.decide(self.apiserver_index, &pending.step, revision)) {
                 Some(Decision::Wait(until)) => return state.waiting.push((until, pending)),
                 Some(Decision::Reply(verdict)) => verdict,
                 None => None,

@@ -76,7 +76,7 @@ pub struct Program {
 impl Program {
     /// Returns the program at a path.
     #[must_use]
-    pub fn at(path: &str) -> Self {
+    pub fn from_path(path: &str) -> Self {
         Self { command: vec![path.trim().into()], ..Self::default() }
     }
 
@@ -84,7 +84,9 @@ impl Program {
     #[must_use]
     pub fn from_image(image: &str) -> Option<Self> {
         let rest = image.strip_prefix(PROCESS_IMAGE)?;
-        Some(Self::at(rest.rsplit_once(':').filter(|(_, tag)| !tag.contains('/')).map_or(rest, |(path, _)| path)))
+        Some(Self::from_path(
+            rest.rsplit_once(':').filter(|(_, tag)| !tag.contains('/')).map_or(rest, |(path, _)| path),
+        ))
     }
 
     /// Returns the path or the name of the executable.
@@ -114,7 +116,7 @@ impl Facts {
             "process" if text.trim_start().starts_with('{') => {
                 self.process = Some(manifest::typed(text).map_err(|problem| problem.to_string())?);
             }
-            "process" => self.process = Some(Program::at(text)),
+            "process" => self.process = Some(Program::from_path(text)),
             "starts-in" => self.starts_in = Some(parse_duration(text)?),
             "answers-in" => self.answers_in = Some(parse_duration(text)?),
             "on-sigterm" => {
@@ -158,7 +160,7 @@ fn read_duration<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<Du
 
 fn read_program<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<Program>, D::Error> {
     match Value::deserialize(deserializer)? {
-        Value::String(path) => Ok(Some(Program::at(&path))),
+        Value::String(path) => Ok(Some(Program::from_path(&path))),
         fields => Program::deserialize(fields).map(Some).map_err(de::Error::custom),
     }
 }

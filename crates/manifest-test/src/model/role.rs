@@ -71,7 +71,7 @@ pub enum Singleton {
     /// The workload's strategy never runs two pods at once.
     NoOverlap,
     /// The workload is a controller that writes without leader election.
-    Unelected,
+    NoLeaderElection,
 }
 
 /// Fills in the main container and the role of each workload, and its entry: the Service port through which users reach
@@ -95,7 +95,7 @@ pub fn assign(model: &mut Model) {
         workload.entry = entry.filter(|entry| workload.facts.users.unwrap_or(entry.is_exposed || !is_lone_controller));
         workload.has_peers =
             workload.entry.as_ref().is_some_and(|entry| model.services[entry.service].workloads.len() > 1);
-        workload.main = main_container(workload);
+        workload.main_container_index = main_container(workload);
         workload.role = role(workload);
         workload.is_back_end =
             is_data_store(workload) || (workload.kind == WorkloadKind::StatefulSet && needed.contains(&index));
@@ -136,7 +136,7 @@ fn singleton(workload: &Workload, elects_leader: bool) -> Option<Singleton> {
     let never_overlaps = workload.limits().is_none_or(|limits| limits.max_surge == 0);
     let is_controller = workload.entry.is_none() && workload.permissions.watches;
     [
-        (is_controller && workload.permissions.writes && !elects_leader, Singleton::Unelected),
+        (is_controller && workload.permissions.writes && !elects_leader, Singleton::NoLeaderElection),
         (
             is_data_store(workload) || (workload.kind == WorkloadKind::StatefulSet && !is_controller),
             Singleton::DataStore,

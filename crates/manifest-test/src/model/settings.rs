@@ -32,9 +32,9 @@ pub struct Settings {
 }
 
 /// The Services by namespace and name.
-struct Hosts<'a>(HashMap<[&'a str; 2], usize>);
+struct ServiceIndex<'a>(HashMap<[&'a str; 2], usize>);
 
-impl<'a> Hosts<'a> {
+impl<'a> ServiceIndex<'a> {
     fn new(model: &'a Model) -> Self {
         let services = model.services.iter().enumerate();
         Self(services.map(|(index, service)| ([&*service.object.namespace, &service.object.name], index)).collect())
@@ -54,7 +54,7 @@ impl<'a> Hosts<'a> {
 }
 
 impl Settings {
-    fn add_text(&mut self, text: &str, namespace: &str, hosts: &Hosts<'_>) {
+    fn add_text(&mut self, text: &str, namespace: &str, hosts: &ServiceIndex<'_>) {
         let text = text.to_ascii_lowercase();
         for word in text.split(|c: char| !c.is_ascii_alphanumeric() && c != '.' && c != '-') {
             self.services.extend(hosts.resolve(word, namespace));
@@ -80,7 +80,7 @@ impl Settings {
 
 /// Fills in the settings and the dependencies of each workload.
 pub fn read(model: &mut Model) {
-    let hosts = Hosts::new(model);
+    let hosts = ServiceIndex::new(model);
     let configurations: HashMap<[&str; 2], Settings> =
         (model.objects_of("Secret").chain(model.objects_of("ConfigMap")))
             .map(|object| ([&*object.namespace, &object.name], configuration_settings(object, &hosts)))
@@ -108,7 +108,7 @@ fn assignment(name: &str, value: &str) -> String {
     format!("-{}={value}", name.replace(['_', '.'], "-"))
 }
 
-fn configuration_settings(object: &Object, hosts: &Hosts<'_>) -> Settings {
+fn configuration_settings(object: &Object, hosts: &ServiceIndex<'_>) -> Settings {
     let mut settings = Settings::default();
     let fields = ["data", "stringData"].into_iter().filter_map(|field| object.json.get(field)?.as_object());
     for (key, value) in fields.flatten() {
@@ -119,7 +119,7 @@ fn configuration_settings(object: &Object, hosts: &Hosts<'_>) -> Settings {
 
 fn workload_settings(
     workload: &Workload,
-    hosts: &Hosts<'_>,
+    hosts: &ServiceIndex<'_>,
     configurations: &HashMap<[&str; 2], Settings>,
 ) -> Settings {
     let namespace = workload.object.namespace.as_str();
@@ -149,7 +149,7 @@ fn collect_strings<'a>(value: &'a Value, strings: &mut BTreeSet<&'a str>) {
     }
 }
 
-fn probed_service(probe: &Probe, namespace: &str, hosts: &Hosts<'_>) -> Option<usize> {
+fn probed_service(probe: &Probe, namespace: &str, hosts: &ServiceIndex<'_>) -> Option<usize> {
     probed_hosts(probe).into_iter().find_map(|host| hosts.resolve(host, namespace))
 }
 
@@ -173,7 +173,7 @@ impl Model {
             let object = &self.services[*index].object;
             ([&*object.namespace, &*object.name], *index)
         });
-        let index = probed_service(probe, &workload.object.namespace, &Hosts(candidates.collect()))?;
+        let index = probed_service(probe, &workload.object.namespace, &ServiceIndex(candidates.collect()))?;
         Some(&self.services[index])
     }
 }

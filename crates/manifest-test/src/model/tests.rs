@@ -65,7 +65,7 @@ fn role_and_users_are_inferred() {
             true,
         ),
         (&[ONE_POD, METRICS_ONLY, ["+", &elects]], Role::Controller { elects_leader: true }, false),
-        (&[ONE_POD, METRICS_ONLY, ["+", &writes]], Role::Singleton(Singleton::Unelected), false),
+        (&[ONE_POD, METRICS_ONLY, ["+", &writes]], Role::Singleton(Singleton::NoLeaderElection), false),
         (&[recreate, ["+", &reads]], Role::Singleton(Singleton::NoOverlap), false),
         (&[recreate], Role::Singleton(Singleton::NoOverlap), true),
         (&[ONE_POD, last, data], Role::Singleton(Singleton::LocalState), true),

@@ -57,7 +57,7 @@ pub struct Workload {
     /// The facts that the user has stated.
     pub facts: Facts,
     /// The index of the main container, which serves users and gets the new versions.
-    pub main: usize,
+    pub main_container_index: usize,
     /// The indexes of the Services that select the pods.
     pub services: Vec<usize>,
     /// The indexes of the budgets that cover the pods.
@@ -195,7 +195,7 @@ impl Workload {
             min_ready_seconds: object.field("/spec/minReadySeconds"),
             progress_deadline_seconds: object.field("/spec/progressDeadlineSeconds"),
             facts,
-            main: 0,
+            main_container_index: 0,
             services: Vec::new(),
             budgets: Vec::new(),
             autoscaler: None,
@@ -233,7 +233,7 @@ impl Workload {
     /// Returns the main container, which serves users and gets the new versions.
     #[must_use]
     pub fn container(&self) -> &Container {
-        &self.pod().containers[self.main]
+        &self.pod().containers[self.main_container_index]
     }
 
     /// Returns the containers that run as long as the pod: the ordinary ones and the native sidecars.

@@ -147,7 +147,7 @@ impl Plan {
     /// Plans to deploy a batch and to run the checks on it, one after the other.
     #[must_use]
     pub fn new(model: &Model, batch: &Batch, checks: &[Check], variant: Variant) -> Self {
-        let deployment = objects::Deployment::new(model, batch);
+        let deployment = objects::ClusterManifests::new(model, batch);
         let script = steps::Script { model, batch, checks, variant, deployment: &deployment };
         let mut arms: Vec<Arm> = script.namespace_arms();
         let namespace_arms = arms.len();

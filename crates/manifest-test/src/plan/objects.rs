@@ -25,7 +25,7 @@ const PROGRAM_KINDS: [&str; 8] =
     ["ClusterRole", "ClusterRoleBinding", "CronJob", "CustomResourceDefinition", "Job", "Pod", "Role", "RoleBinding"];
 
 /// The manifests for the test cluster.
-pub struct Deployment {
+pub struct ClusterManifests {
     /// The files, by name.
     pub files: BTreeMap<String, String>,
     /// The namespaces that have a file.
@@ -42,17 +42,17 @@ pub fn workload_file(workload: &Workload) -> String {
     format!("workload-{}.yaml", workload.title)
 }
 
-impl Deployment {
+impl ClusterManifests {
     /// Returns the manifests of a batch.
     pub fn new(model: &Model, batch: &Batch) -> Self {
-        let workloads: Vec<Value> = batch.workloads(model).map(|workload| lab_workload(model, workload)).collect();
+        let workloads: Vec<Value> = batch.workloads(model).map(|workload| adapted_workload(model, workload)).collect();
         let mut objects = supporting_objects(model, batch, &workloads);
         let deploys_all = !model.programs.is_empty();
         let services: BTreeSet<usize> = match deploys_all {
             true => (0..model.services.len()).collect(),
             false => batch.workloads(model).flat_map(|workload| workload.services.iter().copied()).collect(),
         };
-        objects.extend(services.iter().map(|index| lab_service(&model.services[*index])));
+        objects.extend(services.iter().map(|index| adapted_service(&model.services[*index])));
         // Kubernetes does not evict a pod that has several budgets, and a rule reports that case. Deploy only the first
         // budget, so that the drain can proceed.
         let budgets: BTreeSet<usize> =
@@ -61,7 +61,7 @@ impl Deployment {
         let first = budgets.filter(|(index, budget)| {
             budget.workloads.iter().all(|covered| model.workloads[*covered].budgets[0] == **index)
         });
-        objects.extend(first.map(|(_, budget)| lab_budget(model, batch, budget)));
+        objects.extend(first.map(|(_, budget)| adapted_budget(model, batch, budget)));
         let mut files = BTreeMap::new();
         for (workload, mut object) in
             batch.workloads(model).zip(workloads.clone()).filter(|(workload, _)| workload.autoscaler.is_some())
@@ -90,7 +90,7 @@ impl Deployment {
         }
         model
             .webhook_configurations()
-            .for_each(|object| append(&mut files, WEBHOOKS_FILE.to_owned(), &lab_webhooks(object)));
+            .for_each(|object| append(&mut files, WEBHOOKS_FILE.to_owned(), &adapted_webhooks(object)));
         Self { files, namespaces }
     }
 }
@@ -156,7 +156,7 @@ fn defined_custom_resources(model: &Model) -> impl Iterator<Item = Value> {
     })
 }
 
-fn lab_workload(model: &Model, workload: &Workload) -> Value {
+fn adapted_workload(model: &Model, workload: &Workload) -> Value {
     let mut template = pods::template(model, workload);
     let mut object = workload.object.json.clone();
     let spec = &mut object["spec"];
@@ -176,7 +176,7 @@ fn lab_workload(model: &Model, workload: &Workload) -> Value {
         }
     }
     spec["template"] = json!(template);
-    spec["minReadySeconds"] = timing::shortened(workload, workload.min_ready_seconds).into();
+    spec["minReadySeconds"] = timing::capped_delay(workload, workload.min_ready_seconds).into();
     let tested = tested_replicas(workload);
     if workload.kind != WorkloadKind::DaemonSet {
         spec["replicas"] = tested.into();
@@ -190,7 +190,7 @@ fn lab_workload(model: &Model, workload: &Workload) -> Value {
 }
 
 /// Returns a Service without the addresses, node ports and load balancer of the user's cluster.
-fn lab_service(service: &Service) -> Value {
+fn adapted_service(service: &Service) -> Value {
     let ports = service.spec.ports.iter().map(
         |port| json!({"name": port.name, "protocol": port.protocol, "port": port.port, "targetPort": port.target_port}),
     );
@@ -202,7 +202,7 @@ fn lab_service(service: &Service) -> Value {
     json!({"apiVersion": "v1", "kind": "Service", "metadata": service.object.json["metadata"], "spec": spec})
 }
 
-fn lab_budget(model: &Model, batch: &Batch, budget: &Budget) -> Value {
+fn adapted_budget(model: &Model, batch: &Batch, budget: &Budget) -> Value {
     let mut object = budget.object.json.clone();
     let covered =
         budget.workloads.iter().filter(|index| batch.deployed.contains(index)).map(|index| &model.workloads[*index]);
@@ -216,7 +216,7 @@ fn lab_budget(model: &Model, batch: &Batch, budget: &Budget) -> Value {
 
 /// Returns a webhook configuration that points to a nonexistent Service, so that the test cluster never calls an
 /// address from a manifest.
-fn lab_webhooks(configuration: &Object) -> Value {
+fn adapted_webhooks(configuration: &Object) -> Value {
     let mut object = configuration.json.clone();
     for webhook in object.get_mut("webhooks").and_then(Value::as_array_mut).into_iter().flatten() {
         webhook["clientConfig"] = json!({"service": {"namespace": "default", "name": "squall-test-unavailable"}});

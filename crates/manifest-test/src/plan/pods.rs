@@ -32,7 +32,7 @@ pub fn template(model: &Model, workload: &Workload) -> PodTemplateSpec {
     let mut template = workload.template.clone();
     template.metadata.annotations.insert(WORKLOAD_ANNOTATION.to_owned(), workload.title.clone());
     let pod = &mut template.spec;
-    pod.containers.swap(0, workload.main);
+    pod.containers.swap(0, workload.main_container_index);
     relax_scheduling(pod, workload);
     provide_volumes(pod, workload);
     let keeps_resources = model.quota_namespaces.contains(&workload.object.namespace)
@@ -205,8 +205,8 @@ fn simulate_probes(container: &mut Container, model: &Model, workload: &Workload
         container.liveness_probe = None;
     }
     if let Some(probe) = &mut container.readiness_probe {
-        probe.initial_delay_seconds = timing::shortened(workload, probe.initial_delay_seconds);
-        probe.period_seconds = timing::shortened(workload, probe.period_seconds);
+        probe.initial_delay_seconds = timing::capped_delay(workload, probe.initial_delay_seconds);
+        probe.period_seconds = timing::capped_delay(workload, probe.period_seconds);
     }
     // If the app's start time is only assumed, delay these probes so that they cannot kill the container while it
     // starts.

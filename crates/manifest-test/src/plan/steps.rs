@@ -14,7 +14,7 @@ use squall_lab::scenario::{
     Rollout, StartLoad, Step, Trigger, WorkloadKind,
 };
 
-use super::objects::{CLUSTER_FILE, Deployment, WEBHOOKS_FILE, namespace_file, workload_file};
+use super::objects::{CLUSTER_FILE, ClusterManifests, WEBHOOKS_FILE, namespace_file, workload_file};
 use super::size::{self, ADDED_REPLICAS, tested_replicas};
 use super::timing::{self, lab_seconds};
 use super::{Batch, Variant, Window, WorkloadArm, ZONES, images, node_name};
@@ -40,7 +40,7 @@ pub struct Script<'a> {
     pub batch: &'a Batch,
     pub checks: &'a [Check],
     pub variant: Variant,
-    pub deployment: &'a Deployment,
+    pub deployment: &'a ClusterManifests,
 }
 
 impl Script<'_> {
@@ -353,7 +353,7 @@ fn wait(condition: Condition, within: Duration) -> Step {
 }
 
 fn rolled_out(workload: &Workload, image: Option<String>) -> Condition {
-    Condition::RolledOut(Rollout { of: workload.kind, name: workload.object.name.clone(), image })
+    Condition::RolledOut(Rollout { workload_kind: workload.kind, name: workload.object.name.clone(), image })
 }
 
 /// Kills a node or a leader after a delay, and restarts it after an outage. Both durations are in seconds on a real

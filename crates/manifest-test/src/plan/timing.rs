@@ -49,7 +49,7 @@ pub fn lab_seconds(real: u64) -> Duration {
 
 /// Caps a delay whose only effect is to slow a rollout, such as `minReadySeconds`. The delay is not capped for a real
 /// program, or for a workload whose progress deadline is shorter than the default.
-pub fn shortened(workload: &Workload, seconds: i32) -> i32 {
+pub fn capped_delay(workload: &Workload, seconds: i32) -> i32 {
     let is_tight = workload.progress_deadline_seconds.is_some_and(|deadline| deadline < DEFAULT_DEADLINE_SECONDS);
     if is_tight || workload.program().is_some() { seconds } else { seconds.min(MAX_WAIT_SECONDS) }
 }
@@ -72,7 +72,7 @@ pub fn start_time(workload: &Workload) -> Duration {
     let container_time = |container: &Container| {
         let startup = container.startup_probe.as_deref().map(|probe| probe_time(probe, &|seconds| seconds));
         let readiness =
-            container.readiness_probe.as_deref().map(|probe| probe_time(probe, &|time| shortened(workload, time)));
+            container.readiness_probe.as_deref().map(|probe| probe_time(probe, &|time| capped_delay(workload, time)));
         startup.unwrap_or_default().saturating_add(readiness.unwrap_or_default())
     };
     let probes = workload.running_containers().map(container_time).max().unwrap_or_default();
@@ -90,7 +90,7 @@ pub fn stop_time(workload: &Workload) -> Duration {
 
 /// Returns how long to wait until all pods of a workload have been replaced, one at a time.
 pub fn rollout_timeout(workload: &Workload) -> Duration {
-    let min_ready = lab_time(seconds(shortened(workload, workload.min_ready_seconds).into()));
+    let min_ready = lab_time(seconds(capped_delay(workload, workload.min_ready_seconds).into()));
     let one_pod = start_time(workload).saturating_add(stop_time(workload)).saturating_add(min_ready);
     one_pod.saturating_mul(tested_replicas(workload).unsigned_abs()).saturating_add(MARGIN).min(MAX_TIMEOUT)
 }

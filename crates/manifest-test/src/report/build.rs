@@ -9,13 +9,13 @@ use super::{
     DecisionReport, FindingReport, FindingStatus, FixReport, FixSummary, NoteSummary, Report, Row, SkippedReport,
     TargetReport, WorkloadReport, patch, summary, visible,
 };
-use crate::baseline::identity;
+use crate::baseline::baseline_line;
 use crate::change::Change;
 use crate::check::Check;
 use crate::engine::{Outcome, TargetOutcome};
 use crate::finding::{Finding, Fix, Remedy, Severity, Status, Symptom};
 use crate::model::{Model, Workload};
-use crate::observation::{Behavior, Cause, Observation, StartFailure, describe_breaker};
+use crate::observation::{Behavior, Cause, Observation, StartFailure, describe_cause_kind};
 use crate::plan;
 use crate::repository::Repository;
 use crate::rule::Rule;
@@ -61,7 +61,7 @@ impl Report {
             .iter()
             .map(|skipped| format!("{} ({}:{}: {})", skipped.what, skipped.file, skipped.line, skipped.reason));
         report.untested.splice(0..0, sentences.collect::<Vec<_>>());
-        (report.verdict, report.sentence) = summary::judge(&report);
+        (report.verdict, report.sentence) = summary::verdict_and_summary(&report);
         report
     }
 
@@ -155,7 +155,7 @@ fn unfinished(target: &TargetOutcome) -> Vec<Skipped> {
         .filter(|(index, (_, behavior))| behavior.observations.is_empty() && fatal_finding(target, *index).is_none());
     let skipped = unfinished.map(|(_, (workload, behavior))| {
         let reason = match &behavior.start_failure {
-            Some(failure @ StartFailure::NotReady(obstacle)) if failure.is_lab_limit(workload) => {
+            Some(failure @ StartFailure::NotReady(obstacle)) if failure.is_test_cluster_too_small(workload) => {
                 format!(
                     "the four test nodes cannot schedule its pods: {}",
                     obstacle.diagnosis.first().unwrap_or(&obstacle.state)
@@ -251,7 +251,7 @@ fn row(check: Check, observation: &Observation, is_bad: bool) -> Row {
         }
         _ if observation.eviction_rejected => "a budget blocks the drain".to_owned(),
         (Some(obstacle), _) => format!("it does not finish: {}", obstacle.state),
-        (None, Some(cause)) => describe_breaker(cause.breaker).to_owned(),
+        (None, Some(cause)) => describe_cause_kind(cause.breaker).to_owned(),
         (None, None) if observation.deadline_exceeded => "the rollout exceeds its progress deadline".to_owned(),
         (None, None) => String::new(),
     };
@@ -324,7 +324,7 @@ fn finding_report(model: &Model, finding: &Finding, repository: &Repository) -> 
             trade_off: fix.trade_off.clone(),
         }),
         decision,
-        id: identity(model, finding, repository),
+        id: baseline_line(model, finding, repository),
     }
 }
 

@@ -6,7 +6,7 @@ use serde_json::{Map, Value};
 
 use crate::change::{Change, unescape};
 use crate::escape::visible;
-use crate::inline_yaml::{plain, scalar};
+use crate::inline_yaml::{quote_if_needed, to_inline_yaml};
 use crate::target::Target;
 
 /// The fields that identify an item of a list in a strategic merge patch, in order of precedence.
@@ -69,14 +69,14 @@ fn block(value: &Value, indentation: usize) -> String {
     let spaces = " ".repeat(indentation);
     let is_mapping = |value: &Value| value.as_object().is_some_and(|fields| !fields.is_empty());
     let line = |(name, field): (&String, &Value)| {
-        let name = plain(name);
+        let name = quote_if_needed(name);
         match field {
             Value::Array(items) if !items.is_empty() && items.iter().all(is_mapping) => {
                 let items = items.iter().map(|item| format!("{spaces}- {}", block(item, indentation + 2).trim_start()));
                 format!("{spaces}{name}:\n{}", items.collect::<String>())
             }
             _ if is_mapping(field) => format!("{spaces}{name}:\n{}", block(field, indentation + 2)),
-            _ => format!("{spaces}{name}: {}\n", scalar(field)),
+            _ => format!("{spaces}{name}: {}\n", to_inline_yaml(field)),
         }
     };
     fields.into_iter().map(line).collect()
@@ -85,18 +85,18 @@ fn block(value: &Value, indentation: usize) -> String {
 /// Returns a change as one line of YAML. The line starts at the outermost field that the document does not have yet.
 pub fn one_line(target: &Target, change: &Change) -> String {
     let (document, pointer, value) = match change {
-        Change::Add(object) => return scalar(object),
+        Change::Add(object) => return to_inline_yaml(object),
         Change::Remove { pointer, .. } => {
-            return format!("remove {}", plain(&unescape(pointer.rsplit('/').next().unwrap_or_default())));
+            return format!("remove {}", quote_if_needed(&unescape(pointer.rsplit('/').next().unwrap_or_default())));
         }
         Change::Set { document, pointer, value } => (&target.documents[*document].json, pointer.as_str(), value),
     };
     let (mut pointer, mut text) = match pointer.strip_suffix("/-") {
-        Some(list) => (list, format!("[{}]", scalar(value))),
-        None => (pointer, scalar(value)),
+        Some(list) => (list, format!("[{}]", to_inline_yaml(value))),
+        None => (pointer, to_inline_yaml(value)),
     };
     while let Some((parent, name)) = pointer.rsplit_once('/') {
-        text = format!("{}: {text}", plain(&unescape(name)));
+        text = format!("{}: {text}", quote_if_needed(&unescape(name)));
         if document.pointer(parent).is_some_and(|parent| !parent.is_null()) {
             break;
         }

@@ -4,7 +4,7 @@ use super::{FindingStatus, Report, Verdict};
 use crate::finding::Severity;
 
 /// Returns the verdict and the summary sentence for an otherwise complete report.
-pub fn judge(report: &Report) -> (Verdict, String) {
+pub fn verdict_and_summary(report: &Report) -> (Verdict, String) {
     let errors = || report.findings.iter().filter(|finding| finding.fails());
     let advice =
         report.findings.iter().filter(|finding| finding.is_open() && finding.severity == Severity::Advice).count();

@@ -18,10 +18,10 @@ const HOSTILE: &str = r#"{apiVersion: argoproj.io/v1alpha1, kind: Rollout, metad
 
 /// Returns the outcome of a rollout in which each workload lost 22 requests to one kind of cause. With the fixes
 /// applied, each workload still lost `after` requests.
-fn outcome(text: &str, breaker: CauseKind, after: usize) -> Outcome {
+fn outcome(text: &str, cause_kind: CauseKind, after: usize) -> Outcome {
     let model = Model::new(target(text), &Context::default());
     let behaviors: Vec<Behavior> =
-        model.workloads.iter().map(|_| behavior([(Check::Rollout, losing(breaker, 22))])).collect();
+        model.workloads.iter().map(|_| behavior([(Check::Rollout, losing(cause_kind, 22))])).collect();
     let mut findings = rules::find(&model, &behaviors);
     for finding in &mut findings {
         if let Remedy::Fix(fix) = &mut finding.remedy {

@@ -8,7 +8,7 @@ use crate::rule::Rule;
 
 /// Reports a webhook that fails closed, so that no pod can be created while it is down.
 pub fn webhook(case: &Case<'_>) -> Option<Finding> {
-    let checks = case.showing(Symptom::Stall, &[Check::Webhook])?;
+    let checks = case.checks_showing(Symptom::Stall, &[Check::Webhook])?;
     let mut webhooks = case.model.webhooks.iter();
     let webhook = webhooks
         .find(|webhook| webhook.json["failurePolicy"] != "Ignore" && intercepts(&webhook.json, case.workload))?;

@@ -29,7 +29,7 @@ pub fn replicas(case: &Case<'_>) -> Option<Finding> {
     {
         return None;
     }
-    let checks = case.showing(GAP, &[Check::Drain, Check::NodeDies, Check::Zone])?;
+    let checks = case.checks_showing(GAP, &[Check::Drain, Check::NodeDies, Check::Zone])?;
     let message = "the only pod goes down with its node, and its replacement takes a while";
     let finding = match &workload.autoscaler {
         Some(autoscaler) => {
@@ -92,9 +92,9 @@ pub fn spread(case: &Case<'_>) -> Option<Finding> {
         return None;
     }
     let anti_affinity =
-        case.written(&format!("{POD}/affinity/podAntiAffinity")).map(Value::to_string).unwrap_or_default();
+        case.declared_field(&format!("{POD}/affinity/podAntiAffinity")).map(Value::to_string).unwrap_or_default();
     let key_of = |check: Check| if check == Check::Zone { ZONE_LABEL } else { HOSTNAME_LABEL };
-    let mut checks = case.showing(Symptom::Concentrated, &[Check::NodeDies, Check::Zone])?;
+    let mut checks = case.checks_showing(Symptom::Concentrated, &[Check::NodeDies, Check::Zone])?;
     checks.retain(|check| {
         let mut constraints = pod.topology_spread_constraints.iter();
         !anti_affinity.contains(key_of(*check))
@@ -114,15 +114,16 @@ pub fn spread(case: &Case<'_>) -> Option<Finding> {
     let finding =
         case.finding(Rule::Spread, &pointer, format!("all pods ran {domain}, and went down with it"), checks.clone());
     let finding = finding.advice_if(!is_attracted);
-    let requires_pod_affinity =
-        case.written(&format!("{POD}/affinity/podAffinity/requiredDuringSchedulingIgnoredDuringExecution")).is_some();
+    let requires_pod_affinity = case
+        .declared_field(&format!("{POD}/affinity/podAffinity/requiredDuringSchedulingIgnoredDuringExecution"))
+        .is_some();
     if requires_pod_affinity || case.has_exclusive_volume() || !case.has_kubernetes(SPREAD_POLICIES_SINCE) {
         let text = "A topology spread constraint separates them, unless a required pod affinity or a shared volume \
                     ties them together.";
         return Some(finding.with_decision(text, Vec::new()));
     }
     let is_strict = |check: Check| is_attracted && check == Check::NodeDies;
-    let selector = case.written("/spec/selector")?;
+    let selector = case.declared_field("/spec/selector")?;
     let changes = checks.iter().map(|check| {
         let mut constraint = json!({
             "maxSkew": 1,
@@ -145,8 +146,9 @@ pub fn spread(case: &Case<'_>) -> Option<Finding> {
 
 /// Reports pods that are restricted to one zone, and go down with that zone.
 pub fn one_zone(case: &Case<'_>) -> Option<Finding> {
-    let checks =
-        case.showing(GAP, &[Check::Zone]).filter(|_| case.is_server() && case.workload.pin() == Some(Pin::Zone))?;
+    let checks = case
+        .checks_showing(GAP, &[Check::Zone])
+        .filter(|_| case.is_server() && case.workload.pin() == Some(Pin::Zone))?;
     let field = if case.workload.pod().node_selector.is_empty() { "affinity" } else { "nodeSelector" };
     let text = "Allowing other zones avoids the outage. Traffic between zones may cost money, and a zonal volume \
                 cannot follow its pod.";
@@ -163,7 +165,7 @@ pub fn one_zone(case: &Case<'_>) -> Option<Finding> {
 pub fn dead_node(case: &Case<'_>) -> Option<Finding> {
     let (index, seconds) = case.workload.dead_node_toleration()?;
     let is_long = seconds.is_none_or(|seconds| seconds > DEFAULT_TOLERATION_SECONDS);
-    let checks = case.showing(Symptom::Stall, &[Check::NodeLost]).filter(|_| is_long)?;
+    let checks = case.checks_showing(Symptom::Stall, &[Check::NodeLost]).filter(|_| is_long)?;
     let (how_long, text) = match seconds {
         Some(seconds) => (
             format!("for {seconds} s"),

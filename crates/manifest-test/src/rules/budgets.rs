@@ -38,7 +38,7 @@ pub fn missing(case: &Case<'_>) -> Option<Finding> {
         return None;
     }
     let symptom = Symptom::Lost(CauseKind::Gap);
-    let checks = case.showing(symptom, &[Check::Drain])?;
+    let checks = case.checks_showing(symptom, &[Check::Drain])?;
     let message = match workload.replicas {
         1 => "it has no PodDisruptionBudget, so drains could evict a second pod together with the first",
         _ => "it has no PodDisruptionBudget, so drains of several nodes evict all of its pods at once",
@@ -51,7 +51,7 @@ pub fn missing(case: &Case<'_>) -> Option<Finding> {
     }
     // Reuse the workload's selector, because it is immutable. Other pod labels, such as the version, change with the
     // next release.
-    let mut spec = json!({"maxUnavailable": 1, "selector": case.written("/spec/selector")?});
+    let mut spec = json!({"maxUnavailable": 1, "selector": case.declared_field("/spec/selector")?});
     if case.is_server() && case.has_kubernetes(EVICTION_POLICY_SINCE) {
         // Without this policy, crashing pods would block every drain.
         spec["unhealthyPodEvictionPolicy"] = "AlwaysAllow".into();
@@ -84,7 +84,7 @@ fn metadata(case: &Case<'_>) -> Value {
 /// Reports a budget that allows no eviction, and so blocks every drain.
 pub fn blocking(case: &Case<'_>) -> Option<Finding> {
     let budget = case.model.blocking_budget(case.workload)?;
-    let checks = case.showing(Symptom::EvictionRejected, &[Check::Drain])?;
+    let checks = case.checks_showing(Symptom::EvictionRejected, &[Check::Drain])?;
     let (field, amount) = match (&budget.spec.max_unavailable, &budget.spec.min_available) {
         (Some(amount), _) => ("maxUnavailable", amount),
         (None, amount) => ("minAvailable", amount.as_ref()?),

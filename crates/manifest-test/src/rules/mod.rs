@@ -95,7 +95,7 @@ struct Case<'a> {
 
 impl Case<'_> {
     /// Returns those of `checks` in which the workload showed a symptom, or `None` if there are no such checks.
-    fn showing(&self, symptom: Symptom, checks: &[Check]) -> Option<Vec<Check>> {
+    fn checks_showing(&self, symptom: Symptom, checks: &[Check]) -> Option<Vec<Check>> {
         let shows = |check: &Check| {
             self.behavior.observations.get(check).is_some_and(|observation| symptom.measure(observation) > 0)
         };
@@ -130,11 +130,11 @@ impl Case<'_> {
 
     /// Returns the JSON pointer of a field of the main container.
     fn in_container(&self, pointer: &str) -> String {
-        format!("{POD}/containers/{}{pointer}", self.workload.main)
+        format!("{POD}/containers/{}{pointer}", self.workload.main_container_index)
     }
 
     /// Returns a field of the workload as the user wrote it, without defaults.
-    fn written(&self, pointer: &str) -> Option<&Value> {
+    fn declared_field(&self, pointer: &str) -> Option<&Value> {
         self.model.document(self.workload.object.document).json.pointer(pointer).filter(|value| !value.is_null())
     }
 
@@ -150,11 +150,11 @@ impl Case<'_> {
 
     /// Whether a rollout runs a new pod alongside the old one. Only then can probes and hooks prevent all lost
     /// requests.
-    fn hands_over(&self) -> bool {
+    fn overlaps_during_rollout(&self) -> bool {
         self.is_server() || self.workload.role == Role::Singleton(Singleton::LocalState)
     }
 
-    fn is_real(&self) -> bool {
+    fn runs_real_program(&self) -> bool {
         self.workload.program().is_some()
     }
 

@@ -18,15 +18,15 @@ pub fn readiness(case: &Case<'_>) -> Option<Finding> {
     let is_gated = workload.running_containers().any(|container| container.readiness_probe.is_some())
         || workload.container().startup_probe.is_some()
         || !workload.pod().readiness_gates.is_empty();
-    let port = workload.entry.as_ref()?.container_port.filter(|_| case.hands_over() && !is_gated)?;
+    let port = workload.entry.as_ref()?.container_port.filter(|_| case.overlaps_during_rollout() && !is_gated)?;
     let symptom = Symptom::Lost(CauseKind::EarlyStart);
     let candidates =
         [Check::Rollout, Check::NeverReady, Check::SlowStart, Check::Failover, Check::Scale, Check::Undo, Check::Drain];
-    let checks = case.showing(symptom, &candidates)?;
+    let checks = case.checks_showing(symptom, &candidates)?;
     let pointer = case.in_container("/readinessProbe");
     let finding = case.finding(Rule::Readiness, &pointer, "new pods receive requests before they listen", checks);
-    let assumption =
-        (!case.is_real() && workload.facts.starts_in.is_none()).then_some("the app takes a moment until it listens");
+    let assumption = (!case.runs_real_program() && workload.facts.starts_in.is_none())
+        .then_some("the app takes a moment until it listens");
     let change = case.set(&pointer, json!({"tcpSocket": {"port": port}}));
     Some(Finding { assumption, ..finding }.with_fix(vec![change], symptom, None))
 }
@@ -36,8 +36,9 @@ pub fn startup(case: &Case<'_>) -> Option<Finding> {
     let container = case.workload.container();
     let liveness = container.liveness_probe.as_deref().filter(|_| container.startup_probe.is_none())?;
     // The slow start is only Squall's assumption, so report it only for a workload that has users.
-    let checks = case.showing(Symptom::Restarts, &[Check::SlowStart]).filter(|_| case.workload.entry.is_some())?;
-    let mut probe = case.written(&case.in_container("/livenessProbe"))?.as_object()?.clone();
+    let checks =
+        case.checks_showing(Symptom::Restarts, &[Check::SlowStart]).filter(|_| case.workload.entry.is_some())?;
+    let mut probe = case.declared_field(&case.in_container("/livenessProbe"))?.as_object()?.clone();
     probe.remove("initialDelaySeconds");
     probe.insert(
         "failureThreshold".to_owned(),
@@ -54,8 +55,8 @@ pub fn startup(case: &Case<'_>) -> Option<Finding> {
 
 /// Reports a liveness probe that depends on a back end. Every pod is restarted when the back end is down.
 pub fn deep_liveness(case: &Case<'_>) -> Option<Finding> {
-    case.workload.container().liveness_probe.as_deref().filter(|probe| is_deep(case, probe))?;
-    let checks = case.showing(Symptom::Restarts, &[Check::BackEnd])?;
+    case.workload.container().liveness_probe.as_deref().filter(|probe| depends_on_back_end(case, probe))?;
+    let checks = case.checks_showing(Symptom::Restarts, &[Check::BackEnd])?;
     let message = "the liveness probe depends on a back end, so every pod is restarted when that is down";
     let text = "Probe only the process itself, for example with `tcpSocket`. The app must then reconnect to its back \
                 end by itself, since no restart will do that for it.";
@@ -65,17 +66,17 @@ pub fn deep_liveness(case: &Case<'_>) -> Option<Finding> {
 
 /// Reports a readiness probe that depends on a back end. No pod is ready when the back end is down.
 pub fn deep_readiness(case: &Case<'_>) -> Option<Finding> {
-    case.workload.container().readiness_probe.as_deref().filter(|probe| is_deep(case, probe))?;
-    let checks = case.showing(Symptom::AnyLost, &[Check::BackEnd])?;
+    case.workload.container().readiness_probe.as_deref().filter(|probe| depends_on_back_end(case, probe))?;
+    let checks = case.checks_showing(Symptom::AnyLost, &[Check::BackEnd])?;
     let message = "the readiness probe depends on a back end, so no pod receives requests when that is down";
     let text = "If the app can serve anything without its back end, probe only the process itself. A new version that \
                 cannot reach the back end will then be rolled out too.";
     let finding = case.finding(Rule::DeepReadiness, &case.in_container("/readinessProbe"), message, checks);
-    let assumption = (!case.is_real()).then_some("the app can serve requests without its back end");
+    let assumption = (!case.runs_real_program()).then_some("the app can serve requests without its back end");
     Some(Finding { assumption, ..finding }.with_decision(text, Vec::new()))
 }
 
-fn is_deep(case: &Case<'_>, probe: &Probe) -> bool {
+fn depends_on_back_end(case: &Case<'_>, probe: &Probe) -> bool {
     let is_stated = probe.handler.http_get.is_some() && !case.workload.facts.probes_need.is_empty();
     is_stated || case.model.probed_dependency(case.workload, probe).is_some()
 }

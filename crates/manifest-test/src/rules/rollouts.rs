@@ -27,11 +27,12 @@ pub fn strategy(case: &Case<'_>) -> Option<Finding> {
     let workload = case.workload;
     let limits = workload.limits();
     let is_recreate = workload.strategy == Strategy::Recreate;
-    if !case.hands_over() || !(is_recreate || limits.is_some_and(|limits| limits.max_unavailable >= workload.replicas))
+    if !case.overlaps_during_rollout()
+        || !(is_recreate || limits.is_some_and(|limits| limits.max_unavailable >= workload.replicas))
     {
         return None;
     }
-    let checks = case.showing(GAP, &[Check::Rollout, Check::Failover, Check::Scale, Check::Undo])?;
+    let checks = case.checks_showing(GAP, &[Check::Rollout, Check::Failover, Check::Scale, Check::Undo])?;
     let (pointer, message, cause) = match is_recreate {
         true => ("/spec/strategy/type", "all old pods exit before the first new one starts", "recreate"),
         false => {
@@ -86,7 +87,7 @@ pub fn shared_disk(case: &Case<'_>) -> Option<Finding> {
 pub fn autoscaled(case: &Case<'_>) -> Option<Finding> {
     let workload = case.workload;
     let declared = workload.declared_replicas.filter(|_| workload.autoscaler.is_some())?;
-    let checks = case.showing(Symptom::Shrunk, &[Check::Autoscaler])?;
+    let checks = case.checks_showing(Symptom::Shrunk, &[Check::Autoscaler])?;
     let message = format!("each apply resets the number of pods to {declared}, whatever the autoscaler has added");
     let text = format!(
         "Removing `replicas` ends that, but the first apply without the field scales the workload down to 1 pod. So \
@@ -113,7 +114,7 @@ pub fn min_ready(case: &Case<'_>) -> Option<Finding> {
     };
     let symptom = Symptom::Replaced { tolerated: usize::try_from(unavailable).ok()? };
     let is_short = case.is_server() && workload.min_ready_seconds < MIN_READY_SECONDS;
-    let checks = case.showing(symptom, &[Check::Crash]).filter(|_| is_short)?;
+    let checks = case.checks_showing(symptom, &[Check::Crash]).filter(|_| is_short)?;
     let pointer = "/spec/minReadySeconds";
     let message = "a version that crashes a few seconds after it is ready replaces the pods that work";
     // Any positive `minReadySeconds` catches some crashes, and so does a slow readiness probe. In those cases the
@@ -138,8 +139,8 @@ pub fn min_ready(case: &Case<'_>) -> Option<Finding> {
 /// Reports a progress deadline so short that a rollout that is only slow counts as failed.
 pub fn deadline(case: &Case<'_>) -> Option<Finding> {
     let seconds = case.workload.progress_deadline_seconds.filter(|seconds| *seconds < DEFAULT_DEADLINE_SECONDS)?;
-    let mut checks = case.showing(Symptom::DeadlineExceeded, &[Check::Rollout, Check::SlowStart])?;
-    checks.retain(|check| case.showing(Symptom::Stall, &[*check]).is_none());
+    let mut checks = case.checks_showing(Symptom::DeadlineExceeded, &[Check::Rollout, Check::SlowStart])?;
+    checks.retain(|check| case.checks_showing(Symptom::Stall, &[*check]).is_none());
     let is_only_slow_start = *checks.first()? == Check::SlowStart;
     let pointer = "/spec/progressDeadlineSeconds";
     let message = format!("a rollout is reported as failed after {seconds} s, although it is only slow");

@@ -30,7 +30,9 @@ const SLEEP_ACTION_SINCE: u32 = 30;
 pub fn pre_stop(case: &Case<'_>) -> Option<Finding> {
     let workload = case.workload;
     let stated = workload.facts.on_sigterm.or(workload.settings.delays_shutdown.then_some(Shutdown::Drain));
-    if !case.hands_over() || (!case.is_real() && stated.is_some_and(|shutdown| shutdown != Shutdown::Immediate)) {
+    if !case.overlaps_during_rollout()
+        || (!case.runs_real_program() && stated.is_some_and(|shutdown| shutdown != Shutdown::Immediate))
+    {
         return None;
     }
     let hook = PreStop::of(workload.container());
@@ -39,19 +41,20 @@ pub fn pre_stop(case: &Case<'_>) -> Option<Finding> {
         PreStop::Sleep { time, .. } | PreStop::Brief { sleeps: time } => time,
         PreStop::Opaque { .. } => return None,
     };
-    let mut checks = case.showing(EARLY_END, &CHECKS)?;
+    let mut checks = case.checks_showing(EARLY_END, &CHECKS)?;
     // Ignore drains and node failures for a singleton. No other pod takes over, so a hook cannot prevent the loss.
     checks.retain(|check| case.is_server() || !matches!(check, Check::Drain | Check::NodeDies));
     if checks.is_empty() || current.as_secs() >= ENDPOINT_PROPAGATION_SECONDS.into() {
         return None;
     }
-    let assumption = (!case.is_real() && stated.is_none())
+    let assumption = (!case.runs_real_program() && stated.is_none())
         .then_some("the app stops accepting connections on SIGTERM; otherwise state `onSigterm: drain`");
     let pointer = case.in_container("/lifecycle/preStop");
     let finding = case.finding(Rule::PreStop, &pointer, "pods exit while nodes still send them requests", checks);
     let cause = if hook == PreStop::None { "no-hook" } else { "short-hook" };
-    let finding =
-        Finding { assumption, ..finding }.caused_by(cause).advice_if(current >= MARGINAL_HOOK && !case.is_real());
+    let finding = Finding { assumption, ..finding }
+        .caused_by(cause)
+        .advice_if(current >= MARGINAL_HOOK && !case.runs_real_program());
     let change = match longer_hook(case, &hook, &pointer) {
         Ok(change) => change,
         Err(decision) => return Some(finding.with_decision(decision, Vec::new())),
@@ -60,7 +63,7 @@ pub fn pre_stop(case: &Case<'_>) -> Option<Finding> {
     // shutdown time.
     let grace = format!("{POD}/terminationGracePeriodSeconds");
     let added = i64::from(ENDPOINT_PROPAGATION_SECONDS).saturating_sub_unsigned(current.as_secs());
-    let longer = case.written(&grace).map(|_| case.set(&grace, workload.grace_seconds().saturating_add(added)));
+    let longer = case.declared_field(&grace).map(|_| case.set(&grace, workload.grace_seconds().saturating_add(added)));
     let trade_off = match longer {
         Some(_) => "each pod takes up to 5 s longer to stop",
         None => "the hook uses 5 s of the default grace period of 30 s",
@@ -85,7 +88,7 @@ fn longer_hook(case: &Case<'_>, hook: &PreStop, pointer: &str) -> Result<Change,
         PreStop::Sleep { argument: None, .. } => Ok(case.set(&format!("{pointer}/sleep/seconds"), seconds)),
         PreStop::Sleep { argument: Some((index, number)), .. } => {
             let pointer = format!("{pointer}/exec/command");
-            let mut command = case.written(&pointer).cloned().unwrap_or_default();
+            let mut command = case.declared_field(&pointer).cloned().unwrap_or_default();
             if let Some((before, after)) = command[index].as_str().and_then(|word| word.rsplit_once(number.as_str())) {
                 command[index] = format!("{before}{seconds}{after}").into();
             }
@@ -119,8 +122,8 @@ pub fn grace_period(case: &Case<'_>) -> Option<Finding> {
                 .with_decision(text, Vec::new()),
         );
     }
-    let is_cut_short = case.hands_over() && grace < needed && time.as_secs() >= needed;
-    let checks = case.showing(EARLY_END, &CHECKS).filter(|_| is_cut_short)?;
+    let is_cut_short = case.overlaps_during_rollout() && grace < needed && time.as_secs() >= needed;
+    let checks = case.checks_showing(EARLY_END, &CHECKS).filter(|_| is_cut_short)?;
     let change =
         case.set(&pointer, time.as_secs().saturating_add(DEFAULT_GRACE_SECONDS).min(i32::MAX.unsigned_abs().into()));
     Some(case.finding(Rule::GracePeriod, &pointer, message, checks).with_fix(

@@ -14,11 +14,11 @@ pub fn notes(case: &Case<'_>) -> Vec<Finding> {
     if case.behavior.observations.is_empty() {
         return Vec::new();
     }
-    let shows = |symptom, check| case.showing(symptom, &[check]).is_some();
+    let shows = |symptom, check| case.checks_showing(symptom, &[check]).is_some();
     let is_replicated = matches!(case.workload.role, Role::Server | Role::ReplicatedStore);
     let bad_version = shows(Symptom::Lost(CauseKind::ErrorResponse), Check::Errors)
         || shows(Symptom::Lost(CauseKind::Crash), Check::Crash);
-    let node_failure = case.showing(Symptom::Lost(CauseKind::Fault), Check::ALL).is_some();
+    let node_failure = case.checks_showing(Symptom::Lost(CauseKind::Fault), Check::ALL).is_some();
     let notes = [
         role(case),
         (is_replicated && bad_version).then(|| {
@@ -62,7 +62,7 @@ fn role(case: &Case<'_>) -> Option<(Rule, String)> {
                 Singleton::Disk => "has a persistent volume",
                 Singleton::LocalState => "seems to keep state inside its pod (if not, state `singleton: false`)",
                 Singleton::NoOverlap => "has a strategy that never runs two pods",
-                Singleton::Unelected => "writes to the Kubernetes API without leader election",
+                Singleton::NoLeaderElection => "writes to the Kubernetes API without leader election",
             };
             let effect = if workload.entry.is_some() { "users see an outage" } else { "its work pauses" };
             Some((Rule::Singleton, format!("it {why}, so no second pod is proposed; {effect} whenever its pod moves")))

@@ -5,7 +5,7 @@ use squall_referee::evidence::{Blocker, CauseKind, Obstacle};
 use super::Case;
 use crate::check::Check;
 use crate::finding::Finding;
-use crate::observation::{StartFailure, describe_breaker};
+use crate::observation::{StartFailure, describe_cause_kind};
 use crate::rule::Rule;
 
 /// The maximum number of diagnosis lines in a finding.
@@ -13,7 +13,8 @@ const MAX_DIAGNOSIS_LINES: usize = 3;
 
 /// Reports a workload whose pods never become ready, or whose real program never responds.
 pub fn never_works(case: &Case<'_>) -> Option<Finding> {
-    let failure = case.behavior.start_failure.as_ref().filter(|failure| !failure.is_lab_limit(case.workload))?;
+    let failure =
+        case.behavior.start_failure.as_ref().filter(|failure| !failure.is_test_cluster_too_small(case.workload))?;
     Some(match failure {
         StartFailure::NotReady(obstacle) => {
             with_diagnosis(case.finding(Rule::NeverWorks, "", "its pods never become ready", Vec::new()), obstacle)
@@ -31,7 +32,7 @@ pub fn stuck(case: &Case<'_>) -> Option<Finding> {
     let stall = case.behavior.observations.get(&Check::Rollout)?.stall.as_ref();
     // If the rollout of a simulated app times out without a known blocker, the test cluster is at fault. That case is
     // reported as a warning instead.
-    let obstacle = stall.filter(|obstacle| obstacle.blocker.is_some() || case.is_real())?;
+    let obstacle = stall.filter(|obstacle| obstacle.blocker.is_some() || case.runs_real_program())?;
     let is_for_lack_of_nodes = obstacle.blocker == Some(Blocker::Unschedulable);
     let finding = case.finding(
         Rule::Stuck,
@@ -65,13 +66,15 @@ pub fn lost_requests(case: &Case<'_>, findings: &[Finding]) -> Vec<Finding> {
     let found = open.filter_map(|(check, observation)| {
         // For a simulated app, count only the requests that found no ready pod. With the right hooks and probes, other
         // losses happen only when this machine is overloaded.
-        let counts = |breaker| breaker == CauseKind::Gap || (case.is_real() && breaker != CauseKind::Fault);
+        let counts =
+            |cause_kind| cause_kind == CauseKind::Gap || (case.runs_real_program() && cause_kind != CauseKind::Fault);
         let cause = observation
             .causes
             .iter()
             .find(|cause| counts(cause.breaker))
-            .filter(|_| case.is_real() || observation.stall.is_none())?;
-        let message = format!("{} requests fail in the check {check}: {}", cause.lost, describe_breaker(cause.breaker));
+            .filter(|_| case.runs_real_program() || observation.stall.is_none())?;
+        let message =
+            format!("{} requests fail in the check {check}: {}", cause.lost, describe_cause_kind(cause.breaker));
         let finding = case.finding(Rule::LostRequests, "", message, vec![*check]);
         // If other workloads share the Service, they may have caused the loss.
         Some(

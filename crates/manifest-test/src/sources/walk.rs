@@ -20,7 +20,7 @@ const MAX_ENTRIES: usize = 1_000_000;
 /// The maximum number of YAML and JSON files.
 const MAX_FILES: usize = 50_000;
 /// Directories that are walked only if the user names them.
-const NEVER_WALKED: [&str; 3] = [".git", ".squall", "node_modules"];
+const SKIPPED_DIRECTORIES: [&str; 3] = [".git", ".squall", "node_modules"];
 /// The subdirectories that are part of a chart. If a chart is at the root of a repository, all other subdirectories are
 /// still walked.
 const CHART_DIRECTORIES: [&str; 6] = ["templates", "charts", "crds", "ci", "files", "tests"];
@@ -188,7 +188,7 @@ impl Walker {
             let is_directory = path.is_dir();
             let is_candidate = if is_directory {
                 let is_one_of = |names: &[&str]| names.iter().any(|other| name == *other);
-                !(is_one_of(&NEVER_WALKED) || is_chart && is_one_of(&CHART_DIRECTORIES))
+                !(is_one_of(&SKIPPED_DIRECTORIES) || is_chart && is_one_of(&CHART_DIRECTORIES))
             } else {
                 // Reading a pipe or a device could block forever.
                 !is_chart && has_manifest_extension(&path) && path.is_file() && kustomization.as_ref() != Some(&path)

@@ -175,13 +175,13 @@ pub struct ExpectationResult {
     pub why: Vec<String>,
     /// The evidence that decided the result.
     #[serde(skip)]
-    pub basis: Basis,
+    pub decided_by: DecidedBy,
 }
 
 /// The evidence that decided whether an expectation held. It determines whether an overloaded machine may have caused a
 /// failure.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-pub enum Basis {
+pub enum DecidedBy {
     /// The result depends on a time limit of this length.
     Time(Duration),
     /// The result depends on the number of failed requests.

@@ -49,14 +49,14 @@ impl Display for Violation {
 }
 
 /// The states that the controller of one Deployment may have observed since its last write.
-struct Window {
+struct PossibleStates {
     /// The lowest number of available pods that any version of the Deployment required.
     min_available: i32,
     /// For each state, the number of available pods of each ReplicaSet, by UID.
     available: Vec<BTreeMap<String, i32>>,
 }
 
-impl Window {
+impl PossibleStates {
     fn starting_at(world: &World, uid: &str, min_available: i32) -> Self {
         Self { min_available, available: vec![available(world, uid)] }
     }
@@ -71,10 +71,10 @@ fn size(set: &ReplicaSet) -> i32 {
 }
 
 pub fn check(history: &History) -> Vec<Finding<Violation>> {
-    let mut windows: BTreeMap<String, Window> = BTreeMap::new();
+    let mut windows: BTreeMap<String, PossibleStates> = BTreeMap::new();
     for deployment in history.start.deployments() {
         let uid = deployment.metadata.uid.clone();
-        let window = Window::starting_at(&history.start, &uid, Limits::of(deployment).min_available);
+        let window = PossibleStates::starting_at(&history.start, &uid, Limits::of(deployment).min_available);
         windows.insert(uid, window);
     }
     let mut findings = Vec::new();
@@ -82,8 +82,9 @@ pub fn check(history: &History) -> Vec<Finding<Violation>> {
         Subject::Deployment(deployment) => {
             let uid = deployment.metadata.uid.clone();
             let min_available = Limits::of(deployment).min_available;
-            let window =
-                windows.entry(uid.clone()).or_insert_with(|| Window::starting_at(step.world, &uid, min_available));
+            let window = windows
+                .entry(uid.clone())
+                .or_insert_with(|| PossibleStates::starting_at(step.world, &uid, min_available));
             window.min_available = window.min_available.min(min_available);
         }
         Subject::ReplicaSet(set) => {
@@ -113,7 +114,7 @@ pub fn check(history: &History) -> Vec<Finding<Violation>> {
                 };
                 findings.push(Finding { revision: step.change.revision, violation });
             }
-            windows.insert(uid.clone(), Window::starting_at(step.world, &uid, Limits::of(owner).min_available));
+            windows.insert(uid.clone(), PossibleStates::starting_at(step.world, &uid, Limits::of(owner).min_available));
         }
         _ => {}
     });
@@ -123,7 +124,7 @@ pub fn check(history: &History) -> Vec<Finding<Violation>> {
 /// Checks a scale-down against every state in `window`. If it leaves too few available pods in all of them, returns the
 /// highest remaining count. Otherwise returns `None`.
 fn remaining_if_too_few(
-    window: &Window,
+    window: &PossibleStates,
     world: &World,
     uid: &str,
     scaled: &ReplicaSet,

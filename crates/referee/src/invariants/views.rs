@@ -170,7 +170,9 @@ pub fn for_each_pod_write<K: Owner>(history: &History, mut visit: impl FnMut(&Po
         let uid = pod.metadata.uid.as_str();
         let owner = meta::controller_of(&pod.metadata).map(|owner| owner.uid.as_str()).unwrap_or_default();
         // The pod may have belonged to another owner before. If so, remove it from that owner's pods.
-        for (_, other) in trackers.iter_mut().filter(|(known, other)| *known != owner && other.now.contains_key(uid)) {
+        for (_, other) in
+            trackers.iter_mut().filter(|(known, other)| *known != owner && other.current_pods.contains_key(uid))
+        {
             other.record_pod(revision, uid, None);
         }
         let Some(tracker) = trackers.get_mut(owner) else { return };
@@ -213,7 +215,7 @@ fn action(step: &Transition<'_>, pod: &Pod) -> Option<PodAction> {
 struct ViewTracker<K> {
     /// The versions of the owner that the controller may act on, by generation.
     versions: BTreeMap<i64, K>,
-    now: Pods,
+    current_pods: Pods,
     /// The states that the controller may have observed, each with the revision at which it started.
     states: Vec<(u64, Pods)>,
     /// The election and cache revisions that identify the writes of the latest plan.
@@ -225,9 +227,9 @@ struct ViewTracker<K> {
 }
 
 impl<K: Owner> ViewTracker<K> {
-    fn starting_with(now: Pods) -> Self {
-        let states = vec![(0, now.clone())];
-        Self { versions: BTreeMap::new(), now, states, plan: None, last_write: 0, plan_writes: Vec::new() }
+    fn starting_with(current_pods: Pods) -> Self {
+        let states = vec![(0, current_pods.clone())];
+        Self { versions: BTreeMap::new(), current_pods, states, plan: None, last_write: 0, plan_writes: Vec::new() }
     }
 
     fn record_owner(&mut self, owner: &K) {
@@ -262,14 +264,14 @@ impl<K: Owner> ViewTracker<K> {
     }
 
     fn record_pod(&mut self, revision: u64, uid: &str, pod: Option<PodState>) {
-        if self.now.get(uid) == pod.as_ref() {
+        if self.current_pods.get(uid) == pod.as_ref() {
             return;
         }
         match pod {
-            Some(pod) => drop(self.now.insert(uid.to_owned(), pod)),
-            None => drop(self.now.remove(uid)),
+            Some(pod) => drop(self.current_pods.insert(uid.to_owned(), pod)),
+            None => drop(self.current_pods.remove(uid)),
         }
-        self.states.push((revision, self.now.clone()));
+        self.states.push((revision, self.current_pods.clone()));
     }
 
     /// Returns each state that the controller may have observed, with the writes of the current plan applied.

@@ -13,7 +13,7 @@ const MAX_LISTED_CAUSES: usize = 4;
 /// Fills in the cause of each failed request.
 pub fn attribute_failures(arms: &mut [ArmRecord], faults: &[FaultRecord], outages: &[Outage], history: &History) {
     for arm in arms.iter_mut().filter(|arm| !arm.requests.failures.is_empty()) {
-        let finder = CauseFinder::of(arm, faults, outages, history);
+        let finder = CauseFinder::new(arm, faults, outages, history);
         let causes: Vec<_> = arm.requests.failures.iter().map(|failure| finder.find_cause(failure)).collect();
         for (failure, cause) in arm.requests.failures.iter_mut().zip(causes) {
             failure.attributed_to = cause.text;

@@ -25,7 +25,12 @@ impl Span {
 
 /// Returns the cause of losing pods on `nodes`. A fault that affected all of these nodes takes precedence over a user's
 /// change, because such a fault is expected to lose pods.
-pub fn of_pod_loss(arm: Option<&ArmRecord>, faults: &[FaultRecord], during: Span, nodes: &BTreeSet<String>) -> String {
+pub fn pod_loss_cause(
+    arm: Option<&ArmRecord>,
+    faults: &[FaultRecord],
+    during: Span,
+    nodes: &BTreeSet<String>,
+) -> String {
     let affects_nodes = |fault: &FaultRecord| fault.harm.nodes().is_some_and(|affected| nodes.is_subset(affected));
     latest_fault(faults, during, affects_nodes).map_or_else(|| fallback(arm, faults, during), describe_fault)
 }
@@ -84,24 +89,24 @@ mod tests {
         arm.steps[2].is_mutating = false;
         arm.steps[3].is_mutating = false;
         let faults = [fault("cut", 18..20, Harm::Stalls(nodes(&["node-1"])))];
-        let cause = |from, to, node| of_pod_loss(Some(&arm), &faults, span(from, to), &nodes(&[node]));
+        let cause = |from, to, node| pod_loss_cause(Some(&arm), &faults, span(from, to), &nodes(&[node]));
         assert_eq!(cause(12, 13, "node-0"), "the step \"ctl drain node-0\"", "while it runs");
         assert_eq!(cause(16, 17, "node-0"), "the step \"ctl drain node-0\"", "its effect lasts; reading has none");
         assert_eq!(cause(19, 20, "node-1"), "the fault cut (cut it)");
         assert_eq!(cause(22, 22, "node-1"), "the fault cut (cut it)", "its effect lasts a little");
         assert_eq!(cause(19, 20, "node-0"), "the step \"ctl drain node-0\"", "the fault broke another node");
         assert_eq!(cause(30, 45, "node-1"), "the step \"ctl drain node-1\"");
-        assert_eq!(of_pod_loss(None, &[], span(1, 2), &nodes(&[])), "an unknown cause");
+        assert_eq!(pod_loss_cause(None, &[], span(1, 2), &nodes(&[])), "an unknown cause");
     }
 
     #[test]
     fn control_plane_fault_is_cause_only_without_user_change() {
         let faults = [fault("dead", 5..9, Harm::ControlPlane)];
         let at = Span::at(seconds(6));
-        assert_eq!(of_pod_loss(None, &faults, at, &nodes(&["node-0"])), "the fault dead (dead it)");
+        assert_eq!(pod_loss_cause(None, &faults, at, &nodes(&["node-0"])), "the fault dead (dead it)");
         let arm = arm(&[("ctl scale deployment web --replicas=0", 4, 5)]);
         let last_change = "the step \"ctl scale deployment web --replicas=0\"";
-        assert_eq!(of_pod_loss(Some(&arm), &faults, at, &nodes(&["node-0"])), last_change);
+        assert_eq!(pod_loss_cause(Some(&arm), &faults, at, &nodes(&["node-0"])), last_change);
     }
 
     #[test]

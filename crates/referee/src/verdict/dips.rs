@@ -88,7 +88,7 @@ pub fn dips(history: &History, arms: &[ArmRecord], faults: &[FaultRecord]) -> Ve
         // If several arms (the scenario's step lists) share the namespace, prefer the arm that is named after the
         // workload.
         let arm = in_namespace.min_by_key(|arm| arm.name != name);
-        Dip { attributed_to: cause::of_pod_loss(arm, faults, Span::at(dip.from), &nodes), ..dip }
+        Dip { attributed_to: cause::pod_loss_cause(arm, faults, Span::at(dip.from), &nodes), ..dip }
     });
     let mut dips: Vec<Dip> = attributed.collect();
     dips.sort_by_key(|dip| dip.from);

@@ -32,7 +32,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::evidence::{
-    ArmRecord, Basis, CheckerResults, CpuSample, ExpectationResult, FaultRecord, Lane, LeaderRole, Problem,
+    ArmRecord, CheckerResults, CpuSample, DecidedBy, ExpectationResult, FaultRecord, Lane, LeaderRole, Problem,
 };
 use crate::history::History;
 use crate::judge::{Judgement, judge};
@@ -134,7 +134,7 @@ pub struct Evidence<'a> {
 
 /// Computes the verdict. Also returns the history, for use in reports.
 #[must_use]
-pub fn reach(evidence: Evidence<'_>) -> (Verdict, History) {
+pub fn compute_verdict(evidence: Evidence<'_>) -> (Verdict, History) {
     let (judgement, history) = match evidence.recorded {
         Ok((range, history)) => (Ok(judge(range, &history)), history),
         Err(error) => (Err(error), History::default()),
@@ -189,7 +189,7 @@ fn complete_arms(arms: &mut [ArmRecord], faults: &[FaultRecord], history: &Histo
     for arm in arms.iter_mut().filter(|arm| arm.stopped.is_none()) {
         let results = arm.floors.iter().map(|floor| {
             let instead = floor::check(floor, arm, history).err();
-            ExpectationResult { text: floor.to_string(), instead, why: Vec::new(), basis: Basis::History }
+            ExpectationResult { text: floor.to_string(), instead, why: Vec::new(), decided_by: DecidedBy::History }
         });
         let results: Vec<ExpectationResult> = results.collect();
         arm.expected.extend(results);
@@ -243,22 +243,23 @@ fn add_arm_reasons(arm: &ArmRecord, reasons: &mut Reasons<'_>) {
     }
     // If a slow process could explain a failed request, treat the failure like a timeout. The time limit is zero,
     // because even a brief delay can fail a request.
-    let lost = arm.requests.failures.iter().any(|failure| failure.may_be_overload).then_some(Duration::ZERO);
+    let request_time_limit =
+        arm.requests.failures.iter().any(|failure| failure.may_be_overload).then_some(Duration::ZERO);
     for expected in &arm.expected {
         if let Some(instead) = &expected.instead {
             let why: String = expected.why.iter().map(|why| format!("\n    {why}")).collect();
             let text = format!("{name}: expected that {}; {instead}{why}", expected.text);
-            let timed_out = match expected.basis {
-                Basis::Time(limit) => Some(limit),
-                Basis::FailedRequests => lost,
-                Basis::History => None,
+            let timed_out = match expected.decided_by {
+                DecidedBy::Time(limit) => Some(limit),
+                DecidedBy::FailedRequests => request_time_limit,
+                DecidedBy::History => None,
             };
             reasons.add_problem(Outcome::Fail, Problem { text, timed_out });
         }
     }
     if arm.requests.failed > 0 && !arm.clients_may_fail {
         let text = format!("{name}: {}", attribution::summary(&arm.requests));
-        reasons.add_problem(Outcome::Degraded, Problem { text, timed_out: lost });
+        reasons.add_problem(Outcome::Degraded, Problem { text, timed_out: request_time_limit });
     }
 }
 
@@ -310,7 +311,7 @@ mod tests {
     use super::*;
     use crate::evidence::{FailedRequest, FailureMode, Harm, Receipt, Requests};
 
-    const TIME: Basis = Basis::Time(Duration::from_secs(2));
+    const TIME: DecidedBy = DecidedBy::Time(Duration::from_secs(2));
 
     /// The evidence of a test run. The default run passes.
     struct Run {
@@ -337,7 +338,7 @@ mod tests {
         let recorded = if run.is_complete { Ok((0..=0, History::default())) } else { Err("missed".to_owned()) };
         let waited = if run.is_busy { Duration::from_secs(4) } else { Duration::ZERO };
         let [from, to, ran, available] = [0, 3, 1, 6].map(Duration::from_secs);
-        let (verdict, _) = reach(Evidence {
+        let (verdict, _) = compute_verdict(Evidence {
             arms: &mut [run.arm],
             faults: &[fault(run.took_effect)],
             faults_may_miss: false,
@@ -352,10 +353,10 @@ mod tests {
         verdict
     }
 
-    fn expecting(basis: Basis, instead: Option<&str>) -> ArmRecord {
+    fn expecting(decided_by: DecidedBy, instead: Option<&str>) -> ArmRecord {
         let text = "it holds".to_owned();
         let instead = instead.map(str::to_owned);
-        let expected = vec![ExpectationResult { text, instead, why: Vec::new(), basis }];
+        let expected = vec![ExpectationResult { text, instead, why: Vec::new(), decided_by }];
         ArmRecord { expected, ..Run::default().arm }
     }
 
@@ -396,7 +397,7 @@ mod tests {
             ),
             ("a wrong step", of(stopped(Problem::definite(text()))), Outcome::Fail, Outcome::Fail),
             ("too late", of(expecting(TIME, Some("no"))), Outcome::Fail, Outcome::Inconclusive),
-            ("too few pods", of(expecting(Basis::History, Some("no"))), Outcome::Fail, Outcome::Fail),
+            ("too few pods", of(expecting(DecidedBy::History, Some("no"))), Outcome::Fail, Outcome::Fail),
             ("a timeout", of(with_failed_request(FailureMode::Timeout)), Outcome::Degraded, Outcome::Inconclusive),
             (
                 "an error response",

@@ -48,7 +48,7 @@ pub fn outages(arm: &ArmRecord, faults: &[FaultRecord], history: &History) -> Ve
             from: gap.during.from,
             to: gap.during.to,
             final_cause: gap.is_open.then(|| explain_no_endpoints(&last, arm.namespace(), &load.service)),
-            attributed_to: cause::of_pod_loss(Some(arm), faults, Span::at(gap.during.from), &gap.lost_on),
+            attributed_to: cause::pod_loss_cause(Some(arm), faults, Span::at(gap.during.from), &gap.lost_on),
         })
         .collect()
 }

@@ -30,20 +30,20 @@ pub fn worst(samples: &[CpuSample], min_length: Duration) -> Option<CpuSample> {
 /// Merges the first samples until they cover `min_length`. Returns `None` if there are too few.
 fn span(samples: &[CpuSample], min_length: Duration) -> Option<CpuSample> {
     let from = samples.first()?.from;
-    let count = samples.iter().position(|time| time.to.saturating_sub(from) >= min_length)? + 1;
+    let count = samples.iter().position(|sample| sample.to.saturating_sub(from) >= min_length)? + 1;
     let joined = samples.iter().take(count);
-    Some(joined.fold(CpuSample { from, ..CpuSample::default() }, |sum, time| CpuSample {
+    Some(joined.fold(CpuSample { from, ..CpuSample::default() }, |sum, sample| CpuSample {
         from,
-        to: time.to,
-        ran: sum.ran + time.ran,
-        waited: sum.waited + time.waited,
-        available: sum.available + time.available,
+        to: sample.to,
+        ran: sum.ran + sample.ran,
+        waited: sum.waited + sample.waited,
+        available: sum.available + sample.available,
     }))
 }
 
 /// Returns whether the test's processes waited longer than they ran, because of unrelated processes on the machine.
-fn is_too_busy(time: &CpuSample) -> bool {
-    time.waited > time.ran + NEGLIGIBLE_WAIT && time.ran < time.available.mul_f64(EXCLUSIVE_CPU_SHARE)
+fn is_too_busy(sample: &CpuSample) -> bool {
+    sample.waited > sample.ran + NEGLIGIBLE_WAIT && sample.ran < sample.available.mul_f64(EXCLUSIVE_CPU_SHARE)
 }
 
 /// Returns the period in which the machine was too busy, if it explains why something did not happen within `limit`.

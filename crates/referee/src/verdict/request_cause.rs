@@ -63,7 +63,7 @@ impl Cause {
 
 impl<'a> CauseFinder<'a> {
     /// Collects the possible causes for an arm from the history.
-    pub fn of(arm: &'a ArmRecord, faults: &'a [FaultRecord], outages: &'a [Outage], history: &History) -> Self {
+    pub fn new(arm: &'a ArmRecord, faults: &'a [FaultRecord], outages: &'a [Outage], history: &History) -> Self {
         let service = arm.load.as_ref().map_or("", |loaded| loaded.service.as_str());
         Self {
             arm,
@@ -120,7 +120,7 @@ impl<'a> CauseFinder<'a> {
             return Some(Cause::fault(fault));
         }
         let is_new = |listing: &Listing| listing.pod == lifetime.pod && during.from <= listing.from + MAX_STARTUP_TIME;
-        let starts = !lifetime.was_down(during) && self.listings.iter().any(is_new);
+        let is_starting = !lifetime.was_down(during) && self.listings.iter().any(is_new);
         let early = || {
             Cause::certain(
                 CauseKind::EarlyStart,
@@ -129,10 +129,13 @@ impl<'a> CauseFinder<'a> {
         };
         // The pod was new, and the request failed before the pod started terminating. Blame the slow start, even though
         // the pod was deleted later.
-        if starts && lifetime.terminating_since.is_some_and(|leaving| during.to < leaving) {
+        if is_starting && lifetime.terminating_since.is_some_and(|terminating_since| during.to < terminating_since) {
             return Some(early());
         }
-        if lifetime.terminating_since.is_some_and(|leaving| leaving <= during.to + STATUS_REPORT_DELAY) {
+        if lifetime
+            .terminating_since
+            .is_some_and(|terminating_since| terminating_since <= during.to + STATUS_REPORT_DELAY)
+        {
             let late = || Cause {
                 may_be_overload: true,
                 ..Cause::certain(CauseKind::EarlyEnd, describe_early_exit(&lifetime.pod))
@@ -143,7 +146,7 @@ impl<'a> CauseFinder<'a> {
         if lifetime.was_down(during) {
             return Some(Cause::certain(CauseKind::Crash, format!("the pod {pod}, whose program had exited")));
         }
-        starts.then(early)
+        is_starting.then(early)
     }
 
     fn stalling_fault(&self, during: Span) -> Option<&FaultRecord> {
@@ -280,7 +283,7 @@ mod tests {
         let at = Duration::from_millis(at);
         let duration = Duration::from_millis(2);
         let failure = FailedRequest { at, duration, mode, ..FailedRequest::default() };
-        CauseFinder::of(&arm, faults, &outages, history).find_cause(&failure).text
+        CauseFinder::new(&arm, faults, &outages, history).find_cause(&failure).text
     }
 
     /// Tests each cause alone, and together with an unrelated event at about the same time.
@@ -359,7 +362,7 @@ mod tests {
                 ..FailedRequest::default()
             };
             let history = rollout(then);
-            let found = CauseFinder::of(&arm, &faults, &[], &history).find_cause(&failure).text;
+            let found = CauseFinder::new(&arm, &faults, &[], &history).find_cause(&failure).text;
             assert!(found.starts_with(cause), "{pod}: {found}");
         }
     }

@@ -47,7 +47,7 @@ impl TapHandle {
     }
 
     /// Makes every open watch ask the tapping process whether the watch may continue.
-    pub async fn prod(&self) {
+    pub async fn recheck_watches(&self) {
         self.send(Order::Prod(true)).await;
     }
 
@@ -69,15 +69,15 @@ struct Tap {
 struct Taps {
     open: Mutex<Vec<Arc<Tap>>>,
     /// Whether any tap is open. While none is, requests do not need to take the lock.
-    any: AtomicBool,
-    prods: watch::Sender<()>,
+    is_any_open: AtomicBool,
+    watch_rechecks: watch::Sender<()>,
     next_id: AtomicU64,
 }
 
 static TAPS: LazyLock<Taps> = LazyLock::new(|| Taps {
     open: Mutex::default(),
-    any: AtomicBool::new(false),
-    prods: watch::Sender::new(()),
+    is_any_open: AtomicBool::new(false),
+    watch_rechecks: watch::Sender::new(()),
     next_id: AtomicU64::new(0),
 });
 
@@ -89,15 +89,15 @@ pub fn next_id() -> u64 {
 
 /// Returns a channel that signals when open watches must request a ruling.
 #[must_use]
-pub fn prods() -> watch::Receiver<()> {
-    TAPS.prods.subscribe()
+pub fn watch_rechecks() -> watch::Receiver<()> {
+    TAPS.watch_rechecks.subscribe()
 }
 
 /// Returns whether any tap matches this client.
 #[must_use]
 pub fn is_tapped(caller: &Caller, agent: &str) -> bool {
     let matches = |tap: &Arc<Tap>| tap.matches(caller.user(), caller.groups(), agent);
-    TAPS.any.load(Ordering::Acquire) && TAPS.open.lock().iter().any(matches)
+    TAPS.is_any_open.load(Ordering::Acquire) && TAPS.open.lock().iter().any(matches)
 }
 
 /// Submits a step to each matching tap in turn, and returns the first verdict.
@@ -127,7 +127,7 @@ pub(super) async fn open(
         while let Ok(Some(TapOrder { order: message })) = messages.message().await {
             match message {
                 Some(Order::Ruling(ruling)) => tap.apply_ruling(ruling),
-                Some(Order::Prod(_)) => TAPS.prods.send_replace(()),
+                Some(Order::Prod(_)) => TAPS.watch_rechecks.send_replace(()),
                 Some(Order::Askers(_)) | None => {}
             }
         }
@@ -140,7 +140,7 @@ pub(super) async fn open(
 fn update_open_taps(update: impl FnOnce(&mut Vec<Arc<Tap>>)) {
     let mut open = TAPS.open.lock();
     update(&mut open);
-    TAPS.any.store(!open.is_empty(), Ordering::Release);
+    TAPS.is_any_open.store(!open.is_empty(), Ordering::Release);
 }
 
 impl Tap {

@@ -76,14 +76,14 @@ impl<F: Fn(&str) -> Option<String>> Variables<F> {
         })
     }
 
-    fn of(&self, name: &str) -> Option<String> {
+    fn get(&self, name: &str) -> Option<String> {
         (self.variable)(name).map(|value| value.trim().to_owned()).filter(|value| !value.is_empty())
     }
 
     /// Returns the name and value of an exporter option, preferring the traces-specific variable to the general one.
     fn exporter_option(&self, option: &str) -> Option<(String, String)> {
         let names = [format!("OTEL_EXPORTER_OTLP_TRACES_{option}"), format!("OTEL_EXPORTER_OTLP_{option}")];
-        names.into_iter().find_map(|name| self.of(&name).map(|value| (name, value)))
+        names.into_iter().find_map(|name| self.get(&name).map(|value| (name, value)))
     }
 
     fn warn(&mut self, name: &str, value: &str, instead: &str) {
@@ -91,7 +91,7 @@ impl<F: Fn(&str) -> Option<String>> Variables<F> {
     }
 
     fn is_true(&mut self, name: &str) -> bool {
-        match self.of(name) {
+        match self.get(name) {
             Some(value) if value.eq_ignore_ascii_case("true") => true,
             Some(value) if !value.eq_ignore_ascii_case("false") => {
                 self.warn(name, &value, "it counts as false");
@@ -104,7 +104,7 @@ impl<F: Fn(&str) -> Option<String>> Variables<F> {
     /// Returns whether the list of exporters includes OTLP. A list with no known name counts as unset.
     fn exports(&mut self) -> bool {
         const NAME: &str = "OTEL_TRACES_EXPORTER";
-        let Some(list) = self.of(NAME) else { return true };
+        let Some(list) = self.get(NAME) else { return true };
         let has = |name: &str| list.split(',').any(|exporter| exporter.trim().eq_ignore_ascii_case(name));
         if has("otlp") || has("none") {
             return has("otlp");
@@ -116,7 +116,7 @@ impl<F: Fn(&str) -> Option<String>> Variables<F> {
     /// Returns the sampling ratio. All traces start in Squall, so parent-based samplers behave like their root sampler.
     fn sample_ratio(&mut self) -> Option<f64> {
         const NAME: &str = "OTEL_TRACES_SAMPLER";
-        let sampler = self.of(NAME).unwrap_or_default().to_ascii_lowercase();
+        let sampler = self.get(NAME).unwrap_or_default().to_ascii_lowercase();
         match sampler.strip_prefix("parentbased_").unwrap_or(&sampler) {
             "" | "traceidratio" => Some(self.ratio()),
             "always_on" => Some(1.0),
@@ -130,7 +130,7 @@ impl<F: Fn(&str) -> Option<String>> Variables<F> {
 
     fn ratio(&mut self) -> f64 {
         const NAME: &str = "OTEL_TRACES_SAMPLER_ARG";
-        let Some(text) = self.of(NAME) else { return 1.0 };
+        let Some(text) = self.get(NAME) else { return 1.0 };
         let ratio = text.parse().ok().filter(|ratio| (0.0..=1.0).contains(ratio));
         ratio.unwrap_or_else(|| {
             self.warn(NAME, &text, "it must be a number from 0 to 1; all traces are sent");

@@ -11,7 +11,7 @@ pub struct Span {
     hop: Hop,
     request: Request,
     start: SystemTime,
-    is_first: bool,
+    is_root: bool,
     attributes: Attributes,
 }
 
@@ -19,13 +19,13 @@ impl Span {
     /// Starts a hop. Returns `None` if tracing is off.
     #[must_use]
     pub fn start(hop: Hop, request: Request) -> Option<Self> {
-        tracer().map(|_| Self { hop, request, start: SystemTime::now(), is_first: false, attributes: Vec::new() })
+        tracer().map(|_| Self { hop, request, start: SystemTime::now(), is_root: false, attributes: Vec::new() })
     }
 
     /// Makes this the root span of its trace, for a client that does not trace.
     #[must_use]
-    pub fn first(mut self) -> Self {
-        self.is_first = true;
+    pub fn into_root(mut self) -> Self {
+        self.is_root = true;
         self
     }
 
@@ -41,8 +41,8 @@ impl Drop for Span {
     fn drop(&mut self) {
         let Some(tracer) = tracer() else { return };
         let attributes = std::mem::take(&mut self.attributes);
-        match self.is_first {
-            true => tracer.record_first(self.hop, &self.request, self.start, attributes),
+        match self.is_root {
+            true => tracer.record_root(self.hop, &self.request, self.start, attributes),
             false => tracer.record(self.hop, &self.request, self.start, attributes),
         }
     }

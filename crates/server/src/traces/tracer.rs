@@ -117,7 +117,7 @@ impl Tracer {
     }
 
     /// Records the root hop of a write whose client does not trace.
-    pub fn record_first(&self, hop: Hop, request: &Request, start: SystemTime, attributes: Attributes) {
+    pub fn record_root(&self, hop: Hop, request: &Request, start: SystemTime, attributes: Attributes) {
         self.record_as(hop, None, request, start, attributes);
     }
 

@@ -3,10 +3,10 @@
 
 /// What an image is assumed to contain.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub enum Contents {
+pub enum ImageContents {
     /// Only the standard system files.
     #[default]
-    System,
+    SystemFiles,
     /// The system files and an application, which may be at any path.
     Application,
 }
@@ -60,7 +60,7 @@ const POPULATED_DIRS: [&str; 9] = ["/bin", "/dev", "/etc", "/lib", "/proc", "/sb
 const EMPTY_DIRS: [&str; 5] = ["/media", "/mnt", "/run", "/tmp", "/var/tmp"];
 
 /// Returns what an image has at a canonical path.
-pub fn image_entry(path: &str, contents: Contents) -> ImageEntry {
+pub fn image_entry(path: &str, contents: ImageContents) -> ImageEntry {
     let is_below = |dir: &str| path.strip_prefix(dir).is_some_and(|rest| rest.starts_with('/'));
     if path == "/var/run" {
         ImageEntry::Link("/run")
@@ -68,7 +68,7 @@ pub fn image_entry(path: &str, contents: Contents) -> ImageEntry {
         ImageEntry::Directory
     } else if EMPTY_DIRS.iter().any(|dir| is_below(dir)) {
         ImageEntry::Missing
-    } else if contents == Contents::Application || POPULATED_DIRS.iter().any(|dir| is_below(dir)) {
+    } else if contents == ImageContents::Application || POPULATED_DIRS.iter().any(|dir| is_below(dir)) {
         ImageEntry::Unknown
     } else {
         ImageEntry::Missing
@@ -78,7 +78,7 @@ pub fn image_entry(path: &str, contents: Contents) -> ImageEntry {
 /// Returns whether a path whose existence is unknown could plausibly be a directory. This is false inside temporary
 /// directories, where applications create files but rarely subdirectories.
 pub fn may_be_dir(path: &str) -> bool {
-    image_entry(path, Contents::Application) != ImageEntry::Missing
+    image_entry(path, ImageContents::Application) != ImageEntry::Missing
 }
 
 #[cfg(test)]
@@ -99,7 +99,8 @@ mod tests {
             ("/app/config.json", Missing, Unknown),
             ("/tmpx", Missing, Unknown),
         ] {
-            let found = [Contents::System, Contents::Application].map(|contents| image_entry(path, contents));
+            let found =
+                [ImageContents::SystemFiles, ImageContents::Application].map(|contents| image_entry(path, contents));
             assert_eq!(found, [system, application], "{path}");
         }
     }

@@ -15,7 +15,7 @@ mod walk;
 mod writing;
 
 pub use error::FileError;
-pub use image::Contents;
+pub use image::ImageContents;
 pub(crate) use image::may_be_dir;
 pub use reading::{FileKind, Info, Listing};
 pub use tree::{Files, View};

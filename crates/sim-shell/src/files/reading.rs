@@ -12,12 +12,12 @@ use super::error::FileError;
 use super::image::DIRS;
 use super::space::MAX_BYTES;
 use super::tree::{Location, View};
-use super::walk::{LastLink, Step};
-use crate::value::{Basis, Value};
+use super::walk::{LastLink, LookupResult};
+use crate::value::{Provenance, Value};
 
 /// The mode bit that marks a file whose real content the simulation does not know, for example because an unsimulated
 /// command wrote it. This is the sticky bit, which has no meaning on files.
-pub(crate) const ASSUMED_BIT: u32 = 0o1000;
+pub(crate) const UNKNOWN_CONTENT_BIT: u32 = 0o1000;
 
 /// The type of a file system entry.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -46,7 +46,7 @@ pub struct Info {
     /// The canonical path of a directory.
     pub path: String,
     /// Whether the content is known (simulated) or only assumed.
-    pub basis: Basis,
+    pub provenance: Provenance,
 }
 
 /// The entries of a directory.
@@ -55,16 +55,18 @@ pub struct Listing {
     /// The names, sorted.
     pub names: BTreeSet<String>,
     /// Whether the list is known to be complete. If it is only assumed, a real container may have more entries.
-    pub basis: Basis,
+    pub provenance: Provenance,
 }
 
 impl View<'_> {
     /// Returns the metadata of a path.
     pub fn info(&self, path: &str, last: LastLink) -> Result<Info, FileError> {
         let found = self.find(path, last)?;
-        let changed_at = match &found.step {
-            Step::Directory(Location { host_dir: Some(real), .. }) => real.stat("."),
-            Step::Link(_) => found.dir.host_dir.as_ref().map_or(Err(Errno::NOENT), |real| real.stat(&found.name)),
+        let changed_at = match &found.entry {
+            LookupResult::Directory(Location { host_dir: Some(real), .. }) => real.stat("."),
+            LookupResult::Link(_) => {
+                found.dir.host_dir.as_ref().map_or(Err(Errno::NOENT), |real| real.stat(&found.name))
+            }
             _ => Err(Errno::NOENT),
         };
         let info = |kind, mode| Info {
@@ -75,32 +77,33 @@ impl View<'_> {
             changed_at: changed_at.as_ref().map_or(0, Metadata::mtime),
             target: String::new(),
             path: String::new(),
-            basis: Basis::Simulated,
+            provenance: Provenance::Simulated,
         };
-        match &found.step {
-            Step::Directory(location) => {
-                let canonical = if location.at.is_empty() { "/".to_owned() } else { location.at.clone() };
+        match &found.entry {
+            LookupResult::Directory(location) => {
+                let canonical = if location.path.is_empty() { "/".to_owned() } else { location.path.clone() };
                 // As in Kubernetes, an `emptyDir` volume is world-writable.
                 Ok(Info {
                     path: canonical,
                     ..info(FileKind::Directory, if self.is_volume(location) { 0o777 } else { 0o755 })
                 })
             }
-            Step::Link(target) => {
+            LookupResult::Link(target) => {
                 let bytes = u64::try_from(target.len()).unwrap_or(0);
                 Ok(Info { target: target.clone(), bytes, ..info(FileKind::Link, 0o777) })
             }
-            Step::File => {
+            LookupResult::File => {
                 let (dir, name) = self.host_entry(&found)?;
                 let data = dir.stat(&name)?;
-                let basis = if data.mode() & ASSUMED_BIT == 0 { Basis::Simulated } else { Basis::Assumed };
+                let provenance =
+                    if data.mode() & UNKNOWN_CONTENT_BIT == 0 { Provenance::Simulated } else { Provenance::Assumed };
                 let mode = data.mode() & 0o777;
                 let bytes = data.len();
                 let changed_at = data.mtime();
-                Ok(Info { bytes, changed_at, basis, ..info(FileKind::File, mode) })
+                Ok(Info { bytes, changed_at, provenance, ..info(FileKind::File, mode) })
             }
-            Step::Missing => Err(Errno::NOENT.into()),
-            Step::Unknown(_) => Err(FileError::Unknown),
+            LookupResult::Missing => Err(Errno::NOENT.into()),
+            LookupResult::Unknown(_) => Err(FileError::Unknown),
         }
     }
 
@@ -112,12 +115,12 @@ impl View<'_> {
     /// Reads a file.
     pub fn read(&self, path: &str) -> Result<Value, FileError> {
         let found = self.find(path, LastLink::Follow)?;
-        match &found.step {
-            Step::File => {}
-            Step::Directory(_) => return Err(Errno::ISDIR.into()),
-            Step::Link(_) => return Err(Errno::LOOP.into()),
-            Step::Missing => return Err(Errno::NOENT.into()),
-            Step::Unknown(_) => return Err(FileError::Unknown),
+        match &found.entry {
+            LookupResult::File => {}
+            LookupResult::Directory(_) => return Err(Errno::ISDIR.into()),
+            LookupResult::Link(_) => return Err(Errno::LOOP.into()),
+            LookupResult::Missing => return Err(Errno::NOENT.into()),
+            LookupResult::Unknown(_) => return Err(FileError::Unknown),
         }
         let (dir, name) = self.host_entry(&found)?;
         let file = dir.file(&name, OFlags::RDONLY)?;
@@ -127,18 +130,19 @@ impl View<'_> {
         }
         let mut bytes = Vec::new();
         file.take(MAX_BYTES).read_to_end(&mut bytes)?;
-        let basis = if data.mode() & ASSUMED_BIT == 0 { Basis::Simulated } else { Basis::Assumed };
-        Ok(Value { basis, ..Value::of_bytes(&bytes) })
+        let provenance =
+            if data.mode() & UNKNOWN_CONTENT_BIT == 0 { Provenance::Simulated } else { Provenance::Assumed };
+        Ok(Value { provenance, ..Value::of_bytes(&bytes) })
     }
 
     /// Lists a directory.
     pub fn names(&self, path: &str) -> Result<Listing, FileError> {
-        match self.find(path, LastLink::Follow)?.step {
-            Step::Directory(location) => self.list(&location),
-            Step::File => Err(Errno::NOTDIR.into()),
-            Step::Link(_) => Err(Errno::LOOP.into()),
-            Step::Missing => Err(Errno::NOENT.into()),
-            Step::Unknown(_) => Err(FileError::Unknown),
+        match self.find(path, LastLink::Follow)?.entry {
+            LookupResult::Directory(location) => self.list(&location),
+            LookupResult::File => Err(Errno::NOTDIR.into()),
+            LookupResult::Link(_) => Err(Errno::LOOP.into()),
+            LookupResult::Missing => Err(Errno::NOENT.into()),
+            LookupResult::Unknown(_) => Err(FileError::Unknown),
         }
     }
 
@@ -148,14 +152,14 @@ impl View<'_> {
             None => BTreeSet::new(),
         };
         let first = |path: &str| {
-            let rest = path.strip_prefix(&location.at)?.strip_prefix('/')?;
+            let rest = path.strip_prefix(&location.path)?.strip_prefix('/')?;
             rest.split('/').next().map(str::to_owned)
         };
-        names.extend(self.files.mounts_below(&location.at).filter_map(|mount| first(&mount.at)));
+        names.extend(self.files.mounts_below(&location.path).filter_map(|mount| first(&mount.at)));
         if location.mount.is_none() {
             names.extend(DIRS.iter().filter_map(|dir| first(dir)));
         }
-        let basis = if self.may_have_more(location) { Basis::Assumed } else { Basis::Simulated };
-        Ok(Listing { names, basis })
+        let provenance = if self.may_have_more(location) { Provenance::Assumed } else { Provenance::Simulated };
+        Ok(Listing { names, provenance })
     }
 }

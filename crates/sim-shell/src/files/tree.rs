@@ -11,10 +11,10 @@ use rustix::io::Errno;
 
 use super::error::FileError;
 use super::host::HostDir;
-use super::image::{Contents, ImageEntry, image_entry};
+use super::image::{ImageContents, ImageEntry, image_entry};
 use super::space::Quota;
-use super::walk::{DirectoryTree, LastLink, Resolved, Step, find};
-use crate::value::Basis;
+use super::walk::{DirectoryTree, LastLink, LookupResult, Resolved, find};
+use crate::value::Provenance;
 use crate::volumes::bundle::{Bundle, FilledBy, Mount, SERVICE_ACCOUNT_DIR};
 use crate::volumes::paths::{DataPaths, service_account_dir, unknown_writes_marker};
 
@@ -29,7 +29,7 @@ struct Inner {
     paths: DataPaths,
     pod: String,
     container: String,
-    contents: Contents,
+    contents: ImageContents,
     /// The host directory for files outside the volumes.
     private_dir: PathBuf,
     /// The mounts, which are read on first use.
@@ -61,7 +61,7 @@ impl Drop for Inner {
 #[derive(Debug, Clone)]
 pub struct Location {
     /// The canonical path, which is empty for the root.
-    pub at: String,
+    pub path: String,
     /// The host directory, if it exists yet.
     pub host_dir: Option<HostDir>,
     /// The index of the mount that contains the directory.
@@ -85,7 +85,7 @@ pub struct View<'a> {
 
 impl Files {
     /// Creates the file system of a container. Nothing is read or written until it is first used.
-    pub fn new(paths: DataPaths, pod: &str, container: &str, id: &str, contents: Contents) -> Self {
+    pub fn new(paths: DataPaths, pod: &str, container: &str, id: &str, contents: ImageContents) -> Self {
         let private_dir = paths.private_dir(pod, id);
         let inner = Inner {
             paths,
@@ -114,7 +114,7 @@ impl Files {
     /// Returns the content of a file, if it is known.
     pub fn text(&self, path: &str) -> Option<String> {
         let text = self.seen_from("").read(path).ok();
-        text.filter(|text| text.basis == Basis::Simulated).map(|text| text.text)
+        text.filter(|text| text.provenance == Provenance::Simulated).map(|text| text.text)
     }
 
     fn bundle(&self) -> &Bundle {
@@ -202,12 +202,12 @@ impl Files {
         }
         let (base, names) = match location.mount.and_then(|index| self.bundle().mounts.get(index)) {
             Some(mount) => {
-                let rest = location.at.strip_prefix(&mount.at).unwrap_or_default();
+                let rest = location.path.strip_prefix(&mount.at).unwrap_or_default();
                 (self.inner.paths.path(&mount.dir), format!("{}{rest}", mount.sub_path))
             }
             None => {
                 self.inner.has_private_dir.store(true, Ordering::Relaxed);
-                (self.inner.private_dir.clone(), location.at.clone())
+                (self.inner.private_dir.clone(), location.path.clone())
             }
         };
         create_dirs(&base, &names)
@@ -254,43 +254,50 @@ impl DirectoryTree for Files {
     type Directory = Location;
 
     fn root(&self) -> Location {
-        Location { at: String::new(), host_dir: HostDir::open(&self.inner.private_dir).ok(), mount: None }
+        Location { path: String::new(), host_dir: HostDir::open(&self.inner.private_dir).ok(), mount: None }
     }
 
-    fn lookup(&self, dir: &Location, name: &str) -> Result<Step<Location>, Errno> {
-        let at = format!("{}/{name}", dir.at);
-        if let Some((index, mount)) = self.mount_at(&at) {
+    fn lookup(&self, dir: &Location, name: &str) -> Result<LookupResult<Location>, Errno> {
+        let path = format!("{}/{name}", dir.path);
+        if let Some((index, mount)) = self.mount_at(&path) {
             return Ok(match self.open_mount(mount)? {
-                MountSource::Directory(None) if mount.filled_by == FilledBy::Kubelet => Step::Missing,
+                MountSource::Directory(None) if mount.filled_by == FilledBy::Kubelet => LookupResult::Missing,
                 MountSource::Directory(None) if mount.filled_by == FilledBy::Others => {
-                    Step::Unknown(Location { at, host_dir: None, mount: Some(index) })
+                    LookupResult::Unknown(Location { path, host_dir: None, mount: Some(index) })
                 }
-                MountSource::Directory(host_dir) => Step::Directory(Location { at, host_dir, mount: Some(index) }),
-                MountSource::File(..) => Step::File,
+                MountSource::Directory(host_dir) => {
+                    LookupResult::Directory(Location { path, host_dir, mount: Some(index) })
+                }
+                MountSource::File(..) => LookupResult::File,
             });
         }
         let mount = dir.mount;
         if let Some(host_dir) = &dir.host_dir {
             match host_dir.stat(name) {
                 Ok(found) if found.is_dir() => {
-                    return Ok(Step::Directory(Location { at, host_dir: Some(host_dir.enter(name)?), mount }));
+                    return Ok(LookupResult::Directory(Location {
+                        path,
+                        host_dir: Some(host_dir.enter(name)?),
+                        mount,
+                    }));
                 }
-                Ok(found) if found.is_symlink() => return Ok(Step::Link(host_dir.read_link(name)?)),
-                Ok(_) => return Ok(Step::File),
+                Ok(found) if found.is_symlink() => return Ok(LookupResult::Link(host_dir.read_link(name)?)),
+                Ok(_) => return Ok(LookupResult::File),
                 Err(Errno::NOENT) => {}
                 Err(error) => return Err(error),
             }
         }
-        let location = Location { at, host_dir: None, mount };
-        if self.mounts_below(&location.at).next().is_some() {
-            return Ok(Step::Directory(location));
+        let location = Location { path, host_dir: None, mount };
+        if self.mounts_below(&location.path).next().is_some() {
+            return Ok(LookupResult::Directory(location));
         }
-        let found = if mount.is_some() { ImageEntry::Missing } else { image_entry(&location.at, self.inner.contents) };
+        let found =
+            if mount.is_some() { ImageEntry::Missing } else { image_entry(&location.path, self.inner.contents) };
         Ok(match found {
-            ImageEntry::Directory => Step::Directory(location),
-            ImageEntry::Link(target) => Step::Link(target.to_owned()),
-            ImageEntry::Missing if !self.may_have_more(mount) => Step::Missing,
-            ImageEntry::Missing | ImageEntry::Unknown => Step::Unknown(location),
+            ImageEntry::Directory => LookupResult::Directory(location),
+            ImageEntry::Link(target) => LookupResult::Link(target.to_owned()),
+            ImageEntry::Missing if !self.may_have_more(mount) => LookupResult::Missing,
+            ImageEntry::Missing | ImageEntry::Unknown => LookupResult::Unknown(location),
         })
     }
 }
@@ -308,7 +315,7 @@ impl View<'_> {
 
     /// Returns the host directory and name of an entry, creating the directory if necessary.
     pub(super) fn host_entry(&self, found: &Resolved<Location>) -> Result<(HostDir, String), FileError> {
-        let at = format!("{}/{}", found.dir.at, found.name);
+        let at = format!("{}/{}", found.dir.path, found.name);
         if let Some((_, mount)) = self.files.mount_at(&at)
             && let MountSource::File(dir, name) = self.files.open_mount(mount)?
         {
@@ -319,13 +326,13 @@ impl View<'_> {
 
     /// Returns the index of the mount that contains an entry.
     pub(super) fn mount(&self, found: &Resolved<Location>) -> Option<usize> {
-        let at = format!("{}/{}", found.dir.at, found.name);
+        let at = format!("{}/{}", found.dir.path, found.name);
         self.files.mount_at(&at).map(|(index, _)| index).or(found.dir.mount)
     }
 
     /// Returns whether a directory is the root of a volume that containers write to.
     pub(super) fn is_volume(&self, location: &Location) -> bool {
-        self.files.mount_at(&location.at).is_some_and(|(_, mount)| mount.filled_by == FilledBy::Containers)
+        self.files.mount_at(&location.path).is_some_and(|(_, mount)| mount.filled_by == FilledBy::Containers)
     }
 
     /// Returns whether an entry is in a volume that a real node would keep in memory.
@@ -336,7 +343,7 @@ impl View<'_> {
 
     /// Returns whether a directory may have more entries in a real container than in the simulation.
     pub(super) fn may_have_more(&self, location: &Location) -> bool {
-        let inside = format!("{}/?", location.at);
+        let inside = format!("{}/?", location.path);
         let is_full =
             location.mount.is_none() && image_entry(&inside, self.files.inner.contents) == ImageEntry::Unknown;
         is_full || self.files.may_have_more(location.mount)
@@ -347,7 +354,7 @@ impl Files {
     /// Creates the file system of an application container without volumes.
     pub fn for_test() -> Self {
         let home = std::env::temp_dir().join(format!("squall-{}", uuid::Uuid::new_v4()));
-        let mut files = Self::new(DataPaths::within(home.join("none")), "u", "c", "id", Contents::Application);
+        let mut files = Self::new(DataPaths::within(home.join("none")), "u", "c", "id", ImageContents::Application);
         if let Some(inner) = Arc::get_mut(&mut files.inner) {
             inner.private_dir = home;
         }

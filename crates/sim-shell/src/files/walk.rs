@@ -11,7 +11,7 @@ pub(crate) const MAX_DEPTH: usize = 64;
 
 /// The result of looking up a name in a directory.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Step<F> {
+pub enum LookupResult<F> {
     /// A directory.
     Directory(F),
     /// A file.
@@ -34,7 +34,7 @@ pub trait DirectoryTree {
     fn root(&self) -> Self::Directory;
 
     /// Looks up a name, which is neither `.` nor `..`.
-    fn lookup(&self, dir: &Self::Directory, name: &str) -> Result<Step<Self::Directory>, Errno>;
+    fn lookup(&self, dir: &Self::Directory, name: &str) -> Result<LookupResult<Self::Directory>, Errno>;
 }
 
 /// How to treat a link in the last component of a path.
@@ -54,7 +54,7 @@ pub struct Resolved<F> {
     /// The name in the parent directory, which is empty for the root.
     pub name: String,
     /// The entry that the name refers to.
-    pub step: Step<F>,
+    pub entry: LookupResult<F>,
 }
 
 /// Resolves `path` relative to the directory `from`.
@@ -90,7 +90,7 @@ pub fn find<W: DirectoryTree>(
         }
         let is_last = pending.is_empty();
         match tree.lookup(&current, &name)? {
-            Step::Link(target) if !is_last || last == LastLink::Follow => {
+            LookupResult::Link(target) if !is_last || last == LastLink::Follow => {
                 links = links.saturating_add(1);
                 if links > MAX_LINKS {
                     return Err(Errno::LOOP);
@@ -101,17 +101,17 @@ pub fn find<W: DirectoryTree>(
                 }
                 pending.extend(names(&target));
             }
-            Step::Directory(next) | Step::Unknown(next) if !is_last => {
+            LookupResult::Directory(next) | LookupResult::Unknown(next) if !is_last => {
                 ancestors.push((std::mem::replace(&mut current, next), name));
             }
-            step if is_last => return Ok(Resolved { dir: current, name, step }),
-            Step::Missing => return Err(Errno::NOENT),
+            entry if is_last => return Ok(Resolved { dir: current, name, entry }),
+            LookupResult::Missing => return Err(Errno::NOENT),
             _ => return Err(Errno::NOTDIR),
         }
     }
     // The path ends with `..` or is the root.
     let (dir, name) = ancestors.pop().unwrap_or_else(|| (tree.root(), String::new()));
-    Ok(Resolved { dir, name, step: Step::Directory(current) })
+    Ok(Resolved { dir, name, entry: LookupResult::Directory(current) })
 }
 
 /// Returns the components of a path in reverse order.
@@ -126,7 +126,7 @@ mod tests {
     use super::*;
 
     /// Directories, files and links, by path.
-    struct Model(BTreeMap<&'static str, Step<String>>);
+    struct Model(BTreeMap<&'static str, LookupResult<String>>);
 
     impl DirectoryTree for Model {
         type Directory = String;
@@ -135,35 +135,35 @@ mod tests {
             String::new()
         }
 
-        fn lookup(&self, dir: &String, name: &str) -> Result<Step<String>, Errno> {
+        fn lookup(&self, dir: &String, name: &str) -> Result<LookupResult<String>, Errno> {
             assert!(!matches!(name, "" | "." | ".."), "unexpected lookup of {name:?}");
             let path = format!("{dir}/{name}");
             Ok(match self.0.get(path.as_str()) {
-                Some(Step::Directory(_)) => Step::Directory(path),
-                Some(Step::Unknown(_)) => Step::Unknown(path),
+                Some(LookupResult::Directory(_)) => LookupResult::Directory(path),
+                Some(LookupResult::Unknown(_)) => LookupResult::Unknown(path),
                 Some(other) => other.clone(),
-                None if dir.starts_with("/app") => Step::Unknown(path),
-                None => Step::Missing,
+                None if dir.starts_with("/app") => LookupResult::Unknown(path),
+                None => LookupResult::Missing,
             })
         }
     }
 
     fn model(links: &[(&'static str, &str)]) -> Model {
-        let dir = |path| (path, Step::Directory(String::new()));
+        let dir = |path| (path, LookupResult::Directory(String::new()));
         let mut all: BTreeMap<_, _> = ["/a", "/a/b", "/c"].map(dir).into();
-        all.extend([("/a/f", Step::File), ("/app", Step::Unknown(String::new()))]);
-        all.extend(links.iter().map(|(path, target)| (*path, Step::Link((*target).to_owned()))));
+        all.extend([("/a/f", LookupResult::File), ("/app", LookupResult::Unknown(String::new()))]);
+        all.extend(links.iter().map(|(path, target)| (*path, LookupResult::Link((*target).to_owned()))));
         Model(all)
     }
 
     fn found(model: &Model, from: &str, path: &str, last: LastLink) -> Result<String, Errno> {
         find(model, from, path, last).map(|found| {
-            let kind = match found.step {
-                Step::Directory(path) => format!("dir {path}"),
-                Step::Unknown(path) => format!("perhaps {path}"),
-                Step::File => "file".to_owned(),
-                Step::Link(target) => format!("link {target}"),
-                Step::Missing => "nothing".to_owned(),
+            let kind = match found.entry {
+                LookupResult::Directory(path) => format!("dir {path}"),
+                LookupResult::Unknown(path) => format!("perhaps {path}"),
+                LookupResult::File => "file".to_owned(),
+                LookupResult::Link(target) => format!("link {target}"),
+                LookupResult::Missing => "nothing".to_owned(),
             };
             format!("{}/{}: {kind}", found.dir, found.name)
         })

@@ -14,10 +14,10 @@ use rustix::io::Errno;
 
 use super::error::FileError;
 use super::host::HostDir;
-use super::reading::ASSUMED_BIT;
+use super::reading::UNKNOWN_CONTENT_BIT;
 use super::space::used;
 use super::tree::{Files, Location, View};
-use super::walk::{LastLink, MAX_DEPTH, Resolved, Step};
+use super::walk::{LastLink, LookupResult, MAX_DEPTH, Resolved};
 use crate::value::bytes_of;
 
 /// How an existing file is opened for writing.
@@ -50,7 +50,7 @@ impl FileWriter {
 
     /// Records that the real content of the file is unknown, because an unsimulated command would have written to it.
     pub(crate) fn mark_unknown(&self) {
-        self.set_mode(|mode| mode | ASSUMED_BIT);
+        self.set_mode(|mode| mode | UNKNOWN_CONTENT_BIT);
     }
 
     /// Returns whether a write failed, for example for lack of space.
@@ -72,10 +72,10 @@ impl View<'_> {
     /// Opens a file for writing, creating it if necessary.
     pub fn write(&self, path: &str, write_mode: WriteMode) -> Result<FileWriter, FileError> {
         let found = self.find(path, LastLink::Follow)?;
-        if matches!(found.step, Step::Directory(_)) {
+        if matches!(found.entry, LookupResult::Directory(_)) {
             return Err(Errno::ISDIR.into());
         }
-        let mount = self.prepare_write(&found, !matches!(found.step, Step::File))?;
+        let mount = self.prepare_write(&found, !matches!(found.entry, LookupResult::File))?;
         let (dir, name) = self.host_entry(&found)?;
         let flags = OFlags::WRONLY | OFlags::CREATE | OFlags::APPEND;
         let file = dir.file(&name, if write_mode == WriteMode::Replace { flags | OFlags::TRUNC } else { flags })?;
@@ -83,10 +83,10 @@ impl View<'_> {
             return Err(Errno::INVAL.into());
         }
         let written = FileWriter { file, files: self.files.clone(), mount, has_failed: AtomicBool::new(false) };
-        match (write_mode, &found.step) {
-            (WriteMode::Replace, _) => written.set_mode(|mode| mode & !ASSUMED_BIT),
+        match (write_mode, &found.entry) {
+            (WriteMode::Replace, _) => written.set_mode(|mode| mode & !UNKNOWN_CONTENT_BIT),
             // In a real container the file may already exist, so its full content is unknown.
-            (WriteMode::Append, Step::Unknown(_)) => written.mark_unknown(),
+            (WriteMode::Append, LookupResult::Unknown(_)) => written.mark_unknown(),
             (WriteMode::Append, _) => {}
         }
         Ok(written)
@@ -102,7 +102,7 @@ impl View<'_> {
 
     /// Updates the modification time of a file, creating it if necessary.
     pub(crate) fn touch(&self, path: &str) -> Result<(), FileError> {
-        if matches!(self.find(path, LastLink::Follow)?.step, Step::Directory(_)) {
+        if matches!(self.find(path, LastLink::Follow)?.entry, LookupResult::Directory(_)) {
             return Ok(());
         }
         Ok(self.write(path, WriteMode::Append)?.file.set_modified(SystemTime::now())?)
@@ -111,7 +111,7 @@ impl View<'_> {
     /// Creates a directory.
     pub(crate) fn make_dir(&self, path: &str) -> Result<(), FileError> {
         let found = self.find(path, LastLink::NoFollow)?;
-        if !matches!(found.step, Step::Missing | Step::Unknown(_)) {
+        if !matches!(found.entry, LookupResult::Missing | LookupResult::Unknown(_)) {
             return Err(Errno::EXIST.into());
         }
         self.prepare_write(&found, true)?;
@@ -122,7 +122,7 @@ impl View<'_> {
     /// Creates a symbolic link.
     pub(crate) fn make_link(&self, path: &str, target: &str) -> Result<(), FileError> {
         let found = self.find(path, LastLink::NoFollow)?;
-        if !matches!(found.step, Step::Missing | Step::Unknown(_)) {
+        if !matches!(found.entry, LookupResult::Missing | LookupResult::Unknown(_)) {
             return Err(Errno::EXIST.into());
         }
         self.prepare_write(&found, true)?;
@@ -133,14 +133,14 @@ impl View<'_> {
     /// Removes a file, a symbolic link or an empty directory.
     pub fn remove(&self, path: &str) -> Result<(), FileError> {
         let found = self.find(path, LastLink::NoFollow)?;
-        match &found.step {
-            Step::Missing => return Err(Errno::NOENT.into()),
-            Step::Unknown(_) => return Err(FileError::Unknown),
-            Step::File | Step::Directory(_) | Step::Link(_) => {}
+        match &found.entry {
+            LookupResult::Missing => return Err(Errno::NOENT.into()),
+            LookupResult::Unknown(_) => return Err(FileError::Unknown),
+            LookupResult::File | LookupResult::Directory(_) | LookupResult::Link(_) => {}
         }
         self.prepare_write(&found, false)?;
         let Some(dir) = self.host_parent(&found) else { return Err(Errno::BUSY.into()) };
-        let is_dir = matches!(found.step, Step::Directory(_));
+        let is_dir = matches!(found.entry, LookupResult::Directory(_));
         Ok(if is_dir { dir.remove_dir(&found.name) } else { dir.remove_file(&found.name) }?)
     }
 
@@ -154,18 +154,18 @@ impl View<'_> {
     pub fn rename(&self, path: &str, new: &str) -> Result<(), FileError> {
         let from = self.find(path, LastLink::NoFollow)?;
         let to = self.find(new, LastLink::NoFollow)?;
-        match &from.step {
-            Step::Missing => return Err(Errno::NOENT.into()),
-            Step::Unknown(_) => return Err(FileError::Unknown),
-            Step::File | Step::Directory(_) | Step::Link(_) => {}
+        match &from.entry {
+            LookupResult::Missing => return Err(Errno::NOENT.into()),
+            LookupResult::Unknown(_) => return Err(FileError::Unknown),
+            LookupResult::File | LookupResult::Directory(_) | LookupResult::Link(_) => {}
         }
         let old = self.prepare_write(&from, false)?;
         let Some(dir) = self.host_parent(&from) else { return Err(Errno::BUSY.into()) };
         if self.prepare_write(&to, false)? != old {
             return Err(Errno::XDEV.into());
         }
-        if let Step::Directory(Location { host_dir: Some(real), .. }) = &from.step {
-            let above = to.dir.at.matches('/').count();
+        if let LookupResult::Directory(Location { host_dir: Some(real), .. }) = &from.entry {
+            let above = to.dir.path.matches('/').count();
             if used(real).depth.saturating_add(above) >= MAX_DEPTH {
                 return Err(Errno::NAMETOOLONG.into());
             }
@@ -177,18 +177,18 @@ impl View<'_> {
     /// Sets the permissions of a file. The permissions of directories are left unchanged.
     pub(crate) fn set_mode(&self, path: &str, mode: u32) -> Result<(), FileError> {
         let found = self.find(path, LastLink::Follow)?;
-        match &found.step {
-            Step::Missing => return Err(Errno::NOENT.into()),
-            Step::Unknown(_) => return Err(FileError::Unknown),
-            Step::File | Step::Directory(_) | Step::Link(_) => {}
+        match &found.entry {
+            LookupResult::Missing => return Err(Errno::NOENT.into()),
+            LookupResult::Unknown(_) => return Err(FileError::Unknown),
+            LookupResult::File | LookupResult::Directory(_) | LookupResult::Link(_) => {}
         }
         self.prepare_write(&found, false)?;
-        if matches!(found.step, Step::File) {
+        if matches!(found.entry, LookupResult::File) {
             let (dir, name) = self.host_entry(&found)?;
             let file = dir.file(&name, OFlags::RDONLY)?;
-            let assumed_bit = file.metadata()?.mode() & ASSUMED_BIT;
+            let unknown_content_bit = file.metadata()?.mode() & UNKNOWN_CONTENT_BIT;
             // Keep the file readable: root can read everything in a container, but this process may not be root.
-            file.set_permissions(Permissions::from_mode((mode & 0o777) | 0o400 | assumed_bit))?;
+            file.set_permissions(Permissions::from_mode((mode & 0o777) | 0o400 | unknown_content_bit))?;
         }
         Ok(())
     }
@@ -199,8 +199,8 @@ mod tests {
     use std::path::PathBuf;
 
     use super::*;
-    use crate::files::Contents;
-    use crate::value::{Basis, Value};
+    use crate::files::ImageContents;
+    use crate::value::{Provenance, Value};
     use crate::volumes::bundle::{Bundle, FilledBy, Mount};
     use crate::volumes::paths::DataPaths;
 
@@ -235,7 +235,7 @@ mod tests {
         std::fs::create_dir_all(home.join("config/part")).unwrap();
         std::fs::write(home.join("config/part/key"), "value").unwrap();
         std::fs::write(home.join("secret"), "of the machine").unwrap();
-        (TempHome(home), Files::new(paths, "u", "c", "id", Contents::System))
+        (TempHome(home), Files::new(paths, "u", "c", "id", ImageContents::SystemFiles))
     }
 
     fn os_error(errno: Errno) -> FileError {
@@ -275,7 +275,7 @@ mod tests {
         assert_eq!(view.rename("/tmp/own", "/tmp/other"), Ok(()));
         assert_eq!((view.remove("/tmp/other"), view.remove("/tmp/other")), (Ok(()), Err(os_error(Errno::NOENT))));
         let all = view.names("/").unwrap();
-        assert!(all.names.contains("data") && all.names.contains("tmp") && all.basis == Basis::Simulated);
+        assert!(all.names.contains("data") && all.names.contains("tmp") && all.provenance == Provenance::Simulated);
         assert_eq!(view.names("/data").unwrap().names.into_iter().collect::<Vec<_>>(), ["a", "new"]);
         assert_eq!(print(view, "/data/new/part/b", WriteMode::Replace, "3"), Ok(true), "the subPath directory exists");
         assert_eq!(view.read("/part/b").unwrap().text, "3");
@@ -330,8 +330,8 @@ mod tests {
         assert_eq!((view.read("/data/x"), view.read("/tmp/x")), (Err(FileError::Unknown), Err(FileError::Unknown)));
         assert_eq!(view.read("/etc/config/x"), Err(os_error(Errno::NOENT)), "the mount is read-only");
         view.write("/tmp/x", WriteMode::Append).unwrap();
-        assert_eq!(view.read("/tmp/x").unwrap().basis, Basis::Assumed);
+        assert_eq!(view.read("/tmp/x").unwrap().provenance, Provenance::Assumed);
         assert_eq!(print(view, "/tmp/x", WriteMode::Replace, "y"), Ok(true));
-        assert_eq!(view.read("/tmp/x"), Ok(Value::of("y")));
+        assert_eq!(view.read("/tmp/x"), Ok(Value::known("y")));
     }
 }

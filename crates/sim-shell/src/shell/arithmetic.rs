@@ -48,7 +48,7 @@ impl Expression<'_> {
     }
 
     fn set(&mut self, name: &str, value: i64) -> i64 {
-        self.variables.set(name, Value::of(value.to_string()));
+        self.variables.set(name, Value::known(value.to_string()));
         value
     }
 
@@ -146,8 +146,8 @@ mod tests {
     #[test]
     fn expressions_evaluate_as_in_shell() {
         let environment = fakes::environment();
-        let mut variables = Variables::of(&environment);
-        variables.set("i", Value::of("3"));
+        let mut variables = Variables::from_environment(&environment);
+        variables.set("i", Value::known("3"));
         for (text, value) in [
             ("i+1", 4),
             ("$i * (2 + ${i})", 15),

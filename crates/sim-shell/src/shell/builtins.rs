@@ -9,8 +9,8 @@ use super::arithmetic::evaluate;
 use super::parser::parse;
 use super::runner::{Flow, Shell, Unwind};
 use crate::files::{FileError, FileKind, LastLink};
-use crate::tools::{contents, duration, system_name};
-use crate::value::{Basis, Outcome, Value, text};
+use crate::tools::{contents, duration, system_program_name};
+use crate::value::{Outcome, Provenance, Value, text};
 use crate::volumes::bundle::normalize_path;
 
 /// A command that the shell runs itself.
@@ -60,9 +60,9 @@ pub enum Builtin {
 
 impl Builtin {
     /// Returns the builtin that a command line runs, if any.
-    pub fn of<T: AsRef<str>>(line: &[T]) -> Option<Self> {
+    pub fn from_argv<T: AsRef<str>>(line: &[T]) -> Option<Self> {
         let mut argv = line.iter().map(text);
-        let name = system_name(argv.next()?)?;
+        let name = system_program_name(argv.next()?)?;
         let argument = argv.next();
         Some(match name {
             ":" | "true" | "trap" | "umask" | "ulimit" | "alias" | "hash" | "exec" | "sync" => Self::NoOp,
@@ -111,7 +111,7 @@ impl Shell<'_> {
         let count = || usize::try_from(number().unwrap_or(1)).unwrap_or(1);
         match builtin {
             Builtin::NoOp => {}
-            Builtin::False => return Ok(Outcome::of(1)),
+            Builtin::False => return Ok(Outcome::from_code(1)),
             Builtin::Exit => return Err(Unwind::Exit(self.exit_outcome(number()))),
             Builtin::Return => return Err(Unwind::Return(self.exit_outcome(number()))),
             Builtin::Break => return Err(Unwind::Break(count())),
@@ -125,7 +125,7 @@ impl Shell<'_> {
             Builtin::Export => {
                 for word in arguments {
                     if let Some((name, value)) = word.text.split_once('=') {
-                        self.variables.set(name, Value { text: value.to_owned(), basis: word.basis });
+                        self.variables.set(name, Value { text: value.to_owned(), provenance: word.provenance });
                     }
                 }
             }
@@ -144,10 +144,10 @@ impl Shell<'_> {
             }
             Builtin::Let => {
                 let last = arguments.iter().fold(0, |_, word| evaluate(&word.text, &mut self.variables));
-                return Ok(Outcome::of(i32::from(last == 0)));
+                return Ok(Outcome::from_code(i32::from(last == 0)));
             }
             Builtin::Expr => return Ok(self.expr(arguments)),
-            Builtin::Which => return Ok(arguments.last().map_or(Outcome::of(1), |program| self.which(program))),
+            Builtin::Which => return Ok(arguments.last().map_or(Outcome::from_code(1), |program| self.which(program))),
             Builtin::Wait => return self.wait().await,
             Builtin::Sleep => {
                 let times = arguments.iter().map(|time| duration::millis(&time.text).unwrap_or(0));
@@ -163,28 +163,28 @@ impl Shell<'_> {
                 std::future::pending::<()>().await;
             }
         }
-        Ok(Outcome::of(0))
+        Ok(Outcome::from_code(0))
     }
 
     /// Prints the value of an expression. Like `expr`, fails if the value is 0.
     fn expr(&mut self, arguments: &[Value]) -> Outcome {
-        if arguments.iter().any(|word| word.basis == Basis::Assumed) {
+        if arguments.iter().any(|word| word.provenance == Provenance::Assumed) {
             self.streams.output.mark_unknown();
             return Outcome::ASSUMED;
         }
         let argv: Vec<&str> = arguments.iter().map(|word| if word.text == "=" { "==" } else { text(word) }).collect();
         let value = evaluate(&argv.join(" "), &mut self.variables);
         self.streams.output.print(&format!("{value}\n"));
-        Outcome::of(i32::from(value == 0))
+        Outcome::from_code(i32::from(value == 0))
     }
 
     /// Returns the outcome of `exit` or `return`. If the current branch was chosen by an assumed condition, the outcome
     /// is assumed too, and counts as success. For example, `pgrep x && exit 1` might not exit in a real container.
     fn exit_outcome(&self, code: Option<i32>) -> Outcome {
-        let outcome = code.map_or(self.last, |code| Outcome::of(code & 0xff));
-        match self.branch {
-            Basis::Simulated => outcome,
-            Basis::Assumed => Outcome::ASSUMED,
+        let outcome = code.map_or(self.last, |code| Outcome::from_code(code & 0xff));
+        match self.branch_provenance {
+            Provenance::Simulated => outcome,
+            Provenance::Assumed => Outcome::ASSUMED,
         }
     }
 
@@ -195,18 +195,18 @@ impl Shell<'_> {
         let problem = match files.info(path, LastLink::Follow) {
             Ok(info) if info.kind == FileKind::Directory => {
                 self.dir = info.path;
-                return Outcome::of(0);
+                return Outcome::from_code(0);
             }
             Err(FileError::Unknown) => {
                 let start = if path.starts_with('/') { "" } else { files.dir() };
                 self.dir = normalize_path(&format!("{start}/{path}"));
-                return Outcome::of(0);
+                return Outcome::from_code(0);
             }
             Ok(_) => "Not a directory".to_owned(),
             Err(problem) => problem.message(),
         };
         self.streams.errors.print(&format!("{}: cd: can't cd to {path}: {problem}\n", self.name()));
-        Outcome::of(2)
+        Outcome::from_code(2)
     }
 
     fn set(&mut self, arguments: &[Value]) {
@@ -229,9 +229,9 @@ impl Shell<'_> {
 
     /// Reads a line into variables.
     fn read(&mut self, arguments: &[Value]) -> Outcome {
-        let Some(input) = self.streams.input.clone() else { return Outcome::of(1) };
+        let Some(input) = self.streams.input.clone() else { return Outcome::from_code(1) };
         if input.text.is_empty() {
-            return if input.basis == Basis::Assumed { Outcome::ASSUMED } else { Outcome::of(1) };
+            return if input.provenance == Provenance::Assumed { Outcome::ASSUMED } else { Outcome::from_code(1) };
         }
         let (line, rest) = input.text.split_once('\n').unwrap_or((input.text.as_str(), ""));
         let names: Vec<&str> = arguments.iter().map(text).filter(|name| !name.starts_with('-')).collect();
@@ -239,21 +239,21 @@ impl Shell<'_> {
         for (index, name) in names.iter().enumerate() {
             let is_last = index.saturating_add(1) == names.len();
             let (value, after) = remaining.split_once([' ', '\t']).filter(|_| !is_last).unwrap_or((remaining, ""));
-            self.variables.set(name, Value { text: value.to_owned(), basis: input.basis });
+            self.variables.set(name, Value { text: value.to_owned(), provenance: input.provenance });
             remaining = after.trim_start();
         }
-        self.streams.input = Some(Value { text: rest.to_owned(), basis: input.basis }.into());
-        Outcome::of(0)
+        self.streams.input = Some(Value { text: rest.to_owned(), provenance: input.provenance }.into());
+        Outcome::from_code(0)
     }
 
     /// Runs the commands that were sent to the background.
     fn wait(&mut self) -> BoxFuture<'_, Flow> {
         async move {
-            let mut outcome = Outcome::of(0);
+            let mut outcome = Outcome::from_code(0);
             for item in std::mem::take(&mut self.background_jobs) {
                 outcome = self.item(&item).await?;
                 // In a long-running container, treat an unsimulated background command as the container's server.
-                if outcome.basis == Basis::Assumed && !self.environment.runs_once {
+                if outcome.provenance == Provenance::Assumed && !self.environment.runs_once {
                     return Err(Unwind::Serve);
                 }
             }

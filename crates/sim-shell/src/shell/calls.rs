@@ -12,7 +12,7 @@ use super::runner::{Flow, Shell, Unwind, subshell_result};
 use super::syntax::List;
 use crate::files::{FileError, LastLink};
 use crate::tools::{self, base_name, duration, waits};
-use crate::value::{Basis, Outcome, Value, text};
+use crate::value::{Outcome, Provenance, Value, text};
 use crate::variables::rematch_name;
 
 /// The maximum call depth of functions and nested shells.
@@ -25,7 +25,7 @@ impl Shell<'_> {
     pub fn call<'s>(&'s mut self, argv: &'s [Value]) -> BoxFuture<'s, Flow> {
         async move {
             if self.depth > MAX_CALL_DEPTH {
-                return Err(Unwind::Exit(Outcome::of(2)));
+                return Err(Unwind::Exit(Outcome::from_code(2)));
             }
             self.depth = self.depth.saturating_add(1);
             let outcome = self.call_with_prefixes(argv).await;
@@ -45,7 +45,7 @@ impl Shell<'_> {
             let prefix_len = command.len().saturating_sub(next.len());
             replaces |= command.first().is_some_and(|first| first.text == "exec");
             for (name, value) in command.iter().take(prefix_len).skip(1).filter_map(|word| word.text.split_once('=')) {
-                self.variables.set(name, Value::of(value));
+                self.variables.set(name, Value::known(value));
             }
             command = next;
         }
@@ -54,7 +54,7 @@ impl Shell<'_> {
     }
 
     async fn dispatch(&mut self, argv: &[Value]) -> Flow {
-        let Some(first) = argv.first() else { return Ok(Outcome::of(0)) };
+        let Some(first) = argv.first() else { return Ok(Outcome::from_code(0)) };
         if let Some(body) = self.functions.get(&first.text).cloned() {
             return self.function(&body, argv).await;
         }
@@ -67,12 +67,12 @@ impl Shell<'_> {
         if let Some((time, command)) = parse_timeout(argv) {
             return self.timed(time, command).await;
         }
-        if let Some(wait) = waits::read(argv) {
+        if let Some(wait) = waits::parse_wait(argv) {
             let outcome = waits::run(&wait, &self.tool_call(argv)).await;
             let proceeds = outcome.succeeded() || !wait.is_strict;
             return if proceeds && !wait.command.is_empty() { self.call(wait.command).await } else { Ok(outcome) };
         }
-        if let Some(builtin) = Builtin::of(argv) {
+        if let Some(builtin) = Builtin::from_argv(argv) {
             return self.builtin(builtin, argv).await;
         }
         if tools::is_server(argv) {
@@ -108,14 +108,14 @@ impl Shell<'_> {
     /// Returns the outcome of a command that is not simulated. In general, it is assumed to succeed with unknown
     /// output.
     pub fn unsimulated(&self, argv: &[Value]) -> Outcome {
-        let is_without_input = |input: &Value| input.text.is_empty() && input.basis == Basis::Simulated;
+        let is_without_input = |input: &Value| input.text.is_empty() && input.provenance == Provenance::Simulated;
         let texts: Vec<&str> = argv.iter().map(text).collect();
         if is_shell(&texts) {
-            return Outcome::of(0);
+            return Outcome::from_code(0);
         }
         // If the input is known to be empty, treat the command as a filter, which then produces no output.
         if self.streams.input.as_deref().is_some_and(is_without_input) {
-            return Outcome::of(if texts.starts_with(&["jq", "-e"]) { 4 } else { 0 });
+            return Outcome::from_code(if texts.starts_with(&["jq", "-e"]) { 4 } else { 0 });
         }
         self.streams.output.mark_unknown();
         Outcome::ASSUMED
@@ -153,7 +153,7 @@ impl Shell<'_> {
         let mode = files.info(script.text, LastLink::Follow).map_or(0o111, |info| info.mode);
         let (code, problem) = match files.read(script.text) {
             Ok(_) if is_direct && mode & 0o111 == 0 => (126, "Permission denied".to_owned()),
-            Ok(text) if text.basis == Basis::Simulated => {
+            Ok(text) if text.provenance == Provenance::Simulated => {
                 let errexit = script.errexit || parse_shebang(&text.text)? && is_direct;
                 // Yield, so a script that calls itself repeatedly cannot monopolize the CPU.
                 self.throttle().await;
@@ -170,7 +170,7 @@ impl Shell<'_> {
             Err(problem) => (if is_direct { 127 } else { 2 }, problem.message()),
         };
         self.streams.errors.print(&format!("sh: {}: {problem}\n", script.text));
-        Some(Ok(Outcome::of(code)))
+        Some(Ok(Outcome::from_code(code)))
     }
 
     async fn timed(&mut self, time: &str, command: &[Value]) -> Flow {
@@ -178,7 +178,7 @@ impl Shell<'_> {
         let mut shell = self.clone();
         match tokio::time::timeout(self.environment.real_duration(limit), shell.call(command)).await {
             Ok(outcome) => subshell_result(outcome),
-            Err(_) => Ok(Outcome::of(TIMEOUT_EXIT_CODE)),
+            Err(_) => Ok(Outcome::from_code(TIMEOUT_EXIT_CODE)),
         }
     }
 
@@ -186,9 +186,9 @@ impl Shell<'_> {
     pub fn which(&self, program: &Value) -> Outcome {
         let name = program.text.as_str();
         // Pass a dummy argument, because some builtins, such as `sleep`, are only recognized with one.
-        if Builtin::of(&[name, "1"]).is_some() || tools::simulates(&[name]) {
+        if Builtin::from_argv(&[name, "1"]).is_some() || tools::simulates(&[name]) {
             self.streams.output.print(&format!("/usr/bin/{}\n", base_name(name)));
-            return Outcome::of(0);
+            return Outcome::from_code(0);
         }
         self.unsimulated(std::slice::from_ref(program))
     }

@@ -15,7 +15,7 @@ use super::syntax::{
 };
 use crate::streams::Sink;
 use crate::tools::pattern::matches;
-use crate::value::{Basis, Outcome, Value, text};
+use crate::value::{Outcome, Provenance, Value, text};
 
 /// The maximum length of a range such as `{1..9}`.
 const MAX_RANGE_LEN: usize = 10_000;
@@ -33,7 +33,7 @@ impl Shell<'_> {
         // Inside `[[`, patterns match strings instead of file names.
         let is_test = words.first().is_some_and(|word| word.as_text().as_deref() == Some("[["));
         for word in words {
-            match word.as_text().as_deref().and_then(numbers) {
+            match word.as_text().as_deref().and_then(expand_range) {
                 Some(numbers) => fields.extend(numbers),
                 None if is_test => self.split(word, &mut fields).await,
                 None => {
@@ -43,7 +43,7 @@ impl Shell<'_> {
                 }
             }
         }
-        if self.has_unset_error { Err(Unwind::Exit(Outcome::of(1))) } else { Ok(fields) }
+        if self.has_unset_error { Err(Unwind::Exit(Outcome::from_code(1))) } else { Ok(fields) }
     }
 
     async fn split(&mut self, word: &Word, fields: &mut Vec<Value>) {
@@ -53,7 +53,7 @@ impl Shell<'_> {
             let is_list = matches!(&part.piece, Piece::Variable(variable) if variable.name == "@");
             let is_unsplit = matches!(part.piece, Piece::Text(_)) || (part.is_quoted && !is_list);
             // An assumed value is not split, because its number of words is unknown.
-            if is_unsplit || value.basis == Basis::Assumed {
+            if is_unsplit || value.provenance == Provenance::Assumed {
                 field.get_or_insert_default().append(&value);
                 continue;
             }
@@ -87,12 +87,12 @@ impl Shell<'_> {
 
     async fn piece(&mut self, piece: &Piece) -> Value {
         match piece {
-            Piece::Text(text) => Value::of(text),
+            Piece::Text(text) => Value::known(text),
             Piece::Variable(variable) => self.variable(variable).await,
             Piece::Output(list) => self.output(list).await,
             Piece::Arithmetic(word) => {
                 let text = self.value(word).await;
-                Value { text: evaluate(&text.text, &mut self.variables).to_string(), basis: text.basis }
+                Value { text: evaluate(&text.text, &mut self.variables).to_string(), provenance: text.provenance }
             }
         }
     }
@@ -102,7 +102,7 @@ impl Shell<'_> {
         let mut shell = self.clone();
         shell.streams.output = Sink::Buffer(written.clone());
         if let Some(file) = only_file(list) {
-            let argv = [Value::of("cat"), self.value(file).await];
+            let argv = [Value::known("cat"), self.value(file).await];
             self.substituted = Some(subshell_result(shell.call(&argv).await).unwrap_or(Outcome::ASSUMED));
             return trimmed(&written);
         }
@@ -113,10 +113,11 @@ impl Shell<'_> {
 
     async fn variable(&mut self, variable: &Variable) -> Value {
         let set = self.parameter(&variable.name);
-        let is_set = set.as_ref().is_some_and(|value| !value.text.is_empty() || value.basis == Basis::Assumed);
+        let is_set =
+            set.as_ref().is_some_and(|value| !value.text.is_empty() || value.provenance == Provenance::Assumed);
         let value = set.unwrap_or_default();
         let Some((modifier, word)) = &variable.modifier else {
-            let length = || Value { text: value.text.chars().count().to_string(), basis: value.basis };
+            let length = || Value { text: value.text.chars().count().to_string(), provenance: value.provenance };
             return if variable.is_length { length() } else { value };
         };
         match modifier {
@@ -141,7 +142,7 @@ impl Shell<'_> {
                 let pattern = self.value(word).await;
                 trim_pattern(value, *modifier, &pattern.text)
             }
-            Modifier::Other => Value { basis: Basis::Assumed, ..value },
+            Modifier::Other => Value { provenance: Provenance::Assumed, ..value },
         }
     }
 
@@ -154,14 +155,14 @@ impl Shell<'_> {
     fn parameter(&self, name: &str) -> Option<Value> {
         let listed = || self.arguments.iter().skip(1).map(text).collect::<Vec<&str>>().join(" ");
         match name {
-            "?" => Some(Value { text: self.last.code.to_string(), basis: self.last.basis }),
-            "@" | "*" => Some(Value::of(listed())),
-            "#" => Some(Value::of(self.arguments.len().saturating_sub(1).to_string())),
-            "$" | "!" => Some(Value::of("1")),
+            "?" => Some(Value { text: self.last.code.to_string(), provenance: self.last.provenance }),
+            "@" | "*" => Some(Value::known(listed())),
+            "#" => Some(Value::known(self.arguments.len().saturating_sub(1).to_string())),
+            "$" | "!" => Some(Value::known("1")),
             "-" => None,
-            "PWD" => Some(Value::of(self.tool_call(&[]).files().dir())),
-            "SECONDS" => Some(Value::of(self.environment.age().as_secs().to_string())),
-            "RANDOM" => Some(Value::of(fastrand::u16(..=MAX_RANDOM).to_string())),
+            "PWD" => Some(Value::known(self.tool_call(&[]).files().dir())),
+            "SECONDS" => Some(Value::known(self.environment.age().as_secs().to_string())),
+            "RANDOM" => Some(Value::known(fastrand::u16(..=MAX_RANDOM).to_string())),
             name => match name.parse::<usize>() {
                 Ok(index) => self.arguments.get(index).cloned(),
                 Err(_) => self.variables.get(name),
@@ -191,7 +192,7 @@ fn only_file(list: &List) -> Option<&Word> {
 fn trim_pattern(value: Value, modifier: Modifier, pattern: &str) -> Value {
     let text = value.text.as_str();
     if text.len() > MAX_TRIM_LEN {
-        return Value { basis: Basis::Assumed, ..value };
+        return Value { provenance: Provenance::Assumed, ..value };
     }
     let mut offsets: Vec<usize> = text.char_indices().map(|(at, _)| at).chain([text.len()]).collect();
     // With the offsets in ascending order, the first match is the shortest prefix or the longest suffix. The other two
@@ -211,9 +212,9 @@ fn trim_pattern(value: Value, modifier: Modifier, pattern: &str) -> Value {
 }
 
 /// Expands a range such as `{1..9}`.
-fn numbers(word: &str) -> Option<Vec<Value>> {
+fn expand_range(word: &str) -> Option<Vec<Value>> {
     let (first, last) = word.strip_prefix('{')?.strip_suffix('}')?.split_once("..")?;
     let first: i64 = first.parse().ok()?;
     let last: i64 = last.parse().ok()?;
-    Some((first..=last).take(MAX_RANGE_LEN).map(|number| Value::of(number.to_string())).collect())
+    Some((first..=last).take(MAX_RANGE_LEN).map(|number| Value::known(number.to_string())).collect())
 }

@@ -4,7 +4,7 @@ use super::runner::Shell;
 use super::syntax::Word;
 use crate::files::{LastLink, View};
 use crate::tools::pattern::matches;
-use crate::value::{Basis, Value};
+use crate::value::{Provenance, Value};
 
 /// The maximum number of paths that one pattern expands to.
 const MAX_MATCHES: usize = 10_000;
@@ -13,7 +13,7 @@ impl Shell<'_> {
     /// Expands each field of `word` to the matching paths. A field without matches is kept unchanged.
     pub fn expand_globs(&self, word: &Word, texts: Vec<Value>) -> Vec<Value> {
         let has_unquoted_part = word.parts.iter().any(|part| !part.is_quoted);
-        let has_pattern = |value: &Value| value.basis == Basis::Simulated && is_pattern(&value.text);
+        let has_pattern = |value: &Value| value.provenance == Provenance::Simulated && is_pattern(&value.text);
         if !has_unquoted_part || !texts.iter().any(has_pattern) {
             return texts;
         }
@@ -21,7 +21,7 @@ impl Shell<'_> {
         let mut all = Vec::new();
         for text in texts {
             match glob(call.files(), &text.text).filter(|paths| has_pattern(&text) && !paths.is_empty()) {
-                Some(paths) => all.extend(paths.into_iter().map(Value::of)),
+                Some(paths) => all.extend(paths.into_iter().map(Value::known)),
                 None => all.push(text),
             }
         }
@@ -47,7 +47,7 @@ fn glob(files: View<'_>, pattern: &str) -> Option<Vec<String>> {
                 continue;
             }
             let Ok(listing) = files.names(if start.is_empty() { "." } else { &start }) else { continue };
-            if listing.basis == Basis::Assumed {
+            if listing.provenance == Provenance::Assumed {
                 return None;
             }
             let is_shown = |entry: &&String| matches(name, entry) && entry.starts_with('.') == name.starts_with('.');

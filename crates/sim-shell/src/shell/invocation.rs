@@ -1,6 +1,6 @@
 //! Command lines that run another command: `sh -c "…"`, `timeout 60 …`, `exec …`.
 
-use crate::tools::{base_name, system_name};
+use crate::tools::{base_name, system_program_name};
 use crate::value::text;
 
 /// The wrapper programs that run the command after them, each with its number of positional arguments.
@@ -66,7 +66,7 @@ pub fn script_file<T: AsRef<str>>(line: &[T]) -> Option<Script<'_, T>> {
     let (first, rest) = line.split_first()?;
     let arguments = if is_source(first.as_ref()) { rest } else { line };
     let text = arguments.first()?.as_ref();
-    let is_file = text.contains('/') && system_name(text).is_none();
+    let is_file = text.contains('/') && system_program_name(text).is_none();
     is_file.then_some(Script { text, arguments, errexit: false, pipefail: false })
 }
 

@@ -30,7 +30,7 @@ pub enum WordContext {
 /// A script and the current position in it.
 pub struct Lexer<'a> {
     text: &'a str,
-    at: usize,
+    offset: usize,
     depth: usize,
     /// If the current line has here-documents, the position after the last of them. Reading continues there when the
     /// line ends.
@@ -40,7 +40,7 @@ pub struct Lexer<'a> {
 impl<'a> Lexer<'a> {
     /// Creates a lexer at the start of `text`.
     pub const fn new(text: &'a str) -> Self {
-        Self { text, at: 0, depth: 0, next_line: None }
+        Self { text, offset: 0, depth: 0, next_line: None }
     }
 
     /// Enters a nesting level. Returns `None` if the depth limit is exceeded.
@@ -56,7 +56,7 @@ impl<'a> Lexer<'a> {
 
     /// Returns the current position, for use with [`Self::between`].
     pub const fn position(&self) -> usize {
-        self.at
+        self.offset
     }
 
     /// Returns the text between two positions.
@@ -65,7 +65,7 @@ impl<'a> Lexer<'a> {
     }
 
     fn rest(&self) -> &'a [u8] {
-        self.text.as_bytes().get(self.at..).unwrap_or_default()
+        self.text.as_bytes().get(self.offset..).unwrap_or_default()
     }
 
     fn peek(&self) -> Option<u8> {
@@ -73,7 +73,7 @@ impl<'a> Lexer<'a> {
     }
 
     const fn skip(&mut self, count: usize) {
-        self.at = self.at.saturating_add(count);
+        self.offset = self.offset.saturating_add(count);
     }
 
     /// Returns whether all input has been consumed.
@@ -113,7 +113,7 @@ impl<'a> Lexer<'a> {
     /// Consumes the input up to and including `end`, and returns the part before `end`. Returns `None` if `end` is not
     /// found.
     pub fn until(&mut self, end: &str) -> Option<&'a str> {
-        let (before, _) = self.text.get(self.at..)?.split_once(end)?;
+        let (before, _) = self.text.get(self.offset..)?.split_once(end)?;
         self.skip(before.len().saturating_add(end.len()));
         Some(before)
     }
@@ -139,7 +139,7 @@ impl<'a> Lexer<'a> {
         while self.take("\n") {
             // Skip the here-documents of this line. A multi-line quoted string may already have moved past them, so
             // never move backwards.
-            self.at = self.next_line.take().unwrap_or(0).max(self.at);
+            self.offset = self.next_line.take().unwrap_or(0).max(self.offset);
             self.skip_blanks();
         }
     }
@@ -160,7 +160,7 @@ impl<'a> Lexer<'a> {
     /// Reads the name of a variable.
     pub fn name(&mut self) -> Option<String> {
         let length = self.rest().iter().take_while(|byte| byte.is_ascii_alphanumeric() || **byte == b'_').count();
-        let name = self.between(self.at, self.at.saturating_add(length));
+        let name = self.between(self.offset, self.offset.saturating_add(length));
         if name.is_empty() || name.starts_with(|first: char| first.is_ascii_digit()) {
             return None;
         }
@@ -170,19 +170,19 @@ impl<'a> Lexer<'a> {
 
     /// Reads `name=` or `name+=`, if it follows.
     pub fn assigned(&mut self) -> Option<String> {
-        let start = self.at;
+        let start = self.offset;
         let name = self.name();
         if name.is_some() && (self.take("=") || self.take("+=")) {
             return name;
         }
-        self.at = start;
+        self.offset = start;
         None
     }
 
     /// Reads a file descriptor number, if a redirection operator follows it.
     pub fn descriptor(&mut self) -> Option<u32> {
         let length = self.rest().iter().take_while(|byte| byte.is_ascii_digit()).count();
-        let number = self.between(self.at, self.at.saturating_add(length)).parse().ok()?;
+        let number = self.between(self.offset, self.offset.saturating_add(length)).parse().ok()?;
         let is_redirect = self.rest().get(length).is_some_and(|next| b"<>".contains(next));
         self.skip(if is_redirect { length } else { 0 });
         is_redirect.then_some(number)
@@ -208,18 +208,18 @@ impl<'a> Lexer<'a> {
         let line_end = || self.rest().iter().position(|byte| *byte == b'\n').map(|length| length.saturating_add(1));
         let start = match self.next_line {
             Some(start) => start,
-            None => self.at.saturating_add(line_end()?),
+            None => self.offset.saturating_add(line_end()?),
         };
         let mut text = String::new();
-        let mut at = start;
+        let mut offset = start;
         for line in self.text.get(start..)?.split_inclusive('\n') {
-            at = at.saturating_add(line.len());
+            offset = offset.saturating_add(line.len());
             if line.trim_end_matches('\n').trim_start_matches('\t') == end {
                 break;
             }
             text.push_str(line);
         }
-        self.next_line = Some(at);
+        self.next_line = Some(offset);
         Some(text)
     }
 
@@ -228,7 +228,7 @@ impl<'a> Lexer<'a> {
         self.enter()?;
         let mut word = Word::default();
         let mut open = 0_usize;
-        let start = self.at;
+        let start = self.offset;
         while !self.ends_word(context, open)? {
             match self.peek()? {
                 b'(' if context == WordContext::Arithmetic => open = open.saturating_add(1),
@@ -240,11 +240,11 @@ impl<'a> Lexer<'a> {
         self.leave();
         // The empty string is a valid value but not a valid word.
         let may_be_empty = !matches!(context, WordContext::Command | WordContext::Test) || self.follows_equals(start);
-        (may_be_empty || self.at > start).then_some(word)
+        (may_be_empty || self.offset > start).then_some(word)
     }
 
-    fn follows_equals(&self, at: usize) -> bool {
-        self.text.as_bytes().get(..at).is_some_and(|before| before.ends_with(b"="))
+    fn follows_equals(&self, offset: usize) -> bool {
+        self.text.as_bytes().get(..offset).is_some_and(|before| before.ends_with(b"="))
     }
 
     /// Returns whether the word ends here, and consumes its closing delimiter. Returns `None` if the input ends first.
@@ -291,11 +291,11 @@ impl<'a> Lexer<'a> {
                 word.parts.push(Part { piece: Piece::Output(list), is_quoted });
             }
             _ => {
-                let start = self.at;
+                let start = self.offset;
                 let further = self.rest().get(1..).unwrap_or_default();
                 let length = further.iter().position(|byte| SPECIAL.contains(byte)).unwrap_or(further.len());
                 self.skip(length.saturating_add(1));
-                word.push(self.between(start, self.at), is_quoted);
+                word.push(self.between(start, self.offset), is_quoted);
             }
         }
         Some(())
@@ -303,7 +303,7 @@ impl<'a> Lexer<'a> {
 
     fn escaped(&mut self, is_quoted: bool, word: &mut Word) {
         self.skip(1);
-        let next = self.text.get(self.at..).and_then(|rest| rest.chars().next());
+        let next = self.text.get(self.offset..).and_then(|rest| rest.chars().next());
         self.skip(next.map_or(0, char::len_utf8));
         match next {
             Some('\n') => {}
@@ -339,7 +339,7 @@ impl<'a> Lexer<'a> {
             return self.name();
         }
         self.skip(1);
-        Some(self.between(self.at.saturating_sub(1), self.at).to_owned())
+        Some(self.between(self.offset.saturating_sub(1), self.offset).to_owned())
     }
 
     /// Reads `name}` or `name:-default}`.

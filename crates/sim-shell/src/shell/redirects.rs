@@ -10,7 +10,7 @@ use super::syntax::{Channel, Redirect, Target};
 use crate::files::{FileError, WriteMode};
 use crate::streams::Sink;
 use crate::tools::ports;
-use crate::value::{Basis, Outcome, Value};
+use crate::value::{Outcome, Provenance, Value};
 
 impl Shell<'_> {
     /// Applies redirections. If a redirection fails, returns the failure as the outcome of the command.
@@ -69,7 +69,7 @@ impl Shell<'_> {
             "/dev/stderr" | "/proc/1/fd/2" | "/proc/self/fd/2" => return Ok(Some(self.streams.errors.clone())),
             _ => {}
         }
-        if file.basis == Basis::Assumed {
+        if file.provenance == Provenance::Assumed {
             // The path comes from an unsimulated command and is unknown, so any file may be written.
             self.environment.files.mark_unknown_writes();
             return Ok(Some(Sink::Discard));
@@ -81,8 +81,8 @@ impl Shell<'_> {
     }
 
     fn input_of(&self, file: &Value) -> Result<Value, Outcome> {
-        let unknown = Value { text: String::new(), basis: Basis::Assumed };
-        if file.basis == Basis::Assumed {
+        let unknown = Value { text: String::new(), provenance: Provenance::Assumed };
+        if file.provenance == Provenance::Assumed {
             return Ok(unknown);
         }
         match self.tool_call(&[]).read(&file.text) {
@@ -96,7 +96,7 @@ impl Shell<'_> {
     fn open_failed(&self, verb: &str, path: &str, problem: FileError, missing: &str) -> Outcome {
         let reason = if problem == FileError::Os(Errno::NOENT) { missing.to_owned() } else { problem.message() };
         self.streams.errors.print(&format!("{}: can't {verb} {path}: {reason}\n", self.name()));
-        Outcome::of(1)
+        Outcome::from_code(1)
     }
 
     /// Turns the outcome of a command into a failure if its output did not fit into its file.
@@ -104,7 +104,7 @@ impl Shell<'_> {
         match &self.streams.output {
             Sink::File(file) if file.has_failed() => {
                 self.streams.errors.print(&format!("{}: write error: No space left on device\n", self.name()));
-                Outcome::of(1)
+                Outcome::from_code(1)
             }
             _ => outcome,
         }

@@ -18,7 +18,7 @@ use crate::environment::Environment;
 use crate::streams::{Sink, Streams};
 use crate::tools::Call;
 use crate::tools::pattern::matches;
-use crate::value::{Basis, Outcome, Value};
+use crate::value::{Outcome, Provenance, Value};
 use crate::variables::Variables;
 
 /// After this many iterations, a loop sleeps on each iteration so it cannot monopolize the CPU. Running a script file
@@ -57,10 +57,10 @@ pub type Flow = Result<Outcome, Unwind>;
 
 /// Runs a command line with the given streams.
 pub async fn run(argv: &[String], environment: &Environment, streams: Streams) -> RunResult {
-    let argv: Vec<Value> = argv.iter().map(Value::of).collect();
+    let argv: Vec<Value> = argv.iter().map(Value::known).collect();
     match Shell::new(environment, streams).call(&argv).await {
         Ok(outcome) | Err(Unwind::Exit(outcome) | Unwind::Return(outcome)) => RunResult::Exited(outcome),
-        Err(Unwind::Break(_) | Unwind::Continue(_)) => RunResult::Exited(Outcome::of(0)),
+        Err(Unwind::Break(_) | Unwind::Continue(_)) => RunResult::Exited(Outcome::from_code(0)),
         Err(Unwind::Serve) => RunResult::Serves,
     }
 }
@@ -117,7 +117,7 @@ pub struct Shell<'a> {
     /// Whether the shell must exit because a required variable is not set.
     pub has_unset_error: bool,
     /// Whether the current branch was chosen by a simulated or an assumed condition.
-    pub branch: Basis,
+    pub branch_provenance: Provenance,
     /// The background commands. They only run when the script waits for them.
     pub background_jobs: Vec<Item>,
     /// Whether a condition is being evaluated, in which case `set -e` does not apply.
@@ -132,16 +132,16 @@ impl<'a> Shell<'a> {
         Self {
             environment,
             streams,
-            variables: Variables::of(environment),
+            variables: Variables::from_environment(environment),
             dir: String::new(),
             arguments: Arc::default(),
             functions: Arc::default(),
             errexit: false,
             pipefail: false,
-            last: Outcome::of(0),
+            last: Outcome::from_code(0),
             substituted: None,
             has_unset_error: false,
-            branch: Basis::Simulated,
+            branch_provenance: Provenance::Simulated,
             background_jobs: Vec::new(),
             in_condition: false,
             depth: 0,
@@ -152,7 +152,7 @@ impl<'a> Shell<'a> {
     /// Runs commands one after the other.
     pub fn list<'s>(&'s mut self, list: &'s List) -> BoxFuture<'s, Flow> {
         async move {
-            let mut outcome = Outcome::of(0);
+            let mut outcome = Outcome::from_code(0);
             for item in &list.items {
                 outcome = self.item(item).await?;
             }
@@ -166,22 +166,22 @@ impl<'a> Shell<'a> {
             if self.background_jobs.len() < MAX_BACKGROUND_JOBS {
                 self.background_jobs.push(Item { in_background: false, ..item.clone() });
             }
-            return Ok(Outcome::of(0));
+            return Ok(Outcome::from_code(0));
         }
-        let branch = self.branch;
+        let branch = self.branch_provenance;
         let mut is_last = item.then.is_empty();
         let mut outcome = self.pipeline(&item.first).await?;
         self.last = outcome;
         let mut is_negated = item.first.is_negated;
         for (index, (connector, pipeline)) in item.then.iter().enumerate() {
             if outcome.succeeded() == (*connector == Connector::And) {
-                self.branch = self.branch.and(outcome.basis);
+                self.branch_provenance = self.branch_provenance.and(outcome.provenance);
                 outcome = self.pipeline(pipeline).await?;
                 self.last = outcome;
                 (is_last, is_negated) = (index.saturating_add(1) == item.then.len(), pipeline.is_negated);
             }
         }
-        self.branch = branch;
+        self.branch_provenance = branch;
         let is_fatal = self.errexit && !self.in_condition && is_last && !is_negated;
         if is_fatal && !outcome.succeeded() { Err(Unwind::Exit(outcome)) } else { Ok(outcome) }
     }
@@ -200,7 +200,7 @@ impl<'a> Shell<'a> {
     async fn piped(&mut self, commands: &[Command]) -> Flow {
         let mut input = self.streams.input.clone();
         let mut failed = None;
-        let mut outcome = Outcome::of(0);
+        let mut outcome = Outcome::from_code(0);
         for (index, command) in commands.iter().enumerate() {
             let is_last = index.saturating_add(1) == commands.len();
             let written = Arc::new(Mutex::new(Value::default()));
@@ -245,11 +245,14 @@ impl<'a> Shell<'a> {
             CommandKind::Arithmetic(word) => {
                 let text = self.value(word).await;
                 let is_true = evaluate(&text.text, &mut self.variables) != 0;
-                Ok(Outcome { code: i32::from(!is_true && text.basis == Basis::Simulated), basis: text.basis })
+                Ok(Outcome {
+                    code: i32::from(!is_true && text.provenance == Provenance::Simulated),
+                    provenance: text.provenance,
+                })
             }
             CommandKind::Function(name, body) => {
                 Arc::make_mut(&mut self.functions).insert(name.clone(), body.clone());
-                Ok(Outcome::of(0))
+                Ok(Outcome::from_code(0))
             }
         }
     }
@@ -264,7 +267,7 @@ impl<'a> Shell<'a> {
         }
         if argv.is_empty() {
             // The outcome of an assignment is the outcome of its last `$(…)`.
-            return Ok(self.substituted.take().unwrap_or(Outcome::of(0)));
+            return Ok(self.substituted.take().unwrap_or(Outcome::from_code(0)));
         }
         let outcome = self.call(&argv).await;
         if let Some(before) = before.filter(|_| !simple.assignments.is_empty()) {
@@ -282,18 +285,18 @@ impl<'a> Shell<'a> {
     }
 
     async fn conditional(&mut self, branches: &[(List, List)], otherwise: &List) -> Flow {
-        let before = self.branch;
+        let before = self.branch_provenance;
         let mut chosen = otherwise;
         for (condition, body) in branches {
             let outcome = self.condition(condition).await?;
-            self.branch = self.branch.and(outcome.basis);
+            self.branch_provenance = self.branch_provenance.and(outcome.provenance);
             if outcome.succeeded() {
                 chosen = body;
                 break;
             }
         }
         let outcome = self.list(chosen).await;
-        self.branch = before;
+        self.branch_provenance = before;
         outcome
     }
 
@@ -302,8 +305,8 @@ impl<'a> Shell<'a> {
             let outcome = self.condition(condition).await?;
             // Leave the loop if its condition is only assumed. Such a condition never changes, so the loop would never
             // end.
-            if outcome.basis == Basis::Assumed || outcome.succeeded() == (until == Until::Success) {
-                return Ok(Outcome::of(0));
+            if outcome.provenance == Provenance::Assumed || outcome.succeeded() == (until == Until::Success) {
+                return Ok(Outcome::from_code(0));
             }
             if let Some(end) = self.run_iteration(body).await {
                 return end;
@@ -323,13 +326,13 @@ impl<'a> Shell<'a> {
 
     /// Runs the body of a loop once. Returns the outcome if the loop ends.
     async fn run_iteration(&mut self, body: &List) -> Option<Flow> {
-        let branch = self.branch;
+        let branch = self.branch_provenance;
         let outcome = self.list(body).await;
-        self.branch = branch;
+        self.branch_provenance = branch;
         self.throttle().await;
         match outcome {
             Ok(_) | Err(Unwind::Continue(0 | 1)) => None,
-            Err(Unwind::Break(0 | 1)) => Some(Ok(Outcome::of(0))),
+            Err(Unwind::Break(0 | 1)) => Some(Ok(Outcome::from_code(0))),
             Err(Unwind::Break(loops)) => Some(Err(Unwind::Break(loops.saturating_sub(1)))),
             Err(Unwind::Continue(loops)) => Some(Err(Unwind::Continue(loops.saturating_sub(1)))),
             Err(other) => Some(Err(other)),
@@ -355,7 +358,7 @@ impl<'a> Shell<'a> {
                 }
             }
         }
-        Ok(Outcome::of(0))
+        Ok(Outcome::from_code(0))
     }
 
     /// Applies the image's predefined result for a command, if there is one.
@@ -365,7 +368,7 @@ impl<'a> Shell<'a> {
         if !text.is_empty() && !text.ends_with('\n') {
             self.streams.output.print("\n");
         }
-        Some(Outcome::of(code))
+        Some(Outcome::from_code(code))
     }
 
     /// Builds the context for calling a tool.
@@ -384,7 +387,7 @@ fn exec() -> Word {
 pub(crate) fn subshell_result(flow: Flow) -> Flow {
     match flow {
         Err(Unwind::Exit(outcome) | Unwind::Return(outcome)) => Ok(outcome),
-        Err(Unwind::Break(_) | Unwind::Continue(_)) => Ok(Outcome::of(0)),
+        Err(Unwind::Break(_) | Unwind::Continue(_)) => Ok(Outcome::from_code(0)),
         other => other,
     }
 }
@@ -398,17 +401,17 @@ mod tests {
 
     /// Runs a script. Returns its exit code, whether that code is simulated or assumed, its duration in tenths of a
     /// second, and its output. Returns `None` if the script still runs after a day.
-    async fn run_script(text: &str) -> Option<(i32, Basis, u128, String)> {
+    async fn run_script(text: &str) -> Option<(i32, Provenance, u128, String)> {
         let environment = fakes::environment();
         let log = Arc::new(fakes::RecordedLog::default());
         let start = Instant::now();
         let argv = ["sh", "-c", text].map(str::to_owned);
         let running = run(&argv, &environment, Streams::to_log(log.clone()));
         let RunResult::Exited(outcome) = tokio::time::timeout(Duration::from_secs(86_400), running).await.ok()? else {
-            return Some((0, Basis::Assumed, 0, "serves".to_owned()));
+            return Some((0, Provenance::Assumed, 0, "serves".to_owned()));
         };
         let lines: Vec<String> = log.0.lock().split_terminator('\n').map(str::to_owned).collect();
-        Some((outcome.code, outcome.basis, start.elapsed().as_millis() / 100, lines.join("|")))
+        Some((outcome.code, outcome.provenance, start.elapsed().as_millis() / 100, lines.join("|")))
     }
 
     #[tokio::test(start_paused = true)]
@@ -466,7 +469,7 @@ mod tests {
             ("eval 'echo a' && command -v sleep", 0, 0, "a|/usr/bin/sleep"),
             ("f() { f; }; f", 2, 0, ""),
         ] {
-            let expected = (code, Basis::Simulated, tenths, written.to_owned());
+            let expected = (code, Provenance::Simulated, tenths, written.to_owned());
             assert_eq!(run_script(text).await, Some(expected), "{text}");
         }
         for text in ["sleep infinity", "tail -f /dev/null", "while :; do echo a; sleep 60; done", "sleep inf & wait"] {
@@ -518,8 +521,8 @@ mod tests {
                 "a|x",
             ),
         ] {
-            let (found, basis, _, lines) = run_script(text).await.unwrap();
-            assert_eq!((found, basis, lines.as_str()), (code, Basis::Simulated, written), "{text}");
+            let (found, provenance, _, lines) = run_script(text).await.unwrap();
+            assert_eq!((found, provenance, lines.as_str()), (code, Provenance::Simulated, written), "{text}");
         }
         for (text, code, written) in [
             ("echo 'echo $1 $#; exit 3' > /tmp/x; sh /tmp/x a b; echo $?", 0, "a 2|3"),
@@ -536,8 +539,8 @@ mod tests {
             ),
             ("echo 'echo a; /bin/sh /tmp/x' > /tmp/x; sh /tmp/x | head -n 1", 0, "a"),
         ] {
-            let (found, basis, _, lines) = run_script(text).await.unwrap();
-            assert_eq!((found, basis, lines.as_str()), (code, Basis::Simulated, written), "{text}");
+            let (found, provenance, _, lines) = run_script(text).await.unwrap();
+            assert_eq!((found, provenance, lines.as_str()), (code, Provenance::Simulated, written), "{text}");
         }
         let followed = run_script("echo a > /tmp/x; timeout 3 tail -f /tmp/x; echo $?").await.unwrap();
         assert_eq!((followed.2, followed.3.as_str()), (30, "a|124"));
@@ -566,8 +569,8 @@ mod tests {
         }
         // An exit that depends on an assumption is assumed too.
         for text in ["npm start", "pgrep x && exit 1", "echo a | kubectl apply -f -", "node app.js & wait"] {
-            let (code, basis, ..) = run_script(text).await.unwrap();
-            assert_eq!((code, basis), (0, Basis::Assumed), "{text}");
+            let (code, provenance, ..) = run_script(text).await.unwrap();
+            assert_eq!((code, provenance), (0, Provenance::Assumed), "{text}");
         }
         for text in
             ["exec nginx -g 'daemon off;'", "mysqld --character-set-server=utf8", "ncat --listen --send-only 3307"]
@@ -597,8 +600,8 @@ mod tests {
             ("curl -s web | jq -r .status", 0, ""),
             ("[ \"$(curl -s web | jq -r .status)\" = ok ]", 1, ""),
         ] {
-            let (found, basis, _, lines) = run_script(text).await.unwrap();
-            assert_eq!((found, basis, lines.as_str()), (code, Basis::Simulated, written), "{text}");
+            let (found, provenance, _, lines) = run_script(text).await.unwrap();
+            assert_eq!((found, provenance, lines.as_str()), (code, Provenance::Simulated, written), "{text}");
         }
         let waited = run_script("./wait-for-it.sh db:1 -t 3 -- echo a").await.unwrap();
         let lines = "wait-for-it.sh: waiting 3 seconds for db:1|\

@@ -59,11 +59,11 @@ impl Surveyor<'_> {
         let Some(first) = argv.first() else { return };
         if let Some(script) = inline_script(argv) {
             self.script(script.text);
-        } else if let Some(wait) = waits::read(argv) {
+        } else if let Some(wait) = waits::parse_wait(argv) {
             self.script(&wait.command.join(" "));
         } else if base_name(first) == "trap" {
             self.found.traps = true;
-        } else if Builtin::of(argv).is_none()
+        } else if Builtin::from_argv(argv).is_none()
             && !is_shell(argv)
             && !self.functions.contains(first)
             && !tools::simulates(argv)

@@ -8,7 +8,7 @@ use rustix::io::Errno;
 use super::Call;
 use super::options::Options;
 use crate::files::FileError;
-use crate::value::{Basis, Outcome, Value, bytes_of, text};
+use crate::value::{Outcome, Provenance, Value, bytes_of, text};
 
 /// The names of these commands.
 pub const NAMES: &[&str] = &["cat", "head", "hexdump", "sha256sum", "tail", "wc"];
@@ -28,15 +28,15 @@ impl Call<'_> {
     pub(super) fn inputs<'a>(&self, files: &[&'a str]) -> (Vec<Input<'a>>, Outcome) {
         if files.is_empty() {
             let input = self.streams.input.as_deref().cloned().unwrap_or_default();
-            return (vec![("", input)], Outcome::of(0));
+            return (vec![("", input)], Outcome::from_code(0));
         }
         let mut inputs = Vec::new();
-        let mut outcome = Outcome::of(0);
+        let mut outcome = Outcome::from_code(0);
         for file in files {
             match self.read(file) {
                 Ok(value) => inputs.push((*file, value)),
                 Err(FileError::Unknown) => {
-                    inputs.push((*file, Value { text: String::new(), basis: Basis::Assumed }));
+                    inputs.push((*file, Value { text: String::new(), provenance: Provenance::Assumed }));
                 }
                 Err(problem) => {
                     let name = self.name();
@@ -56,14 +56,14 @@ impl Call<'_> {
 
 /// Runs one of the commands in [`NAMES`].
 pub fn run(call: &Call<'_>) -> Outcome {
-    let options = Options::read(call.arguments(), if call.name() == "wc" { "" } else { VALUE_OPTIONS });
+    let options = Options::parse(call.arguments(), if call.name() == "wc" { "" } else { VALUE_OPTIONS });
     let (inputs, mut outcome) = call.inputs(&options.operands);
     let has_titles = inputs.len() > 1 && matches!(call.name(), "head" | "tail");
     let mut total = [0; 3];
     for (index, (file, value)) in inputs.iter().enumerate() {
         let file = *file;
-        if value.basis == Basis::Assumed {
-            outcome.basis = call.assume().basis;
+        if value.provenance == Provenance::Assumed {
+            outcome.provenance = call.assume().provenance;
             call.print(&value.text);
             continue;
         }
@@ -73,8 +73,8 @@ pub fn run(call: &Call<'_>) -> Outcome {
         match call.name() {
             "cat" => call.print(&value.text),
             "hexdump" => call.print(&hexadecimal(&bytes_of(&value.text))),
-            "head" => call.print(&part(call, &options, &value.text, End::First)),
-            "tail" => call.print(&part(call, &options, &value.text, End::Last)),
+            "head" => call.print(&head_or_tail(call, &options, &value.text, End::First)),
+            "tail" => call.print(&head_or_tail(call, &options, &value.text, End::Last)),
             "wc" => {
                 let counts = counted(&value.text);
                 total.iter_mut().zip(counts).for_each(|(total, count)| *total = count.saturating_add(*total));
@@ -101,7 +101,7 @@ enum End {
 }
 
 /// Returns the first or last lines or bytes of the input.
-fn part(call: &Call<'_>, options: &Options<'_>, content: &str, end: End) -> String {
+fn head_or_tail(call: &Call<'_>, options: &Options<'_>, content: &str, end: End) -> String {
     // In the older form, the count is itself the option, as in `head -5`.
     let old = call.arguments().iter().find_map(|word| word.text.strip_prefix('-')?.parse().ok());
     let by_bytes = options.get(&["c", "bytes"]);
@@ -157,13 +157,13 @@ pub fn follows<T: AsRef<str>>(line: &[T]) -> bool {
 
 /// Prints the end of each file, then prints appended data forever.
 pub async fn follow(call: &Call<'_>) -> Infallible {
-    let options = Options::read(call.arguments(), VALUE_OPTIONS);
+    let options = Options::parse(call.arguments(), VALUE_OPTIONS);
     let mut printed: Vec<Option<usize>> = vec![None; options.operands.len()];
     loop {
         for (file, printed) in options.operands.iter().zip(&mut printed) {
             let Ok(value) = call.read(file) else { continue };
             let new = match *printed {
-                None => part(call, &options, &value.text, End::Last),
+                None => head_or_tail(call, &options, &value.text, End::Last),
                 // The file was truncated, so print it from the start.
                 Some(before) if before > value.text.len() => value.text.clone(),
                 Some(before) => value.text.get(before..).unwrap_or_default().to_owned(),

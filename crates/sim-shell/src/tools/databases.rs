@@ -99,7 +99,7 @@ pub fn is_client(name: &str) -> bool {
 pub async fn run(call: &Call<'_>) -> Outcome {
     let name = call.name();
     let Some(client) = CLIENTS.iter().find(|client| client.names.contains(&name)) else { return call.assume() };
-    let options = Options::read(call.arguments(), client.value_options);
+    let options = Options::parse(call.arguments(), client.value_options);
     let setting = |names: &[&str]| {
         let is_variable = |name: &&&str| name.contains('_') || name.starts_with("PG");
         let variable = || names.iter().filter(is_variable).find_map(|name| Some(call.variables.get(name)?.text));
@@ -108,7 +108,7 @@ pub async fn run(call: &Call<'_>) -> Outcome {
     let port = setting(client.port).and_then(|port| port.parse().ok()).unwrap_or(client.default_port);
     // Some clients take the whole address as a URL.
     let address = options.operands.iter().find(|word| word.contains("://")).map(|word| (*word).to_owned());
-    let target = Target::read(&address.or_else(|| setting(client.host)).unwrap_or_default(), port);
+    let target = Target::parse(&address.or_else(|| setting(client.host)).unwrap_or_default(), port);
     let connection = call.connect(&target, options.get(&["t", "timeout", "connect-timeout"])).await;
     match connection {
         Connection::Open(..) => client.success(call, &target, &options),
@@ -129,7 +129,7 @@ impl Client {
             // The database is reachable, but its data is not simulated, so the output of the query is unknown.
             _ => call.streams.output.mark_unknown(),
         }
-        Outcome::of(0)
+        Outcome::from_code(0)
     }
 
     fn failure(&self, call: &Call<'_>, target: &Target, options: &Options<'_>, failed: &Connection) -> Outcome {
@@ -145,7 +145,7 @@ impl Client {
                 if !options.has(&["q", "quiet"]) {
                     call.print(&format!("{target} - no response\n"));
                 }
-                Outcome::of(2)
+                Outcome::from_code(2)
             }
             Kind::Psql if is_unknown => {
                 call.fail(2, &format!("psql: error: could not translate host name \"{host}\" to address: {reason}"))
@@ -158,7 +158,7 @@ impl Client {
                 ),
             ),
             Kind::Redis => call.fail(1, &format!("Could not connect to Redis at {target}: {reason}")),
-            Kind::MysqlAdmin if options.has(&["s", "silent"]) => Outcome::of(1),
+            Kind::MysqlAdmin if options.has(&["s", "silent"]) => Outcome::from_code(1),
             Kind::MysqlAdmin => call.fail(
                 1,
                 &format!(

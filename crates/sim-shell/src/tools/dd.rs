@@ -2,7 +2,7 @@
 
 use super::Call;
 use crate::files::{FileError, WriteMode};
-use crate::value::{Basis, Outcome, Value, bytes_of};
+use crate::value::{Outcome, Provenance, Value, bytes_of};
 
 /// The name of this command.
 pub const NAME: &str = "dd";
@@ -30,20 +30,21 @@ pub fn run(call: &Call<'_>) -> Outcome {
     let max_bytes = count.map_or(usize::MAX, |count| count.saturating_mul(block));
     let input = match option("if") {
         None => call.streams.input.as_deref().cloned().unwrap_or_default(),
-        Some("/dev/zero") => Value::of("\0".repeat(max_bytes.min(MAX_ZEROS))),
-        Some("/dev/random" | "/dev/urandom") => Value { basis: Basis::Assumed, ..Value::default() },
+        Some("/dev/zero") => Value::known("\0".repeat(max_bytes.min(MAX_ZEROS))),
+        Some("/dev/random" | "/dev/urandom") => Value { provenance: Provenance::Assumed, ..Value::default() },
         Some(path) => match call.read(path) {
             Ok(value) => value,
-            Err(FileError::Unknown) => Value { basis: Basis::Assumed, ..Value::default() },
+            Err(FileError::Unknown) => Value { provenance: Provenance::Assumed, ..Value::default() },
             Err(problem) => return call.fail(1, &format!("dd: can't open '{path}': {}", problem.message())),
         },
     };
     let bytes = bytes_of(&input.text);
     let copied = bytes.get(..max_bytes.min(bytes.len())).unwrap_or_default();
-    if let Err(message) = write(call, option("of"), &Value { basis: input.basis, ..Value::of_bytes(copied) }) {
+    if let Err(message) = write(call, option("of"), &Value { provenance: input.provenance, ..Value::of_bytes(copied) })
+    {
         return call.fail(1, &message);
     }
-    if input.basis == Basis::Assumed {
+    if input.provenance == Provenance::Assumed {
         return Outcome::ASSUMED;
     }
     let full_blocks = copied.len().checked_div(block).unwrap_or(0);
@@ -56,7 +57,7 @@ pub fn run(call: &Call<'_>) -> Outcome {
 fn write(call: &Call<'_>, path: Option<&str>, value: &Value) -> Result<(), String> {
     let Some(path) = path else {
         call.print(&value.text);
-        if value.basis == Basis::Assumed {
+        if value.provenance == Provenance::Assumed {
             call.streams.output.mark_unknown();
         }
         return Ok(());
@@ -67,7 +68,7 @@ fn write(call: &Call<'_>, path: Option<&str>, value: &Value) -> Result<(), Strin
     let file = call.files().write(path, WriteMode::Replace);
     let file = file.map_err(|problem| format!("dd: can't open '{path}': {}", problem.message()))?;
     file.print(&value.text);
-    if value.basis == Basis::Assumed {
+    if value.provenance == Provenance::Assumed {
         file.mark_unknown();
     }
     if file.has_failed() { Err("dd: error writing: No space left on device".to_owned()) } else { Ok(()) }

@@ -5,7 +5,7 @@ use jiff::Timestamp;
 use super::Call;
 use super::options::Options;
 use crate::files::{FileError, FileKind, Info, LastLink, Listing};
-use crate::value::{Basis, Outcome};
+use crate::value::{Outcome, Provenance};
 
 /// The names of these commands.
 pub const NAMES: &[&str] = &["ls", "mkdir", "pwd", "rmdir"];
@@ -28,7 +28,7 @@ const PERMISSION_BITS: [(u32, char); 9] = [
 
 /// Runs one of the commands in [`NAMES`].
 pub fn run(call: &Call<'_>) -> Outcome {
-    let options = Options::read(call.arguments(), "m mode");
+    let options = Options::parse(call.arguments(), "m mode");
     match call.name() {
         "ls" => ls(call, &options),
         "mkdir" => call.for_each_path(&options.operands, |path| mkdir(call, path, options.has(&["p", "parents"]))),
@@ -37,7 +37,7 @@ pub fn run(call: &Call<'_>) -> Outcome {
         }),
         _ => {
             call.print(&format!("{}\n", call.files().dir()));
-            Outcome::of(0)
+            Outcome::from_code(0)
         }
     }
 }
@@ -49,12 +49,12 @@ impl Call<'_> {
         paths: &[&str],
         act: impl Fn(&str) -> Result<(), (FileError, String)>,
     ) -> Outcome {
-        let mut outcome = Outcome::of(0);
+        let mut outcome = Outcome::from_code(0);
         for path in paths {
             match act(path) {
                 Ok(()) => {}
                 // The simulation does not know whether the path exists, but the real image may have it. Assume success.
-                Err((FileError::Unknown, _)) => outcome.basis = Basis::Assumed,
+                Err((FileError::Unknown, _)) => outcome.provenance = Provenance::Assumed,
                 Err((_, message)) => outcome = self.fail(1, &message),
             }
         }
@@ -81,14 +81,14 @@ fn mkdir(call: &Call<'_>, path: &str, with_parents: bool) -> Result<(), (FileErr
 
 fn ls(call: &Call<'_>, options: &Options<'_>) -> Outcome {
     let paths = if options.operands.is_empty() { CURRENT_DIR } else { options.operands.as_slice() };
-    let mut outcome = Outcome::of(0);
+    let mut outcome = Outcome::from_code(0);
     let mut dirs = Vec::new();
     for path in paths {
         let last = if options.has(&["l"]) && !path.ends_with('/') { LastLink::NoFollow } else { LastLink::Follow };
         match call.files().info(path, last) {
             Ok(info) if info.kind == FileKind::Directory && !options.has(&["d"]) => dirs.push((*path).to_owned()),
             Ok(info) => call.print(&line(options, path, &info)),
-            Err(FileError::Unknown) => outcome.basis = call.assume().basis,
+            Err(FileError::Unknown) => outcome.provenance = call.assume().provenance,
             Err(problem) => outcome = call.fail(1, &format!("ls: {path}: {}", problem.message())),
         }
     }
@@ -102,8 +102,8 @@ fn ls(call: &Call<'_>, options: &Options<'_>) -> Outcome {
         }
         is_first = false;
         let Ok(listing) = call.files().names(&dir) else { continue };
-        if listing.basis == Basis::Assumed {
-            outcome.basis = call.assume().basis;
+        if listing.provenance == Provenance::Assumed {
+            outcome.provenance = call.assume().provenance;
         }
         let inner = list(call, options, &dir, &listing);
         if options.has(&["R"]) {

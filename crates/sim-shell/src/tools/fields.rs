@@ -2,7 +2,7 @@
 
 use super::Call;
 use super::options::Options;
-use crate::value::{Basis, Outcome, text};
+use crate::value::{Outcome, Provenance, text};
 
 /// The names of these commands.
 pub const NAMES: &[&str] = &["awk", "cut"];
@@ -26,7 +26,7 @@ pub fn simulates(name: &str, arguments: &[&str]) -> bool {
 }
 
 fn parse_selection<'a, T: AsRef<str>>(name: &str, arguments: &'a [T]) -> Option<FieldSelection<'a>> {
-    let options = Options::read(arguments, VALUE_OPTIONS);
+    let options = Options::parse(arguments, VALUE_OPTIONS);
     let separator = |delimiter: &str| delimiter.chars().next().filter(|_| delimiter.chars().count() == 1);
     if name == "cut" {
         let fields = options.get(&["f"])?.split(',').map(|field| field.parse().ok().filter(|field| *field > 0));
@@ -52,7 +52,7 @@ pub fn run(call: &Call<'_>) -> Outcome {
     let arguments: Vec<&str> = call.arguments().iter().map(text).collect();
     let Some(selection) = parse_selection(call.name(), &arguments) else { return call.assume() };
     let (inputs, outcome) = call.inputs(&selection.files);
-    if inputs.iter().any(|(_, input)| input.basis == Basis::Assumed) {
+    if inputs.iter().any(|(_, input)| input.provenance == Provenance::Assumed) {
         return call.assume();
     }
     for line in inputs.iter().flat_map(|(_, input)| input.text.lines()) {

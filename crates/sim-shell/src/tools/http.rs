@@ -60,7 +60,7 @@ pub enum FetchResult {
 
 /// Sends a request, with an optional timeout in seconds.
 pub async fn fetch(call: &Call<'_>, method: &str, url: &str, seconds: Option<&str>) -> FetchResult {
-    let target = Target::read(url, 80);
+    let target = Target::parse(url, 80);
     let rest = url.split_once("://").map_or(url, |(_, rest)| rest);
     let path = rest.find('/').and_then(|at| rest.get(at..)).unwrap_or("/");
     let exchange = async {
@@ -112,7 +112,7 @@ pub async fn run(call: &Call<'_>) -> Outcome {
 }
 
 async fn curl(call: &Call<'_>) -> Outcome {
-    let options = Options::read(call.arguments(), CURL_VALUE_OPTIONS);
+    let options = Options::parse(call.arguments(), CURL_VALUE_OPTIONS);
     let Some(url) = options.get(&["url"]).or_else(|| options.operands.first().copied()) else {
         return call.fail(2, "curl: (2) no URL specified");
     };
@@ -148,7 +148,7 @@ async fn curl(call: &Call<'_>) -> Outcome {
 
 /// Prints the result of a request as `curl` does.
 fn print_curl_result(call: &Call<'_>, options: &Options<'_>, url: &str, fetched: &FetchResult) -> Outcome {
-    let Target { host, port } = Target::read(url, 80);
+    let Target { host, port } = Target::parse(url, 80);
     let mut status = 0;
     let remote_name = || options.has(&["O", "remote-name"]).then(|| url.rsplit('/').next()).flatten();
     let file = options.get(&["o", "output"]).or_else(remote_name).filter(|file| *file != "-");
@@ -206,10 +206,10 @@ fn save(call: &Call<'_>, file: &str, body: Option<&str>) -> Result<(), String> {
 
 /// Runs the busybox version of `wget`.
 async fn wget(call: &Call<'_>) -> Outcome {
-    let options = Options::read(call.arguments(), WGET_VALUE_OPTIONS);
+    let options = Options::parse(call.arguments(), WGET_VALUE_OPTIONS);
     let Some(url) = options.operands.first() else { return call.fail(1, "wget: missing URL") };
     let authority = url.split_once("://").map_or(*url, |(_, rest)| rest).split('/').next().unwrap_or_default();
-    let progress = |text: &str| if options.has(&["q", "quiet"]) { Outcome::of(0) } else { call.fail(0, text) };
+    let progress = |text: &str| if options.has(&["q", "quiet"]) { Outcome::from_code(0) } else { call.fail(0, text) };
     let method = if options.has(&["post-data"]) { "POST" } else { "GET" };
     let default_name = url.rsplit('/').next().filter(|name| url.contains("://") && !name.is_empty());
     let default_name = default_name.filter(|name| *name != authority).unwrap_or("index.html");
@@ -238,7 +238,7 @@ async fn wget(call: &Call<'_>) -> Outcome {
             }
             if file == "-" {
                 call.print(&response.body);
-                return Outcome::of(0);
+                return Outcome::from_code(0);
             }
             match save(call, file, Some(&response.body)) {
                 Ok(()) => progress(&format!("saving to '{file}'\n'{file}' saved")),

@@ -15,7 +15,7 @@ use super::options::Options;
 use super::target::Target;
 use super::{Call, base_name};
 use crate::network::Connection;
-use crate::value::{Basis, Outcome};
+use crate::value::{Outcome, Provenance};
 
 /// The directory with the pod's token, its namespace and the cluster CA.
 const SERVICE_ACCOUNT_DIR: &str = "/var/run/secrets/kubernetes.io/serviceaccount";
@@ -45,13 +45,13 @@ pub struct Wait<'a> {
 }
 
 /// Parses a command line. Returns `None` unless it waits for a condition of a single object.
-pub fn read<T: AsRef<str>>(line: &[T]) -> Option<Wait<'_>> {
+pub fn parse_wait<T: AsRef<str>>(line: &[T]) -> Option<Wait<'_>> {
     let (first, rest) = line.split_first()?;
-    let options = Options::read(rest, VALUE_OPTIONS);
+    let options = Options::parse(rest, VALUE_OPTIONS);
     let ((kind, name), condition, limit) = match (base_name(first.as_ref()), options.operands.as_slice()) {
         ("kubectl", ["wait", object @ ..]) if !options.has(MULTI_OBJECT_OPTIONS) => {
             let condition = options.get(&["for"])?.strip_prefix("condition=")?;
-            (named(object)?, condition, Some(options.get(&["timeout"]).unwrap_or("30s")))
+            (kind_and_name(object)?, condition, Some(options.get(&["timeout"]).unwrap_or("30s")))
         }
         ("k8s-wait-for" | "wait_for.sh", ["job" | "job-wr", name]) => (("job", *name), "complete", None),
         _ => return None,
@@ -62,7 +62,7 @@ pub fn read<T: AsRef<str>>(line: &[T]) -> Option<Wait<'_>> {
 }
 
 /// Reads `job/migrate` or `job migrate`.
-fn named<'a>(object: &[&'a str]) -> Option<(&'a str, &'a str)> {
+fn kind_and_name<'a>(object: &[&'a str]) -> Option<(&'a str, &'a str)> {
     match object {
         [one] => one.split_once('/'),
         [kind, name] if !kind.contains('/') && !name.contains('/') => Some((*kind, *name)),
@@ -101,7 +101,7 @@ impl Wait<'_> {
 
 /// Runs a command line.
 pub async fn run(call: &Call<'_>) -> Outcome {
-    let wait = read(call.argv).filter(|_| call.argv.iter().all(|word| word.basis == Basis::Simulated));
+    let wait = parse_wait(call.argv).filter(|_| call.argv.iter().all(|word| word.provenance == Provenance::Simulated));
     let Some(wait) = wait else { return call.assume() };
     let file = |name: &str| call.read(&format!("{SERVICE_ACCOUNT_DIR}/{name}")).ok().map(|file| file.text);
     let (Some(token), Some(ca)) = (file("token"), file("ca.crt")) else {
@@ -116,7 +116,7 @@ pub async fn run(call: &Call<'_>) -> Outcome {
             match tokio::time::timeout(REQUEST_TIMEOUT, get(call, &path, &token, &ca)).await.ok().flatten() {
                 Some(response) if response.status == 200 && wait.is_met(&response.body) => {
                     call.print(&format!("{}/{} condition met\n", wait.info().singular_group(), wait.name));
-                    return Outcome::of(0);
+                    return Outcome::from_code(0);
                 }
                 Some(response) if [401, 403, 404].contains(&response.status) => {
                     return call.fail(1, &format_error(&response.body));
@@ -161,7 +161,7 @@ mod tests {
             ("k8s-wait-for job a", "/apis/batch/v1/namespaces/own/jobs/a", "complete=true"),
         ] {
             let argv: Vec<&str> = line.split(' ').collect();
-            let wait = read(&argv).unwrap();
+            let wait = parse_wait(&argv).unwrap();
             assert_eq!(wait.path("own"), path, "{line}");
             assert_eq!(format!("{}={}", wait.condition, wait.status), condition, "{line}");
         }
@@ -174,14 +174,14 @@ mod tests {
             "k8s-wait-for service a",
             "wait job a",
         ] {
-            assert_eq!(read(&line.split(' ').collect::<Vec<_>>()), None, "{line}");
+            assert_eq!(parse_wait(&line.split(' ').collect::<Vec<_>>()), None, "{line}");
         }
     }
 
     #[test]
     fn conditions_and_errors_match_kubectl() {
         let line = ["kubectl", "wait", "--for=condition=complete", "job/a"];
-        let wait = read(&line).unwrap();
+        let wait = parse_wait(&line).unwrap();
         for (conditions, expected) in [
             (r#"[{"type": "Complete", "status": "True"}]"#, true),
             (r#"[{"type": "Complete", "status": "False"}, {"type": "Failed", "status": "True"}]"#, false),

@@ -11,7 +11,7 @@ pub const NAMES: &[&str] = &["dig", "getent", "host", "nslookup", "ping"];
 /// Runs one of the commands in [`NAMES`].
 pub fn run(call: &Call<'_>) -> Outcome {
     let name = call.name();
-    let options = Options::read(call.arguments(), "c i s t w W");
+    let options = Options::parse(call.arguments(), "c i s t w W");
     let is_database = |word: &&&str| ["hosts", "ahosts", "ahostsv4"].contains(*word) || word.starts_with('+');
     let Some(host) = options.operands.iter().find(|word| name == "nslookup" || name == "ping" || !is_database(word))
     else {
@@ -32,14 +32,14 @@ pub fn run(call: &Call<'_>) -> Outcome {
         (Lookup::Outside, _) => call.assume(),
         (Lookup::Missing, "nslookup") => {
             call.print(&format!("** server can't find {host}: NXDOMAIN\n\n"));
-            Outcome::of(1)
+            Outcome::from_code(1)
         }
         (Lookup::Missing, "host") => {
             call.print(&format!("Host {host} not found: 3(NXDOMAIN)\n"));
-            Outcome::of(1)
+            Outcome::from_code(1)
         }
-        (Lookup::Missing, "getent") => Outcome::of(2),
-        (Lookup::Missing, "dig") => Outcome::of(0),
+        (Lookup::Missing, "getent") => Outcome::from_code(2),
+        (Lookup::Missing, "dig") => Outcome::from_code(0),
         (Lookup::Missing, _) => call.fail(1, &format!("ping: bad address '{host}'")),
         (Lookup::Found(fqdn, addresses), name) => {
             for address in &addresses {
@@ -55,11 +55,11 @@ pub fn run(call: &Call<'_>) -> Outcome {
                         let (received, lost) = if responds { (1, 0) } else { (0, 100) };
                         let sent = "1 packets transmitted";
                         call.print(&format!("{sent}, {received} packets received, {lost}% packet loss\n"));
-                        return Outcome::of(i32::from(!responds));
+                        return Outcome::from_code(i32::from(!responds));
                     }
                 }
             }
-            Outcome::of(0)
+            Outcome::from_code(0)
         }
     }
 }
@@ -69,11 +69,11 @@ fn record(call: &Call<'_>, host: &str) -> Option<Outcome> {
     if let Some(reversed) = host.strip_suffix(".in-addr.arpa") {
         let address = reversed.split('.').rev().collect::<Vec<_>>().join(".");
         call.print(&call.environment.network.name_of(&address).map_or_else(String::new, |name| format!("{name}.\n")));
-        return Some(Outcome::of(0));
+        return Some(Outcome::from_code(0));
     }
     // Handle an SRV name such as `_http._tcp.web`. Port names are not known here, so only check that the Service
     // exists.
     let service: Vec<&str> = host.split('.').skip_while(|label| label.starts_with('_')).collect();
     let exists = || !matches!(call.environment.network.look_up(&service.join(".")), Lookup::Missing);
-    host.starts_with('_').then(|| if exists() { call.assume() } else { Outcome::of(0) })
+    host.starts_with('_').then(|| if exists() { call.assume() } else { Outcome::from_code(0) })
 }

@@ -32,7 +32,7 @@ use super::environment::Environment;
 use super::files::{FileError, View};
 use super::network::Connection;
 use super::streams::Streams;
-use super::value::{Basis, Outcome, Value, text};
+use super::value::{Outcome, Provenance, Value, text};
 use super::variables::Variables;
 use target::Target;
 pub(crate) use test::regex_captures;
@@ -93,7 +93,7 @@ pub fn base_name(word: &str) -> &str {
 
 /// Returns the name of a program that is given without a directory or in a system directory such as `/usr/bin`. Returns
 /// `None` for any other path.
-pub(crate) fn system_name(word: &str) -> Option<&str> {
+pub(crate) fn system_program_name(word: &str) -> Option<&str> {
     let (dir, name) = word.rsplit_once('/').unwrap_or(("", word));
     ["", "/bin", "/usr/bin", "/sbin", "/usr/sbin", "/usr/local/bin"].contains(&dir).then_some(name)
 }
@@ -118,13 +118,13 @@ pub fn is_server<T: AsRef<str>>(line: &[T]) -> bool {
 /// Whether a command is simulated.
 pub fn simulates<T: AsRef<str>>(line: &[T]) -> bool {
     let argv: Vec<&str> = line.iter().map(text).collect();
-    let name = argv.first().and_then(|first| system_name(first)).unwrap_or_default();
+    let name = argv.first().and_then(|first| system_program_name(first)).unwrap_or_default();
     let arguments = argv.get(1..).unwrap_or_default();
     texts::simulates(name, arguments)
         || test::NAMES.contains(&name)
         || uses_network(name)
         || contents::NAMES.contains(&name)
-        || kubectl::read(line).is_some()
+        || kubectl::parse_wait(line).is_some()
         || name == mounttest::NAME
         || match name {
             "tar" => tar::simulates(arguments),
@@ -177,7 +177,9 @@ async fn dispatch(call: &Call<'_>) -> Option<Outcome> {
         return None;
     }
     let name = call.name();
-    if (uses_network(name) || modifies_files(name)) && call.argv.iter().any(|word| word.basis == Basis::Assumed) {
+    if (uses_network(name) || modifies_files(name))
+        && call.argv.iter().any(|word| word.provenance == Provenance::Assumed)
+    {
         // An argument is unknown, so the destination or the affected files are unknown too.
         if modifies_files(name) {
             call.environment.files.mark_unknown_writes();
@@ -197,7 +199,7 @@ async fn dispatch(call: &Call<'_>) -> Option<Outcome> {
         name if fields::NAMES.contains(&name) => fields::run(call),
         dd::NAME => dd::run(call),
         mounttest::NAME => mounttest::run(call).await,
-        _ if kubectl::read(call.argv).is_some() => kubectl::run(call).await,
+        _ if kubectl::parse_wait(call.argv).is_some() => kubectl::run(call).await,
         _ => texts::run(call),
     })
 }
@@ -229,9 +231,9 @@ impl Call<'_> {
         }
         let host = || self.variables.get("HOSTNAME").unwrap_or_default().text;
         match (self.files().read(path), path) {
-            (Err(FileError::Unknown), "/etc/hostname") => Ok(Value::of(host() + "\n")),
+            (Err(FileError::Unknown), "/etc/hostname") => Ok(Value::known(host() + "\n")),
             (Err(FileError::Unknown), "/etc/hosts") => {
-                Ok(Value::of(self.environment.network.pod().hosts_file(&host())))
+                Ok(Value::known(self.environment.network.pod().hosts_file(&host())))
             }
             (read, _) => read,
         }
@@ -242,7 +244,7 @@ impl Call<'_> {
         if !message.is_empty() {
             self.streams.errors.print(&format!("{message}\n"));
         }
-        Outcome::of(code)
+        Outcome::from_code(code)
     }
 
     /// Succeeds with unknown output.

@@ -56,7 +56,7 @@ pub async fn run(call: &Call<'_>) -> Outcome {
             tokio::time::sleep(call.environment.real_duration(POLL_INTERVAL_MILLIS)).await;
         }
     }
-    Outcome::of(i32::from(!is_ok))
+    Outcome::from_code(i32::from(!is_ok))
 }
 
 fn create(call: &Call<'_>, path: &str, mode: u32) -> Result<(), FileError> {

@@ -5,7 +5,7 @@ use rustix::io::Errno;
 use super::Call;
 use super::options::Options;
 use crate::files::{FileError, FileKind, LastLink, WriteMode};
-use crate::value::{Basis, Outcome};
+use crate::value::{Outcome, Provenance};
 
 /// The names of these commands.
 pub const NAMES: &[&str] = &["chmod", "cp", "ln", "mv", "rm", "touch"];
@@ -15,7 +15,7 @@ type Failure = (FileError, String);
 
 /// Runs one of the commands in [`NAMES`].
 pub fn run(call: &Call<'_>) -> Outcome {
-    let options = Options::read(call.arguments(), "S t");
+    let options = Options::parse(call.arguments(), "S t");
     let operands = &options.operands;
     match call.name() {
         "rm" => {
@@ -96,7 +96,7 @@ fn copy(call: &Call<'_>, path: &str, new: &str, is_recursive: bool) -> Result<()
             for name in &listing.names {
                 copy(call, &format!("{path}/{name}"), &format!("{new}/{name}"), true)?;
             }
-            if listing.basis == Basis::Assumed { Err((FileError::Unknown, String::new())) } else { Ok(()) }
+            if listing.provenance == Provenance::Assumed { Err((FileError::Unknown, String::new())) } else { Ok(()) }
         }
         FileKind::Link => {
             files.make_link(new, &info.target).map_err(with_message(format!("cp: can't create symlink '{new}'")))
@@ -106,7 +106,7 @@ fn copy(call: &Call<'_>, path: &str, new: &str, is_recursive: bool) -> Result<()
             let file =
                 files.write(new, WriteMode::Replace).map_err(with_message(format!("cp: can't create '{new}'")))?;
             file.print(&value.text);
-            if value.basis == Basis::Assumed {
+            if value.provenance == Provenance::Assumed {
                 file.mark_unknown();
             }
             if file.has_failed() {

@@ -14,7 +14,7 @@ impl<'a> Options<'a> {
     /// Parses the arguments of a command. `value_options` lists the options that take a value, separated by spaces and
     /// without dashes. A trailing `?`, as in `p?`, means that the value is optional and must be attached to the option,
     /// as in `-psecret`.
-    pub fn read<T: AsRef<str>>(args: &'a [T], value_options: &str) -> Self {
+    pub fn parse<T: AsRef<str>>(args: &'a [T], value_options: &str) -> Self {
         let takes_value = |name: &str| value_options.split(' ').any(|value_options| value_options == name);
         let mut options = Self::default();
         let mut args = args.iter().map(text);
@@ -71,7 +71,7 @@ mod tests {
     fn short_long_and_attached_options_are_parsed() {
         let line = "-zvw2 -h db --port=5432 --user root --quiet -psecret -p - 80 -- -x";
         let args: Vec<&str> = line.split(' ').collect();
-        let options = Options::read(&args, "w h port user p?");
+        let options = Options::parse(&args, "w h port user p?");
         let get = |name| options.get(&[name]);
         assert_eq!((get("w"), get("h"), get("port"), get("user")), (Some("2"), Some("db"), Some("5432"), Some("root")));
         assert!(options.has(&["z"]) && options.has(&["q", "quiet"]) && !options.has(&["x"]));

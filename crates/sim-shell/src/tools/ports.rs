@@ -7,7 +7,7 @@ use super::options::Options;
 use super::target::Target;
 use super::{Call, duration};
 use crate::network::Connection;
-use crate::value::{Basis, Outcome, Value, bytes_of};
+use crate::value::{Outcome, Provenance, Value, bytes_of};
 
 /// The names of these commands.
 pub const NAMES: &[&str] = &["nc", "ncat", "netcat", "telnet"];
@@ -20,7 +20,7 @@ const DEFAULT_TIMEOUT_MILLIS: u64 = 5_000;
 /// Runs one of the commands in [`NAMES`].
 pub async fn run(call: &Call<'_>) -> Outcome {
     let name = call.name();
-    let options = Options::read(call.arguments(), "w i p s q X x T I O o e");
+    let options = Options::parse(call.arguments(), "w i p s q X x T I O o e");
     let (host, port) = match options.operands.as_slice() {
         [host, port, ..] => (*host, port.parse().ok()),
         [host] if name == "telnet" => (*host, Some(23)),
@@ -42,9 +42,9 @@ pub async fn run(call: &Call<'_>) -> Outcome {
             call.fail(1, &format!("telnet: can't connect to remote host ({}): Connection refused", address.ip()))
         }
         // Busybox only prints this error with `-vv`.
-        Connection::Refused(_) if verbosity < 2 => Outcome::of(1),
+        Connection::Refused(_) if verbosity < 2 => Outcome::from_code(1),
         Connection::Refused(address) => call.fail(1, &format!("{name}: {host} ({address}): Connection refused")),
-        Connection::TimedOut(_) if verbosity < 1 => Outcome::of(1),
+        Connection::TimedOut(_) if verbosity < 1 => Outcome::from_code(1),
         Connection::TimedOut(address) => call.fail(1, &format!("{name}: {host} ({address}): Connection timed out")),
     }
 }
@@ -52,7 +52,7 @@ pub async fn run(call: &Call<'_>) -> Outcome {
 /// Sends the input and prints the response.
 async fn exchange_data(call: &Call<'_>, mut stream: TcpStream, seconds: Option<&str>) -> Outcome {
     let input = call.streams.input.as_deref().cloned().unwrap_or_default();
-    if input.basis == Basis::Assumed || input.text.is_empty() {
+    if input.provenance == Provenance::Assumed || input.text.is_empty() {
         return call.assume();
     }
     let mut response = Vec::new();
@@ -66,7 +66,7 @@ async fn exchange_data(call: &Call<'_>, mut stream: TcpStream, seconds: Option<&
     let response = Value::of_bytes(&response).text;
     if is_realistic(&response) {
         call.print(&response);
-        return Outcome::of(0);
+        return Outcome::from_code(0);
     }
     call.assume()
 }
@@ -80,14 +80,14 @@ fn is_realistic(response: &str) -> bool {
 
 /// Opens a connection, as a redirection to `/dev/tcp/HOST/PORT` does.
 pub async fn open(call: &Call<'_>, file: &Value, address: &str) -> Outcome {
-    let Some((host, port)) = address.split_once('/') else { return Outcome::of(1) };
-    if file.basis == Basis::Assumed {
+    let Some((host, port)) = address.split_once('/') else { return Outcome::from_code(1) };
+    if file.provenance == Provenance::Assumed {
         return Outcome::ASSUMED;
     }
     let Ok(port) = port.parse() else { return call.fail(1, &format!("bash: {port}: Servname not supported")) };
     let failed = |reason: &str| call.fail(1, &format!("bash: connect: {reason}\nbash: {}: {reason}", file.text));
     match call.connect(&Target::new(Some(host), port), None).await {
-        Connection::Open(..) => Outcome::of(0),
+        Connection::Open(..) => Outcome::from_code(0),
         Connection::Outside => Outcome::ASSUMED,
         Connection::Unknown => call.fail(1, &format!("bash: {host}: Name or service not known")),
         Connection::Refused(_) => failed("Connection refused"),

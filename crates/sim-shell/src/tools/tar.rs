@@ -4,7 +4,7 @@ use super::Call;
 use super::archive::{Entry, Kind, read, write};
 use super::options::Options;
 use crate::files::{FileError, FileKind, LastLink, WriteMode};
-use crate::value::{Basis, Outcome, Value, bytes_of, text};
+use crate::value::{Outcome, Provenance, Value, bytes_of, text};
 
 /// The options that take a value.
 const VALUE_OPTIONS: &str = "f C b T X directory exclude file";
@@ -21,28 +21,28 @@ fn dashed<T: AsRef<str>>(arguments: &[T]) -> Vec<String> {
 /// Returns whether `tar` is simulated with these arguments. Compression is not simulated.
 pub fn simulates<T: AsRef<str>>(arguments: &[T]) -> bool {
     let args = dashed(arguments);
-    let options = Options::read(&args, VALUE_OPTIONS);
+    let options = Options::parse(&args, VALUE_OPTIONS);
     options.has(&["c", "x", "t"]) && !options.has(&["z", "j", "J", "gzip", "bzip2", "xz", "zstd"])
 }
 
 /// Returns whether `tar` reads standard input with these arguments.
 pub fn reads_stdin<T: AsRef<str>>(arguments: &[T]) -> bool {
     let args = dashed(arguments);
-    let options = Options::read(&args, VALUE_OPTIONS);
+    let options = Options::parse(&args, VALUE_OPTIONS);
     !options.has(&["c"]) && matches!(options.get(&["f", "file"]), None | Some("-"))
 }
 
 /// Runs `tar`.
 pub fn run(call: &Call<'_>) -> Outcome {
     let args = dashed(call.arguments());
-    let options = Options::read(&args, VALUE_OPTIONS);
+    let options = Options::parse(&args, VALUE_OPTIONS);
     let file = options.get(&["f", "file"]).unwrap_or("-");
     let dir = options.get(&["C", "directory"]).map_or(String::new(), |dir| format!("{dir}/"));
     if options.has(&["c"]) {
         return pack(call, &options.operands, file, &dir);
     }
     let archive = match call.read(file) {
-        Ok(value) if value.basis == Basis::Simulated => value,
+        Ok(value) if value.provenance == Provenance::Simulated => value,
         Ok(_) | Err(FileError::Unknown) => {
             // The content of the archive is unknown, so unpacking it could write any file.
             call.environment.files.mark_unknown_writes();
@@ -54,7 +54,7 @@ pub fn run(call: &Call<'_>) -> Outcome {
         Ok(entries) => entries,
         Err(problem) => return call.fail(1, &format!("tar: {problem}")),
     };
-    let mut outcome = Outcome::of(0);
+    let mut outcome = Outcome::from_code(0);
     for entry in &entries {
         if options.has(&["v", "t"]) {
             call.print(&format!("{}\n", entry.name));
@@ -98,7 +98,7 @@ fn unpack(call: &Call<'_>, dir: &str, entry: &Entry) -> Result<(), FileError> {
 
 fn pack(call: &Call<'_>, paths: &[&str], file: &str, dir: &str) -> Outcome {
     let mut entries = Vec::new();
-    let mut outcome = Outcome::of(0);
+    let mut outcome = Outcome::from_code(0);
     for path in paths {
         if let Err((at, problem)) = add(call, dir, path, &mut entries) {
             outcome = match problem {

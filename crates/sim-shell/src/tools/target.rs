@@ -17,7 +17,7 @@ impl Target {
 
     /// Parses `db`, `db:5432` or `scheme://user:password@db:5432/path`. If the text is a comma-separated list, only the
     /// first entry is used.
-    pub fn read(text: &str, default_port: u16) -> Self {
+    pub fn parse(text: &str, default_port: u16) -> Self {
         let (scheme, rest) = text.split_once("://").unwrap_or(("", text));
         let authority = rest.split(['/', '?', ',']).next().unwrap_or(rest);
         let authority = authority.rsplit_once('@').map_or(authority, |(_, host)| host);
@@ -53,7 +53,7 @@ mod tests {
             ("kafka-0:9092,kafka-1:9092", "kafka-0:9092"),
             ("", "localhost:7"),
         ] {
-            assert_eq!(Target::read(text, 7).to_string(), expected, "{text}");
+            assert_eq!(Target::parse(text, 7).to_string(), expected, "{text}");
         }
     }
 }

@@ -5,7 +5,7 @@ use regex::bytes::{Regex, RegexBuilder};
 use super::Call;
 use super::pattern::matches;
 use crate::files::{FileError, FileKind, LastLink, may_be_dir};
-use crate::value::{Basis, Outcome, Value};
+use crate::value::{Outcome, Provenance, Value};
 
 /// The names of this command.
 pub const NAMES: &[&str] = &["[", "[[", "test"];
@@ -20,17 +20,17 @@ pub fn run(call: &Call<'_>) -> Outcome {
     let has_patterns = call.name() == "[[";
     let is_bracket = |text: &str| ["]", "]]"].contains(&text) || (has_patterns && ["(", ")"].contains(&text));
     let args: Vec<&Value> = call.arguments().iter().filter(|word| !is_bracket(&word.text)).collect();
-    let mut any = Outcome::of(1);
+    let mut any = Outcome::from_code(1);
     for all in args.split(|word| ["||", "-o"].contains(&word.text.as_str())) {
-        let mut outcome = Outcome::of(0);
+        let mut outcome = Outcome::from_code(0);
         for one in all.split(|word| ["&&", "-a"].contains(&word.text.as_str())) {
             if outcome.succeeded() {
                 let next = compare(one, has_patterns, &|operator, path| test_file(call, operator, path));
-                outcome = Outcome { code: next.code, basis: outcome.basis.and(next.basis) };
+                outcome = Outcome { code: next.code, provenance: outcome.provenance.and(next.provenance) };
             }
         }
         if !any.succeeded() {
-            any = Outcome { code: outcome.code, basis: any.basis.and(outcome.basis) };
+            any = Outcome { code: outcome.code, provenance: any.provenance.and(outcome.provenance) };
         }
     }
     if any.code == 2 { call.fail(2, "sh: bad number") } else { any }
@@ -40,7 +40,7 @@ pub fn run(call: &Call<'_>) -> Outcome {
 /// assumed to be the one that scripts usually wait for: a file exists, a string is not empty, or a number has been
 /// reached.
 fn compare(args: &[&Value], has_patterns: bool, file_test: &dyn Fn(&str, &str) -> Outcome) -> Outcome {
-    let is_known = args.iter().all(|word| word.basis == Basis::Simulated);
+    let is_known = args.iter().all(|word| word.provenance == Provenance::Simulated);
     let is_same = |left: &str, right: &str| if has_patterns { matches(right, left) } else { left == right };
     let texts: Vec<&str> = args.iter().map(|word| word.text.as_str()).collect();
     match texts.as_slice() {
@@ -67,17 +67,17 @@ fn compare(args: &[&Value], has_patterns: bool, file_test: &dyn Fn(&str, &str) -
         [left, "=~", right] => known(search(right)(left)),
         [left, "<", right] => known(left < right),
         [left, ">", right] => known(left > right),
-        [left, operator, right] => compare_numbers(left, operator, right).map_or(Outcome::of(2), known),
-        _ => Outcome::of(2),
+        [left, operator, right] => compare_numbers(left, operator, right).map_or(Outcome::from_code(2), known),
+        _ => Outcome::from_code(2),
     }
 }
 
 fn known(is_true: bool) -> Outcome {
-    Outcome::of(i32::from(!is_true))
+    Outcome::from_code(i32::from(!is_true))
 }
 
 fn assumed(is_true: bool) -> Outcome {
-    Outcome { basis: Basis::Assumed, ..known(is_true) }
+    Outcome { provenance: Provenance::Assumed, ..known(is_true) }
 }
 
 /// Evaluates a file test such as `-f`. If the simulation does not know whether a file exists, it is assumed to exist.
@@ -92,7 +92,7 @@ fn test_file(call: &Call<'_>, operator: &str, path: &str) -> Outcome {
             "-f" => known(info.kind == FileKind::File),
             "-d" => known(info.kind == FileKind::Directory),
             "-L" | "-h" => known(info.kind == FileKind::Link),
-            "-s" if info.basis == Basis::Assumed => assumed(true),
+            "-s" if info.provenance == Provenance::Assumed => assumed(true),
             "-s" => known(info.bytes > 0),
             "-x" => known(info.kind == FileKind::Directory || info.mode & 0o111 != 0),
             "-b" | "-c" | "-p" | "-S" => known(false),
@@ -107,12 +107,13 @@ pub fn regex_captures(args: &[Value]) -> Option<[Value; MAX_CAPTURES]> {
     let index = args.iter().position(|word| word.text == "=~")?;
     let left = args.get(index.checked_sub(1)?)?;
     let right = args.get(index.saturating_add(1))?;
-    let basis = left.basis.and(right.basis);
-    let regex = compile_regex(&right.text).filter(|_| basis == Basis::Simulated && left.text.len() <= MAX_LENGTHS.1);
+    let provenance = left.provenance.and(right.provenance);
+    let regex =
+        compile_regex(&right.text).filter(|_| provenance == Provenance::Simulated && left.text.len() <= MAX_LENGTHS.1);
     let captures = regex.as_ref().and_then(|regex| regex.captures(left.text.as_bytes()));
     Some(std::array::from_fn(|number| {
         let part = captures.as_ref().and_then(|captures| captures.get(number));
-        Value { basis, ..part.map(|part| Value::of_bytes(part.as_bytes())).unwrap_or_default() }
+        Value { provenance, ..part.map(|part| Value::of_bytes(part.as_bytes())).unwrap_or_default() }
     }))
 }
 
@@ -149,16 +150,16 @@ fn compare_numbers(left: &str, operator: &str, right: &str) -> Option<bool> {
 mod tests {
     use super::*;
 
-    fn code(line: &str, unknown: &str) -> (i32, Basis) {
+    fn code(line: &str, unknown: &str) -> (i32, Provenance) {
         let value = |text: &str| match text {
-            "?" => Value { text: unknown.to_owned(), basis: Basis::Assumed },
+            "?" => Value { text: unknown.to_owned(), provenance: Provenance::Assumed },
             "''" => Value::default(),
-            text => Value::of(text),
+            text => Value::known(text),
         };
         let args: Vec<Value> = line.split(' ').map(value).collect();
         let file_test = |_: &str, path: &str| if path.starts_with("/data") { assumed(true) } else { known(false) };
         let outcome = compare(&args.iter().collect::<Vec<_>>(), true, &file_test);
-        (outcome.code, outcome.basis)
+        (outcome.code, outcome.provenance)
     }
 
     #[test]
@@ -179,7 +180,7 @@ mod tests {
             ("-f /none", 1),
             ("! -d /none", 0),
         ] {
-            assert_eq!(code(line, ""), (expected, Basis::Simulated), "{line}");
+            assert_eq!(code(line, ""), (expected, Provenance::Simulated), "{line}");
         }
     }
 
@@ -188,7 +189,7 @@ mod tests {
         for (line, expected) in
             [("-f /data/ready", 0), ("! -f /data/ready", 1), ("? = ok", 0), ("? != ok", 1), ("? -lt 3", 1), ("-z ?", 1)]
         {
-            assert_eq!(code(line, ""), (expected, Basis::Assumed), "{line}");
+            assert_eq!(code(line, ""), (expected, Provenance::Assumed), "{line}");
         }
     }
 }

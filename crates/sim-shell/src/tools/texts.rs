@@ -8,7 +8,7 @@ use super::Call;
 use super::options::Options;
 use super::test::search;
 use crate::files::WriteMode;
-use crate::value::{Basis, Outcome, text};
+use crate::value::{Outcome, Provenance, text};
 
 /// The maximum number of values that `seq` prints.
 const MAX_SEQ_LEN: usize = 10_000;
@@ -26,7 +26,7 @@ pub fn simulates(name: &str, arguments: &[&str]) -> bool {
 /// Runs one of the text commands.
 pub fn run(call: &Call<'_>) -> Outcome {
     let arguments: Vec<&str> = call.arguments().iter().map(text).collect();
-    if call.argv.iter().any(|word| word.basis == Basis::Assumed) {
+    if call.argv.iter().any(|word| word.provenance == Provenance::Assumed) {
         call.streams.output.mark_unknown();
     }
     match call.name() {
@@ -41,11 +41,11 @@ pub fn run(call: &Call<'_>) -> Outcome {
             None => call.print(&call.variables.format_env()),
             Some(name) => match call.variables.get(name) {
                 Some(value) => call.print(&(value.text + "\n")),
-                None => return Outcome::of(1),
+                None => return Outcome::from_code(1),
             },
         },
     }
-    Outcome::of(0)
+    Outcome::from_code(0)
 }
 
 /// Returns the output of `hostname` with the given option.
@@ -65,18 +65,18 @@ fn host_name(call: &Call<'_>, option: Option<&str>) -> String {
 
 /// Copies standard input to standard output and to files.
 fn tee(call: &Call<'_>) -> Outcome {
-    let options = Options::read(call.arguments(), "");
+    let options = Options::parse(call.arguments(), "");
     let input = call.streams.input.as_deref().cloned().unwrap_or_default();
     let mode = if options.has(&["a", "append"]) { WriteMode::Append } else { WriteMode::Replace };
     call.print(&input.text);
-    if input.basis == Basis::Assumed {
+    if input.provenance == Provenance::Assumed {
         call.streams.output.mark_unknown();
     }
     call.for_each_path(&options.operands, |path| {
         let file = call.files().write(path, mode);
         let file = file.map_err(|problem| (problem, format!("tee: {path}: {}", problem.message())))?;
         file.print(&input.text);
-        if input.basis == Basis::Assumed {
+        if input.provenance == Provenance::Assumed {
             file.mark_unknown();
         }
         Ok(())
@@ -165,13 +165,13 @@ fn seq(call: &Call<'_>, arguments: &[&str]) {
 }
 
 fn grep(call: &Call<'_>) -> Outcome {
-    let options = Options::read(call.arguments(), "e m A B C regexp");
+    let options = Options::parse(call.arguments(), "e m A B C regexp");
     let Some(pattern) = options.get(&["e", "regexp"]).or_else(|| options.operands.first().copied()) else {
         return call.fail(2, "Usage: grep [-Eciqv] PATTERN");
     };
     let files = options.operands.get(usize::from(!options.has(&["e", "regexp"]))..).unwrap_or_default();
     let (inputs, problem) = call.inputs(files);
-    if inputs.iter().any(|(_, input)| input.basis == Basis::Assumed) {
+    if inputs.iter().any(|(_, input)| input.provenance == Provenance::Assumed) {
         return call.assume();
     }
     let is_plain = options.has(&["F", "fixed-strings"]) || call.name() == "fgrep";
@@ -196,7 +196,7 @@ fn grep(call: &Call<'_>) -> Outcome {
             lines.iter().for_each(|line| call.print(&format!("{title}{line}\n")));
         }
     }
-    if problem.succeeded() { Outcome::of(i32::from(!has_found)) } else { Outcome::of(2) }
+    if problem.succeeded() { Outcome::from_code(i32::from(!has_found)) } else { Outcome::from_code(2) }
 }
 
 /// Converts a basic regular expression to an extended one. In a basic expression, `+` and similar characters are

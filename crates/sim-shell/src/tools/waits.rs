@@ -38,7 +38,7 @@ pub struct Wait<'a, T> {
 }
 
 /// Parses the command line of a wait program. Returns `None` for any other command.
-pub fn read<T: AsRef<str>>(line: &[T]) -> Option<Wait<'_, T>> {
+pub fn parse_wait<T: AsRef<str>>(line: &[T]) -> Option<Wait<'_, T>> {
     let (first, rest) = line.split_first()?;
     let program = match base_name(first.as_ref()).trim_end_matches(".sh") {
         "wait-for-it" | "wait_for_it" | "waitforit" => Program::WaitForIt,
@@ -49,7 +49,7 @@ pub fn read<T: AsRef<str>>(line: &[T]) -> Option<Wait<'_, T>> {
     };
     let end = rest.iter().position(|word| word.as_ref() == "--").unwrap_or(rest.len());
     let (wait_args, command) = rest.split_at(end);
-    let options = Options::read(wait_args, "h i p t host interval port timeout");
+    let options = Options::parse(wait_args, "h i p t host interval port timeout");
     let host =
         options.get(&["h", "host"]).zip(options.get(&["p", "port"])).map(|(host, port)| format!("{host}:{port}"));
     let others = options.operands.iter().filter(|word| word.contains(':')).map(|word| (*word).to_owned());
@@ -99,7 +99,7 @@ pub async fn run<T>(wait: &Wait<'_, T>, call: &Call<'_>) -> Outcome {
     };
     let seconds = wait.limit.trim_end_matches('s');
     let limit = call.environment.real_duration(millis(wait.limit).filter(|limit| *limit > 0).unwrap_or(u64::MAX));
-    let mut outcome = Outcome::of(0);
+    let mut outcome = Outcome::from_code(0);
     let all = async {
         for target in &wait.targets {
             match wait.program {
@@ -108,7 +108,7 @@ pub async fn run<T>(wait: &Wait<'_, T>, call: &Call<'_>) -> Outcome {
                 Program::WaitFor | Program::Wait4x => {}
             }
             let start = call.environment.age();
-            outcome.basis = outcome.basis.and(wait_for_target(call, target).boxed().await.basis);
+            outcome.provenance = outcome.provenance.and(wait_for_target(call, target).boxed().await.provenance);
             let after = call.environment.age().saturating_sub(start).as_secs();
             match wait.program {
                 Program::WaitForIt => report(format!("{name}: {target} is available after {after} seconds")),
@@ -130,7 +130,7 @@ pub async fn run<T>(wait: &Wait<'_, T>, call: &Call<'_>) -> Outcome {
         Program::Wait4x => (124, "Error: context deadline exceeded".to_owned()),
     };
     report(message);
-    Outcome::of(code)
+    Outcome::from_code(code)
 }
 
 /// Polls a target until it responds.
@@ -138,13 +138,13 @@ async fn wait_for_target(call: &Call<'_>, target: &str) -> Outcome {
     loop {
         if target.starts_with("http") {
             match http::fetch(call, "GET", target, None).await {
-                FetchResult::Response(response) if response.status < 400 => return Outcome::of(0),
+                FetchResult::Response(response) if response.status < 400 => return Outcome::from_code(0),
                 FetchResult::Outside => return Outcome::ASSUMED,
                 _ => {}
             }
         } else {
-            match call.connect(&Target::read(target, 80), None).await {
-                Connection::Open(..) => return Outcome::of(0),
+            match call.connect(&Target::parse(target, 80), None).await {
+                Connection::Open(..) => return Outcome::from_code(0),
                 Connection::Outside => return Outcome::ASSUMED,
                 _ => {}
             }
@@ -161,7 +161,7 @@ mod tests {
     fn wait_program_command_lines_are_parsed() {
         let read = |line: &str| {
             let args: Vec<&str> = line.split(' ').collect();
-            let wait = read(&args)?;
+            let wait = parse_wait(&args)?;
             Some(format!("{} {} {} {}", wait.targets.join(","), wait.limit, wait.is_strict, wait.command.join(" ")))
         };
         for (line, expected) in [

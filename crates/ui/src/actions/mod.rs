@@ -100,7 +100,7 @@ impl<'a> ActionRunner<'a> {
                 let victims = self.inject(&fault, name).await?;
                 if kills_controller_manager(&fault, &victims) {
                     let is_fault = |step_action| matches!(step_action, StepAction::Fault(_));
-                    self.lesson.iter_mut().for_each(|lesson| lesson.notice(is_fault));
+                    self.lesson.iter_mut().for_each(|lesson| lesson.record_manual_action(is_fault));
                 }
                 Ok(format!("{fault}: {}", victims.join(", ")))
             }
@@ -112,7 +112,8 @@ impl<'a> ActionRunner<'a> {
             Action::Run(line, args) => {
                 let receipt = format!("squall {line}");
                 self.lesson.iter_mut().for_each(|lesson| {
-                    lesson.notice(|step_action| matches!(step_action, StepAction::Run(own) if own == line))
+                    lesson
+                        .record_manual_action(|step_action| matches!(step_action, StepAction::Run(own) if own == line))
                 });
                 self.commands.run(self.cluster.get_mut(), line, args).map(|_| receipt)
             }
@@ -218,7 +219,7 @@ impl<'a> ActionRunner<'a> {
             bail!("the pods of {other} have the lesson's label app=kubia; delete it first");
         }
         self.clear(course).await?;
-        self.lesson = Some(Progress::towards(course, step));
+        self.lesson = Some(Progress::setting_up(course, step));
         Ok(())
     }
 

@@ -66,7 +66,7 @@ pub struct Progress {
 
 impl Progress {
     /// Starts setting up the cluster for `step`. The caller has just started to delete the lesson's old objects.
-    pub const fn towards(course: Course, step: usize) -> Self {
+    pub const fn setting_up(course: Course, step: usize) -> Self {
         Self { course, reached: None, step, phase: Phase::Doing }
     }
 
@@ -89,7 +89,7 @@ impl Progress {
 
     /// Records that the user performed an action by hand. If that action matches the step's action, it counts as
     /// pressing the button.
-    pub fn notice(&mut self, matches: impl Fn(StepAction) -> bool) {
+    pub fn record_manual_action(&mut self, matches: impl Fn(StepAction) -> bool) {
         let mut pressed = *self;
         if pressed.press().is_some_and(matches) {
             *self = pressed;
@@ -137,7 +137,7 @@ mod tests {
     fn step_is_pressed_once_and_detects_lost_state() {
         let view = ClusterView::default();
         let tested = after(&[("test web.yaml", "FIX (verified)\nFAIL", Some(1))]);
-        let mut progress = Progress::towards(Course::Manifests, 0);
+        let mut progress = Progress::setting_up(Course::Manifests, 0);
         assert_eq!((progress.phase(), progress.press()), (Phase::SettingUp, None));
         assert_eq!(progress.update(&view, &after(&[])), None);
         assert_eq!((progress.press(), progress.press()), (Some(StepAction::Test), None));
@@ -148,7 +148,7 @@ mod tests {
         progress.update(&view, &after(&[]));
         assert_eq!((progress.step, progress.phase(), progress.press()), (1, Phase::Astray, None));
 
-        let mut again = Progress::towards(Course::Manifests, 1);
+        let mut again = Progress::setting_up(Course::Manifests, 1);
         assert_eq!((again.update(&view, &after(&[])), again.phase()), (Some(StepAction::Test), Phase::SettingUp));
         assert_eq!((again.update(&view, &tested), again.step, again.phase()), (None, 1, Phase::Reading));
     }

@@ -26,7 +26,7 @@ pub fn document(options: ViewOptions, delivery: Delivery<'_>) -> Markup {
     ];
     html! {
         (DOCTYPE)
-        html lang=(language.of(["en", "ko"])) {
+        html lang=(language.select(["en", "ko"])) {
             head {
                 meta charset="utf-8";
                 meta name="viewport" content="width=device-width, initial-scale=1";
@@ -40,13 +40,13 @@ pub fn document(options: ViewOptions, delivery: Delivery<'_>) -> Markup {
                     @for script in ["idiomorph.js", "stage.js", "page.js"] { script src=(script) defer {} }
                 }
             }
-            body.again[is_file].recorded[is_file] data-lost=(language.of(lost)) {
+            body.again[is_file].recorded[is_file] data-lost=(language.select(lost)) {
                 header { h1 { "Squall" } div id="summary" {} (menu(options, delivery)) }
                 main {
-                    section id="stage" aria-label=(language.of(["cluster", "클러스터"])) {
+                    section id="stage" aria-label=(language.select(["cluster", "클러스터"])) {
                         div id="plane" {} div id="nodes" {} div id="front" {} div id="wires" {} (legend(language))
                     }
-                    section id="requests" aria-label=(language.of(["requests", "요청"])) { div id="load" {} }
+                    section id="requests" aria-label=(language.select(["requests", "요청"])) { div id="load" {} }
                     div.live id="answered" { div id="answer" {} }
                     (side(language, access))
                 }
@@ -63,15 +63,15 @@ pub fn document(options: ViewOptions, delivery: Delivery<'_>) -> Markup {
 fn menu(ViewOptions { language, access }: ViewOptions, delivery: Delivery<'_>) -> Markup {
     html! {
         nav {
-            button id="talk" title=(language.of(["full screen with large type (f)", "전체 화면, 큰 글씨 (f)"])) {
-                (language.of(["Present", "발표 모드"]))
+            button id="talk" title=(language.select(["full screen with large type (f)", "전체 화면, 큰 글씨 (f)"])) {
+                (language.select(["Present", "발표 모드"]))
             }
             @if let Delivery::Served { read_only_link } = delivery {
                 @if access == Access::Admin {
-                    a id="gallery" href=(read_only_link) target="_blank" { (language.of(["Read-only link", "보기 전용 링크"])) }
-                    a href={ "recording?lang=" (language.of(["en", "ko"])) } download { (language.of(["Save recording", "녹화 저장"])) }
+                    a id="gallery" href=(read_only_link) target="_blank" { (language.select(["Read-only link", "보기 전용 링크"])) }
+                    a href={ "recording?lang=" (language.select(["en", "ko"])) } download { (language.select(["Save recording", "녹화 저장"])) }
                 }
-                a href={ "?lang=" (language.of(["ko", "en"])) } lang=(language.of(["ko", "en"])) { (language.of(["한국어", "English"])) }
+                a href={ "?lang=" (language.select(["ko", "en"])) } lang=(language.select(["ko", "en"])) { (language.select(["한국어", "English"])) }
             }
         }
     }
@@ -86,16 +86,16 @@ fn side(language: Language, access: Access) -> Markup {
             div.past { div id="write" {} }
             @if access == Access::Admin {
                 details.live id="console" open {
-                    summary { (language.of(["Commands", "명령"])) }
+                    summary { (language.select(["Commands", "명령"])) }
                     form.field method="post" action="do" {
                         input id="run" name="run" type="text" autocomplete="off" autocapitalize="off" spellcheck="false"
-                            placeholder="squall get pods" aria-label=(language.of(["command", "명령"]));
-                        button { (language.of(["Run", "실행"])) }
+                            placeholder="squall get pods" aria-label=(language.select(["command", "명령"]));
+                        button { (language.select(["Run", "실행"])) }
                     }
                     div id="commands" {}
                 }
             }
-            details { summary { (language.of(["Events", "이벤트"])) } div id="events" {} }
+            details { summary { (language.select(["Events", "이벤트"])) } div id="events" {} }
         }
     }
 }
@@ -103,7 +103,7 @@ fn side(language: Language, access: Access) -> Markup {
 /// Renders the timeline's buttons and slider.
 fn timeline(language: Language, is_file: bool) -> Markup {
     let button = |id: &str, symbol: &str, label| {
-        html! { button id=(id) title=(language.of(label)) aria-label=(language.of(label)) { (symbol) } }
+        html! { button id=(id) title=(language.select(label)) aria-label=(language.select(label)) { (symbol) } }
     };
     html! {
         footer id="film" {
@@ -113,11 +113,11 @@ fn timeline(language: Language, is_file: bool) -> Markup {
             (button("next", "›", ["one step forward (→)", "한 단계 앞으로 (→)"]))
             (button("later", "⇥", ["next mark (])", "다음 마커 (])"]))
             div id="track" {
-                input id="revision" type="range" min="0" max="0" value="0" aria-label=(language.of(["moment", "시점"]));
+                input id="revision" type="range" min="0" max="0" value="0" aria-label=(language.select(["moment", "시점"]));
                 div id="marks" {}
             }
             output id="shown" {}
-            @if !is_file { button id="now" title="Esc" { (language.of(["Live", "실시간"])) } }
+            @if !is_file { button id="now" title="Esc" { (language.select(["Live", "실시간"])) } }
         }
     }
 }

@@ -106,7 +106,7 @@ impl<'a> RenderContext<'a> {
     }
 
     fn text(&self, text: Text) -> &'static str {
-        self.language.of(text)
+        self.language.select(text)
     }
 
     /// Returns whether the browser can perform actions.

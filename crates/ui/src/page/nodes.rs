@@ -76,7 +76,7 @@ pub fn region(ctx: &RenderContext<'_>) -> Region {
 
 /// Returns a sort key that puts `node-10` after `node-9`.
 fn sort_key(name: &str) -> (&str, Option<u64>) {
-    name.rsplit_once('-').map_or((name, None), |(prefix, sort_key)| (prefix, sort_key.parse().ok()))
+    name.rsplit_once('-').map_or((name, None), |(prefix, number)| (prefix, number.parse().ok()))
 }
 
 fn render_pods(mut pods: Vec<&Pod>, scale: Scale, ctx: &RenderContext<'_>) -> Markup {

@@ -137,7 +137,7 @@ pub fn faults(ctx: &RenderContext<'_>) -> Region {
 pub fn render_fault(fault: &InjectedFault, ctx: &RenderContext<'_>) -> Markup {
     html! {
         @if fault.link.is_none() { b { (display_name(fault.member)) } " " }
-        (ctx.language.fault(&fault.text))
+        (ctx.language.translate_fault(&fault.text))
         @if !fault.receipt.is_empty() { span.soft { " (" (fault.receipt) ")" } }
     }
 }

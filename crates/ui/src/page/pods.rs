@@ -103,7 +103,7 @@ pub fn legend(language: Language) -> Markup {
     html! {
         p.legend {
             @for state in PodState::ALL.into_iter().take(4) {
-                span.pod.unknown.(state.as_str()) { i {} (language.of(label(state))) }
+                span.pod.unknown.(state.as_str()) { i {} (language.select(label(state))) }
             }
         }
     }

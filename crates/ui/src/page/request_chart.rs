@@ -103,7 +103,7 @@ fn chart(periods: &VecDeque<Period>, marks: &[Mark], language: Language) -> Mark
     }
     let fails = paths.remove("fails");
     html! {
-        div.chart role="img" aria-label=(language.of(["responses and failures over time", "시간에 따른 응답과 실패"])) {
+        div.chart role="img" aria-label=(language.select(["responses and failures over time", "시간에 따른 응답과 실패"])) {
             svg.columns.failing[fails.is_some()] viewBox={ "0 0 " (VISIBLE_PERIODS) " " (COLUMN_HEIGHT) } preserveAspectRatio="none" {
                 // Failures are drawn as holes in this path, through which a striped CSS background shows. Stripes
                 // inside the SVG would be stretched by its scaling.

@@ -28,7 +28,7 @@ fn invalid_baseline(file: &Path, error: &dyn std::fmt::Display) -> Failure {
 /// Returns a table with a row for each metric that both reports contain. A row has the baseline value, the current
 /// value and their ratio.
 pub fn table(file: &Path, now: &Value) -> Result<Vec<Vec<String>>, Failure> {
-    let rows = ratios(&figures(&read(file)?), &figures(now));
+    let rows = ratios(&numbers_by_path(&read(file)?), &numbers_by_path(now));
     if rows.is_empty() {
         return Err(invalid_baseline(file, &"the file has no results for this benchmark"));
     }
@@ -49,7 +49,7 @@ fn ratios(before: &BTreeMap<String, f64>, now: &BTreeMap<String, f64>) -> Vec<(S
 }
 
 /// Returns all numbers in a report, keyed by path, like `phases.create.seconds`.
-fn figures(report: &Value) -> BTreeMap<String, f64> {
+fn numbers_by_path(report: &Value) -> BTreeMap<String, f64> {
     let mut found = BTreeMap::new();
     let mut pending = vec![(String::new(), report)];
     while let Some((path, value)) = pending.pop() {
@@ -89,10 +89,10 @@ mod tests {
         let before =
             json!({"pods": 10, "phases": [{"name": "create", "seconds": 4.0}, {"name": "gone", "seconds": 1}]});
         let now = json!({"pods": 10, "phases": [{"name": "new", "seconds": 1}, {"name": "create", "seconds": 2.0}]});
-        let rows = ratios(&figures(&before), &figures(&now));
+        let rows = ratios(&numbers_by_path(&before), &numbers_by_path(&now));
         assert_eq!(rows, [("phases.create.seconds".to_owned(), 4.0, 2.0), ("pods".to_owned(), 10.0, 10.0)]);
         assert_eq!(
-            figures(&json!([{"clients": 16, "p": [1, 2]}])).keys().collect::<Vec<_>>(),
+            numbers_by_path(&json!([{"clients": 16, "p": [1, 2]}])).keys().collect::<Vec<_>>(),
             ["16.clients", "16.p.0", "16.p.1"]
         );
     }

@@ -8,7 +8,7 @@ use squall_bench::scale::{self, Objective, Progress, Report};
 use super::ReportPrinter;
 use crate::cli::BenchScaleArgs;
 use crate::failure::Failure;
-use crate::output::{Live, line, number, print_cells};
+use crate::output::{Live, line, print_cells, with_thousands_separators};
 use crate::topology::cluster_options;
 
 /// The width of the progress bar, in characters.
@@ -46,7 +46,13 @@ fn bar(progress: &Progress) -> String {
     let total = usize::try_from(*total).unwrap_or(0);
     let full = (done * BAR_WIDTH).checked_div(total).unwrap_or(0).min(BAR_WIDTH);
     let label = step.label();
-    format!("{label:<21} [{}{}] {} of {}", "#".repeat(full), " ".repeat(BAR_WIDTH - full), number(done), number(total))
+    format!(
+        "{label:<21} [{}{}] {} of {}",
+        "#".repeat(full),
+        " ".repeat(BAR_WIDTH - full),
+        with_thousands_separators(done),
+        with_thousands_separators(total)
+    )
 }
 
 fn print(report: &Report) {

@@ -138,7 +138,7 @@ fn select_arm(scenario: Scenario, name_or_path: &str, arm: Option<&str>) -> Resu
     let Some(arm) = arm else { return Ok(scenario) };
     let names: Vec<String> = scenario.arms.iter().map(|arm| arm.name.clone()).collect();
     let missing = || Failure::error(format!("{name_or_path} has no arm {arm:?}; its arms are {}", names.join(", ")));
-    scenario.only(arm).ok_or_else(missing)
+    scenario.with_only_arm(arm).ok_or_else(missing)
 }
 
 /// Runs the scenarios in order until interrupted. A scenario that cannot run does not stop the others.

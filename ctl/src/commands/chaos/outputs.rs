@@ -34,7 +34,7 @@ pub fn finish(records: &[Record], failures: Vec<Failure>, args: &ReportArgs, as_
     if let Err(failure) = Failure::all(failures) {
         line_error(&failure.text());
     }
-    let runs: Vec<Summary> = records.iter().map(Summary::of).chain(failed).collect();
+    let runs: Vec<Summary> = records.iter().map(Summary::from_record).chain(failed).collect();
     if !as_json && runs.len() > 1 {
         print_table(&runs);
     }

@@ -282,7 +282,7 @@ async fn remove(args: &RemoveArgs) -> Result<(), Failure> {
 
 fn for_each_member(
     args: &MemberArgs,
-    done: &str,
+    past_tense: &str,
     action: impl Fn(&mut Cluster, MemberName) -> anyhow::Result<()>,
 ) -> Result<(), Failure> {
     let mut cluster = open(&args.dir)?;
@@ -291,7 +291,7 @@ fn for_each_member(
     let mut failures = Vec::new();
     for member in named.into_iter().flatten() {
         match action(&mut cluster, member) {
-            Ok(()) => line(&format!("{member} {done}")),
+            Ok(()) => line(&format!("{member} {past_tense}")),
             Err(error) => failures.push(error.into()),
         }
     }

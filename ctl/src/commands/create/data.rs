@@ -22,15 +22,15 @@ const DOCKER_CONFIG_KEY: &str = ".dockerconfigjson";
 
 /// Builds a ConfigMap. Values that are not UTF-8 go into `binaryData`.
 pub fn config_map(args: &CreateConfigMapArgs) -> Result<Value, Failure> {
-    let mut texts = Map::new();
-    let mut others = Map::new();
+    let mut text_data = Map::new();
+    let mut binary_data = Map::new();
     for (key, value) in Entries::of(&args.entries, "ConfigMap", &args.name)?.values {
         match String::from_utf8(value) {
-            Ok(text) => texts.insert(key, text.into()),
-            Err(other) => others.insert(key, BASE64_STANDARD.encode(other.as_bytes()).into()),
+            Ok(text) => text_data.insert(key, text.into()),
+            Err(other) => binary_data.insert(key, BASE64_STANDARD.encode(other.as_bytes()).into()),
         };
     }
-    Ok(object("v1", "ConfigMap", &args.name, json!({"data": texts, "binaryData": others})))
+    Ok(object("v1", "ConfigMap", &args.name, json!({"data": text_data, "binaryData": binary_data})))
 }
 
 pub fn secret(command: CreateSecretCommand) -> Result<(Value, ChangeArgs), Failure> {

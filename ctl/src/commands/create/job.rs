@@ -4,7 +4,7 @@ use serde_json::{Value, json};
 use squall_api::batch::v1::{CronJob, Job};
 use squall_api::kinds::OneKind;
 
-use super::{CREATED, object, store};
+use super::{CREATED, create_and_report, object};
 use crate::cli::{CreateCronJobArgs, CreateJobArgs};
 use crate::commands::set::warn_about_image;
 use crate::context::Context;
@@ -25,7 +25,7 @@ pub async fn run(context: &Context, args: CreateJobArgs) -> Result<(), Failure> 
         (None, Some(source)) => job_from_cron_job(&args.name, &cron_job(context, source).await?),
         _ => return Err(Failure::error("either --image or --from must be specified")),
     };
-    store(context, Job::kind(), job, &args.change, CREATED).await
+    create_and_report(context, Job::kind(), job, &args.change, CREATED).await
 }
 
 async fn cron_job(context: &Context, source: &String) -> Result<Value, Failure> {

@@ -76,17 +76,17 @@ impl Creation<'_> {
 
 async fn create_from_args(context: &Context, command: CreateCommand) -> Result<(), Failure> {
     let (kind, json, args) = build(command)?;
-    store(context, kind, json, &args, CREATED).await
+    create_and_report(context, kind, json, &args, CREATED).await
 }
 
 /// Creates an object that was built from arguments. `outcome` is the word that is printed after its name, such as
 /// "created".
-pub async fn store(
+pub async fn create_and_report(
     context: &Context,
     kind: Kind,
     mut json: Value,
     args: &ChangeArgs,
-    done: &str,
+    outcome: &str,
 ) -> Result<(), Failure> {
     let changes = Changes::of(args)?;
     let namespace = if kind.info().is_namespaced() { context.namespace.as_str() } else { "" };
@@ -94,7 +94,7 @@ pub async fn store(
     if changes.dry_run != DryRun::Client {
         record_change_in_manifest(kind, &mut json, Cause::of(args.record));
     }
-    let error_subject = error_subject(&json).filter(|_| done == CREATED);
+    let error_subject = error_subject(&json).filter(|_| outcome == CREATED);
     let create = Creation { context, changes: &changes, args, validation: "Strict" };
     let sent = create.send(&ResourceRef::collection(kind, namespace), json).await;
     let object = sent.map_err(|error| match (error, error_subject) {
@@ -103,7 +103,7 @@ pub async fn store(
         }
         (other, _) => other.into(),
     })?;
-    changes.report(&object, done)
+    changes.report(&object, outcome)
 }
 
 /// Returns the words that follow "failed to create" in kubectl's error for this kind. Returns `None` if kubectl prints

@@ -27,7 +27,7 @@ pub async fn cordon(context: &Context, args: CordonArgs, scheduling: Scheduling)
         Scheduling::Allowed => "uncordon",
     };
     for node in nodes(context, &args, command).await? {
-        if let Err(failure) = set(context, &node, scheduling, args.dry_run).await {
+        if let Err(failure) = set_scheduling(context, &node, scheduling, args.dry_run).await {
             failures.push(failure);
         }
     }
@@ -35,7 +35,7 @@ pub async fn cordon(context: &Context, args: CordonArgs, scheduling: Scheduling)
 }
 
 /// Sets whether new pods can be scheduled on a node.
-pub async fn set(
+pub async fn set_scheduling(
     context: &Context,
     node: &ResourceRef,
     scheduling: Scheduling,

@@ -8,7 +8,7 @@ use squall_api::core::v1::Pod;
 use squall_api::{Kind, duration, meta};
 use squall_client::{Api, DeleteRequest, Error, Reason, ResourceRef, WriteOptions};
 
-use super::filters::{self, Orphan, Rules, Selected, join_errors};
+use super::filters::{self, DrainRules, Orphan, Selected, join_errors};
 use super::{cordon, nodes};
 use crate::cli::{DrainArgs, DryRun};
 use crate::commands::delete::wait_gone;
@@ -23,7 +23,7 @@ const RETRY_INTERVAL: Duration = Duration::from_secs(5);
 pub async fn drain(context: &Context, args: DrainArgs) -> Result<(), Failure> {
     let nodes = nodes(context, &args.nodes, "drain").await?;
     for node in &nodes {
-        cordon::set(context, node, cordon::Scheduling::Stopped, args.nodes.dry_run).await?;
+        cordon::set_scheduling(context, node, cordon::Scheduling::Stopped, args.nodes.dry_run).await?;
     }
     let mut pending = Vec::new();
     let mut errors = Vec::new();
@@ -71,7 +71,7 @@ fn error_message(error: Error) -> String {
 }
 
 async fn drain_node(context: &Context, node: &ResourceRef, args: &DrainArgs) -> Result<(), Vec<String>> {
-    let selected = choose(context, node, args).await?;
+    let selected = select_pods(context, node, args).await?;
     if let Some(warning) = selected.warning {
         line_error(&format!("Warning: {warning}"));
     }
@@ -86,7 +86,7 @@ async fn drain_node(context: &Context, node: &ResourceRef, args: &DrainArgs) -> 
         return Ok(());
     }
     let error = join_errors(&errors);
-    let remaining = choose(context, node, args).await?.pods;
+    let remaining = select_pods(context, node, args).await?.pods;
     if !remaining.is_empty() {
         line_error(&format!("There are pending pods in node {:?} when an error occurred: {error}", node.name));
         remaining.iter().for_each(|pod| line_error(&format!("pod/{}", pod.metadata.name)));
@@ -95,12 +95,12 @@ async fn drain_node(context: &Context, node: &ResourceRef, args: &DrainArgs) -> 
 }
 
 /// Selects the pods to remove from a node.
-async fn choose(context: &Context, node: &ResourceRef, args: &DrainArgs) -> Result<Selected, Vec<String>> {
+async fn select_pods(context: &Context, node: &ResourceRef, args: &DrainArgs) -> Result<Selected, Vec<String>> {
     let api: Api<Pod> = Api::new(context.client.clone(), "");
     let labels = args.pod_selector.as_deref().unwrap_or_default();
     let pods =
         api.list(labels, &format!("spec.nodeName={}", node.name)).await.map_err(|error| vec![error_message(error)])?;
-    let rules = Rules {
+    let rules = DrainRules {
         force: args.force,
         ignore_daemon_sets: args.ignore_daemonsets,
         delete_empty_dirs: args.delete_emptydir_data,
@@ -108,7 +108,7 @@ async fn choose(context: &Context, node: &ResourceRef, args: &DrainArgs) -> Resu
         now: Timestamp::now(),
         orphans: orphans(context, &pods).await,
     };
-    filters::choose(pods, &rules)
+    filters::select_pods(pods, &rules)
 }
 
 /// Returns the pods whose DaemonSet cannot be read, keyed by pod UID.
@@ -189,8 +189,9 @@ async fn wait_for_pod(context: &Context, resource: &ResourceRef, pod: &Pod, args
     let skip = args.skip_wait_for_delete_timeout;
     let deleted = wait_gone(&context.client, resource, &pod.metadata.uid);
     let skip_timer = async {
-        let now: Option<Pod> = Api::new(context.client.clone(), &resource.namespace).get(&resource.name).await.ok();
-        match now.and_then(|pod| pod.metadata.deletion_timestamp).filter(|_| skip > 0) {
+        let current_pod: Option<Pod> =
+            Api::new(context.client.clone(), &resource.namespace).get(&resource.name).await.ok();
+        match current_pod.and_then(|pod| pod.metadata.deletion_timestamp).filter(|_| skip > 0) {
             Some(deleted) => {
                 let overdue = Timestamp::now().duration_since(deleted.timestamp()).as_secs();
                 let remaining = skip.saturating_sub(overdue).saturating_add(1);

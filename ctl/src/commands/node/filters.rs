@@ -11,7 +11,7 @@ const MIRROR_ANNOTATION: &str = "kubernetes.io/config.mirror";
 
 /// The drain flags that decide which pods are removed.
 #[derive(Debug, Clone, Default)]
-pub struct Rules {
+pub struct DrainRules {
     pub force: bool,
     pub ignore_daemon_sets: bool,
     pub delete_empty_dirs: bool,
@@ -47,7 +47,7 @@ pub struct Selected {
 
 /// Selects the pods to remove. Fails if removing a pod requires a flag that is not set. The error has one message for
 /// each missing flag.
-pub fn choose(pods: Vec<Pod>, rules: &Rules) -> Result<Selected, Vec<String>> {
+pub fn select_pods(pods: Vec<Pod>, rules: &DrainRules) -> Result<Selected, Vec<String>> {
     let mut warnings = PodMessages::default();
     let mut problems = PodMessages::default();
     let mut selected = Vec::new();
@@ -96,7 +96,7 @@ impl PodMessages {
     }
 }
 
-fn decide(pod: &Pod, rules: &Rules) -> Decision {
+fn decide(pod: &Pod, rules: &DrainRules) -> Decision {
     let mut decision = Decision::Remove;
     for filter in [deleted, daemon_set, mirror, local_storage, unreplicated] {
         decision = filter(pod, rules);
@@ -107,7 +107,7 @@ fn decide(pod: &Pod, rules: &Rules) -> Decision {
     decision
 }
 
-fn deleted(pod: &Pod, rules: &Rules) -> Decision {
+fn deleted(pod: &Pod, rules: &DrainRules) -> Decision {
     let since = pod.metadata.deletion_timestamp.map(|time| rules.now.duration_since(time.timestamp()).as_secs());
     let is_stuck = rules.skip_deleted_seconds > 0 && since.is_some_and(|since| since > rules.skip_deleted_seconds);
     if is_stuck { Decision::Skip } else { Decision::Remove }
@@ -126,7 +126,7 @@ pub fn has_daemon_set(pod: &Pod) -> bool {
         && controller_of(&pod.metadata).is_some_and(|owner| is_daemon_set(&owner.kind, &owner.api_version))
 }
 
-fn daemon_set(pod: &Pod, rules: &Rules) -> Decision {
+fn daemon_set(pod: &Pod, rules: &DrainRules) -> Decision {
     if !has_daemon_set(pod) {
         return Decision::Remove;
     }
@@ -138,11 +138,11 @@ fn daemon_set(pod: &Pod, rules: &Rules) -> Decision {
     }
 }
 
-fn mirror(pod: &Pod, _: &Rules) -> Decision {
+fn mirror(pod: &Pod, _: &DrainRules) -> Decision {
     if pod.metadata.annotations.contains_key(MIRROR_ANNOTATION) { Decision::Skip } else { Decision::Remove }
 }
 
-fn local_storage(pod: &Pod, rules: &Rules) -> Decision {
+fn local_storage(pod: &Pod, rules: &DrainRules) -> Decision {
     if is_finished(pod) || !pod.spec.volumes.iter().any(|volume| volume.volume_source.empty_dir.is_some()) {
         return Decision::Remove;
     }
@@ -152,7 +152,7 @@ fn local_storage(pod: &Pod, rules: &Rules) -> Decision {
     Decision::Reject("Pods with local storage (use --delete-emptydir-data to override)".to_owned())
 }
 
-fn unreplicated(pod: &Pod, rules: &Rules) -> Decision {
+fn unreplicated(pod: &Pod, rules: &DrainRules) -> Decision {
     if is_finished(pod) || controller_of(&pod.metadata).is_some() {
         return Decision::Remove;
     }
@@ -195,8 +195,8 @@ mod tests {
         ]
     }
 
-    fn names(rules: &Rules) -> Result<(String, String), String> {
-        let selected = choose(pods(), rules).map_err(|texts| join_errors(&texts))?;
+    fn names(rules: &DrainRules) -> Result<(String, String), String> {
+        let selected = select_pods(pods(), rules).map_err(|texts| join_errors(&texts))?;
         let names: Vec<String> = selected.pods.into_iter().map(|pod| pod.metadata.name).collect();
         Ok((names.join(" "), selected.warning.unwrap_or_default()))
     }
@@ -206,12 +206,13 @@ mod tests {
         let error = "[cannot delete DaemonSet-managed Pods (use --ignore-daemonsets to ignore): n/agent, n/agent-2, \
                        cannot delete Pods that declare no controller (use --force to override): n/bare, cannot delete \
                        Pods with local storage (use --delete-emptydir-data to override): n/cache, n/both]";
-        assert_eq!(names(&Rules::default()), Err(error.to_owned()));
-        let all = Rules { force: true, ignore_daemon_sets: true, delete_empty_dirs: true, ..Rules::default() };
+        assert_eq!(names(&DrainRules::default()), Err(error.to_owned()));
+        let all =
+            DrainRules { force: true, ignore_daemon_sets: true, delete_empty_dirs: true, ..DrainRules::default() };
         let warning = "ignoring DaemonSet-managed Pods: n/agent, n/agent-2; deleting Pods that declare no controller: \
                        n/bare, n/both";
         assert_eq!(names(&all), Ok(("web bare cache both ended ended-agent".to_owned(), warning.to_owned())));
-        let lacks_one = Rules { ignore_daemon_sets: false, ..all };
+        let lacks_one = DrainRules { ignore_daemon_sets: false, ..all };
         let error = "cannot delete DaemonSet-managed Pods (use --ignore-daemonsets to ignore): n/agent, n/agent-2";
         assert_eq!(names(&lacks_one), Err(error.to_owned()));
     }
@@ -220,11 +221,11 @@ mod tests {
     fn orphaned_daemon_set_pod_requires_force() {
         let gone = Orphan { is_gone: true, text: "daemonsets.apps \"o\" not found".to_owned() };
         let orphans = BTreeMap::from([("agent".to_owned(), gone)]);
-        let rules = Rules { ignore_daemon_sets: true, orphans, ..Rules::default() };
+        let rules = DrainRules { ignore_daemon_sets: true, orphans, ..DrainRules::default() };
         let agent = || vec![pod("agent", "DaemonSet", json!({}))];
-        let error = choose(agent(), &rules).unwrap_err();
+        let error = select_pods(agent(), &rules).unwrap_err();
         assert_eq!(error, ["cannot delete daemonsets.apps \"o\" not found: n/agent"]);
-        assert_eq!(choose(agent(), &Rules { force: true, ..rules }).unwrap().pods.len(), 1);
+        assert_eq!(select_pods(agent(), &DrainRules { force: true, ..rules }).unwrap().pods.len(), 1);
     }
 
     #[test]
@@ -233,7 +234,10 @@ mod tests {
             || vec![pod("a", "ReplicaSet", json!({"metadata": {"deletionTimestamp": "1970-01-01T00:00:10Z"}}))];
         let at = |seconds, skip| {
             let now = Timestamp::from_second(seconds).unwrap();
-            choose(terminating(), &Rules { now, skip_deleted_seconds: skip, ..Rules::default() }).unwrap().pods.len()
+            select_pods(terminating(), &DrainRules { now, skip_deleted_seconds: skip, ..DrainRules::default() })
+                .unwrap()
+                .pods
+                .len()
         };
         assert_eq!((at(100, 0), at(15, 5), at(16, 5)), (1, 1, 0));
     }

@@ -114,10 +114,10 @@ async fn rename(
 /// old controller, but before it renamed the new controller.
 pub async fn resume_rename(controllers: &Controllers, old: &str, steps: &mut Steps) -> Result<(), Failure> {
     let all = controllers.list().await?;
-    let from = |controller: &ReplicationController| {
+    let replaces_old = |controller: &ReplicationController| {
         controller.metadata.annotations.get(SOURCE).is_some_and(|source| source.starts_with(old))
     };
-    let found = all.into_iter().find(from);
+    let found = all.into_iter().find(replaces_old);
     let found = found.ok_or_else(|| {
         let namespace = controllers.namespace();
         Failure::error(format!("couldn't find a replication controller with source id == {namespace}/{old}"))

@@ -53,7 +53,7 @@ impl Update<'_> {
         new: ReplicationController,
         steps: &mut Steps,
     ) -> Result<(), Failure> {
-        let new = self.target(new, &old, steps).await?;
+        let new = self.find_or_create_new(new, &old, steps).await?;
         let desired = desired(&new)?;
         let old = self.record_original_size(old, steps).await?;
         let bounds = Bounds::of(desired);
@@ -90,7 +90,7 @@ impl Update<'_> {
     }
 
     /// Returns the new controller as the server stores it. If it does not exist yet, creates it with zero replicas.
-    async fn target(
+    async fn find_or_create_new(
         &self,
         new: ReplicationController,
         old: &ReplicationController,

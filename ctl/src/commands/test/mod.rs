@@ -65,7 +65,7 @@ async fn test(args: &TestArgs) -> Result<(), Failure> {
     }
     let project = project.unwrap_or_default();
     let outputs = Outputs::prepare(args)?;
-    let repository = Repository::around(&working_directory);
+    let repository = Repository::containing(&working_directory);
     let context = context(args, &project, &working_directory)?;
     let found = project.discover(&request, &repository).await.map_err(|error| usage_error(format!("{error:#}")))?;
     let mut models = Vec::new();

@@ -191,7 +191,7 @@ impl PodNetwork for Network {
             Ok(address) => {
                 self.cluster_address(address).map_or(Lookup::Outside, |address| Lookup::Found(host, vec![address]))
             }
-            Err(_) => find(&self.services.load().names, &self.pod.namespace, &host),
+            Err(_) => resolve_name(&self.services.load().names, &self.pod.namespace, &host),
         }
     }
 
@@ -230,7 +230,7 @@ fn share_prefix(one: IpAddr, other: IpAddr, bits: u32) -> bool {
 }
 
 /// Resolves a name as a pod's resolver does: first in the pod's namespace, then as a qualified name.
-fn find(names: &[cri::HostName], namespace: &str, host: &str) -> Lookup {
+fn resolve_name(names: &[cri::HostName], namespace: &str, host: &str) -> Lookup {
     let is_fully_qualified = host.ends_with(DOMAINS[0]);
     let short = DOMAINS.iter().fold(host, |name, domain| name.strip_suffix(domain).unwrap_or(name));
     let is_service = short != host;
@@ -318,7 +318,7 @@ mod tests {
 
     #[test]
     fn lookup_searches_own_namespace_first() {
-        let found = |host: &str| match find(&names(), "shop", host) {
+        let found = |host: &str| match resolve_name(&names(), "shop", host) {
             Lookup::Found(name, addresses) => format!("{name} {}", addresses[0]),
             other => format!("{other:?}"),
         };

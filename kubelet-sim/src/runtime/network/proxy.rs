@@ -130,8 +130,8 @@ fn listen(address: SocketAddr) -> std::io::Result<TcpListener> {
 fn listen_or_substitute(address: SocketAddr) -> std::io::Result<(TcpListener, Option<String>)> {
     match (listen(address), fallback(address)) {
         (Ok(listener), _) => Ok((listener, None)),
-        (Err(error), Some(carrier)) if error.kind() == std::io::ErrorKind::PermissionDenied => {
-            Ok((listen(carrier)?, Some(fallback_notice(address, carrier))))
+        (Err(error), Some(substitute)) if error.kind() == std::io::ErrorKind::PermissionDenied => {
+            Ok((listen(substitute)?, Some(fallback_notice(address, substitute))))
         }
         (Err(error), _) => Err(error),
     }

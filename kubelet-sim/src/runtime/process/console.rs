@@ -85,7 +85,7 @@ impl Streams {
                     drop(exit_receiver.wait_for(|has_exited| *has_exited).await);
                     tokio::time::sleep(IDLE_TIMEOUT).await;
                 };
-                let read = tokio::select! { biased; read = next(&mut stream) => read, () = silent => None };
+                let read = tokio::select! { biased; read = read_chunk(&mut stream) => read, () = silent => None };
                 let Some(bytes) = read else { return };
                 // Ignore the error. If the client has disconnected, the command is about to be killed anyway.
                 drop(output.send(wrap(bytes)).await);
@@ -105,7 +105,7 @@ impl Streams {
 }
 
 /// Reads the next chunk. Returns `None` at the end of the stream, which a terminal reports as an error.
-async fn next(stream: &mut Receiver) -> Option<Bytes> {
+async fn read_chunk(stream: &mut Receiver) -> Option<Bytes> {
     stream.readable().await.ok()?;
     let mut bytes = Vec::with_capacity(CHUNK_SIZE);
     stream.read_buf(&mut bytes).await.ok().filter(|length| *length > 0).map(|_| bytes.into())
@@ -134,7 +134,7 @@ impl Console {
     pub async fn forward_output(&self, streams: Streams, log: &(dyn Fn(String) + Sync)) {
         let forwarding = streams.outputs.into_iter().map(|(wrap, mut stream)| async move {
             let mut partial = Vec::new();
-            while let Some(bytes) = next(&mut stream).await {
+            while let Some(bytes) = read_chunk(&mut stream).await {
                 split_lines(&mut partial, &bytes, &mut |line| log(line));
                 // Sending fails when no client is attached, which is the usual case.
                 drop(self.output.send(wrap(bytes)));

@@ -220,7 +220,7 @@ fn link_volumes(root: &Path, mut volumes: Vec<Volume>) -> io::Result<()> {
 }
 
 /// Reads the termination message from a container's private directory. Only the end of a long message is returned.
-pub fn message(private_dir: &Path) -> io::Result<String> {
+pub fn read_termination_message(private_dir: &Path) -> io::Result<String> {
     let mut file = File::open(private_dir.join(MESSAGE_FILE))?;
     let mut bytes = Vec::new();
     let max_bytes = u64::try_from(MAX_MESSAGE_BYTES).unwrap_or(u64::MAX);

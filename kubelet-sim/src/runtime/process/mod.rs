@@ -169,9 +169,9 @@ impl RunningProcess {
             Some(LimitExceeded::Memory) => Exit { code, reason: Some("OOMKilled") },
             Some(LimitExceeded::Global(what)) => {
                 write(format!("squall: the container was killed because it has {what}"));
-                Exit::with(code)
+                Exit::from_code(code)
             }
-            None => Exit::with(code),
+            None => Exit::from_code(code),
         }
     }
 }
@@ -209,7 +209,7 @@ impl Process {
 
     /// Returns the termination message, truncated to its last bytes, and removes the container's private files.
     pub fn take_message(&self) -> String {
-        let message = launch_plan::message(&self.private_dir).unwrap_or_default();
+        let message = launch_plan::read_termination_message(&self.private_dir).unwrap_or_default();
         // If this fails, the files are removed with their pod.
         let private_dir = self.private_dir.clone();
         tokio::task::spawn_blocking(|| drop(std::fs::remove_dir_all(private_dir)));

@@ -51,8 +51,10 @@ pub async fn until_exceeded(pid: i32, limits: &Limits, meter: &Meter) -> LimitEx
             if all.len() > MAX_PROCESSES {
                 return LimitExceeded::Global("more than 2,048 processes");
             }
-            let used: Vec<ProcessUsage> =
-                all.iter().map(|dir| ProcessUsage::read(&text(dir, "stat"), &text(dir, "status"))).collect();
+            let used: Vec<ProcessUsage> = all
+                .iter()
+                .map(|dir| ProcessUsage::read(&read_proc_file(dir, "stat"), &read_proc_file(dir, "status")))
+                .collect();
             let time = used.iter().map(|usage| usage.time).sum::<Duration>();
             let memory = sum(used.iter().map(|usage| usage.memory));
             meter.add(time.saturating_sub(counted), Instant::now());
@@ -62,7 +64,7 @@ pub async fn until_exceeded(pid: i32, limits: &Limits, meter: &Meter) -> LimitEx
             // so only do it when the estimate exceeds the limit.
             let exact = || {
                 sum(all.iter().map(|dir| {
-                    let rollup = text(dir, "smaps_rollup");
+                    let rollup = read_proc_file(dir, "smaps_rollup");
                     bytes(&rollup, "Pss_Anon:").saturating_add(bytes(&rollup, "Pss_Shmem:"))
                 }))
             };
@@ -101,7 +103,9 @@ fn process_tree(pid: i32) -> Vec<PathBuf> {
     while let Some(dir) = next.pop().filter(|_| found.len() <= MAX_PROCESSES) {
         for thread in fs::read_dir(dir.join("task")).into_iter().flatten().flatten() {
             next.extend(
-                text(&thread.path(), "children").split_whitespace().map(|child| format!("/proc/{child}").into()),
+                read_proc_file(&thread.path(), "children")
+                    .split_whitespace()
+                    .map(|child| format!("/proc/{child}").into()),
             );
         }
         found.push(dir);
@@ -110,7 +114,7 @@ fn process_tree(pid: i32) -> Vec<PathBuf> {
 }
 
 /// Reads a `/proc` file. Returns an empty string if the process has just exited.
-fn text(dir: &std::path::Path, name: &str) -> String {
+fn read_proc_file(dir: &std::path::Path, name: &str) -> String {
     fs::read(dir.join(name)).map(|bytes| String::from_utf8_lossy(&bytes).into_owned()).unwrap_or_default()
 }
 
@@ -145,10 +149,10 @@ impl ProcessUsage {
         // second.
         let fields = stat.rsplit_once(") ").unwrap_or_default().1.split(' ');
         let ticks = sum(fields.skip(11).take(4).filter_map(|field| field.parse().ok()));
-        let of = |name| bytes(status, name);
+        let bytes_of = |name| bytes(status, name);
         Self {
             time: Duration::from_millis(ticks.saturating_mul(10)),
-            memory: of("RssAnon:").saturating_add(of("RssShmem:")),
+            memory: bytes_of("RssAnon:").saturating_add(bytes_of("RssShmem:")),
         }
     }
 }

@@ -19,7 +19,7 @@ use squall_server::faults::mutants::Mutant;
 use squall_sim_shell::environment::{Environment, cluster_time};
 use squall_sim_shell::shell::{self, RunResult};
 use squall_sim_shell::streams::Streams;
-use squall_sim_shell::value::Basis;
+use squall_sim_shell::value::Provenance;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::{Semaphore, watch};
@@ -28,7 +28,7 @@ use tokio::time::Instant;
 
 use super::agnhost::{self, ClientProtocol};
 use super::program::{Command, Program, Server, TlsIdentity};
-use super::site::{self, Page, Site};
+use super::site::{self, Site, SiteResponse};
 use crate::catalog::{Image, Shutdown};
 use crate::runtime::control::{Control, Exit};
 use crate::runtime::log::Log;
@@ -77,13 +77,13 @@ pub async fn run(container: Container, mut control: watch::Receiver<Control>) ->
         Program::Pause => {
             log.write("Paused".to_owned());
             drop(control.wait_for(|signal| *signal == Control::Terminate).await);
-            return Exit::with(0);
+            return Exit::from_code(0);
         }
         Program::Terminal => {
             let leave_code = |signal: &Control| if let Control::Leave(code) = signal { Some(*code) } else { None };
             // As PID 1, a shell ignores SIGTERM.
             let signal = control.wait_for(|signal| leave_code(signal).is_some()).await.map(|signal| *signal);
-            return Exit::with(signal.ok().and_then(|signal| leave_code(&signal)).unwrap_or(0));
+            return Exit::from_code(signal.ok().and_then(|signal| leave_code(&signal)).unwrap_or(0));
         }
         // Box the future to keep the task small, because most containers are servers and never need it.
         Program::Command(command, server) => {
@@ -93,7 +93,7 @@ pub async fn run(container: Container, mut control: watch::Receiver<Control>) ->
                     Some(server) => server,
                     None => {
                         drop(control.wait_for(|signal| *signal == Control::Terminate).await);
-                        return Exit::with(0);
+                        return Exit::from_code(0);
                     }
                 },
             }
@@ -112,8 +112,8 @@ pub async fn run(container: Container, mut control: watch::Receiver<Control>) ->
     let mut requested_exit = app.requested_exit.subscribe();
     let exited = async {
         tokio::select! {
-            () = scheduled_exit => return Exit::with(app.image.exit_code),
-            Ok(code) = requested_exit.wait_for(Option::is_some) => return Exit::with(code.unwrap_or(0)),
+            () = scheduled_exit => return Exit::from_code(app.image.exit_code),
+            Ok(code) = requested_exit.wait_for(Option::is_some) => return Exit::from_code(code.unwrap_or(0)),
             _ = control.wait_for(|signal| *signal == Control::Terminate) => {}
         }
         match app.image.shutdown {
@@ -122,7 +122,7 @@ pub async fn run(container: Container, mut control: watch::Receiver<Control>) ->
             Shutdown::Drain if Mutant::NoDraining.is_on() => {}
             Shutdown::Drain => app.drain().await,
         }
-        Exit::with(0)
+        Exit::from_code(0)
     };
     tokio::select! {
         exit = exited => exit,
@@ -153,19 +153,19 @@ async fn run_command(
         }
     };
     let result = tokio::select! {
-        () = scheduled_exit => return Some(Exit::with(image.exit_code)),
+        () = scheduled_exit => return Some(Exit::from_code(image.exit_code)),
         result = shell::run(&command.args, environment, Streams::to_log(log.clone())) => result,
-        () = terminated => return Some(Exit::with(0)),
+        () = terminated => return Some(Exit::from_code(0)),
     };
     match result {
         // `Assumed` means that the command is not simulated. Treat such a command as a server, unless the container is
         // expected to run to completion. If the image has `exitAfter`, keep running as a server in any case, so that
         // the container exits after that time.
-        RunResult::Exited(outcome) if outcome.basis == Basis::Assumed => {
+        RunResult::Exited(outcome) if outcome.provenance == Provenance::Assumed => {
             let ends = environment.runs_once && image.exit_after.is_none();
-            ends.then_some(Exit::with(outcome.code))
+            ends.then_some(Exit::from_code(outcome.code))
         }
-        RunResult::Exited(outcome) => Some(Exit::with(outcome.code)),
+        RunResult::Exited(outcome) => Some(Exit::from_code(outcome.code)),
         RunResult::Serves => None,
     }
 }
@@ -227,7 +227,7 @@ impl App {
                 }
                 Err(error) => {
                     self.log.write(format!("listening on {address}: {error}"));
-                    return Exit::with(1);
+                    return Exit::from_code(1);
                 }
             }
         }
@@ -285,7 +285,7 @@ impl App {
         self.meter.add(self.image.request_cost(), now);
         let client = from.ip().to_string();
         let mut needed = self.image.probes_need.iter().filter(|_| is_probe);
-        let Page { status, body, exit } = self.site.respond(
+        let SiteResponse { status, body, exit } = self.site.respond(
             &self.image,
             site::Request {
                 path: request.uri().path(),
@@ -294,7 +294,9 @@ impl App {
                 client: &client,
                 pod: &self.environment.network.pod().name,
                 is_probe,
-                missing: needed.find(|service| !self.environment.network.is_up(service)).map(String::as_str),
+                unavailable_service: needed
+                    .find(|service| !self.environment.network.is_up(service))
+                    .map(String::as_str),
                 age: cluster_time(self.started_at.elapsed(), self.environment.second),
                 files: &self.environment.files,
             },
@@ -393,15 +395,15 @@ mod tests {
             };
             let run = tokio::spawn(run(container, control.subscribe()));
             tokio::time::sleep(Duration::from_secs(4)).await;
-            assert_eq!(app.log.after(0).0.len(), 0, "the server is not listening yet");
+            assert_eq!(app.log.lines_from(0).0.len(), 0, "the server is not listening yet");
             tokio::time::sleep(Duration::from_secs(2)).await;
-            assert_eq!(app.log.after(0).0.len(), 1, "the server is listening");
+            assert_eq!(app.log.lines_from(0).0.len(), 1, "the server is listening");
             control.send_replace(Control::Terminate);
             let signalled_at = Instant::now();
             let exited = tokio::time::timeout(Duration::from_secs(60), run).await;
             match exits_after {
                 Some(after) => {
-                    assert_eq!(exited.unwrap().unwrap(), Exit::with(0));
+                    assert_eq!(exited.unwrap().unwrap(), Exit::from_code(0));
                     assert!(
                         signalled_at.elapsed() >= after && signalled_at.elapsed() < after + DRAIN_IDLE_TIME,
                         "{shutdown}"

@@ -13,10 +13,10 @@ use squall_sim_shell::input::StdinBuffer;
 use squall_sim_shell::outlet::Outlet;
 use squall_sim_shell::shell::{self, RunResult, Session, is_shell};
 use squall_sim_shell::streams::Streams;
-use squall_sim_shell::value::Basis;
+use squall_sim_shell::value::Provenance;
 use tokio::sync::mpsc;
 
-use super::terminal::{Key, Line};
+use super::terminal::{KeyEvent, LineEditor};
 use crate::runtime::log::{self, Log};
 
 /// The exit code of a command that was interrupted.
@@ -71,7 +71,7 @@ impl Command {
         let streams = Streams { client_input: input, ..Streams::to_outlet(&outlet) };
         match self.forward_output(&outlet, shell::run(args, environment, streams)).await {
             RunResult::Exited(outcome) => {
-                if outcome.basis == Basis::Assumed && !has_warned {
+                if outcome.provenance == Provenance::Assumed && !has_warned {
                     self.note(&format!("a real container may respond to {:?} differently", args.join(" "))).await;
                 }
                 outcome.code
@@ -147,7 +147,7 @@ impl Command {
 
     /// Runs an interactive shell until the user exits.
     async fn run_interactive(&self, mut stdin: mpsc::Receiver<Bytes>, environment: &Environment) -> i32 {
-        let mut line = Line::new(self.tty);
+        let mut line = LineEditor::new(self.tty);
         let mut keys = VecDeque::new();
         let mut status = 0;
         let mut session = Session::new(environment);
@@ -166,10 +166,10 @@ impl Command {
                 drop(self.output.send(Chunk::Stdout(echo.into())).await);
             }
             match event {
-                Key::More => continue,
-                Key::End => return status,
-                Key::Interrupt => status = INTERRUPTED,
-                Key::Line(text) => match self.run_line(&text, &mut stdin, &mut keys, &mut session).await {
+                KeyEvent::More => continue,
+                KeyEvent::End => return status,
+                KeyEvent::Interrupt => status = INTERRUPTED,
+                KeyEvent::Line(text) => match self.run_line(&text, &mut stdin, &mut keys, &mut session).await {
                     Ok(code) => status = code,
                     Err(code) => return code,
                 },

@@ -22,7 +22,7 @@ use squall_proto::squall::cri::v1 as cri;
 use squall_proto::squall::cri::v1::exec_output::Output as Chunk;
 use squall_server::privileged_ports::{fallback, fallback_notice};
 use squall_sim_shell::environment::{Environment, PredefinedCommands};
-use squall_sim_shell::files::{Contents, Files};
+use squall_sim_shell::files::{Files, ImageContents};
 use squall_sim_shell::network::PodNetwork;
 use squall_sim_shell::value::readable;
 use squall_sim_shell::volumes::paths::DataPaths;
@@ -36,7 +36,7 @@ use super::usage::Meter;
 use crate::catalog::{Image, ProgramKind};
 use crate::runtime::network::bind_socket;
 use command::{Command, follow};
-use program::{Program, Read, Selection};
+use program::{Program, ReadFile, Selection};
 use site::Site;
 
 /// The warning about an unsimulated command that is expected to run to completion.
@@ -66,7 +66,8 @@ impl Simulated {
     ) -> (Self, Program, Vec<String>) {
         // A container with a port is a server, regardless of its restart policy.
         request.runs_once &= request.ports.is_empty();
-        let contents = if image.nature == ProgramKind::Server { Contents::Application } else { Contents::System };
+        let contents =
+            if image.nature == ProgramKind::Server { ImageContents::Application } else { ImageContents::SystemFiles };
         let files = Files::new(paths, &request.pod_uid, &request.name, id, contents);
         let read = |path: &str| files.text(path);
         let chosen = program::choose(&image, &request, &read);
@@ -140,7 +141,7 @@ fn warnings(
     image: &Image,
     request: &cri::StartContainerRequest,
     ip: IpAddr,
-    read: Read<'_>,
+    read: ReadFile<'_>,
 ) -> Vec<String> {
     let ignored = chosen.ignored.as_ref().map(|command| match chosen.program {
         Program::Command(..) if request.runs_once && !program::is_server(command) => {
@@ -170,7 +171,7 @@ pub fn port_warnings(ip: IpAddr, ports: &[u16], if_taken: &str) -> impl Iterator
         let bound = bind_socket(address).and_then(|socket| socket.local_addr()).ok()?;
         match fallback(address) {
             _ if bound == address => None,
-            Some(carrier) if bound == carrier => Some(fallback_notice(address, carrier)),
+            Some(substitute) if bound == substitute => Some(fallback_notice(address, substitute)),
             _ => Some(format!("Port {port} is taken: {if_taken}")),
         }
     })

@@ -42,7 +42,7 @@ pub struct Request<'a> {
     /// Whether the request is a probe.
     pub is_probe: bool,
     /// A Service that has no endpoints although the image lists it in `probesNeed`, if any.
-    pub missing: Option<&'a str>,
+    pub unavailable_service: Option<&'a str>,
     /// How long the container has run, in cluster time, which may run faster than real time.
     pub age: Duration,
     /// The files of the container.
@@ -51,7 +51,7 @@ pub struct Request<'a> {
 
 /// A response, and the exit code if the server exits after sending it.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Page {
+pub struct SiteResponse {
     /// The HTTP status.
     pub status: u16,
     /// The body.
@@ -77,11 +77,11 @@ impl Site {
 
     /// Returns the response to a request.
     #[must_use]
-    pub fn respond(self, image: &Image, request: Request<'_>) -> Page {
-        let page = |status: u16, body: String| Page { status, body, exit: None };
+    pub fn respond(self, image: &Image, request: Request<'_>) -> SiteResponse {
+        let page = |status: u16, body: String| SiteResponse { status, body, exit: None };
         match self {
             Self::Image => {
-                if let Some(service) = request.missing.filter(|_| request.is_probe) {
+                if let Some(service) = request.unavailable_service.filter(|_| request.is_probe) {
                     return page(503, format!("{service} does not respond\n"));
                 }
                 let is_spared = image.spares_probes && request.is_probe;
@@ -106,8 +106,8 @@ impl Site {
     }
 }
 
-fn netexec(request: Request<'_>) -> Page {
-    let page = |status: u16, body: &str| Page { status, body: body.to_owned(), exit: None };
+fn netexec(request: Request<'_>) -> SiteResponse {
+    let page = |status: u16, body: &str| SiteResponse { status, body: body.to_owned(), exit: None };
     match request.path {
         "/hostname" | "/hostName" => page(200, request.pod),
         "/clientip" => page(200, request.client),
@@ -115,9 +115,9 @@ fn netexec(request: Request<'_>) -> Page {
         "/healthz" | "/readyz" => page(200, ""),
         "/exit" => {
             let code = request.query.split('&').find_map(|part| part.strip_prefix("code=")?.parse().ok());
-            Page { exit: Some(code.unwrap_or(0)), ..page(200, "") }
+            SiteResponse { exit: Some(code.unwrap_or(0)), ..page(200, "") }
         }
-        "/shutdown" => Page { exit: Some(0), ..page(200, "") },
+        "/shutdown" => SiteResponse { exit: Some(0), ..page(200, "") },
         "/" => page(200, "NOW: 1970-01-01 00:00:00 +0000 UTC"),
         _ => page(404, "404 page not found\n"),
     }
@@ -151,7 +151,7 @@ mod tests {
             client: "127.0.0.9",
             pod: "p",
             is_probe: false,
-            missing: None,
+            unavailable_service: None,
             age,
             files,
         }

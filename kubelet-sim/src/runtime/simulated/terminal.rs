@@ -5,7 +5,7 @@ const MAX_LINE_BYTES: usize = 4_096;
 
 /// The effect of a key.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Key {
+pub enum KeyEvent {
     /// The line is not complete yet.
     More,
     /// A line is complete.
@@ -18,7 +18,7 @@ pub enum Key {
 
 /// The line that is being edited.
 #[derive(Debug)]
-pub struct Line {
+pub struct LineEditor {
     text: Vec<u8>,
     /// Whether the client is a terminal, which needs its input echoed.
     is_terminal: bool,
@@ -26,31 +26,31 @@ pub struct Line {
     in_sequence: bool,
 }
 
-impl Line {
+impl LineEditor {
     /// Creates an editor with an empty line.
     pub fn new(is_terminal: bool) -> Self {
         Self { text: Vec::new(), is_terminal, in_sequence: false }
     }
 
     /// Handles a byte, and appends the terminal's echo to `echo`.
-    pub fn handle_byte(&mut self, byte: u8, echo: &mut Vec<u8>) -> Key {
+    pub fn handle_byte(&mut self, byte: u8, echo: &mut Vec<u8>) -> KeyEvent {
         if self.in_sequence {
             self.in_sequence = byte == b'[' || !(0x40..0x7f).contains(&byte);
-            return Key::More;
+            return KeyEvent::More;
         }
         match (byte, self.is_terminal) {
             (b'\n', _) | (b'\r', true) => {
                 if self.is_terminal {
                     echo.extend(b"\r\n");
                 }
-                return Key::Line(self.finish());
+                return KeyEvent::Line(self.finish());
             }
             (0x03, true) => {
                 echo.extend(b"^C\r\n");
                 self.text.clear();
-                return Key::Interrupt;
+                return KeyEvent::Interrupt;
             }
-            (0x04, true) if self.text.is_empty() => return Key::End,
+            (0x04, true) if self.text.is_empty() => return KeyEvent::End,
             (0x08 | 0x7f, true) => self.erase(echo),
             (0x1b, true) => self.in_sequence = true,
             (0..0x20, true) => {}
@@ -62,7 +62,7 @@ impl Line {
             }
             _ => {}
         }
-        Key::More
+        KeyEvent::More
     }
 
     /// Returns the current text and starts a new line.
@@ -86,20 +86,20 @@ mod tests {
     use super::*;
 
     /// Types `keys`, and returns the events and the echo.
-    fn typed(is_terminal: bool, keys: &str) -> (Vec<Key>, String) {
-        let mut line = Line::new(is_terminal);
+    fn typed(is_terminal: bool, keys: &str) -> (Vec<KeyEvent>, String) {
+        let mut line = LineEditor::new(is_terminal);
         let mut echo = Vec::new();
-        let typed = keys.bytes().map(|byte| line.handle_byte(byte, &mut echo)).filter(|typed| *typed != Key::More);
+        let typed = keys.bytes().map(|byte| line.handle_byte(byte, &mut echo)).filter(|typed| *typed != KeyEvent::More);
         (typed.collect(), String::from_utf8(echo).unwrap())
     }
 
     #[test]
     fn terminal_echoes_and_edits_input() {
-        let line = |text: &str| Key::Line(text.to_owned());
+        let line = |text: &str| KeyEvent::Line(text.to_owned());
         assert_eq!(typed(true, "ls\r"), (vec![line("ls")], "ls\r\n".to_owned()));
         assert_eq!(typed(true, "é\x7f\x7fls\x1b[A\t\r").0, [line("ls")]);
         assert_eq!(typed(true, "é\x7f\x7f").1, "é\x08 \x08");
-        assert_eq!(typed(true, "x\x03\x04"), (vec![Key::Interrupt, Key::End], "x^C\r\n".to_owned()));
+        assert_eq!(typed(true, "x\x03\x04"), (vec![KeyEvent::Interrupt, KeyEvent::End], "x^C\r\n".to_owned()));
         assert_eq!(typed(true, "x\x04\r").0, [line("x")], "Ctrl-D only ends the input on an empty line");
         assert_eq!(typed(false, "a\nb\r\n"), (vec![line("a"), line("b\r")], String::new()));
         assert_eq!(typed(true, &("x".repeat(9_000) + "\r")).0, [line(&"x".repeat(MAX_LINE_BYTES))]);

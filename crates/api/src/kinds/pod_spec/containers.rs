@@ -90,7 +90,7 @@ pub fn as_container(ephemeral: &EphemeralContainer) -> Container {
 pub fn add_ephemeral(pod: &mut Pod, mut desired: Vec<EphemeralContainer>, errors: &mut Errors) {
     let spec = &pod.spec;
     let list = Path::new("spec").child("ephemeralContainers");
-    let context = Context::of(spec, Some(&pod.metadata), &Path::new("spec"), errors);
+    let context = Context::new(spec, Some(&pod.metadata), &Path::new("spec"), errors);
     let others: HashSet<&String> = spec.init_containers.iter().chain(&spec.containers).map(|one| &one.name).collect();
     let mut seen = HashSet::new();
     for (index, ephemeral) in desired.iter_mut().enumerate() {

@@ -60,7 +60,7 @@ struct Context<'a> {
 
 impl<'a> Context<'a> {
     /// Builds the context for a spec, and validates its volumes.
-    fn of(spec: &'a PodSpec, pod: Option<&ObjectMeta>, path: &Path, errors: &mut Errors) -> Self {
+    fn new(spec: &'a PodSpec, pod: Option<&ObjectMeta>, path: &Path, errors: &mut Errors) -> Self {
         Self {
             volumes: volumes::validate(&spec.volumes, pod, &path.child("volumes"), errors),
             claims: claims::names(&spec.resource_claims),
@@ -76,7 +76,7 @@ pub fn validate_spec(spec: &PodSpec, pod: Option<&ObjectMeta>, path: &Path, erro
     if spec.termination_grace_period_seconds.is_none() {
         errors.required(&path.child("terminationGracePeriodSeconds"), "");
     }
-    let context = Context::of(spec, pod, path, errors);
+    let context = Context::new(spec, pod, path, errors);
     claims::validate(&spec.resource_claims, &path.child("resourceClaims"), errors);
     containers::validate(spec, &context, path, errors);
     resources::validate_pod(spec, &context.claims, path, errors);

@@ -82,7 +82,7 @@ fn warn_overlapping_paths(volume: &Volume, warnings: &mut Warnings) {
         warn("DownwardAPI", fields(&downward.items, ""));
     }
     if let Some(projected) = &source.projected {
-        warn("Projected", projected.sources.iter().flat_map(of_projection).collect());
+        warn("Projected", projected.sources.iter().flat_map(projected_files).collect());
         for _ in projected.sources.iter().filter(|source| **source == VolumeProjection::default()) {
             warnings.push(format!("volume {:?} (Projected) has no sources provided", volume.name));
         }
@@ -97,7 +97,7 @@ fn fields<'a>(items: &'a [DownwardApiVolumeFile], source: &str) -> Vec<File<'a>>
     items.iter().map(|item| File { path: &item.path, source: source.to_owned() }).collect()
 }
 
-fn of_projection(source: &VolumeProjection) -> Vec<File<'_>> {
+fn projected_files(source: &VolumeProjection) -> Vec<File<'_>> {
     let one = |path, source: String| vec![File { path, source }];
     if let Some(map) = &source.config_map {
         return items(&map.items, &format!("ConfigMap {:?}", map.local_object_reference.name));

@@ -77,32 +77,33 @@ impl Kustomization {
     /// Reads the kustomization in a directory. Unreadable inputs are skipped, because kustomize reports them.
     pub fn read(directory: &Path) -> Option<Self> {
         let file = file_in(directory)?;
-        let mut this = Self { file: file.clone(), ..Self::default() };
-        let config = this.parse(&file).into_iter().next().unwrap_or_default();
-        this.is_template = !this.errors.is_empty() && files::text(&file).is_ok_and(|text| text.contains("{{"));
-        this.is_component = config.kind() == "Component";
-        config.text("/namePrefix").clone_into(&mut this.prefix);
-        config.text("/nameSuffix").clone_into(&mut this.suffix);
-        config.text("/namespace").clone_into(&mut this.namespace);
+        let mut kustomization = Self { file: file.clone(), ..Self::default() };
+        let config = kustomization.parse(&file).into_iter().next().unwrap_or_default();
+        kustomization.is_template =
+            !kustomization.errors.is_empty() && files::text(&file).is_ok_and(|text| text.contains("{{"));
+        kustomization.is_component = config.kind() == "Component";
+        config.text("/namePrefix").clone_into(&mut kustomization.prefix);
+        config.text("/nameSuffix").clone_into(&mut kustomization.suffix);
+        config.text("/namespace").clone_into(&mut kustomization.namespace);
         let list = |field: &str| items(&config.json, &format!("/{field}"));
         for entry in RESOURCE_FIELDS.into_iter().flat_map(list).filter_map(Value::as_str) {
-            if let Some(file) = this.add_input(directory, entry) {
-                let objects = this.parse(&file);
-                this.objects.extend(objects.into_iter().map(identity));
+            if let Some(file) = kustomization.add_input(directory, entry) {
+                let objects = kustomization.parse(&file);
+                kustomization.objects.extend(objects.into_iter().map(identity_only));
             }
         }
         for entry in INPUT_FIELDS.into_iter().flat_map(list) {
             if let Some(path) = entry.as_str().or(entry["path"].as_str()) {
-                this.add_input(directory, path);
+                kustomization.add_input(directory, path);
             }
         }
         for (field, kind) in [("configMapGenerator", "ConfigMap"), ("secretGenerator", "Secret")] {
             for (number, generator) in list(field).iter().enumerate() {
                 let entries = items(generator, "/files").iter().chain(items(generator, "/envs"));
                 for entry in entries.filter_map(Value::as_str) {
-                    this.add_input(directory, entry.split_once('=').map_or(entry, |(_key, path)| path));
+                    kustomization.add_input(directory, entry.split_once('=').map_or(entry, |(_key, path)| path));
                 }
-                this.objects.push(Document {
+                kustomization.objects.push(Document {
                     json: json!({"kind": kind, "metadata": {"name": generator["name"]}}),
                     symbolic: None,
                     file: config.file.clone(),
@@ -110,7 +111,7 @@ impl Kustomization {
                 });
             }
         }
-        Some(this)
+        Some(kustomization)
     }
 
     /// Records a file, directory or remote resource that the kustomization lists. Returns the path if the entry is a
@@ -143,7 +144,7 @@ impl Kustomization {
     }
 }
 
-fn identity(document: Document) -> Document {
+fn identity_only(document: Document) -> Document {
     let metadata = json!({"name": document.name(), "namespace": document.namespace_or("")});
     Document { json: json!({"kind": document.kind(), "metadata": metadata}), ..document }
 }

@@ -30,7 +30,7 @@ pub fn find(text: &str) -> Vec<Placeholder<'_>> {
     let mut found = Vec::new();
     let mut position = 0;
     while let Some(start) = text[position..].find('$').map(|offset| position + offset) {
-        let placeholder = at(text, start);
+        let placeholder = parse_at(text, start);
         let escaped_length = if text[start..].starts_with("$$") { 2 } else { 1 };
         position = placeholder.as_ref().map_or(start + escaped_length, |placeholder| placeholder.range.end);
         found.extend(placeholder);
@@ -38,7 +38,7 @@ pub fn find(text: &str) -> Vec<Placeholder<'_>> {
     found
 }
 
-fn at(text: &str, start: usize) -> Option<Placeholder<'_>> {
+fn parse_at(text: &str, start: usize) -> Option<Placeholder<'_>> {
     let has_braces = text[start + 1..].starts_with('{');
     let name_start = start + 1 + usize::from(has_braces);
     let name = text[name_start..].split(|c: char| !c.is_ascii_alphanumeric() && c != '_').next()?;

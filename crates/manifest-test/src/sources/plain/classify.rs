@@ -222,9 +222,9 @@ mod tests {
                 Class::Other,
             ),
         ] {
-            let (placed, errors) = manifest::located_documents_lenient(&text);
+            let (located, errors) = manifest::located_documents_lenient(&text);
             let documents: Vec<_> =
-                placed.into_iter().map(|(json, _)| Document { json, ..Document::default() }).collect();
+                located.into_iter().map(|(json, _)| Document { json, ..Document::default() }).collect();
             assert_eq!(classify(Path::new(name), &text, &documents, &errors), expected, "{name}");
         }
     }

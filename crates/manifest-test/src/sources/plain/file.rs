@@ -51,8 +51,8 @@ pub fn read(entry: &Entry, request: &Request) -> Content {
     if !entry.is_named && classify::is_obviously_other(&text) {
         return Content::Other;
     }
-    let (placed, errors) = placeholders::parse_with_placeholders(&text);
-    let mut documents: Vec<Document> = placed
+    let (located, errors) = placeholders::parse_with_placeholders(&text);
+    let mut documents: Vec<Document> = located
         .into_iter()
         .map(|(json, position)| Document { json, symbolic: None, file: file.clone(), position })
         .collect();

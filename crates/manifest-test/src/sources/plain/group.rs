@@ -38,8 +38,8 @@ pub fn group<'a>(units: &'a [Unit], named_directories: &[PathBuf], namespace: &'
     };
     let links = links::find(units);
     for link in links.iter().filter(|link| !link.is_shared) {
-        if !all.conflict(link.user, link.provider) {
-            all.merge(link.user, link.provider);
+        if !all.conflict(link.consumer, link.provider) {
+            all.merge(link.consumer, link.provider);
         }
     }
     if let Some(named) = units.iter().position(|unit| unit.is_named) {
@@ -51,7 +51,7 @@ pub fn group<'a>(units: &'a [Unit], named_directories: &[PathBuf], namespace: &'
     }
     let mut lent = HashSet::new();
     for link in links.iter().filter(|link| !units[link.provider].has_workloads) {
-        let group = &mut all.groups[all.group_of[link.user]];
+        let group = &mut all.groups[all.group_of[link.consumer]];
         let provided = || identities(&units[link.provider]);
         let is_new = !group.members.contains(&link.provider) && !group.borrowed.contains(&link.provider);
         if is_new && !provided().any(|identity| group.identities.contains(&identity)) {

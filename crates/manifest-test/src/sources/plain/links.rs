@@ -26,7 +26,7 @@ const NAMESPACE_WIDE_KINDS: [&str; 3] = ["Namespace", "ResourceQuota", "LimitRan
 pub struct Link {
     distance: Distance,
     /// The index of the unit that needs the provider.
-    pub user: usize,
+    pub consumer: usize,
     /// The index of the unit that provides the needed object.
     pub provider: usize,
     /// Whether the needed object is one that many apps share, such as a Namespace. Such a link does not merge the units
@@ -83,7 +83,7 @@ pub fn find(units: &[Unit]) -> BTreeSet<Link> {
         linker.link_selector(definition);
     }
     linker.link_parents();
-    linker.link_layouts_by_kind();
+    linker.link_kind_directories();
     linker.links
 }
 
@@ -178,7 +178,7 @@ impl<'a> Linker<'a> {
 
     /// Links sibling directories that are named after the kind of object that they contain, such as `deployments` and
     /// `services`.
-    fn link_layouts_by_kind(&mut self) {
+    fn link_kind_directories(&mut self) {
         let mut first_sibling: HashMap<Option<&Path>, usize> = HashMap::new();
         for (unit, content) in self.units.iter().enumerate() {
             let name = content.path.file_name().unwrap_or_default().to_string_lossy().to_lowercase();
@@ -219,9 +219,14 @@ impl<'a> Linker<'a> {
         }
     }
 
-    fn join(&mut self, user: usize, provider: Option<usize>) {
-        if let Some(provider) = provider.filter(|provider| *provider != user) {
-            self.links.insert(Link { distance: self.distance(user, provider), user, provider, is_shared: false });
+    fn join(&mut self, consumer: usize, provider: Option<usize>) {
+        if let Some(provider) = provider.filter(|provider| *provider != consumer) {
+            self.links.insert(Link {
+                distance: self.distance(consumer, provider),
+                consumer,
+                provider,
+                is_shared: false,
+            });
         }
     }
 
@@ -230,9 +235,14 @@ impl<'a> Linker<'a> {
         users.iter().take(count).for_each(|user| self.join(*user, Some(provider)));
     }
 
-    fn share(&mut self, user: usize, providers: &[usize]) {
+    fn share(&mut self, consumer: usize, providers: &[usize]) {
         if let Some(&provider) = providers.first() {
-            self.links.insert(Link { distance: self.distance(user, provider), user, provider, is_shared: true });
+            self.links.insert(Link {
+                distance: self.distance(consumer, provider),
+                consumer,
+                provider,
+                is_shared: true,
+            });
         }
     }
 }

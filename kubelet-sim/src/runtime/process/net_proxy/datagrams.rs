@@ -94,7 +94,7 @@ impl Datagrams {
             let socket = Arc::new(socket.set_nonblocking(true).and_then(|()| UdpSocket::from_std(socket)).ok()?);
             let routes = Routes::default();
             let mut reading = JoinSet::new();
-            reading.spawn(read(self.shared.clone(), socket.clone(), routes.clone(), number));
+            reading.spawn(inject_incoming(self.shared.clone(), socket.clone(), routes.clone(), number));
             ports.insert(number, Port { socket, routes, _reading: reading });
         }
         ports.get(&number).map(|port| (port.socket.clone(), port.routes.clone()))
@@ -103,7 +103,7 @@ impl Datagrams {
 
 /// Injects the datagrams that arrive at a port into the sandbox. A response appears to come from the address that the
 /// program sent to.
-async fn read(shared: Arc<Shared>, socket: Arc<UdpSocket>, routes: Routes, port: u16) {
+async fn inject_incoming(shared: Arc<Shared>, socket: Arc<UdpSocket>, routes: Routes, port: u16) {
     while socket.readable().await.is_ok() {
         let mut data = Vec::with_capacity(1 << 16);
         let Ok((_, SocketAddr::V4(from))) = socket.try_recv_buf_from(&mut data) else { continue };

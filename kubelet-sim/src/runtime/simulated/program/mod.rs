@@ -64,12 +64,12 @@ pub struct Selection {
 }
 
 /// Returns the content of a file, if it is known.
-pub type Read<'a> = &'a dyn Fn(&str) -> Option<String>;
+pub type ReadFile<'a> = &'a dyn Fn(&str) -> Option<String>;
 
 /// Chooses the program of a container. As in Kubernetes, `command` replaces the image's entry point and `args` replaces
 /// its arguments.
 #[must_use]
-pub fn choose(image: &Image, request: &cri::StartContainerRequest, read: Read<'_>) -> Selection {
+pub fn choose(image: &Image, request: &cri::StartContainerRequest, read: ReadFile<'_>) -> Selection {
     let chosen = |program| Selection { program, ignored: None };
     let line = command_line(image, request);
     // A shell image such as busybox runs a shell if no command is given.
@@ -108,7 +108,7 @@ fn command_line(image: &Image, request: &cri::StartContainerRequest) -> Vec<Stri
         return Vec::new();
     };
     // The entry point of most images runs its arguments as a command.
-    if names_shell(first) || tools::simulates(args) || waits::read(args).is_some() {
+    if names_shell(first) || tools::simulates(args) || waits::parse_wait(args).is_some() {
         return args.clone();
     }
     let repository = image.name.split([':', '@']).next().map_or("", base_name);
@@ -120,7 +120,7 @@ fn program_for_command(
     line: &[String],
     image: &Image,
     request: &cri::StartContainerRequest,
-    read: Read<'_>,
+    read: ReadFile<'_>,
 ) -> Selection {
     if let Some((name, args)) = line.split_first()
         && image.nature == ProgramKind::Agnhost
@@ -144,7 +144,7 @@ pub fn is_server(command: &str) -> bool {
 
 /// Returns the first part of a command that is neither simulated nor described by its image.
 #[must_use]
-pub fn unsimulated(line: &[String], image: &Image, read: Read<'_>) -> Option<String> {
+pub fn unsimulated(line: &[String], image: &Image, read: ReadFile<'_>) -> Option<String> {
     survey(line, &|command| image.describes(command), read).unsimulated
 }
 
@@ -165,10 +165,10 @@ mod tests {
     use crate::catalog::Catalog;
 
     fn chosen(image: &str, command: &[&str], args: &[&str], ports: &[u32]) -> Selection {
-        with(image, command, args, cri::StartContainerRequest { ports: ports.to_vec(), ..Default::default() })
+        choose_with(image, command, args, cri::StartContainerRequest { ports: ports.to_vec(), ..Default::default() })
     }
 
-    fn with(image: &str, command: &[&str], args: &[&str], request: cri::StartContainerRequest) -> Selection {
+    fn choose_with(image: &str, command: &[&str], args: &[&str], request: cri::StartContainerRequest) -> Selection {
         let image = Catalog::load(None).unwrap().find(image).unwrap();
         let strings = |strings: &[&str]| strings.iter().map(|word| (*word).to_owned()).collect();
         let request = cri::StartContainerRequest { command: strings(command), args: strings(args), ..request };
@@ -211,7 +211,8 @@ mod tests {
     #[test]
     fn unknown_image_exits_in_run_once_container() {
         let once = |image: &str, args: &[&str]| {
-            let chosen = with(image, &[], args, cri::StartContainerRequest { runs_once: true, ..Default::default() });
+            let chosen =
+                choose_with(image, &[], args, cri::StartContainerRequest { runs_once: true, ..Default::default() });
             let line = match chosen.program {
                 Program::Command(command, None) => command.args.join(" "),
                 other => format!("{other:?}"),
@@ -232,7 +233,7 @@ mod tests {
     #[test]
     fn shell_with_stdin_is_interactive() {
         let open = |args: &[&str], stdin| {
-            with("busybox:1.36", &[], args, cri::StartContainerRequest { stdin, ..Default::default() }).program
+            choose_with("busybox:1.36", &[], args, cri::StartContainerRequest { stdin, ..Default::default() }).program
         };
         assert_eq!((open(&[], true), open(&["sh"], true)), (Program::Terminal, Program::Terminal));
         assert!(matches!(open(&[], false), Program::Command(..)));

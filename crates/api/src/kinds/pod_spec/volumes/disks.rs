@@ -56,8 +56,8 @@ pub(super) fn iscsi_name(source: &IscsiVolumeSource, volume: &str, path: &Path, 
 fn initiator(name: &str, path: &Path, errors: &mut Errors) {
     let is_valid = match name.get(..3) {
         Some("iqn") => is_iqn(name),
-        Some("eui") => is_world_wide(name, 16),
-        Some("naa") => is_world_wide(name, 32),
+        Some("eui") => is_world_wide_name(name, 16),
+        Some("naa") => is_world_wide_name(name, 32),
         _ => {
             errors.invalid(path, &name, "must be valid format starting with iqn, eui, or naa");
             return;
@@ -81,7 +81,7 @@ fn is_iqn(name: &str) -> bool {
 }
 
 /// Returns whether the prefix `eui.` or `naa.` is followed by `length` alphanumeric characters.
-fn is_world_wide(name: &str, length: usize) -> bool {
+fn is_world_wide_name(name: &str, length: usize) -> bool {
     name.get(4..).is_some_and(|id| id.len() == length && id.chars().all(|c| c.is_ascii_alphanumeric()))
 }
 
