@@ -82,7 +82,7 @@ impl Executor {
                     }
                 },
                 Action::CreateWithGeneratedName { object, created } => {
-                    self.create_named(*object, created, written).await?
+                    self.create_named(*object, created, written).await?;
                 }
                 Action::Scale { object, replicas } => self.scale(&object, replicas, written).await?,
                 other => {

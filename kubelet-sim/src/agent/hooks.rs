@@ -70,7 +70,7 @@ impl Target {
         loop {
             match chunks.message().await.map_err(failed)?.and_then(|chunk| chunk.output) {
                 Some(Chunk::Stdout(bytes) | Chunk::Stderr(bytes)) if text.len() < MAX_OUTPUT_BYTES => {
-                    text.extend(bytes)
+                    text.extend(bytes);
                 }
                 Some(Chunk::Stdout(_) | Chunk::Stderr(_)) => {}
                 Some(Chunk::ExitCode(code)) => return Ok((code, String::from_utf8_lossy(&text).into_owned())),

@@ -7,10 +7,10 @@ use anyhow::anyhow;
 use squall_server::tls::ServerConfig;
 
 use super::bound_pods::{BoundPods, ChangeReceiver};
+use super::context::WorkerContext;
 use super::node::NodeAgent;
 use super::pods::PodWorkers;
 use super::service;
-use super::worker::WorkerContext;
 
 /// The kubelet of one node. Dropping the future returned by [`Kubelet::run`] stops all of its tasks.
 pub struct Kubelet {

@@ -5,11 +5,14 @@ pub(crate) mod addresses;
 mod admission;
 mod attached;
 pub(crate) mod bound_pods;
+mod capacity;
 mod commands;
 mod config;
+pub(crate) mod context;
 mod forward;
 mod hooks;
 mod images;
+mod inbox;
 pub(crate) mod kubelet;
 pub(crate) mod node;
 mod pods;
@@ -22,7 +25,7 @@ pub(crate) mod status_permits;
 mod tasks;
 mod tokens;
 pub(crate) mod volumes;
-pub(crate) mod worker;
+mod worker;
 
 use std::sync::Arc;
 use std::time::SystemTime;
@@ -42,12 +45,12 @@ use tokio_util::sync::CancellationToken;
 use crate::node_link::NodeLink;
 use addresses::{AddressPool, PodRange};
 use bound_pods::BoundPods;
+use context::WorkerContext;
 use kubelet::Kubelet;
 use node::NodeAgent;
 use routes::ServedNode;
 use status_permits::StatusPermits;
 use volumes::Volumes;
-use worker::WorkerContext;
 
 /// Runs the kubelet until `stopping` is cancelled. The pods keep running afterwards.
 pub fn run_agent(flags: KubeletFlags, stopping: CancellationToken) -> Work {

@@ -9,7 +9,6 @@ use squall_api::coordination::v1::Lease;
 use squall_api::core::v1::{Node, NodeAddress, NodeCondition, NodeSystemInfo};
 use squall_api::event_record::{EventRecord, EventType, ObjectId};
 use squall_api::metav1::v1::{MicroTime, Time};
-use squall_api::quantity::{self, Milli};
 use squall_api::resource::Quantity;
 use squall_api::timing;
 use squall_client::events::Recorder;
@@ -18,12 +17,10 @@ use squall_server::Timing;
 use tokio::time::{Instant, MissedTickBehavior};
 
 use super::addresses::PodRange;
+use super::capacity::CAPACITY;
 use super::service;
 use super::volumes::Volumes;
 
-/// The capacity of a simulated node.
-const CAPACITY: [(&str, &str); 4] =
-    [("cpu", "32"), ("memory", "128Gi"), ("ephemeral-storage", "200Gi"), ("pods", "110")];
 /// The conditions of a healthy node as (type, status, reason, message), with the texts that Kubernetes uses.
 const CONDITIONS: [(&str, &str, &str, &str); 4] = [
     ("MemoryPressure", "False", "KubeletHasSufficientMemory", "kubelet has sufficient memory available"),
@@ -32,15 +29,6 @@ const CONDITIONS: [(&str, &str, &str, &str); 4] = [
     ("Ready", "True", "KubeletReady", "kubelet is posting ready status"),
 ];
 const RETRY_DELAY: Duration = Duration::from_millis(50);
-
-/// Returns the CPU and memory capacity of a node.
-pub fn capacity() -> (Milli, Milli) {
-    let amount = |resource| {
-        let (_, amount) = CAPACITY.into_iter().find(|(name, _)| *name == resource)?;
-        quantity::parse(&Quantity { string: amount.to_owned() })
-    };
-    (amount("cpu").unwrap_or_default(), amount("memory").unwrap_or_default())
-}
 
 /// Keeps a Node and its Lease up to date.
 pub struct NodeAgent {

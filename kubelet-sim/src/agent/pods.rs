@@ -13,8 +13,10 @@ use tokio::task::JoinHandle;
 
 use super::admission::{Rejection, rejection};
 use super::bound_pods::{BoundPods, ChangeReceiver};
+use super::context::WorkerContext;
+use super::inbox::{Inbox, Message};
 use super::routes::has_host_ports;
-use super::worker::{self, Inbox, Message, WorkerContext};
+use super::worker;
 
 const RETRY_DELAY: Duration = Duration::from_millis(50);
 

@@ -22,8 +22,8 @@ use tonic::transport::Server;
 use tonic::{Request, Response, Status, Streaming};
 
 use super::bound_pods::BoundPods;
+use super::context::WorkerContext;
 use super::forward;
-use super::worker::WorkerContext;
 
 /// The standard kubelet port.
 pub const PORT: u16 = 10_250;

@@ -10,11 +10,12 @@ use squall_proto::squall::cri::v1 as cri;
 use squall_server::faults::mutants::Mutant;
 use tokio::time::timeout;
 
+use super::context::WorkerContext;
 use super::hooks::Target;
 use super::images::Puller;
+use super::inbox::{Inbox, Message};
 use super::volumes::PodAddresses;
-use super::worker::{Inbox, Message, WorkerContext};
-use super::{commands, config, node};
+use super::{capacity, commands, config};
 use crate::environment::{self, Downward};
 use crate::lifecycle::{HandlerError, StartError, Termination, TerminationStage};
 use crate::service_links;
@@ -111,7 +112,8 @@ impl ContainerTask {
         // As in Kubernetes, no container starts until the Service cache has synced.
         self.context.services.wait_for(1).await;
         contents.service_links = service_links::variables(&self.context.services.all(), pod);
-        let downward = Downward { pod_ip: &self.pod_ip, host_ip: &self.context.host_ip, node: node::capacity() };
+        let downward =
+            Downward { pod_ip: &self.pod_ip, host_ip: &self.context.host_ip, node: capacity::cpu_and_memory() };
         let variables = environment::variables(pod, container, &contents, downward);
         // A simulated container can read the service account token only from a command, so skip the token if there is
         // no command.

@@ -15,7 +15,7 @@ use squall_sim_shell::volumes::bundle::FilledBy;
 use squall_sim_shell::volumes::paths::{DataPaths, service_account_dir};
 
 use super::attached::AttachedVolumes;
-use super::node;
+use super::capacity;
 use super::tokens::Tokens;
 use crate::environment::Downward;
 use crate::lifecycle::StartError;
@@ -73,7 +73,8 @@ impl Volumes {
             return Ok(BTreeMap::new());
         }
         let objects = self.read(client, pod).await;
-        let downward = Downward { pod_ip: addresses.pod_ip, host_ip: addresses.host_ip, node: node::capacity() };
+        let downward =
+            Downward { pod_ip: addresses.pod_ip, host_ip: addresses.host_ip, node: capacity::cpu_and_memory() };
         let volumes = volumes(VolumeInputs { pod, objects: &objects, downward }, &self.node)?;
         self.attached.acquire(client, pod, &attached(pod, &objects)).await?;
         let filled = volumes.values().filter(|volume| volume.filled_by == FilledBy::Kubelet);

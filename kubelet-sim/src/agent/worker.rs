@@ -3,33 +3,29 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use parking_lot::Mutex;
-use squall_api::core::v1::{Container, Pod, Service};
+use squall_api::core::v1::{Container, Pod};
 use squall_api::event_record::{EventRecord, ObjectId};
 use squall_api::kinds::is_pod_terminal;
 use squall_api::meta::parse_resource_version;
 use squall_api::timing::later;
-use squall_client::events::Recorder;
-use squall_client::{Api, Cache, Client, DeleteParams, Reason};
+use squall_client::{Api, DeleteParams, Reason};
 use squall_proto::squall::cri::v1 as cri;
 use squall_server::Timing;
 use squall_server::faults::mutants::Mutant;
 use tokio::sync::mpsc;
 use tokio::task::{JoinHandle, JoinSet};
 
-use super::addresses::AddressPool;
 use super::admission::Rejection;
+use super::context::WorkerContext;
+use super::inbox::{Inbox, Message};
 use super::probes;
-use super::runtime_client::Runtime;
-use super::status_permits::{StatusPermit, StatusPermits, Ticket, with_permit};
+use super::status_permits::{StatusPermit, Ticket, with_permit};
 use super::tasks::{ContainerTask, refresh, timestamp_from_nanos};
-use super::volumes::Volumes;
 use crate::catalog::PROCESS_PREFIX;
 use crate::lifecycle::{
-    Action, Addresses, ContainerView, PodEvent, ProbeKind, ProbeReport, PullFailure, ReadinessRule, Role, StartError,
-    Views, all_containers, decide, with_ephemeral,
+    Action, Addresses, ContainerView, PodEvent, ProbeKind, ProbeReport, ReadinessRule, Role, Views, all_containers,
+    decide, with_ephemeral,
 };
-use crate::node_link::NodeLink;
 use crate::volumes::sources::needs_refresh;
 
 /// Maximum number of messages queued for a worker.
@@ -39,44 +35,6 @@ const RETRY_DELAY: Duration = Duration::from_millis(50);
 /// The minimum and maximum interval between volume refreshes, in seconds (Kubernetes: `syncFrequency` plus up to 50%
 /// jitter). A refresh rewrites the volume's files from the current config maps, secrets and other sources.
 const REFRESH_SECONDS: (i64, i64) = (60, 90);
-
-/// The clients and settings that all workers share.
-#[derive(Clone)]
-pub struct WorkerContext {
-    pub client: Client,
-    pub runtime: Runtime,
-    pub recorder: Recorder,
-    pub timing: Timing,
-    pub host_ip: String,
-    pub addresses: Arc<Mutex<AddressPool>>,
-    pub services: Cache<Service>,
-    pub link: NodeLink,
-    pub permits: StatusPermits,
-    pub volumes: Arc<Volumes>,
-}
-
-/// The sender of a worker's queue. Messages are boxed because a channel preallocates space for many of them.
-pub type Inbox = mpsc::Sender<Box<Message>>;
-
-/// A message to a worker. Containers are identified by their index among all containers of the pod.
-pub enum Message {
-    /// The pod has changed.
-    Pod(Arc<Pod>),
-    /// The complete list of the pod's containers in the runtime.
-    Containers(Vec<cri::Container>),
-    /// A container has started or exited.
-    Container(cri::Container),
-    /// An image pull has finished. On success, the result is the image ID.
-    Pulled(usize, Result<String, PullFailure>),
-    /// Starting a container has succeeded or failed.
-    Started(usize, Result<cri::Container, StartError>),
-    /// The postStart hook of the container with this ID has succeeded or failed.
-    PostStarted(usize, String, Result<(), String>),
-    /// The preStop hook of the container with this ID has finished.
-    PreStopped(usize, String),
-    /// A probe has a result.
-    Probed(ProbeReport),
-}
 
 /// Starts the worker of a pod. If `rejection` is set, the worker reports the rejection and the pod never runs.
 pub fn start(context: WorkerContext, pod: Arc<Pod>, rejection: Option<Rejection>) -> (Inbox, JoinHandle<()>) {

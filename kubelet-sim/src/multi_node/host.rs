@@ -19,13 +19,13 @@ use tokio::time::Instant;
 
 use crate::agent::addresses::{AddressPool, PodRange};
 use crate::agent::bound_pods::{BoundPods, ChangeSender, channel};
+use crate::agent::context::WorkerContext;
 use crate::agent::kubelet::Kubelet;
 use crate::agent::node::NodeAgent;
 use crate::agent::routes::ServedNode;
 use crate::agent::runtime_client::{Runtime, Transport};
 use crate::agent::status_permits::StatusPermits;
 use crate::agent::volumes::Volumes;
-use crate::agent::worker::WorkerContext;
 use crate::node_link::NodeLink;
 use crate::runtime::{InProcessRuntime, RuntimeConfig};
 

@@ -1,7 +1,7 @@
 //! The containers of a node, by ID. A container is either simulated or runs a real program, and each run of a container
 //! is called an attempt.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -20,18 +20,16 @@ use uuid::Uuid;
 
 use super::RuntimeConfig;
 use super::control::{Control, Exit, KILLED_EXIT_CODE};
+use super::images::{self, PulledImages};
 use super::log::Log;
 use super::network::Network;
 use super::process::{self, Process, ProcessSpec};
 use super::simulated::{Simulated, app, port_warnings};
 use super::termination_message::TerminationMessageSource;
 use super::usage::Meter;
-use crate::catalog::{Image, PROCESS_PREFIX, ResolvedProcess};
 
 /// The number of unread events that are buffered for a kubelet. A kubelet that falls further behind must resync.
 const EVENT_CAPACITY: usize = 256;
-/// The reported size of each image.
-const IMAGE_BYTES: i64 = 50_000_000;
 /// The maximum number of buffered output chunks of an `exec`.
 const MAX_BUFFERED_CHUNKS: usize = 16;
 /// The exit of a container whose program could not be started, as containerd reports it.
@@ -46,15 +44,13 @@ pub struct Containers {
 struct Inner {
     config: RuntimeConfig,
     state: Mutex<State>,
-    /// Held while an image is pulled.
-    pulling: tokio::sync::Mutex<()>,
+    images: PulledImages,
     events: broadcast::Sender<Arc<cri::Container>>,
 }
 
 #[derive(Default)]
 struct State {
     containers: BTreeMap<String, ContainerEntry>,
-    images: BTreeSet<String>,
 }
 
 struct ContainerEntry {
@@ -93,7 +89,7 @@ impl Containers {
         let inner = Inner {
             config: config.clone(),
             state: Mutex::default(),
-            pulling: tokio::sync::Mutex::default(),
+            images: PulledImages::default(),
             events: broadcast::Sender::new(EVENT_CAPACITY),
         };
         Self { inner: Arc::new(inner) }
@@ -108,7 +104,7 @@ impl Containers {
         let state = self.state();
         cri::StateReply {
             containers: state.containers.values().map(|running| running.info.clone()).collect(),
-            images: state.images.iter().cloned().collect(),
+            images: self.inner.images.names(),
         }
     }
 
@@ -125,49 +121,14 @@ impl Containers {
         self.inner.events.subscribe()
     }
 
-    /// Looks up an image. If the image runs a real program, also locates that program.
-    fn image(&self, name: &str) -> Result<(Image, Option<ResolvedProcess>), Status> {
-        let config = &self.inner.config;
-        let missing = |reason: &str| {
-            Status::not_found(format!(
-                "failed to pull and unpack image {name:?}: failed to resolve reference {name:?}: not found: {reason}"
-            ))
-        };
-        let image = config.catalog.find(name).ok_or_else(|| missing("the image catalog does not have it"))?;
-        let Some(process) = &image.process else { return Ok((image, None)) };
-        let supervisors = config.supervisors.as_ref().ok_or_else(|| missing("the cluster has --process-images off"))?;
-        let no_program = |reason: String| Status::not_found(format!("no program for image {name:?}: {reason}"));
-        let program = process.find(&config.project.directory).map_err(no_program)?;
-        if process.is_from_image_name && supervisors.confines_programs() {
-            program.files.iter().try_for_each(|file| config.project.check_program(file)).map_err(no_program)?;
-        }
-        Ok((image, Some(program)))
-    }
-
-    /// Returns the ID of an image and whether it is present. An image that runs a real program and has no pull time is
-    /// present as soon as the program's file exists.
+    /// Returns the ID of an image and whether it is present.
     pub fn image_status(&self, name: &str) -> cri::ImageStatusReply {
-        let is_pulled = self.state().images.contains(name);
-        match self.image(name) {
-            Ok((image, program)) => cri::ImageStatusReply {
-                present: is_pulled || program.is_some() && image.pull_time.is_zero(),
-                image_id: image_id(name, program.as_ref()),
-            },
-            Err(_) => cri::ImageStatusReply::default(),
-        }
+        self.inner.images.status(&self.inner.config, name)
     }
 
-    /// Pulls an image. As in Kubernetes, pulls run one at a time, and an image that is present is not fetched again.
+    /// Pulls an image, unless it is present.
     pub async fn pull(&self, name: &str) -> Result<cri::PullImageReply, Status> {
-        let (image, program) = self.image(name)?;
-        let _guard = self.inner.pulling.lock().await;
-        let start = Instant::now();
-        if !self.state().images.contains(name) {
-            tokio::time::sleep(image.pull_time).await;
-            self.state().images.insert(name.to_owned());
-        }
-        let pull_nanos = i64::try_from(start.elapsed().as_nanos()).unwrap_or(i64::MAX);
-        Ok(cri::PullImageReply { image_id: image_id(name, program.as_ref()), size_bytes: IMAGE_BYTES, pull_nanos })
+        self.inner.images.pull(&self.inner.config, name).await
     }
 
     /// Runs a command in a container, or attaches to its main process. Stops when the output receiver is dropped.
@@ -209,7 +170,7 @@ impl Containers {
     /// existing container.
     pub async fn start(&self, mut request: cri::StartContainerRequest) -> Result<cri::StartContainerReply, Status> {
         let config = &self.inner.config;
-        let (image, program) = self.image(&request.image)?;
+        let (image, program) = images::find(config, &request.image)?;
         let same = |info: &cri::Container| {
             info.pod_uid == request.pod_uid && info.name == request.name && info.attempt == request.attempt
         };
@@ -403,9 +364,11 @@ impl Containers {
         }
     }
 
-    /// Kills and removes all containers.
+    /// Kills and removes all containers, and removes all images.
     pub fn kill_all(&self) {
-        for running in std::mem::take(&mut *self.state()).containers.into_values() {
+        let mut state = self.state();
+        self.inner.images.clear();
+        for running in std::mem::take(&mut *state).containers.into_values() {
             running.task.inspect(tokio::task::AbortHandle::abort);
             running.log.end();
         }
@@ -453,19 +416,4 @@ impl Containers {
 
 fn nanos_now() -> i64 {
     i64::try_from(Timestamp::now().as_nanosecond()).unwrap_or(i64::MAX)
-}
-
-fn image_id(name: &str, program: Option<&ResolvedProcess>) -> String {
-    if let Some(path) = program.and_then(|program| program.command.first()) {
-        return format!("{PROCESS_PREFIX}{path}");
-    }
-    let repository = name.split(':').next().unwrap_or(name);
-    format!("docker.io/{repository}@sha256:{:064x}", fnv(name))
-}
-
-/// Hashes a name to a stable number (FNV-1a), which need not be unique.
-fn fnv(text: &str) -> u128 {
-    text.bytes().fold(0x6c62_272e_07bb_0142_62b8_2175_6295_c58d, |hash, byte| {
-        (hash ^ u128::from(byte)).wrapping_mul(0x0000_0000_0100_0000_0000_0000_0000_013b)
-    })
 }

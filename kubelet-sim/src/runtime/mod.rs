@@ -4,9 +4,11 @@
 //! There are two backends. `simulated` runs containers whose behavior is described by the image catalog, and `process`
 //! runs real programs. Both backends use `network`, and `containers` picks the backend for each container. `service`
 //! implements the API. `control`, `log`, `usage` and `termination_message` contain code that the backends share.
+//! `images` looks up and pulls images.
 
 mod containers;
 mod control;
+mod images;
 mod log;
 mod network;
 mod process;

@@ -8,11 +8,9 @@ use squall_api::core::v1::{
 };
 use squall_sim_shell::volumes::bundle::normalize_path;
 
-use super::sources::{Objects, Read, TokenSpec};
+use super::sources::{DEFAULT_TOKEN_SECONDS, Objects, Read, TokenSpec};
 use crate::environment::{Downward, field_value, resource_value};
 
-/// The default lifetime of a projected token, in seconds.
-pub const DEFAULT_TOKEN_SECONDS: i64 = 3_600;
 /// The default file mode.
 const DEFAULT_MODE: i32 = 0o644;
 

@@ -4,7 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use squall_api::core::v1::{ConfigMap, Pod, Secret, Volume};
 
-use super::payload::DEFAULT_TOKEN_SECONDS;
+/// The default lifetime of a projected token, in seconds.
+pub const DEFAULT_TOKEN_SECONDS: i64 = 3_600;
 
 /// The objects that a pod needs before its containers start, by name.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]

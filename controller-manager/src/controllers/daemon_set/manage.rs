@@ -17,7 +17,7 @@ pub fn manage(nodes: &[NodePods], allow_surge: bool) -> Changes {
             Fit::Ineligible => changes.delete.extend(node.active_pods().map(|pod| pod.index)),
             // Delete only the unbound pods. The pod garbage collector deletes pods that are bound to a deleted node.
             Fit::NodeDeleted => {
-                changes.delete.extend(node.active_pods().filter(|pod| !pod.is_bound).map(|pod| pod.index))
+                changes.delete.extend(node.active_pods().filter(|pod| !pod.is_bound).map(|pod| pod.index));
             }
         }
     }

@@ -86,7 +86,7 @@ impl Controller for DaemonSetController {
                 CachedKind::Node if Mutant::ForgetNodes.is_on() => {}
                 CachedKind::Node => return self.all_keys(caches),
                 CachedKind::Untyped(_) if is_kind(DaemonSet::kind()) => {
-                    keys.push(Key::new(&meta.namespace, &meta.name))
+                    keys.push(Key::new(&meta.namespace, &meta.name));
                 }
                 CachedKind::Untyped(_) if !is_kind(ControllerRevision::kind()) => {}
                 CachedKind::Pod | CachedKind::Untyped(_) => match meta::controller_of(meta) {

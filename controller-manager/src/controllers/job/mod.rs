@@ -104,7 +104,7 @@ impl Controller for JobController {
         match (change.kind, change.latest()) {
             (CachedKind::Pod, Some(pod)) if orphans::is_abandoned(caches, pod) => keys.push(orphans::key(pod)),
             (CachedKind::Untyped(kind), Some(job)) if kind == Job::kind() => {
-                keys.extend(orphans::abandoned_by(caches, job))
+                keys.extend(orphans::abandoned_by(caches, job));
             }
             _ => {}
         }

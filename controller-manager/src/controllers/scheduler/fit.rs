@@ -1,14 +1,14 @@
 //! Filters the nodes that can run a pod, and scores them to choose the best node.
 
-use squall_api::core::v1::{Node, Pod, PodAffinityTerm, Taint, Toleration};
+use squall_api::core::v1::PodAffinityTerm;
 use squall_api::counts::tally;
-use squall_api::kinds::covers;
 use squall_api::node_affinity;
 
 use super::node_info::{NodeInfo, Utilization};
 use super::pod_info::PodInfo;
 use super::rejection::Rejection;
 use super::storage::Storage;
+use super::taints::{has_untolerated_taint, tolerates, unschedulable_taint};
 use super::{affinity, spread};
 
 /// Returns how many feasible nodes to find before scoring. As in Kubernetes, this is a percentage of all nodes that
@@ -146,21 +146,6 @@ impl<'r, 'a> Filter<'r, 'a> {
         spread::violation(pod, node_info, self.node_infos)
             .or_else(|| affinity::pod_affinity_violation(pod, node_info, self.node_infos, &self.existing_anti_affinity))
     }
-}
-
-/// Returns whether the node has a `NoSchedule` or `NoExecute` taint that the pod does not tolerate.
-pub fn has_untolerated_taint(node: &Node, pod: &Pod) -> bool {
-    let mut hard = node.spec.taints.iter().filter(|taint| matches!(taint.effect.as_str(), "NoSchedule" | "NoExecute"));
-    hard.any(|taint| !tolerates(&pod.spec.tolerations, taint))
-}
-
-fn unschedulable_taint() -> Taint {
-    Taint { key: "node.kubernetes.io/unschedulable".to_owned(), effect: "NoSchedule".to_owned(), ..Taint::default() }
-}
-
-/// Returns whether one of the tolerations matches the taint.
-fn tolerates(tolerations: &[Toleration], taint: &Taint) -> bool {
-    tolerations.iter().any(|toleration| covers(toleration, taint))
 }
 
 /// Returns the node with the highest weighted sum of scores. Each score ranges from 0 to 100.

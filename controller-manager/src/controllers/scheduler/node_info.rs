@@ -3,9 +3,9 @@
 use std::collections::{HashMap, HashSet};
 
 use squall_api::core::v1::{Node, Pod};
-use squall_api::{meta, quantity};
+use squall_api::quantity;
 
-use super::pod_info::{HostPort, PodInfo};
+use super::pod_info::{HostPort, PodInfo, owner};
 
 /// A node and the pods on it. Amounts are in milli-units.
 pub struct NodeInfo<'a> {
@@ -134,9 +134,4 @@ impl<'a> NodeInfo<'a> {
 pub struct Utilization {
     pub cpu: i128,
     pub memory: i128,
-}
-
-/// Returns the UID of the pod's controller, or an empty string.
-pub fn owner(pod: &Pod) -> &str {
-    meta::controller_of(&pod.metadata).map_or("", |owner| owner.uid.as_str())
 }

@@ -3,9 +3,9 @@
 
 use squall_api::core::v1::Pod;
 use squall_api::kinds::pod_spec::{Totals, is_sidecar, pod_requests};
+use squall_api::meta;
 use squall_api::quantity::Milli;
 
-use super::node_info::owner;
 use super::storage::Claims;
 
 /// The requests assumed for a container without requests when scoring nodes (Kubernetes: 100m, 200Mi).
@@ -56,4 +56,9 @@ fn host_ports(pod: &Pod) -> impl Iterator<Item = HostPort> {
         let protocol = if port.protocol.is_empty() { "TCP" } else { &port.protocol };
         (address.to_owned(), protocol.to_owned(), port.host_port)
     })
+}
+
+/// Returns the UID of the pod's controller, or an empty string.
+pub fn owner(pod: &Pod) -> &str {
+    meta::controller_of(&pod.metadata).map_or("", |owner| owner.uid.as_str())
 }

@@ -6,9 +6,9 @@ use squall_api::core::v1::{Pod, TopologySpreadConstraint};
 use squall_api::labels::Selector;
 
 use super::affinity::matches_required_node_affinity;
-use super::fit::has_untolerated_taint;
 use super::node_info::NodeInfo;
 use super::rejection::Rejection;
+use super::taints::has_untolerated_taint;
 
 /// Returns why a `DoNotSchedule` constraint excludes the node, in Kubernetes' wording, or `None` if none does.
 pub fn violation(pod: &Pod, node_info: &NodeInfo<'_>, node_infos: &[NodeInfo<'_>]) -> Option<Rejection> {

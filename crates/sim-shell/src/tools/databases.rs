@@ -123,7 +123,7 @@ impl Client {
             Kind::PgIsready if options.has(&["q", "quiet"]) => {}
             Kind::PgIsready => call.print(&format!("{target} - accepting connections\n")),
             Kind::Redis if options.operands.iter().any(|word| word.eq_ignore_ascii_case("ping")) => {
-                call.print("PONG\n")
+                call.print("PONG\n");
             }
             Kind::MysqlAdmin if options.operands.contains(&"ping") => call.print("mysqld is alive\n"),
             // The database is reachable, but its data is not simulated, so the output of the query is unknown.

@@ -11,9 +11,8 @@ use squall_server::privileged_ports::fallback;
 use tokio::net::UdpSocket;
 use tokio::task::JoinSet;
 
-use super::inbound::MAX_PORTS;
 use super::packet::Datagram;
-use super::{Shared, bound_address, name_server};
+use super::{MAX_PORTS, Shared, bound_address, name_server};
 use crate::environment::NAME_SERVER;
 
 /// The maximum number of destinations remembered per port.

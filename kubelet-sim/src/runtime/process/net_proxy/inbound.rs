@@ -19,14 +19,12 @@ use tokio::task::{AbortHandle, JoinSet};
 use tokio::time::{Instant, timeout};
 
 use super::datagrams::Datagrams;
-use super::{Shared, copy_both_ways};
+use super::{MAX_PORTS, Shared, copy_both_ways};
 use crate::runtime::network::bind_socket;
 
 /// The poll interval is the time since the last change divided by this number, clamped to the bounds below.
 const POLL_DIVISOR: u32 = 5;
 const POLL_INTERVAL_BOUNDS: (Duration, Duration) = (Duration::from_millis(5), Duration::from_secs(1));
-/// The maximum number of ports per pod and protocol.
-pub const MAX_PORTS: usize = 256;
 const BACKLOG: u32 = 1_024;
 
 /// Keeps the ports at the pod's address in sync with the ports in the sandbox.

@@ -37,6 +37,8 @@ use packet::Packet;
 /// The first alias address. An alias is the address under which a peer outside the sandbox appears inside the sandbox.
 /// RFC 2544 reserves this range, so no real host uses it.
 const ALIAS_BASE: Ipv4Addr = Ipv4Addr::new(198, 18, 0, 0);
+/// The maximum number of ports per pod and protocol.
+const MAX_PORTS: usize = 256;
 
 /// Opens a batch of TCP sockets in a sandbox. The call blocks.
 pub type Opener = Arc<dyn Fn() -> io::Result<Vec<OwnedFd>> + Send + Sync>;
