@@ -10,8 +10,8 @@ use squall_proto::squall::api::v1::watch_reply::Type;
 use tonic::{Request, Response, Status};
 use uuid::Uuid;
 
+use super::fields::{read_request_id, resource_of, write_options};
 use super::status::{status, stream_response, unary_response};
-use super::writes::{read_request_id, write_options};
 use super::{handlers_of, writes};
 use crate::admission::DeleteOptions;
 use crate::handlers::{DeleteRequest, ListQuery, LogQuery, WatchQuery, metrics_kind};
@@ -230,13 +230,6 @@ impl Objects for ObjectsService {
         })
         .await
     }
-}
-
-/// Resolves the resource of a request.
-pub(super) async fn resource_of(registry: &Registry, resource: Option<proto::Resource>) -> Result<ResourceRef, Error> {
-    let resource = resource.ok_or_else(|| Error::bad_request("the request does not specify a resource"))?;
-    let served = registry.find_kind(&resource.group, &resource.version, &resource.plural).await?;
-    ResourceRef::parse(resource, served)
 }
 
 fn watch_reply(served: &ServedKind, event: Event) -> proto::WatchReply {

@@ -5,8 +5,6 @@ use futures_util::{FutureExt, StreamExt};
 use prost::Message;
 use squall_api::Error;
 use squall_api::apply::OnConflict;
-use squall_api::author::Election;
-use squall_api::decode::FieldValidation;
 use squall_proto::squall::api::v1 as proto;
 use squall_proto::squall::api::v1::manifest::Encoding;
 use squall_proto::squall::api::v1::operation::Write;
@@ -14,13 +12,11 @@ use squall_proto::squall::api::v1::write_reply::Outcome;
 use squall_server::Guarded;
 use tonic::Status;
 
-use super::objects::resource_of;
+use super::fields::{resource_of, write_options};
 use super::status::status;
 use crate::admission::DeleteOptions;
 use crate::handlers::{Body, DeleteRequest, Handlers, PatchBody};
 use crate::registry::Reply;
-use crate::request::WriteOptions;
-use crate::store::RequestId;
 
 /// Maximum number of writes in one call.
 const MAX_BATCH_SIZE: usize = 256;
@@ -112,31 +108,6 @@ fn failure(status: &Status) -> proto::Failure {
 
 fn reply_of(reply: Reply) -> proto::ObjectReply {
     proto::ObjectReply { object: Some(reply.object), warnings: reply.warnings, deleted: reply.deleted }
-}
-
-pub(super) fn read_request_id(bytes: &[u8]) -> Result<Option<RequestId>, Error> {
-    match bytes {
-        [] => Ok(None),
-        bytes => bytes.try_into().map(Some).map_err(|_| Error::bad_request("a request ID must be 16 bytes long")),
-    }
-}
-
-pub(super) fn write_options(options: Option<proto::WriteOptions>) -> Result<WriteOptions, Error> {
-    let options = options.unwrap_or_default();
-    Ok(WriteOptions {
-        request_id: read_request_id(&options.request_id)?,
-        fence: options.fence.map(|fence| Election {
-            namespace: fence.lease_namespace,
-            lease: fence.lease_name,
-            holder: fence.holder,
-            transitions: fence.transitions,
-        }),
-        shown: options.shown,
-        validation: FieldValidation::parse(&options.field_validation)?,
-        dry_run: options.dry_run,
-        field_manager: options.field_manager,
-        ..WriteOptions::default()
-    })
 }
 
 fn body(manifest: Option<proto::Manifest>) -> Result<Body, Error> {

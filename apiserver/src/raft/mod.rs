@@ -33,6 +33,7 @@ mod pipe;
 mod propose;
 mod reads;
 mod rounds;
+mod rpc_error;
 mod service;
 mod snapshot;
 mod takeover;

@@ -9,7 +9,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use futures_util::stream::{self, BoxStream};
 use futures_util::{FutureExt, Stream, StreamExt, future::BoxFuture};
-use openraft::error::{NetworkError, RPCError, ReplicationClosed, StreamingError, Unreachable};
+use openraft::error::{ReplicationClosed, StreamingError, Unreachable};
 use openraft::impls::BasicNode;
 use openraft::network::{Backoff, RPCOption, RaftNetworkFactory, v2::RaftNetworkV2};
 use openraft::raft::{
@@ -24,6 +24,7 @@ use tonic::transport::Channel;
 use super::commit_notices::{self, LastForward};
 use super::peers::Peers;
 use super::pipe::{Exchange, Pipe};
+use super::rpc_error::{RpcError, from_status, network, unreachable};
 use super::snapshot;
 use super::types::{TypeConfig, Vote};
 use super::wire;
@@ -66,28 +67,9 @@ pub struct Link {
     disk: Arc<dyn Disk>,
 }
 
-pub(super) type RpcError = RPCError<TypeConfig>;
-
-pub(super) fn unreachable(error: impl ToString) -> RpcError {
-    Unreachable::from_string(error).into()
-}
-
-pub(super) fn network(error: impl ToString) -> RpcError {
-    NetworkError::from_string(error).into()
-}
-
 impl Link {
     fn client(&self) -> Result<RaftClient<Channel>, RpcError> {
         self.client.clone().map_err(unreachable)
-    }
-}
-
-/// Converts a gRPC status to openraft's error. A transport failure means that the member is unreachable. Any other
-/// status means that the member rejected the request.
-pub(super) fn from_status(status: tonic::Status) -> RpcError {
-    match status.code() {
-        tonic::Code::Unavailable | tonic::Code::Unknown | tonic::Code::Cancelled => unreachable(status),
-        _ => network(status),
     }
 }
 

@@ -16,7 +16,7 @@ use tokio_stream::wrappers::ReceiverStream;
 use tonic::transport::Channel;
 use tonic::{Status, Streaming};
 
-use super::network::{RpcError, from_status, network, unreachable};
+use super::rpc_error::{RpcError, from_status, network, unreachable};
 use super::types::TypeConfig;
 use super::wire;
 

@@ -10,7 +10,8 @@ use squall_api::{Error, Object};
 use squall_server::faults::mutants::Mutant;
 use uuid::Uuid;
 
-use super::dedup::{Attempt, MAX_ATTEMPTS, PreviousResult};
+use super::attempt::{Attempt, MAX_ATTEMPTS};
+use super::dedup::PreviousResult;
 use super::definitions::{definition_changed_error, definition_key};
 use super::freshness::Freshness;
 use super::ownership::record_owner;

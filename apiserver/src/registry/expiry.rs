@@ -8,7 +8,7 @@ use squall_api::kinds::last_seen;
 use squall_api::{Error, Kind, Object};
 use uuid::Uuid;
 
-use super::dedup::Attempt;
+use super::attempt::Attempt;
 use super::transaction::{TransactionDraft, WriteOutcome, compare_revision, removal};
 use super::{Registry, decode_stored};
 use crate::front::fairness::acquire_turn;

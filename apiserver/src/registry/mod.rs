@@ -12,6 +12,7 @@
 //!   detects a lost quorum.
 
 mod accounts;
+mod attempt;
 mod background;
 mod bootstrap;
 mod change;

@@ -7,7 +7,7 @@ use squall_api::decode::ExpectedKind;
 use squall_api::{Error, Kind, Object};
 use squall_server::faults::mutants::Mutant;
 
-use super::dedup::Attempt;
+use super::attempt::Attempt;
 use super::{Registry, decode_stored, fence};
 use crate::admission;
 use crate::request::WriteOptions;

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 
-use super::state::Entry;
+use super::entry::Entry;
 use super::transaction::Revision;
 
 /// One change of one key.

@@ -3,6 +3,7 @@
 //! Everything here is a pure function of the applied commands: no clock, no randomness, no IO. `raft` replicates the
 //! commands; `admission` and `registry` know what the bytes mean.
 
+mod entry;
 mod history;
 mod index;
 mod notifier;
@@ -13,11 +14,12 @@ mod state;
 mod transaction;
 mod view;
 
+pub use entry::Entry;
 pub use history::{Change, History, Limit};
 pub use index::Term;
 pub use requests::RecentRequests;
 #[cfg(test)]
 pub(crate) use scratch::Store;
-pub use state::{Entry, State};
+pub use state::State;
 pub use transaction::{Compare, Outcome, RequestId, Revision, Target, Transaction, Write};
 pub use view::View;

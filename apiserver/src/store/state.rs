@@ -6,21 +6,11 @@ use std::sync::Arc;
 use bytes::Bytes;
 use imbl::OrdMap;
 
+use super::entry::Entry;
 use super::history::Change;
 use super::index::{Index, Term};
 use super::requests::RecentRequests;
 use super::transaction::{Compare, Outcome, Revision, Target, Transaction, Write};
-
-/// A value and the revisions at which it was written.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Entry {
-    /// The value. It has its own buffer, so that it does not keep a larger buffer in memory.
-    pub value: Bytes,
-    /// Revision at which the key was created.
-    pub create_revision: Revision,
-    /// Revision of its last change.
-    pub mod_revision: Revision,
-}
 
 /// The whole state of the store. A clone is cheap, and later changes to the original do not affect it.
 #[derive(Debug, Clone, Default)]

@@ -3,7 +3,7 @@
 use bytes::Bytes;
 
 use super::StreamId;
-use super::spdy::Malformed;
+use super::malformed::Malformed;
 
 /// The length of a frame header.
 pub const HEADER_LEN: usize = 8;

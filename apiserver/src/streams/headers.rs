@@ -5,7 +5,7 @@ use std::sync::LazyLock;
 use flate2::{Decompress, FlushDecompress};
 
 use super::Headers;
-use super::spdy::Malformed;
+use super::malformed::Malformed;
 
 /// Maximum length of the headers of a stream.
 const MAX_HEADER_BYTES: usize = 16 << 10;

@@ -8,6 +8,7 @@
 mod channels;
 mod frame;
 mod headers;
+mod malformed;
 mod spdy;
 mod upgrade;
 

@@ -10,23 +10,13 @@ use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 use tokio::sync::mpsc;
 
 use super::frame::{self, FrameHeader};
+use super::malformed::Malformed;
 use super::{CLOSE_TIMEOUT, InboundEvent, MAX_CHUNK_BYTES, OutboundEvent, PING_INTERVAL, QUEUE_CAPACITY, headers};
 
 /// Maximum length of a control frame.
 const MAX_CONTROL_FRAME_BYTES: usize = 32 << 10;
 /// The ID of this server's pings. Client pings have odd IDs.
 const SERVER_PING_ID: u32 = 2;
-
-/// A protocol violation. The string names the malformed part.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-#[error("malformed {0}")]
-pub struct Malformed(pub &'static str);
-
-impl From<Malformed> for io::Error {
-    fn from(malformed: Malformed) -> Self {
-        Self::new(io::ErrorKind::InvalidData, malformed)
-    }
-}
 
 /// Relays streams until either side closes the connection.
 pub async fn relay<C>(

@@ -58,7 +58,7 @@ fn has_type(value: &Value, kind: &Type) -> bool {
                 | (Type::Bytes, Value::Bytes(_))
                 | (Type::Duration, Value::Duration(_))
                 | (Type::Timestamp, Value::Timestamp(_))
-                | (Type::TypeOfType, Value::Type(_))
+                | (Type::Metatype, Value::Type(_))
                 | (Type::Optional(_), Value::Optional(_))
         ),
     }

@@ -70,7 +70,7 @@ impl Checker {
             return Checked { at, kind, declaration, node: Typed::Ident(name) };
         }
         if let Some(kind) = type_named(&name) {
-            return Checked { at, kind: Type::TypeOfType, declaration: None, node: Typed::TypeName(kind) };
+            return Checked { at, kind: Type::Metatype, declaration: None, node: Typed::TypeName(kind) };
         }
         self.report(at, format!("undeclared reference to '{name}' (in container '')"));
         Checked::error(at)
@@ -84,7 +84,7 @@ impl Checker {
             if !self.is_variable(&name)
                 && let Some(kind) = type_named(&name)
             {
-                return Checked { at, kind: Type::TypeOfType, declaration: None, node: Typed::TypeName(kind) };
+                return Checked { at, kind: Type::Metatype, declaration: None, node: Typed::TypeName(kind) };
             }
         }
         let Select { operand, field, is_test, is_optional } = select;

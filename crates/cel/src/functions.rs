@@ -169,7 +169,7 @@ fn parse_type(text: &'static str) -> Type {
         "bytes" => Type::Bytes,
         "duration" => Type::Duration,
         "timestamp" => Type::Timestamp,
-        "type" => Type::TypeOfType,
+        "type" => Type::Metatype,
         name => {
             LIBRARY_TYPES.iter().find(|(known, _)| *known == name).map_or(Type::Error, |(_, name)| Type::Library(name))
         }

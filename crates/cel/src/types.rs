@@ -23,7 +23,7 @@ pub enum Type {
     Duration,
     Timestamp,
     /// The type of types.
-    TypeOfType,
+    Metatype,
     /// A Kubernetes library type, by name.
     Library(&'static str),
     List(Arc<Self>),
@@ -112,7 +112,7 @@ impl fmt::Display for Type {
             Self::Bytes => f.write_str("bytes"),
             Self::Duration => f.write_str("duration"),
             Self::Timestamp => f.write_str("timestamp"),
-            Self::TypeOfType => f.write_str("type"),
+            Self::Metatype => f.write_str("type"),
             Self::Library(name) => f.write_str(name),
             Self::List(element) => write!(f, "list({element})"),
             Self::Map(key, value) => write!(f, "map({key}, {value})"),

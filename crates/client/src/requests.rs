@@ -19,7 +19,7 @@ use crate::bearer::AuthChannel;
 use crate::client::Client;
 use crate::error::Error;
 use crate::resource::ResourceRef;
-use crate::trace::{RequestBody, RequestInfo};
+use crate::trace::{RequestBody, RequestInfo, ResponseObjects};
 use crate::write_batch::send_unbatched;
 
 /// The result of a write.
@@ -43,6 +43,12 @@ impl Reply {
     pub fn revision(&self) -> Result<u64, Error> {
         let object: Versioned = Message::decode(self.object.value.as_slice()).map_err(squall_api::Error::internal)?;
         Ok(squall_api::meta::parse_resource_version(&object.metadata.resource_version)?)
+    }
+}
+
+impl ResponseObjects for Reply {
+    fn objects(&self) -> &[Any] {
+        std::slice::from_ref(&self.object)
     }
 }
 

@@ -11,7 +11,6 @@ use tokio::time::Instant;
 
 use crate::client::Client;
 use crate::error::Error;
-use crate::requests::Reply;
 use crate::resource::ResourceRef;
 
 /// Called when a request has completed or failed.
@@ -69,12 +68,6 @@ pub trait ResponseObjects {
 impl ResponseObjects for Any {
     fn objects(&self) -> &[Any] {
         std::slice::from_ref(self)
-    }
-}
-
-impl ResponseObjects for Reply {
-    fn objects(&self) -> &[Any] {
-        std::slice::from_ref(&self.object)
     }
 }
 

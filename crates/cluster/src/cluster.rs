@@ -19,10 +19,18 @@ use crate::multi_node;
 use crate::options::Options;
 use crate::process::Lifetime;
 use crate::process::ProcessState;
-use crate::ready::Failed;
 use crate::reservation::{Registry, Reservation};
 use crate::signals::Signals;
 use crate::usage::Usage;
+
+/// A member that has exited unexpectedly.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Failed {
+    /// Name of the member.
+    pub member: MemberName,
+    /// A description of the exit, with the last line of the member's log.
+    pub reason: String,
+}
 
 /// A cluster in a directory, and the member processes that were started through this value.
 #[derive(Debug)]

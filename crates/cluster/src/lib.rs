@@ -65,7 +65,7 @@ mod snapshots;
 mod usage;
 
 pub use clients::{Account, ClientCommand, ClientProcess, Guest};
-pub use cluster::Cluster;
+pub use cluster::{Cluster, Failed};
 pub use command::LOSSES;
 pub use creation::check_images;
 pub use discovery::{stop_all_in, stop_orphans_of};
@@ -79,7 +79,7 @@ pub use pki::{Authority, Subject};
 pub use process::Lifetime;
 pub use process::{ProcessState, ended};
 pub use programs::{Programs, own_name};
-pub use ready::{Failed, wait_until_ready, wait_until_usable};
+pub use ready::{wait_until_ready, wait_until_usable};
 pub use snapshots::snapshot_summary;
 pub use squall_server::flags::{Part, ProcessImages, SnapshotSummary, TimingProfile};
 pub use usage::{ThreadTime, Usage};

@@ -15,7 +15,7 @@ use squall_api::timing::later;
 use squall_client::{Api, Client};
 use tokio::time::Instant;
 
-use crate::cluster::Cluster;
+use crate::cluster::{Cluster, Failed};
 use crate::cluster_dir::runtime_socket;
 use crate::member::{MULTI_NODE, MemberName, Role};
 use crate::process::ProcessState;
@@ -29,15 +29,6 @@ const POLL_INTERVAL_PER_NODE: Duration = Duration::from_micros(100);
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(2);
 /// The namespace of the nodes' Leases.
 const NODE_LEASES: &str = "kube-node-lease";
-
-/// A member that has exited unexpectedly.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Failed {
-    /// Name of the member.
-    pub member: MemberName,
-    /// A description of the exit, with the last line of the member's log.
-    pub reason: String,
-}
 
 /// Whether members may be missing.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -97,7 +88,7 @@ async fn wait(
             Ok(()) => {}
             Err(readiness) if Instant::now() >= deadline => bail!("not ready after {timeout:?}: {readiness}"),
             Err(_) => {
-                tokio::time::sleep(POLL_INTERVAL.saturating_add(POLL_INTERVAL_PER_NODE.saturating_mul(nodes))).await
+                tokio::time::sleep(POLL_INTERVAL.saturating_add(POLL_INTERVAL_PER_NODE.saturating_mul(nodes))).await;
             }
         }
     }

@@ -283,7 +283,7 @@ impl Scan {
                 Some(RecordKind::State(state_len)) => (self.remaining, self.state_len) = (Some(state_len.entries), len),
                 Some(RecordKind::Entry(_)) => {
                     (self.remaining, self.state_len) =
-                        (self.remaining.map(|remaining| remaining.saturating_sub(1)), len)
+                        (self.remaining.map(|remaining| remaining.saturating_sub(1)), len);
                 }
                 None => return Err(Damage("unknown record type".to_owned())),
             }

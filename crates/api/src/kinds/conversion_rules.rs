@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use squall_proto::apiextensions::v1::{CustomResourceConversion, WebhookClientConfig};
 
-use super::definition_rules::validate_label;
+use super::definition_label::validate_label;
 use crate::field::{Errors, Path};
 
 /// Validates `spec.conversion`.

@@ -9,6 +9,7 @@ use squall_proto::apiextensions::v1::{
 
 use super::Kind;
 use super::conversion_rules::validate_conversion;
+use super::definition_label::validate_label;
 use crate::field::{Errors, Path};
 use crate::structural::Accepted;
 use crate::{jsonpath, names, structural};
@@ -94,13 +95,6 @@ fn validate_group(group: &str, path: &Path, errors: &mut Errors) {
         // Kubernetes accepts a definition in a built-in group. In Squall, its objects would be stored among the
         // built-in objects, and the built-in controllers would delete them.
         errors.forbidden(path, "must not be a group of this cluster's own kinds");
-    }
-}
-
-pub(super) fn validate_label(text: &str, path: &Path, errors: &mut Errors) {
-    let problems = names::dns1035_label(text);
-    if !problems.is_empty() {
-        errors.invalid(path, &text, &problems.join(","));
     }
 }
 

@@ -15,6 +15,7 @@ mod custom_object;
 mod custom_resource_definition;
 mod data;
 mod definition;
+mod definition_label;
 mod definition_rules;
 mod deployment;
 mod disruption_budget;

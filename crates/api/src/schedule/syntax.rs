@@ -2,7 +2,7 @@
 
 use jiff::tz::{TimeZone, TimeZoneDatabase};
 
-use super::times::{Fields, Schedule, Starts};
+use super::times::{Fields, Schedule, Starts, bit};
 
 /// The names and the bounds of a field.
 #[derive(Clone, Copy)]
@@ -132,11 +132,6 @@ impl Field {
             }
         }
     }
-}
-
-/// Returns the bit that stands for a number.
-pub(super) fn bit(number: i64) -> u64 {
-    u32::try_from(number).ok().and_then(|number| 1_u64.checked_shl(number)).unwrap_or(0)
 }
 
 /// Parses a number, or a name such as `jan`. The first entry of `names` has the value `first`.

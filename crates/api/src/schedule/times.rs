@@ -7,8 +7,6 @@ use jiff::civil::{Date, DateTime};
 use jiff::tz::TimeZone;
 use jiff::{SignedDuration, Timestamp};
 
-use super::syntax::bit;
-
 const MINUTE: i64 = 60;
 /// How many years ahead to search for the next start.
 const MAX_SEARCH_YEARS: i16 = 5;
@@ -144,6 +142,11 @@ impl Fields {
 
 fn minutes_later(time: Timestamp, minutes: i64) -> Option<Timestamp> {
     time.checked_add(SignedDuration::from_secs(minutes.checked_mul(MINUTE)?)).ok()
+}
+
+/// Returns the bit that stands for a number.
+pub(super) fn bit(number: i64) -> u64 {
+    u32::try_from(number).ok().and_then(|number| 1_u64.checked_shl(number)).unwrap_or(0)
 }
 
 #[cfg(test)]

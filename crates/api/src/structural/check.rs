@@ -172,7 +172,7 @@ impl Validator {
                     self.add(found, Problem::Value { value: factor.into(), message });
                 }
                 MultipleOfError::NotMultiple(factor) => {
-                    self.invalid(found, value, &format!("should be a multiple of {factor}"))
+                    self.invalid(found, value, &format!("should be a multiple of {factor}"));
                 }
             }
         }
@@ -207,7 +207,7 @@ impl Validator {
             let before = OldItems::of(old, &schema.list);
             for (index, item) in items.iter().enumerate() {
                 self.within(&format!("[{index}]"), |validator| {
-                    validator.value(item, before.find_match(item), element, found)
+                    validator.value(item, before.find_match(item), element, found);
                 });
             }
         }

@@ -66,7 +66,7 @@ impl Walk {
             let segment = format!("{dot}{name}");
             match schema.map(|schema| (schema.properties.get(name), schema.additional.as_ref())) {
                 Some((Some(field), _)) => {
-                    self.within(&segment, |walk| walk.value(value, Some(field), field.is_resource))
+                    self.within(&segment, |walk| walk.value(value, Some(field), field.is_resource));
                 }
                 Some((None, Some(more))) => {
                     let field = more.schema.as_deref();

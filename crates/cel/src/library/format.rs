@@ -1,29 +1,9 @@
 //! String formatting, as in `'%s has %d'.format(['a', 1])`.
 
 use crate::go::quoted;
+use crate::library::format_clause::{Clause, type_mismatch};
 use crate::library::{Outcome, format_number, format_value, strings};
 use crate::value::Value;
-
-/// A `%` formatting clause.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Clause {
-    /// `%s`: any value, in CEL syntax.
-    Any,
-    /// `%d`
-    Decimal,
-    /// `%.2f`: fixed-point, with the given precision.
-    Fixed(Option<i64>),
-    /// `%.2e`: scientific notation.
-    Scientific(Option<i64>),
-    /// `%b`
-    Binary,
-    /// `%o`
-    Octal,
-    /// `%x`
-    Hexadecimal,
-    /// `%X`
-    UpperHexadecimal,
-}
 
 /// Calls `format`, or returns `None` for any other function.
 pub fn call(function: &str, args: &[Value]) -> Option<Outcome> {
@@ -158,25 +138,6 @@ fn in_base(clause: Clause, value: u64) -> String {
 fn in_hexadecimal(clause: Clause, bytes: &[u8]) -> String {
     let is_upper = clause == Clause::UpperHexadecimal;
     bytes.iter().map(|byte| if is_upper { format!("{byte:02X}") } else { format!("{byte:02x}") }).collect()
-}
-
-/// Returns the error for a clause that does not accept a value of type `kind`.
-pub fn type_mismatch(clause: Clause, kind: &str) -> String {
-    let expected = match clause {
-        Clause::Any => {
-            "string clause can only be used on strings, bools, bytes, ints, doubles, maps, lists, types, durations, \
-             and timestamps"
-        }
-        Clause::Decimal => "decimal clause can only be used on integers",
-        Clause::Fixed(_) => "fixed-point clause can only be used on doubles",
-        Clause::Scientific(_) => "scientific clause can only be used on doubles",
-        Clause::Binary => "only integers and bools can be formatted as binary",
-        Clause::Octal => "octal clause can only be used on integers",
-        Clause::Hexadecimal | Clause::UpperHexadecimal => {
-            "only integers, byte buffers, and strings can be formatted as hex"
-        }
-    };
-    format!("{expected}, was given {kind}")
 }
 
 #[cfg(test)]

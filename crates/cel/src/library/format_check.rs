@@ -1,7 +1,8 @@
 //! Checks a literal format string against the types of its arguments at compile time.
 
 use crate::error::Problem;
-use crate::library::format::{Clause, expand, type_mismatch};
+use crate::library::format::expand;
+use crate::library::format_clause::{Clause, type_mismatch};
 use crate::typed::{Checked, Typed};
 use crate::types::Type;
 
@@ -61,7 +62,7 @@ fn accepts(clause: Clause, kind: &Type) -> bool {
         Type::Double => matches!(clause, Clause::Any | Clause::Fixed(_) | Clause::Scientific(_)),
         Type::Bool => matches!(clause, Clause::Any | Clause::Binary),
         Type::Bytes => matches!(clause, Clause::Any | Clause::Hexadecimal | Clause::UpperHexadecimal),
-        Type::Null | Type::Duration | Type::Timestamp | Type::TypeOfType | Type::List(_) | Type::Map(..) => {
+        Type::Null | Type::Duration | Type::Timestamp | Type::Metatype | Type::List(_) | Type::Map(..) => {
             clause == Clause::Any
         }
     }
@@ -79,7 +80,7 @@ fn runtime_name(kind: &Type) -> &'static str {
         Type::Bytes => "bytes",
         Type::Duration => "google.protobuf.Duration",
         Type::Timestamp => "google.protobuf.Timestamp",
-        Type::TypeOfType => "type",
+        Type::Metatype => "type",
         Type::Library(name) => name,
         Type::List(_) => "list",
         Type::Map(..) => "map",

@@ -2,7 +2,7 @@
 
 use crate::core_functions;
 use crate::go::quoted;
-use crate::library::format::{Clause, type_mismatch};
+use crate::library::format_clause::{Clause, type_mismatch};
 use crate::library::strings::check_length;
 use crate::value::{Key, Value};
 

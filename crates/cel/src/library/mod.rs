@@ -3,6 +3,7 @@
 
 mod format;
 mod format_check;
+mod format_clause;
 mod format_number;
 mod format_value;
 mod lists;

@@ -15,6 +15,7 @@ mod names;
 mod network;
 pub mod paths;
 mod ports;
+mod resource_names;
 mod resources;
 mod scheduling;
 mod security;

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet, HashSet};
 use squall_proto::core::v1::{PodSpec, ResourceClaim, ResourceRequirements};
 use squall_proto::resource::Quantity;
 
+use super::resource_names::{HUGE_PAGES, is_pod_level_resource};
 use super::totals::container_totals;
 use crate::field::{Errors, Path};
 use crate::names;
@@ -14,7 +15,6 @@ type Amounts = BTreeMap<String, Quantity>;
 /// A rule for names of resources.
 type NameRule = fn(&str, &Path, &mut Errors);
 
-const HUGE_PAGES: &str = "hugepages-";
 /// The standard unprefixed resource names, including those that containers cannot request.
 const STANDARD_RESOURCES: [&str; 20] = [
     "cpu",
@@ -284,9 +284,4 @@ pub(super) fn set_pod_defaults(spec: &mut PodSpec) {
         }
     }
     spec.resources = Some(resources);
-}
-
-/// Returns whether a resource can be set at the pod level.
-pub(super) fn is_pod_level_resource(resource: &str) -> bool {
-    ["cpu", "memory"].contains(&resource) || resource.starts_with(HUGE_PAGES)
 }

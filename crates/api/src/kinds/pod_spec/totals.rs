@@ -5,7 +5,8 @@ use std::collections::BTreeMap;
 use squall_proto::core::v1::{PodSpec, ResourceRequirements};
 use squall_proto::resource::Quantity;
 
-use super::{is_sidecar, resources};
+use super::is_sidecar;
+use super::resource_names::is_pod_level_resource;
 use crate::quantity::{self, Milli};
 
 /// Amounts by resource.
@@ -38,7 +39,7 @@ pub fn pod_limits(spec: &PodSpec) -> Totals<'_> {
 #[must_use]
 pub fn has_resources(spec: &PodSpec) -> bool {
     let mut names = spec.resources.iter().flat_map(|total| total.requests.keys().chain(total.limits.keys()));
-    names.any(|name| resources::is_pod_level_resource(name))
+    names.any(|name| is_pod_level_resource(name))
 }
 
 /// Returns the total requests or limits of a pod without its overhead, as a LimitRange counts them. Pod-level resources
@@ -46,7 +47,7 @@ pub fn has_resources(spec: &PodSpec) -> bool {
 pub fn without_overhead<'a>(spec: &'a PodSpec, side: Side, defaults: &[(&'a str, Milli)]) -> Totals<'a> {
     let mut sum = container_totals(spec, side, defaults);
     let total = spec.resources.iter().flat_map(|resources| amounts(side(resources)));
-    sum.extend(total.filter(|(name, _)| resources::is_pod_level_resource(name)));
+    sum.extend(total.filter(|(name, _)| is_pod_level_resource(name)));
     sum
 }
 

@@ -7,11 +7,12 @@
 use jiff::Timestamp;
 use serde::Deserialize;
 use serde_json::Value;
+use squall_proto::format_rfc3339_seconds;
 use squall_proto::meta::v1::Time;
-use squall_proto::{format_rfc3339_seconds, resource::Quantity};
 
 use super::object::SchemaDefinedObject;
 use super::summaries;
+use super::value_text::plain;
 use crate::labels::Selector;
 use crate::table::or_none;
 use crate::{age, table};
@@ -72,15 +73,6 @@ fn expand(object: &SchemaDefinedObject, placeholder: &str, now: Timestamp) -> St
     if text.is_empty() { fallback.to_owned() } else { text }
 }
 
-/// Formats a value without quotes.
-pub(super) fn plain(value: &Value) -> String {
-    match value {
-        Value::String(text) => text.clone(),
-        Value::Null => String::new(),
-        other => other.to_string(),
-    }
-}
-
 /// Returns the strings in a list.
 pub(super) fn list(value: Option<&Value>) -> impl Iterator<Item = &str> {
     value.and_then(Value::as_array).into_iter().flatten().filter_map(Value::as_str)
@@ -110,10 +102,4 @@ fn access_modes(value: Option<&Value>) -> String {
     let modes =
         [("ReadWriteOnce", "RWO"), ("ReadOnlyMany", "ROX"), ("ReadWriteMany", "RWX"), ("ReadWriteOncePod", "RWOP")];
     modes.iter().filter(|(mode, _)| has(mode)).map(|(_, short)| *short).collect::<Vec<&str>>().join(",")
-}
-
-/// Formats a quantity, or returns `0` if there is none.
-pub(super) fn amount(value: Option<&Value>) -> String {
-    let amount = value.and_then(|amount| Quantity::deserialize(amount).ok()).unwrap_or_default();
-    if amount.string.is_empty() { "0".to_owned() } else { amount.string }
 }

@@ -64,7 +64,7 @@ fn fill_dependent(fields: &mut Fields, message: &str) {
     let is_empty = |name: &str| fields.get(name).and_then(Value::as_array).is_none_or(Vec::is_empty);
     match message {
         "apps.v1.StatefulSetUpdateStrategy" if text("type").is_empty() => {
-            set_if_unset(fields, "rollingUpdate", json!({}))
+            set_if_unset(fields, "rollingUpdate", json!({}));
         }
         "apps.v1.DaemonSetUpdateStrategy" if matches!(text("type"), "" | "RollingUpdate") => {
             set_if_unset(fields, "rollingUpdate", json!({}));

@@ -52,7 +52,7 @@ fn entries(fields: &Map<String, Value>, message: &'static Message) -> Vec<String
                 parts.extend(metadata.map(|(key, value)| entry(key, &value.to_string())));
             }
             (_, Some(value)) if !value.is_null() => {
-                parts.push(entry(&go_name(field.json), &format_field(value, field)))
+                parts.push(entry(&go_name(field.json), &format_field(value, field)));
             }
             _ => parts.push(entry(&go_name(field.json), &zero_value(field))),
         }

@@ -15,6 +15,7 @@ mod prepare;
 pub mod rules;
 mod summaries;
 mod typed;
+mod value_text;
 mod warnings;
 
 pub use kind::SchemaDefinedKind;

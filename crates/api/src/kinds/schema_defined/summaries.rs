@@ -7,8 +7,8 @@ use serde::Deserialize;
 use serde_json::Value;
 use squall_proto::meta::v1::Time;
 
-use super::cells::{amount, plain};
 use super::object::SchemaDefinedObject;
+use super::value_text::{amount, plain};
 use crate::age;
 
 const UNSET: &str = "<unset>";

@@ -122,7 +122,7 @@ fn is_within_limits(schema: &JsonSchemaProps, depth: usize, counts: &mut Counts)
     counts.patterns = counts.patterns.saturating_add(usize::from(!schema.pattern.is_empty()));
     let mut within_limits = depth <= MAX_DEPTH && counts.schemas <= MAX_SCHEMAS && counts.patterns <= MAX_PATTERNS;
     each_child(schema, |child| {
-        within_limits = within_limits && is_within_limits(child, depth.saturating_add(1), counts)
+        within_limits = within_limits && is_within_limits(child, depth.saturating_add(1), counts);
     });
     within_limits
 }

@@ -1,4 +1,6 @@
-//! The text form of the completion indexes of an indexed Job, such as `0,2-4`.
+//! Indexed Jobs, and the text form of their completion indexes, such as `0,2-4`.
+
+use super::super::field_ref::FieldRef;
 
 /// Counts the indexes; each must be below `completions`. The error is Kubernetes' own message.
 pub(super) fn count(text: &str, completions: i64) -> Result<i64, String> {
@@ -36,6 +38,11 @@ fn bounds(interval: &str, completions: i64) -> Result<(i64, i64), String> {
              separated by '-'"
         )),
     }
+}
+
+/// Returns whether a Job spec uses completion indexes.
+pub(super) fn is_indexed(spec: &FieldRef<'_>) -> bool {
+    spec.child("completionMode").text() == "Indexed"
 }
 
 #[cfg(test)]

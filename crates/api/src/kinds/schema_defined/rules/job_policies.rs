@@ -6,8 +6,7 @@ use serde_json::Value;
 
 use super::super::field_ref::FieldRef;
 use super::checks::{max_length, required};
-use super::indexes;
-use super::jobs::is_indexed;
+use super::indexes::{self, is_indexed};
 use crate::field::Errors;
 use crate::names;
 

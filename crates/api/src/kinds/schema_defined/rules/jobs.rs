@@ -7,6 +7,7 @@ use squall_proto::meta::v1::LabelSelector;
 use super::super::field_ref::FieldRef;
 use super::super::object::SchemaDefinedObject;
 use super::checks::{immutable, manager, non_negative, required, required_one_of, selector};
+use super::indexes::is_indexed;
 use super::job_policies;
 use crate::field::Errors;
 use crate::kinds::pod_spec;
@@ -41,10 +42,6 @@ pub(super) fn job(new: &SchemaDefinedObject, old: Option<&SchemaDefinedObject>, 
     if let Some(old) = old {
         job_update(&spec, old, errors);
     }
-}
-
-pub(super) fn is_indexed(spec: &FieldRef<'_>) -> bool {
-    spec.child("completionMode").text() == "Indexed"
 }
 
 /// Validates that a Job's pod labels and selector are the values that the server generated.
